@@ -93,11 +93,11 @@ void DirectorWatcher::look_at(const std::string& service, Watched& watched, Inde
   watched.director->survey(
       requests, kLookTimeout,
       [this, service, applied, now, requests](const Result<directors::Survey>& survey) {
-        Watched& watched = watched_.at(service);
+        Watched& looked = watched_.at(service);
         const core::Time ended = io::Loop::now();
         const core::Duration rest = (ended - now) * kRest;
-        watched.rested = ended + std::min<core::Duration>(rest, kEvery);
-        if (requests) watched.requests_due = ended + rest;
+        looked.rested = ended + std::min<core::Duration>(rest, kEvery);
+        if (requests) looked.requests_due = ended + rest;
         seen(service, applied, now, survey);
       });
 }

@@ -192,10 +192,12 @@ bool same_sight(const DirectorView& a, const DirectorView& b) {
 std::set<std::string> shown_anew(const State& state, const std::string& service,
                                  const DirectorView& before, const DirectorView& now) {
   std::set<std::string> names;
-  for (const auto& [name, node] : state.nodes) {
-    const Index act = node.traffic_index;
-    const bool first = before.seen < act && now.seen >= act;
-    if ((first || now.since.value == 0) && node.service == service) names.insert(name);
+  if (now.since.value == 0 || now.seen > before.seen) {
+    for (const auto& [name, node] : state.nodes) {
+      const Index act = node.traffic_index;
+      const bool first = before.seen < act && now.seen >= act;
+      if ((first || now.since.value == 0) && node.service == service) names.insert(name);
+    }
   }
   for (const auto& [name, server] : now.servers) names.insert(name);
   return names;
@@ -217,8 +219,8 @@ DirectorView changes_since(const DirectorView& before, DirectorView now) {
 
 void take_view(const State& state, const std::string& service, DirectorView& kept,
                const DirectorView& view) {
-  std::map<std::string, ServerView> servers = std::move(kept.servers);
-  if (view.since.value == 0) servers.clear();
+  std::map<std::string, ServerView> before = std::move(kept.servers);
+  if (view.since.value == 0) before.clear();
   kept = view;
   kept.since = Index{};
   const auto is_elsewhere = [&](const auto& entry) {
@@ -227,7 +229,9 @@ void take_view(const State& state, const std::string& service, DirectorView& kep
   };
   std::erase_if(kept.servers, is_elsewhere);
   std::erase_if(kept.lost, is_elsewhere);
-  kept.servers.merge(servers);  // what is not new
+  for (auto& [node, server] : std::exchange(kept.servers, std::move(before))) {
+    kept.servers.insert_or_assign(node, std::move(server));
+  }
 }
 
 /// The kept view is from before a node's last traffic act, and one as of `seen` is not.

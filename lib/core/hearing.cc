@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/codec.h"
-
 namespace fettle::core {
 namespace {
 
@@ -15,6 +13,16 @@ void move_some(Map& from, Map& to, std::size_t& room) {
     to.insert(from.extract(from.begin()));
     --room;
   }
+}
+
+/// Some of the servers that differ; until the last of them is told the view is as old as before.
+DirectorView take_part(DirectorView& view, std::size_t& room) {
+  auto servers = std::exchange(view.servers, {});
+  DirectorView part = view;
+  move_some(servers, part.servers, room);
+  if (!servers.empty()) part.seen = part.since;
+  view.servers = std::move(servers);
+  return part;
 }
 
 }  // namespace
@@ -56,20 +64,38 @@ std::optional<command::Heard> Hearing::next() {
   on_way_.emplace();
   std::size_t words = kWordsMax;
   move_some(waiting_.answers, on_way_->answers, words);
-  for (std::size_t bytes = 0; !waiting_.views.empty() && bytes < kViewBytesMax;) {
-    bytes += encode(waiting_.views.begin()->second).size();
-    on_way_->views.insert(waiting_.views.extract(waiting_.views.begin()));
-  }
+  move_views(words);
   on_way_->asked = std::exchange(waiting_.asked, {});
   move_some(waiting_.opinions, on_way_->opinions, words);
   return told(*on_way_);
+}
+
+void Hearing::move_views(std::size_t& room) {
+  while (!waiting_.views.empty() && room > 0) {
+    const auto first = waiting_.views.begin();
+    DirectorView& view = first->second;
+    const std::size_t servers = view.servers.size();
+    if (view.since.value > 0 && servers > room) {
+      on_way_->views.emplace(first->first, take_part(view, room));
+      return;
+    }
+    on_way_->views.insert(waiting_.views.extract(first));
+    room -= std::min(room, std::max<std::size_t>(servers, 1));
+  }
 }
 
 /// What came since is newer.
 void Hearing::refused() {
   if (!on_way_) return;
   waiting_.answers.merge(on_way_->answers);
-  waiting_.views.merge(on_way_->views);
+  for (auto& [about, view] : on_way_->views) {
+    const auto rest = waiting_.views.find(about);  // none is taken while a part is on its way
+    if (rest == waiting_.views.end()) {
+      waiting_.views.emplace(about, std::move(view));
+    } else {
+      rest->second.servers.merge(view.servers);
+    }
+  }
   waiting_.asked.merge(on_way_->asked);
   waiting_.opinions.merge(on_way_->opinions);
   on_way_.reset();

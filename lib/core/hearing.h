@@ -15,10 +15,9 @@ namespace fettle::core {
 
 class Hearing {
  public:
-  /// So many opinions and answers are in one entry at most; and of views, one more than these
-  /// bytes.
-  static constexpr std::size_t kWordsMax = 256;
-  static constexpr std::size_t kViewBytesMax = std::size_t{256} * 1024;
+  /// So many opinions, answers and servers of directors are in one entry: to decide on them takes a
+  /// voter about a millisecond. A whole view of a director is never parted.
+  static constexpr std::size_t kWordsMax = 32;
 
   /// Of what is known already, or on its way, nothing is kept.
   void take(const command::ReportOpinions& news);
@@ -51,6 +50,7 @@ class Hearing {
     }
   };
   static command::Heard told(const Words& words);
+  void move_views(std::size_t& room);
 
   Words waiting_;
   std::optional<Words> on_way_;

@@ -336,8 +336,8 @@ void close_pages(Applying& ap) {
 void remind(Applying& ap, const ServiceSpec& service) {
   std::vector<std::string> out;
   bool due = false;
-  for (const NodeSpec& spec : service.nodes) {
-    NodeState& node = ap.state.nodes.at(spec.name);
+  for (auto& [name, node] : ap.state.nodes) {
+    if (node.service != service.name) continue;
     const bool ends = (node.work ? node.work->until : node.out_until) != kNever;
     if (!kept_out_by_person(node) || ends) {
       node.reminded = Time{};
@@ -345,7 +345,7 @@ void remind(Applying& ap, const ServiceSpec& service) {
     }
     if (node.reminded.ns == 0) node.reminded = ap.state.now;
     due = due || ap.state.now >= node.reminded + kReminder;
-    out.push_back(spec.name);
+    out.push_back(name);
   }
   if (!due) return;
   for (const std::string& name : out) ap.state.nodes.at(name).reminded = ap.state.now;

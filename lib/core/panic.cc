@@ -13,6 +13,13 @@ Time newest_failure(const PanicWatch& panic) {
   return std::max(newest, panic.newest);
 }
 
+std::ptrdiff_t active_of(const State& state, const ServiceSpec& service) {
+  return std::ranges::count_if(state.nodes, [&](const auto& one) {
+    const NodeState& node = one.second;
+    return node.service == service.name && is_active(service.nodes[node.place], node);
+  });
+}
+
 }  // namespace
 
 void watch_for_panic(State& state, const std::string& name) {
@@ -32,13 +39,10 @@ void update_panic(Applying& ap, const std::string& service) {
   if (spec == nullptr || found == ap.state.panics.end()) return;
   PanicWatch& panic = found->second;
   if (panic.downs.empty() && !panic.on && !panic.careful) return;
-  const auto active = std::ranges::count_if(ap.state.nodes, [&](const auto& one) {
-    const NodeState& node = one.second;
-    return node.service == service && is_active(spec->nodes[node.place], node);
-  });
   const auto recent = std::ranges::count_if(
       panic.downs, [&](const auto& down) { return ap.state.now - down.second <= kPanicWindow; });
-  if (!panic.on && recent * 2 > active && recent > 1) {
+  const auto active = panic.on || recent < 2 ? 0 : active_of(ap.state, *spec);
+  if (!panic.on && recent > 1 && recent * 2 > active) {
     panic.on = panic.careful = true;
     // Some that failed may only stand by meanwhile.
     panic.reason = std::to_string(recent) + " of " + std::to_string(std::max(recent, active)) +

@@ -47,10 +47,9 @@ void look_after(Applying& ap, const ServiceSpec& service) {
   if (needs_watch(ap.state, service.name)) watch_budget(ap, service.name);
 }
 
-/// The next one after `last`, or the first; by name.
+/// The next one, or the first again; by name.
 template <typename Names>
-auto after(const Names& names, const std::string& last) {
-  const auto next = std::ranges::upper_bound(names, last);
+auto or_first(const Names& names, typename Names::const_iterator next) {
   return next == names.end() ? names.begin() : next;
 }
 
@@ -58,12 +57,13 @@ auto after(const Names& names, const std::string& last) {
 void weigh_some(Applying& ap, Queue& queue, const std::vector<std::string>& waiting) {
   std::size_t work = 0;
   while (work < ap.bounds.weighed && !queue.told.empty()) {
-    const auto next = queue.told.extract(after(queue.told, queue.last_told));
+    const auto next =
+        queue.told.extract(or_first(queue.told, queue.told.upper_bound(queue.last_told)));
     queue.last_told = next.value();
     if (ap.state.nodes.contains(next.value())) work += take(ap, next.value());
   }
   for (; work < ap.bounds.weighed && queue.left > 0; --queue.left) {
-    queue.last = *after(waiting, queue.last);
+    queue.last = *or_first(waiting, std::ranges::upper_bound(waiting, queue.last));
     work += take(ap, queue.last);
   }
 }
@@ -80,13 +80,14 @@ bool settle_service(Applying& ap, const ServiceSpec& service, const News& news) 
   }
   told.merge(queue.told);
   std::vector<std::string> waiting = waiting_nodes(ap.state, service);
+  const std::size_t events = ap.changed.size();
   const bool whole = told.size() + waiting.size() <= ap.bounds.weighed;
   if (whole) {
     for (const std::string& name : waiting) reconcile(ap, name);
   }
   look_after(ap, service);
   told.merge(told_of(ap.state, service, ap.news));
-  waiting = waiting_nodes(ap.state, service);
+  if (ap.changed.size() > events) waiting = waiting_nodes(ap.state, service);
   if (whole) {
     told.insert(waiting.begin(), waiting.end());
     for (const std::string& name : in_order(ap.state, told)) take(ap, name);

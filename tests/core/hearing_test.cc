@@ -78,19 +78,49 @@ TEST(Hearing, AnEntryIsBoundedAndTheRestComesWithTheNext) {
   EXPECT_EQ(opinions_in(*rest), 1U);
 }
 
-TEST(Hearing, ALargeViewFillsAnEntryAlone) {
+DirectorView view_of(std::size_t servers) {
+  DirectorView view;
+  view.seen = Index{9};
+  for (std::size_t i = 0; i < servers; ++i) view.servers["n" + std::to_string(i)] = {};
+  return view;
+}
+
+TEST(Hearing, AWholeViewIsOneWordHoweverLargeAndFillsAnEntry) {
   Hearing hearing;
-  DirectorView large;
-  large.problem = std::string(Hearing::kViewBytesMax, 'x');
+  const DirectorView large = view_of(Hearing::kWordsMax * 3);
   hearing.take(command::ReportDirectors{"m1", {{"chat", large}, {"code", large}}});
   for (int entry = 0; entry < 2; ++entry) {
     const auto heard = hearing.next();
     ASSERT_TRUE(heard);
     ASSERT_EQ(heard->directors.size(), 1U);
-    EXPECT_EQ(heard->directors[0].views.size(), 1U);
+    ASSERT_EQ(heard->directors[0].views.size(), 1U);
+    EXPECT_EQ(heard->directors[0].views.begin()->second.servers.size(), large.servers.size());
     hearing.applied();
   }
   EXPECT_FALSE(hearing.is_due());
+}
+
+TEST(Hearing, ManyServersThatDifferComeInPartsAndOnlyTheLastIsAsNewAsTheLook) {
+  Hearing hearing;
+  DirectorView changes = view_of(Hearing::kWordsMax * 2 + 1);
+  changes.since = Index{5};
+  hearing.take(command::ReportDirectors{"m1", {{"chat", changes}}});
+  std::map<std::string, ServerView> servers;
+  std::vector<std::uint64_t> seen;
+  while (const auto heard = hearing.next()) {
+    if (seen.empty()) {  // the first one is not taken, and goes once more
+      seen.push_back(0);
+      hearing.refused();
+      continue;
+    }
+    const DirectorView& part = heard->directors.at(0).views.at("chat");
+    EXPECT_EQ(part.since, Index{5});
+    seen.push_back(part.seen.value);
+    servers.insert(part.servers.begin(), part.servers.end());
+    hearing.applied();
+  }
+  EXPECT_EQ(seen, (std::vector<std::uint64_t>{0, 5, 5, 9}));
+  EXPECT_EQ(servers, changes.servers);
 }
 
 }  // namespace

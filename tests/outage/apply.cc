@@ -10,6 +10,7 @@
 
 #include "core/drift.h"
 #include "core/hearing.h"
+#include "core/settle.h"
 #include "tests/support/engine_story.h"
 
 namespace {
@@ -70,6 +71,14 @@ command::ReportOpinions report(const State& state, const std::string& observer,
   return said;
 }
 
+/// What was heard, as a leader proposes it.
+void tell_all(Timed& timed, const char* what, Hearing& hearing) {
+  while (auto heard = hearing.next()) {
+    timed.tell(what, *std::move(heard));
+    hearing.applied();
+  }
+}
+
 void look(Timed& timed, const std::string& pid) {
   DirectorView view{
       .process = pid, .servers = {}, .problem = "", .seen = Index{timed.story().index}};
@@ -78,48 +87,52 @@ void look(Timed& timed, const std::string& pid) {
     server.admin = node.admin == Admin::InService ? ServerAdmin::Ready : ServerAdmin::Maint;
     server.evidence = node.verdict == Verdict::Down ? Evidence::Fails : Evidence::None;
   }
-  auto news = news_of(timed.story().engine.state(),
-                      command::ReportDirectors{"m1", {{"chat", std::move(view)}}});
-  if (!news.views.empty()) timed.tell("director", command::Heard(std::move(news)));
+  Hearing hearing;
+  hearing.take(news_of(timed.story().engine.state(),
+                       command::ReportDirectors{"m1", {{"chat", std::move(view)}}}));
+  tell_all(timed, "director", hearing);
+}
+
+/// Entries that only go on with whoever waits for a turn.
+void take_turns(Timed& timed) {
+  for (int i = 0; i < 10'000 && is_unsettled(timed.story().engine.state()); ++i) {
+    timed.tell("turns", command::Wake{});
+  }
 }
 
 void answer_all(Timed& timed) {
   auto& performed = timed.story().performed;
+  take_turns(timed);
   while (!performed.empty()) {
-    const std::vector<Task> tasks = std::exchange(performed, {});
-    command::Heard heard;
-    for (const Task& task : tasks) {
+    Hearing hearing;
+    for (const Task& task : std::exchange(performed, {})) {
       const bool out = task.action == kIsolate;
-      heard.answers.push_back({task.key,
-                               {TaskState::Done,
-                                "",
-                                {{"pid", std::string("7")},
-                                 {"found", std::string(out ? "ready" : "maint")},
-                                 {"set", std::string(out ? "maint" : "ready")}}}});
-      if (heard.answers.size() < Hearing::kWordsMax && &task != &tasks.back()) continue;
-      timed.tell("answers", std::exchange(heard, {}));
+      hearing.take(command::TaskFinished{task.key,
+                                         {TaskState::Done,
+                                          "",
+                                          {{"pid", std::string("7")},
+                                           {"found", std::string(out ? "ready" : "maint")},
+                                           {"set", std::string(out ? "maint" : "ready")}}}});
     }
+    tell_all(timed, "answers", hearing);
+    take_turns(timed);
   }
 }
 
-void say(Timed& timed, const std::vector<std::string>& nodes, Verdict grade, std::size_t at_once) {
+void say(Timed& timed, const std::vector<std::string>& nodes, Verdict grade) {
   static std::uint64_t sequence = 0;
   ++sequence;
-  for (std::size_t from = 0; from < nodes.size(); from += at_once) {
-    const std::vector<std::string> some(
-        nodes.begin() + std::ptrdiff_t(from),
-        nodes.begin() + std::ptrdiff_t(std::min(nodes.size(), from + at_once)));
-    std::map<std::string, std::vector<std::string>> by_observer;
-    for (const std::string& node : some) {
-      for (const std::string& observer : timed.story().node(node).observers) {
-        by_observer[observer].push_back(node);
-      }
-    }
-    for (const auto& [observer, its] : by_observer) {
-      timed.tell("opinions", command::Heard(report(timed.story().engine.state(), observer, its,
-                                                   grade, sequence)));
+  std::map<std::string, std::vector<std::string>> by_observer;
+  for (const std::string& node : nodes) {
+    for (const std::string& observer : timed.story().node(node).observers) {
+      by_observer[observer].push_back(node);
     }
   }
+  Hearing hearing;
+  for (const auto& [observer, its] : by_observer) {
+    hearing.take(report(timed.story().engine.state(), observer, its, grade, sequence));
+  }
+  tell_all(timed, "opinions", hearing);
 }
 
 }  // namespace
@@ -131,11 +144,11 @@ int main(int argc, char** argv) {
   for (std::size_t i = 0; i < nodes; ++i) names.push_back(node_name(i));
   Timed timed(story_spec(names));
   look(timed, "7");
-  say(timed, names, Verdict::Healthy, nodes);
+  say(timed, names, Verdict::Healthy);
   std::puts("all are healthy");
   timed.print();
   const std::vector<std::string> dead(names.begin(), names.begin() + std::ptrdiff_t(down));
-  say(timed, dead, Verdict::Down, 50);
+  say(timed, dead, Verdict::Down);
   look(timed, "7");
   answer_all(timed);
   for (int second = 0; second < 5; ++second) {
@@ -146,7 +159,7 @@ int main(int argc, char** argv) {
   }
   std::printf("%zu are down\n", down);
   timed.print();
-  say(timed, dead, Verdict::Healthy, 50);
+  say(timed, dead, Verdict::Healthy);
   for (int second = 0; second < 5; ++second) {
     timed.story().now = timed.story().now + std::chrono::seconds(1);
     timed.tell("wake", command::Wake{});
