@@ -1,63 +1,116 @@
-// `./dev soak` in small, on the built daemon; and that its judge can say no.
+// `./dev soak` in small, on the built daemon; and that its judges can say no.
 'use strict';
 
 const assert = require('node:assert');
 const path = require('node:path');
 const { test } = require('node:test');
+const { Rng } = require('../nemesis/rng.js');
+const { Clients } = require('../soak/clients.js');
+const { useDataPath } = require('../soak/ending.js');
+const { FAULTS } = require('../soak/faults.js');
+const { judgeGrowth } = require('../soak/judge.js');
+const { Promises } = require('../soak/promises.js');
+const { Witness } = require('../soak/witness.js');
 const { runToEnd } = require('../trial/lib/processes.js');
-const { windowFigures, rssBound, checkWindow } = require('../soak/judge.js');
-const { ROOT, BIN } = require('./support/scene.js');
+const { Receiver } = require('../trial/lib/receiver.js');
+const { Bus } = require('../trial/lib/wait.js');
+const { ROOT, freePort } = require('./support/scene.js');
 
-const SOAK_MS = 200000;
+const SOAK_MS = 280000;
 
-test('300 nodes, a look a second each, and flaps: the member stays as it is', { timeout: SOAK_MS },
-  async () => {
-    const args = ['--minutes', '0.7', '--nodes', '300', '--output', 'json', '--bin', BIN];
-    const soak = path.join(ROOT, 'tests/soak/soak.js');
-    const said = await runToEnd(process.execPath, [soak, ...args], SOAK_MS);
-    const result = JSON.parse(said.trimEnd().split('\n').at(-1));
-    assert.deepStrictEqual(result.why, []);
-    assert.strictEqual(result.ok, true);
-    assert.strictEqual(result.flaps.seen, result.flaps.done);
-    assert.ok(result.flaps.done >= 5);
-    assert.strictEqual(result.false_verdicts, 0);
-    assert.ok(result.per_flap.log_bytes > 0);
-  },
-);
-
-/** A window of 100 s, a sample a second, of ten nodes; `change` spoils a sample by its number. */
-function windowOf(change = () => ({}), looks = 100) {
-  const samples = Array.from({ length: 100 }, (_, i) => ({
-    at: i * 1000,
-    rss_kib: 20000 + (i % 3) * 4,
-    heap_kib: 9000,
-    threads: 5,
-    descriptors: 30,
-    cpu_s: i * 0.1,
-    'group.db': 100,
-    'group.db-wal': 400,
-    'host.db': 20,
-    'host.db-wal': 40,
-    ...change(i),
-  }));
-  const figures = windowFigures(samples, Array(10).fill(7), Array(10).fill(7 + looks), 100.5);
-  return { ...figures, rss_bound_kib: rssBound(figures.seconds, 0) };
-}
-
-function judged(figures) {
-  const why = [];
-  checkWindow('window', figures, 10, why);
-  return why;
-}
-
-test('the judge of a soak passes what is flat and names what is not', () => {
-  assert.deepStrictEqual(judged(windowOf()), []);
-  const peak = windowOf((i) => (i % 20 === 0 ? { rss_kib: 40000, descriptors: 31 } : {}));
-  assert.deepStrictEqual(judged(peak), [], 'single peaks are no growth');
-  const half = windowOf((i) => ({ descriptors: i % 20 < (i < 50 ? 9 : 11) ? 30 : 29 }));
-  assert.deepStrictEqual(judged(half), [], 'a node that is down half of the time is no growth');
-  assert.match(judged(windowOf((i) => ({ rss_kib: 20000 + 10 * i })))[0], /RSS grew by 800 KiB/);
-  assert.match(judged(windowOf((i) => ({ descriptors: 30 + (i >> 5) })))[0], /descriptors grew/);
-  assert.match(judged(windowOf((i) => ({ threads: i < 50 ? 5 : 6 })))[0], /threads changed by 1/);
-  assert.match(judged(windowOf(undefined, 98))[0], /20 of 1000 looks were missed/);
+test('three members keep every promise through each kind of fault', async () => {
+  const args = '--minutes 0.2 --nodes 60 --flap-every 2 --fault-every 1 --seed 1 --output json';
+  const soak = path.join(ROOT, 'tests/soak/soak.js');
+  const said = await runToEnd(process.execPath, [soak, ...args.split(' ')], SOAK_MS);
+  const result = JSON.parse(said.trimEnd().split('\n').at(-1));
+  assert.deepStrictEqual(result.why, []);
+  assert.deepStrictEqual(result.promises.map(({ ok }) => ok), Array(8).fill(true));
+  for (const [what, count] of Object.entries({ ...result.faults, ...result.load }))
+    assert.ok(count > 0, what);
+  assert.strictEqual(result.members.m1.memory.strict, false);
 });
+
+/** Two flaps a sample. The lists are full at sample 300. The log is a saw-tooth of 5,000 KiB. */
+function judged({ length = 1000, leakKib = 0, after = {}, mustBeStrict = false }) {
+  const samples = Array.from({ length }, (_, i) => ({
+    memory_kib: 10000 + 40 * Math.min(i, 300) + 50 * (i % 100) + leakKib * 2 * i,
+    compactions: Math.floor(i / 100),
+    flaps: 2 * i,
+    incidents: Math.min(500, 2 * i),
+    runs: 500,
+    answers: 4096,
+    events: 28 * i,
+    writes: 30 * i,
+  }));
+  const rest = { descriptors: 30, threads: 5 };
+  return judgeGrowth({ samples, before: [rest], after: [{ ...rest, ...after }], mustBeStrict })
+    .why.join();
+}
+
+test('the judge of growth passes a saw-tooth and names each leak', () => {
+  for (const length of [200, 910, 990]) assert.strictEqual(judged({ length }), '');
+  assert.match(judged({ leakKib: 2 }), /memory grew/);
+  assert.strictEqual(judged({ length: 200, leakKib: 2 }), '', 'a short run has an allowance');
+  assert.match(judged({ length: 200, leakKib: 100 }), /memory grew/);
+  assert.match(judged({ length: 200, mustBeStrict: true }), /load was too low/);
+  assert.match(judged({ after: { descriptors: 33 } }), /descriptors grew/);
+  assert.match(judged({ after: { threads: 6 } }), /threads grew/);
+});
+
+test('a promise that was never checked has not held', () => {
+  assert.ok(new Promises(() => {}).figures().every(({ ok }) => !ok));
+});
+
+/** A group that says yes to everything, also in a minority, and always at revision 1. */
+const carelessGroup = {
+  names: ['m1'],
+  awake: () => ['m1'],
+  ask: async () => ({ status: 200, body: '{"revision":1}' }),
+  json: async () => ({ stale_ms: 1 }),
+  pass: async () => {},
+  until: (what, look) => look(),
+  whilePaused: (names, body) => body(() => {}),
+};
+const down = { id: '1.0', kind: 'verdict.changed', node: 'a', value: 'down', reason: 'refused' };
+
+/** [the number of the promise, what goes wrong, the story] */
+const BREACHES = [
+  [1, 'a living node is down', ({ witness }) => witness.event(down)],
+  [1, 'one vote decides', ({ witness }) =>
+    witness.incident({ id: 1, votes: [{ observer: 'm1', opinion: 'down' }] })],
+  [2, 'a minority takes a write', (parts) => {
+    const flaps = { withDeadNode: (body) => body('a'), isolated: () => {} };
+    return FAULTS.minority({ ...parts, flaps }, { ms: 1 });
+  }],
+  [3, 'an order comes late', ({ witness }) => witness.command('set server be/a state maint')],
+  [4, 'an attempt starts twice', ({ witness }) => {
+    for (const id of ['1.0', '2.0'])
+      witness.event({ id, kind: 'step.started', run: 1, step: 'out', value: 'attempt 1' });
+  }],
+  [5, 'a write is lost', async (parts) => {
+    const clients = new Clients({ ...parts, rng: new Rng(1) });
+    await clients.write('key');
+    await clients.verify(parts.promises.kept, 'm1', 'key');
+  }],
+  [6, 'a dead node returns', ({ witness }) => {
+    witness.deadAndOut.add('a');
+    witness.command('set server be/a state ready');
+  }],
+  [7, 'a reason is missing', ({ witness }) => witness.event({ id: '1.0', kind: 'run.started' })],
+  [7, 'the log differs', ({ witness }) => witness.sameReasons([down], 'refused', 'index=1: reset')],
+  [8, 'requests reach no server', async ({ promises }) => {
+    const [refuser, port] = [new Receiver(new Bus(), 'a secret'), await freePort()];
+    await refuser.listen(port);
+    const setting = { servers: [{ name: 'a' }], haproxy: { port } };
+    await useDataPath({ setting, promises }, 'b').finally(() => refuser.close());
+  }],
+];
+
+for (const [number, what, story] of BREACHES) {
+  test(`promise ${number} fails if ${what}`, async () => {
+    const promises = new Promises(() => {});
+    await story({ promises, witness: new Witness(promises), setting: carelessGroup });
+    const broken = promises.figures().filter(({ failed }) => failed > 0);
+    assert.deepStrictEqual(broken.map((one) => one.number), [number]);
+  });
+}

@@ -1,5 +1,3 @@
 # What `./dev soak` needs besides the daemon. The soak itself is soak.js.
 add_executable(fettle-soak-target target.cc)
 target_link_libraries(fettle-soak-target PRIVATE fettle_options)
-add_executable(fettle-soak-log-size log_size.cc)
-target_link_libraries(fettle-soak-log-size PRIVATE fettle_store)

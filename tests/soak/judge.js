@@ -1,85 +1,79 @@
-// The judge of a soak: pure functions from samples, counts and flaps to figures, and from figures
-// to what did not hold.
+// The judge of growth: pure functions from the samples of one member to figures and complaints.
 'use strict';
 
-/** RSS may grow by this much beyond noise. */
-const GROWTH_KIB_PER_10_MIN = 1024;
-/** What malloc, SQLite's cache and the kernel's accounting move by themselves. */
-const NOISE_KIB = 512;
-/** What one flap may leave: its log entries (not compacted yet), its incident, runs and events. */
-const FLAP_KIB = 24;
-/** Of the looks that were due. */
-const MISSED_SHARE_MAX = 0.001;
-const FIFTHS = 5;
+/** The bounds of a member's lists. `writes` stands for the changes that are kept for watchers. */
+const BOUNDS = { incidents: 500, runs: 500, events: 8192, answers: 4096, writes: 8192 };
+/** Whole cycles from one compaction to the next that the strict judge needs. */
+const CYCLES_MIN = 3;
+/** Memory that malloc and SQLite's caches move by themselves, whatever the length of the run. */
+const NOISE_KIB = 1024;
+const NOISE_SHARE = 0.05;
+/** Only while the lists fill: the first use of each path, and what each piece of work leaves. */
+const ALLOWANCE_KIB = { start: 6144, flap: 48, write: 1.5 };
+/** A look at HAProxy or at a port may be under way, also at rest. */
+const DESCRIPTORS_NOISE = 2;
 
 function median(numbers) {
-  const sorted = [...numbers].sort((a, b) => a - b);
-  const middle = sorted.length >> 1;
-  return sorted.length % 2 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2;
+  return [...numbers].sort((a, b) => a - b)[numbers.length >> 1];
 }
 
-/** What a quarter of the numbers reach. */
-function upperQuartile(numbers) {
-  const sorted = [...numbers].sort((a, b) => a - b);
-  return sorted[Math.floor((sorted.length - 1) * 0.75)];
+const medianOf = (samples, key) => median(samples.map((sample) => sample[key]));
+const unfilled = (sample) => Object.keys(BOUNDS).filter((key) => !(sample[key] >= BOUNDS[key]));
+
+/** The samples of each whole cycle of compaction that began after all lists were full. */
+function fullCycles(samples) {
+  const full = samples.find((sample) => unfilled(sample).length === 0);
+  const cycles = [];
+  for (let n = (full?.compactions ?? Infinity) + 1; n < samples.at(-1).compactions; n += 1)
+    cycles.push(samples.filter((sample) => sample.compactions === n));
+  return cycles;
 }
 
-/** `measure` of the last fifth of a window minus that of its first fifth, for one figure. */
-function growth(samples, key, measure = median) {
-  const fifth = Math.max(1, Math.floor(samples.length / FIFTHS));
-  const values = samples.map((sample) => sample[key]);
-  return measure(values.slice(-fifth)) - measure(values.slice(0, fifth));
+/** The first and the last third of a list. */
+function ends(list) {
+  const third = Math.ceil(list.length / 3);
+  return [list.slice(0, third).flat(), list.slice(-third).flat()];
 }
 
-const round = (number, digits = 1) => Number(number.toFixed(digits));
-const seconds = (samples) => (samples.at(-1).at - samples[0].at) / 1000;
-
-/**
- * The figures of one window: its samples, and the counts of every steady node at its begin and end
- * with the time between them. A node that is looked at once a second must have been looked at, in
- * T seconds, at least floor(T) times; what lacks is missed.
- */
-function windowFigures(samples, before, after, elapsedS) {
-  const looks = after.map((count, i) => count - before[i]);
-  const due = Math.floor(elapsedS);
-  const missed = looks.reduce((sum, count) => sum + Math.max(0, due - count), 0);
+/** Compares whole cycles, so the saw-tooth of the log is no growth. Else it gives an allowance. */
+function memoryFigures(samples) {
+  const cycles = fullCycles(samples);
+  const strict = cycles.length >= CYCLES_MIN;
+  const [early, late] = ends(strict ? cycles : samples);
+  const more = (key) => medianOf(late, key) - medianOf(early, key);
+  const { start, flap, write } = ALLOWANCE_KIB;
+  const bound = strict
+    ? Math.max(NOISE_KIB, NOISE_SHARE * medianOf(early, 'memory_kib'))
+    : start + flap * more('flaps') + write * more('writes');
   return {
-    seconds: round(elapsedS),
-    looks_per_s: round(looks.reduce((a, b) => a + b, 0) / elapsedS),
-    looks_least: Math.min(...looks),
-    looks_most: Math.max(...looks),
-    looks_due: due,
-    looks_missed: missed,
-    cpu_share: round((samples.at(-1).cpu_s - samples[0].cpu_s) / seconds(samples), 3),
-    rss_kib: median(samples.map((one) => one.rss_kib)),
-    rss_growth_kib: growth(samples, 'rss_kib'),
-    heap_growth_kib: growth(samples, 'heap_kib'),
-    // A node that is down has no connection, for about half of the time: a median would tell of
-    // chance. The upper quartile is the count while all are up, without an alert's short peaks.
-    descriptors_growth: growth(samples, 'descriptors', upperQuartile),
-    threads_growth: growth(samples, 'threads'),
-    databases_kib: samples.at(-1)['group.db'] + samples.at(-1)['host.db'],
-    wal_kib_max: Math.max(...samples.map((one) => one['group.db-wal'] + one['host.db-wal'])),
+    strict,
+    not_full: unfilled(samples.at(-1)),
+    cycles_kib: cycles.map((cycle) => medianOf(cycle, 'memory_kib')),
+    kib: medianOf(late, 'memory_kib'),
+    growth_kib: more('memory_kib'),
+    bound_kib: Math.round(bound),
+    over_flaps: more('flaps'),
+    over_writes: more('writes'),
   };
 }
 
-/** How far RSS may grow over a window, from the middle of its first fifth to that of its last. */
-function rssBound(elapsedS, flaps) {
-  const share = 1 - 1 / FIFTHS;
-  const time = (GROWTH_KIB_PER_10_MIN * elapsedS * share) / 600;
-  return round(NOISE_KIB + time + FLAP_KIB * flaps * share);
+/** `before` and `after` are looks at rest. `mustBeStrict`: the run is too long for an allowance. */
+function judgeGrowth({ samples, before, after, mustBeStrict }) {
+  const memory = memoryFigures(samples);
+  const atRest = (key) => ({ before: medianOf(before, key), after: medianOf(after, key) });
+  const [descriptors, threads] = [atRest('descriptors'), atRest('threads')];
+  const why = [];
+  if (memory.growth_kib > memory.bound_kib)
+    why.push(`memory grew by ${memory.growth_kib} KiB, the bound is ${memory.bound_kib}`);
+  if (mustBeStrict && !memory.strict)
+    why.push(`the load was too low: fewer than ${CYCLES_MIN} cycles of compaction had full lists`);
+  if (descriptors.after > descriptors.before + DESCRIPTORS_NOISE)
+    why.push(`descriptors grew from ${descriptors.before} to ${descriptors.after}`);
+  if (threads.after > threads.before)
+    why.push(`threads grew from ${threads.before} to ${threads.after}`);
+  const [first, last] = [samples[0], samples.at(-1)];
+  const cpu = Number(((last.cpu_s - first.cpu_s) / (last.seconds - first.seconds)).toFixed(3));
+  return { memory, descriptors, threads, compactions: last.compactions, cpu_share: cpu, why };
 }
 
-function checkWindow(name, figures, nodes, why) {
-  if (figures.rss_growth_kib > figures.rss_bound_kib)
-    why.push(`${name}: RSS grew by ${figures.rss_growth_kib} KiB, over ${figures.rss_bound_kib}`);
-  // Looks at ports that refuse keep no socket, so there may be fewer while nodes flap.
-  if (figures.descriptors_growth > 0)
-    why.push(`${name}: descriptors grew by ${figures.descriptors_growth}`);
-  if (figures.threads_growth !== 0)
-    why.push(`${name}: threads changed by ${figures.threads_growth}`);
-  if (figures.looks_missed > MISSED_SHARE_MAX * figures.looks_due * nodes)
-    why.push(`${name}: ${figures.looks_missed} of ${figures.looks_due * nodes} looks were missed`);
-}
-
-module.exports = { windowFigures, rssBound, checkWindow, median, round };
+module.exports = { judgeGrowth };

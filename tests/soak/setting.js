@@ -1,181 +1,196 @@
-// Setting: what a soak runs, on loopback, in a temporary folder: one process that is all steady
-// nodes, one process for each node that flaps, a real HAProxy before these, a webhook receiver, and
-// one stand-alone fettled that probes every node once a second. It ends whatever it started.
+// Setting: the processes of a soak, on loopback: three voters, the nodes, a real HAProxy and a
+// webhook receiver. It also asks them, and waits for them.
 'use strict';
 
-const fs = require('fs');
-const os = require('os');
-const path = require('path');
-const { Bus } = require('../trial/lib/wait.js');
-const { Events } = require('../trial/lib/events.js');
-const { HaproxyWatch } = require('../trial/lib/haproxy_watch.js');
-const { Processes, runToEnd } = require('../trial/lib/processes.js');
+const fs = require('node:fs');
+const path = require('node:path');
+const { setTimeout: sleep } = require('node:timers/promises');
+const { BIN, freePort } = require('../e2e/support/scene.js');
+const { SmallGroup, NAMES } = require('../e2e/support/small_group.js');
+const { Membership } = require('../nemesis/membership.js');
+const { CountedSocket } = require('../trial/lib/counted_socket.js');
+const { haproxyAnswers, haproxyConfig, startHaproxy } = require('../trial/lib/haproxy.js');
+const { parseServersState } = require('../trial/lib/haproxy_watch.js');
+const { request } = require('../trial/lib/http.js');
 const { Receiver } = require('../trial/lib/receiver.js');
-const { freeBlock, freePort } = require('../trial/lib/ports.js');
-const { haproxyConfig, startHaproxy } = require('../trial/lib/haproxy.js');
-const { request, untilAnswers } = require('../trial/lib/http.js');
+const { STEERS, STEPS, makeTargets, specText } = require('./spec.js');
 
-const SERVICE_NODES = 500;
-const READY_MS = 60000;
-const HEALTHY_MS = 120000;
-const ISOLATED_MS = 15000;
-const RESTORED_MS = 60000;
-const ENDED_MS = 20000;
-const DOWN_FOR_MS = 2000;
-const HAPROXY_PACE_MS = 50;
-
-const numbered = (name, i) => `${name}-${String(i).padStart(4, '0')}`;
+/** The limit of every wait. The soak judges no speed: it may share its cores with compilers. */
+const PATIENCE_MS = 180000;
+const ANSWER_MS = 30000;
+const LOOK_AGAIN_MS = 250;
 
 class Setting {
-  constructor({ binFolder, nodes, flapping }) {
-    this.bin = (name) => path.join(binFolder, name);
-    this.bus = new Bus();
-    this.folder = fs.mkdtempSync(path.join(os.tmpdir(), 'fettle-soak-'));
-    this.processes = new Processes(path.join(this.folder, 'logs'), this.bus);
-    this.events = new Events(this.bus);
-    this.receiver = new Receiver(this.bus);
-    this.steady = nodes - flapping;
-    this.flapping = flapping;
-    this.dataDir = path.join(this.folder, 'data');
+  constructor(scene, nodes) {
+    Object.assign(this, { scene, processes: scene.processes, names: NAMES });
+    this.targets = makeTargets(nodes);
+    this.allTargets = Object.values(this.targets).flat();
+    this.servers = [...this.targets.flapping, ...this.targets.pairs].flatMap((one) => one.nodes);
+    this.receiver = new Receiver(scene.bus);
+    this.membership = new Membership(this);
+    this.paused = new Set();
+    this.stepsFile = path.join(scene.folder, 'steps');
+    this.gateFile = path.join(scene.folder, 'gate');
   }
 
   async start() {
-    for (const name of ['fettled', 'fettle-soak-target', 'fettle-soak-log-size']) {
-      const file = this.bin(name);
-      if (!fs.existsSync(file)) throw new Error(`${file} is missing: build first`);
-    }
-    this.firstPort = freeBlock(this.steady + this.flapping);
-    [this.hook, this.api, this.front] = [await freePort(), await freePort(), await freePort()];
-    this.nodes = Array.from({ length: this.flapping }, (_, i) => ({
-      name: numbered('flapping', i),
-      port: this.firstPort + this.steady + i,
-    }));
-    this.#startTarget('steady', this.firstPort, this.steady);
-    for (const node of this.nodes) this.#startTarget(node.name, node.port, 1);
-    for (const port of [this.firstPort, ...this.nodes.map((node) => node.port)]) {
-      await untilAnswers(this.bus, `port ${port} answers`, READY_MS, { port, path: '/health' });
-    }
-    const haproxy = haproxyConfig(this.folder, this.front, this.nodes);
-    await startHaproxy(this.processes, haproxy);
-    this.watch = new HaproxyWatch(this.bus, haproxy.watchSocket, haproxy.backend);
-    this.watch.pace(HAPROXY_PACE_MS);
-    await this.watch.open();
+    const { scene } = this;
+    for (const target of this.allTargets) this.startTarget(target);
+    this.haproxy = haproxyConfig(scene.folder, await freePort(), this.servers);
+    await startHaproxy(this.processes, this.haproxy);
+    await this.until('HAProxy answers', () => this.stateOf(this.servers[0].name));
+    await this.#untilTargetsAnswer();
+    this.ear = new CountedSocket(path.join(scene.folder, 'ear.sock'), this.haproxy.socket);
+    await this.ear.listen();
+    this.hook = await freePort();
     await this.receiver.listen(this.hook);
-    await this.#startMember(haproxy);
+    const program = this.#writeProgram();
+    const haproxy = { ...this.haproxy, socket: this.ear.path };
+    this.group = await SmallGroup.make(scene, {
+      spec: specText(this.targets, { haproxy, hook: this.hook, program }),
+      allow: { [STEERS]: [haproxy.socket] },
+      exec: [program],
+    });
+    for (const name of NAMES) this.launch(name);
+    await this.ready();
+    await this.whole();
   }
 
-  async #startMember(haproxy) {
-    const spec = path.join(this.folder, 'spec.yaml');
-    const member = path.join(this.folder, 'fettled.yaml');
-    fs.writeFileSync(spec, this.#spec(haproxy));
-    fs.writeFileSync(
-      member,
-      `spec: [${spec}]
-allow: {haproxy: [${haproxy.socket}]}
-data_dir: ${this.dataDir}
-listen: {api: "127.0.0.1:${this.api}", socket: ${path.join(this.folder, 'fettle.sock')}}
-`,
-    );
-    this.member = this.processes.start('fettled', this.bin('fettled'), ['--config', member]);
-    const where = { port: this.api, path: '/readyz' };
-    await untilAnswers(this.bus, 'fettled is ready', READY_MS, where);
-    this.events.follow('fettled', this.api);
-    const healthy = new Set();
-    let looked = 0;
-    await this.bus.until('every node is healthy', HEALTHY_MS, () => {
-      for (; looked < this.events.all.length; looked += 1) {
-        const { kind, node, value } = this.events.all[looked];
-        if (kind === 'verdict.changed' && value === 'healthy') healthy.add(node);
+  /** The program of a playbook notes each act. The second step lasts while the gate file exists. */
+  #writeProgram() {
+    const program = this.scene.write('step.sh', `#!/bin/sh
+echo "$1" >> ${this.stepsFile}
+while [ "$1" = ${STEPS[1]} ] && [ -e ${this.gateFile} ]; do sleep 0.2; done
+`);
+    fs.chmodSync(program, 0o755);
+    return program;
+  }
+
+  startTarget({ name, nodes }) {
+    const args = ['--first-port', String(nodes[0].port), '--count', String(nodes.length)];
+    this.processes.start(name, path.join(BIN, 'fettle-soak-target'), args);
+  }
+
+  async #untilTargetsAnswer() {
+    for (const { name, nodes } of this.allTargets)
+      await this.until(`${name} answers`, () => request({ port: nodes[0].port, path: '/health' }));
+  }
+
+  /** Lets time pass. Throws if the run cannot go on: a signal, or a process ended by itself. */
+  async pass(ms, over = () => false) {
+    const end = performance.now() + ms;
+    do {
+      await sleep(Math.max(1, Math.min(end - performance.now(), LOOK_AGAIN_MS)));
+      if (this.scene.bus.failure) throw this.scene.bus.failure;
+    } while (performance.now() < end - 1 && !over());
+  }
+
+  /** The first truthy answer of `look`. An error of `look` means "not yet". */
+  async until(what, look) {
+    const end = performance.now() + PATIENCE_MS;
+    let problem = '';
+    while (performance.now() < end) {
+      try {
+        const fact = await look();
+        if (fact) return fact;
+      } catch (error) {
+        problem = ` (${error.message})`;
       }
-      return healthy.size === this.steady + this.flapping;
+      await this.pass(LOOK_AGAIN_MS);
+    }
+    throw new Error(`not within ${PATIENCE_MS / 1000} s: ${what}${problem}`);
+  }
+
+  /** HAProxy's own word on a server. Callers within a short time share one question. */
+  async stateOf(server) {
+    if (!this.table || performance.now() - this.table.at > LOOK_AGAIN_MS) {
+      const answer = haproxyAnswers(this.haproxy.watchSocket, 'show servers state');
+      this.table = { at: performance.now(), states: answer.then(parseServersState) };
+    }
+    return (await this.table.states).get(server);
+  }
+
+  async restartHaproxy() {
+    await this.kill('haproxy');
+    await startHaproxy(this.processes, this.haproxy);
+    this.table = null;
+  }
+
+  socket(name) {
+    return this.group.member(name).socket;
+  }
+
+  ask(name, asked) {
+    return request({ socketPath: this.socket(name), timeoutMs: ANSWER_MS, ...asked });
+  }
+
+  /** The body of a good answer. Asks again until there is one. */
+  async text(name, where, more = {}) {
+    const { body } = await this.until(`${name} answers ${where}`, async () => {
+      const answer = await this.ask(name, { path: where, ...more });
+      if (answer.status >= 300) throw new Error(`${answer.status} ${answer.body}`);
+      return answer;
+    });
+    return body;
+  }
+
+  async json(name, where, more) {
+    return JSON.parse(await this.text(name, where, more));
+  }
+
+  /** The members that neither are paused nor dead. */
+  awake() {
+    const { started } = this.processes;
+    return NAMES.filter((name) => !this.paused.has(name) && !started.get(name).ended);
+  }
+
+  leader() {
+    return this.until('a member that is awake leads', async () => {
+      const { leader } = await this.group.get(this.awake()[0], '/v1/members?consistency=stale');
+      return this.awake().includes(leader) && leader;
     });
   }
 
-  #spec(haproxy) {
-    const node = (name, port) => `      - {name: ${name}, address: "127.0.0.1:${port}"}\n`;
-    // The profile's second probe has no say and looks so rarely that it costs nothing.
-    const probes =
-      '    probes: [{name: live, interval: 1s}, {name: port, interval: 24h, affects: none}]\n';
-    let text = 'version: 1\nservices:\n';
-    for (let i = 0; i < this.steady; i += 1) {
-      if (i % SERVICE_NODES === 0)
-        text += `  - name: steady-${i / SERVICE_NODES}\n${probes}    nodes:\n`;
-      text += node(numbered('steady', i), this.firstPort + i);
+  /** Every member has caught up, and the group counts none as lost. */
+  async ready() {
+    for (const name of NAMES) {
+      await this.until(`${name} is ready`, async () =>
+        (await this.json(name, '/v1/members')).members.every((one) => !one.lost_since),
+      );
     }
-    return `${text}  - name: flapping
-    max_isolated: ${this.flapping}
-    traffic: {kind: haproxy, socket: ${haproxy.socket}, backend: ${haproxy.backend}}
-${probes}    nodes:
-${this.nodes.map(({ name, port }) => node(name, port)).join('')}receivers:
-  - {name: oncall, kind: webhook, url: "http://127.0.0.1:${this.hook}/hook"}
-route: {receiver: oncall}
-`;
   }
 
-  #startTarget(name, port, count) {
-    const args = ['--first-port', String(port), '--count', String(count)];
-    this.processes.start(name, this.bin('fettle-soak-target'), args);
+  /** Every node is healthy and in service, for the group and at HAProxy. */
+  whole() {
+    return this.until('every node is healthy and in service', async () => {
+      const { nodes } = await this.json(STEERS, '/v1/nodes');
+      const odd = nodes.find((one) => one.verdict !== 'healthy' || one.admin !== 'in_service');
+      if (odd) throw new Error(`${odd.name} is ${odd.verdict} and ${odd.admin}`);
+      for (const { name } of this.servers)
+        if ((await this.stateOf(name)) !== 'ready') throw new Error(`HAProxy keeps ${name} out`);
+      return nodes.length > 0;
+    });
   }
 
-  /** kill -9, isolation at HAProxy, return, restoration at HAProxy; rejects if one is missing. */
-  async flap(i) {
-    const node = this.nodes[i % this.nodes.length];
-    const killed = performance.now();
-    await this.processes.kill(node.name).exit;
-    const maint = await this.bus.until(`${node.name} is in maintenance`, ISOLATED_MS, () =>
-      this.watch.changeTo(node.name, 'maint', killed),
-    );
-    await this.bus.pass(Math.max(0, killed + DOWN_FOR_MS - performance.now()));
-    this.#startTarget(node.name, node.port, 1);
-    const returned = performance.now();
-    const ready = await this.bus.until(`${node.name} is ready again`, RESTORED_MS, () =>
-      this.watch.changeTo(node.name, 'ready', maint.at),
-    );
-    return { isolated_ms: maint.at - killed, restored_ms: ready.at - returned };
+  launch(name) {
+    this.group.launch(name);
   }
 
-  /** Requests answered by each steady node so far. */
-  async counts() {
-    return JSON.parse((await request({ port: this.firstPort, path: '/counts' })).body);
+  kill(name) {
+    return this.processes.kill(name).exit;
   }
 
-  /** What was said against nodes that never failed, since `since`. */
-  falseVerdicts(since) {
-    return this.events.all.filter(
-      (event) =>
-        event.arrived >= since &&
-        event.node?.startsWith('steady-') &&
-        (event.kind === 'incident.opened' ||
-          (event.kind === 'verdict.changed' && event.value !== 'healthy')),
-    );
-  }
-
-  /** The newest index of the log that the event stream has told of. */
-  newestIndex() {
-    return Number((this.events.all.at(-1)?.id ?? '0').split('.')[0]);
-  }
-
-  /** Ends the daemon and measures the log that it left: entries, bytes and memory after `index`. */
-  async logAfter(index) {
-    const timer = setTimeout(() => this.bus.fail(new Error('fettled does not end')), ENDED_MS);
-    await this.processes.kill('fettled', 'SIGTERM').exit;
-    clearTimeout(timer);
-    const file = path.join(this.dataDir, 'group.db');
-    return JSON.parse(await runToEnd(this.bin('fettle-soak-log-size'), [file, String(index)]));
-  }
-
-  async end() {
-    this.events.close();
-    this.watch?.close();
-    await this.processes.stopAll();
-    await this.receiver.close();
-    this.endNow();
-  }
-
-  /** The same, for an exit that cannot wait. */
-  endNow() {
-    this.processes.killAllNow();
-    fs.rmSync(this.folder, { recursive: true, force: true });
+  /** Runs `body(resume)` while the members are stopped by SIGSTOP. */
+  async whilePaused(names, body) {
+    for (const name of names) {
+      this.processes.signal(name, 'SIGSTOP');
+      this.paused.add(name);
+    }
+    const resume = () => {
+      for (const name of names)
+        if (this.paused.delete(name)) this.processes.signal(name, 'SIGCONT');
+    };
+    await body(resume).finally(resume);
   }
 }
 

@@ -110,4 +110,4 @@ class EventStream {
   }
 }
 
-module.exports = { Events };
+module.exports = { Events, EventStream };
