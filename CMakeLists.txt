@@ -28,7 +28,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(fettle_options INTERFACE $<$<COMPILE_LANGUAGE:CXX>:SHELL:-Xclang -fno-pch-timestamp>
     -Wno-deprecated-declarations) # the standard library's own, in std::stable_sort
 else()
-  target_compile_options(fettle_options INTERFACE -fpch-preprocess)
+  target_compile_options(fettle_options INTERFACE -fpch-preprocess
+    $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>) # it takes files compiled together for headers
 endif()
 if(FETTLE_WERROR)
   target_compile_options(fettle_options INTERFACE -Werror)
@@ -110,6 +111,14 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   endforeach()
 endif()
 
+# fettle_together(TARGET): its files are compiled many at once, so that the templates which they share
+# are compiled once: a build takes a third of the time. The price: two files of such a target may
+# not use one name for different things. Test files have a namespace each for that.
+option(FETTLE_TOGETHER "Compile the files of a folder together (off for tools that go by file)" ON)
+function(fettle_together target)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ${FETTLE_TOGETHER} UNITY_BUILD_BATCH_SIZE 30)
+endfunction()
+
 # fettle_library(NAME SOURCES a.cc ... LINKS targets ...): one folder, one static library fettle_NAME.
 # A folder without sources (headers only) becomes an interface library.
 function(fettle_library name)
@@ -139,11 +148,12 @@ function(fettle_test name)
   add_executable(${name} ${arg_SOURCES})
   target_link_libraries(${name} PRIVATE fettle_options ${arg_LINKS} GTest::gtest_main)
   target_precompile_headers(${name} REUSE_FROM fettle_test_headers)
+  fettle_together(${name})
   # Run from the sources' root, so that a compiler cache serves every clone.
   target_compile_definitions(${name} PRIVATE FETTLE_SOURCE_DIR=".")
   add_test(NAME ${name} COMMAND ${name} ${arg_ARGS} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set(beyond ${arg_LINKS})
-  list(REMOVE_ITEM beyond fettle_base fettle_core fettle_raft fettle_spec)
+  list(REMOVE_ITEM beyond fettle_base fettle_core fettle_raft fettle_group fettle_spec)
   if(unit IN_LIST arg_LABELS AND NOT beyond)
     list(APPEND arg_LABELS pure)
     add_dependencies(pure_tests ${name})
@@ -151,10 +161,18 @@ function(fettle_test name)
   set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" TIMEOUT ${arg_TIMEOUT})
 endfunction()
 
-foreach(folder lib/base lib/core lib/raft lib/spec lib/io lib/store lib/api
+foreach(folder lib/base lib/core lib/raft lib/group lib/spec lib/io lib/store lib/api
                directors probes actions alerts cli daemon systemd tests)
   add_subdirectory(${folder})
 endforeach()
+foreach(target fettle_core fettle_raft fettle_group fettle_spec fettle_io fettle_api fettle_probes
+               fettle_actions fettle_cli fettle_daemon fettle_core_mutants fettle_raft_mutants
+               fettle_group_mutants fettle_noise fettle-sim core_stories_mutants)
+  fettle_together(${target})
+endforeach()
+# tests/walkthrough puts its own in the place of these.
+set_source_files_properties(lib/spec/kinds.cc probes/registry.cc actions/registry.cc
+  DIRECTORY lib/spec probes actions PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # Nothing is ever installed into /etc: what stands there is the operator's.
 install(TARGETS fettle DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -113,7 +113,7 @@ class Traffic final : public Action {
 
   /// Changes the state; what the director did not confirm may or may not have happened.
   void change(ServerAdmin wanted, const ServerState& found) {
-    context_.directors.await_turn(key_, answer_.if_open([=, this](Shared::Turn turn) {
+    context_.directors.await_turn(key_, place_, answer_.if_open([=, this](Shared::Turn turn) {
       if (answer_.left() <= core::Duration{0}) {  // this host stood still since it began
         return answer(
             {core::TaskState::Refused, "its time was over before it changed anything", {}});

@@ -7,7 +7,7 @@
 namespace fettle::cli {
 namespace {
 
-std::string path_of(const std::string& name) { return "/v1/members/" + url_part(name); }
+std::string member_path(const std::string& name) { return "/v1/members/" + url_part(name); }
 
 Result<std::string> role_of(Client& client, const std::string& name) {
   FETTLE_TRY(const ordered_json answer, client.get("/v1/members"));
@@ -51,14 +51,13 @@ int member_add(const Common& common, const MemberOptions& options) {
 }
 
 int member_remove(const Common& common, const MemberOptions& options) {
-  return tell(
-      common,
-      Client(common.socket, common.server).write("DELETE", path_of(options.name), ordered_json()));
+  return tell(common, Client(common.socket, common.server)
+                          .write("DELETE", member_path(options.name), ordered_json()));
 }
 
 int member_promote(const Common& common, const MemberOptions& options) {
   return tell(common, Client(common.socket, common.server)
-                          .post(path_of(options.name) + "/promote", ordered_json::object()));
+                          .post(member_path(options.name) + "/promote", ordered_json::object()));
 }
 
 int member_transfer(const Common& common, const MemberOptions& options) {

@@ -12,7 +12,7 @@
 namespace fettle::cli {
 namespace {
 
-void line(const std::string& text = "") { std::printf("%s\n", text.c_str()); }
+void print_line(const std::string& text = "") { std::printf("%s\n", text.c_str()); }
 
 /// Words of others: nothing in them is a mark of Markdown's, or HTML.
 std::string plain(const ordered_json& value) {
@@ -40,8 +40,8 @@ std::int64_t ms_of(const ordered_json& time) {
   using std::chrono::year;
   const std::chrono::sys_days date =
       year(part[0]) / month(unsigned(part[1])) / day(unsigned(part[2]));
-  const std::int64_t seconds = part[3] * 3600 + part[4] * 60 + part[5];
-  return (date.time_since_epoch().count() * 86'400 + seconds) * 1000 + part[6];
+  const std::int64_t of_day = part[3] * 3600 + part[4] * 60 + part[5];
+  return (date.time_since_epoch().count() * 86'400 + of_day) * 1000 + part[6];
 }
 
 std::string clock_of(const ordered_json& time) {
@@ -85,8 +85,8 @@ void draw_phases(const ordered_json& incident) {
         << "\" y=\"48\" font-size=\"12\" fill=\"" << phase.colour << "\">" << phase.name
         << "</text>";
   }
-  line(svg.str() + "</svg>");
-  line();
+  print_line(svg.str() + "</svg>");
+  print_line();
 }
 
 /// How many requests came, and in red how many were lost.
@@ -111,56 +111,57 @@ void draw_users(const ordered_json& users) {
   svg << "<text x=\"0\" y=\"116\" font-size=\"12\">" << clock_of(users.front()["at"]).substr(0, 5)
       << "</text><text x=\"660\" y=\"116\" font-size=\"12\">"
       << clock_of(users.back()["at"]).substr(0, 5) << "</text></svg>";
-  line("Requests of its service's users, and in red those that were lost:");
-  line();
-  line(svg.str());
-  line();
+  print_line("Requests of its service's users, and in red those that were lost:");
+  print_line();
+  print_line(svg.str());
+  print_line();
 }
 
 void tell_figures(const ordered_json& one) {
   const ordered_json &fault = one["fault_at"], &lost = one["lost"];
-  line("| | |");
-  line("|---|---|");
-  line("| it began | " + cell(fault) + " |");
-  line("| it was seen | " + after(fault, one["detected_at"]) + " |");
-  line("| it left traffic | " + after(fault, one["isolated_at"]) + " |");
+  print_line("| | |");
+  print_line("|---|---|");
+  print_line("| it began | " + cell(fault) + " |");
+  print_line("| it was seen | " + after(fault, one["detected_at"]) + " |");
+  print_line("| it left traffic | " + after(fault, one["isolated_at"]) + " |");
   const ordered_json& person = one["acknowledged"];
   if (!person.is_null()) {
-    line("| somebody was at it | " + after(fault, person["at"]) + ": " + plain(person["by"]) +
-         " |");
+    print_line("| somebody was at it | " + after(fault, person["at"]) + ": " + plain(person["by"]) +
+               " |");
   }
-  line("| it was over | " +
-       (one["resolved_at"].is_null() ? "not yet" : after(fault, one["resolved_at"])) + " |");
-  line("| users lost | " + cell(lost["failed"]) + " requests that failed, " + cell(lost["cut"]) +
-       " answers that broke off, " + cell(lost["late"]) + " that came late |");
-  line();
+  print_line("| it was over | " +
+             (one["resolved_at"].is_null() ? "not yet" : after(fault, one["resolved_at"])) + " |");
+  print_line("| users lost | " + cell(lost["failed"]) + " requests that failed, " +
+             cell(lost["cut"]) + " answers that broke off, " + cell(lost["late"]) +
+             " that came late |");
+  print_line();
 }
 
 void tell_run(Client& client, const ordered_json& id) {
   const auto run = client.get("/v1/runs/" + cell(id));
   if (!run) return;  // it is kept no longer
-  line("**Run " + cell(id) + ", " + plain((*run)["playbook"]) + "** " + plain((*run)["state"]) +
-       ": " + plain((*run)["reason"]));
-  line();
+  print_line("**Run " + cell(id) + ", " + plain((*run)["playbook"]) + "** " +
+             plain((*run)["state"]) + ": " + plain((*run)["reason"]));
+  print_line();
   for (const ordered_json& step : (*run)["steps"]) {
-    line("- " + clock_of(step["started_at"]) + " " + plain(step["action"]) + " on " +
-         plain(step["node"]) + ": " + plain(step["state"]) +
-         (cell(step["reason"]).empty() ? "" : ", " + plain(step["reason"])));
+    print_line("- " + clock_of(step["started_at"]) + " " + plain(step["action"]) + " on " +
+               plain(step["node"]) + ": " + plain(step["state"]) +
+               (cell(step["reason"]).empty() ? "" : ", " + plain(step["reason"])));
   }
-  line();
+  print_line();
 }
 
 /// Its text may hold fences of its own.
 void tell_evidence(const std::string& name, const std::string& text) {
   std::string fence = "```";
   while (text.find(fence) != std::string::npos) fence += '`';
-  line("### " + plain(name));
-  line();
-  line(fence + "text");
+  print_line("### " + plain(name));
+  print_line();
+  print_line(fence + "text");
   std::istringstream lines(text);
-  for (std::string one; std::getline(lines, one);) line(printable(one));
-  line(fence);
-  line();
+  for (std::string one; std::getline(lines, one);) print_line(printable(one));
+  print_line(fence);
+  print_line();
 }
 
 }  // namespace
@@ -173,33 +174,33 @@ int post_mortem(const Common& common, const std::string& id) {
   const std::string whose = cell(one["node"]).empty()
                                 ? plain(one["service"])
                                 : plain(one["node"]) + " of " + plain(one["service"]);
-  line("# Incident " + cell(one["id"]) + ": " + whose + " was " + plain(one["verdict"]));
-  line();
-  line(plain(one["reason"]));
-  line();
+  print_line("# Incident " + cell(one["id"]) + ": " + whose + " was " + plain(one["verdict"]));
+  print_line();
+  print_line(plain(one["reason"]));
+  print_line();
   tell_figures(one);
   draw_phases(one);
   draw_users(one.value("users", ordered_json::array()));
   const ordered_json lessons = one.value("lessons", ordered_json::array());
-  if (!lessons.empty()) line("## What would have helped\n");
-  for (const ordered_json& lesson : lessons) line("- " + plain(lesson));
-  if (!lessons.empty()) line();
-  line("## What happened\n");
+  if (!lessons.empty()) print_line("## What would have helped\n");
+  for (const ordered_json& lesson : lessons) print_line("- " + plain(lesson));
+  if (!lessons.empty()) print_line();
+  print_line("## What happened\n");
   for (const ordered_json& entry : one["timeline"]) {
-    line("- " + clock_of(entry["at"]) + " **" + plain(entry["what"]) + "** " +
-         plain(entry["reason"]));
+    print_line("- " + clock_of(entry["at"]) + " **" + plain(entry["what"]) + "** " +
+               plain(entry["reason"]));
   }
-  line();
-  if (!one["votes"].empty()) line("## Who saw it\n");
+  print_line();
+  if (!one["votes"].empty()) print_line("## Who saw it\n");
   for (const ordered_json& vote : one["votes"]) {
-    line("- " + plain(vote["observer"]) + ": " + plain(vote["opinion"]) + " (" +
-         plain(vote["outcome"]) + ")");
+    print_line("- " + plain(vote["observer"]) + ": " + plain(vote["opinion"]) + " (" +
+               plain(vote["outcome"]) + ")");
   }
-  if (!one["votes"].empty()) line();
-  if (!one["runs"].empty()) line("## What Fettle did\n");
+  if (!one["votes"].empty()) print_line();
+  if (!one["runs"].empty()) print_line("## What Fettle did\n");
   for (const ordered_json& run : one["runs"]) tell_run(client, run);
   const ordered_json evidence = one.value("evidence", ordered_json::object());
-  if (!evidence.empty()) line("## Evidence\n");
+  if (!evidence.empty()) print_line("## Evidence\n");
   for (const auto& [name, text] : evidence.items()) tell_evidence(name, text.get<std::string>());
   return 0;
 }

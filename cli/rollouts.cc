@@ -10,7 +10,7 @@ namespace fettle::cli {
 namespace {
 
 /// Tells each change on stderr, until it is over or waits for a person.
-int follow(const Common& common, Client& client, const std::string& name) {
+int follow_rollout(const Common& common, Client& client, const std::string& name) {
   constexpr auto kEvery = std::chrono::milliseconds(500);
   std::string told;
   for (;;) {
@@ -44,7 +44,7 @@ int show_rollouts(const Common& common, const RolloutOptions& options) {
   const std::string& name = options.name;
   if (options.follow) {
     if (name.empty()) return say({Code::Invalid, "--follow needs the name of a rollout"});
-    return follow(common, client, name);
+    return follow_rollout(common, client, name);
   }
   if (name.empty()) return show(common, "/v1/rollouts", print_rollouts);
   auto rollout = client.find("rollout", name);
@@ -71,7 +71,7 @@ int steer_rollout(const Common& common, const RolloutOptions& options) {
       "Ctrl-C ends only this command. To follow it again: fettle rollout status %s --follow. "
       "To take it back: fettle rollout abort %s\n",
       options.name.c_str(), options.name.c_str());
-  return follow(common, client, options.name);
+  return follow_rollout(common, client, options.name);
 }
 
 }  // namespace fettle::cli

@@ -25,8 +25,8 @@ std::string percent(const ordered_json& share) {
   return digits + "%";
 }
 
-std::string about(const ordered_json& milliseconds) {
-  return milliseconds.is_null() ? "-" : rough_time(milliseconds.get<double>());
+std::string about(const ordered_json& ms) {
+  return ms.is_null() ? "-" : rough_time(ms.get<double>());
 }
 
 void print_slo(const ordered_json& answer) {

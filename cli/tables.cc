@@ -10,7 +10,7 @@
 namespace fettle::cli {
 namespace {
 
-std::string milliseconds(const ordered_json& value) {
+std::string ms_text(const ordered_json& value) {
   if (!value.is_number_float()) return value.is_null() ? "-" : value.dump() + " ms";
   std::array<char, 32> text{};
   std::snprintf(text.data(), text.size(), "%.2f ms", value.get<double>());
@@ -23,7 +23,7 @@ Table members_table(const ordered_json& members) {
   Table table({"MEMBER", "ROLE", "STATE", "ZONE", "RTT", "VERSION", "ADDRESS"});
   for (const ordered_json& one : members) {
     table.row({cell(one["name"]), cell(one["role"]), coloured(cell(one["state"])),
-               cell(one["zone"]), milliseconds(one["rtt_ms"]), cell(one["version"]),
+               cell(one["zone"]), ms_text(one["rtt_ms"]), cell(one["version"]),
                cell(one["address"])});
   }
   return table;
@@ -133,7 +133,7 @@ void print_members(const ordered_json& answer) {
   members_table(answer["members"]).print();
   line("");
   if (answer["quorum_rtt_ms"].is_number()) {
-    line("a commit waits " + milliseconds(answer["quorum_rtt_ms"]) + " for a majority, as " +
+    line("a commit waits " + ms_text(answer["quorum_rtt_ms"]) + " for a majority, as " +
          cell(answer["leader"]) + " measures it, and for the disk");
   }
   const ordered_json& timing = answer["timing"];
@@ -180,7 +180,7 @@ void print_looks(const ordered_json& node) {
   Table table({"PROBE FROM " + cell(node["seen_from"]), "LATELY", "TOOK", "SAID"});
   for (const ordered_json& probe : node["probes"]) {
     const ordered_json& newest = probe["looks"].back();
-    table.row({cell(probe["probe"]), sparkline(probe["looks"]), milliseconds(newest["took_ms"]),
+    table.row({cell(probe["probe"]), sparkline(probe["looks"]), ms_text(newest["took_ms"]),
                cell(probe["detail"])});
   }
   table.print();
@@ -216,7 +216,7 @@ void print_incidents(const ordered_json& answer) {
     const bool open = one["resolved_at"].is_null();
     table.row({cell(one["id"]), cell(one["service"]) + "/" + cell(one["node"]),
                coloured(cell(one["verdict"])), time_cell(one["detected_at"]),
-               milliseconds(one["mttd_ms"]), milliseconds(one["mttr_ms"]),
+               ms_text(one["mttd_ms"]), ms_text(one["mttr_ms"]),
                !open ? "resolved"
                : one["acknowledged"].is_null()
                    ? "open"
@@ -231,7 +231,7 @@ void print_incident(const ordered_json& incident) {
        cell(incident["node"]) + " " + coloured(cell(incident["verdict"])) + ": " +
        cell(incident["reason"]));
   line("fault " + time_cell(incident["fault_at"]) + ", detected after " +
-       milliseconds(incident["mttd_ms"]) + ", isolated " + time_cell(incident["isolated_at"]) +
+       ms_text(incident["mttd_ms"]) + ", isolated " + time_cell(incident["isolated_at"]) +
        ", resolved " + time_cell(incident["resolved_at"]));
   if (const ordered_json& word = incident["acknowledged"]; !word.is_null()) {
     line(cell(word["by"]) + " is at it since " + time_cell(word["at"]));
@@ -244,7 +244,7 @@ void print_incident(const ordered_json& incident) {
   Table votes({"OBSERVER", "OPINION", "OUTCOME", "AGE"});
   for (const ordered_json& vote : incident["votes"]) {
     votes.row({cell(vote["observer"]), coloured(cell(vote["opinion"])), cell(vote["outcome"]),
-               milliseconds(vote["age_ms"])});
+               ms_text(vote["age_ms"])});
   }
   votes.print();
   line("");

@@ -1,8 +1,8 @@
 // Agent: the group's side of a member without a log: it observes and acts by the word
 // of the voters that it has links to, and keeps nothing of the group but what it needs for that.
 // Which voter it speaks to does not matter to the group: the leader is reached through any. Owns
-// the links and what waits for an answer; decides nothing. Calls from the work loop post to its
-// own.
+// the links and what waits for an answer; group::Agent decides. Calls from the work loop post to
+// its own.
 #pragma once
 
 #include <functional>
@@ -12,10 +12,10 @@
 #include <string>
 #include <vector>
 
-#include "core/orders_in.h"
-#include "core/way_up.h"
 #include "daemon/group_side.h"
+#include "daemon/last_read.h"
 #include "daemon/uplinks.h"
+#include "group/agent.h"
 
 namespace fettle::daemon {
 
@@ -57,7 +57,7 @@ class Agent final : public GroupSide {
   void alert_finished(core::command::AlertFinished) override {}
   void write(core::Command command, std::string key,
              std::function<void(Result<core::ClientAnswer>)> done) override;
-  void read(bool linearizable, std::function<void(Result<api::Snapshot>)> done) override;
+  void read(api::Question question, bool linearizable, api::ReadDone done) override;
   void read_kv(api::KvQuery query, bool linearizable,
                std::function<void(Result<api::KvRead>)> done) override;
   void metrics(std::function<void(Result<api::GroupMetrics>)> done) override;
@@ -80,36 +80,23 @@ class Agent final : public GroupSide {
     StateDone read;
     core::Time deadline;
   };
-  /// What was read last, for when no voter answers.
-  struct Known {
-    api::Snapshot snapshot;
-    core::Time at;
-  };
 
-  void on_up(const std::string& voter);
+  group::AgentEdges edges();
   void on_down(const std::string& voter);
-  Status on_hello(const wire::Hello& hello) const;
-  wire::Hello own_hello() const;
   void tell_facts();
   void on_frame(const std::string& voter, wire::Frame frame);
-  bool is_absurd(const wire::Led& led) const;
-  void take_led(const std::string& voter, wire::Led led);
-  void take_watches(wire::Watches watches);
   void take_forwarded(const wire::Forwarded& frame);
   void take_state(wire::StateRead read);
-  void on_time(core::Time said, core::Time asked);
-  void choose_voter();
   void tell_leader();
-  void send_answers();
   void ask_write(const std::function<wire::Frame(std::uint64_t id)>& make, std::string key,
                  WriteDone done);
   void ask_state(wire::ReadState read, StateDone done);
   void add_pending(std::uint64_t id, Pending pending);
   void give_up(Pending pending);
   void sweep();
-  Result<api::Snapshot> known_snapshot(const wire::StateRead& read);
-  Result<api::Snapshot> last_known() const;
-  void fill_in(api::GroupStatus& status) const;
+  /// On the work loop. `recalled`: no voter answered, and this is what was read last.
+  using Recall = std::function<void(Result<api::Rendered>, bool recalled)>;
+  void ask_or_recall(wire::ReadState read, std::string key, Recall done);
   /// From the work loop: runs `task` on this one's; if that has no room, `done` is told so.
   template <typename T>
   void post(std::function<void()> task, std::function<void(Result<T>)> done) {
@@ -124,20 +111,11 @@ class Agent final : public GroupSide {
   AgentConfig config_;
   GroupEvents events_;
   Uplinks uplinks_;
+  group::Agent agent_;
   io::Timer sweeper_;
-  std::map<std::string, core::Followed> led_;  // by voter with a link: its newest word
-  std::string voter_;                          // what is said goes to it; empty: none has a leader
-  core::Followed told_;                        // the newest that the work loop was told
-  Index applied_;                              // by a voter of this generation
-  core::Time engine_time_;                     // there
-  core::HostClock clock_;
-  core::OrdersIn orders_in_;
-  Index watches_at_;
-  std::vector<core::DirectorWatch> directors_;  // as of then
   std::uint64_t next_id_;
   std::map<std::uint64_t, Pending> pending_;
-  std::map<core::TaskKey, core::TaskResult> unsent_answers_;
-  std::optional<Known> known_;
+  LastRead last_read_;
 };
 
 }  // namespace fettle::daemon

@@ -1,10 +1,7 @@
 // What an agent's clients read, and the orders of people about members: a voter answers. Without
-// one, a read that may be stale gets what was read last, with its age.
-#include <algorithm>
-
-#include "api/kv_routes.h"
-#include "core/codec.h"
-#include "core/engine.h"
+// one, a read that may be stale gets the last answer to the same question, with its age.
+#include "api/questions.h"
+#include "api/reads.h"
 #include "daemon/agent.h"
 
 namespace fettle::daemon {
@@ -12,8 +9,16 @@ namespace {
 
 using Part = wire::ReadState::Part;
 
-std::int64_t in_ms(core::Duration duration) {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
+/// The same for equal questions, whatever this agent has measured meanwhile.
+std::string key_of(const api::Question& asked) {
+  return "view " +
+         api::to_bytes(api::Question{
+             .wants = asked.wants, .path = asked.path, .query = asked.query, .whole = asked.whole});
+}
+
+/// Any other error is the voter's answer to the question, such as "no node named x".
+bool is_unanswered(const Error& error) {
+  return error.code == Code::NotLeader || error.code == Code::Busy;
 }
 
 }  // namespace
@@ -26,64 +31,56 @@ void Agent::catch_up(std::function<void(bool)> done) {
              [done](const Result<bool>&) { done(false); });
 }
 
-void Agent::read(bool linearizable, std::function<void(Result<api::Snapshot>)> done) {
-  const auto answer = [this, linearizable, done](const Result<wire::StateRead>& read) {
-    auto snapshot = read ? known_snapshot(*read) : std::unexpected(read.error());
-    if (!snapshot && !linearizable) snapshot = last_known();
-    to_work([done, snapshot = std::move(snapshot)] { done(snapshot); });
+void Agent::read(api::Question question, bool linearizable, api::ReadDone done) {
+  auto ask = [this, question = std::move(question), linearizable, done]() mutable {
+    for (const std::string& voter : uplinks_.voters_up()) {
+      if (const auto rtt_ms = uplinks_.rtt_ms(voter)) question.rtt_ms[voter] = *rtt_ms;
+    }
+    const auto answer = [question, done, name = self()](Result<api::Rendered> read, bool recalled) {
+      if (recalled) read->bytes = api::as_read_last(question, std::move(read->bytes), name);
+      done(std::move(read));
+    };
+    ask_or_recall({.linearizable = linearizable, .question = api::to_bytes(question)},
+                  key_of(question), answer);
   };
-  post<api::Snapshot>(
-      [this, linearizable, answer] { ask_state({.linearizable = linearizable}, answer); }, done);
-}
-
-/// Checked as any snapshot of the group's is.
-Result<api::Snapshot> Agent::known_snapshot(const wire::StateRead& read) {
-  core::Engine engine;
-  if (!read.bytes.empty()) FETTLE_CHECK(engine.load(read.bytes));
-  api::Snapshot snapshot{std::make_shared<const core::State>(engine.state()), read.status,
-                         read.stale_ms};
-  fill_in(snapshot.group);
-  known_ = Known{snapshot, io::Loop::now()};
-  return snapshot;
-}
-
-Result<api::Snapshot> Agent::last_known() const {
-  if (!known_) {
-    return fail(Code::NotLeader,
-                "no voter is reachable, and this agent has read nothing of the group before");
-  }
-  api::Snapshot snapshot = known_->snapshot;
-  snapshot.stale_ms += in_ms(io::Loop::now() - known_->at);
-  fill_in(snapshot.group);
-  snapshot.group.notes.emplace_back("no voter is reachable: this is what " + self() +
-                                    " has read last");
-  return snapshot;
-}
-
-/// A voter speaks of itself and of its round trips; what is asked for is this agent's view.
-void Agent::fill_in(api::GroupStatus& status) const {
-  status.self = self();
-  for (api::MemberStatus& member : status.members) {
-    member.rtt_ms = uplinks_.rtt_ms(member.name);
-  }
+  post<api::Rendered>(std::move(ask), std::move(done));
 }
 
 void Agent::read_kv(api::KvQuery query, bool linearizable,
                     std::function<void(Result<api::KvRead>)> done) {
-  const auto answer = [this, query, linearizable, done](const Result<wire::StateRead>& read) {
-    auto found = read ? decode<api::KvRead>(read->bytes) : std::unexpected(read.error());
-    if (read && found) found->stale_ms = read->stale_ms;
-    if (!found && !linearizable && known_) {
-      found = api::look_up(known_->snapshot.state->kv, query);
-      found->stale_ms = known_->snapshot.stale_ms + in_ms(io::Loop::now() - known_->at);
+  const wire::ReadState asked{
+      .linearizable = linearizable, .part = Part::Kv, .question = api::to_bytes(query)};
+  const auto answer = [done](const Result<api::Rendered>& read, bool) { done(api::kv_in(read)); };
+  post<api::KvRead>([this, asked, answer] { ask_or_recall(asked, "kv " + asked.question, answer); },
+                    done);
+}
+
+void Agent::ask_or_recall(wire::ReadState read, std::string key, Recall done) {
+  const auto take = [this, stale = !read.linearizable, key = std::move(key),
+                     done = std::move(done)](Result<wire::StateRead> said) {
+    Result<api::Rendered> answer;
+    if (said) {
+      answer = api::Rendered{std::move(said->bytes), said->stale_ms};
+      last_read_.keep(key, *answer, io::Loop::now());
+    } else if (!stale || !is_unanswered(said.error())) {
+      answer = std::unexpected(said.error());
+      if (!is_unanswered(said.error())) last_read_.forget(key);
+    } else if (auto last = last_read_.find(key, io::Loop::now())) {
+      answer = std::move(*last);
+    } else {
+      answer =
+          fail(said.error().code, said.error().what + ", and this agent has not read this before");
     }
-    to_work([done, found = std::move(found)] { done(found); });
+    const bool recalled = !said && answer;
+    to_work([done, recalled, answer = std::move(answer)]() mutable {
+      done(std::move(answer), recalled);
+    });
   };
-  post<api::KvRead>(
-      [this, query, linearizable, answer] {
-        ask_state({.linearizable = linearizable, .part = Part::Kv, .query = query}, answer);
-      },
-      done);
+  // A voter drops the link of an agent whose frame is too large.
+  if (read.question.size() > wire::kAgentFrameBytesMax / 2) {
+    return take(fail(Code::Refused, "the question is too large for an agent's link: ask a voter"));
+  }
+  ask_state(std::move(read), take);
 }
 
 void Agent::snapshot_file(std::function<void(Result<std::string>)> done) {
@@ -119,8 +116,8 @@ void Agent::metrics(std::function<void(Result<api::GroupMetrics>)> done) {
         api::GroupMetrics metrics;
         metrics.cluster = config_.cluster;
         metrics.self = self();
-        metrics.raft.term = told_.term.value;
-        metrics.raft.has_leader = !voter_.empty();
+        metrics.raft.term = agent_.follows().term.value;
+        metrics.raft.has_leader = !agent_.voter().empty();
         for (const std::string& voter : uplinks_.voters_up()) {
           metrics.peers.push_back({voter, true, uplinks_.rtt_ms(voter)});
         }

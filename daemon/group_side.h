@@ -18,7 +18,7 @@
 #include "core/orders_in.h"
 #include "core/sample.h"
 #include "core/task.h"
-#include "daemon/agent_rights.h"
+#include "group/agent_rights.h"
 #include "io/tls.h"
 
 namespace fettle::daemon {
@@ -46,7 +46,7 @@ struct OwnFiles {
   std::optional<core::Spec> spec;       // absent: they name none, or they are wrong
   std::shared_ptr<io::TlsContext> tls;  // for new connections; null: as before
   bool apply = true;                    // if they are the spec; false: a person's command will
-  AgentRights agent_rights{};           // of a voter's file
+  group::AgentRights agent_rights{};    // of a voter's file
 };
 
 class GroupSide {
@@ -71,7 +71,7 @@ class GroupSide {
 
   virtual void write(core::Command command, std::string key,
                      std::function<void(Result<core::ClientAnswer>)> done) = 0;
-  virtual void read(bool linearizable, std::function<void(Result<api::Snapshot>)> done) = 0;
+  virtual void read(api::Question question, bool linearizable, api::ReadDone done) = 0;
   virtual void read_kv(api::KvQuery query, bool linearizable,
                        std::function<void(Result<api::KvRead>)> done) = 0;
   virtual void metrics(std::function<void(Result<api::GroupMetrics>)> done) = 0;

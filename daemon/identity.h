@@ -2,7 +2,7 @@
 // Its hello must agree with that. So nobody can pose as a voter with an agent's stolen certificate.
 #pragma once
 
-#include "daemon/wire.h"
+#include "group/wire.h"
 #include "io/stream.h"
 
 namespace fettle::daemon {

@@ -80,7 +80,7 @@ void Links::drop_where_not(const std::string& peer,
     const auto one = at++;
     const Incoming& in = *one->second;
     if (in.peer != peer || in.agent || in.refused) continue;
-    if (const Status good = right(in.hello); !good) refuse(one->first, good.error().what);
+    if (const Status good = right(in.hello); !good) refuse(one->first, good.error());
   }
   const auto out = out_.find(peer);
   if (out == out_.end() || !out->second->hello) return;
@@ -106,7 +106,7 @@ bool Links::send(const std::string& peer, const wire::Frame& frame) {
 
 void Links::ask_time() {
   for (auto& [name, out] : out_) {
-    if (out->up) out->stream->write(pack(out->pings.next(io::Loop::now())));
+    if (out->up && out->pings.ask()) out->stream->write(pack(out->pings.next(io::Loop::now())));
   }
 }
 
@@ -196,7 +196,11 @@ void Links::reply(Outgoing& out, std::string_view payload) {
   out.heard = io::Loop::now();
   if (const auto* pong = std::get_if<wire::Pong>(&*frame)) {
     if (!out.pings.answered_by(*pong)) return;
-    out.round_trips.add(raft::Instant{io::Loop::now().ns - pong->sent_ns});
+    if (out.heard - out.measured >= kPingEvery / 4) {  // or one busy moment would fill them all
+      out.measured = out.heard;
+      out.round_trips.add(raft::Instant{out.heard.ns - pong->sent_ns});
+    }
+    if (out.pings.owed()) out.stream->write(pack(out.pings.next(io::Loop::now())));
     if (pong->now) events_.on_time(*pong->now, core::Time{pong->sent_ns});
     return;
   }
@@ -328,7 +332,7 @@ bool Links::payload(std::uint64_t id, std::string_view payload) {
   if (in.peer.empty()) {
     strangers_.erase(in.stream->peer_name());
     const Status taken = take_hello(id, *frame);
-    if (!taken) refuse(id, taken.error().what);
+    if (!taken) refuse(id, taken.error());
     return taken.has_value();
   }
   if (const auto* ping = std::get_if<wire::Ping>(&*frame)) {
@@ -379,11 +383,12 @@ Status Links::take_hello(std::uint64_t id, const wire::Frame& frame) {
 }
 
 /// Says why, and closes once that has left.
-void Links::refuse(std::uint64_t id, const std::string& why) {
+void Links::refuse(std::uint64_t id, const Error& why) {
   Incoming& in = *in_.at(id);
-  log::warn("link.refused peer=" + in.stream->peer_name() + ": " + why);
+  log::warn("link.refused peer=" + in.stream->peer_name() + ": " + why.what);
   in.refused = true;
-  in.stream->write(pack(wire::Refused{why, events_.hello().in_group}));
+  in.stream->write(
+      pack(wire::Refused{why.what, events_.hello().in_group, why.code == Code::NotFound}));
   in.stream->finish();
 }
 

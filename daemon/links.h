@@ -16,7 +16,7 @@
 #include "core/members.h"
 #include "core/time_share.h"
 #include "daemon/pings.h"
-#include "daemon/wire.h"
+#include "group/network.h"
 #include "io/frame.h"
 #include "io/listener.h"
 #include "io/resolver.h"
@@ -26,44 +26,10 @@
 
 namespace fettle::daemon {
 
-struct Peer {
-  std::string name;
-  core::Address address;
-};
+using group::LinkEvents;
+using group::Peer;
 
-struct LinkEvents {
-  /// What this member says of itself now; asked for each new connection.
-  std::function<wire::Hello()> hello;
-  /// A peer introduces itself, known so far or not; an error refuses it, and it is told why. What
-  /// is accepted must be one of the peers when this returns (set_peers).
-  std::function<Status(const wire::Hello&)> on_hello;
-  std::function<void(const std::string& peer, wire::Frame frame)> on_frame;
-  std::function<void(const std::string& peer)> on_up;
-  std::function<void(const std::string& peer)> on_down;
-  /// The peer has opened its own connection anew: what it heard of this member before, it may have
-  /// dropped since.
-  std::function<void(const std::string& peer)> on_opened = [](const std::string&) {};
-  /// For who asks: engine time is this at most (core/host_clock.h).
-  std::function<std::optional<core::Time>()> engine_time = [] {
-    return std::optional<core::Time>();
-  };
-  /// What a peer answered to that, `asked` at this host's time.
-  std::function<void(core::Time said, core::Time asked)> on_time = [](core::Time, core::Time) {};
-  /// The peer's process is dead: its connection was cut, and right afterwards nobody listened
-  /// there.
-  std::function<void(const std::string& peer)> on_dead;
-  /// The peer could not be reached, or its connection ended before its link was up.
-  std::function<void(const std::string& peer)> on_failed;
-  /// The peer refuses this member, and says why.
-  std::function<void(const std::string& peer, const wire::Refused& refusal)> on_refused;
-  /// An agent, named as in its certificate, introduces itself; an error refuses it.
-  std::function<Status(const wire::Hello&)> on_agent_hello;
-  std::function<void(const wire::Hello&)> on_agent_up;
-  std::function<void(const std::string& agent)> on_agent_down;
-  std::function<void(const std::string& agent, wire::Frame frame)> on_agent_frame;
-};
-
-class Links {
+class Links final : public group::Network {
  public:
   static constexpr core::Duration kReconnectMin = std::chrono::milliseconds(50);
   static constexpr core::Duration kReconnectMax = std::chrono::seconds(2);
@@ -94,41 +60,30 @@ class Links {
 
   /// Without peers: set_peers() names them.
   Links(io::Loop& loop, std::shared_ptr<io::TlsContext> tls, LinkEvents events);
-  ~Links();
+  ~Links() override;
   Links(const Links&) = delete;
   Links& operator=(const Links&) = delete;
 
   Status listen(const io::SockAddress& at);
   void connect_all();
-  /// Who this member has links to, from now on: new ones are dialled, others are dropped, silently.
-  void set_peers(const std::vector<Peer>& peers);
-
-  /// Ends the links with the peer, both ways, where its hello is not `right` any more.
-  void drop_where_not(const std::string& peer,
-                      const std::function<Status(const wire::Hello&)>& right);
-
-  /// Queues a frame; false if the link is not up (nothing is kept).
-  bool send(const std::string& peer, const wire::Frame& frame);
-  bool up(const std::string& peer) const;
-  /// LinkEvents::on_time follows from each peer with a link that is up.
-  void ask_time();
-  /// The typical round trip to the peer, also while its link is down; nullopt: not known yet.
-  std::optional<raft::Instant> round_trip(const std::string& peer) const;
-  /// Bytes that wait to leave on the link to the peer.
-  std::size_t backlog(const std::string& peer) const;
-  /// As send(), on the connection that the agent opened.
-  bool send_to_agent(const std::string& agent, const wire::Frame& frame);
   bool has_agent(const std::string& agent) const { return agents_.contains(agent); }
-  std::vector<std::string> agents() const;
-  void drop_agent(const std::string& agent, const std::string& why);
   /// Handshakes that ended well since the start, with agents.
   std::uint64_t agent_handshakes() const { return agent_handshakes_; }
   /// For new connections; those that are open keep their own.
   void use(std::shared_ptr<io::TlsContext> tls) { tls_ = std::move(tls); }
-  /// The peer introduces itself anew, on the link that it has.
-  void renew(const std::string& peer, const wire::Hello& hello);
-  /// What the peer said in its newest hello.
-  const wire::Hello* hello(const std::string& peer) const;
+
+  void set_peers(const std::vector<Peer>& peers) override;
+  void drop_where_not(const std::string& peer, const Check& right) override;
+  bool send(const std::string& peer, const wire::Frame& frame) override;
+  bool up(const std::string& peer) const override;
+  const wire::Hello* hello(const std::string& peer) const override;
+  void renew(const std::string& peer, const wire::Hello& hello) override;
+  void ask_time() override;
+  std::optional<raft::Instant> round_trip(const std::string& peer) const override;
+  std::size_t backlog(const std::string& peer) const override;
+  bool send_to_agent(const std::string& agent, const wire::Frame& frame) override;
+  std::vector<std::string> agents() const override;
+  void drop_agent(const std::string& agent, const std::string& why) override;
 
  private:
   struct Outgoing {
@@ -143,6 +98,7 @@ class Links {
     core::Time heard;
     Pings pings;
     raft::RoundTrips round_trips;
+    core::Time measured;  // the newest of them
     std::optional<wire::Hello> hello;
     explicit Outgoing(io::Loop& loop);
   };
@@ -174,7 +130,7 @@ class Links {
   void heard(std::uint64_t id, std::string_view bytes);
   bool payload(std::uint64_t id, std::string_view payload);
   Status take_hello(std::uint64_t id, const wire::Frame& frame);
-  void refuse(std::uint64_t id, const std::string& why);
+  void refuse(std::uint64_t id, const Error& why);
   void drop(std::uint64_t id);
   void beat();
   std::string pack(const wire::Frame& frame) const;

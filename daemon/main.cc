@@ -97,6 +97,11 @@ int main(int argc, char** argv) {
          "with --recover-alone: nobody holds a lease of the old group any more, so new ones are "
          "granted at once")
       ->needs(alone);
+  app.add_option("--after-generation", recovery.after_generation,
+                 "with --recover-alone: the generation of the lost group, if it was recovered "
+                 "before and the copy is older than that")
+      ->check(CLI::Range(1, 1000))
+      ->needs(alone);
   app.set_version_flag("--version", std::string("fettled " FETTLE_VERSION));
   try {
     app.parse(argc, argv);

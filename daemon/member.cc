@@ -7,8 +7,8 @@
 #include <filesystem>
 
 #include "base/text.h"
-#include "daemon/loaded_log.h"
 #include "daemon/log.h"
+#include "group/loaded_log.h"
 #include "io/service.h"
 
 namespace fettle::daemon {
@@ -78,13 +78,14 @@ AgentConfig agent_config(const MemberFiles& files, const std::string& incarnatio
   return config;
 }
 
-GroupConfig group_config(const MemberFiles& files, const std::string& incarnation,
-                         std::uint64_t seed) {
+group::Config group_config(const MemberFiles& files, const std::string& incarnation,
+                           std::uint64_t seed) {
   const spec::MemberFile& file = files.member;
-  GroupConfig config;
+  group::Config config;
   config.facts = facts_of(files, incarnation);
   config.cluster = file.cluster;
   config.address = own_address(file);
+  config.alone = files.tls == nullptr || config.address.port == 0;
   for (const spec::MemberAddress& one : file.members) {
     config.members.push_back({one.name, one.address});
   }
@@ -93,7 +94,7 @@ GroupConfig group_config(const MemberFiles& files, const std::string& incarnatio
   }
   config.spec = files.spec;
   config.files_are_spec = file.files_are_spec();
-  config.agent_rights = AgentRights(file.agents_may_write);
+  config.agent_rights = group::AgentRights(file.agents_may_write);
   config.seed = seed;
   return config;
 }
@@ -142,7 +143,7 @@ Status Member::open_incarnation() {
 /// With a revision in its log a member starts with wrong spec files too: they are said, and nothing
 /// of them is applied.
 Status Member::open_voter(MemberFiles& files, std::uint64_t seed) {
-  if (!files.spec_errors.empty() && !holds_spec(loaded_group_)) {
+  if (!files.spec_errors.empty() && !group::holds_spec(loaded_group_)) {
     return fail(Code::Invalid, joined(files.spec_errors, "\n"));
   }
   for (const std::string& wrong : files.spec_errors) log::error("spec: " + wrong);
@@ -155,9 +156,9 @@ Status Member::open_voter(MemberFiles& files, std::uint64_t seed) {
                                      " is a name; an address of this host is expected");
     }
   }
-  auto group = std::make_unique<Group>(group_loop_, work_loop_, *disk_, *group_store_,
-                                       group_config(files, incarnation_, seed),
-                                       std::move(loaded_group_), files.tls, work_->events());
+  auto group = std::make_unique<Group>(
+      group_loop_, work_loop_, *disk_, *group_store_, group_config(files, incarnation_, seed),
+      std::exchange(loaded_group_, {}), files.tls, work_->events());
   Group& opened = *group;
   group_ = std::move(group);
   FETTLE_CHECK(work_->start(opened, api_config(file)));
@@ -319,7 +320,7 @@ void Member::use(const MemberFiles& files, alerts::Secrets secrets, bool apply) 
   own.facts.role = file_.role;
   problem_ = own.facts.problem;
   own.apply = apply;
-  own.agent_rights = AgentRights(files.member.agents_may_write);
+  own.agent_rights = group::AgentRights(files.member.agents_may_write);
   group_->take_files(std::move(own));
   log::info("files.reloaded: zone, log level, allow-list, secrets and certificates" +
             std::string(file_.files_are_spec() && files.spec ? ", and the spec" : ""));

@@ -4,8 +4,7 @@
 
 namespace fettle::daemon {
 
-void Group::count(Index index, const core::LogEntry& entry, const core::Applied& applied) {
-  if (index <= told_before_) return;
+void Group::count(const core::LogEntry& entry, const core::Applied& applied) {
   if (const auto* heard = std::get_if<core::command::Heard>(&entry.command)) {
     for (const auto& answer : heard->answers) counts_.count(answer.result);
   }
@@ -16,37 +15,39 @@ void Group::count(Index index, const core::LogEntry& entry, const core::Applied&
 }
 
 void Group::metrics(std::function<void(Result<api::GroupMetrics>)> done) {
-  ask<api::GroupMetrics>([this, done] { to_work([done, numbers = gather()] { done(numbers); }); },
-                         done);
+  const auto answer = [this, done] { to_work([done, numbers = gather()] { done(numbers); }); };
+  if (loop_.post(answer)) return;
+  work_.post([done] { done(fail(Code::Busy, "this member is overloaded")); });
 }
 
 api::GroupMetrics Group::gather() const {
-  const raft::Raft& raft = driver_->raft();
+  const raft::Raft& raft = voter_.raft();
   api::GroupMetrics metrics;
-  metrics.cluster = config_.cluster;
+  metrics.cluster = voter_.config().cluster;
   metrics.self = self();
   metrics.state = api::state_metrics(engine_.state());
   metrics.events = counts_;
   const bool leader = raft.role() == raft::Role::Leader;
-  metrics.raft = {.term = raft.term().value,
-                  .is_leader = leader,
-                  .has_leader = !raft.leader().empty(),
-                  .leader_silence = leader ? core::Duration{0} : io::Loop::now() - leader_heard_,
-                  .leader_changes = leader_changes_,
-                  .commit_index = raft.commit_index().value,
-                  .applied_index = driver_->applied().value,
-                  .log_entries = raft.log().last_index().value - raft.log().base().value,
-                  .pending_writes = proposing_.size() + writes_.size() + forwards_.size(),
-                  .pending_reads = reads_.size(),
-                  .persist = driver_->persist_times(),
-                  .apply = apply_times_};
-  for (const Peer& member : config_.members) {
+  metrics.raft = {
+      .term = raft.term().value,
+      .is_leader = leader,
+      .has_leader = !raft.leader().empty(),
+      .leader_silence = leader ? core::Duration{0} : io::Loop::now() - voter_.leader_heard(),
+      .leader_changes = voter_.leader_changes(),
+      .commit_index = raft.commit_index().value,
+      .applied_index = voter_.applied().value,
+      .log_entries = raft.log().last_index().value - raft.log().base().value,
+      .pending_writes = voter_.callers().writes(),
+      .pending_reads = voter_.callers().reads(),
+      .persist = writer_.persist_times(),
+      .apply = apply_times_};
+  for (const Peer& member : voter_.config().members) {
     if (member.name == self()) continue;
     metrics.peers.push_back({member.name, links_->up(member.name), rtt_ms(member.name)});
   }
-  metrics.agent_links = relay_.agents().size();
+  metrics.agent_links = links_ == nullptr ? 0 : links_->agents().size();
   metrics.handshakes = links_ == nullptr ? 0 : links_->agent_handshakes();
-  metrics.relays_dropped = dropped_relays_;
+  metrics.relays_dropped = voter_.dropped_relays();
   metrics.loop = api::loop_metrics(loop_);
   return metrics;
 }

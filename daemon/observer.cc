@@ -25,7 +25,9 @@ Observer::Observer(io::Loop& loop, std::uint64_t starts, Report report, Probed p
 void Observer::watch(const std::vector<core::Watch>& watches) {
   judge_.watch(watches);
   std::set<core::RecentLooks::Key> probes;
+  watched_.clear();
   for (const core::Watch& watch : watches) {
+    watched_.push_back(watch.node);
     for (const core::ProbeSpec& probe : watch.probes) probes.emplace(watch.node, probe.name);
   }
   recent_.keep(probes);

@@ -36,6 +36,7 @@ class Observer {
   /// For a new leader.
   void tell_all();
   const core::LookCounts& counts() const { return scheduler_.counts(); }
+  const std::vector<std::string>& watched() const { return watched_; }
   /// Its newest looks at the node, for people.
   std::vector<core::ProbeLooks> looks(const std::string& node) const { return recent_.at(node); }
 
@@ -48,6 +49,7 @@ class Observer {
   Report report_;
   Probed probed_;
   core::Judge judge_;
+  std::vector<std::string> watched_;  // nodes
   core::RecentLooks recent_;
   io::Resolver resolver_;
   probes::Scheduler scheduler_;

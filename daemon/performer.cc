@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "daemon/log.h"
-#include "daemon/raft_driver.h"
+#include "daemon/log_writer.h"
 
 namespace fettle::daemon {
 
@@ -45,10 +45,9 @@ void Performer::perform(core::OrdersIn::Order order, core::HostClock clock) {
                      ": this host does not know yet how late it is");
   }
   clock_ = clock;
+  const core::Fence fence = order.task.fence;
   feed(executor::Perform{std::move(order.task), order.sent});
-  if (written_ < kPruneEvery) return;
-  written_ = 0;
-  feed(executor::Prune{order.finished_below});
+  if (executor_.wants_prune(fence)) feed(executor::Prune{order.finished_below});
 }
 
 void Performer::cancel(core::TaskKey key, core::Fence fence, std::string reason) {
@@ -76,7 +75,6 @@ void Performer::feed(executor::Event event) {
 }
 
 void Performer::carry_out(executor::Journal& effect) {
-  ++written_;
   unsaved_.push_back(std::move(effect));
   if (!saving_) save();
 }
@@ -166,7 +164,9 @@ core::Time Performer::engine_time() const {
 void Performer::arm() {
   const core::Time due = executor_.deadline();
   if (due == core::kNever) return timer_.stop();
-  timer_.start(due - engine_time(), [this] { feed(executor::Tick{}); });
+  // Timers stand still while the host sleeps, and deadlines do not.
+  constexpr core::Duration kLookEvery = std::chrono::milliseconds(250);
+  timer_.start(std::min(due - engine_time(), kLookEvery), [this] { feed(executor::Tick{}); });
 }
 
 }  // namespace fettle::daemon

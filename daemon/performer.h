@@ -20,8 +20,6 @@ namespace fettle::daemon {
 
 class Performer {
  public:
-  /// Journal writes between two prunings.
-  static constexpr std::size_t kPruneEvery = 256;
   /// A key is closed with this result, durably: the leader may commit it.
   using Answered = std::function<void(core::TaskKey, core::TaskResult)>;
 
@@ -66,7 +64,6 @@ class Performer {
   std::map<core::TaskKey, std::unique_ptr<actions::Action>> acting_;
   std::vector<core::executor::Journal> unsaved_;
   bool saving_ = false;
-  std::size_t written_ = 0;  // since the last pruning
   std::deque<core::executor::Event> waiting_;
   bool stepping_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

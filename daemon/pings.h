@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <deque>
 
-#include "daemon/wire.h"
+#include "group/wire.h"
 
 namespace fettle::daemon {
 
@@ -16,7 +16,16 @@ class Pings {
   /// More than a connection may stay silent for.
   static constexpr std::size_t kOpenMax = 16;
 
+  /// Somebody needs the time. False: a ping is open, and the next one is owed() when its answer has
+  /// come. So a thousand orders at once cost two pings.
+  bool ask() {
+    owed_ = true;
+    return sent_.empty();
+  }
+  bool owed() const { return owed_; }
+
   wire::Ping next(core::Time now) {
+    owed_ = false;
     sent_.push_back(now.ns);
     if (sent_.size() > kOpenMax) sent_.pop_front();
     return {now.ns};
@@ -31,6 +40,7 @@ class Pings {
 
  private:
   std::deque<std::int64_t> sent_;
+  bool owed_ = false;
 };
 
 }  // namespace fettle::daemon

@@ -5,33 +5,13 @@
 #include "base/bytes.h"
 #include "core/engine.h"
 #include "core/snapshot_file.h"
+#include "group/loaded_log.h"
 #include "io/files.h"
 #include "store/group_store.h"
 #include "store/host_store.h"
 
 namespace fettle::daemon {
 namespace {
-
-/// The state as of the newest entry that this host holds, committed or not: there is nobody left to
-/// ask which of them were.
-Status replay(core::Engine& engine, const store::LoadedGroup& loaded) {
-  const raft::Snapshot& snapshot = *loaded.snapshot;
-  if (!snapshot.data.empty()) FETTLE_CHECK(engine.load(snapshot.data));
-  for (const raft::Entry& entry : loaded.entries) {
-    if (entry.index <= engine.state().applied || entry.index <= snapshot.meta.index) continue;
-    if (entry.kind == raft::EntryKind::Command) {
-      FETTLE_TRY(const core::LogEntry command, core::decode_entry(entry.data));
-      // There is nobody left whose state this one could differ from.
-      if (std::holds_alternative<core::command::StateHash>(command.command)) continue;
-      const core::Applied applied = engine.apply(entry.index, command);
-      if (applied.halt) return fail(Code::Refused, *applied.halt);
-    } else if (entry.kind == raft::EntryKind::Configuration) {
-      FETTLE_TRY(const auto configuration, decode<raft::Configuration>(entry.data));
-      engine.configure(entry.index, raft::servers_of(configuration));
-    }
-  }
-  return {};
-}
 
 Status take_file(core::Engine& engine, const std::string& path, const std::string& cluster) {
   FETTLE_TRY(const std::string bytes, io::read_file(path, raft::kSnapshotBytesMax));
@@ -63,9 +43,7 @@ Result<std::string> recover_alone(const MemberFiles& files, const RecoveryOrder&
     if (loaded.snapshot == nullptr) {
       return fail(Code::Refused, file.data_dir + " holds nothing of a group: nothing is changed");
     }
-    FETTLE_CHECK(replay(engine, loaded));
-    last = loaded.entries.empty() ? loaded.snapshot->meta.index : loaded.entries.back().index;
-    last = std::max(last, loaded.snapshot->meta.index);
+    FETTLE_TRY(last, group::replay(engine, loaded));
   } else {
     if (loaded.snapshot != nullptr) {
       return fail(Code::Refused, file.data_dir +
@@ -78,18 +56,12 @@ Result<std::string> recover_alone(const MemberFiles& files, const RecoveryOrder&
   const Term term = next(loaded.hard.term);
   // An older state may be restored on a host that has acted for a later generation: it would refuse
   // the orders of any but a newer one, and know the keys of its runs.
-  const Index index = engine.keep_only(
-      last,
-      {.survivor = file.name, .generation_seen = host.generation, .no_holders = order.no_holders});
-  auto snapshot = std::make_shared<raft::Snapshot>();
-  const core::Address address = own_address(file);
-  snapshot->meta = {.index = index,
-                    .term = term,
-                    .configuration = {{{.id = file.name, .info = to_string(address)}}},
-                    .configuration_index = index};
-  snapshot->data = engine.save();
-  FETTLE_CHECK(store->save({raft::Persist{
-      .hard = raft::HardState{term, ""}, .snapshot = snapshot, .compact_to = index}}));
+  const core::Survival said{.survivor = file.name,
+                            .generation_seen = std::max(host.generation, order.after_generation),
+                            .no_holders = order.no_holders,
+                            .from_copy = !order.snapshot_file.empty(),
+                            .wall = io::Loop::wall_now()};
+  FETTLE_CHECK(store->save({group::go_on_alone(engine, last, term, said, own_address(file))}));
   const core::State& state = engine.state();
   const std::string leases =
       order.no_holders
@@ -98,9 +70,12 @@ Result<std::string> recover_alone(const MemberFiles& files, const RecoveryOrder&
                 ", since somebody may still hold one. If surely nobody does: before "
                 "you start it, do this again without --from and with --no-holders.";
   return file.name + " is the group '" + file.cluster + "' alone, as generation " +
-         std::to_string(state.generation) + " from entry " + std::to_string(index.value) +
+         std::to_string(state.generation) + " from entry " + std::to_string(state.applied.value) +
          ", with spec revision " + std::to_string(state.revision) +
          ". All numbers go on far above this copy, so that none repeats." + leases +
+
+         " If the lost group had reached this generation already, do this again with "
+         "--after-generation and its number."
          "\nStart it, then add others with empty data directories (fettle member add). Members of "
          "the generation before are not heard any more: wipe their data directories first.";
 }

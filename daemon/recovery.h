@@ -15,6 +15,7 @@ struct RecoveryOrder {
   std::string cluster;        // must be the member file's, so that nobody recovers the wrong one
   std::string snapshot_file;  // take this state instead of the data directory's; empty: do not
   bool no_holders = false;    // nobody holds a lease of the lost group any more
+  std::uint64_t after_generation = 0;  // that the lost group had reached, if a person says so
 };
 
 /// Answers what it did, as sentences. Refused, Invalid or Conflict: nothing changed.

@@ -76,7 +76,13 @@ bool Uplinks::up(const std::string& voter) const { return find(voter) != nullptr
 
 void Uplinks::ask_time() {
   for (auto& link : links_) {
-    if (link->up) link->stream->write(pack(link->pings.next(io::Loop::now())));
+    if (link->up && link->pings.ask()) link->stream->write(pack(link->pings.next(io::Loop::now())));
+  }
+}
+
+void Uplinks::give_up(const std::string& voter, const std::string& why) {
+  for (auto& link : links_) {
+    if (link->up && link->voter == voter) lost(*link, why);
   }
 }
 
@@ -140,28 +146,30 @@ void Uplinks::open(Link& link) {
 void Uplinks::dial(Link& link, const io::SockAddress& address) {
   link.reader = io::FrameReader(wire::kVersion, wire::kFrameBytesMax);
   link.pings = {};
-  link.stream->connect_tcp(address,
-                           {.on_open =
-                                [this, &link] {
-                                  ++handshakes_;
-                                  link.stream->write(pack(events_.hello()));
-                                },
-                            .on_data =
-                                [this, &link](std::string_view bytes) {
-                                  const io::Stream* read_from = link.stream.get();
-                                  const Status read =
-                                      link.reader.feed(bytes, [&](std::string_view payload) {
-                                        heard(link, payload);
-                                        return link.stream.get() == read_from;
-                                      });
-                                  if (!read) lost(link, read.error().what);
-                                },
-                            .on_end =
-                                [this, &link](io::End end, const std::string& text) {
-                                  lost(link, std::string(to_string(end)) + ": " + text);
-                                },
-                            .on_client_hello = {}},
-                           kOpenTimeout, tls_, link.voter, wire::kAgentProtocol);
+  link.stream->connect_tcp(
+      address,
+      {.on_open =
+           [this, &link] {
+             ++handshakes_;
+             link.timer.start(kSilenceMax,
+                              [this, &link] { lost(link, "it does not introduce itself"); });
+             link.stream->write(pack(events_.hello()));
+           },
+       .on_data =
+           [this, &link](std::string_view bytes) {
+             const io::Stream* read_from = link.stream.get();
+             const Status read = link.reader.feed(bytes, [&](std::string_view payload) {
+               heard(link, payload);
+               return link.stream.get() == read_from;
+             });
+             if (!read) lost(link, read.error().what);
+           },
+       .on_end =
+           [this, &link](io::End end, const std::string& text) {
+             lost(link, std::string(to_string(end)) + ": " + text);
+           },
+       .on_client_hello = {}},
+      kOpenTimeout, tls_, link.voter, wire::kAgentProtocol);
 }
 
 void Uplinks::heard(Link& link, std::string_view payload) {
@@ -171,6 +179,7 @@ void Uplinks::heard(Link& link, std::string_view payload) {
   if (const auto* pong = std::get_if<wire::Pong>(&*frame)) {
     if (!link.pings.answered_by(*pong)) return;
     link.rtt_ms = static_cast<double>(link.heard.ns - pong->sent_ns) / 1e6;
+    if (link.pings.owed()) link.stream->write(pack(link.pings.next(io::Loop::now())));
     if (pong->now) events_.on_time(*pong->now, core::Time{pong->sent_ns});
   } else if (const auto* refusal = std::get_if<wire::Refused>(&*frame)) {
     log::warn("link.refused_by peer=" + link.voter + ": " + refusal->why);

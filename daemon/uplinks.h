@@ -15,7 +15,7 @@
 
 #include "base/rng.h"
 #include "daemon/pings.h"
-#include "daemon/wire.h"
+#include "group/wire.h"
 #include "io/frame.h"
 #include "io/resolver.h"
 #include "io/stream.h"
@@ -60,6 +60,9 @@ class Uplinks {
 
   /// Who the voters are, from now on; links to others are given up. The first call starts it.
   void set_voters(std::vector<wire::Voter> voters);
+
+  /// Another voter is tried in its place.
+  void give_up(const std::string& voter, const std::string& why);
 
   /// For new connections; those that are open keep their own.
   void use(std::shared_ptr<io::TlsContext> tls) { tls_ = std::move(tls); }

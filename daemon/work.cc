@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/questions.h"
 #include "api/views.h"
 #include "base/check.h"
 #include "core/at_hand.h"
@@ -46,9 +47,10 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
       at_hand_(
           loop, parser, sender_,
           [this](std::function<void(const core::NeededThings&)> done) {
-            group_->read(false, [this, done = std::move(done)](const Result<api::Snapshot>& read) {
-              if (read) done(core::needed_at(*read->state, config_.self));
-            });
+            group_->read({.wants = api::Question::Wants::Needs}, false,
+                         [done = std::move(done)](const Result<api::Rendered>& read) {
+                           if (const auto needs = api::needs_in(read)) done(*needs);
+                         });
           },
           [this](AtHand::Lacks lacks) {
             lacks_ = std::move(lacks);
@@ -161,8 +163,8 @@ void Work::get_ready() {
   });
 }
 
-void Work::read(bool linearizable, std::function<void(Result<api::Snapshot>)> done) {
-  group_->read(linearizable, std::move(done));
+void Work::read(api::Question question, bool linearizable, api::ReadDone done) {
+  group_->read(std::move(question), linearizable, std::move(done));
 }
 
 void Work::read_kv(api::KvQuery query, bool linearizable,
@@ -191,12 +193,14 @@ void Work::transfer(std::string to, std::function<void(Result<std::string>)> don
 
 void Work::test_receiver(std::string receiver, std::string who,
                          std::function<void(Result<std::string>)> done) {
-  group_->read(false, [this, receiver = std::move(receiver), who = std::move(who),
-                       done = std::move(done)](const Result<api::Snapshot>& read) {
-    if (!read) return done(std::unexpected(read.error()));
-    const core::State& state = *read->state;
-    const auto spec = std::ranges::find(state.spec.receivers, receiver, &core::ReceiverSpec::name);
-    if (spec == state.spec.receivers.end()) {
+  auto send = [this, receiver = std::move(receiver), who = std::move(who),
+               done = std::move(done)](const Result<api::Rendered>& read) {
+    const auto applied = api::spec_in(read);
+    if (!applied) return done(std::unexpected(applied.error()));
+    const core::State state{.cluster = applied->cluster};
+    const auto& receivers = applied->spec.receivers;
+    const auto spec = std::ranges::find(receivers, receiver, &core::ReceiverSpec::name);
+    if (spec == receivers.end()) {
       return done(fail(Code::NotFound, "the spec has no receiver named " + receiver));
     }
     const core::Time began = io::Loop::now();
@@ -214,7 +218,8 @@ void Work::test_receiver(std::string receiver, std::string who,
           }
           done(fail(Code::Io, receiver + " did not take it: " + receipt.reason));
         });
-  });
+  };
+  group_->read({.wants = api::Question::Wants::Spec}, false, std::move(send));
 }
 
 void Work::snapshot_file(std::function<void(Result<std::string>)> done) {

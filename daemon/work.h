@@ -46,7 +46,7 @@ class Work final : public api::Backend {
   /// After both loops stopped; turns the work loop.
   void close();
 
-  void read(bool linearizable, std::function<void(Result<api::Snapshot>)> done) override;
+  void read(api::Question question, bool linearizable, api::ReadDone done) override;
   void read_kv(api::KvQuery query, bool linearizable,
                std::function<void(Result<api::KvRead>)> done) override;
   void write(core::Command command, std::string key,
@@ -60,6 +60,7 @@ class Work final : public api::Backend {
                      std::function<void(Result<std::string>)> done) override;
   void snapshot_file(std::function<void(Result<std::string>)> done) override;
   void metrics(std::function<void(Result<api::Metrics>)> done) override;
+  std::vector<std::string> watched() const override { return observer_.watched(); }
   std::vector<core::ProbeLooks> looks(const std::string& node) const override {
     return observer_.looks(node);
   }

@@ -9,15 +9,15 @@ void SharedDirectors::look(const Key& key, core::Duration within, Seen seen) {
   go_on(key);
 }
 
-void SharedDirectors::await_turn(const Key& key, Begin begin) {
-  places_[key].to_change.push_back(std::move(begin));
-  go_on(key);
+void SharedDirectors::await_turn(const Key& key, const std::string& socket, Begin begin) {
+  ++places_[key].changes;
+  lines_[socket].waiting.emplace_back(key, std::move(begin));
+  begin_change(socket);
 }
 
 void SharedDirectors::go_on(const Key& key) {
   Place& place = places_.at(key);
-  while (place.changing < kChangesAtOnce && !place.to_change.empty()) begin_change(key, place);
-  if (place.changing > 0 || place.looking) return;
+  if (place.changes > 0 || place.looking) return;
   place.next.empty() ? void(places_.erase(key)) : begin_look(key, place);
 }
 
@@ -48,16 +48,22 @@ void SharedDirectors::seen(const Key& key, const Result<Survey>& survey) {
   go_on(key);
 }
 
-void SharedDirectors::begin_change(const Key& key, Place& place) {
-  ++place.changing;
-  const std::weak_ptr alive(alive_);
-  const Turn turn(nullptr, [this, key, alive](void*) {
+/// The first one that waits, if there is room.
+void SharedDirectors::begin_change(const std::string& socket) {
+  Line& line = lines_.at(socket);
+  if (line.waiting.empty() && line.changing == 0) return void(lines_.erase(socket));
+  if (line.waiting.empty() || line.changing >= kChangesAtOnce) return;
+  ++line.changing;
+  auto first = std::move(line.waiting.front());
+  line.waiting.pop_front();
+  const Turn turn(nullptr, [this, socket, key = first.first, alive = std::weak_ptr(alive_)](void*) {
     if (alive.expired()) return;
-    --places_.at(key).changing;
+    --lines_.at(socket).changing;
+    --places_.at(key).changes;
+    begin_change(socket);
     go_on(key);
   });
-  context_.loop.post_always([turn, begin = std::move(place.to_change.front())] { begin(turn); });
-  place.to_change.pop_front();
+  context_.loop.post_always([turn, begin = std::move(first.second)] { begin(turn); });
 }
 
 }  // namespace fettle::directors

@@ -35,7 +35,8 @@ class SharedDirectors {
   /// may come later than `within`.
   void look(const Key& key, core::Duration within, Seen seen);
   /// `begin` is called once, on the loop, never from within: it may change the director now.
-  void await_turn(const Key& key, Begin begin);
+  /// All services at one `socket` wait in one line.
+  void await_turn(const Key& key, const std::string& socket, Begin begin);
 
  private:
   struct Asked {
@@ -47,17 +48,21 @@ class SharedDirectors {
     std::unique_ptr<Director> director;  // that looks
     std::vector<Asked> now;              // share that look
     std::vector<Asked> next;             // asked since it began
+    std::size_t changes = 0;             // under way, or waiting
+  };
+  struct Line {
     std::size_t changing = 0;
-    std::deque<Begin> to_change;
+    std::deque<std::pair<Key, Begin>> waiting;
   };
 
   void go_on(const Key& key);
   void begin_look(const Key& key, Place& place);
   void seen(const Key& key, const Result<Survey>& survey);
-  void begin_change(const Key& key, Place& place);
+  void begin_change(const std::string& socket);
 
   DirectorContext context_;
   std::map<Key, Place> places_;
+  std::map<std::string, Line> lines_;  // by socket
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

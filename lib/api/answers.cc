@@ -101,6 +101,17 @@ std::optional<core::Duration> to_duration(std::string_view text) {
   return std::nullopt;
 }
 
+std::vector<std::string> parts_of(const std::string& path) {
+  std::vector<std::string> parts;
+  std::size_t at = 1;
+  while (at < path.size()) {
+    const std::size_t slash = std::min(path.find('/', at), path.size());
+    parts.push_back(path.substr(at, slash - at));
+    at = slash + 1;
+  }
+  return parts;
+}
+
 Result<bool> wants_stale(const Request& request) {
   const auto consistency = request.query.find("consistency");
   if (consistency == request.query.end() || consistency->second == "linearizable") return false;

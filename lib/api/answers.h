@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "api/routes.h"
 
@@ -42,6 +43,8 @@ Result<bool> flag_in(const nlohmann::json& body, const char* key);
 std::optional<core::Duration> to_duration(std::string_view text);
 /// A decimal number and nothing else.
 std::optional<std::uint64_t> to_number(std::string_view text);
+/// `/v1/nodes` has the parts `v1` and `nodes`.
+std::vector<std::string> parts_of(const std::string& path);
 /// True if `?consistency=stale` was asked for; Invalid: it is neither that nor `linearizable`.
 Result<bool> wants_stale(const Request& request);
 

@@ -13,6 +13,7 @@
 #include "api/metrics.h"
 #include "base/result.h"
 #include "core/command.h"
+#include "core/member_change.h"
 #include "core/recent_looks.h"
 #include "core/state.h"
 
@@ -45,6 +46,7 @@ struct GroupStatus {
   std::vector<std::string> notes;  // what a person should know, as sentences
 };
 
+/// What a view is rendered from: the state itself, or a copy of some parts (api/state_parts.h).
 struct Snapshot {
   std::shared_ptr<const core::State> state;
   GroupStatus group;
@@ -62,15 +64,7 @@ struct KvRead {
   std::int64_t stale_ms = 0;  // as in Snapshot
 };
 
-/// A change of who the group is. The backend checks name and address.
-struct MemberChange {
-  enum class Kind : std::uint8_t { Add, Remove, Promote };
-  Kind kind = Kind::Add;
-  std::string name;
-  std::string address;  // host:port, of an Add
-  bool promote = true;  // of an Add: it becomes a voter once it has caught up
-};
-constexpr MemberChange::Kind enum_last(MemberChange::Kind) { return MemberChange::Kind::Promote; }
+using core::MemberChange;
 
 struct ParseOutcome {
   std::optional<core::Spec> spec;
@@ -84,11 +78,36 @@ struct RequestsHeard {
   std::string mark;         // of the newest question that `fettle doctor` sent through the director
 };
 
+/// A read. It travels to the state, which may be on another host, and is answered there.
+struct Question {
+  enum class Wants : std::uint8_t {
+    View,  // the JSON of `path`
+    Spec,  // an encoded AppliedSpec
+    Needs  // the encoded core::NeededThings of the member that asks
+  };
+  Wants wants = Wants::View;
+  std::string path;
+  std::map<std::string, std::string> query;
+  bool whole = false;  // also what only people on the host may read, such as the log of an engine
+
+  // Only the member that asks knows these.
+  std::map<std::string, std::vector<core::ProbeLooks>> misses;  // by node: readings not found
+  std::map<std::string, RequestsHeard> heard;                   // by service
+  std::map<std::string, double> rtt_ms;                         // of an agent, by voter
+};
+constexpr Question::Wants enum_last(Question::Wants) { return Question::Wants::Needs; }
+
+struct Rendered {
+  std::string bytes;
+  std::int64_t stale_ms = 0;  // as in Snapshot
+};
+using ReadDone = std::function<void(Result<Rendered>)>;
+
 class Backend {
  public:
   virtual ~Backend() = default;
-  /// The state; `linearizable`: as of after this call, which needs a leader.
-  virtual void read(bool linearizable, std::function<void(Result<Snapshot>)> done) = 0;
+  /// `linearizable`: by the state as of after this call, which needs a leader.
+  virtual void read(Question question, bool linearizable, ReadDone done) = 0;
   /// As read(), for the key-value store alone.
   virtual void read_kv(KvQuery query, bool linearizable,
                        std::function<void(Result<KvRead>)> done) = 0;
@@ -112,6 +131,8 @@ class Backend {
   virtual void snapshot_file(std::function<void(Result<std::string>)> done) = 0;
   /// This member's own numbers: needs no leader.
   virtual void metrics(std::function<void(Result<Metrics>)> done) = 0;
+  /// The nodes that this member looks at.
+  virtual std::vector<std::string> watched() const = 0;
   /// This member's own newest looks at the node; none if it does not look there.
   virtual std::vector<core::ProbeLooks> looks(const std::string& node) const = 0;
   /// By service, of the directors on this host.

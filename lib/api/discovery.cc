@@ -61,28 +61,16 @@ bool is_discovery(std::string_view path) {
   return path == kDiscovery || path.starts_with(std::string(kDiscovery) + "/");
 }
 
-void get_discovery(const Request& request, Backend& backend, Done done) {
+Result<ordered_json> discovered(const core::State& state, const Question& question) {
   const std::string service =
-      request.path == kDiscovery ? "" : request.path.substr(kDiscovery.size() + 1);
-  const auto format = request.query.find("format");
-  const bool prometheus = format != request.query.end() && format->second == "http_sd";
-  if (format != request.query.end() && !prometheus) {
-    return done(error({Code::Invalid, "format is http_sd"}, request.path));
+      question.path == kDiscovery ? "" : question.path.substr(kDiscovery.size() + 1);
+  const auto format = question.query.find("format");
+  const bool prometheus = format != question.query.end();
+  if (prometheus && format->second != "http_sd") return fail(Code::Invalid, "format is http_sd");
+  if (!service.empty() && core::find_service(state.spec, service) == nullptr) {
+    return fail(Code::NotFound, "no service named " + service);
   }
-  const auto stale = wants_stale(request);
-  if (!stale) return done(error(stale.error(), request.path));
-  backend.read(!*stale, [path = request.path, service, prometheus, stale = *stale,
-                         done = std::move(done)](const Result<Snapshot>& snapshot) {
-    if (!snapshot) return done(error(snapshot.error(), path));
-    const core::State& state = *snapshot->state;
-    if (!service.empty() && core::find_service(state.spec, service) == nullptr) {
-      return done(error({Code::NotFound, "no service named " + service}, path));
-    }
-    if (prometheus) return done(ok(http_sd_view(state, service)));
-    ordered_json view = discovery_view(state, service);
-    if (stale) view["stale_ms"] = snapshot->stale_ms;
-    done(ok(view));
-  });
+  return prometheus ? http_sd_view(state, service) : discovery_view(state, service);
 }
 
 }  // namespace fettle::api

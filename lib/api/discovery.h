@@ -17,6 +17,7 @@ nlohmann::ordered_json discovery_view(const core::State& state, const std::strin
 nlohmann::ordered_json http_sd_view(const core::State& state, const std::string& service);
 
 bool is_discovery(std::string_view path);
-void get_discovery(const Request& request, Backend& backend, Done done);
+/// The view that the question names by its path and format.
+Result<nlohmann::ordered_json> discovered(const core::State& state, const Question& question);
 
 }  // namespace fettle::api

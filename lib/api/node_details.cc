@@ -53,7 +53,8 @@ ordered_json says_view(const core::State& state, const core::NodeState& node) {
   return says;
 }
 
-/// What this member saw lately, probe by probe.
+}  // namespace
+
 ordered_json looks_view(const std::vector<core::ProbeLooks>& probes) {
   ordered_json all = ordered_json::array();
   for (const core::ProbeLooks& probe : probes) {
@@ -66,13 +67,9 @@ ordered_json looks_view(const std::vector<core::ProbeLooks>& probes) {
   return all;
 }
 
-}  // namespace
-
-void add_details(ordered_json& view, const Snapshot& snapshot, const std::string& node,
-                 const std::vector<core::ProbeLooks>& looks) {
+void add_details(ordered_json& view, const Snapshot& snapshot, const std::string& node) {
   view["says"] = says_view(*snapshot.state, snapshot.state->nodes.at(node));
   view["seen_from"] = snapshot.group.self;
-  view["probes"] = looks_view(looks);
 }
 
 std::vector<std::string> blind_probes(const core::State& state, const core::NodeState& node) {

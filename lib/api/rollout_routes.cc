@@ -53,7 +53,7 @@ Result<core::RolloutOrder> order_from(std::string_view verb) {
 }
 
 /// `/v1/rollouts/NAME/start`
-Result<core::Command> order_of(const Request& request) {
+Result<core::Command> rollout_order_of(const Request& request) {
   const std::string rest = request.path.substr(kRollouts.size());
   const std::size_t slash = rest.find('/');
   if (slash == std::string::npos) return fail(Code::NotFound, "no such path");
@@ -91,7 +91,7 @@ ordered_json open_rollouts_view(const core::State& state) {
 bool is_rollout(std::string_view path) { return path.starts_with(kRollouts); }
 
 void post_rollout(const Request& request, Backend& backend, Done done) {
-  write_or_refuse(request, backend, order_of(request), std::move(done), message_view);
+  write_or_refuse(request, backend, rollout_order_of(request), std::move(done), message_view);
 }
 
 }  // namespace fettle::api

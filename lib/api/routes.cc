@@ -11,21 +11,16 @@
 #include <optional>
 
 #include "api/answers.h"
-#include "api/discovery.h"
-#include "api/doctor.h"
 #include "api/drill_routes.h"
 #include "api/exposition.h"
-#include "api/foreseen_view.h"
 #include "api/kv_routes.h"
 #include "api/lease_routes.h"
 #include "api/member_routes.h"
-#include "api/node_details.h"
+#include "api/reads.h"
 #include "api/rollout_routes.h"
-#include "api/slo_views.h"
 #include "api/spec_routes.h"
 #include "api/telling_routes.h"
 #include "api/views.h"
-#include "core/lessons.h"
 #include "core/restarts.h"
 
 namespace fettle::api {
@@ -38,85 +33,11 @@ namespace {
 constexpr core::Duration kFreezeDefault = std::chrono::hours(1);
 constexpr core::Duration kFreezeMax = std::chrono::hours(24 * 30);
 
-/// A read: the view of a fresh (or, if asked for, stale) snapshot.
-void read(const Request& request, Backend& backend, Done done,
-          std::function<Result<ordered_json>(const Snapshot&)> view) {
-  const auto stale = wants_stale(request);
-  if (!stale) return done(error(stale.error(), request.path));
-  backend.read(!*stale, [path = request.path, stale = *stale, done = std::move(done),
-                         view = std::move(view)](Result<Snapshot> snapshot) {
-    if (!snapshot) return done(error(snapshot.error(), path));
-    auto body = view(*snapshot);
-    if (!body) return done(error(body.error(), path));
-    if (stale) (*body)["stale_ms"] = snapshot->stale_ms;
-    done(ok(*body));
-  });
-}
-
 void metrics(const Request& request, Backend& backend, Done done) {
   backend.metrics([path = request.path, done = std::move(done)](const Result<Metrics>& metrics) {
     if (!metrics) return done(error(metrics.error(), path));
     done({200, std::string(Exposition::kContentType), metrics_text(*metrics)});
   });
-}
-
-Status check_shows_files(const core::State& state) {
-  if (state.revision == 0 || !state.spec.sources.empty()) return {};
-  return fail(Code::Refused, "this host's member is an agent: the files are shown by voters");
-}
-
-/// `whole`: also what only people on the host may read, such as the log of an engine.
-Result<ordered_json> one_thing(const Snapshot& snapshot, const Backend& backend,
-                               const std::string& kind, const std::string& id, bool whole) {
-  const core::State& state = *snapshot.state;
-  if (kind == "nodes") {
-    if (!state.nodes.contains(id)) return fail(Code::NotFound, "no node named " + id);
-    ordered_json view = node_view(state, id);
-    add_details(view, snapshot, id, backend.looks(id));
-    return view;
-  }
-  if (kind == "spec") {
-    FETTLE_CHECK(check_shows_files(state));
-    return revision_view(state, id);
-  }
-  if (kind != "incidents" && kind != "runs") return fail(Code::NotFound, "no such path");
-  const std::string one = kind.substr(0, kind.size() - 1);
-  const auto number = to_number(id);
-  if (!number) return fail(Code::Invalid, id + " is no " + one + "'s number");
-  if (kind == "incidents") {
-    const auto found = state.incidents.find(IncidentId{*number});
-    if (found != state.incidents.end()) {
-      ordered_json view = incident_view(found->second);
-      view["lessons"] = core::lessons(state, found->second);
-      view["users"] = users_around(state, found->second);
-      if (whole) view["evidence"] = found->second.evidence;
-      return view;
-    }
-  } else {
-    const auto found = state.runs.find(RunId{*number});
-    if (found != state.runs.end()) return run_view(found->second);
-  }
-  return fail(Code::NotFound, "no " + one + " " + id);
-}
-
-Result<ordered_json> all_things(const Snapshot& snapshot, const std::string& kind) {
-  const core::State& state = *snapshot.state;
-  if (kind == "status") return status_view(snapshot);
-  if (kind == "members") return group_view(snapshot);
-  if (kind == "services") return ordered_json{{"services", services_view(state)}};
-  if (kind == "nodes") return ordered_json{{"nodes", nodes_view(state)}};
-  if (kind == "incidents") return ordered_json{{"incidents", incidents_view(state)}};
-  if (kind == "runs") return ordered_json{{"runs", runs_view(state)}};
-  if (kind == "spec") {
-    FETTLE_CHECK(check_shows_files(state));
-    return spec_view(state);
-  }
-  if (kind == "silences") return ordered_json{{"silences", silences_view(state)}};
-  if (kind == "maintenance") return ordered_json{{"maintenance", maintenance_view(state)}};
-  if (kind == "rollouts") return ordered_json{{"rollouts", rollouts_view(state)}};
-  if (kind == "drills") return ordered_json{{"drills", drills_view(state)}};
-  if (kind == "leases") return ordered_json{{"leases", leases_view(state)}};
-  return fail(Code::NotFound, "no such path");
 }
 
 Response run_answer(const core::ClientAnswer& answer) {
@@ -222,19 +143,7 @@ Result<core::Command> unfreeze_command(const Request& request) {
   return core::command::Unfreeze{std::move(service), request.who};
 }
 
-std::vector<std::string> parts_of(const std::string& path) {
-  std::vector<std::string> parts;
-  std::size_t at = 1;
-  while (at < path.size()) {
-    const std::size_t slash = std::min(path.find('/', at), path.size());
-    parts.push_back(path.substr(at, slash - at));
-    at = slash + 1;
-  }
-  return parts;
-}
-
-void get(const Request& request, Backend& backend, const std::vector<std::string>& parts,
-         Done done) {
+void get(const Request& request, Backend& backend, Done done) {
   if (request.path == "/healthz") return done({200, "text/plain", "ok\n"});
   if (request.path == "/readyz") {
     return done(backend.ready() ? Response{200, "text/plain", "ready\n"}
@@ -242,48 +151,11 @@ void get(const Request& request, Backend& backend, const std::vector<std::string
   }
   if (request.path == "/metrics") return metrics(request, backend, std::move(done));
   if (is_kv(request.path)) return get_kv(request, backend, std::move(done));
-  if (is_discovery(request.path)) return get_discovery(request, backend, std::move(done));
   if (request.path == "/v1/snapshot") return get_snapshot(request, backend, std::move(done));
   if (request.path == "/") {
     return done({200, "text/plain", "fettled: ask /v1/status, or the fettle command\n"});
   }
-  if (request.path == "/v1/doctor") {
-    return read(request, backend, std::move(done), [&backend](const Snapshot& snapshot) {
-      return doctor_view(snapshot, backend.requests_heard(),
-                         [&backend](const std::string& node) { return backend.looks(node); });
-    });
-  }
-  if (is_slo(request.path)) {
-    return read(request, backend, std::move(done),
-                [request](const Snapshot& snapshot) { return slo_view(*snapshot.state, request); });
-  }
-  if (parts.size() == 2 && parts[0] == "v1") {
-    return read(request, backend, std::move(done),
-                [kind = parts[1]](const Snapshot& snapshot) { return all_things(snapshot, kind); });
-  }
-  if (parts.size() == 3 && parts[0] == "v1") {
-    return read(
-        request, backend, std::move(done),
-        [&backend, kind = parts[1], id = parts[2], whole = request.may_write](
-            const Snapshot& snapshot) { return one_thing(snapshot, backend, kind, id, whole); });
-  }
-  if (parts.size() == 4 && parts[0] == "v1" && parts[1] == "nodes" && parts[3] == "why") {
-    return read(request, backend, std::move(done),
-                [node = parts[2]](const Snapshot& snapshot) -> Result<ordered_json> {
-                  if (!snapshot.state->nodes.contains(node)) {
-                    return fail(Code::NotFound, "no node named " + node);
-                  }
-                  return why_view(*snapshot.state, node);
-                });
-  }
-  if (parts.size() == 4 && parts[0] == "v1" && parts[1] == "playbooks" && parts[3] == "run") {
-    const auto node = request.query.find("node");
-    return read(
-        request, backend, std::move(done),
-        [playbook = parts[2], node = node == request.query.end() ? "" : node->second](
-            const Snapshot& snapshot) { return foreseen_view(*snapshot.state, playbook, node); });
-  }
-  done(error({Code::NotFound, "no such path"}, request.path));
+  get_view(request, backend, std::move(done));
 }
 
 void test_receiver(const Request& request, Backend& backend, const std::string& name, Done done) {
@@ -368,9 +240,8 @@ Response error_response(int status, const std::string& code, const std::string& 
 }
 
 void route(const Request& request, Backend& backend, std::function<void(Response)> done) {
-  const auto parts = parts_of(request.path);
   if (request.method == "GET" || request.method == "HEAD") {
-    return get(request, backend, parts, std::move(done));
+    return get(request, backend, std::move(done));
   }
   const bool put = is_kv(request.path) && request.method == "PUT";
   const bool removable =
@@ -400,7 +271,7 @@ void route(const Request& request, Backend& backend, std::function<void(Response
   }
   if (request.method == "DELETE") return delete_member(request, backend, std::move(done));
   if (is_membership(request.path)) return post_membership(request, backend, std::move(done));
-  post(request, backend, parts, std::move(done));
+  post(request, backend, parts_of(request.path), std::move(done));
 }
 
 }  // namespace fettle::api

@@ -87,16 +87,16 @@ ordered_json users_around(const core::State& state, const core::Incident& incide
 
 bool is_slo(std::string_view path) { return path == kSlo || path.starts_with(kOneSlo); }
 
-Result<ordered_json> slo_view(const core::State& state, const Request& request) {
+Result<ordered_json> slo_view(const core::State& state, const Question& question) {
   std::optional<core::Duration> window;
-  if (const auto given = request.query.find("window"); given != request.query.end()) {
+  if (const auto given = question.query.find("window"); given != question.query.end()) {
     window = to_duration(given->second);
     if (!window || *window < std::chrono::minutes(5) || *window > core::kYear) {
       return fail(Code::Invalid, "window is a duration from 5m to 365d, such as 7d");
     }
   }
-  const bool all = request.path == kSlo;
-  const std::string name = all ? "" : request.path.substr(kOneSlo.size());
+  const bool all = question.path == kSlo;
+  const std::string name = all ? "" : question.path.substr(kOneSlo.size());
   ordered_json services = ordered_json::array();
   for (const core::ServiceSpec& service : state.spec.services) {
     if (!all && service.name != name) continue;

@@ -15,6 +15,6 @@ bool is_slo(std::string_view path);
 /// far as they are still kept: for each five minutes, or hour.
 nlohmann::ordered_json users_around(const core::State& state, const core::Incident& incident);
 /// `?window=7d`; else each service's own.
-Result<nlohmann::ordered_json> slo_view(const core::State& state, const Request& request);
+Result<nlohmann::ordered_json> slo_view(const core::State& state, const Question& question);
 
 }  // namespace fettle::api

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/questions.h"
 #include "api/spec_diff.h"
 #include "api/views.h"
 #include "core/revisions.h"
@@ -70,15 +71,15 @@ Result<core::command::Removal> removal_of(const Request& request) {
                     force == request.query.end() ? "" : force->second);
 }
 
-void commit_spec(const Request& request, Backend& backend, core::Spec spec, const Snapshot& now,
+void commit_spec(const Request& request, Backend& backend, core::Spec spec, const AppliedSpec& now,
                  Done done) {
   const auto base = base_of(request);
   if (!base) return done(error(base.error(), request.path));
   const auto removal = removal_of(request);
   if (!removal) return done(error(removal.error(), request.path));
-  const auto changes = spec_diff(now.state->spec, spec);
+  const auto changes = spec_diff(now.spec, spec);
   if (query_flag(request, "dry_run")) {
-    return done(ok({{"revision", now.state->revision}, {"changes", changes}}));
+    return done(ok({{"revision", now.revision}, {"changes", changes}}));
   }
   core::command::ApplySpec command{.spec = std::move(spec),
                                    .base = base->value_or(0),
@@ -102,11 +103,13 @@ void apply_spec(const Request& request, Backend& backend, Done done) {
                       text += (text.empty() ? "" : "\n") + line;
                     return done(error({Code::Invalid, text}, request.path));
                   }
-                  backend.read(true, [request, &backend, spec = std::move(*parsed.spec),
-                                      done](Result<Snapshot> now) mutable {
-                    if (!now) return done(error(now.error(), request.path));
-                    commit_spec(request, backend, std::move(spec), *now, done);
-                  });
+                  backend.read({.wants = Question::Wants::Spec}, true,
+                               [request, &backend, spec = std::move(*parsed.spec),
+                                done](const Result<Rendered>& read) mutable {
+                                 const auto now = spec_in(read);
+                                 if (!now) return done(error(now.error(), request.path));
+                                 commit_spec(request, backend, std::move(spec), *now, done);
+                               });
                 });
 }
 

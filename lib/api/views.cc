@@ -433,8 +433,8 @@ std::string webhook_body(const core::State& state, const core::Alert& alert, cor
                {"sent_at", to_string(sent_at)}});
 }
 
-std::string dump(const ordered_json& json) {
-  return json.dump(-1, ' ', false, ordered_json::error_handler_t::replace);
+std::string dump(const ordered_json& value) {
+  return value.dump(-1, ' ', false, ordered_json::error_handler_t::replace);
 }
 
 }  // namespace fettle::api

@@ -46,6 +46,6 @@ std::string webhook_body(const core::State& state, const core::Alert& alert, cor
                          const std::function<Term(Index)>& term_at = nullptr);
 
 /// One line of text; bytes that are no UTF-8 are replaced.
-std::string dump(const nlohmann::ordered_json& json);
+std::string dump(const nlohmann::ordered_json& value);
 
 }  // namespace fettle::api

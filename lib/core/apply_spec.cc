@@ -57,9 +57,10 @@ std::vector<std::string> deletions(const Spec& before, const Spec& after) {
   add_missing(before.receivers, after.receivers, "receiver", deleted);
   add_missing(before.rollouts, after.rollouts, "rollout", deleted);
   add_missing(before.drills, after.drills, "drill", deleted);
+  const NodesByName named = nodes_by_name(after);
   for (const ServiceSpec& service : before.services) {
     for (const NodeSpec& node : service.nodes) {
-      const bool gone = find_node(after, node.name) == nullptr;
+      const bool gone = !named.contains(node.name);
       if (gone && !is_leaving(node)) deleted.push_back("node " + node.name);
     }
   }
@@ -97,6 +98,7 @@ void remove_node(Applying& ap, const std::string& name) {
   for (const RunId id : open) cancel_run(ap, id, name + " was removed from the spec");
   resolve_at_once(ap, name, name + " was removed from the spec");
   ap.state.joined.erase(name);
+  for (auto& [service, queue] : ap.state.queues) queue.told.erase(name);
   for (auto& [service, panic] : ap.state.panics) panic.downs.erase(name);
   ap.state.nodes.erase(name);
 }
@@ -173,6 +175,11 @@ void forget_what_left(Applying& ap) {
     };
     std::erase_if(node.pending_hosts, foreign);
     std::erase_if(node.holds, [&](const auto& hold) { return foreign(hold.first); });
+    std::erase_if(node.shares, [&](const auto& share) {
+      const auto host = ap.state.members.find(share.first);
+      const bool unheard = host != ap.state.members.end() && host->second.incarnation.empty();
+      return !unheard && foreign(share.first);  // its first hello may name the director again
+    });
   }
   end_lost_rollouts(ap);
   keep_drill_books(ap);
@@ -241,7 +248,7 @@ std::vector<std::string> changed_by(const State& state, const Spec& next,
       const auto node = state.nodes.find(after.name);
       if (node == state.nodes.end()) continue;
       const ServiceSpec* old_service = find_service(state.spec, node->second.service);
-      const NodeSpec* before = find_node(state.spec, after.name);
+      const NodeSpec* before = spec_of(state, after.name);
       if (bytes(*old_service, *before) != bytes(service, after)) {
         names.push_back(after.name);
       }
@@ -261,12 +268,13 @@ Roles roles_in(const ServiceSpec& service) {
 }
 
 /// As they stand in the files until now, by the names that the nodes have from now on.
-Roles roles_before(const State& state, const std::string& service, const Spec& next) {
+Roles roles_before(const State& state, const std::string& service, const Spec& next,
+                   const NodesByName& named) {
   const ServiceSpec* old = find_service(state.spec, service);
   if (old == nullptr) return {};
   Roles roles;
   for (const auto& [name, role] : roles_in(*old)) {
-    const bool stays = find_node(next, name) != nullptr;
+    const bool stays = named.contains(name);
     const NodeSpec* heir = stays ? nullptr : heir_of(state, name, next);
     roles[heir == nullptr ? name : heir->name] = role;
   }
@@ -277,8 +285,9 @@ Roles roles_before(const State& state, const std::string& service, const Spec& n
 /// took over from each other is void; nodes that are added change nothing for the others.
 std::vector<Roles> new_roles(const State& state, const Spec& next) {
   std::vector<Roles> found;
+  const NodesByName named = nodes_by_name(next);
   for (const ServiceSpec& service : next.services) {
-    const Roles known = roles_before(state, service.name, next);
+    const Roles known = roles_before(state, service.name, next, named);
     Roles roles = roles_in(service);
     if (has_changed_places(state, service.name)) {  // who serves has the new version
       std::erase_if(roles, [&](const auto& one) {
@@ -303,8 +312,9 @@ void take_spec(Applying& ap, Spec next, const std::string& by) {
   const std::vector<Roles> changed = new_roles(state, next);
   std::vector<std::string> removed;
   std::map<std::string, NodeState> heirs;
+  const NodesByName named = nodes_by_name(next);
   for (const auto& [name, node] : state.nodes) {
-    if (find_node(next, name) != nullptr) continue;
+    if (named.contains(name)) continue;
     removed.push_back(name);
     const bool isolating = node.admin == Admin::InService && is_out(state, name);
     if (const NodeSpec* heir = heir_of(state, name, next); heir != nullptr) {
@@ -319,9 +329,10 @@ void take_spec(Applying& ap, Spec next, const std::string& by) {
   }
   std::vector<std::string> moved = rewatched;
   std::erase_if(moved, [&](const std::string& name) {
-    return find_node(state.spec, name)->address == find_node(next, name)->address;
+    return spec_of(state, name)->address == named.at(name)->address;
   });
   for (const std::string& name : removed) remove_node(ap, name);
+  ap.counted.clear();  // each census refers to the old spec
   state.spec = std::move(next);
   ++state.revision;
   for (const std::string& name : rewatched) state.nodes.at(name).watch_revision = 0;
@@ -359,8 +370,8 @@ std::optional<std::string> why_not_delete(const State& state, const command::App
   if (command.removal != Removal::Refuse && command.removal != Removal::Prune) return std::nullopt;
   for (const ServiceSpec& service : next.services) {
     for (const NodeSpec& node : service.nodes) {
-      const NodeSpec* before = find_node(state.spec, node.name);
-      if (!is_leaving(node) || before == nullptr || is_leaving(*before)) continue;
+      const NodeSpec* before = is_leaving(node) ? spec_of(state, node.name) : nullptr;
+      if (before == nullptr || is_leaving(*before)) continue;
       return why_owed(state, node.name) +
              ". Apply with --force restore: it leaves once it is back in traffic. Or with --force "
              "abandon: it stays isolated at its director";
@@ -371,9 +382,10 @@ std::optional<std::string> why_not_delete(const State& state, const command::App
 
 /// What a person took out and `next` does not name stays so at its director: nobody puts it back.
 std::string left_out(const State& state, const Spec& next) {
+  const NodesByName named = nodes_by_name(next);
   std::string text;
   for (const auto& [name, node] : state.nodes) {
-    const bool stays = find_node(next, name) != nullptr || heir_of(state, name, next) != nullptr;
+    const bool stays = named.contains(name) || heir_of(state, name, next) != nullptr;
     if (stays || !kept_out_by_person(node)) continue;
     text += ". " + name + " stays out of traffic at its director, where a person took it out";
   }

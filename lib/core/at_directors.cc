@@ -99,12 +99,17 @@ void tell_address(Applying& ap, const ServiceSpec& service, const Hosts& hosts,
 
 }  // namespace
 
-const DirectorView* fresh_view(const State& state, const std::string& host, const NodeState& node) {
+const DirectorView* readable_view(const State& state, const std::string& host,
+                                  const std::string& service) {
   const auto of_host = state.directors.find(host);
   if (of_host == state.directors.end()) return nullptr;
-  const auto view = of_host->second.find(node.service);
-  if (view == of_host->second.end() || !view->second.problem.empty()) return nullptr;
-  return view->second.seen < node.traffic_index ? nullptr : &view->second;
+  const auto view = of_host->second.find(service);
+  return view == of_host->second.end() || !view->second.problem.empty() ? nullptr : &view->second;
+}
+
+const DirectorView* fresh_view(const State& state, const std::string& host, const NodeState& node) {
+  const DirectorView* view = readable_view(state, host, node.service);
+  return view == nullptr || view->seen < node.traffic_index ? nullptr : view;
 }
 
 void tell_of_directors(Applying& ap, const ServiceSpec& service, const Hosts& hosts,

@@ -16,6 +16,9 @@ inline constexpr Duration kUnsentAfter = std::chrono::seconds(10);
 /// How often an agent check may undo what Fettle set before people are told.
 inline constexpr std::uint32_t kUndoneMax = 2;
 
+/// The host's newest view of the service's director; null if it has none, or could not look.
+const DirectorView* readable_view(const State& state, const std::string& host,
+                                  const std::string& service);
 /// What the host last saw at the node's director, if it looked after the node's last traffic act
 /// and could look; else null.
 const DirectorView* fresh_view(const State& state, const std::string& host, const NodeState& node);

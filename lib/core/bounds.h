@@ -3,6 +3,7 @@
 // small.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 
@@ -16,6 +17,8 @@ struct Bounds {
   /// Every voter hashes its state after the first entry at or past each multiple of this.
   std::uint64_t hash_every = 1000;
   bool proves = false;  // what it counts step by step is compared with a whole count each time
+  /// So long a run is kept after its end, beyond `runs` too: a person may still follow it.
+  std::chrono::milliseconds ended_run_kept{60'000};
 };
 
 }  // namespace fettle::core

@@ -35,7 +35,7 @@ bool has_waiting_run(const State& state, const std::set<RunId>& ids) {
 
 std::set<std::string> told_of(const State& state, const ServiceSpec& service, const News& news) {
   std::set<std::string> told;
-  if (news.services.contains(service.name) || is_moved_by_rollout(state, service.name)) {
+  if (news.services.contains(service.name)) {
     for (const NodeSpec& node : service.nodes) told.insert(node.name);
     return told;
   }
@@ -48,12 +48,14 @@ std::set<std::string> told_of(const State& state, const ServiceSpec& service, co
 
 std::vector<std::string> waiting_nodes(const State& state, const ServiceSpec& service) {
   std::vector<std::string> found;
+  const bool all = is_moved_by_rollout(state, service.name);
   auto busy = state.open_at.begin();  // both are in the order of the names
   for (const auto& [name, node] : state.nodes) {
     if (node.service != service.name) continue;
     while (busy != state.open_at.end() && busy->first < name) ++busy;
     const bool is_busy = busy != state.open_at.end() && busy->first == name;
-    if (!has_all(node) || (is_busy && has_waiting_run(state, busy->second))) found.push_back(name);
+    const bool waits = !has_all(node) || (is_busy && has_waiting_run(state, busy->second));
+    if (all || waits) found.push_back(name);
   }
   return found;
 }

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "core/at_directors.h"
 #include "core/limits.h"
 #include "core/liveness.h"
 #include "core/standing.h"
@@ -17,12 +18,10 @@ constexpr std::size_t kNamed = 4;  // as many as a text shows
 /// good, another one isolated there would be one too many.
 bool held_out_at_a_director(const State& state, const std::string& name, const NodeState& node) {
   return std::ranges::any_of(node.pending_hosts, [&](const std::string& host) {
-    const auto views = state.directors.find(host);
-    if (!is_live(state, host) || views == state.directors.end()) return false;
-    const auto view = views->second.find(node.service);
-    if (view == views->second.end() || !view->second.problem.empty()) return false;
-    const auto server = view->second.servers.find(name);
-    return server != view->second.servers.end() && server->second.admin != ServerAdmin::Ready;
+    const DirectorView* view = readable_view(state, host, node.service);
+    if (view == nullptr || !is_live(state, host)) return false;
+    const auto server = view->servers.find(name);
+    return server != view->servers.end() && server->second.admin != ServerAdmin::Ready;
   });
 }
 
@@ -62,12 +61,9 @@ Census::Census(const State& state, const ServiceSpec& service, std::set<std::str
       service_(service),
       leaving_(std::move(together)),
       counted_(service.nodes.size()) {
-  for (const Run& run : open_runs(state)) {
-    if (!takes_capacity(run)) continue;
-    std::set<std::string> touched = touched_by(state, run);
-    by_itself_ = by_itself_ && touched.size() == 1;
-    leaving_.merge(touched);
-  }
+  Taken taken = taken_by_runs(state);
+  by_itself_ = taken.only_their_own;
+  leaving_.merge(taken.nodes);
   std::set<std::string> replaced;  // by a standby that serves: they are missed by nobody
   auto leaves = leaving_.begin();  // both are in the order of the names
   for (const auto& [name, node] : state.nodes) {
@@ -97,7 +93,8 @@ bool Census::update(const std::string& name) {
   for (const Run& run : runs_at(state_, name)) {
     if (!takes_capacity(run)) continue;
     const std::set<std::string> touched = touched_by(state_, run);
-    if (touched.size() > 1) return false;
+    // The events of a run name its own node only.
+    if (touched.size() > 1 || !touched.contains(run.node)) return false;
     leaves = leaves || touched.contains(name);
   }
   leaves ? void(leaving_.insert(name)) : void(leaving_.erase(name));

@@ -10,7 +10,7 @@ namespace fettle::core {
 namespace {
 
 constexpr std::string_view kMade = "made:";
-constexpr std::string_view kAgain = "again:";
+constexpr std::string_view kAskedAgain = "again:";
 
 struct Key {
   std::string name;  // in the table
@@ -29,8 +29,8 @@ std::optional<Time> made_at(std::string_view name) {
 }
 
 Key read(std::string_view text) {
-  if (text.starts_with(kAgain)) {
-    const std::string_view name = text.substr(kAgain.size());
+  if (text.starts_with(kAskedAgain)) {
+    const std::string_view name = text.substr(kAskedAgain.size());
     if (const auto made = made_at(name)) return {std::string(name), true, made};
   }
   return {std::string(text), false, made_at(text)};
@@ -44,7 +44,7 @@ std::string made_client_key(Time known, std::string_view random) {
 
 std::string asked_client_key(std::string key) {
   if (!made_at(key)) return key;
-  return std::string(kAgain) + key;
+  return std::string(kAskedAgain) + key;
 }
 
 ClientTable::Ages& ClientTable::ages_of(const std::string& name) {
@@ -70,7 +70,7 @@ std::uint64_t ClientTable::digest_of(const Command& command) {
         if constexpr (requires { one.by.clear(); }) one.by.clear();
       },
       asked);
-  return stable_hash(encode(asked));
+  return stable_hash(encode(asked).erase(0, FETTLE_MUTANT(core_key_misses_first_byte) ? 1 : 0));
 }
 
 std::optional<ClientAnswer> ClientTable::answered(const State& state, const std::string& text,

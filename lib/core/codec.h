@@ -66,7 +66,7 @@ void fields(Archive& ar, NodeState& v) {
      v.halted, v.wanted_back, v.holds, v.shares, v.pending_hosts, v.traffic_index, v.incident,
      v.last_incident, v.reminded, v.isolation_in_doubt, v.restoration_in_doubt, v.relapses,
      v.isolated_time, v.cut_short, v.cut_short_by, v.blind_since, v.unsent_since, v.undone, v.work,
-     v.waits, v.weigh_at);
+     v.waits, v.weigh_at, v.from_copy);
 }
 template <typename Archive>
 void fields(Archive& ar, TimelineEntry& v) {
@@ -181,7 +181,7 @@ void fields(Archive& ar, State& v) {
      v.playbooks, v.outbox, v.freezes, v.clients, v.failures, v.starts, v.panics, v.canaries,
      v.directors, v.troubles, v.outages, v.pages, v.unsaid, v.deaf, v.kv, v.leases, v.leases_from,
      v.lost, v.joined, v.observed, v.silences, v.windows, v.queues, v.tales, v.heartbeat, v.hashes,
-     v.rollouts, v.histories, v.drills, v.doubts, v.revisions);
+     v.rollouts, v.histories, v.drills, v.doubts, v.revisions, v.learners, v.overdue);
 }
 template <typename Archive>
 void fields(Archive& ar, Event& v) {

@@ -11,9 +11,11 @@ namespace {
 
 constexpr std::string_view kHidden = "…";
 /// `HF_TOKEN`, `--api-key`; but `tokens` are what a model counts.
-constexpr std::array<std::string_view, 12> kNames{
-    "api_key", "api-key", "apikey",     "token",      "secret",     "password",
-    "passwd",  "cookie",  "access_key", "access-key", "credential", "authorization"};
+constexpr std::array<std::string_view, 20> kNames{
+    "api_key",     "api-key",       "apikey",     "token",       "secret",
+    "password",    "passwd",        "cookie",     "access_key",  "access-key",
+    "credential",  "authorization", "secret_key", "secret-key",  "private_key",
+    "private-key", "api_keys",      "api-keys",   "credentials", "passphrase"};
 /// How the keys of well-known services begin.
 constexpr std::array<std::string_view, 4> kKeys{"hf_", "sk-", "ghp_", "eyj"};
 constexpr std::array<std::string_view, 3> kSchemes{"bearer", "basic", "digest"};
@@ -21,7 +23,7 @@ constexpr std::array<std::string_view, 3> kSchemes{"bearer", "basic", "digest"};
 constexpr std::array<std::string_view, 3> kAsked{"prompt", "text", "content"};
 constexpr std::string_view kBetween = " \t=:,;'\"()[]{}";
 
-bool is_one_of(std::string_view word, const auto& words) {
+bool is_among(std::string_view word, const auto& words) {
   return std::ranges::find(words, word) != words.end();
 }
 
@@ -57,13 +59,13 @@ std::size_t end_of_value(std::string_view text, std::size_t begin, bool option) 
 std::size_t begin_of_value(std::string_view text, std::size_t at) {
   std::size_t begin = std::min(text.find_first_not_of(" \t=:'\"", at), text.size());
   const std::size_t end = end_of_word(text, begin);
-  if (!is_one_of(text.substr(begin, end - begin), kSchemes)) return begin;
+  if (!is_among(text.substr(begin, end - begin), kSchemes)) return begin;
   return std::min(text.find_first_not_of(" \t", end), text.size());
 }
 
 /// What follows the word is what a user asked: `prompt: '…`, `'content': '…`, `text='…`.
 bool asks(std::string_view word, std::string_view rest) {
-  if (!is_one_of(word, kAsked)) return false;
+  if (!is_among(word, kAsked)) return false;
   if (rest.starts_with('\'') || rest.starts_with('"')) rest.remove_prefix(1);
   return rest.starts_with(':') || rest.starts_with('=');
 }

@@ -21,6 +21,11 @@ void Contact::begin_to_lead(Time now) {
 }
 
 command::UpdateMembers Contact::due(const State& state, const std::string& self, Time now) {
+  std::erase_if(links_, [&](const auto& one) {
+    return !one.second.up && now - one.second.since >= kSteady &&
+           !state.members.contains(one.first);
+  });
+  std::erase_if(proposed_, [&](const auto& one) { return !state.members.contains(one.first); });
   command::UpdateMembers update;
   for (const auto& [name, facts] : state.members) {
     const bool lost = state.lost.contains(name);

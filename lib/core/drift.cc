@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "core/at_directors.h"
 #include "core/canaries.h"
 #include "core/director_hosts.h"
@@ -11,6 +12,7 @@
 #include "core/incidents.h"
 #include "core/liveness.h"
 #include "core/new_version.h"
+#include "core/recovery.h"
 #include "core/rollouts.h"
 #include "core/runs.h"
 #include "core/slo.h"
@@ -77,7 +79,10 @@ void adopt(Applying& ap, const std::string& name, const std::string& host,
   cancel_runs_of(ap, name, why);
   is_peoples(ap.state, name);
   if (admin == Admin::InService) node.role = NodeRole::Active;  // also a standby
-  const bool simply_in = admin == Admin::InService && node.verdict == Verdict::Healthy;
+  // After a copy was made the lost group may have done it, and no person.
+  const bool simply_in =
+      admin == Admin::InService && (node.verdict == Verdict::Healthy || node.from_copy);
+  if (node.from_copy && !simply_in && !kept_out_by_person(node)) ask_who_isolated(ap, name);
   set_admin(ap, name, admin, simply_in ? Owner::Nobody : Owner::Person, why);
 }
 
@@ -141,9 +146,11 @@ void reconcile_host(Applying& ap, const std::string& name, const std::string& ho
   const bool pending = node.pending_hosts.contains(host);
   const auto hold = node.holds.find(host);
   const bool same_process = hold != node.holds.end() && hold->second.process == view.process;
+  const bool agent = server.steered || FETTLE_MUTANT(core_person_taken_for_agent);
+  const bool returned = node.owner == Owner::Fettle && !stands_by && now == ServerAdmin::Ready;
+  if (node.from_copy && wants_out && returned) return adopt(ap, name, host, view);
   if (same_process && !pending) {
     if (now == hold->second.set) return;
-    const bool agent = server.steered || FETTLE_MUTANT(core_person_taken_for_agent);
     return agent ? answer_agent(ap, name, host, now) : adopt(ap, name, host, view);
   }
   const bool as_wanted = now != ServerAdmin::Mixed && wants_out == (now != ServerAdmin::Ready);
@@ -154,6 +161,9 @@ void reconcile_host(Applying& ap, const std::string& name, const std::string& ho
     }
     return;
   }
+  // The director missed an act, and a person changed it. An act that failed half-way leaves Mixed.
+  const bool changed = same_process && now != hold->second.set && now != ServerAdmin::Mixed;
+  if (changed && !agent) return adopt(ap, name, host, view);
   if (!wants_out && !pending) {
     if (!server.steered) return adopt(ap, name, host, view);
     node.holds[host] = {view.process, ServerAdmin::Ready, ServerAdmin::Ready};
@@ -217,18 +227,29 @@ DirectorView changes_since(const DirectorView& before, DirectorView now) {
   return now;
 }
 
-void take_view(const State& state, const std::string& service, DirectorView& kept,
-               const DirectorView& view) {
-  std::map<std::string, ServerView> before = std::move(kept.servers);
-  if (view.since.value == 0) before.clear();
-  kept = view;
-  kept.since = Index{};
+/// Only the nodes of the service, with short texts: the spec bounds its size, and not the host.
+DirectorView bounded(const State& state, const std::string& service, DirectorView view) {
+  constexpr std::size_t kTextBytesMax = 200;
   const auto is_elsewhere = [&](const auto& entry) {
     const auto node = state.nodes.find(entry.first);
     return node == state.nodes.end() || node->second.service != service;
   };
-  std::erase_if(kept.servers, is_elsewhere);
-  std::erase_if(kept.lost, is_elsewhere);
+  std::erase_if(view.servers, is_elsewhere);
+  std::erase_if(view.lost, is_elsewhere);
+  for (auto& [node, server] : view.servers) {
+    if (server.address.size() > kTextBytesMax) server.address.clear();
+    if (server.why_not.size() <= kTextBytesMax) continue;
+    server.why_not = std::string(beginning(server.why_not, kTextBytesMax / 2));
+  }
+  return view;
+}
+
+void take_view(const State& state, const std::string& service, DirectorView& kept,
+               const DirectorView& view) {
+  std::map<std::string, ServerView> before = std::move(kept.servers);
+  if (view.since.value == 0) before.clear();
+  kept = bounded(state, service, view);
+  kept.since = Index{};
   for (auto& [node, server] : std::exchange(kept.servers, std::move(before))) {
     kept.servers.insert_or_assign(node, std::move(server));
   }
@@ -323,10 +344,7 @@ void close_missed(Applying& ap, const ServiceSpec& service) {
     if (!ap.state.troubles.contains(about) || misses_something(ap.state, host, service.name)) {
       continue;
     }
-    const auto views = ap.state.directors.find(host);
-    if (views == ap.state.directors.end()) continue;
-    const auto view = views->second.find(service.name);
-    if (view == views->second.end() || !view->second.problem.empty()) continue;
+    if (readable_view(ap.state, host, service.name) == nullptr) continue;
     close_trouble(ap, about,
                   "the director of " + service.name + " on " + host +
                       " is reached again and in the wanted state");
@@ -343,11 +361,15 @@ void reconcile(Applying& ap, const std::string& name) {
   }
   const bool unclear = node.isolation_in_doubt || node.restoration_in_doubt;
   const std::vector<std::string> hosts = director_hosts(ap.state, *service);
+  bool shown = false;
   for (const std::string& host : hosts) {
     const DirectorView* view = fresh_view(ap.state, host, node);
     if (view == nullptr) continue;
-    if (!unclear && !traffic_under_way(ap.state, name)) reconcile_host(ap, name, host, *view);
+    if (unclear || traffic_under_way(ap.state, name)) continue;
+    reconcile_host(ap, name, host, *view);
+    shown = shown || view->servers.contains(name);
   }
+  if (shown) node.from_copy = false;
   tell_of_directors(ap, *service, hosts, name);
 }
 
@@ -381,9 +403,10 @@ std::vector<std::string> hosts_of_other_share(const State& state, const std::str
 command::ReportDirectors news_of(const State& state, const command::ReportDirectors& report) {
   command::ReportDirectors news{report.host, {}, {}};
   const auto of_host = state.directors.find(report.host);
-  for (const auto& [service, view] : report.views) {
+  for (const auto& [service, told] : report.views) {
     const ServiceSpec* spec = find_service(state.spec, service);
     if (spec == nullptr || !has_director(state, *spec, report.host)) continue;
+    const DirectorView view = bounded(state, service, told);
     const DirectorView* kept = nullptr;
     if (of_host != state.directors.end()) {
       const auto found = of_host->second.find(service);

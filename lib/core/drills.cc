@@ -9,6 +9,7 @@
 #include "core/drill_score.h"
 #include "core/faults.h"
 #include "core/guard_rails.h"
+#include "core/history.h"
 #include "core/outbox.h"
 #include "core/own_playbooks.h"
 #include "core/runs.h"
@@ -316,6 +317,27 @@ void keep_drill_books(Applying& ap) {
     return known == playbooks.end() || digest_of(*known) != entry.second.playbook ||
            find_drill(state, entry.second.drill) == nullptr;
   });
+}
+
+void stop_recovered_drills(Applying& ap, const std::string& why) {
+  for (auto& [name, book] : ap.state.drills) book.handled = std::max(book.handled, ap.state.wall);
+  Drill* drill = find_open(ap.state);
+  if (drill == nullptr) return;
+  drill->reason = why;
+  if (is_there(ap.state, *drill)) {
+    page(ap, drill->spec.name,
+         why + ". " + drill->node + " may still be broken" + left_alone(ap.state, *drill));
+  }
+  finish(ap, *drill, DrillState::Stopped);
+}
+
+void set_drill_books_back(State& state) {
+  constexpr Duration kWaitedFor = std::chrono::hours(24);  // better than the same drill twice
+  for (auto& [name, book] : state.drills) {
+    for (WallTime* date : {&book.since, &book.handled, &book.tried}) {
+      if (date->ms > state.wall.ms + to_ms(kWaitedFor)) *date = state.wall;
+    }
+  }
 }
 
 const Drill* open_drill(const State& state) {

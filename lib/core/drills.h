@@ -42,6 +42,10 @@ ClientAnswer playbook_asks(Applying& ap, const command::PlaybookAsks& command);
 void continue_drill(Applying& ap);
 /// The spec changed: a new drill is known from now on, and a changed playbook is not doubted.
 void keep_drill_books(Applying& ap);
+/// The open drill of a copy ends without an act, and no past time of a schedule is made up for.
+void stop_recovered_drills(Applying& ap, const std::string& why);
+/// The wall clock was corrected: no schedule waits for a date that the wrong clock wrote down.
+void set_drill_books_back(State& state);
 
 /// The one that goes on, or null.
 const Drill* open_drill(const State& state);

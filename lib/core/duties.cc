@@ -56,6 +56,7 @@ Duties::Effects Duties::begin(Time now) {
     hears(command::TaskFinished{key, result});
   }
   append(out, propose_heard());
+  for (const auto& [voter, said] : std::exchange(early_hashes_, {})) append(out, hears(said));
   if (const auto own = engine_.newest_hash()) {
     append(out, hears(command::StateHash{self_, own->index, own->hash}));
   }
@@ -64,10 +65,11 @@ Duties::Effects Duties::begin(Time now) {
 
 void Duties::end() {
   if (!elected_) return;
-  elected_ = leads_ = wake_ = raise_ = refused_ = false;
+  elected_ = leads_ = wake_ = raise_ = refused_ = heard_refused_ = false;
   confirming_.clear();
   early_.clear();
   early_answers_.clear();
+  early_hashes_.clear();
   asked_.clear();
   hearing_.clear();
 }
@@ -78,9 +80,15 @@ void Duties::applied(const Command& command) {
     wake_ = false;
   } else if (const auto* heard = std::get_if<command::Heard>(&command)) {
     hearing_.applied();
+    heard_refused_ = false;
     for (const command::TaskFinished& done : heard->answers) answered_.insert(done.key);
     while (answered_.size() > kAnsweredMax) answered_.erase(answered_.begin());  // oldest runs
   }
+}
+
+void Duties::refused(bool heard) {
+  refused_ = true;
+  heard_refused_ = heard_refused_ || heard;
 }
 
 Duties::Effects Duties::decided(const std::vector<Effect>& effects) {
@@ -221,6 +229,7 @@ Duties::Effects Duties::hears(std::vector<MemberFacts> said) {
 }
 
 Duties::Effects Duties::hears(const command::StateHash& said) {
+  if (elected_ && !leads_ && early_hashes_.size() < kEarlyMax) early_hashes_[said.voter] = said;
   const bool news = leads_ && is_news(engine_.state(), said);
   return news ? proposing(said) : Effects{};
 }
@@ -317,10 +326,8 @@ Duties::Effects Duties::keep_drills(WallTime now,
 Duties::Effects Duties::tick(Time now) {
   if (!leads_) return {};
   Effects out;
-  if (std::exchange(refused_, false)) {
-    hearing_.refused();
-    wake_ = raise_ = false;
-  }
+  if (std::exchange(heard_refused_, false)) hearing_.refused();
+  if (std::exchange(refused_, false)) wake_ = raise_ = false;
   const auto level = raise_ ? std::nullopt : level_to_raise(engine_.state(), engine_.supported());
   if (level) {
     raise_ = true;

@@ -3,7 +3,7 @@
 // a majority has confirmed, after the entry that decided them, that this member still leads; and
 // again until the group has their answer, for a connection may have swallowed either. Also who is
 // lost or back, and the engine's level. Pure: words and the host's clock in, effects out;
-// daemon/group and the simulator drive the same.
+// group/voter.h drives it.
 #pragma once
 
 #include <cstdint>
@@ -82,8 +82,8 @@ class Duties {
   void applied(const Command& command);
   /// What the engine decided by an entry.
   Effects decided(const std::vector<Effect>& effects);
-  /// A proposal was refused for want of room.
-  void refused() { refused_ = true; }
+  /// A proposal was refused. `heard`: it was a command::Heard.
+  void refused(bool heard);
   Effects confirmed(std::uint64_t token, bool ok);
 
   /// True: propose_heard() is due, at the end of the turn, with whatever else comes in it.
@@ -151,6 +151,7 @@ class Duties {
   std::size_t turn_ = 0;  // grows whenever orders are sent again: each time by another way
   std::map<std::string, Told> early_;  // by observer
   std::map<TaskKey, TaskResult> early_answers_;
+  std::map<std::string, command::StateHash> early_hashes_;     // by voter
   std::set<TaskKey> answered_;                                 // applied; the newest
   std::map<std::string, std::map<std::string, Asked>> asked_;  // by host, service: not told yet
   Time asked_told_;
@@ -160,6 +161,7 @@ class Duties {
   bool wake_ = false;
   bool raise_ = false;
   bool refused_ = false;
+  bool heard_refused_ = false;
 };
 
 }  // namespace fettle::core

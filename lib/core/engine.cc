@@ -14,6 +14,7 @@
 #include "core/drills.h"
 #include "core/follow_up.h"
 #include "core/heartbeat.h"
+#include "core/history.h"
 #include "core/incidents.h"
 #include "core/kv.h"
 #include "core/lease.h"
@@ -58,13 +59,26 @@ ClientAnswer found_group(Applying& ap, const command::Found& command) {
   return {.text = command.cluster};
 }
 
+/// Ends the freeze before its time, and wakes the retries that sleep until then. False: there is
+/// no such freeze.
+bool lift_freeze(State& state, const std::string& service) {
+  const auto freeze = std::ranges::find(state.freezes, service, &FreezeState::service);
+  if (freeze == state.freezes.end()) return false;
+  for (const RunId id : state.open) {
+    for (StepProgress& step : state.runs.at(id).steps) {
+      if (step.attempt > 0 && step.next_attempt == freeze->until) step.next_attempt = state.now;
+    }
+  }
+  state.freezes.erase(freeze);
+  return true;
+}
+
 ClientAnswer freeze(Applying& ap, const command::Freeze& command) {
   if (command.length.count() <= 0) return refused(Code::Invalid, "a freeze needs a length");
   if (!command.service.empty() && ap.service(command.service) == nullptr) {
     return refused(Code::NotFound, "no service named " + command.service);
   }
-  std::erase_if(ap.state.freezes,
-                [&](const FreezeState& f) { return f.service == command.service; });
+  lift_freeze(ap.state, command.service);
   const auto length_ms = std::chrono::duration_cast<std::chrono::milliseconds>(command.length);
   ap.state.freezes.push_back({command.service, ap.state.now + command.length,
                               WallTime{ap.state.wall.ms + length_ms.count()}, command.by,
@@ -74,11 +88,18 @@ ClientAnswer freeze(Applying& ap, const command::Freeze& command) {
 }
 
 ClientAnswer unfreeze(Applying& ap, const command::Unfreeze& command) {
-  const auto gone = std::erase_if(
-      ap.state.freezes, [&](const FreezeState& f) { return f.service == command.service; });
   touch_all(ap);
-  if (gone == 0) return {.text = "nothing was frozen"};
+  if (!lift_freeze(ap.state, command.service)) return {.text = "nothing was frozen"};
   return {.text = "unfrozen"};
+}
+
+/// The clocks of two leaders differ a little: then the wall time stands still. A larger step back
+/// is the correction of a wrong clock, and is followed.
+void follow_wall_clock(State& state, WallTime wall) {
+  constexpr Duration kSkewMax = std::chrono::minutes(10);
+  const bool corrected = wall.ms > 0 && wall.ms < state.wall.ms - to_ms(kSkewMax);
+  state.wall = corrected ? wall : std::max(state.wall, wall);
+  if (corrected) set_drill_books_back(state);
 }
 
 /// When something of the node itself falls due.
@@ -181,13 +202,13 @@ Applied Engine::apply(Index index, const LogEntry& entry) {
   due_.reset();
   state_.applied = index;
   state_.now = std::max(state_.now, entry.stamp);
-  state_.wall = std::max(state_.wall, entry.wall);
+  follow_wall_clock(state_, entry.wall);
   Applied applied;
   const bool has_key = !entry.client.empty();
   const std::uint64_t asked = has_key ? ClientTable::digest_of(entry.command) : 0;
   if (auto answered = client_table_.answered(state_, entry.client, asked)) {
     applied.answer = std::move(*answered);
-    stepped_over_ = stepped_over_ || due <= state_.now;
+    state_.overdue = due <= state_.now;
     hash_if_due(before, applied);
     return applied;
   }
@@ -200,9 +221,7 @@ Applied Engine::apply(Index index, const LogEntry& entry) {
     pass_time(ap);
     touch_all(ap);
   }
-  if (due <= state_.now || std::holds_alternative<command::Wake>(entry.command)) {
-    stepped_over_ = false;
-  }
+  state_.overdue = false;
   const bool new_spec = std::holds_alternative<command::ApplySpec>(entry.command) ||
                         std::holds_alternative<command::Rollback>(entry.command);
   if (new_spec) bytes_.reset();
@@ -216,7 +235,8 @@ Applied Engine::apply(Index index, const LogEntry& entry) {
   return applied;
 }
 
-Applied Engine::configure(Index index, const std::vector<std::string>& servers) {
+Applied Engine::configure(Index index, const std::vector<std::string>& servers,
+                          const std::vector<std::string>& learners) {
   FETTLE_ASSERT_MSG(index > state_.applied, "entries are applied in order, once");
   Applied applied;
   due_.reset();
@@ -227,6 +247,7 @@ Applied Engine::configure(Index index, const std::vector<std::string>& servers) 
               .effects = applied.effects,
               .ring = ring_,
               .bounds = bounds_};
+  state_.learners = {learners.begin(), learners.end()};
   configure_members(ap, servers);
   settle(ap);
   return applied;
@@ -234,7 +255,7 @@ Applied Engine::configure(Index index, const std::vector<std::string>& servers) 
 
 Index Engine::keep_only(Index last, const Survival& said) {
   FETTLE_ASSERT_MSG(last >= state_.applied, "the copy ends where its newest entry is");
-  const Index index{last.value + kWritesSkipped};
+  const Index index{last.value + kWritesSkipped * generations_ahead(state_, said)};
   std::vector<Effect> effects;
   due_.reset();
   state_.applied = index;
@@ -292,9 +313,7 @@ std::vector<Effect> Engine::outstanding() const {
   return effects;
 }
 
-Time Engine::next_wake() const {
-  return stepped_over_ || is_unsettled(state_) ? state_.now : falls_due();
-}
+Time Engine::next_wake() const { return is_unsettled(state_) ? state_.now : falls_due(); }
 
 Time Engine::falls_due() const {
   if (!due_) due_ = find_due();
@@ -302,6 +321,7 @@ Time Engine::falls_due() const {
 }
 
 Time Engine::find_due() const {
+  if (state_.overdue) return state_.now;
   Time due = std::min({pages_due(state_), outbox_due(state_), preflight_due(state_),
                        follow_up_due(state_), beat_due(state_), quiet_due(state_),
                        rollout_due(state_), budget_due(state_), drill_due_at(state_)});

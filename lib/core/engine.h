@@ -40,7 +40,9 @@ class Engine {
 
   /// The entry at `index` changed who holds the group's log: `servers`, by name. As apply(), on
   /// every voter and in the log's order; before the group is founded nothing happens.
-  Applied configure(Index index, const std::vector<std::string>& servers);
+  /// `learners`: those of `servers` that do not vote.
+  Applied configure(Index index, const std::vector<std::string>& servers,
+                    const std::vector<std::string>& learners = {});
 
   /// One member alone is the group, by the deliberate act of a person (core/members.h). `last`: the
   /// newest entry of the copy. Answers the one from which on the group goes on.
@@ -103,10 +105,7 @@ class Engine {
   mutable std::optional<Time> due_;
   std::size_t room_ = kRoomBytes;
   mutable std::optional<std::size_t> bytes_;  // of the state, as it was measured last
-  /// A repeated command, which changes nothing but the time, came to or past it. Not of the state:
-  /// only who leads needs to know, and proposes a Wake.
-  bool stepped_over_ = false;
-  std::map<Index, std::uint64_t> hashes_;  // of this voter's own state, the newest kHashesKept
+  std::map<Index, std::uint64_t> hashes_;     // of this voter's own state, the newest kHashesKept
 };
 
 }  // namespace fettle::core

@@ -30,7 +30,8 @@ void EvidenceJudge::watch(const std::map<std::string, std::string>& servers) {
   for (const auto& [name, server] : servers) {
     const auto old = nodes_.find(name);
     const bool same = old != nodes_.end() && old->second.server == server;
-    kept.emplace(name, same ? std::move(old->second) : Node{.server = server});
+    kept.emplace(name,
+                 same ? std::move(old->second) : Node{.server = server, .not_peers = all_gave_});
   }
   nodes_ = std::move(kept);
   by_server_.clear();
@@ -251,7 +252,7 @@ void EvidenceJudge::answered(Node& node, bool began_since, Time at) {
   (began_since ? suspicion.answered : suspicion.moved) = at;
   suspicion.waited = false;
   any_answered_ = node.gave = at;
-  node.peers_gave = 0;
+  node.not_peers = all_gave_;
   if (began_since) suspicion.failed = false;
 }
 
@@ -274,15 +275,14 @@ Duration EvidenceJudge::Rhythm::waits() const {
 void EvidenceJudge::learn_rhythm(Node& node, Time at, Duration unseen) {
   if (node.pause_since) node.rhythm.follow(at - *node.pause_since - unseen, at);
   node.pause_since = node.gave = at;
-  node.peers_gave = 0;
+  node.not_peers = all_gave_;
 }
 
-void EvidenceJudge::count_answers(const Node& by, std::uint64_t answers, Time at) {
+void EvidenceJudge::count_answers(Node& by, std::uint64_t answers, Time at) {
   if (any_answered_) rhythm_.follow(at - *any_answered_, at);
   any_answered_ = at;
-  for (auto& [name, node] : nodes_) {
-    if (&node != &by) node.peers_gave += answers;
-  }
+  all_gave_ += answers;
+  by.not_peers += answers;
 }
 
 /// An answer that nobody asked for is not missed.
@@ -298,7 +298,7 @@ bool EvidenceJudge::is_as_its_peers(const Node& node, Time at) const {
   const Duration outage =
       logged_ ? std::min<Duration>(3 * rhythm_.patience(), kLately) : Duration(kLately);
   const bool anybody = any_answered_ && at - *any_answered_ < outage;
-  if (!anybody || node.suspicion->refuses || node.peers_gave >= kAlike * nodes_.size())
+  if (!anybody || node.suspicion->refuses || peers_gave(node) >= kAlike * nodes_.size())
     return false;
   std::size_t peers = 0, late = 0, busy = 0;
   for (const auto& [name, other] : nodes_) {
@@ -308,8 +308,8 @@ bool EvidenceJudge::is_as_its_peers(const Node& node, Time at) const {
     const bool answers = node.gave && other.gave && *other.gave > *node.gave;
     if (answers && other.has_requests && other.busy_since <= *node.gave) ++busy;
   }
-  const bool rush = late * 2 > peers && node.peers_gave < kAlike * peers;
-  const bool slow = busy > 0 && node.peers_gave < kFew * busy && at - *node.gave < kFewFor;
+  const bool rush = late * 2 > peers && peers_gave(node) < kAlike * peers;
+  const bool slow = busy > 0 && peers_gave(node) < kFew * busy && at - *node.gave < kFewFor;
   return rush || slow;
 }
 

@@ -150,9 +150,9 @@ class EvidenceJudge {
     bool gone_began_since = true;  // all that are gone since the last answer: under the suspicion
     /// Its newest answer, or since when it has requests; of a node that is not suspected.
     std::optional<Time> pause_since;
-    std::optional<Time> gave;      // its newest answer, or that one moved
-    std::optional<Time> late;      // when it was last suspected, but answered requests
-    std::uint64_t peers_gave = 0;  // whole answers of the others since then
+    std::optional<Time> gave;     // its newest answer, or that one moved
+    std::optional<Time> late;     // when it was last suspected, but answered requests
+    std::uint64_t not_peers = 0;  // of all_gave_: those before then, and its own
     Rhythm rhythm;
   };
   struct Request {
@@ -180,11 +180,13 @@ class EvidenceJudge {
   void take_progress(const Request& request, bool first_byte, Time at);
   void take_gone(const Request& request, Time at);
   static bool began_since(const Request& request, const Suspicion& suspicion);
-  void count_answers(const Node& by, std::uint64_t answers, Time at);
+  /// Whole answers of the others since it gave one.
+  std::uint64_t peers_gave(const Node& node) const { return all_gave_ - node.not_peers; }
+  void count_answers(Node& by, std::uint64_t answers, Time at);
   void wait_for_requests(Time at);
   bool is_as_its_peers(const Node& node, Time at) const;
   void answered(Node& node, bool began_since, Time at);
-  static void learn_rhythm(Node& node, Time at, Duration unseen);
+  void learn_rhythm(Node& node, Time at, Duration unseen);
   static bool pauses(const Node& node, Time at);
   Evidence evidence_of(const Node& node, Time at) const;
   static bool speaks_still(const Node& node, std::optional<Time> sign, Time at);
@@ -205,6 +207,7 @@ class EvidenceJudge {
   std::optional<Time> any_answered_;           // any node, while some had requests
   Rhythm rhythm_;                              // of all nodes together
   std::optional<Time> others_answered_;        // an unsuspected node, anything
+  std::uint64_t all_gave_ = 0;                 // whole answers
 };
 
 }  // namespace fettle::core

@@ -26,7 +26,7 @@ std::string fence_text(std::uint64_t generation, Term term) {
   return std::to_string(generation) + "/" + std::to_string(term.value);
 }
 
-TaskResult refused(std::string why) { return {TaskState::Refused, std::move(why), {}}; }
+TaskResult refusal(std::string why) { return {TaskState::Refused, std::move(why), {}}; }
 
 bool over(const Task& task, Time now) { return task.deadline <= now; }
 
@@ -34,8 +34,9 @@ TaskResult too_late() { return not_now("deadline passed before it began"); }
 
 }  // namespace
 
-Executor::Executor(const std::vector<JournalEntry>& journal, std::uint64_t generation, Term term)
-    : generation_(generation), term_(term) {
+Executor::Executor(const std::vector<JournalEntry>& journal, std::uint64_t generation, Term term,
+                   std::size_t prune_every)
+    : generation_(generation), term_(term), prune_every_(prune_every) {
   for (const JournalEntry& entry : journal) {
     if (entry.key == prune_key()) finished_ = mark_of(entry.fence);
   }
@@ -71,10 +72,10 @@ void Executor::on(Time now, const executor::Perform& event, Effects& out) {
   const auto tell = [&](TaskResult result, bool closes) {
     out.push_back(executor::Answer{key, std::move(result), closes});
   };
-  if (stale(task.fence)) return tell(refused(stale_text(task.fence)), false);
+  if (stale(task.fence)) return tell(refusal(stale_text(task.fence)), false);
   saw(task.fence.generation, task.fence.term);
   if (mark_of(task.fence) < finished_) {
-    return tell(refused("the leader finished everything before index " +
+    return tell(refusal("the leader finished everything before index " +
                         std::to_string(finished_.index.value)),
                 false);
   }
@@ -169,7 +170,7 @@ void Executor::on(Time now, const executor::Inspected& event, Effects& out) {
     return finish(job, std::move(result), out);
   }
   if (job.cancelled) return finish(job, {TaskState::Cancelled, job.stop_reason, {}}, out);
-  if (outdated(job.task)) return finish(job, refused(outdated_text(job.task)), out);
+  if (outdated(job.task)) return finish(job, refusal(outdated_text(job.task)), out);
   if (over(job.task, now)) return finish(job, too_late(), out);
   if (!stale(job.task.fence)) return journal_begun(now, job, out);
   const std::string resource = job.task.resource;
@@ -181,7 +182,7 @@ void Executor::on(Time now, const executor::Cancel& event, Effects& out) {
   const auto tell = [&](TaskResult result, bool closes) {
     out.push_back(executor::Answer{event.key, std::move(result), closes});
   };
-  if (stale(event.fence)) return tell(refused(stale_text(event.fence)), false);
+  if (stale(event.fence)) return tell(refusal(stale_text(event.fence)), false);
   saw(event.fence.generation, event.fence.term);
   if (const auto job = jobs_.find(event.key); job != jobs_.end()) {
     return cancel_job(job->second, event.reason, out);
@@ -192,7 +193,7 @@ void Executor::on(Time now, const executor::Cancel& event, Effects& out) {
     cancel_begun(known->second, event.reason);
     return begin_next(now, resource, out);
   }
-  if (mark_of(event.fence) < finished_) return tell(refused("finished and forgotten"), false);
+  if (mark_of(event.fence) < finished_) return tell(refusal("finished and forgotten"), false);
   if (full()) return tell(not_now("journal full"), false);
   Job& job = jobs_[event.key];
   job.task.key = event.key;
@@ -268,6 +269,7 @@ void Executor::on(Time, const executor::Prune& event, Effects& out) {
     return known.second.fence.index < finished_.index && !jobs_.contains(known.first);
   });
   std::erase_if(resource_mark_, [this](const auto& r) { return r.second < finished_; });
+  kept_ = journal_.size();
 }
 
 bool Executor::stale(const Fence& fence) const {
@@ -326,7 +328,7 @@ bool Executor::begin(Time now, Job& job, Effects& out) {
   const bool older = outdated(job.task);
   if (older || over(job.task, now)) {
     leave_queue(key, job.task.resource);
-    finish(job, older ? refused(outdated_text(job.task)) : too_late(), out);
+    finish(job, older ? refusal(outdated_text(job.task)) : too_late(), out);
     return false;
   }
   journal_begun(now, job, out);
@@ -368,7 +370,7 @@ void Executor::finish(Job& job, TaskResult result, Effects& out) {
 void Executor::drop_stale(const TaskKey& key, Effects& out) {
   const auto job = jobs_.find(key);
   leave_queue(key, job->second.task.resource);
-  out.push_back(executor::Answer{key, refused(stale_text(job->second.task.fence)), false});
+  out.push_back(executor::Answer{key, refusal(stale_text(job->second.task.fence)), false});
   jobs_.erase(job);
 }
 

@@ -127,9 +127,16 @@ class Executor {
  public:
   static constexpr std::size_t kQueuedPerResourceMax = 16;  // waiting behind the one in progress
   static constexpr std::size_t kJournalMax = 10000;         // keys, done ones included
+  static constexpr std::size_t kPruneEvery = 128;           // new keys
 
   /// `journal`, `generation` and `term` as the host's store holds them at start.
-  Executor(const std::vector<JournalEntry>& journal, std::uint64_t generation, Term term);
+  Executor(const std::vector<JournalEntry>& journal, std::uint64_t generation, Term term,
+           std::size_t prune_every = kPruneEvery);
+
+  /// A Prune is to follow the order that came under this fence.
+  bool wants_prune(const Fence& fence) const {
+    return !stale(fence) && (journal_.size() >= kept_ + prune_every_ || full());
+  }
 
   /// `now` is engine time as this host knows it (core/host_clock.h): never behind the group's. It
   /// may go back a little when the host learns better.
@@ -201,6 +208,8 @@ class Executor {
   std::map<std::string, Mark> resource_mark_;          // the newest that began on a resource
   std::map<std::string, std::deque<TaskKey>> queues_;  // front is the one in progress
   Jobs jobs_;
+  std::size_t prune_every_;
+  std::size_t kept_ = 0;  // keys that the last pruning of this process left
 };
 
 }  // namespace fettle::core

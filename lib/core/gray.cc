@@ -18,6 +18,18 @@ constexpr std::size_t kEnough = 10;  // newest answers, to say something without
 
 double follow(double old, double now, double weight) { return old + (now - old) * weight; }
 
+/// A request costs a walk over so many nodes at most, however large its service is.
+constexpr std::size_t kWalkMax = 64;
+
+/// Visits those that follow `name`, and then the first ones, until `visit` has taken `most`.
+void visit_peers(const auto& by_name, const std::string& name, std::size_t most, auto visit) {
+  auto at = by_name.upper_bound(name);
+  for (std::size_t left = by_name.size(); left > 0 && most > 0; --left, ++at) {
+    if (at == by_name.end()) at = by_name.begin();
+    if (at->first != name && visit(at->first, at->second)) --most;
+  }
+}
+
 }  // namespace
 
 void GrayJudge::watch(const std::map<std::string, std::string>& servers) {
@@ -186,12 +198,17 @@ void GrayJudge::follow_load(Group& group, const std::string& name, Ending ending
   constexpr double kShareMax = 0.9;
   // So slowly that one request more or less makes no node of many busy or idle.
   const double newest = std::min(0.02, 0.25 / double(group.nodes.size()));
-  for (auto& [other, one] : group.nodes) {
-    one.load = follow(one.load, other == name ? 1 : 0, newest);
-    one.silence -= std::log(1 - std::min(one.share, kShareMax));
+  if (++group.unwalked * kWalkMax >= group.nodes.size()) {
+    const auto requests = double(std::exchange(group.unwalked, 0));
+    const double stays = std::pow(1 - newest, requests);
+    for (auto& [other, one] : group.nodes) {
+      one.load *= stays;
+      one.silence -= requests * std::log(1 - std::min(one.share, kShareMax));
+    }
   }
-  if (ending != Ending::Whole) return;
   Node& node = group.nodes.at(name);
+  node.load += newest;
+  if (ending != Ending::Whole) return;
   node.share = node.load;
   node.silence = 0;
 }
@@ -270,28 +287,29 @@ bool GrayJudge::is_known(const Thing& thing) {
 
 std::optional<double> GrayJudge::expected(const Thing& thing, const std::string& name) const {
   std::vector<double> peers;
-  const Pace* own = nullptr;
-  for (const auto& [node, pace] : thing.paces) {
-    if (pace.count < kKnown) continue;
-    if (node == name) {
-      own = &pace;
-    } else {
-      peers.push_back(pace.now);
-    }
-  }
-  return usual_pace(std::move(peers), own);
+  visit_peers(thing.paces, name, kWalkMax, [&](const std::string&, const Pace& pace) {
+    if (pace.count >= kKnown) peers.push_back(pace.now);
+    return pace.count >= kKnown;
+  });
+  const auto own = thing.paces.find(name);
+  const bool known = own != thing.paces.end() && own->second.count >= kKnown;
+  return usual_pace(std::move(peers), known ? &own->second : nullptr);
 }
 
 /// How many times as many requests as its peers it gets; at least 1.
 double GrayJudge::more_load(const std::string& name) const {
-  double own = 0, others = 0, peers = 0;
-  for (const Group& group : groups_) {
-    for (const auto& [other, node] : group.nodes) (other == name ? own : others) += node.load;
-  }
-  for (const auto& [other, node] : groups_[0].nodes) peers += other != name && !node.out ? 1 : 0;
+  const auto load_of = [&](const std::string& node) {
+    return groups_[0].nodes.at(node).load + groups_[1].nodes.at(node).load;
+  };
+  double others = 0, peers = 0;
+  visit_peers(groups_[0].nodes, name, kWalkMax, [&](const std::string& other, const Node& node) {
+    others += load_of(other);
+    if (!node.out) ++peers;
+    return !node.out;
+  });
   if (peers < 1) return 1;
-  constexpr double kSome = 0.05;
-  return std::max(1.0, (own + kSome) / (others / peers + kSome));
+  const double some = std::min(0.05, 0.4 / double(groups_[0].nodes.size()));
+  return std::max(1.0, (load_of(name) + some) / (others / peers + some));
 }
 
 void GrayJudge::judge(Group& group, const std::string& name) {
@@ -325,16 +343,15 @@ GrayJudge::Proof GrayJudge::proof(const Group& group, const std::string& name, W
     std::deque<Seen>::const_reverse_iterator next, end;
   };
   std::vector<Peer> peers;
-  const auto self = group.nodes.find(name);
-  for (auto node = std::next(self); peers.size() < kPeersMax; ++node) {
-    if (node == group.nodes.end()) node = group.nodes.begin();
-    if (node == self) break;
-    peers.push_back({node->second.seen.rbegin(), node->second.seen.rend()});
-  }
+  visit_peers(group.nodes, name, kPeersMax, [&](const std::string&, const Node& node) {
+    const bool tells = !node.seen.empty();
+    if (tells) peers.push_back({node.seen.rbegin(), node.seen.rend()});
+    return tells;
+  });
   const double usual = std::clamp(group.usual[what], kRare, kOften) * kPeersPast;
   Sides sides;
   Proof best;
-  const auto& own = self->second.seen;
+  const auto& own = group.nodes.at(name).seen;
   for (auto seen = own.rbegin(); seen != own.rend(); ++seen) {
     if (!seen->tells(worse)) continue;
     sides.add(Sides::Here, seen->client, seen->bad[what]);

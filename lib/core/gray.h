@@ -138,6 +138,7 @@ class GrayJudge {
   struct Group {
     std::map<std::string, Node> nodes;
     std::array<double, 3> usual{};  // share of bad answers of all nodes, by Worse
+    std::size_t unwalked = 0;       // requests that the loads of the other nodes do not know yet
   };
 
   static void follow_load(Group& group, const std::string& node, Ending ending);

@@ -6,6 +6,10 @@
 namespace fettle::core {
 namespace {
 
+/// Counts are cheap to apply. These bound only the bytes of an entry.
+constexpr std::size_t kCountsMax = 1024;
+constexpr std::size_t kLossesPerWord = 1024;
+
 /// Moves what fits from the begin of one to the other.
 template <typename Map>
 void move_some(Map& from, Map& to, std::size_t& room) {
@@ -29,7 +33,7 @@ DirectorView take_part(DirectorView& view, std::size_t& room) {
 
 void Hearing::take(const command::ReportOpinions& news) {
   for (const Opinion& opinion : news.opinions) {
-    const About about{news.observer, opinion.node};
+    const About about{opinion.node, news.observer};
     const auto is_newer = [&](const std::map<About, Said>& known) {
       const auto found = known.find(about);
       return found == known.end() || found->second.incarnation != news.incarnation ||
@@ -62,10 +66,13 @@ void Hearing::take(const command::TaskFinished& answer) {
 std::optional<command::Heard> Hearing::next() {
   if (!is_due()) return std::nullopt;
   on_way_.emplace();
-  std::size_t words = kWordsMax;
+  const std::size_t kept = std::min(waiting_.opinions.size(), kWordsMax / 2);
+  std::size_t words = kWordsMax - kept;
   move_some(waiting_.answers, on_way_->answers, words);
   move_views(words);
-  on_way_->asked = std::exchange(waiting_.asked, {});
+  std::size_t counts = kCountsMax;
+  move_some(waiting_.asked, on_way_->asked, counts);
+  words += kept;
   move_some(waiting_.opinions, on_way_->opinions, words);
   return told(*on_way_);
 }
@@ -79,8 +86,8 @@ void Hearing::move_views(std::size_t& room) {
       on_way_->views.emplace(first->first, take_part(view, room));
       return;
     }
+    room -= std::min(room, std::max<std::size_t>(servers, 1) + view.lost.size() / kLossesPerWord);
     on_way_->views.insert(waiting_.views.extract(first));
-    room -= std::min(room, std::max<std::size_t>(servers, 1));
   }
 }
 
@@ -116,12 +123,12 @@ command::Heard Hearing::told(const Words& words) {
     report.host = host;
     heard.directors.push_back(std::move(report));
   }
+  std::map<About, std::vector<Opinion>> reports;  // by observer, incarnation
   for (const auto& [about, said] : words.opinions) {
-    const auto& [observer, node] = about;
-    const bool same = !heard.opinions.empty() && heard.opinions.back().observer == observer &&
-                      heard.opinions.back().incarnation == said.incarnation;
-    if (!same) heard.opinions.push_back({observer, said.incarnation, {}});
-    heard.opinions.back().opinions.push_back(said.opinion);
+    reports[{about.second, said.incarnation}].push_back(said.opinion);
+  }
+  for (auto& [who, opinions] : reports) {
+    heard.opinions.push_back({who.first, who.second, std::move(opinions)});
   }
   return heard;
 }

@@ -16,7 +16,8 @@ namespace fettle::core {
 class Hearing {
  public:
   /// So many opinions, answers and servers of directors are in one entry: to decide on them takes a
-  /// voter about a millisecond. A whole view of a director is never parted.
+  /// voter about a millisecond. A whole view of a director is never parted. Half of the room is
+  /// kept for opinions.
   static constexpr std::size_t kWordsMax = 32;
 
   /// Of what is known already, or on its way, nothing is kept.
@@ -43,7 +44,7 @@ class Hearing {
     std::map<TaskKey, TaskResult> answers;
     std::map<About, DirectorView> views;  // by host, service
     std::map<About, Asked> asked;         // likewise
-    std::map<About, Said> opinions;       // by observer, node
+    std::map<About, Said> opinions;       // by node, observer: a quorum leaves together
 
     bool empty() const {
       return answers.empty() && views.empty() && asked.empty() && opinions.empty();

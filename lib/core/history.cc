@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <array>
 
+#include "core/director_hosts.h"
 #include "core/incidents.h"
 #include "core/verdicts.h"
 
 namespace fettle::core {
 namespace {
 
-constexpr std::array kAll{kDays, kHours, kMoments};
+constexpr std::array kScales{kDays, kHours, kMoments};
 /// More than any director answers between two reports: a host that tells of more is wrong.
 constexpr std::uint64_t kAskedMax = 1'000'000'000;
 /// A fault is not older than this when it is seen.
@@ -21,21 +22,25 @@ History& history_of(State& state, const std::string& service) {
   return history;
 }
 
-void trim(std::map<std::int64_t, Tally>& tallies, std::size_t kept) {
-  while (tallies.size() > kept) tallies.erase(tallies.begin());
+/// Drops the oldest tallies, but first those that a wrong clock dated far after `at`.
+void trim(std::map<std::int64_t, Tally>& tallies, const Stretches& stretches, WallTime at) {
+  const std::int64_t far = at.ms / stretches.ms + std::int64_t(stretches.kept);
+  while (tallies.size() > stretches.kept) {
+    tallies.erase(tallies.rbegin()->first > far ? std::prev(tallies.end()) : tallies.begin());
+  }
 }
 
 void add(History& history, WallTime at, const Tally& more) {
-  for (const Stretches& stretches : kAll) {
+  for (const Stretches& stretches : kScales) {
     auto& tallies = history.*stretches.tallies;
     tallies[at.ms / stretches.ms] += more;
-    trim(tallies, stretches.kept);
+    trim(tallies, stretches, at);
   }
 }
 
 /// Nobody of the service answered from `from` to `to`.
 void add_down(History& history, WallTime from, WallTime to) {
-  for (const Stretches& stretches : kAll) {
+  for (const Stretches& stretches : kScales) {
     auto& tallies = history.*stretches.tallies;
     const std::int64_t kept = std::int64_t(stretches.kept) * stretches.ms;
     for (std::int64_t at = std::max(from.ms, to.ms - kept); at < to.ms;) {
@@ -43,7 +48,7 @@ void add_down(History& history, WallTime from, WallTime to) {
       tallies[at / stretches.ms].down_ms += std::uint64_t(end - at);
       at = end;
     }
-    trim(tallies, stretches.kept);
+    trim(tallies, stretches, to);
   }
 }
 
@@ -161,7 +166,7 @@ void note_mended(State& state, const Incident& incident) {
 void note_unmended(State& state, const Incident& incident) {
   const auto history = state.histories.find(incident.service);
   if (history == state.histories.end() || !counts(state, incident)) return;
-  for (const Stretches& stretches : kAll) {
+  for (const Stretches& stretches : kScales) {
     auto& tallies = history->second.*stretches.tallies;
     const auto tally = tallies.find(incident.resolved_at->ms / stretches.ms);
     if (tally != tallies.end()) tally->second -= tally_of(incident);
@@ -171,6 +176,11 @@ void note_unmended(State& state, const Incident& incident) {
 void forget_histories(Applying& ap) {
   std::erase_if(ap.state.histories,
                 [&](const auto& history) { return ap.service(history.first) == nullptr; });
+  for (auto& [name, history] : ap.state.histories) {
+    const ServiceSpec& service = *ap.service(name);
+    std::erase_if(history.asked,
+                  [&](const auto& host) { return !has_director(ap.state, service, host.first); });
+  }
 }
 
 }  // namespace fettle::core

@@ -198,7 +198,7 @@ Incident& new_incident(Applying& ap, const std::string& service, const std::stri
 
 void end_incident(Applying& ap, Incident& incident, const std::string& why, Duration calm) {
   incident.resolved_at = ap.state.wall;
-  incident.mttr_ms = ap.state.wall.ms - incident.fault_at.ms;
+  incident.mttr_ms = std::max<std::int64_t>(ap.state.wall.ms - incident.fault_at.ms, 0);
   incident.blocked_by.clear();
   incident.ended = why;
   incident.relapse_until = ap.state.now + calm;

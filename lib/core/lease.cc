@@ -54,7 +54,9 @@ Time lease_free_at(const Lease& lease) {
 void forget_leases(State& state, bool no_holders) {
   state.leases.clear();
   const bool wait = !no_holders && !FETTLE_MUTANT(lease_of_old_group_forgotten);
-  state.leases_from = wait ? state.now + kLeaseMax + lease_margin(kLeaseMax) : Time{};
+  const Duration margin =
+      lease_margin(FETTLE_MUTANT(lease_of_old_group_short_margin) ? kLeaseMin : kLeaseMax);
+  state.leases_from = wait ? state.now + kLeaseMax + margin : Time{};
 }
 
 ClientAnswer lease_grant(Applying& ap, const command::LeaseGrant& command) {

@@ -15,8 +15,8 @@ constexpr std::int64_t kSeenLateMs = 10'000;
 constexpr std::int64_t kAnsweredLateMs = 15 * 60'000;
 
 /// Nobody but people could start the node again.
-void about_restart(const State& state, const Incident& incident, const ServiceSpec& service,
-                   Lessons& lessons) {
+void lesson_of_restart(const State& state, const Incident& incident, const ServiceSpec& service,
+                       Lessons& lessons) {
   if (incident.verdict != Verdict::Down || incident.restarts > 0) return;
   if (const auto why = why_no_restart(state, incident.node); why) {
     lessons.push_back("Fettle could not restart " + incident.node + ": " + why->what);
@@ -84,7 +84,7 @@ std::vector<std::string> lessons(const State& state, const Incident& incident) {
   Lessons found;
   const ServiceSpec* service = find_service(state.spec, incident.service);
   if (service == nullptr || !state.nodes.contains(incident.node)) return found;
-  about_restart(state, incident, *service, found);
+  lesson_of_restart(state, incident, *service, found);
   about_playbooks(state, incident, found);
   about_users(incident, *service, found);
   about_limits(incident, found);

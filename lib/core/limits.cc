@@ -30,10 +30,52 @@ std::vector<PartSpec> stopped_by(const State& state, const Run& run) {
                    .gpus = {}}};
 }
 
+/// The host on which the run's step stops everything; empty: there is none.
+std::string host_stopped_by(const State& state, const Run& run) {
+  const StepProgress& step = run.steps[run.step];
+  if (!step.means.whole_host) return "";
+  const NodeSpec* own = spec_of(state, step.node);
+  const std::string& on = playbook_of(state, run).steps[run.step].on;
+  return !on.empty() ? on : own == nullptr ? "" : own->host;
+}
+
+/// The nodes that the present steps of these runs touch.
+Taken taken_by(const State& state, const std::vector<const Run*>& runs) {
+  Taken taken;
+  const auto add = [&](const std::string& node, const Run& run) {
+    taken.nodes.insert(node);
+    taken.only_their_own = taken.only_their_own && node == run.node;
+  };
+  using Runs = std::multimap<std::string, const Run*>;
+  Runs by_host;
+  std::map<std::string, Runs> by_unit;  // by host, unit
+  for (const Run* run : runs) {
+    add(run->steps[run->step].node, *run);
+    if (run->steps[run->step].means.does == Does::TakeOut) continue;
+    if (auto host = host_stopped_by(state, *run); !host.empty()) by_host.emplace(host, run);
+    for (const PartSpec& part : stopped_by(state, *run)) {
+      if (!part.unit.empty()) by_unit[part.host].emplace(part.unit, run);
+    }
+  }
+  if (by_host.empty() && by_unit.empty()) return taken;
+  const auto add_all = [&](const NodeSpec& node, const Runs& known, const std::string& key) {
+    for (auto [at, end] = known.equal_range(key); at != end; ++at) add(node.name, *at->second);
+  };
+  const auto look_at = [&](const NodeSpec& node, const std::string& host, const std::string& unit) {
+    add_all(node, by_host, host);
+    if (const auto at = by_unit.find(host); at != by_unit.end()) add_all(node, at->second, unit);
+  };
+  for (const ServiceSpec& service : state.spec.services) {
+    for (const NodeSpec& node : service.nodes) {
+      node.parts.empty() ? look_at(node, node.host, node.unit) : add_all(node, by_host, node.host);
+      for (const PartSpec& part : node.parts) look_at(node, part.host, part.unit);
+    }
+  }
+  return taken;
+}
+
 bool isolating(const State& state, const std::string& node) {
-  return std::ranges::any_of(open_runs(state), [&](const Run& run) {
-    return takes_capacity(run) && touched_by(state, run).contains(node);
-  });
+  return taken_by_runs(state).nodes.contains(node);
 }
 
 /// A run takes the node out of traffic: its limits were asked already. One that restarts it where
@@ -204,21 +246,15 @@ bool is_out(const State& state, const std::string& node) {
 }
 
 std::set<std::string> touched_by(const State& state, const Run& run) {
-  const StepProgress& step = run.steps[run.step];
-  if (step.means.does == Does::TakeOut) return {step.node};
-  const NodeSpec* own = spec_of(state, step.node);
-  const std::string& on = playbook_of(state, run).steps[run.step].on;
-  const std::string host = !on.empty() ? on : own == nullptr ? "" : own->host;
-  const std::vector<PartSpec> stopped = stopped_by(state, run);
-  std::set<std::string> nodes{step.node};
-  if (stopped.empty() && !step.means.whole_host) return nodes;
-  for (const ServiceSpec& service : state.spec.services) {
-    for (const NodeSpec& other : service.nodes) {
-      const bool same_host = step.means.whole_host && !host.empty() && runs_on(other, host);
-      if (same_host || runs_as(other, stopped)) nodes.insert(other.name);
-    }
+  return taken_by(state, {&run}).nodes;
+}
+
+Taken taken_by_runs(const State& state) {
+  std::vector<const Run*> runs;
+  for (const Run& run : open_runs(state)) {
+    if (takes_capacity(run)) runs.push_back(&run);
   }
-  return nodes;
+  return taken_by(state, runs);
 }
 
 std::vector<Hold> why_not_isolate(const State& state, const std::string& name,

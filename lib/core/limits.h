@@ -91,6 +91,13 @@ std::vector<Hold> why_not_lower(const State& state, const Run& run);
 /// same.
 std::set<std::string> touched_by(const State& state, const Run& run);
 
+/// The same for all steps that take capacity now, found in one walk over the nodes.
+struct Taken {
+  std::set<std::string> nodes;
+  bool only_their_own = true;  // no run touches another node than the one that it is of
+};
+Taken taken_by_runs(const State& state);
+
 /// What the step, which stops or restarts a unit, would cut off: a node that is not down is stopped
 /// only once it has left traffic and its last answers have ended.
 std::optional<Hold> why_not_stop(const State& state, const Run& run);

@@ -8,6 +8,7 @@
 #include "core/at_hand.h"
 #include "core/lease.h"
 #include "core/liveness.h"
+#include "core/recovery.h"
 #include "core/skipped.h"
 #include "core/spec_files.h"
 #include "core/state_hashes.h"
@@ -113,18 +114,26 @@ void update_members(Applying& ap, const command::UpdateMembers& command) {
   tell_liveness(ap, news);
 }
 
+std::uint64_t generations_ahead(const State& state, const Survival& said) {
+  return std::max(state.generation, said.generation_seen) + 1 - state.generation;
+}
+
 void keep_only(Applying& ap, const Survival& said) {
   State& state = ap.state;
   const std::string& survivor = said.survivor;
-  state.generation = std::max(state.generation, said.generation_seen) + 1;
-  const std::uint64_t skipped = FETTLE_MUTANT(core_numbers_repeat) ? 0 : kNumbersSkipped;
+  const std::uint64_t ahead = generations_ahead(state, said);
+  state.generation += ahead;
+  const std::uint64_t skipped = FETTLE_MUTANT(core_numbers_repeat) ? 0 : kNumbersSkipped * ahead;
   const bool kept = !state.revisions.empty() && state.revisions.back().number == state.revision;
   for (std::uint64_t* number : {&state.next_run, &state.next_incident, &state.revision}) {
     *number += skipped;
   }
   if (kept) state.revisions.back().number = state.revision;  // it is in force
-  state.kv.revision += skipped == 0 ? 0 : kWritesSkipped;
+  state.kv.revision += skipped == 0 ? 0 : kWritesSkipped * ahead;
   forget_leases(state, said.no_holders);
+  catch_up_with(state, said.wall);
+  if (said.from_copy) end_work_of_copy(ap);
+  state.learners.clear();
   MemberFacts facts;
   facts.name = survivor;
   std::vector<std::string> lost;
@@ -140,6 +149,9 @@ void keep_only(Applying& ap, const Survival& said) {
     }
   }
   members_changed(ap);
+  // The first entries of the new group weigh every node.
+  for (const auto& [name, node] : state.nodes) state.queues[node.service].told.insert(name);
+  state.overdue = true;
   ap.happened({.kind = "member.alone",
                .value = survivor,
                .reason = survivor + " goes on alone, as generation " +

@@ -104,7 +104,7 @@ bool may_be_of_version(const State& state, const std::string& name) {
   if (rollout == nullptr || spec == nullptr || !has_it(*rollout, name)) return false;
   const bool elsewhere = node.cause_of.fault_class == FaultClass::Hardware ||
                          node.cause == Outcome::Full || node.cause == Outcome::Asleep;
-  if (elsewhere || is_starting(state, node)) return false;
+  if (elsewhere || rollout->from_copy || is_starting(state, node)) return false;
   const bool lives = std::ranges::all_of(parts_of(*spec), [&](const PartSpec& part) {
     return part.host.empty() || is_live(state, part.host);
   });

@@ -8,6 +8,7 @@
 #include "core/menders.h"
 #include "core/new_version.h"
 #include "core/own_playbooks.h"
+#include "core/recovery.h"
 #include "core/rollouts.h"
 #include "core/run_history.h"
 #include "core/run_steps.h"
@@ -60,6 +61,7 @@ ClientAnswer stay_out(Applying& ap, const command::Isolate& command, const std::
   const bool ends = command.length.count() > 0;
   node.work.reset();
   node.out_by = RunId{0};  // a planned restart leaves it out, too
+  close_who_isolated(ap, command.node);
   is_peoples(ap.state, command.node);
   set_admin(ap, command.node, Admin::Isolated, Owner::Person, why);
   node.out_until = ends ? ap.state.now + command.length : kNever;

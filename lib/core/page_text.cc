@@ -241,8 +241,10 @@ std::string freeze_sentence(const State& state, const std::set<std::string>& ser
 /// keeps out.
 std::vector<std::string> nodes_of(const State& state, const Open& open) {
   std::vector<std::string> nodes;
+  std::set<std::string_view> named;
+  for (const Incident* incident : open.nodes) named.insert(incident->node);
   for (const auto& [name, node] : state.nodes) {
-    const bool told = std::ranges::find(open.nodes, name, &Incident::node) != open.nodes.end();
+    const bool told = named.contains(name);
     if ((told || open.is_down(node.service)) && !kept_out_by_person(node)) nodes.push_back(name);
   }
   return nodes;
@@ -306,11 +308,13 @@ Severity severity_of(const State& state, const std::set<IncidentId>& page) {
   for (const Incident* other : open.others) {
     if (other->severity == Severity::Critical) return Severity::Critical;
   }
+  std::set<std::string> counted;  // services
   for (const Incident* incident : open.nodes) {
     const auto node = state.nodes.find(incident->node);
     if (node == state.nodes.end() || serves(state, incident->node)) continue;
     const bool hurts = node->second.verdict == Verdict::Down && gets_traffic(state, incident->node);
-    if (hurts || serving_of(state, incident->service).few()) return Severity::Critical;
+    const bool first = counted.insert(incident->service).second;
+    if (hurts || (first && serving_of(state, incident->service).few())) return Severity::Critical;
   }
   return Severity::Warning;
 }

@@ -108,8 +108,10 @@ std::vector<std::vector<IncidentId>> incidents_by_host(const State& state) {
   }
   for (const ServiceSpec& service : state.spec.services) {
     for (const NodeSpec& node : service.nodes) {
-      const auto host = std::ranges::find_if(
-          hosts, [&](const auto& entry) { return runs_on(node, entry.first); });
+      auto host = hosts.find(node.host);
+      for (const PartSpec& part : node.parts) {
+        if (host == hosts.end()) host = hosts.find(part.host);
+      }
       if (host == hosts.end()) continue;
       const NodeState& known = state.nodes.at(node.name);
       if (!known.incident || kept_out_by_person(known) || is_quiet(state, node.name)) continue;
@@ -252,7 +254,7 @@ void join_told_hosts(State& state) {
     if (state.incidents.at(ids.front()).page) continue;
     for (const IncidentId id : ids) {
       const auto page = state.incidents.at(id).page;
-      if (page) return put_on_page(state, *page, ids.front());
+      if (page) put_on_page(state, *page, ids.front());  // the first page keeps it
     }
   }
 }

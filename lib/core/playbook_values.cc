@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "core/run_history.h"
 #include "core/standby.h"
 #include "core/template.h"
 
@@ -67,12 +68,7 @@ std::size_t restarts_of(const State& state, const Incident& incident) {
   std::size_t refused = 0;
   for (const RunId id : incident.runs) {
     const auto run = state.runs.find(id);
-    if (run == state.runs.end()) continue;
-    for (const StepProgress& step : run->second.steps) {
-      const bool restarts = step.means.does == Does::Restart && step.node == run->second.node;
-      const auto none = std::ranges::count(step.tasks, TaskState::Refused, &TaskProgress::state);
-      if (restarts && none > 0) ++refused;
-    }
+    if (run != state.runs.end()) refused += refused_restarts(run->second);
   }
   return incident.restarts - std::min<std::size_t>(refused, incident.restarts);
 }

@@ -190,7 +190,7 @@ bool is_node_of(const Spec& spec, const std::string& service, const std::string&
          std::ranges::find(found->nodes, node, &NodeSpec::name) != found->nodes.end();
 }
 
-std::string seconds_of(Duration at) {
+std::string moment_text(Duration at) {
   const auto tenths = std::chrono::duration_cast<std::chrono::milliseconds>(at).count() / 100;
   return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + " s";
 }
@@ -208,11 +208,11 @@ std::string compare(const Spec& spec, const PlaybookTest& test, const Expectatio
   const bool came = act != timeline.end();
   const std::string what = to_string(expected);
   if (expected.never) {
-    return came ? what + " began at " + seconds_of(act->at) + ", and should never" : "";
+    return came ? what + " began at " + moment_text(act->at) + ", and should never" : "";
   }
   if (!came) return what + " did not begin within " + to_string(expected.within);
   if (act->at <= expected.within) return "";
-  return what + " began at " + seconds_of(act->at) + ", not within " + to_string(expected.within);
+  return what + " began at " + moment_text(act->at) + ", not within " + to_string(expected.within);
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 // Relay: a voter's part between the leader and the agents that have a link to it. What agents say
 // goes by way of it, and is lost with any connection on that way; so it counts how often its way to
 // the leader was made anew, and each time the leader hears who its agents are and the agents say
-// all that they see. Pure; daemon/group and the simulator drive the same.
+// all that they see. Pure; group/voter.h drives it.
 #pragma once
 
 #include <cstdint>

@@ -75,23 +75,33 @@ bool cuts_answers(const State& state, const std::string& node) {
 
 std::vector<std::vector<std::string>> by_unit(const Spec& spec,
                                               const std::vector<std::string>& nodes) {
-  std::vector<std::vector<std::string>> groups;
-  std::set<std::string> taken;
-  for (const std::string& name : nodes) {
-    const NodeSpec* node = find_node(spec, name);
-    if (node == nullptr || taken.contains(name)) continue;
-    const std::vector<PartSpec> parts = parts_of(*node);
-    auto& group = groups.emplace_back();
-    for (const ServiceSpec& service : spec.services) {
-      for (const NodeSpec& other : service.nodes) {
-        if (other.name != name && !runs_as(other, parts)) continue;
-        group.push_back(other.name);
-        taken.insert(other.name);
+  std::vector<const NodeSpec*> all;  // in the order of the spec
+  std::map<std::string_view, std::size_t> places;
+  std::map<std::pair<std::string, std::string>, std::vector<std::size_t>> at_unit;  // by host, unit
+  for (const ServiceSpec& service : spec.services) {
+    for (const NodeSpec& node : service.nodes) {
+      places[node.name] = all.size();
+      for (const PartSpec& part : parts_of(node)) {
+        if (!part.unit.empty()) at_unit[{part.host, part.unit}].push_back(all.size());
       }
+      all.push_back(&node);
     }
+  }
+  std::vector<std::vector<std::string>> groups;
+  std::set<std::size_t> taken;
+  for (const std::string& name : nodes) {
+    const auto own = places.find(name);
+    if (own == places.end() || taken.contains(own->second)) continue;
+    std::set<std::size_t> together{own->second};
+    for (const PartSpec& part : parts_of(*all[own->second])) {
+      for (const std::size_t other : at_unit[{part.host, part.unit}]) together.insert(other);
+    }
+    auto& group = groups.emplace_back();
+    for (const std::size_t place : together) group.push_back(all[place]->name);
+    taken.merge(together);
     // The restart is of the first one's units: of the one that has the most.
     std::ranges::stable_sort(group, std::greater{}, [&](const std::string& member) {
-      return find_node(spec, member)->parts.size();
+      return all[places.at(member)]->parts.size();
     });
   }
   return groups;

@@ -44,6 +44,7 @@ struct Rollout {
   bool trusted = false;             // a person is content with that, for the other nodes too
   bool aborted = false;             // a person has it taken back
   bool reminded = false;            // people were told that it does not get on
+  bool from_copy = false;           // paused by a recovery: it does not even go back by itself
   std::string reason;               // why it goes back, or how it ended
   WallTime started_at;
   std::optional<WallTime> finished_at;
@@ -57,7 +58,7 @@ template <typename Archive>
 void fields(Archive& ar, Rollout& v) {
   ar(v.spec, v.number, v.by, v.state, v.fresh, v.switched, v.places, v.moved, v.stage, v.runs,
      v.returning, v.since, v.again, v.in_vain, v.failure, v.paused, v.unsure, v.trusted, v.aborted,
-     v.reminded, v.reason, v.started_at, v.finished_at);
+     v.reminded, v.reason, v.started_at, v.finished_at, v.from_copy);
 }
 
 }  // namespace fettle::core

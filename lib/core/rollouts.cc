@@ -363,6 +363,8 @@ void continue_rollout(Applying& ap, const std::string& service) {
   if (open_rollout(ap.state, service) == nullptr) return;
   Rollout& rollout = ap.state.rollouts.at(service);
   take_runs(ap, rollout);
+  if (rollout.from_copy && !rollout.paused.empty()) return;
+  rollout.from_copy = false;
   wait_for_hosts(ap, rollout);
   if (rollout.state != RolloutState::GoingBack) {
     std::string worse = why_worse(ap.state, rollout);
@@ -398,6 +400,19 @@ void end_lost_rollouts(Applying& ap) {
   }
   std::erase_if(ap.state.rollouts,
                 [&](const auto& rollout) { return ap.service(rollout.first) == nullptr; });
+}
+
+void pause_recovered_rollouts(Applying& ap, const std::string& why) {
+  for (auto& [service, rollout] : ap.state.rollouts) {
+    if (is_over(rollout.state)) continue;
+    for (const RunId id : std::exchange(rollout.runs, {})) {
+      const auto run = ap.state.runs.find(id);
+      if (run != ap.state.runs.end() && !rollout.returning) note_changed(ap, rollout, run->second);
+    }
+    rollout.from_copy = true;
+    rollout.unsure = false;
+    ask(ap, rollout, why + ". Check which version each node has");
+  }
 }
 
 Time rollout_due(const State& state) {

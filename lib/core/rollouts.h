@@ -33,6 +33,8 @@ void turn_back(Applying& ap, Rollout& rollout, std::string reason);
 void is_peoples(State& state, const std::string& node);
 /// Of services that are not in the spec any more.
 void end_lost_rollouts(Applying& ap);
+/// The open rollouts of a copy wait for a person. Their runs have been ended (core/recovery.h).
+void pause_recovered_rollouts(Applying& ap, const std::string& why);
 
 /// When a rollout next needs the clock.
 Time rollout_due(const State& state);

@@ -47,6 +47,10 @@ std::set<RunId> needed_runs(const State& state) {
   for (const auto& [id, incident] : state.incidents) {
     if (incident.resolved_at) continue;
     if (const Run* repair = newest_repair(state, incident)) needed.insert(repair->id);
+    if (incident.restarts == 0) continue;
+    for (const RunId one : incident.runs) {
+      if (state.runs.contains(one) && refused_restarts(state.runs.at(one)) > 0) needed.insert(one);
+    }
   }
   for (const auto& [key, alert] : state.outbox) {
     if (!alert.page) needed.insert(alert.runs.begin(), alert.runs.end());
@@ -54,7 +58,12 @@ std::set<RunId> needed_runs(const State& state) {
   for (const auto& [service, rollout] : state.rollouts) {
     needed.insert(rollout.runs.begin(), rollout.runs.end());
   }
-  if (const Drill* drill = open_drill(state)) needed.insert(drill->run);
+  if (const Drill* drill = open_drill(state)) {
+    needed.insert(drill->run);
+    if (!drill->incident || !state.incidents.contains(*drill->incident)) return needed;
+    const Incident& its = state.incidents.at(*drill->incident);
+    for (const auto* ids : {&its.runs, &its.earlier_runs}) needed.insert(ids->begin(), ids->end());
+  }
   return needed;
 }
 
@@ -68,6 +77,13 @@ void forget_run(State& state, std::map<RunId, Run>::iterator& at) {
 }
 
 }  // namespace
+
+std::size_t refused_restarts(const Run& run) {
+  return std::size_t(std::ranges::count_if(run.steps, [&](const StepProgress& step) {
+    return step.means.does == Does::Restart && step.node == run.node &&
+           std::ranges::count(step.tasks, TaskState::Refused, &TaskProgress::state) > 0;
+  }));
+}
 
 void enter_run(State& state, const Run& run) {
   state.open.insert(run.id);
@@ -105,7 +121,8 @@ void drop_old_runs(Applying& ap) {
   for (const bool any : {false, true}) {
     for (auto at = state.runs.begin(); at != state.runs.end() && state.runs.size() > kept;) {
       const Run& run = at->second;
-      const bool just_ended = run.finished + kRunsReadFor > state.now && !failed_reflex(run);
+      const bool just_ended =
+          run.finished + ap.bounds.ended_run_kept > state.now && !failed_reflex(run);
       const bool old = is_over(run.state) && !just_ended && !needed.contains(run.id);
       if (old && (any || failed_reflex(run))) {
         forget_run(state, at);
@@ -141,7 +158,8 @@ void keep_outcome(State& state, const Run& run) {
   if (std::ranges::find(incident.runs, run.id) == incident.runs.end()) return;
   const std::string stopped = run.cancelled_by_person ? run.cancel_reason : "";
   Tried& tried = incident.tried[run.playbook];
-  if (run.id >= tried.newest) {
+  if (FETTLE_MUTANT(core_end_of_newest_run_missed) ? run.id > tried.newest
+                                                   : run.id >= tried.newest) {
     tried.newest = run.id;
     tried.stopped = stopped;
     tried.in_doubt = is_in_doubt(run);

@@ -39,4 +39,7 @@ const Run* newest_run(const State& state, const Incident& incident, Wanted wante
   return nullptr;
 }
 
+/// Restarts of the run's node that a host refused.
+std::size_t refused_restarts(const Run& run);
+
 }  // namespace fettle::core

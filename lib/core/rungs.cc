@@ -95,6 +95,12 @@ std::optional<Hold> shared_fault_hold(const State& state, const PlaybookSpec& pl
 
 }  // namespace
 
+bool is_limited_everywhere(const State& state, const std::string& playbook) {
+  return std::ranges::any_of(state.spec.playbooks, [&](const PlaybookSpec& one) {
+    return one.name == playbook && one.concurrency.max > 0 && one.concurrency.group == "playbook";
+  });
+}
+
 void note_start(State& state, const Run& run) {
   if (run.origin != Origin::File || run.mode == Mode::Observe) return;
   auto& starts = state.starts[run.playbook];

@@ -30,4 +30,7 @@ std::optional<Hold> pace_hold(const State& state, const PlaybookSpec& playbook,
 std::optional<Hold> not_mended_hold(const State& state, const std::string& name,
                                     const PlaybookSpec& playbook);
 
+/// The playbook's `concurrency` counts its runs in all services together.
+bool is_limited_everywhere(const State& state, const std::string& playbook);
+
 }  // namespace fettle::core

@@ -63,6 +63,7 @@ void finish_run(Applying& ap, Run& run, RunState state, std::string reason) {
   if (failed) tell_of_failure(ap, run);
   tell(ap, run, "run.finished", std::string(to_string(state)), std::move(reason));
   if (run.planned) let_go(ap, run);
+  if (is_limited_everywhere(ap.state, run.playbook)) touch_all(ap);
   ap.touched.insert(run.service);
   for (const StepProgress& step : run.steps) {  // what waited for this run there goes on
     ap.news.nodes.insert(step.node);

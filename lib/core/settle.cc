@@ -56,13 +56,14 @@ auto or_first(const Names& names, typename Names::const_iterator next) {
 /// More ask for a decision than one entry may weigh: first those of which something is new.
 void weigh_some(Applying& ap, Queue& queue, const std::vector<std::string>& waiting) {
   std::size_t work = 0;
-  while (work < ap.bounds.weighed && !queue.told.empty()) {
+  const std::size_t most = ap.bounds.weighed + (FETTLE_MUTANT(core_one_more_weighed) ? 1 : 0);
+  while (work < most && !queue.told.empty()) {
     const auto next =
         queue.told.extract(or_first(queue.told, queue.told.upper_bound(queue.last_told)));
     queue.last_told = next.value();
     if (ap.state.nodes.contains(next.value())) work += take(ap, next.value());
   }
-  for (; work < ap.bounds.weighed && queue.left > 0; --queue.left) {
+  for (; work < most && queue.left > 0; --queue.left) {
     queue.last = *or_first(waiting, std::ranges::upper_bound(waiting, queue.last));
     work += take(ap, queue.last);
   }
@@ -74,6 +75,7 @@ bool settle_service(Applying& ap, const ServiceSpec& service, const News& news) 
   std::set<std::string> told = told_of(ap.state, service, news);
   // Whoever is out at a director counts as out before anything is decided.
   for (const std::string& name : told) reconcile(ap, name);
+  const bool goes_on = ap.goes_on && ap.state.queues.contains(service.name);
   Queue queue;
   if (auto rest = ap.state.queues.extract(service.name); !rest.empty()) {
     queue = std::move(rest.mapped());
@@ -94,7 +96,7 @@ bool settle_service(Applying& ap, const ServiceSpec& service, const News& news) 
     return true;
   }
   const auto all = static_cast<std::uint32_t>(waiting.size());
-  queue.left = ap.goes_on ? std::min(queue.left, all) : all;
+  queue.left = goes_on ? std::min(queue.left, all) : all;
   queue.told = std::move(told);
   weigh_some(ap, queue, waiting);
   if (!queue.told.empty() || queue.left > 0) ap.state.queues[service.name] = std::move(queue);

@@ -36,6 +36,14 @@ std::uint64_t digest_of(const std::vector<SourceFile>& files) {
   return std::max<std::uint64_t>(1, stable_hash(encode(texts)));
 }
 
+NodesByName nodes_by_name(const Spec& spec) {
+  NodesByName nodes;
+  for (const ServiceSpec& service : spec.services) {
+    for (const NodeSpec& node : service.nodes) nodes.emplace(node.name, &node);
+  }
+  return nodes;
+}
+
 std::string why_owed(const State& state, const std::string& name) {
   const auto found = state.nodes.find(name);
   if (found == state.nodes.end()) return "";
@@ -69,10 +77,12 @@ const NodeSpec* heir_of(const State& state, const std::string& name, const Spec&
 }
 
 Spec with_owed_nodes(const State& state, Spec next, bool persons) {
+  std::set<std::string> named;  // copies: `next` grows
+  for (const auto& [name, node] : nodes_by_name(next)) named.emplace(name);
   for (const ServiceSpec& before : state.spec.services) {
     std::vector<NodeSpec> owed;
     for (const NodeSpec& node : before.nodes) {
-      if (find_node(next, node.name) != nullptr) continue;
+      if (named.contains(node.name)) continue;
       const bool held = persons && kept_out_by_person(state.nodes.at(node.name));
       if (!held && why_owed(state, node.name).empty()) continue;
       if (heir_of(state, node.name, next) != nullptr) continue;

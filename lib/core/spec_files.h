@@ -4,9 +4,11 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/applying.h"
@@ -17,6 +19,10 @@ namespace fettle::core {
 /// A hash of what the files say, whatever they are called and in whichever order; 0: there are
 /// none.
 std::uint64_t digest_of(const std::vector<SourceFile>& files);
+
+/// For many searches in a spec that is not in force. `spec` outlives the result.
+using NodesByName = std::map<std::string_view, const NodeSpec*>;
+NodesByName nodes_by_name(const Spec& spec);
 
 /// Why the node must not leave the spec now: Fettle has it out at a director, or may have, or
 /// promised to give it back. Empty: it may.

@@ -1,9 +1,11 @@
 #include "core/standby.h"
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include "base/check.h"
+#include "core/calm.h"
 #include "core/liveness.h"
 #include "core/new_version.h"
 #include "core/parts.h"
@@ -21,16 +23,10 @@ bool is_called(const State& state, const std::string& node) {
   });
 }
 
-/// Somebody is to stand in for the node.
-bool is_missing(const State& state, const ServiceSpec& service, const std::string& name) {
-  const NodeState& node = state.nodes.at(name);
-  const bool failed = node.role == NodeRole::Active && node.verdict == Verdict::Down &&
-                      node.proven && node.owner != Owner::Person;
-  if (!failed) return false;
-  const bool replaced = std::ranges::any_of(service.nodes, [&](const NodeSpec& other) {
-    return state.nodes.at(other.name).stands_for == name;
-  });
-  return !replaced && (service.builtin != BuiltIn::Off || is_called(state, name));
+/// The node needs a standby in its place.
+bool has_failed(const NodeState& node) {
+  return node.role == NodeRole::Active && node.verdict == Verdict::Down && node.proven &&
+         node.owner != Owner::Person;
 }
 
 /// Who is missing, and who can help, in the order of the spec: the first helps the first.
@@ -42,9 +38,19 @@ Match match(const State& state, const std::string& service_name) {
   Match found;
   const ServiceSpec* service = find_service(state.spec, service_name);
   if (service == nullptr) return found;
+  std::set<std::string> warm;
+  std::set<std::string> replaced;
+  for (const auto& [name, node] : state.nodes) {
+    if (node.service != service_name) continue;
+    if (!node.stands_for.empty()) replaced.insert(node.stands_for);
+    if (node.role == NodeRole::Standby && is_warm(state, name)) warm.insert(name);
+  }
+  found.warm = in_order(state, warm);
   for (const NodeSpec& node : service->nodes) {
-    if (is_missing(state, *service, node.name)) found.missing.push_back(node.name);
-    if (is_warm(state, node.name)) found.warm.push_back(node.name);
+    if (found.missing.size() == found.warm.size()) break;  // no standby is left for the others
+    if (!has_failed(state.nodes.at(node.name)) || replaced.contains(node.name)) continue;
+    const bool wanted = service->builtin != BuiltIn::Off || is_called(state, node.name);
+    if (wanted) found.missing.push_back(node.name);
   }
   return found;
 }

@@ -1,5 +1,5 @@
 // State: everything the replicated engine knows, as plain data. Two engines that applied the same
-// log hold equal bytes of it. Reads take a copy (View); api/ turns it into JSON.
+// log hold equal bytes of it. api/ turns it into JSON.
 #pragma once
 
 #include <cstdint>
@@ -225,6 +225,7 @@ struct NodeState {
   std::optional<PlannedWork> work;
   bool waits = false;      // for others: limits or a condition hold back what it needs
   Time weigh_at = kNever;  // something that holds an act on it back ends then
+  bool from_copy = false;  // no director has shown it since the group was recovered from a copy
 };
 
 /// One message, from its making until it is delivered or given up (core/outbox.h).
@@ -394,9 +395,10 @@ struct State {
   std::map<std::string, DrillBook> drills;   // by name
   std::map<std::string, Doubt> doubts;       // by playbook
   std::vector<Revision> revisions;           // as people applied them, the newest last
+  std::set<std::string> learners;            // members that hold the log and do not vote yet
+  /// Something fell due that no entry has looked at: a repeated command only moves the time.
+  bool overdue = false;
 };
-/// Decisions look back so far at a run that has ended.
-inline constexpr Duration kRunsReadFor = std::chrono::minutes(1);
 inline constexpr std::size_t kOutboxMax = 4096;
 
 /// A person took the node out of traffic, and it still is.

@@ -14,20 +14,26 @@ using Hashes = std::map<std::string, std::uint64_t>;  // by voter
 
 Concern about_state(const std::string& voter) { return {.trouble = Trouble::State, .host = voter}; }
 
-bool is_voter(const State& state, const std::string& name) {
+bool holds_log(const State& state, const std::string& name) {
   const auto member = state.members.find(name);
   return member != state.members.end() && member->second.role == MemberRole::Voter;
 }
 
+bool is_voter(const State& state, const std::string& name) {
+  return holds_log(state, name) && !state.learners.contains(name);
+}
+
 std::size_t voters_of(const State& state) {
   return static_cast<std::size_t>(std::ranges::count_if(
-      state.members, [](const auto& one) { return one.second.role == MemberRole::Voter; }));
+      state.members, [&](const auto& one) { return is_voter(state, one.first); }));
 }
 
 std::optional<std::uint64_t> majority_of(const State& state, const Hashes& hashes) {
   for (const auto& one : hashes) {
-    const auto alike = static_cast<std::size_t>(std::ranges::count_if(
-        hashes, [&](const auto& other) { return other.second == one.second; }));
+    const auto alike =
+        static_cast<std::size_t>(std::ranges::count_if(hashes, [&](const auto& other) {
+          return other.second == one.second && is_voter(state, other.first);
+        }));
     const std::size_t enough = FETTLE_MUTANT(core_half_is_a_majority) ? 0 : 1;
     if (alike * 2 >= voters_of(state) + enough) return one.second;
   }
@@ -42,7 +48,7 @@ bool differ(const Hashes& hashes) {
 /// Every voter that could has told it.
 bool is_complete(const State& state, const Hashes& hashes) {
   return std::ranges::all_of(state.members, [&](const auto& member) {
-    const bool votes = member.second.role == MemberRole::Voter && is_live(state, member.first);
+    const bool votes = is_voter(state, member.first) && is_live(state, member.first);
     return !votes || hashes.contains(member.first);
   });
 }
@@ -65,7 +71,7 @@ void tell_odd_ones(Applying& ap, const Hashes& hashes, std::uint64_t majority) {
 }  // namespace
 
 bool is_news(const State& state, const command::StateHash& said) {
-  if (!is_voter(state, said.voter) || said.index > state.applied) return false;
+  if (!holds_log(state, said.voter) || said.index > state.applied) return false;
   const auto told = state.hashes.find(said.index);
   if (told == state.hashes.end()) return false;
   const auto before = told->second.find(said.voter);

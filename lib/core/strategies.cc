@@ -47,9 +47,9 @@ struct Actives {
 Actives actives_of(const State& state, const Rollout& rollout) {
   const std::vector<std::string> active = active_nodes(state, rollout.spec.service);
   const std::vector<std::string> changed = changed_nodes(rollout);
-  const auto fresh = std::ranges::count_if(active, [&](const std::string& name) {
-    return std::ranges::find(changed, name) != changed.end();
-  });
+  const std::set<std::string_view> has(changed.begin(), changed.end());
+  const auto fresh =
+      std::ranges::count_if(active, [&](const auto& name) { return has.contains(name); });
   return {.all = active.size(), .fresh = std::size_t(fresh)};
 }
 

@@ -6,6 +6,7 @@
 #include "core/director_hosts.h"
 #include "core/limits.h"
 #include "core/own_playbooks.h"
+#include "core/recovery.h"
 #include "core/runs.h"
 #include "core/standby.h"
 #include "core/strategies.h"
@@ -49,6 +50,7 @@ void isolated(Applying& ap, const Run& run) {
   set_admin(ap, run.steps[run.step].node, kept_out ? node.admin : Admin::Isolated,
             run.by_person || kept || by_other ? Owner::Person : Owner::Fettle,
             by_other ? "external: it was out already" : run.steps[run.step].reason);
+  if (by_other && node.from_copy && !run.by_person) ask_who_isolated(ap, run.steps[run.step].node);
   if (!kept_out) node.out_by = run.planned && !by_other ? run.id : RunId{0};
 }
 
@@ -194,6 +196,7 @@ void set_admin(Applying& ap, const std::string& name, Admin admin, Owner owner,
   node.owner = owner;
   if (owner != Owner::Person || admin == Admin::InService) node.out_until = kNever;
   node.admin_since = ap.state.wall;
+  if (!kept_out_by_person(node) || node.work) close_who_isolated(ap, name);
   if (node.incident) {
     note(ap, *node.incident, "node.admin_changed",
          std::string(to_string(admin)) + (reason.empty() ? "" : ": " + reason));

@@ -7,7 +7,7 @@ UnitWork::Next answer(TaskState state, std::string text) {
   return {.answer = TaskResult{state, std::move(text), {}}};
 }
 
-std::string seconds(Duration length) {
+std::string seconds_text(Duration length) {
   return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(length).count()) + " s";
 }
 
@@ -138,10 +138,11 @@ UnitWork::Next UnitWork::accepts(Time now) {
 }
 
 UnitWork::Next UnitWork::done(Time now, const std::string& what) const {
-  std::string text = by_systemd_ ? order_.unit + " was running again already"
-                                 : order_.unit + " " + what + " within " + seconds(now - began_);
+  std::string text = by_systemd_
+                         ? order_.unit + " was running again already"
+                         : order_.unit + " " + what + " within " + seconds_text(now - began_);
   if (killed_) {
-    text += "; it did not stop within " + seconds(order_.kill_after) +
+    text += "; it did not stop within " + seconds_text(order_.kill_after) +
             ", so all of its processes were killed";
   }
   return answer(TaskState::Done, std::move(text));

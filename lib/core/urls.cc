@@ -5,7 +5,7 @@
 namespace fettle::core {
 namespace {
 
-constexpr std::string_view kHidden = "/…";
+constexpr std::string_view kHiddenPart = "/…";
 
 /// The end of the two slashes at `at`, each perhaps escaped as JSON allows (`\/`); else npos.
 std::size_t after_slashes(std::string_view text, std::size_t at) {
@@ -41,7 +41,7 @@ std::string shown_url(std::string_view url) {
   const std::string_view rest = host.substr(static_cast<std::size_t>(end - host.begin()));
   host.remove_suffix(rest.size());
   const bool hides = user != std::string_view::npos || (!rest.empty() && rest != "/");
-  return std::string(host) + std::string(hides ? kHidden : rest) + std::string(behind);
+  return std::string(host) + std::string(hides ? kHiddenPart : rest) + std::string(behind);
 }
 
 }  // namespace

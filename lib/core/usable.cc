@@ -20,11 +20,11 @@ constexpr bool is_one_of = (std::is_same_v<T, Of> || ...);
 std::unexpected<Error> invalid(std::string what) { return fail(Code::Invalid, std::move(what)); }
 
 /// An archive (base/bytes.h) that goes through every field and keeps what is out of bounds.
-class Bounds {
+class FieldCheck {
  public:
   [[maybe_unused]] static constexpr bool kReading = false;
 
-  Bounds(std::size_t text_max, bool one_line) : text_max_(text_max), one_line_(one_line) {}
+  FieldCheck(std::size_t text_max, bool one_line) : text_max_(text_max), one_line_(one_line) {}
 
   template <typename... T>
   void operator()(const T&... values) {
@@ -34,7 +34,7 @@ class Bounds {
 
  private:
   template <typename T>
-  requires std::is_integral_v<T> || std::is_enum_v<T>
+    requires std::is_integral_v<T> || std::is_enum_v<T>
   void check(T) {}
   void check(const std::string& text) {
     if (text.size() > text_max_) {
@@ -73,7 +73,7 @@ class Bounds {
     std::visit([this](const auto& held) { this->check(held); }, value);
   }
   template <typename T>
-  requires std::is_class_v<T>
+    requires std::is_class_v<T>
   void check(const T& value) {
     fields(*this, const_cast<T&>(value));  // NOLINT(cppcoreguidelines-pro-type-const-cast)
   }
@@ -85,7 +85,7 @@ class Bounds {
 
 template <typename T>
 Status within(const T& value, std::size_t text_max, bool one_line) {
-  Bounds bounds(text_max, one_line);
+  FieldCheck bounds(text_max, one_line);
   bounds(value);
   return bounds.found();
 }

@@ -129,7 +129,12 @@ Whole weigh_all(const State& state, const ServiceSpec& service, const std::strin
       continue;
     }
     const std::size_t quorum = quorum_of(state, service, node, question);
-    Answer answer = count_votes(node, question, quorum, waits && !is_on_site(question.from));
+    const auto calls_down = [&](const ProbeSpec& probe) {
+      return probe.question() == question && probe.affects == Affects::Down;
+    };
+    const bool late_is_down = waits && !is_on_site(question.from) &&
+                              (canary || std::ranges::any_of(service.probes, calls_down));
+    Answer answer = count_votes(node, question, quorum, late_is_down);
     node.answers[question] = {answer.verdict, answer.cause};
     const bool by_quorum = answer.votes >= quorum;
     const bool passed = answer.verdict == Verdict::Healthy && by_quorum;

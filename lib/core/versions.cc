@@ -7,11 +7,12 @@
 namespace fettle::core {
 namespace {
 
-constexpr double kRare = 0.02;   // so many requests fail, or are slow, of a version that is well
+constexpr double kRareIfWell =
+    0.02;                        // so many requests fail, or are slow, of a version that is well
 constexpr double kPast = 50;     // as many answers as the old version's past weighs
 constexpr double kSpread = 1.5;  // its share may be higher than was seen by so many deviations
 constexpr double kHalf = 0.5;    // of the answers of a version that is slower
-constexpr double kSure = 0.98;   // nothing could be worse
+constexpr double kWorstShare = 0.98;  // nothing could be worse
 constexpr double kPermille = 1000;
 constexpr double kMuchShorter = 2;  // a quarter, as log2
 constexpr std::size_t kNewest = 50, kOldest = 1000;
@@ -46,6 +47,7 @@ class Burst {
 
 void VersionJudge::watch(const std::map<std::string, bool>& fresh, const CompareSpec& compare,
                          Time at) {
+  sending_.reset();
   const bool judges = std::ranges::any_of(fresh, [](const auto& server) { return server.second; });
   if (judges_ && !judges) begin_anew();  // whatever serves now is the old version
   if (compare != compare_) {
@@ -64,6 +66,7 @@ void VersionJudge::watch(const std::map<std::string, bool>& fresh, const Compare
 }
 
 void VersionJudge::serves(const std::string& name, bool sends, Time at) {
+  sending_.reset();
   const auto server = servers_.find(name);
   if (server == servers_.end()) return;
   const bool returns = sends && !server->second.sends;
@@ -82,22 +85,20 @@ void VersionJudge::begin_anew() {
   for (auto& [name, server] : servers_) server.beside = {};
 }
 
-bool VersionJudge::old_serves() const {
-  return std::ranges::any_of(
-      servers_, [](const auto& server) { return !server.second.own && server.second.sends; });
-}
-
-bool VersionJudge::new_serves() const {
-  return std::ranges::any_of(
-      servers_, [](const auto& server) { return server.second.own && server.second.sends; });
+const VersionJudge::Sending& VersionJudge::sending() const {
+  if (sending_) return *sending_;
+  sending_ = Sending{0, 0};
+  for (const auto& [name, server] : servers_) {
+    if (server.sends) ++(server.own ? sending_->fresh : sending_->old);
+  }
+  return *sending_;
 }
 
 VersionJudge::Load VersionJudge::load() const {
-  const auto sends =
-      std::ranges::count_if(servers_, [](const auto& server) { return server.second.sends; });
-  if (ends_.size() < kCounted) return {.servers = std::size_t(sends)};
+  const std::size_t sends = sending().old + sending().fresh;
+  if (ends_.size() < kCounted) return {.servers = sends};
   const double seconds = std::chrono::duration<double>(ends_.back() - ends_.front()).count();
-  return {double(kCounted) / std::max(seconds, 1e-3), std::size_t(sends)};
+  return {double(kCounted) / std::max(seconds, 1e-3), sends};
 }
 
 /// Than the old version was when it served: longer answers need no other reason.
@@ -175,6 +176,15 @@ void VersionJudge::learn(Server& server, const EndedRequest& request, Time at) {
   }
 }
 
+/// Of a busy service only some of each second are kept: what lies within kBurst proves nothing.
+void VersionJudge::keep(std::deque<Seen>& kept, std::size_t most, const Seen& seen) {
+  constexpr Duration kSecond = std::chrono::seconds(1);
+  const std::size_t each = most / std::size_t(3 * kBurst / kSecond);
+  if (kept.size() >= each && seen.at - kept[kept.size() - each].at < kSecond) return;
+  if (kept.size() == most) kept.pop_front();
+  kept.push_back(seen);
+}
+
 void VersionJudge::ended(const std::string& name, const EndedRequest& request, Time at) {
   const auto found = servers_.find(name);
   if (request.ending == Ending::NoWord || found == servers_.end()) return;
@@ -189,22 +199,21 @@ void VersionJudge::ended(const std::string& name, const EndedRequest& request, T
   if (std::ranges::none_of(seen.bad, [](const auto& bad) { return bad.has_value(); })) return;
   if (server.own) ++*server.own;
   auto& kept = groups_[request.speaks ? 1 : 0][side];
-  if (kept.size() == (server.own ? kKept : kOldKept)) kept.pop_front();
-  kept.push_back(seen);
+  keep(kept, server.own ? kKept : kOldKept, seen);
   const bool timed = request.ending == Ending::Whole && request.took > Duration{0};
   if (!server.own && timed) learn(server, request, at);
 }
 
 /// Of the old version's answers: by all that is known of it, and `spread` deviations more.
 double VersionJudge::share(const Group& group, Worse worse, double spread) const {
-  double bad = kRare * 10, all = 10;
+  double bad = kRareIfWell * 10, all = 10;
   for (const Seen& seen : group[Sides::There]) {
     if (!seen[worse]) continue;
     ++all;
     if (*seen[worse]) ++bad;
   }
   const double found = bad / all;
-  return std::max(found + spread * std::sqrt(found * (1 - found) / all), kRare);
+  return std::max(found + spread * std::sqrt(found * (1 - found) / all), kRareIfWell);
 }
 
 VersionJudge::Proof VersionJudge::proof(const Group& group, Worse worse) const {
@@ -223,7 +232,7 @@ VersionJudge::Proof VersionJudge::proof(const Group& group, Worse worse) const {
     const double was = (old_bad + past * kPast) / (old_bad + sides.good(Sides::There) + kPast);
     const double more = was + std::max(double(compare_.errors) / 100, was / 2);
     const double is = in_half ? std::max(more, kHalf) : more;
-    if (is > kSure) return 0.0;
+    if (is > kWorstShare) return 0.0;
     const double bad = std::max(0.0, sides.bad(Sides::Here) - accident.bad());
     return likelier(bad, bad + sides.good(Sides::Here) - accident.good(), is, was);
   };

@@ -97,8 +97,14 @@ class VersionJudge {
   using ThingId = std::pair<std::uint64_t, int>;
   static constexpr int kAnySize = -1;
 
-  bool old_serves() const;
-  bool new_serves() const;
+  /// How many servers get requests.
+  struct Sending {
+    std::size_t old, fresh;
+  };
+  const Sending& sending() const;
+  bool old_serves() const { return sending().old > 0; }
+  bool new_serves() const { return sending().fresh > 0; }
+  static void keep(std::deque<Seen>& kept, std::size_t most, const Seen& seen);
   bool is_busier() const;
   bool tells_of_speed() const { return old_serves() || !is_busier(); }
   std::optional<double> longer(const Server& server, const ThingId& id, Duration took) const;
@@ -120,9 +126,10 @@ class VersionJudge {
   Load load() const;
 
   std::map<std::string, Server> servers_;
-  std::deque<Time> ends_;        // of the newest requests
-  Load old_load_;                // while the old version served
-  std::array<Group, 2> groups_;  // [1]: by what speaks for the engine
+  mutable std::optional<Sending> sending_;  // counted once after a change, not for each request
+  std::deque<Time> ends_;                   // of the newest requests
+  Load old_load_;                           // while the old version served
+  std::array<Group, 2> groups_;             // [1]: by what speaks for the engine
   std::map<ThingId, Thing> things_;
   bool timed_ = false;  // it is known how long requests take
   bool judges_ = false;

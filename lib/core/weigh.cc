@@ -480,7 +480,8 @@ void weigh(Applying& ap, const std::string& name) {
   const Plan plan = plan_for(ap.state, name, ap.census());
   NodeState& node = ap.state.nodes.at(name);
   node.weigh_at = earliest_end(ap.state, name, plan);
-  node.waits = !plan.unmet.empty() || is_held(plan.traffic) || is_held(plan.repair);
+  node.waits = !plan.unmet.empty() || is_held(plan.traffic) || is_held(plan.repair) ||
+               keeps_out(ap.state, name) || may_be_of_version(ap.state, name);
   if (plan.traffic || plan.repair) record_holds(ap, node, plan);
   if (plan.repair && plan.repair->holds.empty()) note_others(ap, node, plan);
   // Traffic first: what is repaired has left it, as far as it can.

@@ -13,7 +13,7 @@
 namespace fettle::io {
 namespace {
 
-constexpr std::size_t kStatBytesMax = 4096;
+constexpr std::size_t kUsageBytesMax = 4096;
 // Fields of /proc/self/stat after the command's name, counted from the state (proc(5): field 3).
 constexpr std::size_t kUtime = 11;
 constexpr std::size_t kStime = 12;
@@ -22,7 +22,7 @@ constexpr std::size_t kVsize = 20;
 constexpr std::size_t kRss = 21;
 
 std::vector<std::uint64_t> stat_fields() {
-  const auto text = read_file("/proc/self/stat", kStatBytesMax);
+  const auto text = read_file("/proc/self/stat", kUsageBytesMax);
   std::vector<std::uint64_t> fields;
   if (!text || text->rfind(')') == std::string::npos) return fields;
   std::size_t at = text->rfind(')') + 2;

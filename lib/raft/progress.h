@@ -45,6 +45,7 @@ struct Progress {
   Instant last_contact{0};
   bool answered = false;    // under this leadership; before, last_contact is when that began
   std::uint64_t round = 0;  // newest heartbeat round it answered
+  std::optional<std::uint64_t> nudged;  // the round in which it was asked last what it lacks
 
   bool paused = false;  // Probe: one is out
 

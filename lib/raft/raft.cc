@@ -244,6 +244,7 @@ void Raft::advance_commit(Index to) {
 
 /// Ends the step: what changed becomes a batch, and what must wait for it is held back with it.
 void Raft::seal() {
+  constexpr std::size_t kHeldMax = 1024;  // the disk hangs: more are lost, as on any network
   if (dirty_) {
     dirty_->batch = next_batch_++;
     batches_.push_back(
@@ -253,7 +254,7 @@ void Raft::seal() {
   for (Message& message : std::exchange(held_, {})) {
     if (batches_.empty()) {
       out_.send.push_back(std::move(message));
-    } else {
+    } else if (batches_.back().held.size() < kHeldMax) {
       batches_.back().held.push_back(std::move(message));
     }
   }

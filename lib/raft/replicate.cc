@@ -52,8 +52,13 @@ void Raft::accepted_by(const ServerId& peer, Progress& progress, Index match) {
       break;
   }
   const bool lacks = progress.match < log_.last_index();
-  // A heartbeat was answered while entries are missing: what was in flight may be lost.
-  if (!news && lacks) return send_append(peer, true);
+  // A heartbeat was answered while entries are missing: what was in flight may be lost. It is
+  // asked once a round, or each answer would bring the next question for as long as it lags.
+  if (!news && lacks) {
+    const bool asks = !progress.nudged || progress.round > *progress.nudged;
+    if (asks) progress.nudged = round_;
+    return send_append(peer, asks);
+  }
   if (lacks) send_append(peer, false);
   const bool may_take_over = transferring_ && transferring_->target == peer && !lacks;
   if (may_take_over && !transferring_->told) tell_target();

@@ -1,5 +1,5 @@
 // What goes into a step of Raft and what comes out of it: plain data between the core and its
-// driver (daemon/raft_driver, or the simulator).
+// driver (group/voter.h).
 #pragma once
 
 #include <cstddef>

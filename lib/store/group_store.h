@@ -21,12 +21,8 @@ namespace fettle::store {
 
 inline constexpr std::size_t kSnapshotBytesMax = kDecodeBytesMax;
 
-struct LoadedGroup {
-  raft::HardState hard;
-  std::shared_ptr<const raft::Snapshot> snapshot;  // null: none; the log starts at 1
-  /// Without a gap, and reaching the snapshot's index at least; some may lie before it.
-  std::vector<raft::Entry> entries;
-};
+/// Its entries have no gap, and reach the snapshot's index at least; some may lie before it.
+using LoadedGroup = raft::Start;
 
 /// What group.db holds, as of a transaction.
 struct GroupTip {

@@ -6,7 +6,7 @@
 #include "tests/support/heard_once.h"
 
 namespace fettle::actions {
-namespace {
+namespace break_node_test {
 
 class BreakANode : public testing::Test {
  protected:
@@ -55,5 +55,5 @@ TEST_F(BreakANode, NotByAFaultThatItDoesNotKnow) {
   is_refused(order("disk.fill", "127.0.0.1:8000"), "does not know the fault");
 }
 
-}  // namespace
+}  // namespace break_node_test
 }  // namespace fettle::actions

@@ -6,7 +6,7 @@
 #include "tests/actions/programs.h"
 
 namespace fettle::actions {
-namespace {
+namespace exec_run_test {
 
 using core::TaskState;
 using std::chrono::milliseconds;
@@ -145,5 +145,5 @@ TEST_F(ExecRun, TheAnswerIsBoundedWhateverTheProgramSays) {
   EXPECT_LE(flood.text.size(), core::kTaskTextBytesMax);
 }
 
-}  // namespace
+}  // namespace exec_run_test
 }  // namespace fettle::actions

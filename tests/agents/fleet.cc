@@ -110,7 +110,7 @@ nlohmann::json count(const std::vector<std::unique_ptr<Member>>& members) {
 }
 
 int run(const Options& options) {
-  std::vector<fettle::daemon::wire::Voter> voters;
+  std::vector<fettle::wire::Voter> voters;
   for (const std::string& voter : options.voters) {
     const auto at = voter.find('=');
     const auto address = fettle::spec::parse_address(voter.substr(at + 1));

@@ -7,7 +7,7 @@
 #include "tests/alerts/telling.h"
 
 namespace fettle::alerts {
-namespace {
+namespace email_test {
 
 using core::DeliveryResult;
 
@@ -160,5 +160,5 @@ TEST_F(Email, WithoutTlsNoPasswordLeaves) {
   EXPECT_TRUE(say().ends_with(": the server does not offer STARTTLS"));
 }
 
-}  // namespace
+}  // namespace email_test
 }  // namespace fettle::alerts

@@ -7,7 +7,7 @@
 #include "tests/alerts/telling.h"
 
 namespace fettle::alerts {
-namespace {
+namespace products_test {
 
 using core::DeliveryResult;
 
@@ -203,5 +203,5 @@ TEST_F(Products, WhatNobodyWillResolveEndsByAlertmanagersOwnRule) {
   EXPECT_FALSE(body_of("alertmanager", notice, {}, "[]")[0].contains("endsAt"));
 }
 
-}  // namespace
+}  // namespace products_test
 }  // namespace fettle::alerts

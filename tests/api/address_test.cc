@@ -11,7 +11,7 @@
 #include "tests/api/fake_backend.h"
 
 namespace fettle::api {
-namespace {
+namespace address_test {
 
 /// Connects from this host.
 bool listens(const core::Address& at) {
@@ -67,5 +67,5 @@ TEST(ApiAddress, ThatThisHostDoesNotHaveIsAnError) {
   }
 }
 
-}  // namespace
+}  // namespace address_test
 }  // namespace fettle::api

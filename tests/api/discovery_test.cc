@@ -11,7 +11,7 @@
 #include "tests/api/raw_client.h"
 
 namespace fettle::api {
-namespace {
+namespace discovery_test {
 
 using nlohmann::ordered_json;
 
@@ -56,5 +56,5 @@ TEST(SpecHistory, TellsWhatARollbackWouldChange) {
   EXPECT_FALSE(revision_view(state, "x").has_value());
 }
 
-}  // namespace
+}  // namespace discovery_test
 }  // namespace fettle::api

@@ -6,7 +6,7 @@
 #include "tests/api/example_state.h"
 
 namespace fettle::api {
-namespace {
+namespace doctor_test {
 
 using nlohmann::ordered_json;
 
@@ -88,5 +88,5 @@ TEST_F(Doctor, WithoutARouteNobodyIsTold) {
   EXPECT_EQ(finds("nobody is told")["well"], false);
 }
 
-}  // namespace
+}  // namespace doctor_test
 }  // namespace fettle::api

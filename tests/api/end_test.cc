@@ -10,7 +10,7 @@
 #include "tests/api/fake_backend.h"
 
 namespace fettle::api {
-namespace {
+namespace end_test {
 
 /// What libwebsockets is given by pointer must not be the caller's.
 TEST(ApiEnd, OnlyItsOwnSocketIsRemovedWhateverBecameOfTheConfiguration) {
@@ -30,5 +30,5 @@ TEST(ApiEnd, OnlyItsOwnSocketIsRemovedWhateverBecameOfTheConfiguration) {
   EXPECT_TRUE(std::filesystem::remove(other));
 }
 
-}  // namespace
+}  // namespace end_test
 }  // namespace fettle::api

@@ -13,6 +13,8 @@
 #include <vector>
 
 #include "api/backend.h"
+#include "api/questions.h"
+#include "api/reads.h"
 #include "api/server.h"
 #include "base/check.h"
 #include "io/loop.h"
@@ -23,11 +25,16 @@ class FakeBackend : public Backend {
  public:
   explicit FakeBackend(io::Loop& loop) : loop_(loop) {}
 
-  void read(bool linearizable, std::function<void(Result<Snapshot>)> done) override {
+  void read(Question question, bool linearizable, ReadDone done) override {
     reads.push_back(linearizable);
-    later([this, linearizable, done = std::move(done)] {
+    later([this, question = *question_in(to_bytes(question)), linearizable,
+           done = std::move(done)] {
       if (linearizable && !has_leader) return done(fail(Code::NotLeader, "no leader is known"));
-      done(snapshot);
+      Reading reading{.snapshot = snapshot, .secrets = true};
+      if (const auto parts = parts_for(question)) {
+        reading.snapshot.state = std::make_shared<core::State>(copy_of(*snapshot.state, *parts));
+      }
+      done(render(question, reading));
     });
   }
   void read_kv(KvQuery query, bool linearizable,
@@ -53,6 +60,7 @@ class FakeBackend : public Backend {
     });
   }
   core::Time log_time() const override { return core::Time{42}; }
+  std::vector<std::string> watched() const override { return {"chat-a"}; }
   std::vector<core::ProbeLooks> looks(const std::string& node) const override {
     if (node != "chat-a") return {};
     return {{.probe = "live",

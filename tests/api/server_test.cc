@@ -11,7 +11,7 @@
 #include "tests/api/raw_client.h"
 
 namespace fettle::api {
-namespace {
+namespace server_test {
 
 using nlohmann::json;
 
@@ -483,5 +483,5 @@ TEST(ApiTimeouts, AHeaderThatTricklesIsClosed) {
   EXPECT_TRUE(closed);
 }
 
-}  // namespace
+}  // namespace server_test
 }  // namespace fettle::api

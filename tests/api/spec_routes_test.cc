@@ -8,7 +8,7 @@
 #include "tests/api/raw_client.h"
 
 namespace fettle::api {
-namespace {
+namespace spec_routes_test {
 
 using nlohmann::json;
 
@@ -103,5 +103,5 @@ TEST_F(SpecApi, EveryErrorOfASpecIsAnswered) {
   EXPECT_EQ(client.post("/v1/spec", R"({"files":{}})", type).status, 400);
 }
 
-}  // namespace
+}  // namespace spec_routes_test
 }  // namespace fettle::api

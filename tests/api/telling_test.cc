@@ -9,7 +9,7 @@
 #include "tests/api/raw_client.h"
 
 namespace fettle::api {
-namespace {
+namespace telling_test {
 
 class Telling : public testing::Test {
  protected:
@@ -85,5 +85,5 @@ TEST_F(Telling, WhatIsWrongChangesNothing) {
   server.on_loop([](FakeBackend& backend, Server&) { EXPECT_TRUE(backend.commands.empty()); });
 }
 
-}  // namespace
+}  // namespace telling_test
 }  // namespace fettle::api

@@ -8,7 +8,7 @@
 #include "tests/api/example_state.h"
 
 namespace fettle::api {
-namespace {
+namespace views_test {
 
 using nlohmann::ordered_json;
 
@@ -202,5 +202,5 @@ TEST(Views, BytesThatAreNoUtf8AreReplaced) {
   EXPECT_NE(text.find("body: \xEF\xBF\xBD"), std::string::npos);
 }
 
-}  // namespace
+}  // namespace views_test
 }  // namespace fettle::api

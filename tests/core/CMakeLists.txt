@@ -37,7 +37,7 @@ fettle_test(snapshot_test SOURCES snapshot_test.cc LINKS fettle_core)
 # NAME switches on a planted defect, and FETTLE_RENAME=SEED calls every action and own playbook
 # something else.
 set(story_sources canary_test.cc drill_test.cc entangled_test.cc follow_up_test.cc memory_test.cc menders_test.cc
-  outbox_test.cc
+  outbox_test.cc recovery_test.cc waking_test.cc
   pages_test.cc parts_test.cc
   planned_test.cc quiet_test.cc repair_test.cc restart_test.cc revisions_test.cc rollback_test.cc rollout_test.cc
   rollout_trouble_test.cc route_test.cc
@@ -54,3 +54,6 @@ foreach(seed 1 2 3)
   set_tests_properties(engine_stories_renamed_${seed} PROPERTIES
     LABELS sim TIMEOUT 120 ENVIRONMENT FETTLE_RENAME=${seed})
 endforeach()
+add_test(NAME engine_stories_recorded COMMAND core_stories_mutants --gtest_brief=1
+  --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/stories.txt)
+set_tests_properties(engine_stories_recorded PROPERTIES LABELS sim TIMEOUT 300)

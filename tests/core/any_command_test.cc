@@ -9,7 +9,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace any_command_test {
 
 constexpr std::uint64_t kSeeds = 150;
 constexpr int kCommands = 120;
@@ -174,5 +174,5 @@ TEST(AnyCommand, EndsNoVoterAndPartsNoTwo) {
   EXPECT_GT(refused, taken / 50) << "some of it cannot be";
 }
 
-}  // namespace
+}  // namespace any_command_test
 }  // namespace fettle::core

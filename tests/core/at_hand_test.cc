@@ -6,7 +6,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace at_hand_test {
 
 EngineStory with_programs() {
   Spec spec = story_spec({"a", "b"});
@@ -75,5 +75,5 @@ TEST(AtHand, WhatNobodyNeedsIsNoIncident) {
   EXPECT_EQ(story.engine.state().incidents.size(), before);
 }
 
-}  // namespace
+}  // namespace at_hand_test
 }  // namespace fettle::core

@@ -7,7 +7,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace behind_test {
 
 class Windows : public ::testing::Test {
  protected:
@@ -59,5 +59,5 @@ TEST(Behind, PeopleAreToldOfEachMemberThatIsBehind) {
   EXPECT_EQ(troubles.size(), before + 1);
 }
 
-}  // namespace
+}  // namespace behind_test
 }  // namespace fettle::core

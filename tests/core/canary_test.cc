@@ -9,7 +9,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace canary_test {
 
 constexpr Question kUsers{FaultClass::Quality, From::Director};
 
@@ -450,5 +450,5 @@ TEST(Directors, TheOneWithoutRequestsHasNoVoteOnThem) {
   EXPECT_NE(story.node("a").reason.find("witness: m1"), std::string::npos);
 }
 
-}  // namespace
+}  // namespace canary_test
 }  // namespace fettle::core

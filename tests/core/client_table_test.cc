@@ -6,7 +6,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace client_table_test {
 
 using std::chrono::seconds;
 
@@ -128,5 +128,11 @@ TEST(ClientKeys, OnlyWhatAMemberMadeIsTakenForMade) {
   EXPECT_EQ(story.writes(), 2U) << "two keys, both chosen";
 }
 
-}  // namespace
+TEST(ClientKeys, AnotherKindOfCommandWithTheSameWordsIsAnotherCommand) {
+  ClientStory story;
+  story.tell(command::Cancel{RunId{1}, "ann", "why"}, "key");
+  EXPECT_EQ(story.tell(command::Retry{RunId{1}, "ann", "why"}, "key").code, Code::Reused);
+}
+
+}  // namespace client_table_test
 }  // namespace fettle::core

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 namespace fettle::core {
-namespace {
+namespace confidences_test {
 
 TEST(Confidences, AreLeftOutWhereTheirNameSaysWhatTheyAre) {
   EXPECT_EQ(without_confidences("env HF_TOKEN=abc123 set"), "env HF_TOKEN=… set");
@@ -15,6 +15,8 @@ TEST(Confidences, AreLeftOutWhereTheirNameSaysWhatTheyAre) {
   EXPECT_EQ(without_confidences("Authorization: Bearer abc"), "Authorization: Bearer …");
   EXPECT_EQ(without_confidences("Authorization: Basic YW5uYTpwdw== x"), "Authorization: Basic … x");
   EXPECT_EQ(without_confidences("AWS_SECRET_ACCESS_KEY=abc/def+g x"), "AWS_SECRET_ACCESS_KEY=… x");
+  EXPECT_EQ(without_confidences("MINIO_SECRET_KEY=abc --private-key def"),
+            "MINIO_SECRET_KEY=… --private-key …");
   EXPECT_EQ(without_confidences("password=ab:cd,ef done"), "password=… done");
   EXPECT_EQ(without_confidences("using hf_abcdef"), "using …");
   EXPECT_EQ(without_confidences("GET https://me:pw@hub.example/x"), "GET https://hub.example/…");
@@ -48,5 +50,5 @@ TEST(Confidences, AreNoReasonToHideWhatExplainsAFault) {
   }
 }
 
-}  // namespace
+}  // namespace confidences_test
 }  // namespace fettle::core

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 namespace fettle::core {
-namespace {
+namespace contact_test {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
@@ -97,5 +97,5 @@ TEST_F(LeaderStory, ALeaderThatWasTakenForLostIsBackAtOnce) {
   EXPECT_EQ(after(milliseconds(0)), Words{"back m1"});
 }
 
-}  // namespace
+}  // namespace contact_test
 }  // namespace fettle::core

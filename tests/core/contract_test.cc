@@ -7,7 +7,7 @@
 #include "tests/support/told_story.h"
 
 namespace fettle::core {
-namespace {
+namespace contract_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -237,5 +237,5 @@ TEST(SeveralFaults, FurtherClassesJoinTheOpenIncident) {
   EXPECT_EQ(story.last_incident().verdict, Verdict::Down);
 }
 
-}  // namespace
+}  // namespace contract_test
 }  // namespace fettle::core

@@ -8,7 +8,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace drift_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -370,5 +370,5 @@ TEST(SeveralDirectors, OneThatSaysNoIsNoAbsence) {
   EXPECT_TRUE(story.node("a").isolation_in_doubt) << "m1 did it: limits count it";
 }
 
-}  // namespace
+}  // namespace drift_test
 }  // namespace fettle::core

@@ -6,7 +6,7 @@
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {
-namespace {
+namespace drill_test {
 
 using std::chrono::hours;
 using std::chrono::milliseconds;
@@ -385,5 +385,5 @@ TEST_F(DoubtedPlaybooks, AreTrustedOnceSomebodyChangesThem) {
   EXPECT_TRUE(story.engine.state().doubts.empty());
 }
 
-}  // namespace
+}  // namespace drill_test
 }  // namespace fettle::core

@@ -7,7 +7,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace duties_test {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
@@ -34,7 +34,7 @@ class Leader : public testing::Test {
       if (auto* one = std::get_if<duties::Propose>(&effect)) {
         proposed.push_back(one->command);
         if (full) {
-          duties.refused();
+          duties.refused(true);
         } else {
           apply(one->command);
         }
@@ -91,6 +91,25 @@ class Leader : public testing::Test {
 };
 
 using Words = std::vector<std::string>;
+
+TEST_F(Leader, AHashThatComesBeforeItLeadsSurelyIsKept) {
+  story.index = Bounds{}.hash_every - 1;
+  story.tell(command::Wake{});
+  const auto own = story.engine.newest_hash();
+  ASSERT_TRUE(own);
+  duties.elected(now, Term{7});
+  take(duties.hears(command::StateHash{"m2", own->index, own->hash}));
+  take(duties.begin(now));
+  EXPECT_TRUE(story.engine.state().hashes.at(own->index).contains("m2"));
+}
+
+TEST_F(Leader, TheRefusalOfAnotherCommandRepeatsNoWords) {
+  leads();
+  ASSERT_TRUE(duties.hears(command::ReportDirectors{"m2", {{"chat", {.process = "7"}}}}));
+  ASSERT_EQ(duties.propose_heard().size(), 1U);
+  duties.refused(false);
+  EXPECT_TRUE(duties.tick(now).empty());
+}
 
 TEST_F(Leader, AnOrderLeavesOnceAMajorityHasConfirmedTheLeadership) {
   leads();
@@ -283,5 +302,5 @@ TEST_F(Leader, TellsTheGroupWhichMaintenanceWindowsAreOpenAndOnlyWhatIsNew) {
   EXPECT_TRUE(windows.empty());
 }
 
-}  // namespace
+}  // namespace duties_test
 }  // namespace fettle::core

@@ -4,7 +4,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace engine_test {
 
 using std::chrono::milliseconds;
 using std::chrono::minutes;
@@ -434,5 +434,5 @@ TEST(Engine, LogEntriesSurviveTheirBytesAndGarbageIsRefused) {
   }
 }
 
-}  // namespace
+}  // namespace engine_test
 }  // namespace fettle::core

@@ -7,7 +7,7 @@
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {
-namespace {
+namespace entangled_test {
 
 using std::chrono::hours;
 using std::chrono::minutes;
@@ -306,5 +306,5 @@ TEST(Entangled, ANodeIsAddedWhileAStandbyServes) {
   EXPECT_EQ(story.acted_on(kIsolate), (Names{"s", "a"})) << "s is needed in the place of a";
 }
 
-}  // namespace
+}  // namespace entangled_test
 }  // namespace fettle::core

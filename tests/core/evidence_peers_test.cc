@@ -2,7 +2,7 @@
 #include "tests/core/evidence_story.h"
 
 namespace fettle::core {
-namespace {
+namespace evidence_peers_test {
 
 /// The director's log tells of an answer to a user.
 void tell(Director& director, const std::string& node) {
@@ -132,5 +132,5 @@ TEST(EvidenceOfPeers, WhileMostPeersAreWellANodeIsNotExcusedByThem) {
   }
 }
 
-}  // namespace
+}  // namespace evidence_peers_test
 }  // namespace fettle::core

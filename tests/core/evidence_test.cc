@@ -2,7 +2,7 @@
 #include "tests/core/evidence_story.h"
 
 namespace fettle::core {
-namespace {
+namespace evidence_test {
 
 TEST(Evidence, OfANodeThatNobodySuspectsThereIsNone) {
   Director director;
@@ -421,5 +421,5 @@ TEST(Evidence, AServerThatTheDirectorLacksHasNoView) {
   EXPECT_FALSE(director.judge.take(director.seen, director.now, false).contains("a"));
 }
 
-}  // namespace
+}  // namespace evidence_test
 }  // namespace fettle::core

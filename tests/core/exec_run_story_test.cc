@@ -9,7 +9,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace exec_run_story_test {
 
 using std::chrono::milliseconds;
 using std::chrono::minutes;
@@ -202,5 +202,5 @@ TEST(ExecRun, InDoubtIsNotRunAgainWhileTheReflexFailsForHours) {
   EXPECT_EQ(std::ranges::count(story.performed, kExec, &Task::action), 1);
 }
 
-}  // namespace
+}  // namespace exec_run_story_test
 }  // namespace fettle::core

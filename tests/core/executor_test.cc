@@ -5,7 +5,7 @@
 #include "tests/core/executor_host.h"
 
 namespace fettle::core {
-namespace {
+namespace executor_test {
 
 using Trace = std::vector<std::string>;
 const std::string kLate = "deadline passed before it began";
@@ -248,7 +248,10 @@ TEST(Executor, AFullJournalRefusesUntilItIsPruned) {
   const auto refused = executor.step(Time{}, ex::Perform{task});
   EXPECT_EQ(std::get<ex::Answer>(refused.at(0)).result.text, "journal full");
   EXPECT_FALSE(std::get<ex::Answer>(refused.at(0)).closes);
+  EXPECT_TRUE(executor.wants_prune(task.fence)) << "though this process has written nothing";
+  EXPECT_FALSE(executor.wants_prune({1, Term{4}, Index{20000}})) << "by a stale leader's word";
   executor.step(Time{}, ex::Prune{Index{5000}});
+  EXPECT_FALSE(executor.wants_prune(task.fence));
   const auto begun = executor.step(Time{}, ex::Perform{task});
   EXPECT_EQ(std::get<ex::Journal>(begun.at(0)).entry->key, task.key);
 }
@@ -410,5 +413,5 @@ TEST(Executor, ALongTextIsCutAtABoundaryOfItsLetters) {
   EXPECT_EQ(answer.size(), std::string("answer 17 failed: ").size() + kTaskTextBytesMax - 1);
 }
 
-}  // namespace
+}  // namespace executor_test
 }  // namespace fettle::core

@@ -8,7 +8,7 @@
 #include "core/playbook_values.h"
 
 namespace fettle::core {
-namespace {
+namespace expression_test {
 
 using std::chrono::seconds;
 
@@ -241,5 +241,5 @@ TEST(PlaybookValues, AreDocumentedAndNamedOnce) {
   EXPECT_GT(step_values().size(), condition_values().size()) << "a run has a name too";
 }
 
-}  // namespace
+}  // namespace expression_test
 }  // namespace fettle::core

@@ -7,7 +7,7 @@
 #include "base/text.h"
 
 namespace fettle::core {
-namespace {
+namespace faults_test {
 
 using std::chrono::hours;
 using std::chrono::minutes;
@@ -65,5 +65,5 @@ TEST(Faults, AreWhatTheHostsListAllows) {
   EXPECT_NE(why_not_fault(units, Fault::Drop, "chat-a.service"), "");
 }
 
-}  // namespace
+}  // namespace faults_test
 }  // namespace fettle::core

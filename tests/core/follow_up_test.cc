@@ -10,7 +10,7 @@
 #include "tests/support/told_story.h"
 
 namespace fettle::core {
-namespace {
+namespace follow_up_test {
 
 using std::chrono::hours;
 using std::chrono::minutes;
@@ -318,5 +318,5 @@ TEST(Heartbeat, ASenderThatDiesDoesNotStopIt) {
   EXPECT_GE(story.heard.size(), 4U) << PrintToString(story.heard);
 }
 
-}  // namespace
+}  // namespace follow_up_test
 }  // namespace fettle::core

@@ -6,7 +6,7 @@
 #include "tests/support/rule_story.h"
 
 namespace fettle::core {
-namespace {
+namespace foresight_test {
 
 /// `id: what would become of it`.
 Names told(const Result<Foreseen>& foreseen) {
@@ -81,5 +81,5 @@ TEST(Foresight, OfWhatDoesNotExistSaysSo) {
   EXPECT_EQ(told(foresee(story.engine.state(), "heal", "z")), Names{"no node named z"});
 }
 
-}  // namespace
+}  // namespace foresight_test
 }  // namespace fettle::core

@@ -6,7 +6,7 @@
 #include "base/rng.h"
 
 namespace fettle::core {
-namespace {
+namespace gray_test {
 
 using std::chrono::hours;
 using std::chrono::milliseconds;
@@ -337,5 +337,19 @@ TEST(Gray, AGetCannotSpeakForTheEngine) {
   EXPECT_LE(found.value_or(100), 6);
 }
 
-}  // namespace
+TEST(Gray, TheNodeBeforeADeadRackIsNotBlamedForWhatAllSurvivorsShare) {
+  std::set<std::string> names{"a", "x", "y", "z"};
+  const std::set<std::string> survivors = names;
+  for (int i = 0; i < 20; ++i) names.insert("dead" + std::to_string(i));
+  Service service(names);
+  for (int round = 0; round < 50; ++round) {
+    for (const std::string& name : survivors) {
+      service.ways[name].fails = true;
+      service.request(name);
+    }
+    ASSERT_FALSE(service.suspicion("a")) << round;
+  }
+}
+
+}  // namespace gray_test
 }  // namespace fettle::core

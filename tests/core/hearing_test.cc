@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 namespace fettle::core {
-namespace {
+namespace hearing_test {
 
 command::ReportOpinions opinion(const std::string& node, std::uint64_t sequence) {
   return {"m1", "i-m1", {{.node = node, .watch_revision = 1, .sequence = sequence, .classes = {}}}};
@@ -78,6 +78,21 @@ TEST(Hearing, AnEntryIsBoundedAndTheRestComesWithTheNext) {
   EXPECT_EQ(opinions_in(*rest), 1U);
 }
 
+TEST(Hearing, OpinionsOfANodeLeaveTogetherHoweverManyAnswersWait) {
+  Hearing hearing;
+  for (std::size_t i = 1; i <= Hearing::kWordsMax; ++i) {
+    hearing.take(answer(i));
+    command::ReportOpinions report = opinion("n" + std::to_string(i), i);
+    hearing.take(report);
+    report.observer = "m2";
+    hearing.take(report);
+  }
+  const auto first = hearing.next();
+  ASSERT_TRUE(first);
+  EXPECT_EQ(opinions_in(*first), Hearing::kWordsMax / 2);
+  EXPECT_EQ(first->opinions.size(), 2U);
+}
+
 DirectorView view_of(std::size_t servers) {
   DirectorView view;
   view.seen = Index{9};
@@ -123,5 +138,5 @@ TEST(Hearing, ManyServersThatDifferComeInPartsAndOnlyTheLastIsAsNewAsTheLook) {
   EXPECT_EQ(servers, changes.servers);
 }
 
-}  // namespace
+}  // namespace hearing_test
 }  // namespace fettle::core

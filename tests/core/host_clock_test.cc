@@ -8,7 +8,7 @@
 #include "core/engine_clock.h"
 
 namespace fettle::core {
-namespace {
+namespace host_clock_test {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
@@ -80,5 +80,5 @@ TEST(HostClock, WhatNobodyCanMeanIsNotBelieved) {
   EXPECT_EQ(clock.read(kNow), std::nullopt);
 }
 
-}  // namespace
+}  // namespace host_clock_test
 }  // namespace fettle::core

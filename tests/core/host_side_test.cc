@@ -7,7 +7,7 @@
 #include "core/way_up.h"
 
 namespace fettle::core {
-namespace {
+namespace host_side_test {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
@@ -78,5 +78,5 @@ TEST(TimeShare, WhoTookMoreThanItsShareWaits) {
   EXPECT_EQ(share.wait(kNow + seconds(9) + milliseconds(1)), Duration{0}) << "what is past is past";
 }
 
-}  // namespace
+}  // namespace host_side_test
 }  // namespace fettle::core

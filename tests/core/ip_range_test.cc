@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace fettle::core {
-namespace {
+namespace ip_range_test {
 
 TEST(IpRanges, HoldTheAddressesThatBeginAlike) {
   EXPECT_TRUE(is_in_range("10.0.0.7", "10.0.0.0/24"));
@@ -34,5 +34,5 @@ TEST(IpRanges, AreNothingElse) {
   }
 }
 
-}  // namespace
+}  // namespace ip_range_test
 }  // namespace fettle::core

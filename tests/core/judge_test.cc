@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace fettle::core {
-namespace {
+namespace judge_test {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
@@ -449,5 +449,5 @@ TEST(Judge, ADirectorThatSeesNoProgressCallsOthersAndSaysNothingOfTheNode) {
   EXPECT_FALSE(moves->classes.front().calls);
 }
 
-}  // namespace
+}  // namespace judge_test
 }  // namespace fettle::core

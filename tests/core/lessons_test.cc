@@ -6,7 +6,7 @@
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {
-namespace {
+namespace lessons_test {
 
 bool any_says(const Names& lessons, const std::string& words) {
   return std::ranges::any_of(
@@ -44,5 +44,5 @@ TEST(Lessons, AskForASpareIfUsersLostSomething) {
   EXPECT_TRUE(any_says(lessons(story.engine.state(), incident), "12 s"));
 }
 
-}  // namespace
+}  // namespace lessons_test
 }  // namespace fettle::core

@@ -11,7 +11,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace liveness_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -295,5 +295,5 @@ TEST(Agents, JoinByTheirFactsAndObserveLikeTheOthers) {
   EXPECT_FALSE(observes(story, "edge", "a"));
 }
 
-}  // namespace
+}  // namespace liveness_test
 }  // namespace fettle::core

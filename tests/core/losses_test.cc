@@ -8,7 +8,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace losses_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -123,5 +123,5 @@ TEST(CountedRequests, OfVeryManyTheSamePartFailsAndTheyComeMixed) {
   EXPECT_EQ(endings(tenth)[Ending::Failed], 10);
 }
 
-}  // namespace
+}  // namespace losses_test
 }  // namespace fettle::core

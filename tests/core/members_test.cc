@@ -9,7 +9,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace members_test {
 
 using std::chrono::seconds;
 
@@ -216,5 +216,5 @@ TEST(UpdateMembers, NeverTakesTheLastLiveMember) {
   EXPECT_EQ(live_members(story.engine.state()), std::vector<std::string>{"m3"});
 }
 
-}  // namespace
+}  // namespace members_test
 }  // namespace fettle::core

@@ -8,7 +8,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace memory_test {
 
 using std::chrono::hours;
 using std::chrono::minutes;
@@ -103,5 +103,5 @@ TEST_F(Memory, OldIncidentsAreForgottenAtLast) {
   EXPECT_LE(story.engine.state().runs.size(), kSmall.runs + 1);
 }
 
-}  // namespace
+}  // namespace memory_test
 }  // namespace fettle::core

@@ -8,7 +8,7 @@
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {
-namespace {
+namespace menders_test {
 
 using std::chrono::hours;
 using std::chrono::minutes;
@@ -361,5 +361,5 @@ TEST(PlaybookText, OfPlannedWorkIsSentThoughThereIsNoIncident) {
   EXPECT_EQ(story.heard[0].alert.text, "a is next");
 }
 
-}  // namespace
+}  // namespace menders_test
 }  // namespace fettle::core

@@ -6,7 +6,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace news_test {
 
 /// The whole table of `observer` as it stands in the log.
 command::ReportOpinions table_of(const EngineStory& story, const std::string& observer) {
@@ -74,5 +74,5 @@ TEST(News, AfterARestartOfTheObserverAllIsNew) {
   EXPECT_EQ(news_of(story.engine.state(), table).opinions.size(), 3U);
 }
 
-}  // namespace
+}  // namespace news_test
 }  // namespace fettle::core

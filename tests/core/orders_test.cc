@@ -5,7 +5,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace orders_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -397,5 +397,5 @@ TEST(Breaker, OfABuiltInPlaybookIsOfOneServiceAlone) {
   EXPECT_EQ(text_option(story.performed.back().input, "server"), "a") << "x is called a there";
 }
 
-}  // namespace
+}  // namespace orders_test
 }  // namespace fettle::core

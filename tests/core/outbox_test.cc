@@ -6,7 +6,7 @@
 #include "tests/support/told_story.h"
 
 namespace fettle::core {
-namespace {
+namespace outbox_test {
 
 using std::chrono::hours;
 using std::chrono::minutes;
@@ -280,5 +280,5 @@ TEST(Outbox, HasAnEndThoughNobodyTakesAnything) {
   EXPECT_EQ(state.outbox.size(), kOutboxMax);
 }
 
-}  // namespace
+}  // namespace outbox_test
 }  // namespace fettle::core

@@ -7,7 +7,7 @@
 #include "tests/support/told_story.h"
 
 namespace fettle::core {
-namespace {
+namespace pages_test {
 
 using std::chrono::hours;
 using std::chrono::minutes;
@@ -486,5 +486,5 @@ TEST(Route, ItsKeysSayHowLongAWarningAndAPageWait) {
   EXPECT_TRUE(says(story.heard[0], "a is down and out of traffic")) << "Fettle acts first";
 }
 
-}  // namespace
+}  // namespace pages_test
 }  // namespace fettle::core

@@ -7,7 +7,7 @@
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {
-namespace {
+namespace parts_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -221,5 +221,5 @@ TEST(Parts, AreStoppedInReverseAndStartedAgainIfThatIsTakenBack) {
   EXPECT_EQ(units_of(story, kStartUnit), (Names{"head.service", "worker.service"}));
 }
 
-}  // namespace
+}  // namespace parts_test
 }  // namespace fettle::core

@@ -9,7 +9,7 @@
 #include "tests/support/rule_story.h"
 
 namespace fettle::core {
-namespace {
+namespace planned_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -244,5 +244,5 @@ TEST(Preflight, ASocketThatNoMemberMaySteerIsTold) {
             std::string::npos);
 }
 
-}  // namespace
+}  // namespace planned_test
 }  // namespace fettle::core

@@ -7,7 +7,7 @@
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {
-namespace {
+namespace quiet_test {
 
 using std::chrono::hours;
 using std::chrono::minutes;
@@ -143,5 +143,5 @@ TEST(Window, ThatTheSpecDoesNotNameIsNotOpened) {
   EXPECT_TRUE(story.engine.state().windows.empty());
 }
 
-}  // namespace
+}  // namespace quiet_test
 }  // namespace fettle::core

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 namespace fettle::core {
-namespace {
+namespace reach_test {
 
 using Names = std::vector<std::string>;
 
@@ -64,5 +64,5 @@ TEST_F(LeaderOfAgents, AnotherTermBeginsWithAnEmptyTable) {
   EXPECT_FALSE(reach.has("m2", "a1"));
 }
 
-}  // namespace
+}  // namespace reach_test
 }  // namespace fettle::core

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 namespace fettle::core {
-namespace {
+namespace relay_test {
 
 MemberFacts agent(const std::string& name) { return {.name = name, .role = MemberRole::Agent}; }
 
@@ -40,5 +40,5 @@ TEST(Relay, WhoseWordsHadNoRoomSaysThemAgain) {
   EXPECT_TRUE(relay.take_missed().empty());
 }
 
-}  // namespace
+}  // namespace relay_test
 }  // namespace fettle::core

@@ -5,7 +5,7 @@
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {
-namespace {
+namespace repair_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -248,5 +248,5 @@ TEST(Panic, HoldsBackNoPlaybookThatOnlyExplainsOrTells) {
   EXPECT_EQ(units_of(story, kEvidence), (Names{"a.service", "b.service"}));
 }
 
-}  // namespace
+}  // namespace repair_test
 }  // namespace fettle::core

@@ -7,7 +7,7 @@
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {
-namespace {
+namespace restart_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -341,5 +341,5 @@ TEST(Restart, ThatItsHostDoesNotAllowIsToldBeforeItIsNeeded) {
   EXPECT_TRUE(story.last_incident().resolved_at);
 }
 
-}  // namespace
+}  // namespace restart_test
 }  // namespace fettle::core

@@ -4,7 +4,7 @@
 #include "tests/support/rule_story.h"
 
 namespace fettle::core {
-namespace {
+namespace revisions_test {
 
 using command::Removal;
 
@@ -56,5 +56,5 @@ TEST_F(Revisions, AreKeptByTheirNumberUpToABound) {
   EXPECT_EQ(spec_of(kept.back()).value().services[0].max_isolated, most_out());
 }
 
-}  // namespace
+}  // namespace revisions_test
 }  // namespace fettle::core

@@ -6,7 +6,7 @@
 #include "tests/support/rule_story.h"
 
 namespace fettle::core {
-namespace {
+namespace rollback_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -202,5 +202,5 @@ TEST(Verify, FailsTheRunIfTheNodeDoesNotPassInTime) {
   EXPECT_EQ(run_of(story, "heal").reason, "a has not passed port 3 times in a row within 1m");
 }
 
-}  // namespace
+}  // namespace rollback_test
 }  // namespace fettle::core

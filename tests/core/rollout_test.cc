@@ -3,7 +3,7 @@
 #include "tests/support/rollout_story.h"
 
 namespace fettle::core {
-namespace {
+namespace rollout_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -158,5 +158,5 @@ TEST_F(Rollouts, WithoutAWayBackTakeAWorseVersionOutOfTraffic) {
   EXPECT_EQ(story.node("a").admin, Admin::Isolated) << "until a person restores it";
 }
 
-}  // namespace
+}  // namespace rollout_test
 }  // namespace fettle::core

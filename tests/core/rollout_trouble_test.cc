@@ -3,7 +3,7 @@
 #include "tests/support/rollout_story.h"
 
 namespace fettle::core {
-namespace {
+namespace rollout_trouble_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -386,5 +386,5 @@ TEST_F(RolloutTroubles, TheServiceMayLeaveTheSpec) {
   EXPECT_EQ(story.due_alerts.size(), 1U) << "a has a version that nobody compares any more";
 }
 
-}  // namespace
+}  // namespace rollout_trouble_test
 }  // namespace fettle::core

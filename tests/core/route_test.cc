@@ -6,7 +6,7 @@
 #include "tests/support/told_story.h"
 
 namespace fettle::core {
-namespace {
+namespace route_test {
 
 using std::chrono::hours;
 using std::chrono::minutes;
@@ -68,5 +68,5 @@ TEST(Inhibit, WithoutServiceAnOutageLeavesAtOnceAndItsNodesHaveAPageOfTheirOwn) 
   EXPECT_EQ(story.heard[1].alert.incidents.size(), 3U);
 }
 
-}  // namespace
+}  // namespace route_test
 }  // namespace fettle::core

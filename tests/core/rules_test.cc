@@ -9,7 +9,7 @@
 #include "tests/support/rule_story.h"
 
 namespace fettle::core {
-namespace {
+namespace rules_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -387,5 +387,5 @@ TEST(Breaker, OpensAfterFailuresOnThreeDifferentNodes) {
   EXPECT_TRUE(breaker_hold(story.engine.state(), heal));
 }
 
-}  // namespace
+}  // namespace rules_test
 }  // namespace fettle::core

@@ -9,7 +9,7 @@
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {
-namespace {
+namespace rungs_test {
 
 using std::chrono::hours;
 using std::chrono::minutes;
@@ -327,5 +327,5 @@ TEST(Observing, CountsHowOftenTheNodeWasWellWithoutIt) {
   EXPECT_TRUE(story.engine.state().observed.empty()) << "it is armed now";
 }
 
-}  // namespace
+}  // namespace rungs_test
 }  // namespace fettle::core

@@ -7,7 +7,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace runs_test {
 
 using std::chrono::hours;
 using std::chrono::seconds;
@@ -372,5 +372,5 @@ TEST(Steps, EndOnlyWithARelapseOfTheNodeThatTheyPutBack) {
   EXPECT_FALSE(is_over(story.engine.state().runs.at(run).state)) << "a has not relapsed";
 }
 
-}  // namespace
+}  // namespace runs_test
 }  // namespace fettle::core

@@ -7,7 +7,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace settle_test {
 
 using std::chrono::seconds;
 
@@ -61,6 +61,19 @@ class ManyAsk : public testing::Test {
   EngineStory story;
 };
 
+TEST(OneEntry, StartsNoMoreRunsThanItsBoundAllows) {
+  Spec spec = story_spec({"a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l", "m"});
+  spec.services[0].max_isolated = 6;
+  EngineStory story(spec, {"m1", "m2", "m3"}, kEngineLevel, story_actions(), {.weighed = 5});
+  story.everything_is_healthy();
+  story.tell(command::Freeze{.length = seconds(60), .by = "ann"});
+  for (const std::string node : {"a", "b", "c", "d", "e", "f"}) {
+    story.all_say(node, Verdict::Down, Outcome::Refused);
+  }
+  story.tell(command::Unfreeze{.by = "ann"});
+  EXPECT_EQ(story.performed.size(), 1U) << "a start costs as much as five nodes";
+}
+
 TEST_F(ManyAsk, EachDeadNodeLeavesAndThenItIsQuiet) {
   for (const std::string node : {"a", "b", "c", "d", "e"}) {
     story.all_say(node, Verdict::Down, Outcome::Refused);
@@ -91,6 +104,14 @@ TEST_F(ManyAsk, WhatAPersonDoesToACalmNodeIsSeenAmongManySickOnes) {
   EXPECT_EQ(story.node("h").admin, Admin::Isolated);
 }
 
+TEST_F(ManyAsk, ANodeThatLeavesTheSpecLeavesTheQueue) {
+  story.tell(
+      command::ApplySpec{.spec = story_spec({"a", "b", "c"}), .removal = command::Removal::Prune});
+  ASSERT_EQ(story.engine.state().queues.at("chat").told, std::set<std::string>{"c"});
+  story.tell(command::ApplySpec{.spec = story_spec({"a"}), .removal = command::Removal::Prune});
+  EXPECT_FALSE(is_unsettled(story.engine.state()));
+}
+
 TEST_F(ManyAsk, AServiceThatLeavesTheSpecWaitsForNothing) {
   story.tell(command::Freeze{"chat", seconds(60), "ann", ""});
   for (const std::string node : {"a", "b", "c", "d"}) {
@@ -106,5 +127,5 @@ TEST_F(ManyAsk, AServiceThatLeavesTheSpecWaitsForNothing) {
   EXPECT_FALSE(story.engine.state().queues.contains("chat"));
 }
 
-}  // namespace
+}  // namespace settle_test
 }  // namespace fettle::core

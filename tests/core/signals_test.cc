@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 namespace fettle::core {
-namespace {
+namespace signals_test {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
@@ -163,5 +163,5 @@ TEST(Signals, WhatIsSlowEverywhereCrawlsNowhere) {
   EXPECT_LE(crawls, 2) << "until the peers have been asked too";
 }
 
-}  // namespace
+}  // namespace signals_test
 }  // namespace fettle::core

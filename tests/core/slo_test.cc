@@ -7,7 +7,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace slo_test {
 
 using std::chrono::hours;
 using std::chrono::milliseconds;
@@ -229,5 +229,5 @@ TEST(Promises, AreSharesThatLeaveSomethingToLose) {
   }
 }
 
-}  // namespace
+}  // namespace slo_test
 }  // namespace fettle::core

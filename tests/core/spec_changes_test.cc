@@ -1,10 +1,11 @@
 // Specs that change while runs are open: what is decided from then on keeps to the new one.
 #include <gtest/gtest.h>
 
+#include "core/apply_spec.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace spec_changes_test {
 
 Spec wider_spec(std::uint32_t max_isolated, const std::vector<std::string>& nodes) {
   Spec spec = story_spec(nodes);
@@ -148,5 +149,21 @@ TEST(SpecChanges, WhatWasSeenOfANodeBeforeItLeftTheSpecIsNotTakenForSeenOnceItIs
   EXPECT_EQ(story.node("a").admin, Admin::Isolated) << "a look of now counts";
 }
 
-}  // namespace
+TEST(NewSpec, LeavesNoCensusOfTheOldOneAndNothingOfAFormerDirector) {
+  State state = EngineStory(story_spec({"a", "b"})).engine.state();
+  state.nodes.at("a").shares["m1"] = {"7", 10};
+  state.histories["chat"].asked["m1"] = {.process = 7};
+  std::vector<Effect> effects;
+  RingCache ring;
+  Applying ap{.state = state, .index = Index{3}, .effects = effects, .ring = ring};
+  ap.census_of(state.spec.services[0]);
+  Spec next = state.spec;
+  next.services[0].traffic.hosts = {"m2"};
+  ASSERT_TRUE(apply_spec(ap, {.spec = next}).ok);
+  EXPECT_TRUE(ap.counted.empty());
+  EXPECT_TRUE(state.nodes.at("a").shares.empty());
+  EXPECT_TRUE(state.histories.at("chat").asked.empty());
+}
+
+}  // namespace spec_changes_test
 }  // namespace fettle::core

@@ -9,7 +9,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace spec_files_test {
 
 class Files : public testing::Test {
  protected:
@@ -199,5 +199,5 @@ TEST(Digest, IsOfWhatTheFilesSayAndNotOfTheirNamesOrOrder) {
   EXPECT_EQ(digest_of({}), 0U);
 }
 
-}  // namespace
+}  // namespace spec_files_test
 }  // namespace fettle::core

@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 
 namespace fettle::core {
-namespace {
+namespace spec_keys_test {
 
 /// Gives the key with this number another value.
 class Changer {
@@ -72,5 +72,5 @@ TYPED_TEST(SpecKeys, ComeIntoTheLog) {
   EXPECT_GT(keys, 2);
 }
 
-}  // namespace
+}  // namespace spec_keys_test
 }  // namespace fettle::core

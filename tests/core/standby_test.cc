@@ -7,7 +7,7 @@
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {
-namespace {
+namespace standby_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -259,5 +259,5 @@ TEST(Promote, FailsIfNobodyIsWarm) {
   EXPECT_EQ(story.node("a").admin, Admin::Isolated) << "the isolation stands";
 }
 
-}  // namespace
+}  // namespace standby_test
 }  // namespace fettle::core

@@ -7,7 +7,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace state_hashes_test {
 
 const std::uint64_t kEvery = Bounds{}.hash_every;
 
@@ -102,6 +102,18 @@ TEST_F(StateHashes, AMemberThatWasJustAddedIsNoReasonToTellPeople) {
   EXPECT_FALSE(alone.engine.state().troubles.contains({.trouble = Trouble::State}));
 }
 
+TEST_F(StateHashes, LearnersMakeNoMajorityButAnOddOneStops) {
+  EngineStory odd = odd_one();
+  for (EngineStory* one : {&story, &odd}) {
+    one->engine.configure(Index{++one->index}, {"m1", "m2", "m3"}, {"m2", "m3"});
+  }
+  for (const char* learner : {"m2", "m3"}) {
+    EXPECT_FALSE(
+        story.engine.apply(Index{++story.index}, {.command = hash_of(learner, true)}).halt);
+  }
+  EXPECT_TRUE(odd.engine.apply(Index{++odd.index}, {.command = hash_of("m1")}).halt);
+}
+
 TEST_F(StateHashes, OfTwoMembersNeitherIsTheMajority) {
   EngineStory pair(story_spec({"a"}), {"m1", "m2"});
   pair.index = kEvery - 1;
@@ -128,5 +140,5 @@ TEST_F(StateHashes, WhatIsSaidOfEntriesToComeOrByNoVoterDoesNotCount) {
   EXPECT_TRUE(story.engine.state().hashes.at(Index{kEvery}).empty());
 }
 
-}  // namespace
+}  // namespace state_hashes_test
 }  // namespace fettle::core

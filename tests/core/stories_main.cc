@@ -1,21 +1,85 @@
-// The main of core_stories_mutants: the engine's stories against the simulator's build of the core,
-// where --mutant NAME switches on a planted defect.
+// The main of core_stories_mutants: the engine's stories against the simulator's build of the core.
+//   --mutant NAME    switches on a planted defect
+//   --recorded FILE  each story's log must give the states that FILE has recorded for it
+//   --rewrite FILE   records them anew
+// Every rule has a story, so no rule can come to decide otherwise without a change of that file.
+// Members of one engine level must decide alike: after a release such a change needs a new level.
 #include <gtest/gtest.h>
 
+#include <bit>
+#include <fstream>
 #include <iostream>
 #include <string_view>
 
 #include "base/check.h"
+#include "core/skipped.h"
+#include "tests/support/engine_story.h"
+
+namespace fettle::core::recording {
+
+struct Hashes {
+  std::uint64_t log = 0;
+  std::uint64_t states = 0;  // that it went through
+  friend bool operator==(const Hashes&, const Hashes&) = default;
+};
+using Stories = std::map<std::string, Hashes>;
+
+void record_into(Stories& stories) {
+  EngineStory::after_entry = [&stories](const LogEntry& entry, const Engine& engine) {
+    const testing::TestInfo& test = *testing::UnitTest::GetInstance()->current_test_info();
+    Hashes& hashes = stories[std::string(test.test_suite_name()) + "." + test.name()];
+    hashes.log = stable_hash(std::to_string(hashes.log) + encode_entry(entry));
+    // Stories that fill a list to its bound have thousands of entries, and a large state.
+    constexpr std::uint64_t kEachUpTo = 100;
+    const std::uint64_t index = engine.state().applied.value % kWritesSkipped;
+    if (index > kEachUpTo && !std::has_single_bit(index)) return;
+    hashes.states = stable_hash(std::to_string(hashes.states ^ engine.digest()));
+  };
+}
+
+bool write(const Stories& stories, const std::string& path) {
+  std::ofstream file(path);
+  for (const auto& [name, one] : stories) {
+    file << name << ' ' << std::hex << one.log << ' ' << one.states << '\n';
+  }
+  return file.good();
+}
+
+bool are_as_recorded(const Stories& stories, const std::string& path) {
+  Stories recorded;
+  std::ifstream file(path);
+  for (std::string name; file >> name;)
+    file >> std::hex >> recorded[name].log >> recorded[name].states;
+  if (stories == recorded) return true;
+  for (const auto& [name, one] : stories) {
+    if (one == recorded[name]) continue;
+    const bool same_log = one.log == recorded[name].log;
+    std::cout << name << (same_log ? ": the same log gives another state\n" : ": another log\n");
+  }
+  std::cout << path << " differs. If that is meant, run ./dev record\n";
+  return false;
+}
+
+}  // namespace fettle::core::recording
 
 int main(int argc, char** argv) {
+  namespace recording = fettle::core::recording;
   testing::InitGoogleTest(&argc, argv);
-  for (int i = 1; i < argc; ++i) {
+  std::string recorded, rewritten;
+  for (int i = 1; i < argc; i += 2) {
     const std::string_view word = argv[i];
-    if (word != "--mutant" || i + 1 == argc) {
+    if (i + 1 == argc || (word != "--mutant" && word != "--recorded" && word != "--rewrite")) {
       std::cerr << "unknown argument " << word << "\n";
       return 2;
     }
-    fettle::enable_mutant(argv[++i]);
+    if (word == "--mutant") fettle::enable_mutant(argv[i + 1]);
+    if (word == "--recorded") recorded = argv[i + 1];
+    if (word == "--rewrite") rewritten = argv[i + 1];
   }
-  return RUN_ALL_TESTS();
+  recording::Stories stories;
+  if (!recorded.empty() || !rewritten.empty()) recording::record_into(stories);
+  bool good = RUN_ALL_TESTS() == 0;
+  if (!recorded.empty()) good = recording::are_as_recorded(stories, recorded) && good;
+  if (!rewritten.empty()) good = good && recording::write(stories, rewritten);
+  return good ? 0 : 1;
 }

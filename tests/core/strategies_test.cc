@@ -6,7 +6,7 @@
 #include "tests/support/rollout_story.h"
 
 namespace fettle::core {
-namespace {
+namespace strategies_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -373,5 +373,5 @@ TEST_F(WeightedShares, NeedRoomInTheDirectorsWeights) {
   EXPECT_NE(answer.text.find("`weight 100`"), std::string::npos) << answer.text;
 }
 
-}  // namespace
+}  // namespace strategies_test
 }  // namespace fettle::core

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 namespace fettle::core {
-namespace {
+namespace template_test {
 
 const std::vector<ValueSpec> kKnown{{"node.name", ValueType::Text, ""},
                                     {"service.healthy", ValueType::Number, ""}};
@@ -52,5 +52,5 @@ TEST(Templates, DoNotGrowWithoutEnd) {
   EXPECT_EQ(filled("${a}${a}${a}", values).error().code, Code::Refused);
 }
 
-}  // namespace
+}  // namespace template_test
 }  // namespace fettle::core

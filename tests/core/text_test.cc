@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 namespace fettle {
-namespace {
+namespace text_test {
 
 TEST(Text, NobodyForgesALineOrSteersATerminal) {
   EXPECT_EQ(printable("gone\n2026-01-01 info spec.applied"),
@@ -23,5 +23,5 @@ TEST(Text, WhatIsPlainStaysAsItIs) {
   }
 }
 
-}  // namespace
+}  // namespace text_test
 }  // namespace fettle

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 namespace fettle::core {
-namespace {
+namespace urls_test {
 
 TEST(Urls, AreShownAsSchemeAndHost) {
   EXPECT_EQ(without_secrets("https://hooks.slack.com/services/T0/B0/xyz"),
@@ -49,5 +49,5 @@ TEST(Urls, HideTheirSecretWhateverStandsInThem) {
   }
 }
 
-}  // namespace
+}  // namespace urls_test
 }  // namespace fettle::core

@@ -7,7 +7,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace usable_test {
 
 /// What is said to a spec that only a forger can send; nothing of it comes into force.
 std::string refusal_of(const Spec& spec) {
@@ -145,5 +145,5 @@ TEST(Usable, AStateWithoutRoomTakesNothingNewAndGoesOnHealing) {
       << "a smaller spec is the way out";
 }
 
-}  // namespace
+}  // namespace usable_test
 }  // namespace fettle::core

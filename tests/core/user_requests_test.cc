@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 namespace fettle::core {
-namespace {
+namespace user_requests_test {
 
 using std::chrono::seconds;
 
@@ -119,5 +119,5 @@ TEST(UserRequests, WhatTheUsersLoseIsToldOnceASecondWhileTheNodeIsBad) {
             service.view.lost);
 }
 
-}  // namespace
+}  // namespace user_requests_test
 }  // namespace fettle::core

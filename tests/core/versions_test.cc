@@ -6,7 +6,7 @@
 #include "base/rng.h"
 
 namespace fettle::core {
-namespace {
+namespace versions_test {
 
 using std::chrono::milliseconds;
 using std::chrono::minutes;
@@ -244,5 +244,12 @@ TEST_F(Versions, ThatAreAlikeAreSeldomTakenForWorse) {
   EXPECT_EQ(worse, 0) << "of " << kRollouts;
 }
 
-}  // namespace
+TEST_F(Versions, OneThatIsWorseIsFoundInABusyServiceToo) {
+  users = 30;  // 100 requests a second at each server
+  serve(seconds(20));
+  change("a");
+  EXPECT_TRUE(serve(seconds(40), {.refusals = 30}));
+}
+
+}  // namespace versions_test
 }  // namespace fettle::core

@@ -7,7 +7,7 @@
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
-namespace {
+namespace witness_test {
 
 using std::chrono::milliseconds;
 using std::chrono::minutes;
@@ -229,5 +229,18 @@ TEST(Turns, OneThatFindsSomethingCallsTheOthers) {
   EXPECT_EQ(turns(story), (std::vector<std::uint32_t>{3, 3, 3}));
 }
 
-}  // namespace
+TEST(LateLook, OfAProbeThatOnlyDegradesCallsNoNodeDown) {
+  for (const Affects affects : {Affects::Down, Affects::Degraded}) {
+    Spec spec = story_spec({"a", "b", "c"});
+    spec.services[0].probes[0].affects = affects;
+    EngineStory story(spec);
+    story.everything_is_healthy();
+    for (const char* by : {"m1", "m2", "m3"})
+      story.says(by, "a", Verdict::Healthy, Outcome::Pass, true);
+    story.shows("m1", {{"a", ServerView{.evidence = Evidence::Waits}}});
+    EXPECT_EQ(story.node("a").verdict == Verdict::Down, affects == Affects::Down);
+  }
+}
+
+}  // namespace witness_test
 }  // namespace fettle::core

@@ -101,5 +101,16 @@ TEST_F(VoterLinks, TheIncarnationThatTheGroupKnowsStays) {
   EXPECT_FALSE(until([this] { return !a.links.up("b") || !b.links.up("a"); }, milliseconds(200)));
 }
 
+TEST(Pings, AThousandOrdersAtOnceCostTwo) {
+  Pings pings;
+  ASSERT_TRUE(pings.ask());
+  pings.next(core::Time{1});
+  for (int order = 1; order < 1000; ++order) ASSERT_FALSE(pings.ask());
+  ASSERT_TRUE(pings.answered_by({.sent_ns = 1}));
+  EXPECT_TRUE(pings.owed()) << "the others came after it was sent";
+  pings.next(core::Time{2});
+  EXPECT_FALSE(pings.owed());
+}
+
 }  // namespace
 }  // namespace fettle::daemon

@@ -8,7 +8,7 @@
 #include "tests/support/some_options.h"
 
 namespace fettle::directors {
-namespace {
+namespace contract_test {
 
 class DirectorContract : public ::testing::TestWithParam<core::KindSpec> {
  protected:
@@ -54,5 +54,5 @@ TEST_P(DirectorContract, IsSilentOnceItIsDestroyed) {
 INSTANTIATE_TEST_SUITE_P(Kinds, DirectorContract, ::testing::ValuesIn(kinds()),
                          [](const auto& one) { return one.param.name; });
 
-}  // namespace
+}  // namespace contract_test
 }  // namespace fettle::directors

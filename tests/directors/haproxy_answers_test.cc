@@ -10,7 +10,7 @@
 #include "base/rng.h"
 
 namespace fettle::directors::haproxy {
-namespace {
+namespace haproxy_answers_test {
 
 using core::ServerAdmin;
 
@@ -177,5 +177,5 @@ TEST(HaproxyAnswers, NoDamageBreaksTheReaderOrGetsIntoASentence) {
   }
 }
 
-}  // namespace
+}  // namespace haproxy_answers_test
 }  // namespace fettle::directors::haproxy

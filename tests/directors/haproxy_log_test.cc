@@ -9,7 +9,7 @@
 #include "base/rng.h"
 
 namespace fettle::directors::haproxy {
-namespace {
+namespace haproxy_log_test {
 
 using core::Ending;
 using std::chrono::milliseconds;
@@ -143,5 +143,5 @@ TEST(HaproxyLog, AnyDamageIsReadOrRefused) {
   }
 }
 
-}  // namespace
+}  // namespace haproxy_log_test
 }  // namespace fettle::directors::haproxy

@@ -7,7 +7,7 @@
 #include "tests/probes/bad_server.h"
 
 namespace fettle::directors {
-namespace {
+namespace shared_test {
 
 using Turn = SharedDirectors::Turn;
 using std::chrono::seconds;
@@ -19,7 +19,7 @@ class Shared : public testing::Test {
     shared.look(key, seconds(5), [this](const Result<Survey>&) { ++seen; });
   }
   void ask_to_change() {
-    shared.await_turn(key, [this](Turn turn) { turns.push_back(std::move(turn)); });
+    shared.await_turn(key, "socket", [this](Turn turn) { turns.push_back(std::move(turn)); });
   }
   void run_until(const std::function<bool()>& happened) { EXPECT_TRUE(turn_until(loop, happened)); }
 
@@ -42,11 +42,21 @@ TEST_F(Shared, WhoAsksDuringALookSharesTheNextOne) {
   EXPECT_EQ(server.connections(), 2);
 }
 
+TEST_F(Shared, ServicesAtOneSocketWaitInOneLine) {
+  for (int service = 0; service < 20; ++service) {
+    key.second["backend"] = "service" + std::to_string(service);
+    ask_to_change();
+  }
+  run_until([&] { return !turns.empty(); });
+  loop.turn();
+  EXPECT_EQ(turns.size(), SharedDirectors::kChangesAtOnce);
+}
+
 TEST_F(Shared, AFewChangeItAtOnceAndTheFirstOneFirst) {
   constexpr std::size_t kAtOnce = SharedDirectors::kChangesAtOnce;
   std::vector<std::size_t> order;
   for (std::size_t i = 0; i < kAtOnce + 2; ++i) {
-    shared.await_turn(key, [&, i](Turn turn) {
+    shared.await_turn(key, "socket", [&, i](Turn turn) {
       order.push_back(i);
       turns.push_back(std::move(turn));
     });
@@ -74,11 +84,11 @@ TEST_F(Shared, ALookReadsBackAllChangesThatWaited) {
 
 TEST_F(Shared, ATurnMayLastLongerThanWhoGaveIt) {
   auto short_lived = std::make_unique<SharedDirectors>(DirectorContext{loop, resolver, files});
-  short_lived->await_turn(key, [this](Turn turn) { turns.push_back(std::move(turn)); });
+  short_lived->await_turn(key, "socket", [this](Turn turn) { turns.push_back(std::move(turn)); });
   run_until([&] { return !turns.empty(); });
   short_lived.reset();
   turns.clear();
 }
 
-}  // namespace
+}  // namespace shared_test
 }  // namespace fettle::directors

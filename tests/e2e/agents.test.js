@@ -126,6 +126,12 @@ test('agents watch, isolate at their director, and keep their links when the lea
       await assert.rejects(group.fettle('a1', ...command), /clients of the agent a1 may only look/, command.join(' '));
     }
     await assert.rejects(group.fettle('a1', 'spec'), /the files are shown by voters/);
+    assert.match(await group.fettle('a2', 'spec'), /services:/);
+
+    // A voter renders the answer, and the agent's own name and round trips are in it.
+    assert.strictEqual((await group.get('a1', '/v1/nodes/chat-b')).seen_from, 'a1');
+    await group.until('it shows both round trips', SETTLED_MS, 'a1', '/v1/members',
+      (said) => said.members?.filter((one) => one.rtt_ms !== null).length === 2);
   }),
 );
 

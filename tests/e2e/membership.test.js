@@ -54,7 +54,7 @@ test('founders that are killed as they found begin all the same, and the third i
       });
       group.launch('m1');
       group.launch('m2');
-      await group.untilLogged('m1', /group\.founded: 2 of 3 members are here/, SETTLED_MS);
+      await group.untilLogged('m1', /group\.founded: most of its members are here/, SETTLED_MS);
       for (const name of ['m1', 'm2']) await scene.processes.kill(name, 'SIGKILL').exit;
       await group.start('m1', 'm2');
       await group.start('m3');

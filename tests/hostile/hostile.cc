@@ -6,8 +6,9 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
+#include "api/questions.h"
 #include "daemon/log.h"
-#include "daemon/wire.h"
+#include "group/wire.h"
 #include "io/frame.h"
 #include "io/loop.h"
 #include "io/stream.h"
@@ -18,7 +19,6 @@
 namespace fettle {
 namespace {
 
-namespace wire = daemon::wire;
 using core::MemberRole;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
@@ -175,6 +175,10 @@ core::Spec poison() {
   return spec;
 }
 
+std::string view(const std::string& path) {
+  return api::to_bytes(api::Question{.path = path, .whole = true});
+}
+
 /// What clients may do on a voter, asked by an agent's key.
 void command(Stranger& one) {
   using api::MemberChange;
@@ -217,6 +221,8 @@ void swell(Stranger& one) {
 void flood(Stranger& one) {
   one.repeat(wire::HandOver{1, "m3"}, seconds(5));
   one.repeat(wire::ReadIndex{2}, seconds(5));
+  one.repeat(wire::ReadState{.id = 3, .linearizable = false, .question = view("/v1/status")},
+             seconds(2));
 }
 
 /// The director is its own, it says, and a person has taken the node out there.
@@ -240,7 +246,7 @@ wire::Frame sensible(Rng& rng, const std::string& self) {
     case 3:
       return wire::Answer{{.run = RunId{1}, .host = self}, {core::TaskState::Done, "", {}}};
     case 4:
-      return wire::ReadState{.id = 9};
+      return wire::ReadState{.id = 9, .question = view("/v1/nodes/chat-a")};
     case 5:
       return wire::AgentLinks{.term = Term{1}, .whole = true, .up = {{.name = "a9"}}};
     case 6:

@@ -16,10 +16,10 @@ const ROOT = path.join(__dirname, '..', '..');
 
 const table = () => JSON.parse(fs.readFileSync(path.join(__dirname, 'table.json'), 'utf8'));
 
-/** The names that the sources of `core` and `raft` switch on. */
+/** The names that the sources of `core`, `raft` and `group` switch on. */
 function switches() {
   const names = new Set();
-  for (const folder of ['core', 'raft']) {
+  for (const folder of ['core', 'raft', 'group']) {
     for (const file of fs.readdirSync(path.join(ROOT, 'lib', folder))) {
       if (!/\.(cc|h)$/.test(file)) continue;
       const text = fs.readFileSync(path.join(ROOT, 'lib', folder, file), 'utf8');

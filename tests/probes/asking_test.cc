@@ -8,7 +8,7 @@
 #include "probes/counters.h"
 
 namespace fettle::probes {
-namespace {
+namespace asking_test {
 
 using Wanted = std::map<std::string, std::vector<std::string>>;
 
@@ -239,5 +239,5 @@ TEST_F(Asking, NoPeerGetsMoreThanOneOutcomeInTimeOrMuchOfOurMemory) {
   }
 }
 
-}  // namespace
+}  // namespace asking_test
 }  // namespace fettle::probes

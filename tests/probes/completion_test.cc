@@ -6,7 +6,7 @@
 #include "base/rng.h"
 
 namespace fettle::probes {
-namespace {
+namespace completion_test {
 
 using core::Outcome;
 using std::chrono::milliseconds;
@@ -208,5 +208,5 @@ TEST(Completion, AnythingMayCome) {
   }
 }
 
-}  // namespace
+}  // namespace completion_test
 }  // namespace fettle::probes

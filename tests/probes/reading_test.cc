@@ -5,7 +5,7 @@
 #include "tests/probes/asking.h"
 
 namespace fettle::probes {
-namespace {
+namespace reading_test {
 
 using core::Outcome;
 using core::Texts;
@@ -117,5 +117,5 @@ TEST(JsonPlace, TakesAnyBytes) {
             std::nullopt);
 }
 
-}  // namespace
+}  // namespace reading_test
 }  // namespace fettle::probes

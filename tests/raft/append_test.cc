@@ -4,7 +4,7 @@
 #include "tests/raft/one_server.h"
 
 namespace fettle::raft {
-namespace {
+namespace append_test {
 
 TEST(Append, AnAckNamesNoMoreThanWhatItsMessageHeld) {
   OneServer a({"a", "b", "c"}, {Term{2}, ""}, {entry(1, 1), entry(1, 2), entry(1, 3)});
@@ -129,5 +129,5 @@ TEST(Append, ARefusalToAnOlderProbeChangesNothing) {
   EXPECT_EQ(a.raft.progress().at("b").next, before);
 }
 
-}  // namespace
+}  // namespace append_test
 }  // namespace fettle::raft

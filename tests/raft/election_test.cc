@@ -4,7 +4,7 @@
 #include "tests/raft/one_server.h"
 
 namespace fettle::raft {
-namespace {
+namespace election_test {
 
 TEST(Election, ASingleVoterElectsItselfOnceItsVoteIsDurable) {
   OneServer a({"a"});
@@ -118,5 +118,5 @@ TEST(Election, ALeaderWithoutAMajorityStepsDown) {
   EXPECT_LE(a.now, milliseconds(1000));
 }
 
-}  // namespace
+}  // namespace election_test
 }  // namespace fettle::raft

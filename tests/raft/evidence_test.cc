@@ -4,7 +4,7 @@
 #include "tests/raft/few_servers.h"
 
 namespace fettle::raft {
-namespace {
+namespace evidence_test {
 
 TEST(Evidence, TheFirstInRankAsksAtOnceTheOthersAfterTheirTurn) {
   OneServer a;
@@ -106,5 +106,5 @@ TEST(Evidence, OfTheLeaderOfAnOlderTermItMeansNothing) {
   EXPECT_GE(a.raft.deadline() - a.now, Config{}.election_timeout);
 }
 
-}  // namespace
+}  // namespace evidence_test
 }  // namespace fettle::raft

@@ -4,7 +4,7 @@
 #include "tests/raft/few_servers.h"
 
 namespace fettle::raft {
-namespace {
+namespace flow_test {
 
 OneServer leader(std::size_t inflight_max, std::size_t bytes_max) {
   Config config;
@@ -65,5 +65,15 @@ TEST(Flow, ALostWindowIsFoundOutByTheNextHeartbeat) {
   EXPECT_EQ(group.applied("b"), group.at("a").commit_index());
 }
 
-}  // namespace
+TEST(Flow, AFollowerThatLagsIsAskedOnceARoundWhatItLacks) {
+  OneServer a = leader(4, 1000);
+  sent_to_b(a, 1, "x");
+  for (int beat = 0; beat < 2; ++beat) {
+    const std::uint64_t round = bodies_to<Append>("b", a.time_is_up()).at(0).round;
+    EXPECT_EQ(bodies_to<Append>("b", a.acks("b", 1, round)).size(), 1U);
+    EXPECT_EQ(bodies_to<Append>("b", a.acks("b", 1, round)).size(), 0U) << "or it never ends";
+  }
+}
+
+}  // namespace flow_test
 }  // namespace fettle::raft

@@ -4,7 +4,7 @@
 #include "tests/raft/one_server.h"
 
 namespace fettle::raft {
-namespace {
+namespace log_test {
 
 std::vector<Entry> entries(std::uint64_t from, std::uint64_t to) {
   std::vector<Entry> made;
@@ -59,5 +59,5 @@ TEST(ConfigurationHistory, CompactionKeepsTheOneInForceAtItsIndex) {
   EXPECT_EQ(history.newest().index, Index{9});
 }
 
-}  // namespace
+}  // namespace log_test
 }  // namespace fettle::raft

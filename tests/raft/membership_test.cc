@@ -4,7 +4,7 @@
 #include "tests/raft/few_servers.h"
 
 namespace fettle::raft {
-namespace {
+namespace membership_test {
 
 Server joins(const ServerId& id, bool promote = true) {
   return {.id = id, .voter = false, .info = "", .promote = promote};
@@ -225,5 +225,5 @@ TEST(Membership, AServerWithoutAnyConfigurationAgreesNowhereAndIsSentTheFirst) {
   EXPECT_EQ(group.applied("d"), group.at("a").commit_index());
 }
 
-}  // namespace
+}  // namespace membership_test
 }  // namespace fettle::raft

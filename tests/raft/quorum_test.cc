@@ -9,7 +9,7 @@
 #include <vector>
 
 namespace fettle::raft {
-namespace {
+namespace quorum_test {
 
 using Indexes = std::vector<std::uint64_t>;
 
@@ -55,5 +55,5 @@ TEST(Quorum, MajoritiesOfVotersThatDifferByOneServerMeet) {
   }
 }
 
-}  // namespace
+}  // namespace quorum_test
 }  // namespace fettle::raft

@@ -6,7 +6,7 @@
 #include "tests/raft/one_server.h"
 
 namespace fettle::raft {
-namespace {
+namespace reads_test {
 
 TEST(Reads, AReadWaitsForAnEntryOfTheTermAndForARoundOfAMajority) {
   OneServer a;
@@ -37,5 +37,5 @@ TEST(Reads, AReadOfADeposedLeaderFails) {
   EXPECT_FALSE(out.reads.front().ok);
 }
 
-}  // namespace
+}  // namespace reads_test
 }  // namespace fettle::raft

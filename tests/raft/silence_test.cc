@@ -7,7 +7,7 @@
 #include "tests/raft/timed_servers.h"
 
 namespace fettle::raft {
-namespace {
+namespace silence_test {
 
 using std::chrono::microseconds;
 using std::chrono::seconds;
@@ -172,5 +172,5 @@ TEST(EarlyAsking, IsNotRepeatedForEverByWhoAloneDoesNotHearTheLeader) {
   EXPECT_LE(asked, 5 + seconds(10) / kTimeout);
 }
 
-}  // namespace
+}  // namespace silence_test
 }  // namespace fettle::raft

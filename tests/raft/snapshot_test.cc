@@ -6,7 +6,7 @@
 #include "tests/raft/few_servers.h"
 
 namespace fettle::raft {
-namespace {
+namespace snapshot_test {
 
 Config small_chunks() {
   Config config;
@@ -243,5 +243,5 @@ TEST(Snapshot, AFollowerInSnapshotStateGetsNoEntriesMeanwhile) {
   EXPECT_FALSE(entries);
 }
 
-}  // namespace
+}  // namespace snapshot_test
 }  // namespace fettle::raft

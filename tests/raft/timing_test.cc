@@ -8,7 +8,7 @@
 #include "tests/raft/few_servers.h"
 
 namespace fettle::raft {
-namespace {
+namespace timing_test {
 
 using std::chrono::microseconds;
 using std::chrono::milliseconds;
@@ -155,5 +155,5 @@ TEST(Retime, ACutOffLeaderWithALongTimeoutServesNoReadWhileAnotherLeads) {
   EXPECT_TRUE(std::ranges::any_of(group.told, failed));
 }
 
-}  // namespace
+}  // namespace timing_test
 }  // namespace fettle::raft

@@ -4,7 +4,7 @@
 #include "tests/raft/few_servers.h"
 
 namespace fettle::raft {
-namespace {
+namespace transfer_test {
 
 TEST(Transfer, TheTargetTakesOverAtOnceThoughOthersHearTheirLeader) {
   FewServers group;
@@ -94,5 +94,5 @@ TEST(Transfer, AnOldRequestToTakeOverIsIgnored) {
   EXPECT_EQ(a.raft.term(), Term{4});
 }
 
-}  // namespace
+}  // namespace transfer_test
 }  // namespace fettle::raft

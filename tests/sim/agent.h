@@ -1,11 +1,11 @@
-// Agent: one simulated fettled without a log. It has links to two voters, is told by them what to
-// look at, and speaks to the leader by way of one of them; its answers and reports may be lost on
-// that way.
+// Agent: one simulated fettled without a log: a group::Agent with links to two voters.
 #pragma once
 
-#include <map>
+#include <memory>
 #include <string>
+#include <vector>
 
+#include "group/agent.h"
 #include "tests/sim/host.h"
 
 namespace fettle::sim {
@@ -17,29 +17,22 @@ class Agent final : public Host {
   void start() override;
   void crash() override;
   /// The voter by way of which the leader hears it; empty: none.
-  const std::string& speaks_by() const { return speaks_by_; }
+  const std::string& speaks_by() const { return agent_->voter(); }
 
  private:
-  void take_any(const Packet& packet) override;
-  void tell(Packet packet) override;
-  std::vector<core::Watch> to_watch() const override { return known_.nodes; }
-  std::vector<core::DirectorWatch> directors() const override { return known_.directors; }
-  Index known_index() const override { return known_.index; }
+  void tell(std::vector<core::Opinion> opinions) override { agent_->report(std::move(opinions)); }
+  void tell(Views views) override { agent_->report_directors(std::move(views)); }
+  void tell(const core::executor::Answer& one) override { agent_->answer(one.key, one.result); }
+  std::vector<core::DirectorWatch> directors() const override { return agent_->directors(); }
+  Index known_index() const override { return agent_->applied().index; }
 
-  void ask_time() override;
+  group::AgentEdges edges();
+  group::LinkEvents link_events();
   void beat();
-  void call_voters();
-  void choose_voter();
-  void say_all();
 
   core::MemberFacts facts_;
-  Watching known_;
-  std::map<std::string, Instant>
-      heard_;  // the voters that it has links to, and when each was heard
-  std::map<std::string, core::Followed> led_;  // what they say
-  std::string speaks_by_;                      // the one that it speaks to
-  core::Followed follows_;                     // what that one said
-  Instant said_all_{0};
+  std::unique_ptr<group::Agent> agent_;
+  std::vector<group::Peer> voters_;  // that it has links to, or dials
 };
 
 }  // namespace fettle::sim

@@ -174,6 +174,7 @@ core::Command World::some_command() {
   const auto& nodes = newest_spec().services.front().nodes;
   const std::string node = nodes[rng_.between(0, nodes.size() - 1)].name;
   const std::uint64_t dice = rng_.between(0, 99);
+  if (profile_.recovers && dice > 80) return core::command::KvPut{"note", "1"};
   if (dice < 8) {
     const bool force = profile_.forces && rng_.chance(30);
     const Instant length = rng_.chance(30) ? milliseconds(rng_.between(200, 2000)) : Instant{0};

@@ -3,20 +3,54 @@
 #include <algorithm>
 
 namespace fettle::sim {
+namespace {
+
+constexpr std::array kNumberNames{
+    "generation", "index", "run", "incident", "revision of the spec", "revision of the store"};
+std::array<std::uint64_t, kNumberNames.size()> numbers_of(const core::State& state) {
+  return {state.generation,    state.applied.value, state.next_run,
+          state.next_incident, state.revision,      state.kv.revision};
+}
+
+}  // namespace
+
+/// What the lost group had acknowledged after the copy is gone; what it did to the world is not.
+void Checks::recovered(const core::Engine& engine) {
+  const core::State& state = engine.state();
+  const auto before = std::exchange(numbers_, numbers_of(state));
+  for (std::size_t i = 0; i < before.size(); ++i) {
+    if (numbers_[i] > before[i]) continue;
+    broken(std::string("after the recovery a number repeats: ") + kNumberNames[i] + " " +
+           std::to_string(numbers_[i]));
+  }
+  generation_ = state.generation;
+  used_ids_ = alerts_;
+  for (const auto& [key, alert] : state.outbox) {
+    used_ids_.erase(key);
+    alerts_.insert(key);
+  }
+  answers_.clear();
+  pages_.clear();
+  lost_.clear();
+  meddled();
+  decisions_.recovered(state);
+}
 
 void Checks::acts(const std::string& host, const core::Task& task) {
   ++counts_[Count::Acts];
   const std::string key = core::to_string(task.key);
   const Decisions::Attempt* attempt = decisions_.attempt(task.key);
   if (attempt == nullptr) return broken("acted for " + key + ", which no log holds");
-  if (!attempt->open) broken("acted for " + key + " after the group had given it up");
+  const bool of_lost_group = task.fence.generation < generation_;  // the fence alone stops it
+  if (!attempt->open && !of_lost_group)
+    broken("acted for " + key + " after the group had given it up");
   if (acted_.contains(task.key) && undone_.erase(task.key) == 0) {
     broken("acted twice for " + key + " with no inspection in between that found it undone");
   }
   acted_.insert(task.key);
-  if (task.fence.term < fences_[host]) {
+  if (std::pair(task.fence.generation, task.fence.term) < fences_[host]) {
     broken("acted for " + key + " with term " + std::to_string(task.fence.term.value) +
-           " after the host had persisted " + std::to_string(fences_[host].value));
+           " after the host had persisted " + std::to_string(fences_[host].second.value));
   }
   if (!acting_.try_emplace({host, task.resource}, task.key).second) {
     broken("two acts at once on " + task.resource + " at " + host);
@@ -131,9 +165,10 @@ void Checks::program_ran(const core::TaskKey& key) {
 
 void Checks::program_said_no(const core::TaskKey& key) { ran_.erase({key.run, key.step}); }
 
-void Checks::fence_persisted(const std::string& host, Term term) {
-  if (term < fences_[host]) broken("the durable fence of " + host + " went back");
-  fences_[host] = term;
+void Checks::fence_persisted(const std::string& host, std::uint64_t generation, Term term) {
+  if (std::pair(generation, term) < fences_[host])
+    broken("the durable fence of " + host + " went back");
+  fences_[host] = {generation, term};
 }
 
 void Checks::looked(const Asked& asked, bool failed) {
@@ -198,18 +233,21 @@ void Checks::verdict_down(Index index, const std::string& node, const core::Engi
              server->second.evidence == core::Evidence::Waits;
     });
   });
-  std::size_t saw = 0;
-  const std::vector<std::string> all = lookers(engine.state(), node, state.cause_of.from);
-  for (const std::string& observer : all) {
-    const auto held = state.opinions.find(observer);
-    if (held == state.opinions.end()) continue;
+  const auto fails_in = [&](const Opinions& opinions, const std::string& observer) {
+    const auto held = opinions.find(observer);
+    if (held == opinions.end()) return false;
     const bool down = std::ranges::any_of(held->second.classes, [&](const core::ClassOpinion& c) {
       return c.question == state.cause_of && (c.grade == core::Verdict::Down || (c.late && waits));
     });
     const auto backed = backed_.find({observer, held->second.sequence});
-    if (!down || backed == backed_.end()) continue;
-    if (backed->second == core::watch_revision_of(engine.state(), node, observer)) ++saw;
-  }
+    return down && backed != backed_.end() &&
+           backed->second == core::watch_revision_of(engine.state(), node, observer);
+  };
+  // The same entry may go on to bring an observer's next opinion.
+  const std::vector<std::string> all = lookers(engine.state(), node, state.cause_of.from);
+  const auto saw = std::size_t(std::ranges::count_if(all, [&](const std::string& observer) {
+    return fails_in(state.opinions, observer) || fails_in(opinions_[node], observer);
+  }));
   if (saw * 2 > all.size()) return;
   broken(node + " is down at index " + std::to_string(index.value) + ", but only " +
          std::to_string(saw) + " of " + std::to_string(all.size()) + " observers saw it fail");
@@ -229,6 +267,7 @@ void Checks::first_applied(Index index, const core::Engine& engine, const core::
     const auto* perform = std::get_if<core::effect::Perform>(&effect);
     if (perform != nullptr) performs(index, engine, perform->task);
   }
+  numbers_ = numbers_of(engine.state());
   decisions_.applied(index, engine, applied, entry, forced_);
   for (const core::Effect& effect : applied.effects) {
     if (const auto* told = std::get_if<core::effect::Happened>(&effect)) {
@@ -237,6 +276,7 @@ void Checks::first_applied(Index index, const core::Engine& engine, const core::
       delivers(engine, deliver->key);
     }
   }
+  for (const auto& [name, node] : engine.state().nodes) opinions_[name] = node.opinions;
   if (entry == nullptr) return;
   constexpr std::int64_t kDriftMaxPercent = 5;
   if (engine.state().now.ns > (real + real * kDriftMaxPercent / 100).count()) {
@@ -260,6 +300,7 @@ void Checks::performs(Index index, const core::Engine& engine, const core::Task&
 void Checks::delivers(const core::Engine& engine, const std::string& key) {
   const auto found = engine.state().outbox.find(key);
   if (found == engine.state().outbox.end()) return;
+  if (used_ids_.contains(key)) broken("the lost group had used the delivery id " + key);
   alerts_.insert(key);
   if (found->second.page) pages_[*found->second.page] = key;
 }

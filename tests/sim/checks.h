@@ -3,6 +3,7 @@
 // It is told what really happened; the first broken rule stays as a sentence.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -33,7 +34,7 @@ class Checks {
   void program_ran(const core::TaskKey& key);
   void program_said_no(const core::TaskKey& key);
   /// The newest term that the host's journal holds.
-  void fence_persisted(const std::string& host, Term term);
+  void fence_persisted(const std::string& host, std::uint64_t generation, Term term);
 
   // Of observers.
   struct Asked {
@@ -65,6 +66,9 @@ class Checks {
     if (odd_ == member) odd_.clear();
   }
   const std::string& odd() const { return odd_; }
+  /// The group goes on from a copy, with this state.
+  void recovered(const core::Engine& engine);
+  std::uint64_t generation() const { return generation_; }
   void received(const std::string& key);
   void answered(const std::string& client, const core::ClientAnswer& answer);
   /// What must hold once all is healed and quiet.
@@ -96,7 +100,7 @@ class Checks {
   std::set<core::TaskKey> acted_, undone_;
   std::map<std::pair<std::string, std::string>, core::TaskKey> acting_;  // by host, resource
   std::map<std::pair<RunId, std::uint32_t>, core::TaskKey> ran_;         // by run, step
-  std::map<std::string, Term> fences_;                                   // durable, by host
+  std::map<std::string, std::pair<std::uint64_t, Term>> fences_;         // durable, by host
   std::map<std::string, std::set<std::string>> out_;                     // node → hosts
   /// By an unforced act, until no living director holds it out: a restore is done when every
   /// living one confirmed.
@@ -107,11 +111,16 @@ class Checks {
   std::map<Asked, std::pair<core::Verdict, bool>> called_;  // what was said last, and whether late
   /// By observer, sequence: the revision of the watch it looked by.
   std::map<std::pair<std::string, std::uint64_t>, std::uint64_t> backed_;
+  using Opinions = std::map<std::string, core::HeldOpinion>;
+  std::map<std::string, Opinions> opinions_;  // by node, before the entry
   std::map<Index, std::pair<std::uint64_t, std::string>> digests_;
   std::map<IncidentId, std::string> pages_;  // the newest message of each, by key
   std::set<std::string> alerts_, received_;  // by key
   std::map<std::string, core::ClientAnswer> answers_;
-  std::string odd_;  // a member whose state was changed; empty: none is
+  std::uint64_t generation_ = 1;
+  std::array<std::uint64_t, 6> numbers_{};  // the newest that the world may have seen
+  std::set<std::string> used_ids_;          // of messages of a lost group that the copy lacks
+  std::string odd_;                         // a member whose state was changed; empty: none is
   std::string violation_;
   Counts& counts_;
   Decisions decisions_;

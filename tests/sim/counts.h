@@ -27,6 +27,11 @@ enum class Count : std::uint8_t {
   Halts,           // of members that met a level beyond their version's
   Flips,           // of a bit in a member's memory
   OddOnesStopped,  // members that stopped because of it
+  RunsForgotten,
+  Foundings,
+  HellosRefused,
+  LostDisks,
+  Recoveries,
   WallJumps,
   FullDisks,
   TornWrites,    // crashes with a write under way
@@ -92,6 +97,11 @@ inline constexpr std::array kCountNames = std::to_array<std::string_view>({"even
                                                                            "halts",
                                                                            "flips",
                                                                            "odd_ones_stopped",
+                                                                           "runs_forgotten",
+                                                                           "foundings",
+                                                                           "hellos_refused",
+                                                                           "lost_disks",
+                                                                           "recoveries",
                                                                            "wall_jumps",
                                                                            "full_disks",
                                                                            "torn_writes",

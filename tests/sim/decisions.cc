@@ -80,6 +80,16 @@ void Decisions::applied(Index index, const core::Engine& engine, const core::App
     }
   }
   closes_attempts(state);
+  for (const auto& [id, run] : state.runs) {
+    if (core::is_over(run.state)) ended_.try_emplace(id, run);
+  }
+  counts_[Count::RunsForgotten] = ended_.size() + state.open.size() - state.runs.size();
+}
+
+void Decisions::recovered(const core::State& state) {
+  for (const core::TaskKey& key : std::exchange(open_, {})) attempts_.at(key).open = false;
+  ended_.clear();
+  takes_spec(state.applied, state);
 }
 
 void Decisions::takes_spec(Index index, const core::State& state) {

@@ -49,6 +49,9 @@ class Decisions {
   void applied(Index index, const core::Engine& engine, const core::Applied& applied,
                const core::LogEntry* entry, bool unlimited);
 
+  /// The group goes on from a copy: all that was ordered before is given up.
+  void recovered(const core::State& state);
+
   /// The newest one.
   const core::Spec& spec() const { return spec_; }
   std::uint64_t revision() const { return revision_; }
@@ -62,6 +65,9 @@ class Decisions {
   Limits limits_since(const std::string& service, Index index) const;
   /// Real requests showed that the node served nobody as it was last taken out: no limit counts it.
   bool left_with_proof(const std::string& node) const { return proven_.contains(node); }
+  /// As they ended: the engine forgets them soon.
+  using Runs = std::map<RunId, core::Run>;
+  const Runs& ended() const { return ended_; }
   const RunFacts* run(RunId id) const;
   const Attempt* attempt(const core::TaskKey& key) const;
 
@@ -85,6 +91,7 @@ class Decisions {
   std::map<std::string, std::map<Index, Limits>> limits_;  // by service, since
   std::set<std::string> new_directors_;
   std::map<RunId, RunFacts> runs_;
+  Runs ended_;
   std::map<core::TaskKey, Attempt> attempts_;
   std::set<std::string> proven_;
   std::set<core::TaskKey> open_;

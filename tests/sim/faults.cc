@@ -12,6 +12,10 @@ bool World::blow_specially() {
     rng_.chance(75) ? fill_disk(victim()) : damage_disk(victim());
     return true;
   }
+  if (profile_.founding && rng_.chance(15)) {
+    lose_disk(victim());
+    return true;
+  }
   if (profile_.flips && rng_.chance(25)) {
     flip_bit(victim());
     return true;

@@ -14,7 +14,7 @@ namespace ex = core::executor;
 
 namespace {
 
-constexpr std::uint64_t kPruneEvery = 10;  // writes; the daemon's is larger
+constexpr std::size_t kPruneEvery = 2;  // keys; the daemon's is larger
 
 }  // namespace
 
@@ -43,13 +43,14 @@ core::Time Host::time() const { return core::Time{clock().count()}; }
 void Host::begin_process() {
   ++life_;
   ++starts_;
-  host_clock_ = order_clock_ = {};
-  orders_in_ = {};
+  order_clock_ = {};
   judge_ = std::make_unique<core::Judge>();
   std::vector<core::JournalEntry> journal;
   for (const auto& [key, entry] : journal_) journal.push_back(entry);
-  executor_ = std::make_unique<core::Executor>(journal, generation_, fence_term_);
+  executor_ = std::make_unique<core::Executor>(journal, generation_, fence_term_, kPruneEvery);
   world_.checks().forgot(name_);
+  later(milliseconds(rng_.between(1, 1000)), [this] { look_at_directors(); });
+  tell_all_again();
 }
 
 void Host::end_process() {
@@ -95,44 +96,33 @@ void Host::go_on() {
 
 void Host::deliver(Packet packet) {
   if (!alive()) return;
-  later(Instant{0}, [this, packet = std::move(packet)] { take_any(packet); });
+  later(Instant{0}, [this, packet = std::move(packet)] { links_->take(packet); });
 }
-
-void Host::deliver_bytes(const std::string& bytes) {
-  auto packet = decode<Packet>(bytes);
-  if (!packet) return world_.checks().broken("a packet is not readable: " + packet.error().what);
-  deliver(std::move(*packet));
-}
-
-void Host::send(const std::string& to, const Packet& packet) { world_.send(name_, to, packet); }
 
 /// So late it is for the group at most, as this host knows it.
 core::Time Host::group_time() const { return order_clock_.read(time()).value_or(core::Time{}); }
 
-void Host::take(const TellTime& told) {
-  if (!told.now) return;
-  const core::Time asked{told.asked};
-  host_clock_.heard(*told.now, asked, time());
-  for (const core::OrdersIn::Order& order : orders_in_.ready(asked)) perform(order);
+void Host::take(const core::OrdersIn::Order& order, core::HostClock clock) {
+  later(Instant{0}, [this, order, clock] {
+    if (!clock.read(time())) return;
+    order_clock_ = clock;
+    executor_step(ex::Perform{order.task, order.sent});
+    if (!executor_->wants_prune(order.task.fence)) return;
+    ++world_.counts()[Count::Pruned];
+    executor_step(ex::Prune{order.finished_below});
+  });
 }
 
-void Host::take(const Order& order) {
-  if (const auto own = own_engine_time()) {
-    host_clock_.heard(*own, time(), time());
-    return perform({order.task, order.finished_below, order.sent});
-  }
-  orders_in_.came({order.task, order.finished_below, order.sent}, time());
-  ask_time();
+void Host::take(const wire::Cancel& order) {
+  later(Instant{0},
+        [this, order] { executor_step(ex::Cancel{order.key, order.fence, order.reason}); });
 }
 
-void Host::perform(const core::OrdersIn::Order& order) {
-  if (!host_clock_.read(time())) return;
-  order_clock_ = host_clock_;
-  executor_step(ex::Perform{order.task, order.sent});
-  if (journaled_ < kPruneEvery) return;
-  journaled_ = 0;
-  ++world_.counts()[Count::Pruned];
-  executor_step(ex::Prune{order.finished_below});
+void Host::has_new_way(std::uint64_t generation, Term term) {
+  later(Instant{0}, [=, this] {
+    executor_step(ex::SawFence{generation, term});
+    tell_all();
+  });
 }
 
 /// A kill may follow at once.
@@ -159,10 +149,6 @@ void Host::count_killed() {
   }
 }
 
-void Host::take(const Recall& recall) {
-  executor_step(ex::Cancel{recall.key, recall.fence, recall.reason});
-}
-
 void Host::executor_step(ex::Event event) {
   for (const ex::Effect& one : executor_->step(group_time(), event)) executor_effect(one);
   arm_executor();
@@ -170,7 +156,6 @@ void Host::executor_step(ex::Event event) {
 
 void Host::executor_effect(const ex::Effect& one) {
   if (const auto* write = std::get_if<ex::Journal>(&one)) {
-    ++journaled_;
     journal(*write);
     if (!write->entry || write->entry->key.run.value == 0) return;
     reaches(write->entry->key, write->entry->result ? Point::WritesDone : Point::WritesBegun);
@@ -198,7 +183,7 @@ void Host::executor_effect(const ex::Effect& one) {
                             answer->result.text + (answer->closes ? "" : " (not closed)"));
     if (!answer->closes) return;
     reaches(answer->key, Point::Answered);
-    tell(Answer{answer->key, answer->result});
+    tell(*answer);
   } else if (const auto* forget = std::get_if<ex::Forget>(&one)) {
     std::erase_if(journal_, [&](const auto& e) { return e.second.fence.index < forget->below; });
   }
@@ -210,7 +195,7 @@ void Host::journal(const ex::Journal& write) {
         if (write.entry) journal_.insert_or_assign(write.entry->key, *write.entry);
         generation_ = write.generation;
         fence_term_ = write.term;
-        world_.checks().fence_persisted(name_, fence_term_);
+        world_.checks().fence_persisted(name_, generation_, fence_term_);
       },
       [this, number = write.write] {
         later(Instant{0}, [this, number] { executor_step(ex::Journaled{number}); });
@@ -251,7 +236,7 @@ void Host::look_at_directors() {
   const Index seen = known_index();
   later(milliseconds(rng_.between(1, 20)), [this, watches, seen] {
     const Director& director = world_.director(name_);
-    core::command::ReportDirectors report{name_, {}};
+    Views views;
     for (const core::DirectorWatch& watch : watches) {
       core::DirectorView view{.process = director.process(), .seen = seen};
       for (const auto& [node, server] : watch.servers) {
@@ -260,14 +245,13 @@ void Host::look_at_directors() {
                               .sends = !out,
                               .evidence = evidence_of(watch, node)};
       }
-      report.views.emplace(watch.service, std::move(view));
+      views.emplace(watch.service, std::move(view));
     }
-    if (!report.views.empty()) tell(Sight{std::move(report)});
+    if (!views.empty()) tell(std::move(views));
   });
 }
 
-void Host::watch() {
-  const auto watches = to_watch();
+void Host::watch(const std::vector<core::Watch>& watches) {
   judge_->watch(watches);
   std::map<std::string, core::Watch> fresh;
   for (const core::Watch& watch : watches) {
@@ -334,18 +318,20 @@ void Host::seen(const core::Sample& sample, Instant expected, std::uint64_t revi
   if (!judgement.opinion) return;
   judgement.opinion->sequence += starts_ << 32U;
   world_.checks().says(name_, *judgement.opinion, probes);
-  report({std::move(*judgement.opinion)});
+  tell(std::vector{std::move(*judgement.opinion)});
 }
 
-std::vector<core::Opinion> Host::table() const {
+void Host::tell_all() {
   std::vector<core::Opinion> all = judge_->table(time());
   for (core::Opinion& opinion : all) opinion.sequence += starts_ << 32U;
-  return all;
+  if (!all.empty()) tell(std::move(all));
 }
 
-void Host::report(std::vector<core::Opinion> opinions) {
-  if (opinions.empty()) return;
-  tell(Report{{name_, incarnation_, std::move(opinions)}});
+void Host::tell_all_again() {
+  later(std::chrono::seconds(5), [this] {
+    tell_all();
+    tell_all_again();
+  });
 }
 
 }  // namespace fettle::sim

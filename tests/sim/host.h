@@ -16,11 +16,14 @@
 #include "core/judge.h"
 #include "core/orders_in.h"
 #include "tests/sim/clockwork.h"
-#include "tests/sim/packets.h"
+#include "tests/sim/links.h"
 
 namespace fettle::sim {
 
 class World;
+
+inline constexpr const char* kCluster = "sim";
+inline core::Address address_of(const std::string& member) { return {member, 7701}; }
 
 class Host {
  public:
@@ -36,9 +39,11 @@ class Host {
   /// Its process stands still until then; everything that comes meanwhile waits.
   void pause_until(Instant when);
   void deliver(Packet packet);
-  /// The same, from another: bytes that must be readable.
-  void deliver_bytes(const std::string& bytes);
+  void later(Instant delay, std::function<void()> what);
 
+  Instant clock() const;
+  core::Time time() const;
+  const std::string& incarnation() const { return incarnation_; }
   bool alive() const { return executor_ != nullptr; }
   const std::string& name() const { return name_; }
   Disk& host_disk() { return host_disk_; }
@@ -48,37 +53,20 @@ class Host {
   enum class Point : std::uint8_t { WritesBegun, Acts, WritesDone, Answered };
 
   // What differs between a voter and an agent.
-  virtual void take_any(const Packet& packet) = 0;
-  /// To the leader of the moment, by whatever way there is.
-  virtual void tell(Packet packet) = 0;
-  virtual std::vector<core::Watch> to_watch() const = 0;
+  using Views = std::map<std::string, core::DirectorView>;
+  virtual void tell(std::vector<core::Opinion> opinions) = 0;
+  virtual void tell(Views views) = 0;
+  virtual void tell(const core::executor::Answer& answer) = 0;
   virtual std::vector<core::DirectorWatch> directors() const = 0;
   /// That what it knows of the group is of.
   virtual Index known_index() const = 0;
-  /// Engine time, if it is this host that makes it.
-  virtual std::optional<core::Time> own_engine_time() const { return std::nullopt; }
-  /// TellTime follows from each that is reached.
-  virtual void ask_time() = 0;
 
   void begin_process();
   void end_process();
-  Instant clock() const;
-  core::Time time() const;
-  void later(Instant delay, std::function<void()> what);
-  void run_at(Instant when, std::uint64_t life, std::function<void()> what);
-  void go_on();
-  void send(const std::string& to, const Packet& packet);
-
-  void take(const Order& order);
-  void take(const Recall& recall);
-  void take(const TellTime& told);
-  void perform(const core::OrdersIn::Order& order);
-  void executor_step(core::executor::Event event);
-  void watch();
-  void look_at_directors();
-  void report(std::vector<core::Opinion> opinions);
-  /// All that it thinks of nodes now.
-  std::vector<core::Opinion> table() const;
+  void take(const core::OrdersIn::Order& order, core::HostClock clock);
+  void take(const wire::Cancel& order);
+  void has_new_way(std::uint64_t generation, Term term);
+  void watch(const std::vector<core::Watch>& watches);
 
   World& world_;
   std::string name_;
@@ -87,11 +75,16 @@ class Host {
   Disk host_disk_;
   std::uint64_t life_ = 0;
   bool halting_ = false;
-  core::HostClock host_clock_;
-  core::HostClock order_clock_;  // as it was when the newest order could begin
-  core::OrdersIn orders_in_;
+  std::unique_ptr<Links> links_;
+  std::uint64_t generation_ = 1;  // of the newest durable fence
 
  private:
+  void run_at(Instant when, std::uint64_t life, std::function<void()> what);
+  void go_on();
+  void executor_step(core::executor::Event event);
+  void look_at_directors();
+  void tell_all();
+  void tell_all_again();
   core::Time group_time() const;
   void executor_effect(const core::executor::Effect& effect);
   void reaches(const core::TaskKey& key, Point point);
@@ -108,7 +101,6 @@ class Host {
 
   // Durable.
   std::map<core::TaskKey, core::JournalEntry> journal_;
-  std::uint64_t generation_ = 1;
   Term fence_term_;
   std::uint64_t starts_ = 0;
 
@@ -118,7 +110,7 @@ class Host {
   std::unique_ptr<core::Judge> judge_;
   std::unique_ptr<core::Executor> executor_;
   std::map<core::TaskKey, Point> points_;
-  std::uint64_t journaled_ = 0;  // since the last prune
+  core::HostClock order_clock_;  // as it was when the newest order could begin
   core::Time executor_armed_ = core::kNever;
   std::map<std::string, core::Watch> watches_;
 };

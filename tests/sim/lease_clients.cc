@@ -9,7 +9,7 @@ namespace fettle::sim {
 namespace {
 
 constexpr std::size_t kHoldersPerLease = 3;
-constexpr Instant kPatience = milliseconds(300);
+constexpr Instant kHolderPatience = milliseconds(300);
 
 }  // namespace
 
@@ -63,7 +63,7 @@ void LeaseClients::ask(std::size_t at, const Request& request) {
   Holder& holder = holders_[at];
   holder.open = request;
   const Instant now = world_.clock().now();
-  holder.patience = now + kPatience;
+  holder.patience = now + kHolderPatience;
   const std::uint64_t number = ++holder.asked;
   world_.door(rng_).ask(request.key, request.command,
                         [this, at, number, now, duration = request.duration](

@@ -1,6 +1,3 @@
-// Happy path: an input → raft → its batch to the disk, its messages to the network, its committed
-// entries to the engine, their effects to the leader's duties. Failures: a crash drops everything
-// that was under way (the life number), a pause holds everything back.
 #include "tests/sim/member.h"
 
 #include <algorithm>
@@ -9,16 +6,16 @@
 
 #include "core/codec.h"
 #include "core/lease.h"
-#include "core/level.h"
+#include "group/loaded_log.h"
 #include "tests/sim/stored_log.h"
 #include "tests/sim/world.h"
 
 namespace fettle::sim {
 
 Member::Member(World& world, std::string name, std::uint64_t seed,
-               std::shared_ptr<const raft::Snapshot> first)
-    : Host(world, std::move(name), seed),
-      snapshot_(std::move(first)),
+               std::vector<std::string> founders)
+    : sim::Host(world, std::move(name), seed),
+      founders_(std::move(founders)),
       group_disk_(world.clock(), rng_.split()) {
   group_disk_.set_on_failure([this] {
     world_.note(name_, "ends: its disk is full");
@@ -28,45 +25,49 @@ Member::Member(World& world, std::string name, std::uint64_t seed,
 
 Member::~Member() = default;
 
+group::Config Member::config() {
+  group::Config config{.facts = {.name = name_, .incarnation = incarnation_, .level = supports_},
+                       .cluster = kCluster,
+                       .address = address_of(name_),
+                       .spec = world_.spec(),
+                       .seed = rng_.next() >> 1U,
+                       .raft = world_.raft_config(),
+                       // Sooner than the daemon's, so that the short faults of a seed lose members.
+                       .contact = core::Contact(milliseconds(300), milliseconds(200))};
+  config.facts.allow["exec"] = {"/lib/*"};
+  for (const std::string& name : founders_) config.members.push_back({name, address_of(name)});
+  config.raft.trace = world_.tracing();
+  const std::uint64_t most = world_.profile().compact_entries;
+  if (most > 0) config.compact_entries = rng_.between(1, most);
+  return config;
+}
+
 void Member::start() {
   begin_process();
   world_.checks().is_sound_again(name_);
-  raft::Config config = world_.raft_config();
-  config.self = name_;
-  config.seed = rng_.next();
-  config.trace = world_.tracing();
-  raft_ = std::make_unique<raft::Raft>(config, raft::Start{hard_, snapshot_, entries_}, clock());
+  world_.says_level(name_, supports_);
   engine_ = std::make_unique<core::Engine>(supports_, world_.profile().bounds);
-  applied_ = raft_->commit_index();
-  duties_ = std::make_unique<core::Duties>(*engine_, name_, core::Contact(kLostAfter, kBackAfter));
-  relay_ = {};
-  applied_clock_ = clock();
-  engine_clock_ = core::EngineClock(time());
-  seen_term_ = Term{};
-  world_.raft_checks().restarted(name_, *raft_);
-  if (snapshot_ != nullptr && !load(*snapshot_)) return;
-  watch();
-  executor_step(core::executor::SawFence{1, raft_->term()});
-  arm_raft();
-  later(milliseconds(rng_.between(1, 100)), [this] { every_beat(); });
-  later(milliseconds(rng_.between(1, 1000)), [this] { look_at_directors(); });
+  group::Host& host = *this;
+  voter_ = std::make_unique<group::Voter>(config(), raft::Start{hard_, snapshot_, entries_},
+                                          *engine_, host);
+  links_ = std::make_unique<Links>(world_, *this, voter_->link_events());
+  if (!left_behind_) world_.raft_checks().restarted(name_, raft());
+  voter_->start(*links_);
+  later(milliseconds(rng_.between(1, 100)), [this] { beat(); });
+}
+
+void Member::beat() {
+  later(milliseconds(100), [this] { beat(); });
+  voter_->tick();
+  if (is_leader()) voter_->read(true, [](const Status&) {});  // the checks see if it is stale
 }
 
 void Member::crash(bool damage) {
   if (!alive()) return;
   end_process();
-  raft_.reset();
-  duties_.reset();
+  voter_.reset();
   engine_.reset();
-  inputs_.clear();
-  raft_armed_ = Instant{-1};
-  proposed_.clear();
-  waiting_.clear();
-  reading_.clear();
-  recent_.clear();
-  heard_.clear();
-  linked_.clear();
-  called_.clear();
+  alarm_ = core::kNever;
   damage_ = damage;
   const Disk::Crash torn = group_disk_.crash();
   if (torn.torn) ++world_.counts()[Count::TornWrites];
@@ -74,8 +75,30 @@ void Member::crash(bool damage) {
   if (damage && files_ == nullptr) refuses_ = true;
 }
 
+void Member::wipe(std::vector<std::string> founders) {
+  crash();
+  wiped_at_ = snapshot_ == nullptr ? Index{} : snapshot_->meta.index;
+  if (!entries_.empty()) wiped_at_ = entries_.back().index;
+  hard_ = {};
+  snapshot_.reset();
+  entries_.clear();
+  incarnation_ += "x";
+  founders_ = std::move(founders);
+  left_behind_ = false;
+}
+
+raft::SnapshotMeta Member::go_on_alone(core::Engine& engine, std::uint64_t after, bool no_holders) {
+  const core::Survival said{.survivor = name_,
+                            .generation_seen = after,
+                            .no_holders = no_holders,
+                            .from_copy = true,
+                            .wall = wall()};
+  keep(group::go_on_alone(engine, engine.state().applied, Term{1}, said, address_of(name_)));
+  return snapshot_->meta;
+}
+
 void Member::store_for_real() {
-  files_ = std::make_unique<StoredLog>(rng_.split(), snapshot_);
+  files_ = std::make_unique<StoredLog>(rng_.split());
   group_disk_.set_files({.commit =
                              [this] {
                                const Status saved = files_->save(std::exchange(unsaved_, {}));
@@ -106,6 +129,7 @@ bool Member::crash_files(const std::function<void()>& keep) {
 }
 
 bool Member::holds_durably(const raft::Entry& entry) const {
+  if (wiped_at_ && entry.index <= *wiped_at_) return true;  // it did when it said so
   if (snapshot_ != nullptr && entry.index <= snapshot_->meta.index) return true;
   if (entries_.empty() || entry.index < entries_.front().index) return false;
   const std::uint64_t at = entry.index.value - entries_.front().index.value;
@@ -114,107 +138,65 @@ bool Member::holds_durably(const raft::Entry& entry) const {
 
 void Member::ask(const std::string& client, const core::Command& command, ClientDone done) {
   if (!alive()) return done(std::nullopt);
-  later(Instant{0}, [this, client, command, done] { propose(command, client, done); });
-}
-
-void Member::read(const std::string& key, ReadDone done) {
-  if (!alive()) return;
-  later(Instant{0}, [this, key, done = std::move(done)] {
-    const std::uint64_t token = ++token_;
-    reading_[token] = [this, key, done] {
-      const auto& values = engine_->state().kv.values;
-      const auto found = values.find(key);
-      done(found == values.end() ? std::nullopt : std::optional(found->second));
-    };
-    world_.raft_checks().read_asked(name_, token);
-    input(raft::Read{token});
+  const bool kept = !client.empty() && core::keeps_answer(command);
+  later(Instant{0}, [=, this] {
+    voter_->write(command, client, [=, this](const Result<core::ClientAnswer>& answer) {
+      if (!answer && answer.error().code == Code::Invalid)
+        return done(core::refused(answer.error()));
+      if (!answer) return done(std::nullopt);
+      if (kept) world_.checks().answered(client, *answer);
+      done(*answer);
+    });
   });
 }
 
-void Member::order(raft::Input in) {
-  if (!alive()) return;
-  later(Instant{0}, [this, in = std::move(in)] { input(in); });
+void Member::read(const std::string& key, ReadDone done) {
+  later(Instant{0}, [=, this] {
+    voter_->read(true, [=, this](const Status& ready) {
+      if (!ready) return;
+      const auto& values = engine_->state().kv.values;
+      const auto found = values.find(key);
+      done(found == values.end() ? std::nullopt : std::optional(found->second));
+    });
+  });
 }
 
-void Member::tell(Packet packet) {
-  if (raft_->leader().empty()) return;
-  if (raft_->leader() == name_) return deliver(std::move(packet));
-  send(raft_->leader(), packet);
+void Member::change(const core::MemberChange& change) {
+  later(Instant{0}, [this, change] { voter_->change_members(change, [](const auto&) {}); });
 }
 
-void Member::take(const raft::Message& message) {
-  heard_[message.from] = clock();
-  input(raft::Received{message});
+void Member::transfer(const std::string& to) {
+  later(Instant{0}, [this, to] { voter_->transfer(to, [](const auto&) {}); });
 }
 
-void Member::input(raft::Input in) {
-  inputs_.push_back(std::move(in));
-  if (stepping_) return;
-  stepping_ = true;
-  while (!inputs_.empty() && !halting_) {
-    const raft::Input next = std::move(inputs_.front());
-    inputs_.pop_front();
-    const Term led = is_leader() ? raft_->term() : Term{};
-    raft::Output out = raft_->step(clock(), next);
-    if (is_leader() && raft_->term() != led) ++world_.counts()[Count::Leaders];
-    world_.raft_checks().stepped(name_, *raft_, is_leader() ? raft_->term() : led, out);
-    carry_out(std::move(out));
-  }
-  stepping_ = false;
-  if (!halting_) arm_raft();
+void Member::finds_dead(const std::string& peer) {
+  later(Instant{0}, [this, peer] { links_->finds_dead(peer); });
 }
 
-void Member::carry_out(raft::Output out) {
-  for (const std::string& fact : out.trace) world_.trace(name_, fact);
-  if (out.role_changed) {
-    world_.note(name_, "is " + std::string(raft::to_string(raft_->role())) + " in term " +
-                           std::to_string(raft_->term().value));
-    if (raft_->term() > seen_term_) {
-      seen_term_ = raft_->term();
-      executor_step(core::executor::SawFence{1, seen_term_});
-    }
-    lead_as_elected();
-    relay_.follows(raft_->leader(), raft_->term());
-    tell_all_links();
-    tell_hash();
-  }
-  if (out.persist) persist(*out.persist);
-  for (const raft::Message& message : out.send) {
-    world_.raft_checks().sent(message, hard_);
-    send(message.to, message);
-  }
-  for (const raft::Accepted& accepted : out.accepted) {
-    auto node = proposed_.extract(accepted.token);
-    if (node.empty()) continue;
-    node.mapped().term = accepted.term;
-    waiting_.insert_or_assign(accepted.index, std::move(node.mapped()));
-  }
-  for (const raft::Rejected& rejected : out.rejected) {
-    auto node = proposed_.extract(rejected.token);
-    if (!node.empty() && node.mapped().done) node.mapped().done(std::nullopt);
-    duties_->refused();
-  }
-  lead_as_elected();
-  if (out.restore != nullptr) ++world_.counts()[Count::SnapshotsInstalled];
-  if (out.restore != nullptr) restore(*out.restore);
-  for (const raft::Entry& entry : out.committed) {
-    if (!halting_) apply(entry);
-  }
-  for (const raft::Transferred& one : out.transfers) {
-    if (one.ok) ++world_.counts()[Count::Transfers];
-  }
-  if (halting_) return;
-  if (leads() && !duties_->leads()) carry_out(duties_->begin(time()));
-  for (const raft::ReadDone& read : out.reads) {
-    auto node = reading_.extract(read.token);
-    if (!node.empty() && read.ok) node.mapped()();
-  }
+void Member::loses_connection(const std::string& peer) {
+  later(Instant{0}, [this, peer] { links_->breaks(peer); });
 }
 
-void Member::persist(const raft::Persist& batch) {
+core::WallTime Member::wall() const {
+  constexpr std::int64_t kSomeDay = 1'700'000'000'000;  // ms
+  return core::WallTime{kSomeDay + (world_.clock().now() + wall_offset_) / milliseconds(1)};
+}
+
+/// One that rings too early does no harm, and spares an event for each step.
+void Member::set_alarm(core::Time at) {
+  if (alarm_ <= at) return;
+  alarm_ = at;
+  later(std::max<Instant>(at - time(), std::chrono::microseconds(100)), [this, at] {
+    if (alarm_ != at) return;
+    alarm_ = core::kNever;
+    voter_->on_alarm();
+  });
+}
+
+void Member::save(raft::Persist batch) {
   group_disk_.write([this, batch] { keep(batch); },
                     [this, number = batch.batch] {
-                      later(Instant{0}, [this, number] { input(raft::Persisted{number}); });
+                      later(Instant{0}, [this, number] { voter_->saved(number); });
                     });
 }
 
@@ -237,14 +219,6 @@ void Member::keep(const raft::Persist& batch) {
   hard_ = *batch.hard;
 }
 
-/// Hands Raft what it has applied, as a snapshot.
-void Member::compact() {
-  if (applied_.value == 0) return;
-  const auto before = raft_->snapshot();
-  input(raft::Compact{applied_, engine_->save()});
-  if (raft_->snapshot() != before) ++world_.counts()[Count::SnapshotsTaken];
-}
-
 /// A bit that nothing rests on: what it does is still what the others would do.
 void Member::flip_bit() {
   auto state = decode<core::State>(engine_->save());
@@ -253,118 +227,90 @@ void Member::flip_bit() {
   FETTLE_ASSERT_MSG(engine_->load(encode(*state)).has_value(), "it is of its own level");
 }
 
-/// False: it cannot, and ends.
-bool Member::load(const raft::Snapshot& snapshot) {
-  if (snapshot.meta.index.value == 0) return true;
-  const Status loaded = engine_->load(snapshot.data);
-  if (!loaded) {
-    halt(loaded.error().what);
-    return false;
-  }
-  applied_ = snapshot.meta.index;
-  applied_clock_ = clock();
-  engine_clock_.applied(engine_->state().now, time(), false);
-  world_.note(name_, "restores", applied_.value, snapshot.meta.term.value);
-  world_.checks().restored(name_, applied_, *engine_);
-  return true;
-}
-
 /// To go on would be to decide otherwise than the others do: the process ends now.
 void Member::halt(const std::string& why) {
   halting_ = true;
   ++life_;
-  inputs_.clear();
   world_.halts(*this, why);
 }
 
-void Member::restore(const raft::Snapshot& snapshot) {
-  if (!load(snapshot)) return;
-  watch();
-  // What became of these is in the snapshot, and not to be told from it.
-  for (auto at = waiting_.begin(); at != waiting_.end() && at->first <= applied_;) {
-    const Waiting waiting = std::move(at->second);
-    at = waiting_.erase(at);
-    if (waiting.done) waiting.done(std::nullopt);
-  }
+void Member::log(group::Level, const std::string& line) { world_.trace(name_, line); }
+
+/// These specs have no files.
+void Member::parse(core::Spec spec, std::function<void(Result<core::Spec>)> done) {
+  later(milliseconds(rng_.between(1, 20)), [spec = std::move(spec), done] { done(spec); });
 }
 
-void Member::apply(const raft::Entry& entry) {
-  core::Applied applied;
-  std::optional<core::LogEntry> command;
-  if (entry.kind == raft::EntryKind::Command) {
-    auto decoded = core::decode_entry(entry.data, supports_);
-    if (!decoded && decoded.error().code == Code::Refused) return halt(decoded.error().what);
-    FETTLE_ASSERT_MSG(decoded.has_value(), "the log holds only commands");
-    applied = engine_->apply(entry.index, *decoded);
-    if (applied.halt) return halt(*applied.halt);
-    if (engine_->state().level > supports_) {
-      world_.checks().broken(name_ + " goes on at a level that its version does not know");
+void Member::deliver(group::Sending sending) {
+  const std::string key = sending.alert.key;
+  const bool queued = engine_->state().outbox.contains(key);  // else it is a group::Distress
+  later(milliseconds(rng_.between(5, 60)), [this, key, queued, attempt = sending.attempt] {
+    core::command::AlertFinished finished{key, name_, attempt};
+    if (world_.receiver_is_deaf()) {
+      finished.result = core::DeliveryResult::NotSent;
+    } else if (queued) {
+      world_.checks().received(key);
     }
-    command = std::move(*decoded);
-    applied_clock_ = clock();
-    const bool own = leads() && entry.term == raft_->term();
-    engine_clock_.applied(engine_->state().now, time(), own);
-    host_clock_.passed(engine_->state().now, time());
-  } else if (entry.kind == raft::EntryKind::Configuration) {
-    applied = engine_->configure(entry.index, raft::servers_of(raft::configuration_in(entry)));
-  }
-  applied_ = entry.index;
-  world_.checks().applied(name_, entry.index, *engine_, applied, command ? &*command : nullptr,
-                          world_.clock().now());
-  world_.note(name_, "applies", entry.index.value, entry.term.value);
-  bool rewatch = false;
-  for (const core::Effect& one : applied.effects) {
-    if (std::holds_alternative<core::effect::WatchesChanged>(one)) rewatch = true;
-    if (const auto* happened = std::get_if<core::effect::Happened>(&one)) {
-      const core::Event& e = happened->event;
-      world_.trace(name_, std::to_string(entry.index.value) + ": " + e.kind + " " + e.node + " " +
-                              e.step + " " + e.value + " " + e.reason);
-    }
-    if (const auto* message = std::get_if<core::effect::Send>(&one)) send_alert(*message);
-    if (std::holds_alternative<core::effect::HashDue>(one)) tell_hash();
-  }
-  if (command) duties_->applied(command->command);
-  carry_out(duties_->decided(applied.effects));
-  if (rewatch) watch();
-  if (entry.kind == raft::EntryKind::Configuration) world_.members_changed();
-  answer_waiting(entry, applied.answer);
-}
-
-void Member::answer_waiting(const raft::Entry& entry, const core::ClientAnswer& answer) {
-  auto node = waiting_.extract(entry.index);
-  if (node.empty() || !node.mapped().done) return;
-  if (node.mapped().term == entry.term) {
-    if (!node.mapped().client.empty()) world_.checks().answered(node.mapped().client, answer);
-    return node.mapped().done(answer);
-  }
-  node.mapped().done(std::nullopt);
-}
-
-void Member::arm_raft() {
-  const Instant due = raft_->deadline();
-  if (raft_armed_ >= Instant{0} && raft_armed_ <= due && raft_armed_ > clock()) return;
-  raft_armed_ = std::max(due, clock() + Instant{1});
-  later(raft_armed_ - clock(), [this, armed = raft_armed_] {
-    if (armed == raft_armed_) raft_armed_ = Instant{-1};
-    if (raft_->deadline() <= clock()) return input(raft::Tick{});
-    if (raft_armed_ < Instant{0}) arm_raft();
+    voter_->alert_finished(std::move(finished));
   });
 }
 
-core::Time Member::engine_now() const { return engine_clock_.read(time()); }
+void Member::before_step(const raft::Input& input) {
+  led_ = is_leader() ? raft().term() : Term{};
+  if (const auto* read = std::get_if<raft::Read>(&input)) {
+    world_.raft_checks().read_asked(name_, read->token);
+  } else if (std::holds_alternative<raft::Compact>(input)) {
+    ++world_.counts()[Count::SnapshotsTaken];
+  } else if (std::holds_alternative<raft::Found>(input)) {
+    ++world_.counts()[Count::Foundings];
+    if (wiped_at_) world_.checks().broken(name_ + " founds a second group");
+  }
+}
 
-void Member::propose(core::Command command, const std::string& client, ClientDone done) {
-  core::LogEntry entry;
-  entry.level = core::entry_level(engine_->state(), command);
-  entry.stamp = engine_now();
-  constexpr std::int64_t kSomeDay = 1'700'000'000'000;  // ms
-  const Instant wall = world_.clock().now() + wall_offset_;
-  entry.wall = core::WallTime{kSomeDay + wall / milliseconds(1)};
-  if (core::keeps_answer(command)) entry.client = client;
-  entry.command = std::move(command);
-  const std::uint64_t token = ++token_;
-  proposed_[token] = {Term{}, entry.client, std::move(done)};
-  input(raft::Propose{token, core::encode_entry(entry)});
+void Member::after_step(const raft::Output& out) {
+  for (const std::string& fact : out.trace) world_.trace(name_, fact);
+  if (left_behind_) {
+    if (!raft().leader().empty()) world_.checks().broken(name_ + " of the lost group has a leader");
+    return;
+  }
+  if (wiped_at_ && world_.checks().generation() == 1 && !raft().leader().empty()) {
+    world_.checks().broken(name_ + " is taken for the voter whose disk is lost");
+  }
+  if (is_leader() && raft().term() != led_) ++world_.counts()[Count::Leaders];
+  world_.raft_checks().stepped(name_, raft(), is_leader() ? raft().term() : led_, out);
+  for (const raft::Message& message : out.send) world_.raft_checks().sent(message, hard_);
+  if (out.role_changed) {
+    world_.note(name_, "is " + std::string(raft::to_string(raft().role())) + " in term " +
+                           std::to_string(raft().term().value));
+  }
+  if (out.restore != nullptr) ++world_.counts()[Count::SnapshotsInstalled];
+  for (const raft::Transferred& one : out.transfers) {
+    if (one.ok) ++world_.counts()[Count::Transfers];
+  }
+}
+
+void Member::loaded(const raft::SnapshotMeta& snapshot) {
+  world_.note(name_, "restores", snapshot.index.value, snapshot.term.value);
+  world_.checks().restored(name_, snapshot.index, *engine_);
+}
+
+void Member::applied(const group::AppliedEntry& news) {
+  const raft::Entry& entry = news.entry;
+  if (engine_->state().level > supports_) {
+    world_.checks().broken(name_ + " goes on at a level that its version does not know");
+  }
+  world_.checks().applied(name_, entry.index, *engine_, news.applied, news.command,
+                          world_.clock().now());
+  world_.note(name_, "applies", entry.index.value, entry.term.value);
+  if (entry.kind == raft::EntryKind::Configuration) world_.members_changed();
+  if (!world_.tracing()) return;
+  for (const core::Effect& one : news.applied.effects) {
+    const auto* happened = std::get_if<core::effect::Happened>(&one);
+    if (happened == nullptr) continue;
+    const core::Event& e = happened->event;
+    world_.trace(name_, std::to_string(entry.index.value) + ": " + e.kind + " " + e.node + " " +
+                            e.step + " " + e.value + " " + e.reason);
+  }
 }
 
 }  // namespace fettle::sim

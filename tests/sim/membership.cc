@@ -8,6 +8,7 @@
 namespace fettle::sim {
 namespace {
 
+using Change = core::MemberChange::Kind;
 constexpr std::size_t kJoinMax = 4;
 constexpr std::size_t kVotersMin = 3;      // fewer are not removed
 constexpr std::size_t kDirectorHosts = 2;  // the first founders
@@ -23,8 +24,7 @@ void World::order_something() {
     if (!member->is_leader()) continue;
     if (!rng_.chance(profile_.transfer_percent)) return change_members(*member);
     const bool any = rng_.chance(50);
-    return member->order(
-        raft::Transfer{0, any ? "" : members_[rng_.between(0, members_.size() - 1)]->name()});
+    return member->transfer(any ? "" : members_[rng_.between(0, members_.size() - 1)]->name());
   }
 }
 
@@ -43,7 +43,7 @@ void World::change_members(Member& leader) {
         tell_of_death(leader.name());
       });
     }
-    return leader.order(raft::PromoteServer{0, server.id});
+    return leader.change({Change::Promote, server.id});
   }
   if (raft::voters_of(now).size() <= kVotersMin || rng_.chance(50)) return add_someone(leader);
   remove_someone(leader);
@@ -61,11 +61,11 @@ void World::add_someone(Member& leader) {
   }
   if (one == nullptr) {
     if (joined_ == kJoinMax) return;
-    one = &add_member("m" + std::to_string(names_.size() + ++joined_), nullptr);
+    one = &add_member("m" + std::to_string(names_.size() + ++joined_));
     note(one->name(), "comes");
     one->start();
   }
-  leader.order(raft::AddServer{0, {one->name(), false, "", rng_.chance(80)}});
+  leader.change({Change::Add, one->name(), to_string(address_of(one->name())), rng_.chance(80)});
 }
 
 /// Hosts of directors stay: nobody else could act there. Most founders stay: they are observers.
@@ -86,12 +86,12 @@ void World::remove_someone(Member& leader) {
   if (may.empty()) return;
   const std::string& one = may[rng_.between(0, may.size() - 1)];
   note(leader.name(), "is told to remove " + one);
-  leader.order(raft::RemoveServer{0, one});
+  leader.change({Change::Remove, one});
 }
 
 void World::members_changed() {
   const raft::Configuration& now = raft_checks_.configuration();
-  std::vector<std::string> known = names_;
+  std::vector<std::string> known = raft::servers_of(raft_checks_.first());
   for (const auto& [index, old] : raft_checks_.configurations()) {
     for (const raft::Server& server : old.servers) known.push_back(server.id);
   }
@@ -112,7 +112,7 @@ void World::tell_of_death(const std::string& name) {
     if (member->name() == name || !rng_.chance(profile_.evidence_percent)) continue;
     if (cut_.contains({member->name(), name}) || cut_.contains({name, member->name()})) continue;
     clock_.after(std::chrono::microseconds(rng_.between(200, 5000)),
-                 [&one = *member, name] { one.order(raft::LeaderLost{name}); });
+                 [&one = *member, name] { one.finds_dead(name); });
   }
 }
 

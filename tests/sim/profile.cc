@@ -27,29 +27,42 @@ Profile draw_any(std::size_t members, Rng& rng) {
   profile.between_specs = milliseconds(rng.chance(20) ? rng.between(400, 2000) : 0);
   profile.kill_percent = rng.chance(30) ? 2 : 0;
   profile.wall_jumps = rng.chance(30);
-  profile.bounds = {.runs = rng.between(5, 30),
+  profile.bounds = {.runs = rng.chance(30) ? 5 : rng.between(5, 30),
                     .incidents = rng.between(2, 10),
                     .incident_runs = rng.between(5, 20),
                     .weighed = rng.chance(50) ? rng.between(1, 3) : 100,
                     .hash_every = rng.between(20, 100),
-                    .proves = true};
+                    .proves = true,
+                    .ended_run_kept = milliseconds(1)};
   return profile;
 }
 
 /// Small snapshots in small chunks, and short logs.
 void compacts(Profile& profile, Rng& rng) {
-  profile.compact_percent = rng.between(2, 30);
+  profile.compact_entries = rng.between(3, 60);
   profile.trailing_entries = rng.chance(40) ? 0 : rng.between(1, 40);
   profile.chunk_bytes_max = rng.between(300, 5000);
+}
+
+void recovers(Profile& profile, Rng& rng) {
+  if (rng.chance(30)) compacts(profile, rng);
+  profile.recovers = true;
+  profile.chaos = milliseconds(rng.between(9000, 14'000));
+  profile.between_blows = milliseconds(rng.between(200, 500));
+  profile.agents = rng.between(0, 2);
+  profile.lease_holders = rng.chance(50) ? 3 : 0;
+  profile.kv_clients = 0;  // what they were told after the copy is gone
+  profile.stay_dead = 0;
 }
 
 }  // namespace
 
 const std::vector<std::string>& profile_names() {
   static const std::vector<std::string> kNames{
-      "default",       "fifo",    "membership", "snapshots",    "transfer",     "slow_client",
-      "dead_for_ever", "clients", "leases",     "lost_members", "spec_changes", "levels",
-      "disks",         "kills",   "stalls",     "agents",       "witnesses",    "odd_one"};
+      "default",      "fifo",          "membership", "snapshots", "transfer",
+      "slow_client",  "dead_for_ever", "clients",    "leases",    "lost_members",
+      "spec_changes", "levels",        "disks",      "kills",     "stalls",
+      "agents",       "witnesses",     "odd_one",    "founding",  "recovery"};
   return kNames;
 }
 
@@ -122,6 +135,11 @@ Profile draw_profile(const std::string& name, std::size_t members, Rng& rng) {
     profile.flips = true;
     profile.stay_dead = 0;  // with one voter less the odd one may be half of them
     profile.bounds.hash_every = rng.between(10, 50);
+  } else if (name == "founding") {
+    if (rng.chance(30)) compacts(profile, rng);
+    profile.founding = true;
+  } else if (name == "recovery") {
+    recovers(profile, rng);
   } else if (name == "stalls") {  // hosts and messages that are long over when they go on
     profile.fifo = rng.chance(30);
     profile.late_percent = profile.fifo ? 0 : rng.between(1, 5);

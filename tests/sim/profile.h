@@ -43,10 +43,12 @@ struct Profile {
   bool disk_faults = false;        // full disks, damaged ones
   bool real_log = false;           // one member's log lies in the real store's files
   bool flips = false;              // a bit flips in a member's memory
+  bool founding = false;           // faults begin before the group does; a voter loses its disk
+  bool recovers = false;           // all voters are lost, and the group goes on from a copy
   core::Bounds bounds;             // small, so that a seed comes to them
 
   std::uint64_t evidence_percent = 0;  // deaths of a leader that are told to the others
-  std::uint64_t compact_percent = 0;   // a member and beat
+  std::uint64_t compact_entries = 0;   // between two snapshots at most; 0: as the daemon
   std::size_t trailing_entries = 1024;
   std::size_t chunk_bytes_max = std::size_t{64} * 1024;
   Instant between_orders{0};           // of an operator to Raft; 0: none
@@ -54,7 +56,8 @@ struct Profile {
 };
 
 /// default, fifo, membership, snapshots, transfer, slow_client, dead_for_ever, clients, leases,
-/// lost_members, spec_changes, levels, disks, kills, stalls, agents, witnesses, odd_one.
+/// lost_members, spec_changes, levels, disks, kills, stalls, agents, witnesses, odd_one, founding,
+/// recovery.
 const std::vector<std::string>& profile_names();
 Profile draw_profile(const std::string& name, std::size_t members, Rng& rng);
 

@@ -31,13 +31,8 @@ void flip_a_bit(store::Image& image, Rng& rng) {
 
 }  // namespace
 
-StoredLog::StoredLog(Rng rng, std::shared_ptr<const raft::Snapshot> first)
-    : rng_(rng), disk_(std::make_unique<store::FaultDisk>()) {
+StoredLog::StoredLog(Rng rng) : rng_(rng), disk_(std::make_unique<store::FaultDisk>()) {
   FETTLE_ASSERT(open().has_value());
-  if (first == nullptr) return;
-  raft::Persist begin;
-  begin.snapshot = std::move(first);
-  FETTLE_ASSERT(store_->save({begin}).has_value());
 }
 
 Status StoredLog::open() {

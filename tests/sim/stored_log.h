@@ -16,8 +16,7 @@ namespace fettle::sim {
 
 class StoredLog {
  public:
-  /// `first`: what the group begins with; null: nothing.
-  StoredLog(Rng rng, std::shared_ptr<const raft::Snapshot> first);
+  explicit StoredLog(Rng rng);
 
   Status save(const std::vector<raft::Persist>& batches);
 

@@ -18,13 +18,10 @@ constexpr Instant kProgressMax = 20 * kElectionTimeout;
 constexpr Instant kConvergeMax = std::chrono::seconds(600);
 constexpr std::uint64_t kEventsMax = 2'000'000;  // a quiet seed takes some ten thousand
 
-}  // namespace
-
-namespace {
-
 raft::Configuration founders(const std::vector<std::string>& names) {
   raft::Configuration all;
-  for (const std::string& name : names) all.servers.push_back({.id = name, .info = ""});
+  for (const std::string& name : names)
+    all.servers.push_back({.id = name, .info = to_string(address_of(name))});
   return all;
 }
 
@@ -53,9 +50,7 @@ World::World(std::uint64_t seed, std::size_t members, const std::string& profile
   raft_config_.trailing_entries = profile_.trailing_entries;
   raft_config_.chunk_bytes_max = profile_.chunk_bytes_max;
   make_spec();
-  auto first = std::make_shared<raft::Snapshot>();
-  first->meta.configuration = founders(names_);
-  for (const std::string& name : names_) add_member(name, first);
+  for (const std::string& name : names_) add_member(name);
   for (std::size_t i = 1; i <= profile_.agents; ++i) {
     const std::string name = "a" + std::to_string(i);
     directors_[name] = std::make_unique<Director>(clock_, rng_.split(), checks_, name);
@@ -65,9 +60,9 @@ World::World(std::uint64_t seed, std::size_t members, const std::string& profile
   if (profile_.real_log) members_[rng_.between(0, members_.size() - 1)]->store_for_real();
 }
 
-Member& World::add_member(const std::string& name, std::shared_ptr<const raft::Snapshot> first) {
+Member& World::add_member(const std::string& name) {
   directors_[name] = std::make_unique<Director>(clock_, rng_.split(), checks_, name);
-  members_.push_back(std::make_unique<Member>(*this, name, rng_.next(), std::move(first)));
+  members_.push_back(std::make_unique<Member>(*this, name, rng_.next(), names_));
   members_.back()->group_disk().set_latency_max(profile_.disk_latency_max);
   members_.back()->host_disk().set_latency_max(profile_.disk_latency_max);
   return *members_.back();
@@ -154,7 +149,8 @@ void World::trace(const std::string& who, const std::string& what) {
                static_cast<long long>(us % 1'000'000), who.c_str(), what.c_str());
 }
 
-void World::send(const std::string& from, const std::string& to, const Packet& packet) {
+void World::send(const std::string& to, const Packet& packet) {
+  const std::string& from = packet.from;
   if (cut_.contains({from, to})) return;
   if (!healed_ && rng_.chance(profile_.loss_percent)) {
     ++counts_[Count::MessagesLost];
@@ -162,10 +158,9 @@ void World::send(const std::string& from, const std::string& to, const Packet& p
   }
   Host* target = host_named(to);
   if (target == nullptr) return;
-  const std::string bytes = encode(packet);
   const bool twice = !healed_ && rng_.chance(profile_.copies_percent);
   if (twice) ++counts_[Count::MessagesCopied];
-  for (int copy = 0; copy < (twice ? 2 : 1); ++copy) {
+  for (int i = 0; i < (twice ? 2 : 1); ++i) {
     const bool late = !healed_ && rng_.chance(profile_.late_percent);
     if (late) ++counts_[Count::MessagesLate];
     Instant arrives = clock_.now() + std::chrono::microseconds(rng_.between(200, 3000));
@@ -174,7 +169,7 @@ void World::send(const std::string& from, const std::string& to, const Packet& p
       Instant& free = link_free_[{from, to}];
       arrives = free = std::max(arrives, free + Instant{1});
     }
-    clock_.at(arrives, [target, bytes] { target->deliver_bytes(bytes); });
+    clock_.at(arrives, [target, copy = packet]() mutable { target->deliver(std::move(copy)); });
   }
 }
 
@@ -182,28 +177,25 @@ std::string World::violation() const {
   return raft_checks_.violation().empty() ? checks_.violation() : raft_checks_.violation();
 }
 
-void World::stream(const std::string& from, const std::string& to, const Packet& packet) {
+void World::stream(const std::string& to, Packet packet) {
+  const std::string from = packet.from;
   auto& waiting = streams_[{from, to}];
-  waiting.push_back(encode(packet));
+  waiting.push_back(std::move(packet));
   if (waiting.size() == 1) clock_.after(milliseconds(1), [=, this] { flow(from, to); });
 }
 
-/// What a cut holds up comes once it is over, in order.
+/// What a cut or a loss holds up comes later, in order.
 void World::flow(const std::string& from, const std::string& to) {
-  auto& waiting = streams_[{from, to}];
-  if (waiting.empty()) return;
-  if (!cut_.contains({from, to})) {
-    if (Member* target = member_named(to)) target->deliver_bytes(waiting.front());
-    waiting.pop_front();
+  if (cut_.contains({from, to}) || (!healed_ && rng_.chance(profile_.loss_percent))) {
+    return clock_.after(milliseconds(20), [=, this] { flow(from, to); });
   }
-  if (!waiting.empty()) clock_.after(milliseconds(20), [=, this] { flow(from, to); });
+  Host& target = *host_named(to);
+  for (Packet& packet : std::exchange(streams_[{from, to}], {})) target.deliver(std::move(packet));
 }
 
-void World::opens(const std::string& from, const std::string& to) {
-  clock_.after(milliseconds(1), [=, this] {
-    Member* peer = member_named(to);
-    if (peer != nullptr && peer->alive()) peer->is_opened_by(from);
-  });
+std::uint64_t World::connect(const std::string& from, const std::string& to) {
+  const bool cut = cut_.contains({from, to}) || cut_.contains({to, from});
+  return cut || !host_named(to)->alive() ? 0 : ++connections_;
 }
 
 Instant World::by_chance(Instant least, Instant most) {
@@ -213,9 +205,9 @@ Instant World::by_chance(Instant least, Instant most) {
 
 /// What the committed configurations say of who came and went.
 void World::count_members() {
-  raft::Configuration before = founders(names_);
+  raft::Configuration before = raft_checks_.first();
   for (const auto& [index, now] : raft_checks_.configurations()) {
-    const Term term = raft_checks_.record()[index.value - 1].term;
+    const Term term = raft_checks_.entry_at(index).term;
     for (const raft::Server& server : now.servers) {
       const raft::Server* known = raft::find_server(before, server.id);
       if (known == nullptr) ++counts_[Count::MembersAdded];
@@ -240,8 +232,12 @@ bool World::wind(Instant until) {
 }
 
 Outcome World::run() {
-  for (Host* host : hosts()) host->start();
-  clock_.after(milliseconds(rng_.between(300, 1200)), [this] { blow(); });
+  for (Host* host : hosts()) {
+    start_later(*host, milliseconds(profile_.founding ? rng_.between(0, 1500) : 0));
+  }
+  clock_.after(milliseconds(profile_.founding ? 1 : rng_.between(300, 1200)), [this] { blow(); });
+  if (profile_.recovers)
+    clock_.after(milliseconds(rng_.between(1000, 4000)), [this] { take_copy(); });
   clock_.after(milliseconds(rng_.between(500, 1500)), [this] { ask_something(); });
   if (profile_.between_orders > Instant{0}) {
     clock_.after(milliseconds(rng_.between(500, 1500)), [this] { order_something(); });
@@ -278,6 +274,7 @@ void World::heal() {
     member->host_disk().set_latency_max(milliseconds(5));
     member->group_disk().set_full(false);
     member->host_disk().set_full(false);
+    if (dead_.contains(member->name())) member->crash();
     if (!member->alive() && !dead_.contains(member->name())) member->start();
   }
   for (const auto& agent : agents_) {
@@ -297,8 +294,9 @@ bool World::may_stay_dead(const Member& member) {
     std::ptrdiff_t dead = 0;
     std::ptrdiff_t living = 0;
     for (const raft::Server& server : configuration.servers) {
+      const bool empty = server.voter && !member_named(server.id)->has_log();
       const bool gone =
-          server.id == name || dead_.contains(server.id) || removed_.contains(server.id);
+          empty || server.id == name || dead_.contains(server.id) || removed_.contains(server.id);
       if (gone) ++dead;
       if (!gone && server.voter) ++living;
     }
@@ -338,8 +336,8 @@ namespace {
 
 /// The last run on the node failed: what its directors hold is for a person to settle. What differs
 /// at a director because a person cancelled its re-assertion is no new decision.
-bool left_to_a_person(const core::State& state, const std::string& node) {
-  for (auto run = state.runs.rbegin(); run != state.runs.rend(); ++run) {
+bool left_to_a_person(const Decisions::Runs& runs, const std::string& node) {
+  for (auto run = runs.rbegin(); run != runs.rend(); ++run) {
     const bool reasserts = run->second.origin == core::Origin::Reassertion;
     if (run->second.node != node || (reasserts && !run->second.cancelled_by_person)) continue;
     return run->second.state == core::RunState::Failed || run->second.cancelled_by_person;
@@ -348,8 +346,8 @@ bool left_to_a_person(const core::State& state, const std::string& node) {
 }
 
 /// A person cancelled its return, and it has not been taken out anew since.
-bool return_cancelled(const core::State& state, const std::string& node) {
-  for (auto run = state.runs.rbegin(); run != state.runs.rend(); ++run) {
+bool return_cancelled(const Decisions::Runs& runs, const std::string& node) {
+  for (auto run = runs.rbegin(); run != runs.rend(); ++run) {
     if (run->second.node != node) continue;
     const bool returned = run->second.origin == core::Origin::Reflex &&
                           run->second.steps.front().means.does == core::Does::PutBack;
@@ -371,6 +369,9 @@ std::string World::not_converged() const {
   const core::State& state = leader->engine().state();
   for (const auto& member : members_) {
     if (!member->alive()) continue;
+    if (profile_.recovers && !raft::is_voter(leader->raft().configuration(), member->name())) {
+      return member->name() + " is no voter again";
+    }
     if (raft::find_server(leader->raft().configuration(), member->name()) == nullptr) continue;
     if (member->raft().commit_index() != leader->raft().commit_index()) {
       return member->name() + " lags";
@@ -415,7 +416,8 @@ std::string World::not_converged(const core::State& state, const std::string& na
     if (run.node == name && !core::is_over(run.state)) return "a run on " + name + " is open";
   }
   const bool held = node.weigh_at != core::kNever;  // it is tried again then
-  if (held || node.isolation_in_doubt || left_to_a_person(state, name)) return "";
+  if (held || node.isolation_in_doubt || left_to_a_person(checks_.decisions().ended(), name))
+    return "";
   const auto& hosts = core::find_service(state.spec, node.service)->traffic.hosts;
   // Adopted as a person's at one of them: changed by hand, or still held out there from a time when
   // the spec did not name the node or the director.
@@ -434,7 +436,7 @@ std::string World::not_converged(const core::State& state, const std::string& na
            " has it " + (out ? "out" : "in");
   }
   const bool left_out = node.admin == core::Admin::Isolated && node.owner == core::Owner::Fettle;
-  if (up && left_out && !return_cancelled(state, name)) {
+  if (up && left_out && !return_cancelled(checks_.decisions().ended(), name)) {
     return name + " is healthy and still out";
   }
   return "";

@@ -47,14 +47,13 @@ class World {
   bool healed() const { return healed_; }
   /// The member that a client asks: mostly one that leads.
   Member& door(Rng& rng);
-  /// As bytes.
-  void send(const std::string& from, const std::string& to, const Packet& packet);
-  /// On a connection between voters, which loses nothing while it stands.
-  void stream(const std::string& from, const std::string& to, const Packet& packet);
-  /// The connection from one voter to another is new.
-  void opens(const std::string& from, const std::string& to);
+  /// It may be lost, doubled or late.
+  void send(const std::string& to, const Packet& packet);
+  /// In order, and held up by a cut.
+  void stream(const std::string& to, Packet packet);
+  /// The number of a new connection; 0: the other one cannot be reached.
+  std::uint64_t connect(const std::string& from, const std::string& to);
   bool is_agent(const std::string& name) const { return name.starts_with('a'); }
-  bool compacts_now() { return rng_.chance(profile_.compact_percent); }
   /// A change of the members was committed; whoever was removed is switched off before long.
   void members_changed();
   Health health_of(const std::string& node) const { return health_.at(node); }
@@ -90,7 +89,7 @@ class World {
   };
 
   // world.cc
-  Member& add_member(const std::string& name, std::shared_ptr<const raft::Snapshot> first);
+  Member& add_member(const std::string& name);
   void make_spec();
   static void add_witnesses(core::ServiceSpec& service);
   Instant by_chance(Instant least, Instant most);
@@ -115,6 +114,13 @@ class World {
   void add_someone(Member& leader);
   void remove_someone(Member& leader);
   void tell_of_death(const std::string& name);
+
+  // recovery.cc
+  void lose_disk(Member& member);
+  void take_copy();
+  void lose_group();
+  void recover(bool no_holders);
+  void add_founders();
 
   // chaos.cc
   void blow();
@@ -159,7 +165,9 @@ class World {
   std::map<std::string, std::unique_ptr<Director>> directors_;
   std::vector<std::unique_ptr<Member>> members_;
   std::vector<std::unique_ptr<Agent>> agents_;
-  std::map<std::pair<std::string, std::string>, std::deque<std::string>> streams_;
+  std::map<std::pair<std::string, std::string>, std::vector<Packet>> streams_;
+  std::uint64_t connections_ = 0;
+  std::string copy_;  // of the state, for a recovery
   std::map<std::string, Health> health_;
   std::set<std::pair<std::string, std::string>> unreachable_;  // member, node
   std::set<std::pair<std::string, std::string>> cut_;          // from, to

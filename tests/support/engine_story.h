@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <string>
 #include <utility>
@@ -85,6 +86,7 @@ class EngineStory {
                    .command = std::move(command)};
     entry.level = entry_level(engine.state(), entry.command);
     Applied applied = engine.apply(Index{++index}, entry);
+    if (after_entry) after_entry(entry, engine);
     entries.emplace_back(Index{index}, std::move(entry));
     effects = std::move(applied.effects);
     for (const Effect& effect : effects) {
@@ -96,7 +98,8 @@ class EngineStory {
   }
   /// One word of a member's.
   template <typename Word>
-  requires std::constructible_from<command::Heard, Word> ClientAnswer tell(Word word) {
+    requires std::constructible_from<command::Heard, Word>
+  ClientAnswer tell(Word word) {
     return tell(Command{command::Heard(std::move(word))});
   }
   /// The leader learns who a member is.
@@ -236,6 +239,9 @@ class EngineStory {
     for (const auto& [key, alert] : engine.state().outbox) keys.push_back(key);
     return keys;
   }
+
+  /// For who records all stories (tests/core/stories_main.cc).
+  static inline std::function<void(const LogEntry&, const Engine&)> after_entry;
 
   Engine engine;
   std::vector<KindSpec> actions;

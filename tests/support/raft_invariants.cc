@@ -27,6 +27,13 @@ void RaftInvariants::broken(std::string what) {
   if (violation_.empty()) violation_ = std::move(what);
 }
 
+void RaftInvariants::begin_anew(const SnapshotMeta& base) {
+  RaftInvariants fresh(base.configuration, durable_);
+  fresh.base_ = base.index;
+  fresh.violation_ = violation_;
+  *this = std::move(fresh);
+}
+
 void RaftInvariants::sent(const Message& message, const HardState& durable) {
   const auto* reply = std::get_if<VoteReply>(&message.body);
   const auto* request = std::get_if<VoteRequest>(&message.body);
@@ -89,7 +96,7 @@ void RaftInvariants::leads(const ServerId& name, const Raft& server) {
   }
   if (!first) return;
   for (const Entry& entry : record_) {
-    if (committed_in_[entry.index.value - 1] < term && entry.index > server.log().base() &&
+    if (committed_in_[place_of(entry.index)] < term && entry.index > server.log().base() &&
         !server.log().matches(entry.index, entry.term)) {
       return broken("leader completeness: " + name + " leads term " + std::to_string(term.value) +
                     " without the committed entry " + text(entry));
@@ -138,8 +145,8 @@ void RaftInvariants::persists(const ServerId& name, const Raft& server, const Pe
 /// A snapshot is of committed entries alone, and has the configuration as of its index.
 void RaftInvariants::snapshot(const ServerId& name, const SnapshotMeta& meta) {
   const std::string what = "the snapshot of " + std::to_string(meta.index.value) + " at " + name;
-  if (meta.index.value > record_.size()) return broken(what + " is of entries nobody committed");
-  if (meta.index.value > 0 && record_[meta.index.value - 1].term != meta.term) {
+  if (meta.index > newest()) return broken(what + " is of entries nobody committed");
+  if (meta.index > base_ && entry_at(meta.index).term != meta.term) {
     broken(what + " has another term than the committed entry");
   }
   const auto [index, configuration] = configuration_as_of(meta.index);
@@ -151,7 +158,7 @@ void RaftInvariants::snapshot(const ServerId& name, const SnapshotMeta& meta) {
 
 std::pair<Index, Configuration> RaftInvariants::configuration_as_of(Index index) const {
   const auto after = configurations_.upper_bound(index);
-  if (after == configurations_.begin()) return {Index{}, first_};
+  if (after == configurations_.begin()) return {base_, first_};
   return *std::prev(after);
 }
 
@@ -196,7 +203,7 @@ void RaftInvariants::committed(const ServerId& name, const Raft& server, Term le
                                const Output& out) {
   if (out.committed.empty()) return;
   const Entry& last = out.committed.back();
-  const bool news = last.index.value > record_.size();
+  const bool news = last.index > newest();
   if (news && led.value != 0 && last.term != led) {
     broken("figure 8: " + name + " commits " + text(last) + " of an older term in term " +
            std::to_string(led.value) + " by counting");
@@ -208,16 +215,16 @@ void RaftInvariants::committed(const ServerId& name, const Raft& server, Term le
     Index& applied = applied_[name];
     if (entry.index != next(applied)) broken(name + " applies " + text(entry) + " out of order");
     applied = entry.index;
-    if (entry.index.value > record_.size()) {
+    if (entry.index > newest()) {
       first_commit(name, server, led, entry);
       record_.push_back(entry);
       committed_in_.push_back(led);
       if (entry.kind == EntryKind::Configuration) {
         configurations_[entry.index] = decode<Configuration>(entry.data).value();
       }
-    } else if (!(record_[entry.index.value - 1] == entry)) {
+    } else if (!(entry_at(entry.index) == entry)) {
       broken("a committed entry changed: " + name + " applies " + text(entry) + ", the group had " +
-             text(record_[entry.index.value - 1]));
+             text(entry_at(entry.index)));
     }
   }
 }

@@ -25,6 +25,9 @@ class RaftInvariants {
   RaftInvariants(Configuration first, IsDurable durable)
       : first_(std::move(first)), durable_(std::move(durable)) {}
 
+  /// Another group takes the place of this one, and its log begins after this snapshot.
+  void begin_anew(const SnapshotMeta& base);
+
   /// Before a message leaves: nothing shows a term or a vote that is not durable at its sender.
   void sent(const Message& message, const HardState& durable);
   /// A server's hard state was replaced on its disk.
@@ -34,14 +37,14 @@ class RaftInvariants {
   /// A server started again from what its disk holds; everything under its snapshot is applied.
   void restarted(const ServerId& name, const Raft& server);
   /// A leader was asked for a read point; its answers come with steps.
-  void read_asked(const ServerId& name, std::uint64_t token) {
-    asked_[{name, token}] = Index{record_.size()};
-  }
+  void read_asked(const ServerId& name, std::uint64_t token) { asked_[{name, token}] = newest(); }
 
   /// The first broken rule; empty: none.
   const std::string& violation() const { return violation_; }
   /// The group's committed entries so far, by position.
   const std::vector<Entry>& record() const { return record_; }
+  const Entry& entry_at(Index index) const { return record_.at(place_of(index)); }
+  const Configuration& first() const { return first_; }
   /// The committed ones, by the index of their entry; the first is not among them.
   const std::map<Index, Configuration>& configurations() const { return configurations_; }
   /// The newest committed one.
@@ -52,6 +55,8 @@ class RaftInvariants {
   const std::map<Term, ServerId>& leaders() const { return leaders_; }
 
  private:
+  Index newest() const { return Index{base_.value + record_.size()}; }
+  std::size_t place_of(Index index) const { return index.value - base_.value - 1; }
   void broken(std::string what);
   void leads(const ServerId& name, const Raft& server);
   void persists(const ServerId& name, const Raft& server, const Persist& persist);
@@ -71,6 +76,7 @@ class RaftInvariants {
 
   Configuration first_;
   IsDurable durable_;
+  Index base_;  // the record begins after it
   std::map<std::pair<Term, Index>, Logged> logged_;
   std::vector<Entry> record_;
   std::vector<Term> committed_in_;  // the term of the leader that committed it, by position

@@ -109,7 +109,7 @@ Findings check_foreign_headers(const File& file) {
 }
 
 Findings check_pure(const File& file) {
-  static const std::set<std::string> kPure{"base", "core", "raft"};
+  static const std::set<std::string> kPure{"base", "core", "raft", "group"};
   if (!kPure.contains(folder_of(file.path))) return {};
   static const std::set<std::string> kHeaders{
       "thread",       "mutex",   "atomic",     "condition_variable",

@@ -13,7 +13,7 @@ namespace {
 namespace fs = std::filesystem;
 using Names = std::set<std::string>;
 
-std::string read(const fs::path& path) {
+std::string text_of(const fs::path& path) {
   std::ifstream in(path, std::ios::binary);
   std::ostringstream text;
   text << in.rdbuf();
@@ -28,7 +28,7 @@ Names all_tests() {
     const std::string name = file.path().filename().string();
     if (name.ends_with(".test.js")) names.insert("e2e_" + name.substr(0, name.find('.')));
     if (!name.ends_with("_test.cc")) continue;
-    const std::string text = read(file.path());
+    const std::string text = text_of(file.path());
     for (std::sregex_iterator one(text.begin(), text.end(), kTest), end; one != end; ++one) {
       names.insert((*one)[1].str() + "." + (*one)[2].str());
     }
@@ -100,7 +100,7 @@ TEST(NamesOfTests, InTheDocumentationAreThoseOfTests) {
   for (const auto& [page, least] : {std::pair{"rules.md", 50U}, {"safety.md", 20U}}) {
     std::size_t rows = 0;
     for (const std::string& wrong :
-         check(tests, read(fs::path(FETTLE_SOURCE_DIR "/docs") / page), rows)) {
+         check(tests, text_of(fs::path(FETTLE_SOURCE_DIR "/docs") / page), rows)) {
       ADD_FAILURE() << page << ": " << wrong;
     }
     EXPECT_GE(rows, least) << page;

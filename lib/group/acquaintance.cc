@@ -1,0 +1,240 @@
+#include "group/acquaintance.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "core/usable.h"
+#include "group/changes.h"
+
+namespace fettle::group {
+namespace {
+
+std::uint64_t hash_of(const raft::Configuration& first) {
+  std::vector<std::string> named;
+  for (const raft::Server& server : first.servers) named.push_back(server.id + "=" + server.info);
+  std::ranges::sort(named);
+  return stable_hash(encode(named));
+}
+
+bool names(const std::vector<Peer>& peers, const std::string& name) {
+  return std::ranges::find(peers, name, &Peer::name) != peers.end();
+}
+
+/// The oldest makes room.
+void remember(std::vector<Peer>& peers, const wire::Hello& hello) {
+  std::erase_if(peers, [&](const Peer& one) { return one.name == hello.facts.name; });
+  if (peers.size() >= kServersMax) peers.erase(peers.begin());
+  peers.push_back({hello.facts.name, hello.address});
+}
+
+}  // namespace
+
+/// More than founded: somebody was elected, so something may have been acknowledged.
+bool Acquaintance::has_begun() const {
+  return in_group() && (raft_.term().value > 0 || raft_.log().last_index().value > 0);
+}
+
+/// With what it founded; before, with what it would, as its file says.
+raft::Configuration Acquaintance::first_configuration() const {
+  if (in_group()) return raft_.configuration();
+  raft::Configuration first;
+  for (const Peer& member : config_.members) {
+    first.servers.push_back({.id = member.name, .info = to_string(member.address)});
+  }
+  return first;
+}
+
+std::vector<Peer> Acquaintance::peers() const {
+  std::vector<Peer> peers;
+  const auto add = [&](const Peer& peer) {
+    if (peer.name != self() && !names(peers, peer.name)) peers.push_back(peer);
+  };
+  if (in_group()) {
+    for (const Peer& peer : ahead_) add(peer);
+    for (const raft::Server& server : raft_.configuration().servers) {
+      if (const auto address = core::parse_address(server.info)) add({server.id, *address});
+    }
+    return peers;
+  }
+  for (const Peer& member : config_.members) add(member);
+  for (const Peer& caller : callers_) add(caller);
+  return peers;
+}
+
+std::vector<Peer> Acquaintance::to_link(core::Time now) {
+  if (!raft_.leader().empty()) disowned_ = false;
+  // Once a leader is heard only that one, if it is not named yet where it is, is followed on.
+  std::erase_if(ahead_, [&](const Peer& one) {
+    if (raft_.leader().empty()) return false;
+    const raft::Server* named = raft::find_server(raft_.configuration(), one.name);
+    return one.name != raft_.leader() ||
+           (named != nullptr && named->info == to_string(one.address));
+  });
+  std::vector<Peer> all = peers();
+  for (const Peer& peer : std::exchange(linked_, all)) {
+    if (!names(all, peer.name)) leaving_[peer.name] = {peer, now + kFarewell};
+  }
+  std::erase_if(leaving_,
+                [&](const auto& one) { return one.second.second <= now || names(all, one.first); });
+  for (const auto& [name, one] : leaving_) all.push_back(one.first);
+  return all;
+}
+
+wire::Hello Acquaintance::own_hello() const {
+  wire::Hello hello{.cluster = config_.cluster,
+                    .generation = state_.generation,
+                    .in_group = has_begun(),
+                    .founders = hash_of(first_configuration()),
+                    .address = config_.address,
+                    .facts = config_.facts};
+  if (!in_group()) return hello;
+  hello.last_term = raft_.log().last_term();
+  hello.last_index = raft_.log().last_index();
+  for (const raft::Server& server : raft_.configuration().servers) {
+    if (std::string known = incarnation_of(server.id); !known.empty()) {
+      hello.incarnations.emplace(server.id, std::move(known));
+    }
+  }
+  return hello;
+}
+
+Status Acquaintance::meet(const wire::Hello& hello) {
+  const std::string& name = hello.facts.name;
+  if (hello.cluster != config_.cluster) {
+    return fail(Code::Refused, "it is of cluster '" + hello.cluster + "'");
+  }
+  if (name == self()) return fail(Code::Refused, "it says that it is " + self() + " itself");
+  if (!has_begun()) FETTLE_CHECK(meet_before_begin(hello));
+  if (!in_group()) return {};
+  if (hello.in_group && hello.generation != state_.generation) {
+    return fail(Code::Refused, "it is of generation " + std::to_string(hello.generation) +
+                                   ", the group is of " + std::to_string(state_.generation));
+  }
+  const raft::Server* server = raft::find_server(raft_.configuration(), name);
+  const bool ahead = is_ahead(hello);
+  if (server == nullptr && !ahead) {
+    return fail(Code::NotFound, name + " is not a member of this group (fettle member add " + name +
+                                    " --address HOST:PORT makes it one)");
+  }
+  if (!ahead) return is_known_incarnation(hello);
+  if (server == nullptr || server->info != to_string(hello.address)) remember(ahead_, hello);
+  return {};
+}
+
+Status Acquaintance::meet_agent(const wire::Hello& hello) const {
+  const core::MemberFacts& facts = hello.facts;
+  if (hello.cluster != config_.cluster) {
+    return fail(Code::Refused, "it is of cluster '" + hello.cluster + "'");
+  }
+  if (!in_group()) return fail(Code::Refused, self() + " has no group yet");
+  if (hello.generation > state_.generation) {
+    return fail(Code::Refused, "it has heard of generation " + std::to_string(hello.generation) +
+                                   ", this voter is of " + std::to_string(state_.generation));
+  }
+  if (const Status good = core::check_facts(facts); !good) {
+    return fail(Code::Refused, good.error().what);
+  }
+  const auto known = state_.members.find(facts.name);
+  const bool voter =
+      raft::find_server(raft_.configuration(), facts.name) != nullptr ||
+      (known != state_.members.end() && known->second.role != core::MemberRole::Agent);
+  if (voter) return fail(Code::Refused, facts.name + " is a member that holds the log");
+  const std::string incarnation = known == state_.members.end() ? "" : known->second.incarnation;
+  if (!incarnation.empty() && incarnation != facts.incarnation) {
+    return fail(Code::Refused, "it is another incarnation of " + facts.name +
+                                   " than the group knows: an agent whose data are lost is removed "
+                                   "first (fettle member remove " +
+                                   facts.name + ")");
+  }
+  return {};
+}
+
+/// Without a leader, whoever has a newer log is heard, though this one's does not name it yet, or
+/// names another incarnation of it: it may have joined or been added again since, and may be the
+/// one to bring the log. Its log knows everything that this one knows to be committed (leader
+/// completeness); that it is of this very group is shown by its knowing this member, unless that
+/// is too new to be known.
+bool Acquaintance::is_ahead(const wire::Hello& hello) const {
+  if (!raft_.leader().empty()) return false;
+  const auto knows = [&](const std::string& name, const std::string& incarnation) {
+    const auto known = hello.incarnations.find(name);
+    return known != hello.incarnations.end() && known->second == incarnation;
+  };
+  const std::string& mine = config_.facts.incarnation;
+  return std::pair(hello.last_term, hello.last_index) >
+             std::pair(raft_.log().last_term(), raft_.log().last_index()) &&
+         knows(hello.facts.name, hello.facts.incarnation) &&
+         (knows(self(), mine) || incarnation_of(self()) != mine);
+}
+
+Status Acquaintance::is_known_incarnation(const wire::Hello& hello) const {
+  const std::string known = incarnation_of(hello.facts.name);
+  if (known.empty() || known == hello.facts.incarnation) return {};
+  return fail(Code::Refused, "it is another incarnation of " + hello.facts.name +
+                                 " than the group knows: a member whose data are lost is removed "
+                                 "and added again");
+}
+
+/// As committed; after a start, until the log is applied again, as this member's own log has it,
+/// which is newer than its snapshot.
+std::string Acquaintance::incarnation_of(const std::string& name) const {
+  const auto logged = logged_.find(name);
+  if (logged != logged_.end()) return logged->second;
+  const auto& members = state_.members;
+  const auto known = members.find(name);
+  return known == members.end() ? "" : known->second.incarnation;
+}
+
+/// A member whose group has not begun hears whoever is of its cluster; founders must agree on who
+/// they are.
+Status Acquaintance::meet_before_begin(const wire::Hello& hello) {
+  const std::string& name = hello.facts.name;
+  const raft::Configuration first = first_configuration();
+  const bool founder = raft::find_server(first, name) != nullptr;
+  tried_.insert(name);
+  if (founder && !hello.in_group && hello.founders != hash_of(first)) {
+    return fail(Code::Refused, "its file names other cluster.members than " + self() + "'s");
+  }
+  if (in_group()) return {};
+  if (!founder) remember(callers_, hello);
+  (hello.in_group ? founders_ : settled_).erase(name);
+  (hello.in_group ? settled_ : founders_).insert(name);
+  return {};
+}
+
+void Acquaintance::refused_by(const std::string& peer, const wire::Refused& refusal) {
+  if (refusal.in_group && !in_group()) settled_.insert(peer);
+  if (refusal.no_member && has_begun()) disowned_ = true;
+}
+
+bool Acquaintance::is_removed() const {
+  if (!in_group()) return false;
+  return disowned_ || raft::find_server(raft_.configuration(), self()) == nullptr;
+}
+
+void Acquaintance::unreachable(const std::string& peer) {
+  if (!in_group()) tried_.insert(peer);
+}
+
+std::string Acquaintance::why_it_waits() const {
+  if (in_group()) return "";
+  if (!names(config_.members, self())) return "its file does not name this member";
+  return settled_.empty() ? "" : "a group exists already";
+}
+
+/// A voter with an empty disk founds only if a majority of those its file names is here, none of
+/// them knows of a group that has begun, and each of the others was asked: it answered, or could
+/// not be reached. Nobody leads before a majority has founded, for who has not grants no vote.
+std::optional<raft::Configuration> Acquaintance::founds() const {
+  if (in_group() || !why_it_waits().empty()) return std::nullopt;
+  std::size_t here = FETTLE_MUTANT(group_founds_one_short) ? 2 : 1;
+  for (const Peer& member : config_.members) {
+    if (member.name == self()) continue;
+    if (!tried_.contains(member.name)) return std::nullopt;
+    if (founders_.contains(member.name)) ++here;
+  }
+  if (here * 2 <= config_.members.size()) return std::nullopt;
+  return first_configuration();
+}
+
+}  // namespace fettle::group

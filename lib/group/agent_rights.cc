@@ -1,0 +1,47 @@
+#include "group/agent_rights.h"
+
+#include <utility>
+
+#include "core/usable.h"
+
+namespace fettle::group {
+namespace {
+
+/// It changes something, or shows more than people look at.
+bool needs_leave(const wire::Frame& frame) {
+  if (const auto* read = std::get_if<wire::ReadState>(&frame)) {
+    using Part = wire::ReadState::Part;
+    return read->part == Part::Kv || read->part == Part::File;
+  }
+  return std::holds_alternative<wire::Forward>(frame) ||
+         std::holds_alternative<wire::ChangeMembers>(frame) ||
+         std::holds_alternative<wire::HandOver>(frame);
+}
+
+}  // namespace
+
+Status AgentRights::may_ask(const std::string& agent, const wire::Frame& frame) const {
+  if (needs_leave(frame) && !may_write(agent)) {
+    return fail(Code::Refused, "clients of the agent " + agent +
+                                   " may only look. Ask a voter, or add `agents_may_write: [" +
+                                   agent + "]` under `cluster` in the voters' files");
+  }
+  const auto* forward = std::get_if<wire::Forward>(&frame);
+  if (forward != nullptr && !core::is_clients(forward->command)) {
+    return fail(Code::Refused, "an agent's client may not ask for this");
+  }
+  return {};
+}
+
+core::Command asked_on(const std::string& agent, core::Command command) {
+  std::visit(
+      [&]<typename T>(T& one) {
+        if constexpr (requires { one.by; }) {
+          one.by = core::who_said(one.by) + " on " + agent;
+        }
+      },
+      command);
+  return command;
+}
+
+}  // namespace fettle::group

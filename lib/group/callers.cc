@@ -1,0 +1,82 @@
+#include "group/callers.h"
+
+#include <utility>
+
+#include "base/check.h"
+
+namespace fettle::group {
+namespace {
+
+void tell_doubt(const Callers::Write& write, const std::string& why) {
+  write.done(
+      fail(Code::InDoubt, why + ": it may or may not have happened; ask again" +
+                              (write.key.empty() ? "" : " with Idempotency-Key " + write.key)));
+}
+
+}  // namespace
+
+bool Callers::answer(std::uint64_t token, Result<core::ClientAnswer> answer,
+                     const std::string& from) {
+  const auto found = asking_.find(token);
+  if (found == asking_.end() || found->second.asked != from) return false;
+  asking_.extract(found).mapped().done(std::move(answer));
+  return true;
+}
+
+void Callers::accepted(const raft::Accepted& accepted) {
+  auto write = asking_.extract(accepted.token);
+  if (write.empty()) return;
+  write.mapped().term = accepted.term;
+  logged_.emplace(accepted.index, std::move(write.mapped()));
+}
+
+void Callers::applied(const raft::Entry& entry, const core::ClientAnswer& answer) {
+  const auto write = logged_.extract(entry.index);
+  if (write.empty()) return;
+  if (write.mapped().term == entry.term) return write.mapped().done(answer);
+  write.mapped().done(fail(Code::NotLeader, "another leader took over"));
+}
+
+void Callers::leadership_lost() {
+  for (const auto& [index, write] : std::exchange(logged_, {})) {
+    tell_doubt(write, "the leader changed");
+  }
+}
+
+void Callers::wait_to_read(std::uint64_t token, core::Time now, ReadReady ready) {
+  reads_.emplace(token, Read{std::move(ready), now});
+}
+
+void Callers::read_confirmed(const raft::ReadDone& read) {
+  const auto found = reads_.find(read.token);
+  if (found == reads_.end()) return;
+  found->second.index = read.index;
+  if (read.ok) return;
+  reads_.extract(found).mapped().ready(fail(Code::NotLeader, "the leader lost its majority"));
+}
+
+void Callers::finish_reads(Index applied) {
+  if (FETTLE_MUTANT(group_read_one_entry_early)) applied = next(applied);
+  std::erase_if(reads_, [&](const auto& one) {
+    const bool ready = one.second.index && *one.second.index <= applied;
+    if (ready) one.second.ready({});
+    return ready;
+  });
+}
+
+void Callers::give_up_overdue(core::Time now) {
+  const auto give_up = [&](const auto& one) {
+    const bool over = now - one.second.since >= kPatience;
+    if (over) tell_doubt(one.second, "no answer in time");
+    return over;
+  };
+  std::erase_if(asking_, give_up);
+  std::erase_if(logged_, give_up);
+  std::erase_if(reads_, [&](const auto& one) {
+    const bool over = now - one.second.since >= kPatience;
+    if (over) one.second.ready(fail(Code::NotLeader, "no leader with a majority answered in time"));
+    return over;
+  });
+}
+
+}  // namespace fettle::group

@@ -1,0 +1,61 @@
+#include "group/distress.h"
+
+#include <algorithm>
+
+#include "core/outbox.h"
+
+namespace fettle::group {
+
+bool Distress::look(core::Time now, bool in_trouble, Term last) {
+  const bool told = message_.status == core::AlertStatus::Firing;
+  if (!in_trouble) {
+    well_at_ = now;
+    if (told) message_ = {core::AlertStatus::Resolved, now};
+  } else if (!told && now - well_at_ >= kAfter) {
+    number_ = last_ == last ? number_ + 1 : 1;
+    last_ = last;
+    message_ = {core::AlertStatus::Firing, now};
+  }
+  return message_.due <= now;
+}
+
+Sending Distress::take(const core::Spec& spec, std::string trouble, std::string over) {
+  message_.due = core::kNever;
+  Sending sending{.attempt = ++message_.attempt, .lasts = true};
+  core::Alert& alert = sending.alert;
+  const bool firing = message_.status == core::AlertStatus::Firing;
+  alert = {.key = key(),
+           .status = message_.status,
+           .severity = firing ? core::Severity::Critical : core::Severity::Info,
+           .text = std::move(firing ? trouble : over)};
+  const auto& receivers = spec.receivers;
+  const auto first = std::ranges::find(receivers, spec.route.receiver, &core::ReceiverSpec::name);
+  if (first == receivers.end()) return sending;
+  const auto place = static_cast<std::size_t>(first - receivers.begin()) + message_.refused;
+  message_.receivers = receivers.size();
+  sending.receiver = receivers[place % receivers.size()];
+  alert.receiver = sending.receiver.name;
+  return sending;
+}
+
+std::string Distress::key() const {
+  return prefix_ + std::to_string(last_.value) + "/" + std::string(to_string(message_.status)) +
+         "/" + core::message_number(state_, number_);
+}
+
+/// What did not arrive goes to the next receiver of the spec.
+void Distress::finished(core::Time now, const core::command::AlertFinished& finished) {
+  constexpr core::Duration kAgain = std::chrono::seconds(10);
+  constexpr core::Duration kRepeat = std::chrono::minutes(5);
+  constexpr std::uint32_t kRepeatsMax = 3;
+  if (finished.attempt != message_.attempt || finished.key != key()) return;
+  const bool refused = finished.result == core::DeliveryResult::Refused;
+  if (refused || finished.result == core::DeliveryResult::NotSent) {
+    const bool all_asked = ++message_.refused % message_.receivers == 0;
+    message_.due = now + (refused && all_asked ? kRepeat : kAgain);
+  } else if (finished.result == core::DeliveryResult::Unanswered) {
+    if (++message_.unanswered <= kRepeatsMax) message_.due = now + kRepeat;
+  }
+}
+
+}  // namespace fettle::group

@@ -1,0 +1,48 @@
+// Distress: a page that needs no log, for it says that the log does not work: there is no leader,
+// or the disk hangs. Voters that have the same trouble send it under one id, so a receiver that
+// counts ids hears of it once.
+#pragma once
+
+#include <string>
+
+#include "group/host.h"
+
+namespace fettle::group {
+
+class Distress {
+ public:
+  /// So long a trouble lasts before people are told.
+  static constexpr core::Duration kAfter = std::chrono::seconds(60);
+
+  /// `state` outlives it. The ids of its messages begin with `prefix`.
+  Distress(const core::State& state, std::string prefix, core::Time now)
+      : state_(state), prefix_(std::move(prefix)), well_at_(now) {}
+
+  /// `last`: the term of the newest entry, which is the same for all who miss a leader. True: a
+  /// message is due.
+  bool look(core::Time now, bool in_trouble, Term last);
+  /// The message that is due, with one of the two texts. Without a route it names no receiver.
+  Sending take(const core::Spec& spec, std::string trouble, std::string over);
+  bool is_own(const std::string& key) const { return key.starts_with(prefix_); }
+  void finished(core::Time now, const core::command::AlertFinished& finished);
+
+ private:
+  struct Message {
+    core::AlertStatus status = core::AlertStatus::Resolved;
+    core::Time due = core::kNever;  // of the next try
+    std::uint32_t attempt = 0;
+    std::uint32_t unanswered = 0;
+    std::size_t refused = 0;    // receivers that did not take it: the next one is asked
+    std::size_t receivers = 1;  // of the spec, at the newest try
+  };
+  std::string key() const;
+
+  const core::State& state_;
+  std::string prefix_;
+  core::Time well_at_;
+  Term last_;
+  std::uint32_t number_ = 0;  // how often the trouble came since an entry of that term
+  Message message_;
+};
+
+}  // namespace fettle::group

@@ -1,0 +1,105 @@
+#include "group/loaded_log.h"
+
+#include <algorithm>
+
+#include "core/codec.h"
+#include "raft/configuration.h"
+
+namespace fettle::group {
+
+bool holds_spec(const raft::Start& loaded) {
+  if (loaded.snapshot != nullptr && !loaded.snapshot->data.empty()) {
+    const auto state = decode<core::State>(loaded.snapshot->data);
+    if (!state || state->revision > 0) return true;  // who cannot read it says so later
+  }
+  return std::ranges::any_of(loaded.entries, [](const raft::Entry& entry) {
+    if (entry.kind != raft::EntryKind::Command) return false;
+    const auto decoded = core::decode_entry(entry.data);
+    return !decoded || std::holds_alternative<core::command::ApplySpec>(decoded->command);
+  });
+}
+
+std::map<std::string, std::string> incarnations_in(const raft::Start& loaded, std::uint32_t level) {
+  std::map<std::string, std::string> known;
+  const bool has_snapshot = loaded.snapshot != nullptr;
+  const Index base = has_snapshot ? loaded.snapshot->meta.index : Index{};
+  raft::Configuration before =
+      has_snapshot ? loaded.snapshot->meta.configuration : raft::Configuration{};
+  for (const raft::Entry& entry : loaded.entries) {
+    if (entry.index <= base) continue;
+    if (entry.kind == raft::EntryKind::Configuration) {
+      raft::Configuration now = raft::configuration_in(entry);
+      for (const raft::Server& server : before.servers) {
+        if (raft::find_server(now, server.id) == nullptr) known[server.id].clear();
+      }
+      before = std::move(now);
+    } else if (entry.kind == raft::EntryKind::Command) {
+      const auto decoded = core::decode_entry(entry.data, level);
+      if (!decoded) continue;
+      const auto* news = std::get_if<core::command::UpdateMembers>(&decoded->command);
+      if (news == nullptr) continue;
+      for (const core::MemberFacts& facts : news->facts) {
+        if (facts.role == core::MemberRole::Voter) known[facts.name] = facts.incarnation;
+      }
+    }
+  }
+  return known;
+}
+
+std::optional<core::Spec> route_in(const raft::Start& loaded) {
+  for (const raft::Entry& entry : loaded.entries | std::views::reverse) {
+    if (entry.index <= loaded.snapshot->meta.index) break;
+    if (entry.kind != raft::EntryKind::Command) continue;
+    const auto decoded = core::decode_entry(entry.data);
+    const auto* apply =
+        decoded ? std::get_if<core::command::ApplySpec>(&decoded->command) : nullptr;
+    if (apply == nullptr) continue;
+    core::Spec spec;
+    spec.receivers = apply->spec.receivers;
+    spec.route = apply->spec.route;
+    return spec;
+  }
+  return std::nullopt;
+}
+
+core::Applied configure(core::Engine& engine, const raft::Entry& entry) {
+  const raft::Configuration configuration = raft::configuration_in(entry);
+  std::vector<std::string> learners;
+  for (const raft::Server& server : configuration.servers) {
+    if (!server.voter) learners.push_back(server.id);
+  }
+  return engine.configure(entry.index, raft::servers_of(configuration), learners);
+}
+
+Result<Index> replay(core::Engine& engine, const raft::Start& loaded) {
+  const raft::Snapshot& snapshot = *loaded.snapshot;
+  if (!snapshot.data.empty()) FETTLE_CHECK(engine.load(snapshot.data));
+  for (const raft::Entry& entry : loaded.entries) {
+    if (entry.index <= engine.state().applied || entry.index <= snapshot.meta.index) continue;
+    if (entry.kind == raft::EntryKind::Command) {
+      FETTLE_TRY(const core::LogEntry command, core::decode_entry(entry.data));
+      // There is nobody left whose state this one could differ from.
+      if (std::holds_alternative<core::command::StateHash>(command.command)) continue;
+      const core::Applied applied = engine.apply(entry.index, command);
+      if (applied.halt) return fail(Code::Refused, *applied.halt);
+    } else if (entry.kind == raft::EntryKind::Configuration) {
+      configure(engine, entry);
+    }
+  }
+  return std::max(snapshot.meta.index,
+                  loaded.entries.empty() ? Index{} : loaded.entries.back().index);
+}
+
+raft::Persist go_on_alone(core::Engine& engine, Index last, Term term, const core::Survival& said,
+                          const core::Address& address) {
+  const Index index = engine.keep_only(last, said);
+  auto snapshot = std::make_shared<raft::Snapshot>();
+  snapshot->meta = {.index = index,
+                    .term = term,
+                    .configuration = {{{.id = said.survivor, .info = to_string(address)}}},
+                    .configuration_index = index};
+  snapshot->data = engine.save();
+  return {.hard = raft::HardState{term, ""}, .snapshot = snapshot, .compact_to = index};
+}
+
+}  // namespace fettle::group

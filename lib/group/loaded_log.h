@@ -1,0 +1,30 @@
+// What a voter's own log says at its start, before anything of it is known to be committed;
+// and what a recovery makes of it.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "core/engine.h"
+#include "raft/step.h"
+
+namespace fettle::group {
+
+/// True if it has a revision of the spec, committed or not.
+bool holds_spec(const raft::Start& loaded);
+/// Only route and receivers of the newest spec in the entries after the snapshot.
+std::optional<core::Spec> route_in(const raft::Start& loaded);
+/// Name → incarnation, as the entries after the snapshot say; empty of one that they remove.
+std::map<std::string, std::string> incarnations_in(const raft::Start& loaded, std::uint32_t level);
+
+/// Tells the engine of an entry that changes who holds the log.
+core::Applied configure(core::Engine& engine, const raft::Entry& entry);
+/// The state as of the newest entry, committed or not: for when there is nobody left to ask which
+/// of them were. Answers its index.
+Result<Index> replay(core::Engine& engine, const raft::Start& loaded);
+/// What to save so that the survivor, at `address`, starts as a group of one in `term`. `engine`
+/// holds the state as of `last`, and is changed as by core::Engine::keep_only().
+raft::Persist go_on_alone(core::Engine& engine, Index last, Term term, const core::Survival& said,
+                          const core::Address& address);
+
+}  // namespace fettle::group

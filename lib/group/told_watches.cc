@@ -1,0 +1,93 @@
+#include "group/told_watches.h"
+
+#include <utility>
+
+#include "base/bytes.h"
+#include "core/assignment.h"
+#include "core/director_hosts.h"
+#include "core/drift.h"
+
+namespace fettle::group {
+namespace {
+
+using Digests = std::map<std::string, std::uint64_t>;  // by agent
+
+void mix(std::uint64_t& digest, std::uint64_t more) {
+  constexpr std::uint64_t kPrime = 0x100000001b3ULL;
+  digest = (digest ^ more) * kPrime;
+}
+
+/// Of what each linked agent is to look at; the revisions stand for all that a watch says.
+Digests node_digests(const core::State& state, const ToldWatches::Agents& agents) {
+  Digests digests;
+  for (const auto& [agent, facts] : agents) digests[agent] = 1;
+  for (const core::ServiceSpec& service : state.spec.services) {
+    for (const core::NodeSpec& spec : service.nodes) {
+      const core::NodeState& node = state.nodes.at(spec.name);
+      for (const std::string& observer : core::lookers_of(node)) {
+        const auto digest = digests.find(observer);
+        if (digest == digests.end()) continue;
+        mix(digest->second, stable_hash(spec.name));
+        mix(digest->second, core::watch_revision_of(state, spec.name, observer));
+        const core::Turn turn = core::turn_of(state, node, observer);
+        mix(digest->second, turn.number);
+        mix(digest->second, turn.of);
+        mix(digest->second, turn.called ? 1 : 0);
+      }
+    }
+    for (const std::string& host : core::director_hosts(state, service)) {
+      const auto digest = digests.find(host);
+      if (digest == digests.end()) continue;
+      mix(digest->second, stable_hash(service.name));
+      mix(digest->second, state.revision);
+    }
+  }
+  return digests;
+}
+
+/// Of which nodes are suspected, late, held out or pending at the directors of each.
+Digests director_digests(const core::State& state, const ToldWatches::Agents& agents) {
+  Digests digests;
+  for (const core::ServiceSpec& service : state.spec.services) {
+    std::vector<std::string> hosts = core::director_hosts(state, service);
+    std::erase_if(hosts, [&](const auto& host) { return !agents.contains(host); });
+    for (const core::NodeSpec& spec : service.nodes) {
+      if (hosts.empty()) break;
+      const core::NodeState& node = state.nodes.at(spec.name);
+      std::uint64_t all = 1;
+      mix(all, static_cast<std::uint64_t>(node.verdict));
+      mix(all, static_cast<std::uint64_t>(node.cause));
+      mix(all, static_cast<std::uint64_t>(node.admin));
+      mix(all, core::is_late(state, node) ? 1 : 0);
+      for (const std::string& host : hosts) {
+        std::uint64_t& digest = digests.try_emplace(host, 1).first->second;
+        mix(digest, all);
+        mix(digest, node.pending_hosts.contains(host) ? 1 : 0);
+      }
+    }
+  }
+  return digests;
+}
+
+}  // namespace
+
+void ToldWatches::forget(const std::string& agent) {
+  nodes_.erase(agent);
+  directors_.erase(agent);
+  changed_ = true;
+}
+
+std::set<std::string> ToldWatches::take_due(const core::State& state, const Agents& agents) {
+  std::set<std::string> due;
+  if (agents.empty()) return due;
+  const auto compare = [&](Digests& told, const Digests& now) {
+    for (const auto& [agent, digest] : now) {
+      if (std::exchange(told[agent], digest) != digest) due.insert(agent);
+    }
+  };
+  compare(directors_, director_digests(state, agents));
+  if (std::exchange(changed_, false)) compare(nodes_, node_digests(state, agents));
+  return due;
+}
+
+}  // namespace fettle::group

@@ -1,0 +1,30 @@
+// ToldWatches: which agents must be told anew what to look at. Of what each was told it keeps only
+// a digest.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include "core/state.h"
+
+namespace fettle::group {
+
+class ToldWatches {
+ public:
+  using Agents = std::map<std::string, core::MemberFacts>;
+
+  /// Somebody's watches may be other ones.
+  void changed() { changed_ = true; }
+  /// Its link is new, or gone.
+  void forget(const std::string& agent);
+  /// Those of `agents` that are to be told now. From here on they count as told.
+  std::set<std::string> take_due(const core::State& state, const Agents& agents);
+
+ private:
+  std::map<std::string, std::uint64_t> nodes_, directors_;  // by agent
+  bool changed_ = false;
+};
+
+}  // namespace fettle::group

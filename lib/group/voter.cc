@@ -1,0 +1,231 @@
+// Happy path: an input → Raft → its batch to the disk, its messages to the links, its committed
+// entries to the engine, and what that decided to the leader's duties.
+#include "group/voter.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "group/loaded_log.h"
+
+namespace fettle::group {
+namespace {
+
+raft::Config raft_config(const Config& config) {
+  raft::Config raft = config.raft;
+  raft.self = config.facts.name;
+  static_cast<raft::Timing&>(raft) = config.timing.value_or(raft::Timing{});
+  raft.seed = config.seed;
+  return raft;
+}
+
+}  // namespace
+
+Voter::Voter(Config config, const raft::Start& loaded, core::Engine& engine, Host& host)
+    : config_(std::move(config)),
+      host_(host),
+      engine_(engine),
+      raft_(raft_config(config_), loaded, raft::Instant{host.now().ns}),
+      acquaintance_(config_, raft_, engine.state(), incarnations_in(loaded, engine.supported())),
+      duties_(engine, config_.facts.name, config_.contact),
+      no_leader_(engine.state(), config_.cluster + "/no_leader-", host.now()),
+      disk_hangs_(engine.state(), config_.cluster + "/disk-" + self() + "-", host.now()),
+      logged_route_(route_in(loaded)),
+      timing_(config_.timing),
+      clock_(host.now()),
+      applied_(raft_.commit_index()),
+      loaded_index_(raft_.log().last_index()),
+      loaded_term_(raft_.log().last_term()),
+      leader_heard_(host.now()) {}
+
+void Voter::start(Network& links) {
+  links_ = &links;
+  const auto& snapshot = raft_.snapshot();
+  if (snapshot != nullptr && !snapshot->data.empty()) load(*snapshot);
+  if (halted_) return;
+  was_member_ = is_member();
+  link_to_peers();
+  found_if_agreed();
+  set_alarm();
+}
+
+/// An input that comes while another is carried out waits its turn.
+void Voter::step(raft::Input input) {
+  inputs_.push_back(std::move(input));
+  if (inputs_.size() > 1) return;
+  for (; !inputs_.empty() && !halted_; inputs_.pop_front()) {
+    host_.before_step(inputs_.front());
+    raft::Output output = raft_.step(raft::Instant{host_.now().ns}, std::move(inputs_.front()));
+    host_.after_step(output);
+    carry_out(std::move(output));
+  }
+}
+
+void Voter::carry_out(raft::Output output) {
+  lead_as_elected();
+  if (output.persist) {
+    saving_ = output.persist->batch;
+    host_.save(*std::move(output.persist));
+  }
+  if (output.configuration_changed) configuration_changed();
+  for (raft::Message& message : output.send) {
+    const std::string to = message.to;
+    links_->send(to, wire::Raft{std::move(message)});
+  }
+  for (const raft::Accepted& one : output.accepted) callers_.accepted(one);
+  for (const raft::Rejected& one : output.rejected) rejected(one);
+  if (output.restore != nullptr) restore(*output.restore);
+  for (const raft::Entry& entry : output.committed) {
+    if (!halted_) apply(entry);
+  }
+  if (halted_) return;
+  for (const raft::ReadDone& one : output.reads) read_done(one);
+  for (const raft::Transferred& one : output.transfers) transferred(one);
+  if (raft_.role() == raft::Role::Leader) {
+    leader_heard_ = host_.now();
+  } else {
+    confirming_.clear();
+    callers_.leadership_lost();
+  }
+  if (output.role_changed) follow_leader();
+  if (!leads() && raft_.leads_surely() && applied_ >= raft_.commit_index()) begin_to_lead();
+  host_.step_is_done();
+  if (std::exchange(facts_changed_, false)) drop_other_incarnations();
+  callers_.finish_reads(applied_);
+  set_alarm();
+  compact();
+}
+
+void Voter::saved(std::uint64_t batch) {
+  saved_ = batch;
+  step(raft::Persisted{batch});
+}
+
+void Voter::follow_leader() {
+  const std::pair now{raft_.leader(), raft_.term()};
+  if (std::exchange(followed_, now) == now) return;
+  const auto& [leader, term] = now;
+  leader_quorum_.reset();
+  if (!leader.empty()) ++leader_changes_;
+  host_.log(Level::Info, "leader.changed term=" + std::to_string(term.value) +
+                             " leader=" + (leader.empty() ? "none" : leader));
+  relay_.follows(leader, term);
+  way_is_new();
+}
+
+void Voter::halt(const std::string& why) {
+  halted_ = true;
+  host_.halt(why);
+}
+
+/// Halts if the snapshot is of an engine level beyond this version's.
+void Voter::load(const raft::Snapshot& snapshot) {
+  const Status loaded = engine_.load(snapshot.data);
+  if (!loaded && loaded.error().code == Code::Refused) {
+    return halt("the snapshot: " + loaded.error().what);
+  }
+  FETTLE_ASSERT_MSG(loaded.has_value(), "a snapshot whose checksum is right is readable");
+  applied_ = snapshot.meta.index;
+  clock_.applied(engine_.state().now, host_.now(), false);
+  host_.loaded(snapshot.meta);
+  host_.watches_changed();
+  told_watches_.changed();
+}
+
+void Voter::restore(const raft::Snapshot& snapshot) {
+  load(snapshot);
+  host_.log(Level::Info, "snapshot.restored index=" + std::to_string(snapshot.meta.index.value));
+  caught_up();
+  log_bytes_ = 0;
+  facts_changed_ = true;
+}
+
+/// The engine knows all that the log knew at the start.
+void Voter::caught_up() {
+  acquaintance_.caught_up();
+  logged_route_.reset();
+}
+
+/// Hands Raft a snapshot once enough was applied since the last.
+void Voter::compact() {
+  if (!acquaintance_.in_group()) return;
+  const Index last = std::max(compacted_, raft_.snapshot()->meta.index);
+  const std::uint64_t entries = applied_.value - last.value;
+  if (entries < config_.compact_entries && log_bytes_ < config_.compact_bytes) return;
+  compacted_ = applied_;
+  log_bytes_ = 0;
+  step(raft::Compact{applied_, engine_.save()});
+}
+
+void Voter::apply(const raft::Entry& entry) {
+  applied_ = entry.index;
+  log_bytes_ += entry.data.size();
+  // An entry of a newer term has replaced whatever was loaded at its place.
+  const bool anew = entry.index > loaded_index_ || entry.term > loaded_term_;
+  if (anew || entry.index == loaded_index_) caught_up();
+  std::optional<core::LogEntry> command;
+  if (entry.kind == raft::EntryKind::Command) {
+    auto decoded = core::decode_entry(entry.data, engine_.supported());
+    if (!decoded && decoded.error().code == Code::Refused) return halt(decoded.error().what);
+    FETTLE_ASSERT_MSG(decoded.has_value(), "a committed entry is readable");
+    command = *std::move(decoded);
+  }
+  const core::Time began = host_.now();
+  core::Applied applied;
+  if (command) applied = engine_.apply(entry.index, *command);
+  if (entry.kind == raft::EntryKind::Configuration) applied = configure(engine_, entry);
+  if (applied.halt) return halt(*applied.halt);
+  host_.applied({entry, command ? &*command : nullptr, applied, anew, host_.now() - began});
+  if (command) command_applied(command->command, leads() && entry.term == raft_.term());
+  for (const core::Effect& effect : applied.effects) carry_out(effect, anew);
+  carry_out(duties_.decided(applied.effects));
+  callers_.applied(entry, applied.answer);
+}
+
+/// `own`: this member stamped it, in the term in which it still leads.
+void Voter::command_applied(const core::Command& command, bool own) {
+  clock_.applied(engine_.state().now, host_.now(), own);
+  host_clock_.passed(engine_.state().now, host_.now());
+  duties_.applied(command);
+  if (const auto* told = std::get_if<core::command::AlertFinished>(&command)) alert_applied(*told);
+  const auto* news = std::get_if<core::command::UpdateMembers>(&command);
+  facts_changed_ |= news != nullptr && !news->facts.empty();
+}
+
+void Voter::carry_out(const core::Effect& effect, bool anew) {
+  if (std::holds_alternative<core::effect::WatchesChanged>(effect)) {
+    host_.watches_changed();
+    told_watches_.changed();
+  } else if (const auto* alert = std::get_if<core::effect::Send>(&effect)) {
+    // The message of an entry from before this start may be out already.
+    if (alert->by == self() && anew) send_alert(*alert);
+  } else if (std::holds_alternative<core::effect::HashDue>(effect)) {
+    tell_hash();
+  }
+}
+
+void Voter::set_alarm() {
+  core::Time at{raft_.deadline().count()};
+  const core::Time wake = duties_.wake_at();
+  if (wake != core::kNever) at = std::min(at, host_.now() + (wake - stamp()));
+  host_.set_alarm(at);
+}
+
+void Voter::on_alarm() {
+  if (duties_.wake_at() <= stamp()) carry_out(duties_.wake());
+  step(raft::Tick{});
+}
+
+void Voter::tick() {
+  /// How a message fared is told again while the log does not hold it.
+  constexpr core::Duration kToldAgainAfter = std::chrono::seconds(2);
+  link_to_peers();
+  tend_timing();
+  tend_agents();
+  tend_duties();
+  watch_leadership();
+  watch_disk();
+  if (host_.now() - told_alerts_ >= kToldAgainAfter) tell_finished_alerts();
+  callers_.give_up_overdue(host_.now());
+}
+
+}  // namespace fettle::group

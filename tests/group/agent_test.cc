@@ -1,0 +1,31 @@
+// An agent whose voters answer and reach no leader.
+#include "group/agent.h"
+
+#include <gtest/gtest.h>
+
+namespace fettle::group {
+namespace agent_test {
+
+/// How many of its two links it gives up in a quarter of a minute.
+int given_up(std::size_t voters, const std::string& leader) {
+  int count = 0;
+  const core::MemberFacts facts{.name = "a1"};
+  Agent agent(facts, "test", 1,
+              {.set_voters = [](const auto&) {},
+               .give_up = [&](const std::string&) { ++count; },
+               .way_is_new = [] {}});
+  const wire::Led led{{leader, 1, Term{1}}, std::vector<wire::Voter>(voters)};
+  for (const char* voter : {"m1", "m2"}) agent.on_frame({}, voter, led);
+  for (int second = 0; second < 15; ++second)
+    agent.tick(core::Time{} + std::chrono::seconds(second));
+  return count;
+}
+
+TEST(StrandedAgent, TriesAnotherVoterIfItsOwnMayBeAMinority) {
+  EXPECT_EQ(given_up(5, ""), 1);
+  EXPECT_EQ(given_up(5, "m3"), 0);
+  EXPECT_EQ(given_up(3, ""), 0) << "the third one alone has no leader either";
+}
+
+}  // namespace agent_test
+}  // namespace fettle::group

@@ -1,0 +1,117 @@
+// Stories of one voter: when it founds a group, whom it hears, and when it pages by itself.
+#include <gtest/gtest.h>
+
+#include "tests/group/one_voter.h"
+
+namespace fettle::group {
+namespace voter_test {
+
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+bool founds(OneVoter& m1) {
+  m1.pass(seconds(1));
+  return m1.voter->acquaintance().in_group();
+}
+
+std::vector<Sending> pages_of(const OneVoter& m1, const std::string& trouble) {
+  std::vector<Sending> pages = m1.sent;
+  std::erase_if(pages, [&](const Sending& one) { return !one.alert.key.contains(trouble); });
+  return pages;
+}
+
+TEST(Founding, NeedsAMajorityThatIsHere) {
+  OneVoter m1;
+  m1.links().on_failed("m2");
+  m1.links().on_failed("m3");
+  EXPECT_FALSE(founds(m1));
+  m1.is_followed_by("m2");
+  EXPECT_TRUE(founds(m1));
+}
+
+TEST(Founding, WaitsUntilEverybodyWasAsked) {
+  OneVoter m1;
+  m1.is_followed_by("m2");
+  EXPECT_FALSE(founds(m1)) << "m3 may know a group";
+  m1.links().on_failed("m3");
+  EXPECT_TRUE(founds(m1));
+}
+
+TEST(Founding, IsOffOnceSomebodyKnowsAGroup) {
+  OneVoter m1;
+  m1.is_followed_by("m2");
+  m1.links().on_refused("m3", {.why = "another incarnation", .in_group = true});
+  m1.links().on_failed("m3");
+  EXPECT_FALSE(founds(m1));
+}
+
+class Leader : public testing::Test {
+ protected:
+  Leader() {
+    m1.is_followed_by("m2");
+    m1.is_followed_by("m3");
+    m1.pass(seconds(2));
+    EXPECT_TRUE(m1.voter->leads());
+  }
+  OneVoter m1;
+};
+
+TEST_F(Leader, KnowsItsPeersByItsLogBeforeThatIsAppliedAgain) {
+  m1.start();
+  wire::Hello wiped = m1.hello_of("m2");
+  EXPECT_TRUE(m1.links().on_hello(wiped));
+  wiped.facts.incarnation = "another";
+  EXPECT_FALSE(m1.links().on_hello(wiped));
+}
+
+TEST_F(Leader, ThatReturnsAloneAfterAPowerLossPagesThoughItHasAppliedNoSpec) {
+  m1.start();
+  m1.pass(Distress::kAfter - seconds(1));
+  EXPECT_TRUE(pages_of(m1, "no_leader").empty());
+  m1.pass(seconds(2));
+  ASSERT_EQ(m1.engine.state().revision, 0U);
+  ASSERT_EQ(pages_of(m1, "no_leader").size(), 1U);
+  EXPECT_EQ(m1.sent.back().receiver.name, "oncall");
+
+  m1.is_followed_by("m2");
+  m1.pass(seconds(2));
+  EXPECT_EQ(pages_of(m1, "no_leader").back().alert.status, core::AlertStatus::Resolved);
+}
+
+TEST_F(Leader, ThatWasRemovedMeanwhileWakesNobody) {
+  m1.start();
+  m1.links().on_refused("m2", {.why = "it is no member", .in_group = true, .no_member = true});
+  m1.pass(minutes(2));
+  EXPECT_TRUE(pages_of(m1, "no_leader").empty());
+}
+
+TEST_F(Leader, ForgetsHowSlowAVoterWasBeforeItDied) {
+  m1.round_trips = {{"m2", milliseconds(1)}, {"m3", milliseconds(45)}};
+  m1.pass(seconds(1));
+  EXPECT_GT(m1.voter->timing().election_timeout, raft::TimingChooser::kElectionMin);
+  m1.loses("m3");
+  m1.pass(minutes(3));
+  EXPECT_EQ(m1.voter->timing().election_timeout, raft::TimingChooser::kElectionMin);
+}
+
+TEST_F(Leader, ProposesAgainWhatWasRefusedDuringAHandOverThatFailed) {
+  m1.voter->transfer("m2", [](const auto& answer) { EXPECT_FALSE(answer); });
+  m1.voter->change_facts([](core::MemberFacts& facts) { facts.zone = "north"; });
+  m1.pass(seconds(2));
+  EXPECT_EQ(m1.engine.state().members.at("m1").zone, "north");
+}
+
+TEST(LoneVoter, PagesWithoutItsLogWhenItsDiskHangs) {
+  OneVoter m1({"m1"});
+  m1.pass(minutes(2));
+  EXPECT_TRUE(pages_of(m1, "disk-m1").empty()) << "a disk with nothing to do does not hang";
+  m1.disk_hangs = true;
+  m1.voter->write(core::command::KvPut{"a", "1"}, "", [](const auto&) {});
+  m1.pass(Distress::kAfter + seconds(1));
+  ASSERT_EQ(pages_of(m1, "disk-m1").size(), 1U);
+  EXPECT_EQ(m1.sent.back().alert.severity, core::Severity::Critical);
+}
+
+}  // namespace voter_test
+}  // namespace fettle::group
