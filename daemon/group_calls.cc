@@ -1,4 +1,4 @@
-// What the work loop asks of a voter: each call is posted to the group loop, and its answer back.
+// Group posts each call of the work loop to the group loop, and posts the answer back.
 #include "daemon/group.h"
 
 namespace fettle::daemon {

@@ -1,4 +1,4 @@
-// What a voter tells people of itself and of its group.
+// The status of a voter and of its group, for people.
 #include <algorithm>
 
 #include "core/spec_files.h"

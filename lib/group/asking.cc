@@ -1,4 +1,4 @@
-// What clients ask of a voter: commands, reads, changes of the members. A follower asks the leader
+// A voter takes commands, reads and changes of members from clients. A follower asks the leader
 // in their place.
 #include "core/lease.h"
 #include "core/level.h"

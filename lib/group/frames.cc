@@ -1,4 +1,4 @@
-// What peers say, frame by frame.
+// A voter handles the frames of its peers: one function for each kind.
 #include "core/usable.h"
 #include "group/voter.h"
 

@@ -1,5 +1,5 @@
-// What a voter's own log says at its start, before anything of it is known to be committed;
-// and what a recovery makes of it.
+// These functions read a voter's log at its start, before any entry is known to be committed.
+// A recovery uses them too.
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-// What this member's own files say, beside the spec that the log holds. Where it stands alone they
+// A member has its own spec files, beside the spec in the log. Where it stands alone these files
 // are the spec: applied at the start and whenever they were read again. In a group `fettle apply`
 // decides, and the status tells whose files differ.
 #include "base/bytes.h"

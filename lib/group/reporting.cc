@@ -1,4 +1,4 @@
-// What a voter tells the leader of its own host: what it sees, what it has done, how its messages
+// A voter reports to the leader what its host sees, what it has done, how its messages
 // to people fared, and what its state hashes to.
 #include <algorithm>
 

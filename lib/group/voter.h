@@ -47,7 +47,7 @@ class Voter {
   void keep_calendar(const std::map<std::string, core::Duration>& windows,
                      const std::map<std::string, core::DrillClock>& drills);
 
-  // What its own host says.
+  // Reports from its own host.
   void report(std::vector<core::Opinion> opinions);
   void report_directors(std::map<std::string, core::DirectorView> views);
   void answer(const core::TaskKey& key, core::TaskResult result);
