@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "daemon/log.h"
+#include "daemon/overload.h"
 
 namespace fettle::daemon {
 namespace {
@@ -139,7 +140,13 @@ void Agent::ask_write(const std::function<wire::Frame(std::uint64_t id)>& make, 
   if (pending_.size() >= kPendingMax) {
     return to_work([done] { done(fail(Code::Busy, "too many commands wait")); });
   }
-  if (agent_.voter().empty() || !uplinks_.send(agent_.voter(), make(id))) {
+  const wire::Frame frame = make(id);
+  if (encode(frame).size() > wire::kAgentFrameBytesMax) {
+    return to_work([done] {
+      done(fail(Code::Refused, "this is too large for an agent's link: ask a voter"));
+    });
+  }
+  if (agent_.voter().empty() || !uplinks_.send(agent_.voter(), frame)) {
     return to_work([done] { done(no_voter()); });
   }
   add_pending(id, {.key = std::move(key), .write = std::move(done)});
@@ -201,7 +208,8 @@ void Agent::sweep() {
 }
 
 void Agent::write(core::Command command, std::string key, WriteDone done) {
-  post<core::ClientAnswer>(
+  post_or_refuse(
+      loop_, work_,
       [this, command, key, done] {
         ask_write([&](std::uint64_t id) { return wire::Forward{id, key, command}; }, key, done);
       },

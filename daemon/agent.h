@@ -97,12 +97,6 @@ class Agent final : public GroupSide {
   /// On the work loop. `recalled`: no voter answered, and this is what was read last.
   using Recall = std::function<void(Result<api::Rendered>, bool recalled)>;
   void ask_or_recall(wire::ReadState read, std::string key, Recall done);
-  /// From the work loop: runs `task` on this one's; if that has no room, `done` is told so.
-  template <typename T>
-  void post(std::function<void()> task, std::function<void(Result<T>)> done) {
-    if (loop_.post(std::move(task))) return;
-    work_.post([done = std::move(done)] { done(fail(Code::Busy, "this agent is overloaded")); });
-  }
   void to_work(std::function<void()> message);
   const std::string& self() const { return config_.facts.name; }
 

@@ -3,6 +3,7 @@
 #include "api/questions.h"
 #include "api/reads.h"
 #include "daemon/agent.h"
+#include "daemon/overload.h"
 
 namespace fettle::daemon {
 namespace {
@@ -27,8 +28,9 @@ void Agent::catch_up(std::function<void(bool)> done) {
   const auto answer = [this, done](const Result<wire::StateRead>& read) {
     to_work([done, caught_up = read.has_value()] { done(caught_up); });
   };
-  post<bool>([this, answer] { ask_state({.part = Part::Nothing}, answer); },
-             [done](const Result<bool>&) { done(false); });
+  post_or_refuse(
+      loop_, work_, [this, answer] { ask_state({.part = Part::Nothing}, answer); },
+      [done](const Result<bool>&) { done(false); });
 }
 
 void Agent::read(api::Question question, bool linearizable, api::ReadDone done) {
@@ -43,7 +45,7 @@ void Agent::read(api::Question question, bool linearizable, api::ReadDone done) 
     ask_or_recall({.linearizable = linearizable, .question = api::to_bytes(question)},
                   key_of(question), answer);
   };
-  post<api::Rendered>(std::move(ask), std::move(done));
+  post_or_refuse(loop_, work_, std::move(ask), std::move(done));
 }
 
 void Agent::read_kv(api::KvQuery query, bool linearizable,
@@ -51,8 +53,9 @@ void Agent::read_kv(api::KvQuery query, bool linearizable,
   const wire::ReadState asked{
       .linearizable = linearizable, .part = Part::Kv, .question = api::to_bytes(query)};
   const auto answer = [done](const Result<api::Rendered>& read, bool) { done(api::kv_in(read)); };
-  post<api::KvRead>([this, asked, answer] { ask_or_recall(asked, "kv " + asked.question, answer); },
-                    done);
+  post_or_refuse(
+      loop_, work_, [this, asked, answer] { ask_or_recall(asked, "kv " + asked.question, answer); },
+      done);
 }
 
 void Agent::ask_or_recall(wire::ReadState read, std::string key, Recall done) {
@@ -89,12 +92,13 @@ void Agent::snapshot_file(std::function<void(Result<std::string>)> done) {
     if (!read) file = std::unexpected(read.error());
     to_work([done, file = std::move(file)] { done(file); });
   };
-  post<std::string>([this, answer] { ask_state({.part = Part::File}, answer); }, done);
+  post_or_refuse(loop_, work_, [this, answer] { ask_state({.part = Part::File}, answer); }, done);
 }
 
 void Agent::change_members(api::MemberChange change,
                            std::function<void(Result<std::string>)> done) {
-  post<std::string>(
+  post_or_refuse(
+      loop_, work_,
       [this, change = std::move(change), done] {
         ask_write([&](std::uint64_t id) { return wire::ChangeMembers{id, change}; }, "",
                   as_text(done));
@@ -103,7 +107,8 @@ void Agent::change_members(api::MemberChange change,
 }
 
 void Agent::transfer(std::string to, std::function<void(Result<std::string>)> done) {
-  post<std::string>(
+  post_or_refuse(
+      loop_, work_,
       [this, to = std::move(to), done] {
         ask_write([&](std::uint64_t id) { return wire::HandOver{id, to}; }, "", as_text(done));
       },
@@ -111,7 +116,8 @@ void Agent::transfer(std::string to, std::function<void(Result<std::string>)> do
 }
 
 void Agent::metrics(std::function<void(Result<api::GroupMetrics>)> done) {
-  post<api::GroupMetrics>(
+  post_or_refuse(
+      loop_, work_,
       [this, done] {
         api::GroupMetrics metrics;
         metrics.cluster = config_.cluster;

@@ -1,5 +1,6 @@
 // Group posts each call of the work loop to the group loop, and posts the answer back.
 #include "daemon/group.h"
+#include "daemon/overload.h"
 
 namespace fettle::daemon {
 
@@ -7,8 +8,7 @@ void Group::ask(group::WriteDone done, std::function<void(group::WriteDone)> tas
   const auto back = [this, done](const Result<core::ClientAnswer>& answer) {
     to_work([done, answer] { done(answer); });
   };
-  if (loop_.post([task = std::move(task), back] { task(back); })) return;
-  work_.post([done = std::move(done)] { done(fail(Code::Busy, "this member is overloaded")); });
+  post_or_refuse(loop_, work_, [task = std::move(task), back] { task(back); }, std::move(done));
 }
 
 void Group::write(core::Command command, std::string key, group::WriteDone done) {

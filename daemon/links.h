@@ -66,7 +66,6 @@ class Links final : public group::Network {
 
   Status listen(const io::SockAddress& at);
   void connect_all();
-  bool has_agent(const std::string& agent) const { return agents_.contains(agent); }
   /// Handshakes that ended well since the start, with agents.
   std::uint64_t agent_handshakes() const { return agent_handshakes_; }
   /// For new connections; those that are open keep their own.

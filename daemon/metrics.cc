@@ -1,6 +1,7 @@
 // The group loop's numbers. What a member applies again after its start, it counted before: only
 // entries beyond those are counted, so that a restart looks like one to a Prometheus server.
 #include "daemon/group.h"
+#include "daemon/overload.h"
 
 namespace fettle::daemon {
 
@@ -16,8 +17,7 @@ void Group::count(const core::LogEntry& entry, const core::Applied& applied) {
 
 void Group::metrics(std::function<void(Result<api::GroupMetrics>)> done) {
   const auto answer = [this, done] { to_work([done, numbers = gather()] { done(numbers); }); };
-  if (loop_.post(answer)) return;
-  work_.post([done] { done(fail(Code::Busy, "this member is overloaded")); });
+  post_or_refuse(loop_, work_, answer, done);
 }
 
 api::GroupMetrics Group::gather() const {
@@ -41,8 +41,8 @@ api::GroupMetrics Group::gather() const {
       .pending_reads = voter_.callers().reads(),
       .persist = writer_.persist_times(),
       .apply = apply_times_};
-  for (const Peer& member : voter_.config().members) {
-    if (member.name == self()) continue;
+  for (const Peer& member : voter_.acquaintance().peers()) {
+    if (links_ == nullptr) break;
     metrics.peers.push_back({member.name, links_->up(member.name), rtt_ms(member.name)});
   }
   metrics.agent_links = links_ == nullptr ? 0 : links_->agents().size();

@@ -8,6 +8,7 @@
 #include "api/kv_routes.h"
 #include "api/questions.h"
 #include "core/snapshot_file.h"
+#include "daemon/overload.h"
 
 namespace fettle::daemon {
 namespace {
@@ -71,9 +72,7 @@ void Readers::agent_reads(const std::string& agent, const wire::ReadState& frame
 }
 
 void Readers::post(Read read) {
-  if (loop_.post([this, read]() mutable { begin(std::move(read)); })) return;
-  work_.post(
-      [done = std::move(read.done)] { done(fail(Code::Busy, "this member is overloaded")); });
+  post_or_refuse(loop_, work_, [this, read]() mutable { begin(std::move(read)); }, read.done);
 }
 
 void Readers::begin(Read read) {

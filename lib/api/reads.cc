@@ -237,7 +237,7 @@ std::string as_read_last(const Question& question, std::string answer, const std
     member["rtt_ms"] = now == question.rtt_ms.end() ? ordered_json() : ordered_json(now->second);
   }
   if (view.contains("notes") && view["notes"].is_array()) {
-    view["notes"].push_back("no voter is reachable: this is what " + self + " has read last");
+    view["notes"].push_back("no voter answers now: this is what " + self + " has read last");
   }
   return dump(view);
 }

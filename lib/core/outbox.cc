@@ -78,20 +78,9 @@ bool is_replaced(const State& state, const Alert& alert) {
   });
 }
 
-/// Those that may be told of a fault, in the order of the spec: what hears the heartbeat takes any
-/// message for one, and nobody would be woken.
-std::vector<std::string> receivers_of_pages(const State& state) {
-  std::vector<std::string> names;
-  for (const ReceiverSpec& receiver : state.spec.receivers) {
-    const bool monitor = receiver.name == state.spec.deadman.receiver;
-    if (!monitor || receiver.name == state.spec.route.receiver) names.push_back(receiver.name);
-  }
-  return names;
-}
-
 /// The receiver after this one; after the last the first.
 std::string next_receiver(const State& state, const std::string& name) {
-  const std::vector<std::string> names = receivers_of_pages(state);
+  const std::vector<std::string> names = receivers_of_pages(state.spec);
   const auto found = std::ranges::find(names, name);
   if (found == names.end()) return state.spec.route.receiver;
   return std::next(found) == names.end() ? names.front() : *std::next(found);
@@ -122,7 +111,7 @@ void give_up_receiver(Applying& ap, const std::string& key, const std::string& r
   Alert& alert = ap.state.outbox.at(key);
   const bool beats = alert.purpose == Purpose::Heartbeat;
   if (beats && !FETTLE_MUTANT(core_heartbeat_wakes_people)) return drop(ap, key, reason);
-  const bool all_asked = alert.receivers >= receivers_of_pages(ap.state).size();
+  const bool all_asked = alert.receivers >= receivers_of_pages(ap.state.spec).size();
   const bool may_have_arrived = alert.unanswered > 0;
   const bool enough = all_asked && may_have_arrived && !is_needed(ap.state, alert);
   if (is_notice(alert) || enough) return drop(ap, key, reason);
@@ -345,6 +334,15 @@ Time outbox_due(const State& state) {
   Time due = kNever;
   for (const auto& [key, alert] : state.outbox) due = std::min(due, alert.due);
   return due;
+}
+
+std::vector<std::string> receivers_of_pages(const Spec& spec) {
+  std::vector<std::string> names;
+  for (const ReceiverSpec& receiver : spec.receivers) {
+    const bool monitor = receiver.name == spec.deadman.receiver;
+    if (!monitor || receiver.name == spec.route.receiver) names.push_back(receiver.name);
+  }
+  return names;
 }
 
 }  // namespace fettle::core

@@ -26,6 +26,10 @@ inline constexpr Duration kReceiverPause = std::chrono::minutes(5);
 /// generation follows it: `1-g2`.
 std::string message_number(const State& state, std::uint64_t number);
 
+/// In the order of the spec. The receiver of the heartbeat is left out: it takes any message for a
+/// heartbeat, and would wake nobody.
+std::vector<std::string> receivers_of_pages(const Spec& spec);
+
 /// Puts a message into the outbox. It takes the place of an earlier one of its page that is not
 /// out.
 void queue_alert(Applying& ap, Alert alert);

@@ -279,7 +279,7 @@ Status check_client(const std::string& client) { return within(client, kSaidByte
 Status check_facts(const MemberFacts& facts) {
   const std::size_t most =
       facts.role == MemberRole::Agent ? kAgentFactsBytesMax : kVoterFactsBytesMax;
-  if (!is_name(facts.name)) return invalid("its name is no member's name");
+  if (!is_name(facts.name)) return invalid("its name is not valid");
   if (encode(facts).size() > most) {
     return invalid("it says more than " + std::to_string(most) + " bytes of itself");
   }

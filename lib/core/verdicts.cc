@@ -176,7 +176,7 @@ void record(Applying& ap, const std::string& name, NodeState& node, Verdict verd
                .node = name,
                .incident = node.incident,
                .value = std::string(to_string(verdict)),
-               .reason = node.reason});
+               .reason = node.reason.empty() ? "its probes pass" : node.reason});
   verdict_changed(ap, name, before);
 }
 

@@ -56,12 +56,19 @@ void Voter::read(bool linearizable, ReadReady ready) {
     return ready(fail(Code::Busy, "too many reads wait"));
   }
   const std::uint64_t token = next_token_++;
-  const bool leader = raft_.role() == raft::Role::Leader;
-  if (!leader && !tell_leader(wire::ReadIndex{token})) {
-    return ready(fail(Code::NotLeader, "no leader is reachable"));
-  }
   callers_.wait_to_read(token, host_.now(), std::move(ready));
-  if (leader) step(raft::Read{token});
+  confirm_read(token);
+}
+
+void Voter::confirm_read(std::uint64_t token) {
+  if (raft_.role() == raft::Role::Leader) return step(raft::Read{token});
+  if (!tell_leader(wire::ReadIndex{token})) callers_.refuse_read(token, "no leader is reachable");
+}
+
+/// Nobody waits on for a leader that is gone.
+void Voter::ask_new_leader() {
+  for (const std::uint64_t token : callers_.unconfirmed_reads()) confirm_read(token);
+  for (const std::string& peer : out_of_reach()) callers_.leader_is_gone(peer);
 }
 
 void Voter::read_done(const raft::ReadDone& read) {

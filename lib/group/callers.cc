@@ -43,6 +43,14 @@ void Callers::leadership_lost() {
   }
 }
 
+void Callers::leader_is_gone(const std::string& leader) {
+  std::erase_if(asking_, [&](const auto& one) {
+    const bool lost = one.second.asked == leader;
+    if (lost) tell_doubt(one.second, "the leader changed");
+    return lost;
+  });
+}
+
 void Callers::wait_to_read(std::uint64_t token, core::Time now, ReadReady ready) {
   reads_.emplace(token, Read{std::move(ready), now});
 }
@@ -51,8 +59,20 @@ void Callers::read_confirmed(const raft::ReadDone& read) {
   const auto found = reads_.find(read.token);
   if (found == reads_.end()) return;
   found->second.index = read.index;
-  if (read.ok) return;
-  reads_.extract(found).mapped().ready(fail(Code::NotLeader, "the leader lost its majority"));
+  if (!read.ok) refuse_read(read.token, "the leader lost its majority");
+}
+
+void Callers::refuse_read(std::uint64_t token, const std::string& why) {
+  const auto read = reads_.extract(token);
+  if (!read.empty()) read.mapped().ready(fail(Code::NotLeader, why));
+}
+
+std::vector<std::uint64_t> Callers::unconfirmed_reads() const {
+  std::vector<std::uint64_t> tokens;
+  for (const auto& [token, read] : reads_) {
+    if (!read.index) tokens.push_back(token);
+  }
+  return tokens;
 }
 
 void Callers::finish_reads(Index applied) {

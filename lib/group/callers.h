@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "core/state.h"
 #include "raft/step.h"
@@ -40,9 +41,13 @@ class Callers {
   void applied(const raft::Entry& entry, const core::ClientAnswer& answer);
   /// What is in the log may or may not be committed by the next leader.
   void leadership_lost();
+  /// The same for the writes that were sent to this former leader.
+  void leader_is_gone(const std::string& leader);
 
   void wait_to_read(std::uint64_t token, core::Time now, ReadReady ready);
   void read_confirmed(const raft::ReadDone& read);
+  void refuse_read(std::uint64_t token, const std::string& why);
+  std::vector<std::uint64_t> unconfirmed_reads() const;
   /// Answers the reads whose index is applied.
   void finish_reads(Index applied);
 

@@ -21,7 +21,7 @@ std::unexpected<Error> too_many() {
 Result<PlannedChange> plan_add(const raft::Configuration& now, const core::MemberChange& change,
                                std::uint64_t token) {
   const std::string& name = change.name;
-  if (!core::is_name(name)) return fail(Code::Invalid, "'" + name + "' is no member's name");
+  if (!core::is_name(name)) return fail(Code::Invalid, "'" + name + "' is not a valid name");
   const auto address = core::parse_address(change.address);
   if (!address) return fail(Code::Invalid, "address is host:port");
   const raft::Server* known = raft::find_server(now, name);

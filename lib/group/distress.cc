@@ -6,11 +6,12 @@
 
 namespace fettle::group {
 
-bool Distress::look(core::Time now, bool in_trouble, Term last) {
+bool Distress::look(core::Time now, bool in_trouble, Index last) {
   const bool told = message_.status == core::AlertStatus::Firing;
   if (!in_trouble) {
     well_at_ = now;
-    if (told) message_ = {core::AlertStatus::Resolved, now};
+    // The receiver that took the page hears of its end.
+    if (told) message_ = {.due = now, .refused = message_.refused};
   } else if (!told && now - well_at_ >= kAfter) {
     number_ = last_ == last ? number_ + 1 : 1;
     last_ = last;
@@ -28,13 +29,13 @@ Sending Distress::take(const core::Spec& spec, std::string trouble, std::string 
            .status = message_.status,
            .severity = firing ? core::Severity::Critical : core::Severity::Info,
            .text = std::move(firing ? trouble : over)};
-  const auto& receivers = spec.receivers;
-  const auto first = std::ranges::find(receivers, spec.route.receiver, &core::ReceiverSpec::name);
-  if (first == receivers.end()) return sending;
-  const auto place = static_cast<std::size_t>(first - receivers.begin()) + message_.refused;
-  message_.receivers = receivers.size();
-  sending.receiver = receivers[place % receivers.size()];
-  alert.receiver = sending.receiver.name;
+  const auto names = core::receivers_of_pages(spec);
+  const auto first = std::ranges::find(names, spec.route.receiver);
+  if (first == names.end()) return sending;
+  const auto place = static_cast<std::size_t>(first - names.begin()) + message_.refused;
+  message_.receivers = names.size();
+  alert.receiver = names[place % names.size()];
+  sending.receiver = *std::ranges::find(spec.receivers, alert.receiver, &core::ReceiverSpec::name);
   return sending;
 }
 
@@ -43,7 +44,7 @@ std::string Distress::key() const {
          "/" + core::message_number(state_, number_);
 }
 
-/// What did not arrive goes to the next receiver of the spec.
+/// A message that did not arrive goes to the next receiver of the spec.
 void Distress::finished(core::Time now, const core::command::AlertFinished& finished) {
   constexpr core::Duration kAgain = std::chrono::seconds(10);
   constexpr core::Duration kRepeat = std::chrono::minutes(5);
@@ -54,7 +55,12 @@ void Distress::finished(core::Time now, const core::command::AlertFinished& fini
     const bool all_asked = ++message_.refused % message_.receivers == 0;
     message_.due = now + (refused && all_asked ? kRepeat : kAgain);
   } else if (finished.result == core::DeliveryResult::Unanswered) {
-    if (++message_.unanswered <= kRepeatsMax) message_.due = now + kRepeat;
+    if (++message_.unanswered > kRepeatsMax) {
+      if (message_.status == core::AlertStatus::Resolved) return;
+      message_.unanswered = 0;
+      ++message_.refused;
+    }
+    message_.due = now + kRepeat;
   }
 }
 

@@ -18,9 +18,9 @@ class Distress {
   Distress(const core::State& state, std::string prefix, core::Time now)
       : state_(state), prefix_(std::move(prefix)), well_at_(now) {}
 
-  /// `last`: the term of the newest entry, which is the same for all who miss a leader. True: a
-  /// message is due.
-  bool look(core::Time now, bool in_trouble, Term last);
+  /// `last`: the newest entry, which is mostly the same for all who miss a leader. True: a message
+  /// is due.
+  bool look(core::Time now, bool in_trouble, Index last);
   /// The message that is due, with one of the two texts. Without a route it names no receiver.
   Sending take(const core::Spec& spec, std::string trouble, std::string over);
   bool is_own(const std::string& key) const { return key.starts_with(prefix_); }
@@ -40,8 +40,8 @@ class Distress {
   const core::State& state_;
   std::string prefix_;
   core::Time well_at_;
-  Term last_;
-  std::uint32_t number_ = 0;  // how often the trouble came since an entry of that term
+  Index last_;
+  std::uint32_t number_ = 0;  // how often the trouble came since that entry
   Message message_;
 };
 

@@ -6,17 +6,34 @@
 #include "raft/configuration.h"
 
 namespace fettle::group {
+namespace {
+
+bool may_change_spec(const raft::Entry& entry) {
+  if (entry.kind != raft::EntryKind::Command) return false;
+  const auto decoded = core::decode_entry(entry.data);
+  return !decoded || std::holds_alternative<core::command::ApplySpec>(decoded->command) ||
+         std::holds_alternative<core::command::Rollback>(decoded->command);
+}
+
+/// The effects are dropped, and the state is not compared with that of other voters.
+Status apply_alone(core::Engine& engine, const raft::Entry& entry) {
+  if (entry.kind == raft::EntryKind::Configuration) configure(engine, entry);
+  if (entry.kind != raft::EntryKind::Command) return {};
+  FETTLE_TRY(const core::LogEntry command, core::decode_entry(entry.data));
+  if (std::holds_alternative<core::command::StateHash>(command.command)) return {};
+  const core::Applied applied = engine.apply(entry.index, command);
+  if (applied.halt) return fail(Code::Refused, *applied.halt);
+  return {};
+}
+
+}  // namespace
 
 bool holds_spec(const raft::Start& loaded) {
   if (loaded.snapshot != nullptr && !loaded.snapshot->data.empty()) {
     const auto state = decode<core::State>(loaded.snapshot->data);
     if (!state || state->revision > 0) return true;  // who cannot read it says so later
   }
-  return std::ranges::any_of(loaded.entries, [](const raft::Entry& entry) {
-    if (entry.kind != raft::EntryKind::Command) return false;
-    const auto decoded = core::decode_entry(entry.data);
-    return !decoded || std::holds_alternative<core::command::ApplySpec>(decoded->command);
-  });
+  return std::ranges::any_of(loaded.entries, may_change_spec);
 }
 
 std::map<std::string, std::string> incarnations_in(const raft::Start& loaded, std::uint32_t level) {
@@ -46,20 +63,14 @@ std::map<std::string, std::string> incarnations_in(const raft::Start& loaded, st
   return known;
 }
 
-std::optional<core::Spec> route_in(const raft::Start& loaded) {
-  for (const raft::Entry& entry : loaded.entries | std::views::reverse) {
-    if (entry.index <= loaded.snapshot->meta.index) break;
-    if (entry.kind != raft::EntryKind::Command) continue;
-    const auto decoded = core::decode_entry(entry.data);
-    const auto* apply =
-        decoded ? std::get_if<core::command::ApplySpec>(&decoded->command) : nullptr;
-    if (apply == nullptr) continue;
-    core::Spec spec;
-    spec.receivers = apply->spec.receivers;
-    spec.route = apply->spec.route;
-    return spec;
+core::Spec spec_at_end(core::Engine engine, const raft::Log& log) {
+  const Index first = next(std::max(engine.state().applied, log.base()));
+  Index last = log.last_index();
+  while (last >= first && !may_change_spec(log.at(last))) --last.value;
+  for (Index at = first; at <= last; at = next(at)) {
+    if (!apply_alone(engine, log.at(at))) break;
   }
-  return std::nullopt;
+  return engine.state().spec;
 }
 
 core::Applied configure(core::Engine& engine, const raft::Entry& entry) {
@@ -76,15 +87,7 @@ Result<Index> replay(core::Engine& engine, const raft::Start& loaded) {
   if (!snapshot.data.empty()) FETTLE_CHECK(engine.load(snapshot.data));
   for (const raft::Entry& entry : loaded.entries) {
     if (entry.index <= engine.state().applied || entry.index <= snapshot.meta.index) continue;
-    if (entry.kind == raft::EntryKind::Command) {
-      FETTLE_TRY(const core::LogEntry command, core::decode_entry(entry.data));
-      // There is nobody left whose state this one could differ from.
-      if (std::holds_alternative<core::command::StateHash>(command.command)) continue;
-      const core::Applied applied = engine.apply(entry.index, command);
-      if (applied.halt) return fail(Code::Refused, *applied.halt);
-    } else if (entry.kind == raft::EntryKind::Configuration) {
-      configure(engine, entry);
-    }
+    FETTLE_CHECK(apply_alone(engine, entry));
   }
   return std::max(snapshot.meta.index,
                   loaded.entries.empty() ? Index{} : loaded.entries.back().index);

@@ -6,14 +6,15 @@
 #include <string>
 
 #include "core/engine.h"
+#include "raft/log.h"
 #include "raft/step.h"
 
 namespace fettle::group {
 
 /// True if it has a revision of the spec, committed or not.
 bool holds_spec(const raft::Start& loaded);
-/// Only route and receivers of the newest spec in the entries after the snapshot.
-std::optional<core::Spec> route_in(const raft::Start& loaded);
+/// The spec that the engine would have after the whole log.
+core::Spec spec_at_end(core::Engine engine, const raft::Log& log);
 /// Name → incarnation, as the entries after the snapshot say; empty of one that they remove.
 std::map<std::string, std::string> incarnations_in(const raft::Start& loaded, std::uint32_t level);
 

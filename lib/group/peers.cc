@@ -122,9 +122,9 @@ void Voter::tend_timing() {
   if (now == before) return;
   host_.log(Level::Info,
             "timing.changed election_timeout=" + core::to_string(now.election_timeout) +
-                " heartbeat=" + core::to_string(now.heartbeat) +
-                " evidence_stagger=" + core::to_string(now.evidence_stagger) +
-                ": the round trip to " + who + " takes " + core::to_string(*farthest));
+                " heartbeat=" + core::to_string(now.heartbeat) + " evidence_stagger=" +
+                core::to_string(now.evidence_stagger) + ": the round trip to " + who + " takes " +
+                core::to_string(std::chrono::ceil<std::chrono::milliseconds>(*farthest)));
   step(raft::Retime{now});
 }
 

@@ -2,6 +2,7 @@
 // to people fared, and what its state hashes to.
 #include <algorithm>
 
+#include "group/loaded_log.h"
 #include "group/voter.h"
 
 namespace fettle::group {
@@ -95,7 +96,7 @@ void Voter::alert_applied(const core::command::AlertFinished& told) {
 /// A member that was removed hears no leader, and misses none.
 void Voter::watch_leadership() {
   const bool misses = raft_.leader().empty() && !acquaintance_.is_removed();
-  if (!no_leader_.look(host_.now(), misses, raft_.log().last_term())) return;
+  if (!no_leader_.look(host_.now(), misses, raft_.log().last_index())) return;
   std::string text = "The group " + config_.cluster + " has had no leader for " +
                      core::to_string(Distress::kAfter) +
                      ": Fettle decides nothing, and traffic stays as it is. " + self() +
@@ -108,19 +109,21 @@ void Voter::watch_leadership() {
 
 void Voter::watch_disk() {
   const bool hangs = std::exchange(saved_before_, saved_) == saved_ && saved_ < saving_;
-  if (!disk_hangs_.look(host_.now(), hangs, raft_.log().last_term())) return;
+  if (!disk_hangs_.look(host_.now(), hangs, raft_.log().last_index())) return;
   send_distress(
       disk_hangs_, "member.disk_hangs",
       "The disk of " + self() + " has not finished a write for " +
           core::to_string(Distress::kAfter) +
-          ": Fettle cannot act on that host. To do: repair the disk of its data directory",
+          ": Fettle cannot act on that host. To do: repair the disk of its data directory. "
+          "If that needs a restart, close this page by hand",
       "the disk of " + self() + " writes again");
 }
 
 /// After a start without a leader the engine lacks what the log holds, the newest route too.
 void Voter::send_distress(Distress& distress, const std::string& kind, const std::string& trouble,
                           const std::string& over) {
-  const core::Spec& spec = logged_route_ ? *logged_route_ : engine_.state().spec;
+  if (!caught_up_ && !logged_spec_) logged_spec_ = spec_at_end(engine_, raft_.log());
+  const core::Spec& spec = logged_spec_ ? *logged_spec_ : engine_.state().spec;
   Sending sending = distress.take(spec, trouble + " (" + kind + ")", over);
   const core::Alert& alert = sending.alert;
   host_.log(Level::Warn, kind + " " + std::string(to_string(alert.status)) + ": " + alert.text);

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "core/assignment.h"
+#include "core/codec.h"
 #include "core/director_hosts.h"
 #include "core/drift.h"
 
@@ -45,25 +46,12 @@ Digests node_digests(const core::State& state, const ToldWatches::Agents& agents
   return digests;
 }
 
-/// Of which nodes are suspected, late, held out or pending at the directors of each.
 Digests director_digests(const core::State& state, const ToldWatches::Agents& agents) {
   Digests digests;
   for (const core::ServiceSpec& service : state.spec.services) {
-    std::vector<std::string> hosts = core::director_hosts(state, service);
-    std::erase_if(hosts, [&](const auto& host) { return !agents.contains(host); });
-    for (const core::NodeSpec& spec : service.nodes) {
-      if (hosts.empty()) break;
-      const core::NodeState& node = state.nodes.at(spec.name);
-      std::uint64_t all = 1;
-      mix(all, static_cast<std::uint64_t>(node.verdict));
-      mix(all, static_cast<std::uint64_t>(node.cause));
-      mix(all, static_cast<std::uint64_t>(node.admin));
-      mix(all, core::is_late(state, node) ? 1 : 0);
-      for (const std::string& host : hosts) {
-        std::uint64_t& digest = digests.try_emplace(host, 1).first->second;
-        mix(digest, all);
-        mix(digest, node.pending_hosts.contains(host) ? 1 : 0);
-      }
+    for (const std::string& host : core::director_hosts(state, service)) {
+      if (!agents.contains(host) || digests.contains(host)) continue;
+      digests[host] = stable_hash(encode(core::director_watches(state, host)));
     }
   }
   return digests;
@@ -85,6 +73,8 @@ std::set<std::string> ToldWatches::take_due(const core::State& state, const Agen
       if (std::exchange(told[agent], digest) != digest) due.insert(agent);
     }
   };
+  // Another voter may have told of a short state that this one never saw, and then died.
+  if (++rounds_ % kRoundsUntilToldAgain == 0) directors_.clear();
   compare(directors_, director_digests(state, agents));
   if (std::exchange(changed_, false)) compare(nodes_, node_digests(state, agents));
   return due;

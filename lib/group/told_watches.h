@@ -14,6 +14,8 @@ namespace fettle::group {
 class ToldWatches {
  public:
   using Agents = std::map<std::string, core::MemberFacts>;
+  /// About a minute of calls to take_due().
+  static constexpr std::uint64_t kRoundsUntilToldAgain = 240;
 
   /// Somebody's watches may be other ones.
   void changed() { changed_ = true; }
@@ -25,6 +27,7 @@ class ToldWatches {
  private:
   std::map<std::string, std::uint64_t> nodes_, directors_;  // by agent
   bool changed_ = false;
+  std::uint64_t rounds_ = 0;
 };
 
 }  // namespace fettle::group

@@ -29,7 +29,6 @@ Voter::Voter(Config config, const raft::Start& loaded, core::Engine& engine, Hos
       duties_(engine, config_.facts.name, config_.contact),
       no_leader_(engine.state(), config_.cluster + "/no_leader-", host.now()),
       disk_hangs_(engine.state(), config_.cluster + "/disk-" + self() + "-", host.now()),
-      logged_route_(route_in(loaded)),
       timing_(config_.timing),
       clock_(host.now()),
       applied_(raft_.commit_index()),
@@ -110,6 +109,7 @@ void Voter::follow_leader() {
                              " leader=" + (leader.empty() ? "none" : leader));
   relay_.follows(leader, term);
   way_is_new();
+  if (!leader.empty()) ask_new_leader();
 }
 
 void Voter::halt(const std::string& why) {
@@ -142,7 +142,8 @@ void Voter::restore(const raft::Snapshot& snapshot) {
 /// The engine knows all that the log knew at the start.
 void Voter::caught_up() {
   acquaintance_.caught_up();
-  logged_route_.reset();
+  caught_up_ = true;
+  logged_spec_.reset();
 }
 
 /// Hands Raft a snapshot once enough was applied since the last.

@@ -121,6 +121,8 @@ class Voter {
   Status check_proposal(const core::LogEntry& entry, std::size_t bytes) const;
   void propose(core::Command command, std::string client = "", WriteDone done = nullptr);
   void forward(std::uint64_t id, const wire::Frame& frame, WriteDone done, std::string key = "");
+  void confirm_read(std::uint64_t token);
+  void ask_new_leader();
   void read_done(const raft::ReadDone& read);
   void transferred(const raft::Transferred& transferred);
   void read_anew(core::Command command, const WriteDone& done,
@@ -207,7 +209,8 @@ class Voter {
   core::Duties duties_;
   Distress no_leader_;
   Distress disk_hangs_;
-  std::optional<core::Spec> logged_route_;  // until the log of the start is applied
+  bool caught_up_ = false;                 // the log of the start is applied
+  std::optional<core::Spec> logged_spec_;  // until then, once a page needs it
   raft::TimingChooser timing_;
   core::EngineClock clock_;
   core::HostClock host_clock_;

@@ -28,7 +28,7 @@ std::optional<Instant> RoundTrips::typical() const {
   if (count_ < kLeast) return std::nullopt;
   auto known = newest_;
   const auto size = static_cast<std::ptrdiff_t>(std::min(count_, kKept));
-  const auto middle = known.begin() + size / 2;
+  const auto middle = known.begin() + (size - 1) / 2;  // of two the lower: noise only adds
   std::nth_element(known.begin(), middle, known.begin() + size);
   return *middle;
 }

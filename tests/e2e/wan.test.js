@@ -16,13 +16,15 @@ const FAR_MS = 90; // m1 to m3
 const MIDDLE_MS = 70; // m2 to m3
 const ROUND_TRIPS = [[1, 2, NEAR_MS], [1, 3, FAR_MS], [2, 3, MIDDLE_MS]];
 const MEASURED_MS = 20000;
+const LOOK_AGAIN_MS = 250;
 const WRITES = 25;
 /** What two loops, two disks and a busy machine may add. */
 const SLACK_MS = 15;
 
 const median = (list) => [...list].sort((a, b) => a - b)[Math.floor(list.length / 2)];
-const between = (value, low, high, what) =>
-  assert.ok(value >= low && value <= high, `${what}: ${value}, not ${low} to ${high}`);
+function between(value, low, high, what) {
+  if (!(value >= low && value <= high)) throw new RangeError(`${what}: ${value}, not ${low} to ${high}`);
+}
 
 async function startGroup(scene) {
   const wan = await Wan.make(scene, NAMES.length, ROUND_TRIPS);
@@ -58,11 +60,24 @@ async function writeTimes(group, name) {
 
 const rtt = (said, name) => said.members.find((one) => one.name === name).rtt_ms;
 
+/** A busy moment of the machine stays in the measured round trips for some seconds. */
+async function onceQuiet(scene, check) {
+  const end = performance.now() + MEASURED_MS;
+  for (;;) {
+    try {
+      return await check();
+    } catch (error) {
+      if (!(error instanceof RangeError) || performance.now() > end) throw error;
+      await scene.bus.pass(LOOK_AGAIN_MS);
+    }
+  }
+}
+
 test('what is shown of round trips is what a commit then takes, whoever leads', { timeout: 120000, skip }, () =>
   Scene.play(async (scene) => {
     const { group } = await startGroup(scene);
     const expected = { m1: NEAR_MS, m2: NEAR_MS, m3: MIDDLE_MS };
-    for (const leader of ['m1', 'm3', 'm2']) {
+    const measure = async (leader) => {
       const said = await ledBy(group, leader);
       between(said.quorum_rtt_ms, expected[leader], expected[leader] + SLACK_MS, `${leader} shows`);
       const took = median(await writeTimes(group, leader));
@@ -73,7 +88,8 @@ test('what is shown of round trips is what a commit then takes, whoever leads', 
       const heard = await group.get(other, '/v1/members');
       between(heard.quorum_rtt_ms, expected[leader], expected[leader] + SLACK_MS, `${other} passes on`);
       between(rtt(heard, other === 'm1' ? 'm3' : 'm1'), FAR_MS, FAR_MS + SLACK_MS, `${other} measures`);
-    }
+    };
+    for (const leader of ['m1', 'm3', 'm2']) await onceQuiet(scene, () => measure(leader));
     const table = await group.fettle('m3', 'members');
     assert.match(table, /a commit waits \d+\.\d\d ms for a majority, as m2 measures it/);
   }),

@@ -3,6 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include "group/told_watches.h"
+#include "tests/support/engine_story.h"
+
 namespace fettle::group {
 namespace agent_test {
 
@@ -25,6 +28,20 @@ TEST(StrandedAgent, TriesAnotherVoterIfItsOwnMayBeAMinority) {
   EXPECT_EQ(given_up(5, ""), 1);
   EXPECT_EQ(given_up(5, "m3"), 0);
   EXPECT_EQ(given_up(3, ""), 0) << "the third one alone has no leader either";
+}
+
+TEST(AgentAtADirector, IsToldWhichNodesHaveANewVersionAndAllOfItAgainNowAndThen) {
+  core::State state = core::EngineStory(core::story_spec({"a", "b"})).engine.state();
+  const ToldWatches::Agents agents{{"m1", {}}};
+  ToldWatches told;
+  told.take_due(state, agents);
+  state.rollouts["chat"].fresh.push_back({.name = "a"});
+  EXPECT_EQ(told.take_due(state, agents).size(), 1U);
+  std::size_t again = 0;
+  for (std::uint64_t i = 0; i < ToldWatches::kRoundsUntilToldAgain; ++i) {
+    again += told.take_due(state, agents).size();
+  }
+  EXPECT_EQ(again, 1U);
 }
 
 }  // namespace agent_test

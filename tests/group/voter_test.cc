@@ -79,6 +79,32 @@ TEST_F(Leader, ThatReturnsAloneAfterAPowerLossPagesThoughItHasAppliedNoSpec) {
   EXPECT_EQ(pages_of(m1, "no_leader").back().alert.status, core::AlertStatus::Resolved);
 }
 
+TEST_F(Leader, ThatReturnsAlonePagesByTheSpecInForceAndNotByARefusedOne) {
+  core::Spec wrong = *m1.config.spec;
+  wrong.receivers.front().name = wrong.route.receiver = "wrong";
+  m1.voter->write(core::command::ApplySpec{.spec = wrong, .base = 9, .any_base = false}, "",
+                  [](const auto& answer) { EXPECT_FALSE(answer.value().ok); });
+  m1.pass(seconds(1));
+  m1.start();
+  m1.pass(minutes(2));
+  EXPECT_EQ(pages_of(m1, "no_leader").at(0).receiver.name, "oncall");
+}
+
+TEST_F(Leader, ClientsOfAFollowerDoNotWaitOnForADeadLeader) {
+  const raft::Raft& raft = m1.voter->raft();
+  m1.links().on_frame("m3", wire::Raft{{"m3", "m1", next(raft.term()), raft::Append{}}});
+  ASSERT_EQ(raft.leader(), "m3");
+  bool read = false;
+  std::optional<Code> written;
+  m1.voter->read(true, [&](const Status& ready) { read = ready.has_value(); });
+  m1.voter->write(core::command::KvPut{"a", "1"}, "",
+                  [&](const auto& answer) { written = answer.error().code; });
+  m1.loses("m3");
+  m1.pass(seconds(1));
+  EXPECT_TRUE(read);
+  EXPECT_EQ(written, Code::InDoubt);
+}
+
 TEST_F(Leader, ThatWasRemovedMeanwhileWakesNobody) {
   m1.start();
   m1.links().on_refused("m2", {.why = "it is no member", .in_group = true, .no_member = true});

@@ -30,6 +30,12 @@ TEST(RoundTrips, APeerThatWasStoppedAndAnswersLateIsAsNearAsBefore) {
   EXPECT_LT(trips.typical(), milliseconds(1));
 }
 
+TEST(RoundTrips, ABusyStartAndOneSlowAnswerAreNotTheRule) {
+  RoundTrips trips;
+  for (const int ms : {60, 20, 20, 40}) trips.add(milliseconds(ms));
+  EXPECT_EQ(trips.typical(), milliseconds(20));
+}
+
 TEST(RoundTrips, AWayThatBecameLongerCountsOnceItIsTheRule) {
   RoundTrips trips;
   for (int i = 0; i < 9; ++i) trips.add(milliseconds(1));

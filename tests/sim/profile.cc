@@ -55,19 +55,7 @@ void recovers(Profile& profile, Rng& rng) {
   profile.stay_dead = 0;
 }
 
-}  // namespace
-
-const std::vector<std::string>& profile_names() {
-  static const std::vector<std::string> kNames{
-      "default",      "fifo",          "membership", "snapshots", "transfer",
-      "slow_client",  "dead_for_ever", "clients",    "leases",    "lost_members",
-      "spec_changes", "levels",        "disks",      "kills",     "stalls",
-      "agents",       "witnesses",     "odd_one",    "founding",  "recovery"};
-  return kNames;
-}
-
-Profile draw_profile(const std::string& name, std::size_t members, Rng& rng) {
-  Profile profile = draw_any(members, rng);
+void aim_at_log(const std::string& name, Profile& profile, Rng& rng) {
   const auto fast_blows = [&] { profile.between_blows = milliseconds(rng.between(50, 120)); };
   if (name == "fifo") {
     profile.fifo = true;
@@ -91,7 +79,7 @@ Profile draw_profile(const std::string& name, std::size_t members, Rng& rng) {
     fast_blows();
   } else if (name == "dead_for_ever") {
     if (rng.chance(50)) compacts(profile, rng);
-    profile.stay_dead = (members - 1) / 2;
+    profile.stay_dead = (profile.members - 1) / 2;
   } else if (name == "clients") {
     if (rng.chance(60)) compacts(profile, rng);
     profile.kv_clients = rng.between(3, 5);
@@ -102,7 +90,11 @@ Profile draw_profile(const std::string& name, std::size_t members, Rng& rng) {
     profile.lease_holders = rng.chance(50) ? 3 : 6;
     profile.drift_ppm = rng.chance(25) ? 0 : rng.between(10'000, 45'000);
     profile.wall_jumps = true;
-  } else if (name == "lost_members") {
+  }
+}
+
+void aim_at_hosts(const std::string& name, Profile& profile, Rng& rng) {
+  if (name == "lost_members") {
     if (rng.chance(30)) compacts(profile, rng);
     profile.directors = rng.chance(60) ? 2 : 1;
     profile.between_blows = milliseconds(rng.between(80, 250));
@@ -150,6 +142,23 @@ Profile draw_profile(const std::string& name, std::size_t members, Rng& rng) {
     profile.between_kv = milliseconds(800);
     profile.programs = rng.chance(50);
   }
+}
+
+}  // namespace
+
+const std::vector<std::string>& profile_names() {
+  static const std::vector<std::string> kNames{
+      "default",      "fifo",          "membership", "snapshots", "transfer",
+      "slow_client",  "dead_for_ever", "clients",    "leases",    "lost_members",
+      "spec_changes", "levels",        "disks",      "kills",     "stalls",
+      "agents",       "witnesses",     "odd_one",    "founding",  "recovery"};
+  return kNames;
+}
+
+Profile draw_profile(const std::string& name, std::size_t members, Rng& rng) {
+  Profile profile = draw_any(members, rng);
+  aim_at_log(name, profile, rng);
+  aim_at_hosts(name, profile, rng);
   return profile;
 }
 

@@ -370,7 +370,7 @@ std::string World::not_converged() const {
   for (const auto& member : members_) {
     if (!member->alive()) continue;
     if (profile_.recovers && !raft::is_voter(leader->raft().configuration(), member->name())) {
-      return member->name() + " is no voter again";
+      return member->name() + " has not become a voter again";
     }
     if (raft::find_server(leader->raft().configuration(), member->name()) == nullptr) continue;
     if (member->raft().commit_index() != leader->raft().commit_index()) {

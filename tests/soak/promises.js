@@ -19,10 +19,7 @@ const PROMISES = {
     name: 'Bounded harm',
     unseen: 'rules other than last_node and only_healthy: the tests in docs/rules.md',
   },
-  reason: {
-    name: 'Every decision carries its reason',
-    unseen: 'the verdict healthy, for which Fettle gives no reason',
-  },
+  reason: { name: 'Every decision carries its reason' },
   path: { name: 'The data path needs no Fettle' },
 };
 

@@ -6,8 +6,7 @@ const DECISIONS = ['verdict.changed', 'incident.opened', 'incident.resolved', 'r
   'run.finished', 'node.admin_changed'];
 const QUORUM = 2;
 
-/** The reason of a verdict names the fault, so Fettle gives none for `healthy`. */
-const needsReason = ({ kind, value }) => DECISIONS.includes(kind) && value !== 'healthy';
+const needsReason = ({ kind }) => DECISIONS.includes(kind);
 
 class Witness {
   constructor(promises) {
