@@ -91,6 +91,9 @@ void Agent::on_frame(const std::string& voter, wire::Frame frame) {
   if (const auto* perform = std::get_if<wire::Perform>(&frame)) {
     log::debug("task.received key=" + core::to_string(perform->task.key) + " by=" + voter);
   }
+  if (const auto* led = std::get_if<wire::Led>(&frame); led != nullptr && led->guarded) {
+    to_work([this] { events_.rights({.guarded = true}); });
+  }
   agent_.on_frame(io::Loop::now(), voter, std::move(frame));
 }
 
@@ -207,11 +210,12 @@ void Agent::sweep() {
   for (Pending& one : overdue) give_up(std::move(one));
 }
 
-void Agent::write(core::Command command, std::string key, WriteDone done) {
+void Agent::write(core::Command command, std::string key, core::Caller caller, WriteDone done) {
   post_or_refuse(
       loop_, work_,
-      [this, command, key, done] {
-        ask_write([&](std::uint64_t id) { return wire::Forward{id, key, command}; }, key, done);
+      [this, command, key, caller, done] {
+        ask_write([&](std::uint64_t id) { return wire::Forward{id, key, command, caller}; }, key,
+                  done);
       },
       done);
 }
@@ -221,9 +225,12 @@ void Agent::take_files(OwnFiles files) {
     auto lacks = std::move(config_.facts.lacks);
     config_.facts = files.facts;
     config_.facts.lacks = std::move(lacks);
-    if (files.tls != nullptr) uplinks_.use(files.tls);
     tell_facts();
   });
+}
+
+void Agent::use(std::shared_ptr<io::TlsContext> tls) {
+  loop_.post([this, tls = std::move(tls)] { uplinks_.use(tls); });
 }
 
 void Agent::change_facts(std::function<void(core::MemberFacts&)> change) {

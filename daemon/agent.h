@@ -55,7 +55,7 @@ class Agent final : public GroupSide {
   void report_directors(std::map<std::string, core::DirectorView> views) override;
   /// Nothing is delivered by agents.
   void alert_finished(core::command::AlertFinished) override {}
-  void write(core::Command command, std::string key,
+  void write(core::Command command, std::string key, core::Caller caller,
              std::function<void(Result<core::ClientAnswer>)> done) override;
   void read(api::Question question, bool linearizable, api::ReadDone done) override;
   void read_kv(api::KvQuery query, bool linearizable,
@@ -65,6 +65,7 @@ class Agent final : public GroupSide {
                       std::function<void(Result<std::string>)> done) override;
   void transfer(std::string to, std::function<void(Result<std::string>)> done) override;
   void snapshot_file(std::function<void(Result<std::string>)> done) override;
+  void use(std::shared_ptr<io::TlsContext> tls) override;
   void take_files(OwnFiles files) override;
   void change_facts(std::function<void(core::MemberFacts&)> change) override;
   void hand_over(std::function<void()> done) override;

@@ -146,6 +146,10 @@ void Group::loaded(const raft::SnapshotMeta& snapshot) {
   to_work([this, revision = engine_.state().kv.revision] { events_.kv_restored(revision); });
 }
 
+void Group::rights_changed() {
+  to_work([this, rights = engine_.state().rights] { events_.rights(rights); });
+}
+
 void Group::step_is_done() {
   tell_watches();
   if (!told_events_.empty()) {

@@ -39,7 +39,7 @@ class Group final : public GroupSide, private group::Host {
   void directors(DirectorWatches done) override;
   void report_directors(std::map<std::string, core::DirectorView> views) override;
   void alert_finished(core::command::AlertFinished finished) override;
-  void write(core::Command command, std::string key,
+  void write(core::Command command, std::string key, core::Caller caller,
              std::function<void(Result<core::ClientAnswer>)> done) override;
   void read(api::Question question, bool linearizable, api::ReadDone done) override;
   void read_kv(api::KvQuery query, bool linearizable,
@@ -49,6 +49,7 @@ class Group final : public GroupSide, private group::Host {
                       std::function<void(Result<std::string>)> done) override;
   void transfer(std::string to, std::function<void(Result<std::string>)> done) override;
   void snapshot_file(std::function<void(Result<std::string>)> done) override;
+  void use(std::shared_ptr<io::TlsContext> tls) override;
   void take_files(OwnFiles files) override;
   void change_facts(std::function<void(core::MemberFacts&)> change) override;
   void hand_over(std::function<void()> done) override;
@@ -72,6 +73,7 @@ class Group final : public GroupSide, private group::Host {
   void agent_reads(const std::string& agent, const wire::ReadState& asked) override;
   void applied(const group::AppliedEntry& news) override;
   void loaded(const raft::SnapshotMeta& snapshot) override;
+  void rights_changed() override;
   void step_is_done() override;
 
   void sweep();

@@ -11,9 +11,11 @@ void Group::ask(group::WriteDone done, std::function<void(group::WriteDone)> tas
   post_or_refuse(loop_, work_, [task = std::move(task), back] { task(back); }, std::move(done));
 }
 
-void Group::write(core::Command command, std::string key, group::WriteDone done) {
-  ask(std::move(done), [this, command = std::move(command), key](group::WriteDone back) mutable {
-    voter_.write(std::move(command), key, std::move(back));
+void Group::write(core::Command command, std::string key, core::Caller caller,
+                  group::WriteDone done) {
+  ask(std::move(done), [this, command = std::move(command), key,
+                        caller = std::move(caller)](group::WriteDone back) mutable {
+    voter_.write(std::move(command), key, std::move(back), std::move(caller));
   });
 }
 
@@ -50,10 +52,13 @@ void Group::alert_finished(core::command::AlertFinished finished) {
 
 void Group::take_files(OwnFiles files) {
   loop_.post([this, files = std::move(files)] {
-    if (files.tls != nullptr && links_ != nullptr) links_->use(files.tls);
     voter_.take_files(files.facts, files.spec, files.agent_rights);
     if (files.apply && files.spec) voter_.apply_files();
   });
+}
+
+void Group::use(std::shared_ptr<io::TlsContext> tls) {
+  if (links_ != nullptr) loop_.post([this, tls = std::move(tls)] { links_->use(tls); });
 }
 
 void Group::change_facts(std::function<void(core::MemberFacts&)> change) {

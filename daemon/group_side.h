@@ -38,15 +38,16 @@ struct GroupEvents {
   /// A snapshot was taken over: the key-value store is at this revision, the changes are not known.
   std::function<void(std::uint64_t revision)> kv_restored;
   std::function<void(core::ReceiverSpec, std::uint32_t attempt, alerts::Delivery)> deliver;
+  /// An agent is told no tokens: a token is never shown to a host that runs only engines.
+  std::function<void(core::Rights)> rights = [](const core::Rights&) {};
 };
 
 /// What this member's files say now, once they were read again.
 struct OwnFiles {
   core::MemberFacts facts;
-  std::optional<core::Spec> spec;       // absent: they name none, or they are wrong
-  std::shared_ptr<io::TlsContext> tls;  // for new connections; null: as before
-  bool apply = true;                    // if they are the spec; false: a person's command will
-  group::AgentRights agent_rights{};    // of a voter's file
+  std::optional<core::Spec> spec;     // absent: they name none, or they are wrong
+  bool apply = true;                  // if they are the spec; false: a person's command will
+  group::AgentRights agent_rights{};  // of a voter's file
 };
 
 class GroupSide {
@@ -69,7 +70,7 @@ class GroupSide {
   /// How a message that this member was to deliver fared; `by` is filled in.
   virtual void alert_finished(core::command::AlertFinished finished) = 0;
 
-  virtual void write(core::Command command, std::string key,
+  virtual void write(core::Command command, std::string key, core::Caller caller,
                      std::function<void(Result<core::ClientAnswer>)> done) = 0;
   virtual void read(api::Question question, bool linearizable, api::ReadDone done) = 0;
   virtual void read_kv(api::KvQuery query, bool linearizable,
@@ -80,6 +81,8 @@ class GroupSide {
   virtual void transfer(std::string to, std::function<void(Result<std::string>)> done) = 0;
   /// The group's state as a file (core/snapshot_file.h), as new as this call.
   virtual void snapshot_file(std::function<void(Result<std::string>)> done) = 0;
+  /// For new connections.
+  virtual void use(std::shared_ptr<io::TlsContext> tls) = 0;
   /// The group is told what is new of this member.
   virtual void take_files(OwnFiles files) = 0;
   /// Changes what the group knows of this member, and tells it.

@@ -18,4 +18,9 @@ Status certifies(const io::Stream& stream, const wire::Hello& hello, core::Membe
                   "' (`fettle init tls` makes one for each role)");
 }
 
+bool has_its_key(const io::Stream& stream, wire::Hello& hello) {
+  const std::string said = std::exchange(hello.facts.key, stream.peer_key());
+  return said.empty() || said == stream.peer_key();
+}
+
 }  // namespace fettle::daemon

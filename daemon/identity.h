@@ -11,4 +11,8 @@ namespace fettle::daemon {
 /// `role`.
 Status certifies(const io::Stream& stream, const wire::Hello& hello, core::MemberRole role);
 
+/// False: the hello names another key than the connection has proved. Either way the hello holds
+/// the proved one afterwards.
+bool has_its_key(const io::Stream& stream, wire::Hello& hello);
+
 }  // namespace fettle::daemon

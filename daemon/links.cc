@@ -207,8 +207,9 @@ void Links::reply(Outgoing& out, std::string_view payload) {
   if (const auto* refusal = std::get_if<wire::Refused>(&*frame)) {
     return take_refusal(out, *refusal);
   }
-  const auto* hello = std::get_if<wire::Hello>(&*frame);
+  auto* hello = std::get_if<wire::Hello>(&*frame);
   if (hello == nullptr || out.up) return;
+  if (!has_its_key(*out.stream, *hello)) return lost(out, "it has a new key");
   if (hello->facts.name != out.peer.name) return lost(out, "it says it is " + hello->facts.name);
   const std::string name = out.peer.name;
   if (const Status own = certifies(*out.stream, *hello, core::MemberRole::Voter); !own) {
@@ -269,7 +270,7 @@ void Links::accept(uv_stream_t* listener, bool unix_socket) {
                      [this, id](io::End end, const std::string& text) {
                        const bool early = in_.at(id)->peer.empty() && end == io::End::Timeout;
                        const bool refused = end == io::End::Tls || end == io::End::Untrusted;
-                       if (refused || early) log::warn("link.refused: " + text);
+                       if (refused || early) log::of_stranger("link.refused: " + text);
                        drop(id);
                      },
                  .on_client_hello =
@@ -329,6 +330,11 @@ bool Links::payload(std::uint64_t id, std::string_view payload) {
     drop(id);
     return false;
   }
+  if (auto* hello = std::get_if<wire::Hello>(&*frame);
+      hello != nullptr && !has_its_key(*in.stream, *hello)) {
+    drop(id);  // it dials again, and shows the new key then
+    return false;
+  }
   if (in.peer.empty()) {
     strangers_.erase(in.stream->peer_name());
     const Status taken = take_hello(id, *frame);
@@ -385,7 +391,7 @@ Status Links::take_hello(std::uint64_t id, const wire::Frame& frame) {
 /// Says why, and closes once that has left.
 void Links::refuse(std::uint64_t id, const Error& why) {
   Incoming& in = *in_.at(id);
-  log::warn("link.refused peer=" + in.stream->peer_name() + ": " + why.what);
+  log::of_stranger("link.refused peer=" + in.stream->peer_name() + ": " + why.what);
   in.refused = true;
   in.stream->write(
       pack(wire::Refused{why.what, events_.hello().in_group, why.code == Code::NotFound}));

@@ -4,6 +4,8 @@
 #include <spdlog/spdlog.h>
 
 #include "base/text.h"
+#include "core/time_share.h"
+#include "io/loop.h"
 
 namespace fettle::daemon::log {
 
@@ -27,6 +29,21 @@ void debug(std::string_view text) {
 void info(std::string_view text) { spdlog::info("{}", printable(text)); }
 void warn(std::string_view text) { spdlog::warn("{}", printable(text)); }
 void error(std::string_view text) { spdlog::error("{}", printable(text)); }
+
+void of_stranger(const std::string& text) {
+  constexpr auto kLineEvery = std::chrono::milliseconds(200);
+  thread_local core::TimeShare lines(1, kLineEvery * 100);
+  thread_local std::uint64_t left_out = 0;
+  const core::Time now = io::Loop::now();
+  if (lines.wait(now).count() > 0) {
+    ++left_out;
+    return;
+  }
+  lines.spent(now, now + kLineEvery);
+  warn(left_out == 0 ? text
+                     : text + " (" + std::to_string(left_out) + " such lines were left out)");
+  left_out = 0;
+}
 
 void event(const core::Event& event) {
   std::string line = event.kind;

@@ -20,6 +20,9 @@ void debug(std::string_view text);
 void info(std::string_view text);
 void warn(std::string_view text);
 void error(std::string_view text);
+/// A warning that anybody on the network can cause. Beyond a few a second these are only counted:
+/// journald drops all lines of a unit that writes too many.
+void of_stranger(const std::string& text);
 
 /// One line of what happened: `verdict.changed node=chat-a value=down incident=3: 2 of 3 ...`.
 void event(const core::Event& event);

@@ -3,12 +3,12 @@
 #include <openssl/rand.h>
 
 #include <algorithm>
-#include <array>
 #include <filesystem>
 
 #include "base/text.h"
 #include "daemon/log.h"
 #include "group/loaded_log.h"
+#include "io/secrets.h"
 #include "io/service.h"
 
 namespace fettle::daemon {
@@ -43,6 +43,8 @@ std::string problem_of(const MemberFiles& files) {
 
 core::MemberFacts facts_of(const MemberFiles& files, const std::string& incarnation) {
   const spec::MemberFile& file = files.member;
+  const auto& tls = files.certificates.tls;
+  const io::PeerNames own = tls == nullptr ? io::PeerNames{} : tls->own();
   return {.name = file.name,
           .zone = file.zone,
           .incarnation = incarnation,
@@ -52,17 +54,12 @@ core::MemberFacts facts_of(const MemberFiles& files, const std::string& incarnat
           .allow = file.allow,
           .files = files.texts.spec,
           .files_in = files.spec_folder(),
-          .problem = problem_of(files)};
+          .problem = problem_of(files),
+          .key = own.key,
+          .certified_until = own.until};
 }
 
-Result<std::string> fresh_incarnation() {
-  FETTLE_TRY(const std::uint64_t high, random_number());
-  FETTLE_TRY(const std::uint64_t low, random_number());
-  std::array<char, 33> text{};
-  std::snprintf(text.data(), text.size(), "%016llx%016llx", static_cast<unsigned long long>(high),
-                static_cast<unsigned long long>(low));
-  return text.data();
-}
+std::string fresh_incarnation() { return io::random_hex(16); }
 
 AgentConfig agent_config(const MemberFiles& files, const std::string& incarnation,
                          std::uint64_t generation, std::uint64_t seed) {
@@ -85,7 +82,7 @@ group::Config group_config(const MemberFiles& files, const std::string& incarnat
   config.facts = facts_of(files, incarnation);
   config.cluster = file.cluster;
   config.address = own_address(file);
-  config.alone = files.tls == nullptr || config.address.port == 0;
+  config.alone = files.certificates.tls == nullptr || config.address.port == 0;
   for (const spec::MemberAddress& one : file.members) {
     config.members.push_back({one.name, one.address});
   }
@@ -99,8 +96,20 @@ group::Config group_config(const MemberFiles& files, const std::string& incarnat
   return config;
 }
 
-api::ServerConfig api_config(const spec::MemberFile& file) {
-  return {.tcp = file.listen_api, .socket = file.listen_socket};
+api::ServerConfig api_config(const MemberFiles& files) {
+  const spec::MemberFile& file = files.member;
+  return {.tcp = file.listen_api,
+          .socket = file.listen_socket,
+          .tls = file.api_beyond_loopback ? files.certificates.tls : nullptr,
+          .takes_certificates = !file.is_agent(),
+          .on_denied = [](const std::string& line) { log::of_stranger("api.denied " + line); }};
+}
+
+std::string api_for_others(const spec::MemberFile& file) {
+  if (!file.api_beyond_loopback) return "";
+  core::Address address = file.listen_api;
+  if (address.host == "0.0.0.0" || address.host == "::") address.host = own_address(file).host;
+  return to_string(address);
 }
 
 }  // namespace
@@ -127,8 +136,7 @@ Status Member::open_stores(const spec::MemberFile& file) {
 /// An agent keeps its own beside the journal: whoever lost that is another one.
 Status Member::open_incarnation() {
   if (group_store_ == nullptr) {
-    FETTLE_TRY(const std::string fresh, fresh_incarnation());
-    FETTLE_TRY(incarnation_, host_store_->incarnation(fresh));
+    FETTLE_TRY(incarnation_, host_store_->incarnation(fresh_incarnation()));
     return {};
   }
   FETTLE_TRY(const auto known, group_store_->meta("incarnation"));
@@ -136,7 +144,7 @@ Status Member::open_incarnation() {
     incarnation_ = *known;
     return {};
   }
-  FETTLE_TRY(incarnation_, fresh_incarnation());
+  incarnation_ = fresh_incarnation();
   return group_store_->set_meta("incarnation", incarnation_);
 }
 
@@ -149,7 +157,7 @@ Status Member::open_voter(MemberFiles& files, std::uint64_t seed) {
   for (const std::string& wrong : files.spec_errors) log::error("spec: " + wrong);
   const spec::MemberFile& file = files.member;
   std::optional<io::SockAddress> listen;
-  if (files.tls != nullptr && file.listen_cluster) {
+  if (files.certificates.tls != nullptr && file.listen_cluster) {
     listen = io::parse_numeric(file.listen_cluster->host, file.listen_cluster->port);
     if (!listen) {
       return fail(Code::Invalid, "listen.cluster: " + to_string(*file.listen_cluster) +
@@ -158,10 +166,10 @@ Status Member::open_voter(MemberFiles& files, std::uint64_t seed) {
   }
   auto group = std::make_unique<Group>(
       group_loop_, work_loop_, *disk_, *group_store_, group_config(files, incarnation_, seed),
-      std::exchange(loaded_group_, {}), files.tls, work_->events());
+      std::exchange(loaded_group_, {}), files.certificates.tls, work_->events());
   Group& opened = *group;
   group_ = std::move(group);
-  FETTLE_CHECK(work_->start(opened, api_config(file)));
+  FETTLE_CHECK(work_->start(opened, api_config(files)));
   return opened.start(listen);
 }
 
@@ -171,10 +179,10 @@ Status Member::open_group(MemberFiles& files) {
   if (!file.is_agent()) return open_voter(files, seed);
   auto agent = std::make_unique<Agent>(group_loop_, work_loop_,
                                        agent_config(files, incarnation_, host_generation_, seed),
-                                       files.tls, work_->events());
+                                       files.certificates.tls, work_->events());
   Agent& opened = *agent;
   group_ = std::move(agent);
-  FETTLE_CHECK(work_->start(opened, api_config(file)));
+  FETTLE_CHECK(work_->start(opened, api_config(files)));
   opened.start();
   return {};
 }
@@ -185,7 +193,8 @@ Result<std::unique_ptr<Member>> Member::start(MemberFiles files) {
   member->path_ = files.path;
   member->file_ = file;
   member->texts_ = files.texts;
-  member->spec_files_ = file.spec_files;
+  member->newest_ = file;
+  member->certificates_ = files.certificates.digest;
   member->problem_ = problem_of(files);
   FETTLE_CHECK(member->open_stores(file));
   member->disk_ = std::make_unique<io::Worker>("fettle-disk");
@@ -197,6 +206,8 @@ Result<std::unique_ptr<Member>> Member::start(MemberFiles files) {
                     .loaded = std::move(member->loaded_host_),
                     .secrets = load_secrets(file),
                     .votes = !file.is_agent(),
+                    .certificates = files.certificates,
+                    .api_address = api_for_others(file),
                     .before_apply = {}};
   if (file.files_are_spec()) {
     config.before_apply = [raw = member.get()](std::uint64_t digest, std::function<void()> then) {
@@ -278,6 +289,7 @@ void Member::look_for(std::uint64_t digest, std::function<void()> then) {
 void Member::look_at_files() {
   if (next_look_ == nullptr) next_look_ = std::make_unique<io::Timer>(work_loop_);
   next_look_->start_repeating(kLookEvery, [this] {
+    look_at_certificates();
     struct Look {
       Texts now;
       std::string wrong;
@@ -285,7 +297,7 @@ void Member::look_at_files() {
     auto look = std::make_shared<Look>();
     parser_->submit(
         work_loop_,
-        [look, path = path_, files = spec_files_, in_use = texts_.member] {
+        [look, path = path_, files = newest_.spec_files, in_use = texts_.member] {
           look->now = look_at(path, files);
           if (look->now.member == in_use) return;
           if (const auto read = read_member_files(path); !read) look->wrong = read.error().what;
@@ -293,6 +305,38 @@ void Member::look_at_files() {
         [this, look, alive = alive_] {
           if (*alive) tell_edited(look->now, look->wrong);
         });
+  });
+}
+
+/// A renewed certificate needs no reload, which would also apply a half-edited spec. Files that do
+/// not fit together are passed over: somebody may be copying them just now.
+void Member::look_at_certificates() {
+  auto found = std::make_shared<Certificates>();
+  parser_->submit(
+      work_loop_,
+      [found, file = newest_, in_use = certificates_] {
+        if (digest_of_certificates(file) != in_use)
+          *found = read_certificates(file).value_or(Certificates{});
+      },
+      [this, found, in_use = certificates_, alive = alive_] {
+        if (!*alive || in_use != certificates_ || found->tls == nullptr) return;
+        const io::PeerNames& own = found->tls->own();
+        if (own.uri != io::identity_uri(file_.cluster, file_.role, file_.name) ||
+            found->tls->ca().key.empty())
+          return;
+        log::info("certificate.loaded until=" + core::to_string(own.until));
+        use(*found);
+      });
+}
+
+void Member::use(const Certificates& certificates) {
+  certificates_ = certificates.digest;
+  if (certificates.tls == nullptr) return;
+  work_->use(certificates);
+  group_->use(certificates.tls);
+  group_->change_facts([own = certificates.tls->own()](core::MemberFacts& facts) {
+    facts.key = own.key;
+    facts.certified_until = own.until;
   });
 }
 
@@ -313,9 +357,10 @@ void Member::use(const MemberFiles& files, alerts::Secrets secrets, bool apply) 
   for (const std::string& wrong : files.spec_errors) log::error("spec: " + wrong);
   log::set_level(files.member.log_level);
   texts_ = files.texts;
-  spec_files_ = files.member.spec_files;
+  newest_ = files.member;
+  use(files.certificates);
   work_->use(files.member.allow, std::move(secrets));
-  OwnFiles own{.facts = facts_of(files, incarnation_), .spec = files.spec, .tls = files.tls};
+  OwnFiles own{.facts = facts_of(files, incarnation_), .spec = files.spec};
   own.facts.name = file_.name;
   own.facts.role = file_.role;
   problem_ = own.facts.problem;

@@ -48,6 +48,8 @@ class Member {
   void read_again(std::function<void(Result<MemberFiles>, alerts::Secrets)> take);
   void look_for(std::uint64_t digest, std::function<void()> then);
   void look_at_files();
+  void look_at_certificates();
+  void use(const Certificates& certificates);
   void tell_edited(const Texts& now, const std::string& wrong);
   void tell_wrong(const std::string& what);
   void use(const MemberFiles& files, alerts::Secrets secrets, bool apply);
@@ -59,11 +61,12 @@ class Member {
   std::unique_ptr<store::HostStore> host_store_;
   store::LoadedGroup loaded_group_;
   store::LoadedHost loaded_host_;
-  std::string path_;       // of the member file
-  spec::MemberFile file_;  // as at the start
-  Texts texts_;            // of the files that are in use
-  std::vector<spec::SpecPattern> spec_files_;
-  std::string problem_;  // with them; empty: there is none
+  std::string path_;                // of the member file
+  spec::MemberFile file_;           // as at the start
+  Texts texts_;                     // of the files that are in use
+  spec::MemberFile newest_;         // as it was loaded last
+  std::uint64_t certificates_ = 0;  // the digest of those in use
+  std::string problem_;             // with them; empty: there is none
   bool told_wrong_ = false;
   std::unique_ptr<io::Timer> next_look_;
   std::string incarnation_;

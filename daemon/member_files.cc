@@ -114,6 +114,26 @@ alerts::Secrets load_secrets(const spec::MemberFile& member) {
   };
 }
 
+std::uint64_t digest_of_certificates(const spec::MemberFile& member) {
+  std::string all;
+  for (const std::string& path :
+       {member.tls_ca, member.tls_cert, member.tls_key, member.tls_ca_key}) {
+    if (!path.empty()) all += io::read_file(path, io::kPemBytesMax).value_or("");
+  }
+  return stable_hash(all);
+}
+
+/// People may keep the CA's key off the host while nobody joins: a missing one is no error.
+Result<Certificates> read_certificates(const spec::MemberFile& member) {
+  Certificates read{.digest = digest_of_certificates(member)};
+  if (member.tls_ca.empty()) return read;
+  FETTLE_TRY(read.tls, io::TlsContext::load(member.tls_ca, member.tls_cert, member.tls_key));
+  const auto key = io::read_file(member.tls_ca_key, io::kPemBytesMax);
+  const auto ca = io::read_file(member.tls_ca, io::kPemBytesMax);
+  if (key && ca) read.authority = {*key, *ca};
+  return read;
+}
+
 Result<MemberFiles> read_member_files(const std::string& path) {
   FETTLE_TRY(std::string text, read_yaml(path));
   const std::uint64_t hash = stable_hash(text);
@@ -128,9 +148,7 @@ Result<MemberFiles> read_member_files(const std::string& path) {
   files.path = path;
   files.member = std::move(*parsed.member);
   const spec::MemberFile& member = files.member;
-  if (!member.tls_ca.empty()) {
-    FETTLE_TRY(files.tls, io::TlsContext::load(member.tls_ca, member.tls_cert, member.tls_key));
-  }
+  FETTLE_TRY(files.certificates, read_certificates(member));
   for (const std::string& key : member.without_effect) {
     files.notes.push_back(key + ": accepted, without effect in this version");
   }

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "alerts/receiver.h"
-#include "io/tls.h"
+#include "io/certificates.h"
 #include "spec/member_file.h"
 
 namespace fettle::daemon {
@@ -20,14 +20,23 @@ struct Texts {
   friend bool operator==(const Texts&, const Texts&) = default;
 };
 
+struct Certificates {
+  std::shared_ptr<io::TlsContext> tls;             // null: the member file has no `tls`
+  std::optional<io::KeyAndCertificate> authority;  // with `tls.ca_key`
+  std::uint64_t digest = 0;
+};
+/// Of what the files of `tls` hold now.
+std::uint64_t digest_of_certificates(const spec::MemberFile& member);
+Result<Certificates> read_certificates(const spec::MemberFile& member);
+
 struct MemberFiles {
   std::string path;  // of the member file
   spec::MemberFile member;
   std::optional<core::Spec> spec;  // of its spec files; absent: it names none, or they are wrong
   std::vector<std::string> spec_errors;
   Texts texts;
-  std::vector<std::string> notes;       // what a person should know, no error
-  std::shared_ptr<io::TlsContext> tls;  // absent: alone
+  std::vector<std::string> notes;  // what a person should know, no error
+  Certificates certificates;
 
   /// The folder of the spec files, for a person who is to edit them.
   std::string spec_folder() const;

@@ -6,6 +6,7 @@
 #include "api/views.h"
 #include "base/check.h"
 #include "core/at_hand.h"
+#include "core/member_keys.h"
 #include "core/spec_files.h"
 #include "daemon/delivery.h"
 #include "daemon/log.h"
@@ -102,6 +103,10 @@ GroupEvents Work::events() {
                 [this, key = delivery.key, attempt](const alerts::Receipt& receipt) {
                   group_->alert_finished({key, "", attempt, receipt.result, receipt.reason});
                 });
+          },
+      .rights =
+          [this](core::Rights rights) {
+            if (server_ != nullptr) server_->use(std::move(rights));
           }};
 }
 
@@ -125,6 +130,26 @@ void Work::use(core::AllowList allow, alerts::Secrets secrets) {
   look_at_hand();
 }
 
+void Work::use(Certificates certificates) {
+  config_.certificates = std::move(certificates);
+  if (server_ != nullptr) server_->use(config_.certificates.tls);
+  tell_lacks();
+}
+
+std::string Work::ca_pin() const {
+  return config_.certificates.tls == nullptr ? "" : config_.certificates.tls->ca().key;
+}
+
+Result<io::KeyAndCertificate> Work::authority() const {
+  const auto& ca = config_.certificates.authority;
+  if (ca && config_.votes && !config_.api_address.empty()) return *ca;
+  return fail(Code::Refused,
+              config_.self +
+                  " signs no certificates. Ask the voter whose file has `tls.ca_key` and a "
+                  "`listen.api` beyond loopback. To make a stand-alone member that voter: fettle "
+                  "setup --cluster NAME --address IP");
+}
+
 /// An agent's receivers are the voters' matter.
 void Work::look_at_hand() {
   if (config_.votes) at_hand_.look(config_.allow, config_.secrets);
@@ -134,6 +159,11 @@ void Work::tell_lacks() {
   AtHand::Lacks lacks = lacks_;
   const std::string why = behind_.why(config_.self);
   if (!why.empty()) lacks[core::behind_key(config_.self)] = why;
+  if (const auto& tls = config_.certificates.tls; tls != nullptr && !tls->ca().key.empty()) {
+    const std::string ends =
+        core::why_renew(config_.self, tls->own().until, tls->ca().until, io::Loop::wall_now());
+    if (!ends.empty()) lacks[core::certificate_key(config_.self)] = ends;
+  }
   group_->change_facts([lacks](core::MemberFacts& facts) { facts.lacks = lacks; });
 }
 
@@ -172,15 +202,17 @@ void Work::read_kv(api::KvQuery query, bool linearizable,
   group_->read_kv(std::move(query), linearizable, std::move(done));
 }
 
-void Work::write(core::Command command, std::string key,
+void Work::write(core::Command command, std::string key, core::Caller caller,
                  std::function<void(Result<core::ClientAnswer>)> done) {
+  caller.member = config_.self;
   const auto* apply = std::get_if<core::command::ApplySpec>(&command);
   if (apply == nullptr || !config_.before_apply) {
-    return group_->write(std::move(command), std::move(key), std::move(done));
+    return group_->write(std::move(command), std::move(key), std::move(caller), std::move(done));
   }
   const std::uint64_t digest = core::digest_of(apply->spec.sources);
-  config_.before_apply(digest, [this, command = std::move(command), key = std::move(key),
-                                done = std::move(done)] { group_->write(command, key, done); });
+  config_.before_apply(digest,
+                       [this, command = std::move(command), key = std::move(key), caller,
+                        done = std::move(done)] { group_->write(command, key, caller, done); });
 }
 
 void Work::change_members(api::MemberChange change, std::function<void(Result<std::string>)> done) {
@@ -229,9 +261,11 @@ void Work::snapshot_file(std::function<void(Result<std::string>)> done) {
 void Work::metrics(std::function<void(Result<api::Metrics>)> done) {
   group_->metrics([this, done = std::move(done)](Result<api::GroupMetrics> group) {
     if (!group) return done(std::unexpected(group.error()));
+    const auto& tls = config_.certificates.tls;
+    const auto until = tls == nullptr ? std::nullopt : std::optional(tls->own().until);
     done(api::Metrics{.version = FETTLE_VERSION,
                       .group = std::move(*group),
-                      .work = {ready_, observer_.counts(), api::loop_metrics(loop_)},
+                      .work = {ready_, observer_.counts(), api::loop_metrics(loop_), until},
                       .process = io::process_usage()});
   });
 }

@@ -12,6 +12,7 @@
 #include "daemon/at_hand.h"
 #include "daemon/director_watcher.h"
 #include "daemon/group_side.h"
+#include "daemon/member_files.h"
 #include "daemon/observer.h"
 #include "daemon/performer.h"
 #include "io/http_post.h"
@@ -25,6 +26,8 @@ struct WorkConfig {
   store::LoadedHost loaded;
   alerts::Secrets secrets;
   bool votes = true;  // false: an agent
+  Certificates certificates;
+  std::string api_address;  // for other hosts; empty: it listens on loopback
   /// Called before a person's spec is committed, with the digest of its files; `then` goes on.
   /// Empty: this member's own files are not the spec.
   std::function<void(std::uint64_t digest, std::function<void()> then)> before_apply;
@@ -43,13 +46,14 @@ class Work final : public api::Backend {
   Status start(GroupSide& group, const api::ServerConfig& api);
   /// From now on; acts under way end as they began.
   void use(core::AllowList allow, alerts::Secrets secrets);
+  void use(Certificates certificates);
   /// After both loops stopped; turns the work loop.
   void close();
 
   void read(api::Question question, bool linearizable, api::ReadDone done) override;
   void read_kv(api::KvQuery query, bool linearizable,
                std::function<void(Result<api::KvRead>)> done) override;
-  void write(core::Command command, std::string key,
+  void write(core::Command command, std::string key, core::Caller caller,
              std::function<void(Result<core::ClientAnswer>)> done) override;
   void parse(std::vector<core::SourceFile> files,
              std::function<void(api::ParseOutcome)> done) override;
@@ -67,6 +71,9 @@ class Work final : public api::Backend {
   std::map<std::string, api::RequestsHeard> requests_heard() const override {
     return directors_.requests_heard();
   }
+  std::string ca_pin() const override;
+  std::string api_address() const override { return config_.api_address; }
+  Result<io::KeyAndCertificate> authority() const override;
   core::Time log_time() const override { return log_time_; }
   bool ready() override { return ready_; }
 

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "api/views.h"
+#include "base/text.h"
 
 namespace fettle::api {
 
@@ -26,10 +27,25 @@ Response write_error(Error failed, const Request& request) {
   return {http_status(failed.code), "application/json", dump(body) + "\n"};
 }
 
+core::Caller caller_of(const Request& request) {
+  return {.who = request.visitor.name, .from = request.shown.from, .token = request.shown.token};
+}
+
+void write_then(const Request& request, Backend& backend, core::Command command, Done done,
+                std::function<void()> then) {
+  backend.write(std::move(command), "", caller_of(request),
+                [request, done = std::move(done),
+                 then = std::move(then)](const Result<core::ClientAnswer>& answer) {
+                  if (!answer) return done(write_error(answer.error(), request));
+                  if (!answer->ok) return done(error({answer->code, answer->text}, request.path));
+                  then();
+                });
+}
+
 void write(const Request& request, Backend& backend, core::Command command, Done done,
            Answered view) {
   backend.write(
-      std::move(command), request.idempotency_key,
+      std::move(command), request.idempotency_key, caller_of(request),
       [request, done = std::move(done), view = std::move(view)](Result<core::ClientAnswer> answer) {
         if (!answer) return done(write_error(answer.error(), request));
         if (!answer->ok) return done(write_error({answer->code, answer->text}, request));
@@ -62,7 +78,8 @@ Result<json> body_of(const Request& request, std::initializer_list<std::string_v
     if (std::ranges::find(known, key) != known.end()) continue;
     std::string list;
     for (const std::string_view name : known) list.append(list.empty() ? "" : ", ").append(name);
-    return fail(Code::Invalid, "unknown key \"" + key + "\" (expected one of " + list + ")");
+    return fail(Code::Invalid,
+                "unknown key \"" + printable(key) + "\" (expected one of " + list + ")");
   }
   return body;
 }
@@ -76,7 +93,21 @@ Result<std::string> text_in(const json& body, const char* key) {
     return fail(Code::Invalid,
                 std::string(key) + " is longer than " + std::to_string(kReasonBytesMax) + " bytes");
   }
+  if (has_control(text)) {
+    return fail(Code::Invalid,
+                std::string(key) + " holds a line break or another control character");
+  }
   return text;
+}
+
+Result<core::Duration> length_in(const json& body) {
+  FETTLE_TRY(const std::string text, text_in(body, "for"));
+  if (text.empty()) return core::Duration{0};
+  const auto length = to_duration(text);
+  if (!length || length->count() <= 0) {
+    return fail(Code::Invalid, "for: '" + text + "' is not a valid duration, such as 2h");
+  }
+  return *length;
 }
 
 Result<bool> flag_in(const json& body, const char* key) {

@@ -22,6 +22,11 @@ Response ok(const nlohmann::ordered_json& body);
 Response error(const Error& error, const std::string& path);
 /// As error(), with the key to ask again if nobody knows whether it happened.
 Response write_error(Error failed, const Request& request);
+core::Caller caller_of(const Request& request);
+/// Commits the command, and goes on with `then` if that went well. It has no idempotency key: a
+/// kept answer must not stand for the right to go on.
+void write_then(const Request& request, Backend& backend, core::Command command, Done done,
+                std::function<void()> then);
 /// Commits the command; `view` makes the answer of what was done.
 void write(const Request& request, Backend& backend, core::Command command, Done done,
            Answered view);
@@ -37,6 +42,8 @@ Result<nlohmann::json> body_of(const Request& request,
 /// The text under `key`, at most kReasonBytesMax long; empty if there is none.
 inline constexpr std::size_t kReasonBytesMax = 1024;
 Result<std::string> text_in(const nlohmann::json& body, const char* key);
+/// `for`; 0: it is not given.
+Result<core::Duration> length_in(const nlohmann::json& body);
 /// True or false; false if there is none.
 Result<bool> flag_in(const nlohmann::json& body, const char* key);
 /// `250ms`, `1s`, `5m`, `2h`, `30d`.

@@ -16,6 +16,7 @@
 #include "core/member_change.h"
 #include "core/recent_looks.h"
 #include "core/state.h"
+#include "io/certificates.h"
 
 namespace fettle::api {
 
@@ -88,7 +89,7 @@ struct Question {
   Wants wants = Wants::View;
   std::string path;
   std::map<std::string, std::string> query;
-  bool whole = false;  // also what only people on the host may read, such as the log of an engine
+  bool whole = false;  // also what only operators may read, such as the log of an engine
 
   // Only the member that asks knows these.
   std::map<std::string, std::vector<core::ProbeLooks>> misses;  // by node: readings not found
@@ -111,9 +112,9 @@ class Backend {
   /// As read(), for the key-value store alone.
   virtual void read_kv(KvQuery query, bool linearizable,
                        std::function<void(Result<KvRead>)> done) = 0;
-  /// Commits the command; the same key (never empty) is applied once and gets the kept answer
-  /// again. InDoubt: it may or may not have happened.
-  virtual void write(core::Command command, std::string key,
+  /// Commits the command; the same key, unless it is empty, is applied once and gets the kept
+  /// answer again. InDoubt: it may or may not have happened.
+  virtual void write(core::Command command, std::string key, core::Caller caller,
                      std::function<void(Result<core::ClientAnswer>)> done) = 0;
   /// Parses the files off the loop.
   virtual void parse(std::vector<core::SourceFile> files,
@@ -137,6 +138,12 @@ class Backend {
   virtual std::vector<core::ProbeLooks> looks(const std::string& node) const = 0;
   /// By service, of the directors on this host.
   virtual std::map<std::string, RequestsHeard> requests_heard() const = 0;
+  /// The hash of the key of this member's CA; empty: it has no certificate.
+  virtual std::string ca_pin() const = 0;
+  /// Where other hosts reach this API.
+  virtual std::string api_address() const = 0;
+  /// The CA with its key. Refused: this member does not sign certificates.
+  virtual Result<io::KeyAndCertificate> authority() const = 0;
   /// Engine time that no write from now on is committed before.
   virtual core::Time log_time() const = 0;
   /// True once a leader is known and its log applied so far.

@@ -47,7 +47,7 @@ Result<core::Command> order_of(const Request& request) {
   FETTLE_TRY(std::string reason, text_in(body, "reason"));
   FETTLE_TRY(std::string node, text_in(body, "node"));
   return core::command::SteerDrill{rest.substr(0, slash), verb == "stop", std::move(node),
-                                   request.who, std::move(reason)};
+                                   request.visitor.name, std::move(reason)};
 }
 
 }  // namespace

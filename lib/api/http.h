@@ -1,18 +1,20 @@
 // Http: the Server's inside: what libwebsockets' callbacks work on. server.cc has the connections
-// and their exchanges, streams.cc the streams of events and of the key-value store. Internal to
-// api/.
+// and their exchanges, entrance.cc who gets in, streams.cc the streams of events and of the
+// key-value store. Internal to api/.
 #pragma once
 
 #include <libwebsockets.h>
 
 #include <array>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "api/arrivals.h"
 #include "api/events.h"
 #include "api/kv_changes.h"
 #include "api/routes.h"
@@ -32,6 +34,7 @@ struct Exchange {
   lws* connection = nullptr;
   Request request;
   Response response;
+  bool denied = false;  // it is told so once its body has passed
   bool dispatched = false;
   bool body_complete = false;  // all of it came, or there is none
   bool answered = false;
@@ -44,6 +47,8 @@ struct Exchange {
   bool streaming = false;
   bool stream_begun = false;  // something but the opening was sent
   bool unread = false;        // the last part waits for the client to read
+  bool queued = false;        // in Http::sleepers
+  bool ends = false;          // its client has lost its right
   EventId place;
   std::optional<std::string> watched;  // a watch of this prefix; else of the events
   std::uint64_t revision = 0;          // the watch's place
@@ -70,6 +75,14 @@ struct Server::Http {
   EventRing ring;
   KvChanges changes;
   io::Timer heartbeat;
+  std::deque<std::uint64_t> sleepers;  // streams with something to send, in turn
+  io::Timer waking;
+  core::Rights rights;
+  std::shared_ptr<io::TlsContext> tls = config.tls;
+  Arrivals arrivals;
+  Response scraped;  // the newest answer to /metrics over TLS
+  core::Time scraped_until;
+  std::vector<std::function<void(Response)>> scrapers;  // that wait for the next one
   /// Shared with answers under way, which may come when this is gone.
   std::shared_ptr<bool> alive = std::make_shared<bool>(true);
   std::array<lws_protocols, 2> protocols{};  // the second one ends the list
@@ -80,7 +93,8 @@ struct Server::Http {
         backend(behind),
         config(std::move(with)),
         client_timeout_s(static_cast<int>(config.client_timeout.count())),
-        heartbeat(on) {}
+        heartbeat(on),
+        waking(on) {}
 
   Status listen();
   Status listen_tcp(const core::Address& wanted);
@@ -90,7 +104,10 @@ struct Server::Http {
   static int on_event(lws* connection, lws_callback_reasons reason, void* user, void* in,
                       std::size_t size) noexcept;
   int& connections_of(lws* connection);
-  bool full(lws* listener);
+  bool takes(lws* listener, int socket);
+  std::optional<Response> admit(Request& request);
+  void end_denied_streams();
+  void route_or_repeat(const Request& request, std::function<void(Response)> done);
   int begin(lws* connection, PerConnection& own);
   int body(PerConnection& own, const char* bytes, std::size_t size);
   int body_complete(PerConnection& own);
@@ -99,6 +116,8 @@ struct Server::Http {
   void begin_events(Exchange& exchange);
   void begin_stream(Exchange& exchange, const std::string& last_seen);
   void wake_watches();
+  void wake(std::uint64_t id, Exchange& exchange);
+  void wake_some();
   void begin_watch(std::uint64_t id, Exchange& exchange);
   void watch_from(Exchange& exchange, std::optional<std::uint64_t> since, const KvRead& now);
   bool has_room(Exchange& exchange, bool watch, int most);
@@ -106,7 +125,7 @@ struct Server::Http {
   int writable(PerConnection& own);
   int send_body(PerConnection& own, Exchange& exchange, const std::string& head);
   bool fill(Exchange& exchange);
-  int send_stream(Exchange& exchange);
+  int send_stream(std::uint64_t id, Exchange& exchange);
   void beat();
   void forget(PerConnection& own);
   Exchange* find(std::uint64_t id);

@@ -1,7 +1,8 @@
 #include "api/incoming.h"
 
-#include <sys/random.h>
+#include <netdb.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -9,7 +10,9 @@
 #include <cstdint>
 #include <cstring>
 
+#include "base/text.h"
 #include "core/client_table.h"
+#include "io/secrets.h"
 
 namespace fettle::api {
 namespace {
@@ -50,26 +53,33 @@ constexpr std::array<Method, 7> kMethods{{{WSI_TOKEN_GET_URI, "GET"},
                                           {WSI_TOKEN_DELETE_URI, "DELETE"},
                                           {WSI_TOKEN_OPTIONS_URI, "OPTIONS"}}};
 
-/// The kernel's word on who is at the other end of the local socket; a header could say anything.
-std::string who_asks(lws* connection) {
+/// The kernel says who is at the other end of the local socket; a header could say anything.
+Credentials local_user(lws* connection) {
   ucred peer{};
   socklen_t size = sizeof(peer);
-  if (getsockopt(lws_get_socket_fd(connection), SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0) {
-    return "somebody";
-  }
-  return peer.uid == 0 ? "root" : "uid " + std::to_string(peer.uid);
+  if (getsockopt(lws_get_socket_fd(connection), SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0)
+    return {};
+  return {.way = Credentials::Way::Socket,
+          .from = "local",
+          .user = peer.uid == 0 ? "root" : "uid " + std::to_string(peer.uid),
+          .owner = peer.uid == 0 || peer.uid == geteuid()};
 }
 
-std::string random_digits() {
-  std::array<unsigned char, 16> bytes{};
-  if (getrandom(bytes.data(), bytes.size(), 0) != static_cast<ssize_t>(bytes.size())) return "";
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (const unsigned byte : bytes) {
-    text += kDigits[byte >> 4U];
-    text += kDigits[byte & 15U];
+Credentials remote_client(lws* connection) {
+  Credentials shown{.way = Credentials::Way::Loopback,
+                    .from = peer_ip(lws_get_socket_fd(connection))};
+  if (SSL* ssl = lws_get_ssl(connection); ssl != nullptr) {
+    shown.way = Credentials::Way::Tls;
+    shown.certificate = io::peer_names(ssl);
   }
-  return text;
+  return shown;
+}
+
+/// A proxy in front may pass on other schemes, which mean nothing here.
+std::string token_hash(lws* connection) {
+  constexpr std::string_view kBearer = "bearer ";
+  const std::string text = header(connection, WSI_TOKEN_HTTP_AUTHORIZATION);
+  return lower_case(text).starts_with(kBearer) ? io::sha256_hex(text.substr(kBearer.size())) : "";
 }
 
 /// `localhost` or a number, with or without a port: no name that somebody else could own.
@@ -83,9 +93,20 @@ bool names_no_domain(std::string_view host) {
 
 }  // namespace
 
+std::string peer_ip(int socket) {
+  sockaddr_storage address{};
+  auto* raw = reinterpret_cast<sockaddr*>(&address);
+  socklen_t size = sizeof address;
+  std::array<char, NI_MAXHOST> text{};
+  const bool known =
+      getpeername(socket, raw, &size) == 0 &&
+      getnameinfo(raw, size, text.data(), NI_MAXHOST, nullptr, 0, NI_NUMERICHOST) == 0;
+  return known ? text.data() : "unknown";
+}
+
 std::optional<Response> wrong_host(lws* connection, const std::string& path) {
   constexpr int kMisdirected = 421;
-  if (is_local(connection) || names_no_domain(header(connection, WSI_TOKEN_HOST))) return {};
+  if (names_no_domain(header(connection, WSI_TOKEN_HOST))) return {};
   return error_response(kMisdirected, "wrong_host",
                         "ask for localhost or an address: the Host header names another host",
                         path);
@@ -122,10 +143,10 @@ Request read_head(lws* connection, core::Time known) {
   request.if_match = header(connection, WSI_TOKEN_HTTP_IF_MATCH);
   request.idempotency_key = custom_header(connection, "idempotency-key:");
   request.idempotency_key = request.idempotency_key.empty()
-                                ? core::made_client_key(known, random_digits())
+                                ? core::made_client_key(known, io::random_hex(16))
                                 : core::asked_client_key(std::move(request.idempotency_key));
-  request.may_write = is_local(connection);
-  if (request.may_write) request.who = who_asks(connection);
+  request.shown = is_local(connection) ? local_user(connection) : remote_client(connection);
+  request.shown.token = token_hash(connection);
   return request;
 }
 

@@ -30,6 +30,8 @@ struct BodyLength {
 };
 BodyLength body_length(lws* connection, const std::string& path, std::size_t bytes_max);
 
+std::string peer_ip(int socket);
+
 /// True if the peer came over a unix socket.
 bool is_local(lws* connection);
 

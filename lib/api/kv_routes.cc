@@ -50,7 +50,7 @@ Result<std::string> value_of(const std::string& body) {
 
 /// A revision that does not match is 412 here; elsewhere a conflict is 409.
 void change(const Request& request, Backend& backend, core::Command command, Done done) {
-  backend.write(std::move(command), request.idempotency_key,
+  backend.write(std::move(command), request.idempotency_key, caller_of(request),
                 [request, done = std::move(done)](const Result<core::ClientAnswer>& answer) {
                   if (!answer) return done(write_error(answer.error(), request));
                   if (answer->ok) return done(ok({{"revision", answer->number}}));

@@ -32,13 +32,22 @@ std::string name_in(std::string_view path, std::string_view end) {
   return path.find('/') == std::string_view::npos ? std::string(path) : "";
 }
 
+auto as_message(const Request& request, const Done& done) {
+  return [request, done](const Result<std::string>& answer) {
+    done(answer ? ok({{"message", *answer}}) : write_error(answer.error(), request));
+  };
+}
+
+std::string as_typed(const MemberChange& change) {
+  using enum MemberChange::Kind;
+  if (change.kind == Add) return "member add " + change.name + " --address " + change.address;
+  return (change.kind == Remove ? "member remove " : "member promote ") + change.name;
+}
+
 void change(const Request& request, Backend& backend, Result<MemberChange> wanted, Done done) {
   if (!wanted) return done(error(wanted.error(), request.path));
-  backend.change_members(std::move(*wanted),
-                         [request, done = std::move(done)](const Result<std::string>& answer) {
-                           if (!answer) return done(write_error(answer.error(), request));
-                           done(ok({{"message", *answer}}));
-                         });
+  write_then(request, backend, core::command::Note{as_typed(*wanted)}, done,
+             [=, &backend] { backend.change_members(*wanted, as_message(request, done)); });
 }
 
 void transfer(const Request& request, Backend& backend, Done done) {
@@ -46,10 +55,8 @@ void transfer(const Request& request, Backend& backend, Done done) {
   if (!body) return done(error(body.error(), request.path));
   const auto to = text_in(*body, "to");
   if (!to) return done(error(to.error(), request.path));
-  backend.transfer(*to, [request, done = std::move(done)](const Result<std::string>& answer) {
-    if (!answer) return done(write_error(answer.error(), request));
-    done(ok({{"message", *answer}}));
-  });
+  write_then(request, backend, core::command::Note{"member transfer " + *to}, done,
+             [=, &backend] { backend.transfer(*to, as_message(request, done)); });
 }
 
 }  // namespace
@@ -78,14 +85,12 @@ void delete_member(const Request& request, Backend& backend, Done done) {
 }
 
 void get_snapshot(const Request& request, Backend& backend, Done done) {
-  if (!request.may_write) {
-    return done(error_response(403, "read_only", "a snapshot is given over the local socket alone",
-                               request.path));
-  }
-  backend.snapshot_file([request, done = std::move(done)](Result<std::string> bytes) {
-    if (!bytes) return done(error(bytes.error(), request.path));
+  const auto give = [path = request.path, done](Result<std::string> bytes) {
+    if (!bytes) return done(error(bytes.error(), path));
     done({200, "application/octet-stream", std::move(*bytes)});
-  });
+  };
+  write_then(request, backend, core::command::Note{"snapshot save"}, done,
+             [give, &backend] { backend.snapshot_file(give); });
 }
 
 }  // namespace fettle::api

@@ -35,6 +35,10 @@ void tell_member(Exposition& out, const Metrics& metrics) {
   out.one("fettle_ready", Type::Gauge,
           "1 once a leader is known and this member has caught up with it.",
           flag(metrics.work.ready));
+  out.family("fettle_certificate_end_timestamp_seconds", Type::Gauge,
+             "When the certificate of this member ends, if it has one.");
+  if (const auto until = metrics.work.certified_until)
+    out.add({}, static_cast<std::uint64_t>(until->ms / 1000));
 }
 
 void tell_looks(Exposition& out, const core::LookCounts& looks) {

@@ -91,6 +91,7 @@ struct WorkMetrics {
   bool ready = false;
   core::LookCounts looks;
   LoopMetrics loop;
+  std::optional<core::WallTime> certified_until{};
 };
 
 struct Metrics {

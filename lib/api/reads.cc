@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "api/access_views.h"
 #include "api/discovery.h"
 #include "api/doctor.h"
 #include "api/drill_routes.h"
@@ -101,6 +102,12 @@ Result<ordered_json> all_things(const Reading& reading, const std::string& kind)
   if (kind == "maintenance") return ordered_json{{"maintenance", maintenance_view(state)}};
   if (kind == "rollouts") return ordered_json{{"rollouts", rollouts_view(state)}};
   if (kind == "drills") return ordered_json{{"drills", drills_view(state)}};
+  if (kind == "audit") return audit_view(state);
+  if (kind == "certificates") return certificates_view(state);
+  if (kind == "tokens") {
+    if (!reading.secrets) return fail(Code::Refused, "this agent may only look: ask a voter");
+    return tokens_view(state);
+  }
   if (kind == "leases") {
     return ordered_json{{"leases", reading.secrets ? leases_view(state) : ordered_json::array()}};
   }
@@ -164,9 +171,10 @@ Result<std::string> bytes_of(const Question& question, const Reading& reading) {
 Question question_of(const Request& request, const Backend& backend) {
   Question question{.path = request.path, .query = request.query};
   question.query.erase("consistency");
-  // Elsewhere both listeners ask the same, and share what an agent has read last.
+  // Elsewhere all roles ask the same, and share what an agent has read last.
   const Target target = target_of(request.path);
-  question.whole = request.may_write && target.kind == "incidents" && target.id;
+  question.whole =
+      request.visitor.role >= core::ApiRole::Operator && target.kind == "incidents" && target.id;
   if (request.path != kDoctor) return question;
   question.heard = backend.requests_heard();
   for (const std::string& node : backend.watched()) {
@@ -213,6 +221,7 @@ std::optional<StateParts> parts_for(const Question& question) {
   if (kind == "members") return StateParts::Members;
   if (kind == "incidents") return StateParts::Incidents;
   if (kind == "runs") return StateParts::Runs;
+  if (kind == "audit" || kind == "tokens" || kind == "certificates") return StateParts::Access;
   if (kind == "leases") return StateParts::Leases;
   for (const char* of_nodes : {"status", "services", "nodes", "rollouts", "doctor"}) {
     if (kind == of_nodes) return StateParts::Nodes;

@@ -61,7 +61,7 @@ Result<core::Command> rollout_order_of(const Request& request) {
   FETTLE_TRY(const json body, body_of(request, {"reason", "force"}));
   FETTLE_TRY(std::string reason, text_in(body, "reason"));
   FETTLE_TRY(const bool force, flag_in(body, "force"));
-  return core::command::SteerRollout{rest.substr(0, slash), order, force, request.who,
+  return core::command::SteerRollout{rest.substr(0, slash), order, force, request.visitor.name,
                                      std::move(reason)};
 }
 

@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "api/access_routes.h"
 #include "api/answers.h"
 #include "api/drill_routes.h"
 #include "api/exposition.h"
@@ -46,17 +47,6 @@ Response run_answer(const core::ClientAnswer& answer) {
   return ok(body);
 }
 
-/// `for`; 0: it is not given.
-Result<core::Duration> length_in(const json& body) {
-  FETTLE_TRY(const std::string text, text_in(body, "for"));
-  if (text.empty()) return core::Duration{0};
-  const auto length = to_duration(text);
-  if (!length || length->count() <= 0) {
-    return fail(Code::Invalid, "for: '" + text + "' is not a valid duration, such as 2h");
-  }
-  return *length;
-}
-
 Result<core::Command> node_command(const Request& request, const std::string& node,
                                    const std::string& verb) {
   if (verb == "isolate") {
@@ -64,19 +54,19 @@ Result<core::Command> node_command(const Request& request, const std::string& no
     FETTLE_TRY(std::string reason, text_in(body, "reason"));
     FETTLE_TRY(const bool force, flag_in(body, "force"));
     FETTLE_TRY(const core::Duration length, length_in(body));
-    return core::command::Isolate{node, request.who, std::move(reason), force, length};
+    return core::command::Isolate{node, request.visitor.name, std::move(reason), force, length};
   }
   if (verb == "maintain") {
     FETTLE_TRY(const json body, body_of(request, {"for", "reason"}));
     FETTLE_TRY(std::string reason, text_in(body, "reason"));
     FETTLE_TRY(const core::Duration length, length_in(body));
-    return core::command::Maintain{node, length, request.who, std::move(reason)};
+    return core::command::Maintain{node, length, request.visitor.name, std::move(reason)};
   }
   if (verb == "restore") {
     FETTLE_TRY(const json body, body_of(request, {"reason", "force"}));
     FETTLE_TRY(std::string reason, text_in(body, "reason"));
     FETTLE_TRY(const bool force, flag_in(body, "force"));
-    return core::command::Restore{node, request.who, std::move(reason), force};
+    return core::command::Restore{node, request.visitor.name, std::move(reason), force};
   }
   return fail(Code::NotFound, "no such path");
 }
@@ -89,12 +79,12 @@ Result<core::Command> run_command(const Request& request, const std::string& id,
   if (!number) return fail(Code::Invalid, id + " is no run's number");
   FETTLE_TRY(const json body, body_of(request, {"reason"}));
   FETTLE_TRY(std::string reason, text_in(body, "reason"));
-  if (verb == "cancel") return core::command::Cancel{RunId{*number}, request.who, reason};
+  if (verb == "cancel") return core::command::Cancel{RunId{*number}, request.visitor.name, reason};
   if (waits) {
     const auto awaited = verb == "approve" ? core::Awaits::Approval : core::Awaits::Resume;
-    return core::command::Proceed{RunId{*number}, awaited, request.who, reason};
+    return core::command::Proceed{RunId{*number}, awaited, request.visitor.name, reason};
   }
-  return core::command::Retry{RunId{*number}, request.who, reason};
+  return core::command::Retry{RunId{*number}, request.visitor.name, reason};
 }
 
 /// `{"names": [node or service, ...]}`
@@ -114,14 +104,15 @@ Result<core::Command> restart_command(const Request& request) {
     return fail(Code::Invalid, "names is a list of 1 to " + std::to_string(core::kRestartNodesMax) +
                                    " nodes or services");
   }
-  return core::command::Restart{std::move(names), force, request.who, std::move(reason)};
+  return core::command::Restart{std::move(names), force, request.visitor.name, std::move(reason)};
 }
 
 Result<core::Command> playbook_command(const Request& request, const std::string& playbook) {
   FETTLE_TRY(const json body, body_of(request, {"node", "reason"}));
   FETTLE_TRY(std::string reason, text_in(body, "reason"));
   FETTLE_TRY(std::string node, text_in(body, "node"));
-  return core::command::RunPlaybook{playbook, std::move(node), request.who, std::move(reason)};
+  return core::command::RunPlaybook{playbook, std::move(node), request.visitor.name,
+                                    std::move(reason)};
 }
 
 Result<core::Command> freeze_command(const Request& request) {
@@ -134,13 +125,14 @@ Result<core::Command> freeze_command(const Request& request) {
     return fail(Code::Invalid,
                 "for is a duration up to " + core::to_string(kFreezeMax) + ", such as 1h");
   }
-  return core::command::Freeze{std::move(service), *length, request.who, std::move(reason)};
+  return core::command::Freeze{std::move(service), *length, request.visitor.name,
+                               std::move(reason)};
 }
 
 Result<core::Command> unfreeze_command(const Request& request) {
   FETTLE_TRY(const json body, body_of(request, {"service"}));
   FETTLE_TRY(std::string service, text_in(body, "service"));
-  return core::command::Unfreeze{std::move(service), request.who};
+  return core::command::Unfreeze{std::move(service), request.visitor.name};
 }
 
 void get(const Request& request, Backend& backend, Done done) {
@@ -151,6 +143,9 @@ void get(const Request& request, Backend& backend, Done done) {
   }
   if (request.path == "/metrics") return metrics(request, backend, std::move(done));
   if (is_kv(request.path)) return get_kv(request, backend, std::move(done));
+  if (request.path == "/v1/whoami") {
+    return done(ok({{"name", request.visitor.name}, {"role", to_string(request.visitor.role)}}));
+  }
   if (request.path == "/v1/snapshot") return get_snapshot(request, backend, std::move(done));
   if (request.path == "/") {
     return done({200, "text/plain", "fettled: ask /v1/status, or the fettle command\n"});
@@ -159,8 +154,12 @@ void get(const Request& request, Backend& backend, Done done) {
 }
 
 void test_receiver(const Request& request, Backend& backend, const std::string& name, Done done) {
+  // The test must work without a leader too, so it does not wait for the audit.
+  backend.write(core::command::Note{"alert test " + name}, "", caller_of(request),
+                [](const auto&) {});
   backend.test_receiver(
-      name, request.who, [request, done = std::move(done)](const Result<std::string>& answer) {
+      name, request.visitor.name,
+      [request, done = std::move(done)](const Result<std::string>& answer) {
         done(answer ? ok({{"message", *answer}}) : error(answer.error(), request.path));
       });
 }
@@ -244,24 +243,21 @@ void route(const Request& request, Backend& backend, std::function<void(Response
     return get(request, backend, std::move(done));
   }
   const bool put = is_kv(request.path) && request.method == "PUT";
-  const bool removable =
-      is_kv(request.path) || is_membership(request.path) || is_telling(request.path);
+  const bool removable = is_kv(request.path) || is_membership(request.path) ||
+                         is_telling(request.path) || is_access(request.path);
   const bool removes = removable && request.method == "DELETE";
   if (request.method != "POST" && !put && !removes) {
-    return done(error_response(
-        405, "method_not_allowed",
-        "GET or POST; PUT and DELETE for /v1/kv/KEY; DELETE for /v1/members/NAME and "
-        "/v1/silences/NAME",
-        request.path));
-  }
-  if (!request.may_write) {
-    return done(error_response(
-        403, "read_only", "this listener only reads: write over the local socket", request.path));
+    return done(error_response(405, "method_not_allowed",
+                               "GET or POST; PUT and DELETE for /v1/kv/KEY; DELETE for "
+                               "/v1/members/NAME, /v1/tokens/NAME and "
+                               "/v1/silences/NAME",
+                               request.path));
   }
   if (!good_key(request.idempotency_key)) {
     return done(error({Code::Invalid, "Idempotency-Key is 1 to 128 printable ASCII characters"},
                       request.path));
   }
+  if (is_access(request.path)) return write_access(request, backend, std::move(done));
   if (request.method == "PUT") return put_kv(request, backend, std::move(done));
   if (request.method == "DELETE" && is_kv(request.path)) {
     return delete_kv(request, backend, std::move(done));

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "api/backend.h"
+#include "api/gate.h"
 
 namespace fettle::api {
 
@@ -19,8 +20,8 @@ struct Request {
       idempotency_key;   // the client's, or one that the server made; never empty for a write
   std::string if_match;  // the header's, as it came
   std::string body;
-  bool may_write = false;  // came over the local socket
-  std::string who;         // who asked, for the journal
+  Credentials shown;
+  Visitor visitor;  // by `shown`
 };
 
 struct Response {

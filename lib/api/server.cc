@@ -55,6 +55,7 @@ std::optional<std::string> head_of(const Exchange& exchange) {
   if (exchange.close_after && !exchange.streaming && !add("connection:", "close")) {
     return std::nullopt;
   }
+  if (status == 401 && !add("www-authenticate:", "Bearer")) return std::nullopt;
   if (lws_finalize_http_header(connection, &at, end) != 0) return std::nullopt;
   return std::string(buffer.data(), at);
 }
@@ -113,7 +114,11 @@ int Server::Http::on_event(lws* connection, lws_callback_reasons reason, void* u
   auto* own = static_cast<PerConnection*>(user);
   switch (static_cast<int>(reason)) {
     case LWS_CALLBACK_FILTER_NETWORK_CONNECTION:
-      return http->full(connection) ? -1 : 0;
+      return http->takes(connection, static_cast<int>(reinterpret_cast<std::intptr_t>(in))) ? 0
+                                                                                            : -1;
+    case LWS_CALLBACK_OPENSSL_LOAD_EXTRA_SERVER_VERIFY_CERTS:
+      io::TlsContext::lend(static_cast<SSL_CTX*>(user), &http->tls);
+      return 0;
     case LWS_CALLBACK_WSI_CREATE:
       ++http->connections_of(connection);
       return 0;
@@ -146,11 +151,6 @@ int& Server::Http::connections_of(lws* connection) {
   return lws_get_vhost(connection) == local ? local_connections : tcp_connections;
 }
 
-bool Server::Http::full(lws* listener) {
-  return lws_get_vhost(listener) == local ? local_connections >= kLocalConnectionsMax
-                                          : tcp_connections >= kTcpConnectionsMax;
-}
-
 Exchange* Server::Http::find(std::uint64_t id) {
   const auto found = exchanges.find(id);
   return found == exchanges.end() ? nullptr : &found->second;
@@ -167,12 +167,23 @@ int Server::Http::begin(lws* connection, PerConnection& own) {
   Exchange& exchange = exchanges[own.exchange];
   exchange.connection = connection;
   exchange.request = read_head(connection, backend.log_time());
-  BodyLength length = body_length(connection, exchange.request.path, kBodyBytesMax);
-  if (!length.refused) length.refused = wrong_host(connection, exchange.request.path);
+  const Request& request = exchange.request;
+  if (auto denial = admit(exchange.request)) {
+    exchange.denied = true;
+    exchange.response = std::move(*denial);
+  }
+  const bool guest = !exchange.denied && request.visitor.role < core::ApiRole::Operator;
+  BodyLength length =
+      body_length(connection, request.path, guest ? kGuestBodyBytesMax : kBodyBytesMax);
+  if (!length.refused && !rights.guarded && request.shown.way == Credentials::Way::Loopback) {
+    length.refused = wrong_host(connection, request.path);
+  }
+  // A stranger on the network keeps no connection: each request takes a turn of `arrivals`.
+  const bool stranger = request.shown.way == Credentials::Way::Tls && request.visitor.name.empty();
   const bool reads_body = takes_body(exchange.request);
   // Without a length libwebsockets waits for a body that will not come, and it passes one on only
   // for some methods: such a connection is not kept.
-  exchange.close_after = length.refused.has_value() ||
+  exchange.close_after = length.refused.has_value() || stranger ||
                          (!length.given && exchange.request.method != "GET") ||
                          (length.bytes > 0 && !reads_body);
   exchange.body_complete = !length.refused && length.bytes == 0;
@@ -189,7 +200,7 @@ int Server::Http::begin(lws* connection, PerConnection& own) {
 int Server::Http::body(PerConnection& own, const char* bytes, std::size_t size) {
   Exchange* exchange = find(own.exchange);
   if (exchange == nullptr) return -1;
-  if (exchange->dispatched || exchange->answered || !exchange->request.may_write) {
+  if (exchange->dispatched || exchange->answered || exchange->denied) {
     exchange->thrown_away_bytes += size;
     return exchange->thrown_away_bytes > kBodyBytesMax ? -1 : 0;
   }
@@ -209,6 +220,7 @@ int Server::Http::body_complete(PerConnection& own) {
 void Server::Http::dispatch(std::uint64_t id) {
   Exchange& exchange = exchanges.at(id);
   exchange.dispatched = true;
+  if (exchange.denied) return answer(exchange, std::move(exchange.response));
   no_limit(exchange.connection);  // the backend keeps its own deadline
   if (exchange.request.method == "GET" && exchange.request.path == "/v1/events") {
     return begin_events(exchange);
@@ -217,9 +229,13 @@ void Server::Http::dispatch(std::uint64_t id) {
       exchange.request.query.contains("watch")) {
     return begin_watch(id, exchange);
   }
-  route(exchange.request, backend, [this, id, still = alive](Response response) {
+  route_or_repeat(exchange.request, [this, id, still = alive](Response response) {
     if (!*still) return;
-    if (Exchange* asked = find(id); asked != nullptr) answer(*asked, std::move(response));
+    Exchange* asked = find(id);
+    if (asked == nullptr) return;
+    // A read may have made this member catch up, and learn that the token is revoked.
+    auto denial = asked->request.method == "GET" ? admit(asked->request) : std::nullopt;
+    answer(*asked, denial ? std::move(*denial) : std::move(response));
   });
 }
 
@@ -241,7 +257,7 @@ int Server::Http::writable(PerConnection& own) {
     head = std::move(*made);
   }
   if (!exchange->streaming) return send_body(own, *exchange, head);
-  if (head.empty()) return send_stream(*exchange);
+  if (head.empty()) return send_stream(own.exchange, *exchange);
   if (!send_part(exchange->connection, head, false)) return -1;
   lws_callback_on_writable(exchange->connection);
   return 0;
@@ -287,6 +303,10 @@ lws_vhost* Server::Http::add_listener(const char* name, const std::string& where
   // An IPv6 socket, its default, would leave an IPv4 address out and listen on every interface.
   const bool v6 = where.find(':') != std::string::npos;
   if (!unix_socket && !v6) info.options |= LWS_SERVER_OPTION_DISABLE_IPV6;
+  if (!unix_socket && config.tls != nullptr) {
+    info.options |= LWS_SERVER_OPTION_DO_SSL_GLOBAL_INIT | LWS_SERVER_OPTION_CREATE_VHOST_SSL_CTX;
+    info.alpn = "http/1.1";
+  }
   return lws_create_vhost(context, &info);
 }
 
@@ -315,6 +335,7 @@ Status Server::Http::listen() {
   lws_context_creation_info info{};
   info.port = CONTEXT_PORT_NO_LISTEN;
   info.options = LWS_SERVER_OPTION_LIBUV | LWS_SERVER_OPTION_EXPLICIT_VHOSTS;
+  if (config.tls != nullptr) info.options |= LWS_SERVER_OPTION_DO_SSL_GLOBAL_INIT;
   info.foreign_loops = loops.data();
   info.user = this;
   info.max_http_header_data = kHeaderBytesMax;
@@ -351,6 +372,7 @@ Result<std::unique_ptr<Server>> Server::start(io::Loop& loop, Backend& backend,
 Server::~Server() {
   *http_->alive = false;
   http_->heartbeat.stop();
+  http_->waking.stop();
   if (http_->context == nullptr) return;
   // On a foreign loop the context closes its handles on the loop's next turns and is freed after.
   constexpr int kTurns = 20;

@@ -85,7 +85,7 @@ void commit_spec(const Request& request, Backend& backend, core::Spec spec, cons
                                    .base = base->value_or(0),
                                    .any_base = !base->has_value(),
                                    .removal = *removal,
-                                   .by = request.who};
+                                   .by = request.visitor.name};
   write(request, backend, std::move(command), std::move(done),
         [changes](const core::ClientAnswer& answer) {
           return ok({{"message", answer.text}, {"revision", answer.number}, {"changes", changes}});
@@ -130,7 +130,7 @@ Result<core::Command> rollback_command(const Request& request) {
   FETTLE_TRY(const std::uint64_t revision, number_in(body, "revision"));
   FETTLE_TRY(const std::uint64_t base, number_in(body, "base"));
   FETTLE_TRY(const core::command::Removal removal, removal_by(prune, force));
-  return core::command::Rollback{revision, base, removal, request.who, std::move(reason)};
+  return core::command::Rollback{revision, base, removal, request.visitor.name, std::move(reason)};
 }
 
 ordered_json brief_of(const core::Revision& revision) {

@@ -48,6 +48,9 @@ State copy_of(const State& state, StateParts parts) {
     case StateParts::Leases:
       copy.leases = state.leases;
       break;
+    case StateParts::Access:
+      take(state, copy, &State::members, &State::rights, &State::audit);
+      break;
     case StateParts::Spec:
       copy.spec = state.spec;
       break;

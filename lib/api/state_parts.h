@@ -13,6 +13,7 @@ enum class StateParts : std::uint8_t {
   Incidents,
   Runs,
   Leases,
+  Access,     // tokens, certificates and the audit
   Spec,       // with its files
   Revisions,  // the spec, and those before it
   Nodes,      // the nodes, and all that says how they stand

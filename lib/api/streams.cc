@@ -15,6 +15,9 @@ namespace {
 
 constexpr std::size_t kBatchEvents = 64;
 constexpr std::size_t kBatchChanges = 16;
+constexpr std::size_t kCrowd = 64;
+constexpr std::size_t kWokenPerTurn = 8;
+constexpr core::Duration kWakeEvery = std::chrono::milliseconds(2);
 constexpr int kStreamSendBufferBytes = 64 * 1024;
 
 }  // namespace
@@ -42,7 +45,8 @@ void Server::Http::begin_stream(Exchange& exchange, const std::string& last_seen
     return answer(exchange, error_response(400, "invalid", "Last-Event-ID is index.n",
                                            exchange.request.path));
   }
-  if (!has_room(exchange, false, kStreamsMax)) return;
+  if (!has_room(exchange, false, is_local(exchange.connection) ? kLocalStreamsMax : kStreamsMax))
+    return;
   exchange.place = *id;
   open_stream(exchange);
 }
@@ -50,7 +54,8 @@ void Server::Http::begin_stream(Exchange& exchange, const std::string& last_seen
 /// Answers, if there are as many streams of its kind already.
 bool Server::Http::has_room(Exchange& exchange, bool watch, int most) {
   const auto open = std::ranges::count_if(exchanges, [&](const auto& entry) {
-    return entry.second.streaming && entry.second.watched.has_value() == watch;
+    return entry.second.streaming && entry.second.watched.has_value() == watch &&
+           entry.second.request.shown.way == exchange.request.shown.way;
   });
   if (open < most) return true;
   answer(exchange, error_response(503, "busy", "too many streams are open", exchange.request.path));
@@ -118,7 +123,8 @@ bool Server::Http::fill(Exchange& exchange) {
   return true;
 }
 
-int Server::Http::send_stream(Exchange& exchange) {
+int Server::Http::send_stream(std::uint64_t id, Exchange& exchange) {
+  if (exchange.ends) return -1;
   if (exchange.pending_sent == exchange.pending.size()) {
     exchange.pending.clear();
     exchange.pending_sent = 0;
@@ -134,28 +140,49 @@ int Server::Http::send_stream(Exchange& exchange) {
   if (!send_part(exchange.connection, part, false)) return -1;
   exchange.unread = true;
   limit(exchange.connection);
-  lws_callback_on_writable(exchange.connection);
+  wake(id, exchange);
   return 0;
 }
 
+/// A crowd of streams is served in turns, so that probes run in between.
+void Server::Http::wake(std::uint64_t id, Exchange& exchange) {
+  if (exchanges.size() < kCrowd) {
+    lws_callback_on_writable(exchange.connection);
+    return;
+  }
+  if (!std::exchange(exchange.queued, true)) sleepers.push_back(id);
+  if (!waking.active()) waking.start_repeating(kWakeEvery, [this] { wake_some(); });
+}
+
+void Server::Http::wake_some() {
+  for (std::size_t i = 0; i < kWokenPerTurn && !sleepers.empty(); ++i, sleepers.pop_front()) {
+    Exchange* exchange = find(sleepers.front());
+    if (exchange == nullptr) continue;
+    exchange->queued = false;
+    lws_callback_on_writable(exchange->connection);
+  }
+  if (sleepers.empty()) waking.stop();
+}
+
 void Server::Http::beat() {
+  end_denied_streams();  // tokens expire
   for (auto& [id, exchange] : exchanges) {
     if (!exchange.streaming || exchange.unread) continue;
     exchange.pending += ":\n\n";
-    lws_callback_on_writable(exchange.connection);
+    wake(id, exchange);
   }
 }
 
 void Server::Http::wake_watches() {
   for (auto& [id, exchange] : exchanges) {
-    if (exchange.watched) lws_callback_on_writable(exchange.connection);
+    if (exchange.watched) wake(id, exchange);
   }
 }
 
 void Server::publish(std::span<const core::Event> events) {
   for (const core::Event& event : events) http_->ring.add(event);
   for (auto& [id, exchange] : http_->exchanges) {
-    if (exchange.streaming) lws_callback_on_writable(exchange.connection);
+    if (exchange.streaming) http_->wake(id, exchange);
   }
 }
 

@@ -26,9 +26,9 @@ Result<core::Command> incident_command(const Request& request) {
   FETTLE_TRY(const json body, body_of(request, {"reason"}));
   FETTLE_TRY(std::string reason, text_in(body, "reason"));
   if (verb == "/ack") {
-    return core::command::Acknowledge{IncidentId{*number}, request.who, std::move(reason)};
+    return core::command::Acknowledge{IncidentId{*number}, request.visitor.name, std::move(reason)};
   }
-  return core::command::Resolve{IncidentId{*number}, request.who, std::move(reason)};
+  return core::command::Resolve{IncidentId{*number}, request.visitor.name, std::move(reason)};
 }
 
 Result<core::Command> silence_command(const Request& request) {
@@ -44,7 +44,7 @@ Result<core::Command> silence_command(const Request& request) {
                                    ". A silence always ends: add "
                                    "one, such as 2h");
   }
-  return core::command::Silence{std::move(name), *length, request.who, std::move(reason)};
+  return core::command::Silence{std::move(name), *length, request.visitor.name, std::move(reason)};
 }
 
 }  // namespace
@@ -70,8 +70,8 @@ void delete_silence(const Request& request, Backend& backend, Done done) {
     return done(error({Code::NotFound, "no such path"}, request.path));
   }
   const std::string name = request.path.substr(kSilences.size() + 1);
-  write_or_refuse(request, backend, core::command::EndSilence{name, request.who}, std::move(done),
-                  message_view);
+  write_or_refuse(request, backend, core::command::EndSilence{name, request.visitor.name},
+                  std::move(done), message_view);
 }
 
 }  // namespace fettle::api

@@ -5,6 +5,7 @@
 
 #include "core/allow.h"
 #include "core/assignment.h"
+#include "core/member_keys.h"
 #include "core/parts.h"
 #include "core/restarts.h"
 #include "core/troubles.h"
@@ -123,7 +124,8 @@ void tell_lacks(Applying& ap) {
     if (facts.lacks.empty()) continue;
     const std::set<std::string> needed = things_of(needed_at(ap.state, name));
     for (const auto& [thing, why] : facts.lacks) {
-      const bool matters = needed.contains(thing) || thing == behind_key(name);
+      const bool matters =
+          needed.contains(thing) || thing == behind_key(name) || thing == certificate_key(name);
       if (matters) lacks[{.trouble = Trouble::Lacks, .thing = thing}].push_back(why);
     }
   }

@@ -15,7 +15,7 @@ std::string beyond_level(std::uint32_t level, std::uint32_t supported);
 template <typename Archive>
 void fields(Archive& ar, MemberFacts& v) {
   ar(v.name, v.zone, v.incarnation, v.version, v.level, v.role, v.allow, v.files, v.files_in,
-     v.problem, v.edited, v.lacks);
+     v.problem, v.edited, v.lacks, v.key, v.certified_until);
 }
 template <typename Archive>
 void fields(Archive& ar, HeldOpinion& v) {
@@ -181,7 +181,8 @@ void fields(Archive& ar, State& v) {
      v.playbooks, v.outbox, v.freezes, v.clients, v.failures, v.starts, v.panics, v.canaries,
      v.directors, v.troubles, v.outages, v.pages, v.unsaid, v.deaf, v.kv, v.leases, v.leases_from,
      v.lost, v.joined, v.observed, v.silences, v.windows, v.queues, v.tales, v.heartbeat, v.hashes,
-     v.rollouts, v.histories, v.drills, v.doubts, v.revisions, v.learners, v.overdue);
+     v.rollouts, v.histories, v.drills, v.doubts, v.revisions, v.learners, v.overdue, v.rights,
+     v.former_keys, v.audit);
 }
 template <typename Archive>
 void fields(Archive& ar, Event& v) {
@@ -365,11 +366,35 @@ template <typename Archive>
 void fields(Archive& ar, WindowClosed& v) {
   ar(v.name);
 }
+template <typename Archive>
+void fields(Archive& ar, CreateToken& v) {
+  ar(v.name, v.hash, v.role, v.joins, v.length, v.by);
+}
+template <typename Archive>
+void fields(Archive& ar, RevokeToken& v) {
+  ar(v.name);
+}
+template <typename Archive>
+void fields(Archive& ar, Join& v) {
+  ar(v.invitation, v.key);
+}
+template <typename Archive>
+void fields(Archive& ar, RenewCertificate& v) {
+  ar(v.member, v.key);
+}
+template <typename Archive>
+void fields(Archive& ar, RevokeKeys& v) {
+  ar(v.member, v.former, v.key, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, Note& v) {
+  ar(v.what);
+}
 }  // namespace command
 
 template <typename Archive>
 void fields(Archive& ar, LogEntry& v) {
-  ar(v.level, v.stamp, v.wall, v.client, v.command);
+  ar(v.level, v.stamp, v.wall, v.client, v.command, v.caller);
 }
 
 }  // namespace fettle::core

@@ -263,19 +263,52 @@ struct WindowOpened {
 struct WindowClosed {
   std::string name;
 };
+/// `length` 0: it does not end by itself.
+struct CreateToken {
+  std::string name;
+  std::string hash;
+  ApiRole role = ApiRole::None;
+  std::optional<MemberRole> joins;
+  Duration length{0};
+  std::string by;
+};
+struct RevokeToken {
+  std::string name;
+};
+/// A host with this key uses the invitation that has this hash.
+struct Join {
+  std::string invitation;
+  std::string key;
+};
+/// Changes nothing: it is refused unless the member may have a new certificate for this key.
+struct RenewCertificate {
+  std::string member;
+  std::string key;
+};
+/// All known keys of the member; with `former` not the one that it uses now; or only `key`.
+struct RevokeKeys {
+  std::string member;
+  bool former = false;
+  std::string key;
+  std::string reason;
+};
+/// Only for the audit: a person asks for something that the engine does not do itself.
+struct Note {
+  std::string what;
+};
 }  // namespace command
 
-using Command =
-    std::variant<command::Found, command::ApplySpec, command::Heard, command::Wake,
-                 command::Isolate, command::Restore, command::Freeze, command::Unfreeze,
-                 command::AlertFinished, command::Cancel, command::Retry, command::RaiseLevel,
-                 command::KvPut, command::KvDelete, command::LeaseGrant, command::LeaseRenew,
-                 command::LeaseRelease, command::StateHash, command::UpdateMembers,
-                 command::RemoveAgent, command::AlertBegun, command::Maintain, command::Proceed,
-                 command::Restart, command::RunPlaybook, command::Acknowledge, command::Resolve,
-                 command::Silence, command::EndSilence, command::WindowOpened,
-                 command::WindowClosed, command::SteerRollout, command::SteerDrill,
-                 command::DrillDue, command::PlaybookAsks, command::Rollback>;
+using Command = std::variant<
+    command::Found, command::ApplySpec, command::Heard, command::Wake, command::Isolate,
+    command::Restore, command::Freeze, command::Unfreeze, command::AlertFinished, command::Cancel,
+    command::Retry, command::RaiseLevel, command::KvPut, command::KvDelete, command::LeaseGrant,
+    command::LeaseRenew, command::LeaseRelease, command::StateHash, command::UpdateMembers,
+    command::RemoveAgent, command::AlertBegun, command::Maintain, command::Proceed,
+    command::Restart, command::RunPlaybook, command::Acknowledge, command::Resolve,
+    command::Silence, command::EndSilence, command::WindowOpened, command::WindowClosed,
+    command::SteerRollout, command::SteerDrill, command::DrillDue, command::PlaybookAsks,
+    command::Rollback, command::CreateToken, command::RevokeToken, command::Join,
+    command::RenewCertificate, command::RevokeKeys, command::Note>;
 
 /// The highest engine level that this version supports (core/level.h).
 inline constexpr std::uint32_t kEngineLevel = 1;
@@ -287,6 +320,7 @@ struct LogEntry {
   WallTime wall;
   std::string client;  // empty: nobody waits for a kept answer
   Command command;
+  Caller caller{};
 };
 
 std::string encode_entry(const LogEntry& entry);

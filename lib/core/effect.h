@@ -39,6 +39,8 @@ struct Happened {
 };
 /// What members watch changed: ask Engine::watches().
 struct WatchesChanged {};
+/// State::rights changed.
+struct RightsChanged {};
 /// A key of the store changed, for those who watch it, on every member; without a value it is gone.
 struct KvChanged {
   std::string key;
@@ -54,7 +56,7 @@ struct HashDue {
 
 using Effect =
     std::variant<effect::Perform, effect::Cancel, effect::Deliver, effect::Send, effect::Happened,
-                 effect::WatchesChanged, effect::KvChanged, effect::HashDue>;
+                 effect::WatchesChanged, effect::KvChanged, effect::HashDue, effect::RightsChanged>;
 
 /// What apply() gives back: effects in order, and the answer to whoever proposed it.
 struct Applied {

@@ -8,6 +8,7 @@
 #include "core/applying.h"
 #include "core/assignment.h"
 #include "core/at_directors.h"
+#include "core/audit.h"
 #include "core/calm.h"
 #include "core/codec.h"
 #include "core/drift.h"
@@ -21,6 +22,7 @@
 #include "core/level.h"
 #include "core/limits.h"
 #include "core/maintenance.h"
+#include "core/member_keys.h"
 #include "core/members.h"
 #include "core/orders.h"
 #include "core/outbox.h"
@@ -38,6 +40,7 @@
 #include "core/skipped.h"
 #include "core/slo.h"
 #include "core/state_hashes.h"
+#include "core/tokens.h"
 #include "core/traffic.h"
 #include "core/troubles.h"
 #include "core/usable.h"
@@ -190,6 +193,12 @@ ClientAnswer Engine::carry_out(Applying& ap, const Command& command) {
                         [&](const command::EndSilence& c) { return end_silence(ap, c); },
                         [&](const command::WindowOpened& c) { return window_opened(ap, c); },
                         [&](const command::WindowClosed& c) { return window_closed(ap, c); },
+                        [&](const command::CreateToken& c) { return create_token(ap, c); },
+                        [&](const command::RevokeToken& c) { return revoke_token(ap, c); },
+                        [&](const command::Join& c) { return use_invitation(ap, c); },
+                        [&](const command::RenewCertificate& c) { return may_renew(state_, c); },
+                        [&](const command::RevokeKeys& c) { return revoke_keys(ap, c); },
+                        [&](const command::Note&) { return ClientAnswer{}; },
                     },
                     command);
 }
@@ -225,9 +234,11 @@ Applied Engine::apply(Index index, const LogEntry& entry) {
   const bool new_spec = std::holds_alternative<command::ApplySpec>(entry.command) ||
                         std::holds_alternative<command::Rollback>(entry.command);
   if (new_spec) bytes_.reset();
-  const Status usable = check(entry.command, entry.client);
+  Status usable = check(entry.command, entry.client);
+  if (usable) usable = check_caller(state_, entry.caller);
   applied.answer = usable ? carry_out(ap, entry.command) : refused(usable.error());
   settle(ap);
+  keep_in_audit(ap, entry, applied.answer);
   if (check_client(entry.client)) {
     client_table_.keep(state_, entry.client, applied.answer, asked);
   }

@@ -8,10 +8,12 @@
 #include "core/at_hand.h"
 #include "core/lease.h"
 #include "core/liveness.h"
+#include "core/member_keys.h"
 #include "core/recovery.h"
 #include "core/skipped.h"
 #include "core/spec_files.h"
 #include "core/state_hashes.h"
+#include "core/tokens.h"
 
 namespace fettle::core {
 namespace {
@@ -34,6 +36,7 @@ bool may_take(const State& state, const MemberFacts& facts) {
 bool keep_facts(State& state, const MemberFacts& facts) {
   MemberFacts& kept = state.members[facts.name];
   if (kept == facts) return false;
+  if (kept.key != facts.key) remember_key(state, facts.name, kept.key);
   kept = facts;
   return true;
 }
@@ -50,6 +53,8 @@ void members_changed(Applying& ap) {
 void remove_member(Applying& ap, const std::string& name) {
   tell_liveness(ap, take_liveness(ap.state, {}, {name}));  // closes the incident of its loss
   forget_hashes(ap, name);
+  remember_key(ap.state, name, ap.state.members.at(name).key);
+  end_invitations(ap, name);
   ap.state.members.erase(name);
   ap.state.directors.erase(name);
   ap.happened({.kind = "member.removed",
@@ -139,7 +144,10 @@ void keep_only(Applying& ap, const Survival& said) {
   std::vector<std::string> lost;
   for (const auto& [name, since] : state.lost) lost.push_back(name);
   tell_liveness(ap, take_liveness(state, {}, lost));
-  for (const auto& [name, given_up] : state.members) forget_hashes(ap, name);
+  for (const auto& [name, given_up] : state.members) {
+    forget_hashes(ap, name);
+    remember_key(state, name, given_up.key);
+  }
   state.members = {{survivor, std::move(facts)}};
   std::erase_if(state.directors, [&](const auto& host) { return host.first != survivor; });
   // An attempt under way keeps its key: the host that has done it says so and does nothing again.

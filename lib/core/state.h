@@ -20,6 +20,7 @@
 #include "core/losses.h"
 #include "core/model.h"
 #include "core/revision.h"
+#include "core/rights.h"
 #include "core/rollout.h"
 #include "core/run.h"
 #include "core/sample.h"
@@ -49,6 +50,8 @@ struct MemberFacts {
   bool edited = false;      // its files are not what it read last
   /// By thing (`receiver/oncall`): why it could not use it if it had to, as a sentence.
   std::map<std::string, std::string> lacks;
+  std::string key;  // of its certificate, as its link shows; empty: it has none
+  WallTime certified_until;
   friend bool operator==(const MemberFacts&, const MemberFacts&) = default;
 };
 
@@ -398,6 +401,9 @@ struct State {
   std::set<std::string> learners;            // members that hold the log and do not vote yet
   /// Something fell due that no entry has looked at: a repeated command only moves the time.
   bool overdue = false;
+  Rights rights;
+  std::vector<KnownKey> former_keys;  // the newest last (core/member_keys.h)
+  Audit audit;
 };
 inline constexpr std::size_t kOutboxMax = 4096;
 

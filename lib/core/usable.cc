@@ -256,7 +256,8 @@ bool is_clients(const Command& command) {
                          c::Unfreeze, c::Cancel, c::Retry, c::Proceed, c::Restart, c::RunPlaybook,
                          c::KvPut, c::KvDelete, c::LeaseGrant, c::LeaseRenew, c::LeaseRelease,
                          c::Acknowledge, c::Resolve, c::Silence, c::EndSilence, c::SteerRollout,
-                         c::SteerDrill, c::Rollback>;
+                         c::SteerDrill, c::Rollback, c::CreateToken, c::RevokeToken, c::Join,
+                         c::RenewCertificate, c::RevokeKeys, c::Note>;
       },
       command);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "core/member_keys.h"
 #include "core/usable.h"
 #include "group/changes.h"
 
@@ -104,6 +105,7 @@ Status Acquaintance::meet(const wire::Hello& hello) {
     return fail(Code::Refused, "it is of cluster '" + hello.cluster + "'");
   }
   if (name == self()) return fail(Code::Refused, "it says that it is " + self() + " itself");
+  FETTLE_CHECK(core::check_not_revoked(state_.rights, hello.facts.key));
   if (!has_begun()) FETTLE_CHECK(meet_before_begin(hello));
   if (!in_group()) return {};
   if (hello.in_group && hello.generation != state_.generation) {
@@ -126,6 +128,7 @@ Status Acquaintance::meet_agent(const wire::Hello& hello) const {
   if (hello.cluster != config_.cluster) {
     return fail(Code::Refused, "it is of cluster '" + hello.cluster + "'");
   }
+  FETTLE_CHECK(core::check_not_revoked(state_.rights, hello.facts.key));
   if (!in_group()) return fail(Code::Refused, self() + " has no group yet");
   if (hello.generation > state_.generation) {
     return fail(Code::Refused, "it has heard of generation " + std::to_string(hello.generation) +
@@ -168,6 +171,7 @@ bool Acquaintance::is_ahead(const wire::Hello& hello) const {
 }
 
 Status Acquaintance::is_known_incarnation(const wire::Hello& hello) const {
+  FETTLE_CHECK(core::check_not_revoked(state_.rights, hello.facts.key));
   const std::string known = incarnation_of(hello.facts.name);
   if (known.empty() || known == hello.facts.incarnation) return {};
   return fail(Code::Refused, "it is another incarnation of " + hello.facts.name +

@@ -2,6 +2,7 @@
 // agents' clients itself; what agents observe and answer it passes on to the leader, under the name
 // of their certificates, and brings them the leader's orders. What an agent watches every voter
 // knows by itself, from the state. The leader keeps a table of who reaches whom (core/reach.h).
+#include "core/member_keys.h"
 #include "group/voter.h"
 
 namespace fettle::group {
@@ -90,10 +91,11 @@ void Voter::refuse_agent(const std::string& agent, const wire::Frame& frame, con
 
 void Voter::agent_asks(const std::string& agent, wire::Forward& frame) {
   const auto done = reply_to(agent, frame.id);
+  frame.caller.who = core::who_said(frame.caller.who);
+  frame.caller.member = agent;
   read_anew(asked_on(agent, std::move(frame.command)), done,
-            [this, done, client = std::move(frame.client)](core::Command command) {
-              write(std::move(command), client, done);
-            });
+            [this, done, client = std::move(frame.client), caller = std::move(frame.caller)](
+                core::Command command) { write(std::move(command), client, done, caller); });
 }
 
 /// To the leader, which may be this voter; what it would not take goes nowhere.
@@ -160,7 +162,9 @@ void Voter::on(const std::string& peer, wire::AgentLinks& frame) {
 /// Whoever cannot reach the leader passes nothing on, and says so.
 wire::Led Voter::led() const {
   const bool reached = raft_.leader() == self() || links_->up(raft_.leader());
-  wire::Led led{{reached ? raft_.leader() : "", engine_.state().generation, raft_.term(), 0}, {}};
+  wire::Led led{{reached ? raft_.leader() : "", engine_.state().generation, raft_.term(), 0},
+                {},
+                engine_.state().rights.guarded};
   for (const raft::Server& server : raft_.configuration().servers) {
     const auto address = core::parse_address(server.info);
     if (server.voter && address) led.voters.push_back({server.id, *address});
@@ -204,6 +208,12 @@ void Voter::tend_agents() {
     tell_agents(relay_.take_missed());
   }
   for (const std::string& name : links_->agents()) {
+    const Status good =
+        core::check_not_revoked(engine_.state().rights, relay_.agents().at(name).key);
+    if (!good) {
+      links_->drop_agent(name, good.error().what);
+      continue;
+    }
     const auto known = engine_.state().members.find(name);
     if (known == engine_.state().members.end() || known->second.incarnation.empty()) continue;
     if (known->second.incarnation == relay_.agents().at(name).incarnation) continue;

@@ -7,14 +7,15 @@
 
 namespace fettle::group {
 
-void Voter::write(core::Command command, std::string key, WriteDone done) {
+void Voter::write(core::Command command, std::string key, WriteDone done, core::Caller caller) {
   if (const Status fits = fit_to_files(command); !fits) return done(std::unexpected(fits.error()));
   if (callers_.writes() >= Callers::kWaitingMax) {
     return done(fail(Code::Busy, "too many commands wait"));
   }
-  if (leads()) return propose(std::move(command), std::move(key), std::move(done));
+  if (leads())
+    return propose(std::move(command), std::move(key), std::move(done), std::move(caller));
   const std::uint64_t id = next_token_++;
-  forward(id, wire::Forward{id, key, std::move(command)}, std::move(done), key);
+  forward(id, wire::Forward{id, key, std::move(command), std::move(caller)}, std::move(done), key);
 }
 
 /// Whatever is refused here would be refused by every voter, or would be too much for them.
@@ -25,12 +26,14 @@ Status Voter::check_proposal(const core::LogEntry& entry, std::size_t bytes) con
               "it is larger than " + std::to_string(wire::kCommandBytesMax) + " bytes");
 }
 
-void Voter::propose(core::Command command, std::string client, WriteDone done) {
+void Voter::propose(core::Command command, std::string client, WriteDone done,
+                    core::Caller caller) {
   core::LogEntry entry{.level = core::entry_level(engine_.state(), command),
                        .stamp = stamp(),
                        .wall = host_.wall(),
                        .client = core::keeps_answer(command) ? client : "",
-                       .command = std::move(command)};
+                       .command = std::move(command),
+                       .caller = std::move(caller)};
   std::string bytes = core::encode_entry(entry);
   if (const Status good = check_proposal(entry, bytes.size()); !good) {
     if (!done) return host_.log(Level::Warn, "command.refused: " + good.error().what);

@@ -47,9 +47,10 @@ void Voter::on(const std::string& peer, wire::Forward& frame) {
     return done(fail(Code::Refused, "no client asks for this: it is for the leader to decide"));
   }
   read_anew(std::move(frame.command), done,
-            [this, done, client = std::move(frame.client)](core::Command command) {
+            [this, done, client = std::move(frame.client),
+             caller = std::move(frame.caller)](core::Command command) {
               if (!leads()) return done(fail(Code::NotLeader, self() + " does not lead"));
-              propose(std::move(command), client, done);
+              propose(std::move(command), client, done, caller);
             });
 }
 

@@ -68,6 +68,7 @@ class Host {
   virtual void applied(const AppliedEntry& news) = 0;
   /// The engine's state is this snapshot's now.
   virtual void loaded(const raft::SnapshotMeta& snapshot) = 0;
+  virtual void rights_changed() {}
   virtual void before_step(const raft::Input&) {}
   virtual void after_step(const raft::Output&) {}
   /// All that came of Raft's step is done.

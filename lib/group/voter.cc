@@ -127,6 +127,7 @@ void Voter::load(const raft::Snapshot& snapshot) {
   applied_ = snapshot.meta.index;
   clock_.applied(engine_.state().now, host_.now(), false);
   host_.loaded(snapshot.meta);
+  rights_changed();
   host_.watches_changed();
   told_watches_.changed();
 }
@@ -144,6 +145,12 @@ void Voter::caught_up() {
   acquaintance_.caught_up();
   caught_up_ = true;
   logged_spec_.reset();
+}
+
+void Voter::rights_changed() {
+  facts_changed_ = true;
+  host_.rights_changed();
+  tell_agents_of_leader();
 }
 
 /// Hands Raft a snapshot once enough was applied since the last.
@@ -201,6 +208,8 @@ void Voter::carry_out(const core::Effect& effect, bool anew) {
     if (alert->by == self() && anew) send_alert(*alert);
   } else if (std::holds_alternative<core::effect::HashDue>(effect)) {
     tell_hash();
+  } else if (std::holds_alternative<core::effect::RightsChanged>(effect)) {
+    rights_changed();
   }
 }
 

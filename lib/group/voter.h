@@ -59,7 +59,7 @@ class Voter {
   void apply_files();
 
   // What clients ask; the answer may come from within the call.
-  void write(core::Command command, std::string key, WriteDone done);
+  void write(core::Command command, std::string key, WriteDone done, core::Caller caller = {});
   void read(bool linearizable, ReadReady ready);
   void change_members(const core::MemberChange& change, WriteDone done);
   void transfer(const std::string& to, WriteDone done);
@@ -93,6 +93,7 @@ class Voter {
   void load(const raft::Snapshot& snapshot);
   void restore(const raft::Snapshot& snapshot);
   void caught_up();
+  void rights_changed();
   void compact();
   void apply(const raft::Entry& entry);
   void command_applied(const core::Command& command, bool own);
@@ -119,7 +120,8 @@ class Voter {
 
   // asking.cc
   Status check_proposal(const core::LogEntry& entry, std::size_t bytes) const;
-  void propose(core::Command command, std::string client = "", WriteDone done = nullptr);
+  void propose(core::Command command, std::string client = "", WriteDone done = nullptr,
+               core::Caller caller = {});
   void forward(std::uint64_t id, const wire::Frame& frame, WriteDone done, std::string key = "");
   void confirm_read(std::uint64_t token);
   void ask_new_leader();

@@ -21,7 +21,7 @@
 namespace fettle::wire {
 
 /// The version of this format; a peer with another one is refused.
-inline constexpr std::uint8_t kVersion = 6;
+inline constexpr std::uint8_t kVersion = 7;
 /// Bounds one frame; a spec of many files fits.
 inline constexpr std::size_t kFrameBytesMax = 32U * 1024 * 1024;
 /// Bounds one command as the log holds it, which leaves room in a frame for what goes with it.
@@ -67,6 +67,7 @@ struct Forward {
   std::uint64_t id = 0;
   std::string client;
   core::Command command;
+  core::Caller caller{};
 };
 struct Forwarded {
   std::uint64_t id = 0;
@@ -135,6 +136,7 @@ struct Voter {
 struct Led {
   core::Followed follows;
   std::vector<Voter> voters;
+  bool guarded = false;  // core::Rights
 };
 /// To an agent: what this voter has applied.
 struct Applied {
@@ -197,7 +199,7 @@ void fields(Archive& ar, Report& v) {
 }
 template <typename Archive>
 void fields(Archive& ar, Forward& v) {
-  ar(v.id, v.client, v.command);
+  ar(v.id, v.client, v.command, v.caller);
 }
 template <typename Archive>
 void fields(Archive& ar, Forwarded& v) {
@@ -254,7 +256,7 @@ void fields(Archive& ar, Voter& v) {
 }
 template <typename Archive>
 void fields(Archive& ar, Led& v) {
-  ar(v.follows, v.voters);
+  ar(v.follows, v.voters, v.guarded);
 }
 template <typename Archive>
 void fields(Archive& ar, Applied& v) {

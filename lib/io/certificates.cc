@@ -9,6 +9,8 @@
 #include <array>
 #include <memory>
 
+#include "core/model.h"
+#include "io/address.h"
 #include "io/tls.h"
 
 namespace fettle::io {
@@ -66,20 +68,23 @@ Cert blank(EVP_PKEY* key, long days) {
   return cert;
 }
 
-Result<KeyAndCertificate> as_pem(EVP_PKEY* key, X509* cert) {
-  const Memory key_bio(BIO_new(BIO_s_mem()));
-  const Memory cert_bio(BIO_new(BIO_s_mem()));
-  if (PEM_write_bio_PrivateKey(key_bio.get(), key, nullptr, nullptr, 0, nullptr, nullptr) != 1 ||
-      PEM_write_bio_X509(cert_bio.get(), cert) != 1) {
-    return fail(Code::Io, tls_error());
-  }
-  return KeyAndCertificate{text_of(key_bio.get()), text_of(cert_bio.get())};
+template <typename Write>
+Result<std::string> as_pem(Write write) {
+  const Memory out(BIO_new(BIO_s_mem()));
+  if (write(out.get()) != 1) return fail(Code::Io, tls_error());
+  return text_of(out.get());
 }
 
-Cert read_certificate(const std::string& pem) {
+/// A text from outside may claim to be encrypted, and OpenSSL would ask at the terminal.
+int no_password(char*, int, int, void*) { return -1; }
+
+template <typename Read>
+auto from_pem(const std::string& pem, Read read) {
   const Memory in(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
-  return Cert(PEM_read_bio_X509(in.get(), nullptr, nullptr, nullptr));
+  return read(in.get(), nullptr, no_password, nullptr);
 }
+
+Cert read_certificate(const std::string& pem) { return Cert(from_pem(pem, PEM_read_bio_X509)); }
 
 }  // namespace
 
@@ -100,7 +105,8 @@ Result<std::string> cluster_of_ca(const std::string& cert_pem) {
 }
 
 Result<KeyAndCertificate> make_ca(const std::string& cluster) {
-  const Key key(EVP_EC_gen("P-256"));
+  FETTLE_TRY(std::string key_pem, make_key());
+  const Key key(from_pem(key_pem, PEM_read_bio_PrivateKey));
   const Cert cert = key == nullptr ? Cert() : blank(key.get(), 3650);
   if (cert == nullptr || !set_name(cert.get(), cluster, "Fettle CA of " + cluster)) {
     return fail(Code::Io, tls_error());
@@ -112,33 +118,91 @@ Result<KeyAndCertificate> make_ca(const std::string& cluster) {
       add_extension(cert.get(), cert.get(), NID_subject_key_identifier, "hash") &&
       X509_sign(cert.get(), key.get(), EVP_sha256()) > 0;
   if (!ok) return fail(Code::Io, tls_error());
-  return as_pem(key.get(), cert.get());
+  FETTLE_TRY(std::string pem,
+             as_pem([&](BIO* out) { return PEM_write_bio_X509(out, cert.get()); }));
+  return KeyAndCertificate{std::move(key_pem), std::move(pem)};
 }
 
-Result<KeyAndCertificate> make_member_certificate(const KeyAndCertificate& ca,
-                                                  const std::string& cluster,
-                                                  const std::string& member,
-                                                  core::MemberRole role) {
-  const Memory key_in(BIO_new_mem_buf(ca.key_pem.data(), static_cast<int>(ca.key_pem.size())));
-  const Key ca_key(PEM_read_bio_PrivateKey(key_in.get(), nullptr, nullptr, nullptr));
+Result<std::string> certify(const KeyAndCertificate& ca, const Holder& holder,
+                            const std::string& public_pem) {
+  const auto& [cluster, member, role, ip] = holder;
+  const Key ca_key(from_pem(ca.key_pem, PEM_read_bio_PrivateKey));
   const Cert ca_cert = read_certificate(ca.cert_pem);
   if (ca_key == nullptr || ca_cert == nullptr) return fail(Code::Invalid, "the CA is not readable");
   if (X509_check_private_key(ca_cert.get(), ca_key.get()) != 1) {
     return fail(Code::Invalid, "the CA's key and certificate do not belong together");
   }
-  const Key key(EVP_EC_gen("P-256"));
+  const Key key(from_pem(public_pem, PEM_read_bio_PUBKEY));
   const Cert cert = key == nullptr ? Cert() : blank(key.get(), 730);
   if (cert == nullptr || !set_name(cert.get(), cluster, member)) return fail(Code::Io, tls_error());
   X509_set_issuer_name(cert.get(), X509_get_subject_name(ca_cert.get()));
-  const std::string names = "DNS:" + member + ",URI:" + identity_uri(cluster, role, member);
+  const bool numeric = !ip.contains('%') && parse_numeric(ip, 1);  // any text may follow a '%'
+  const std::string names = "DNS:" + member + ",URI:" + identity_uri(cluster, role, member) +
+                            (numeric ? ",IP:" + ip : "");
   const bool ok =
       add_extension(cert.get(), ca_cert.get(), NID_basic_constraints, "critical,CA:FALSE") &&
       add_extension(cert.get(), ca_cert.get(), NID_key_usage, "critical,digitalSignature") &&
       add_extension(cert.get(), ca_cert.get(), NID_ext_key_usage, "serverAuth,clientAuth") &&
       add_extension(cert.get(), ca_cert.get(), NID_subject_alt_name, names) &&
+      add_extension(cert.get(), ca_cert.get(), NID_authority_key_identifier, "keyid,issuer") &&
       X509_sign(cert.get(), ca_key.get(), EVP_sha256()) > 0;
   if (!ok) return fail(Code::Io, tls_error());
-  return as_pem(key.get(), cert.get());
+  return as_pem([&](BIO* out) { return PEM_write_bio_X509(out, cert.get()); });
+}
+
+Result<KeyAndCertificate> make_member_certificate(const KeyAndCertificate& ca,
+                                                  const std::string& cluster,
+                                                  const std::string& member, core::MemberRole role,
+                                                  const std::string& ip) {
+  FETTLE_TRY(std::string key, make_key());
+  FETTLE_TRY(const std::string half, public_half(key));
+  FETTLE_TRY(std::string cert, certify(ca, {cluster, member, role, ip}, half));
+  return KeyAndCertificate{std::move(key), std::move(cert)};
+}
+
+std::optional<Holder> holder_of(const PeerNames& names) {
+  constexpr std::string_view kScheme = "fettle://";
+  if (!names.uri.starts_with(kScheme)) return std::nullopt;
+  const std::string rest = names.uri.substr(kScheme.size());
+  const std::string cluster = rest.substr(0, rest.find('/'));
+  if (!core::is_name(cluster) || !core::is_name(names.dns)) return std::nullopt;
+  for (const core::MemberRole role : {core::MemberRole::Voter, core::MemberRole::Agent}) {
+    if (names.uri == identity_uri(cluster, role, names.dns))
+      return Holder{cluster, names.dns, role, names.ip};
+  }
+  return std::nullopt;
+}
+
+Result<PeerNames> names_in(const std::string& cert_pem) {
+  const Cert cert = read_certificate(cert_pem);
+  if (cert == nullptr) return fail(Code::Invalid, "not a certificate: " + tls_error());
+  return names_of(cert.get());
+}
+
+Result<std::string> make_key() {
+  const Key key(EVP_EC_gen("P-256"));
+  if (key == nullptr) return fail(Code::Io, tls_error());
+  return as_pem([&](BIO* out) {
+    return PEM_write_bio_PrivateKey(out, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+  });
+}
+
+Result<std::string> public_half(const std::string& key_pem) {
+  const Key key(from_pem(key_pem, PEM_read_bio_PrivateKey));
+  if (key == nullptr) return fail(Code::Invalid, "not a private key: " + tls_error());
+  return as_pem([&](BIO* out) { return PEM_write_bio_PUBKEY(out, key.get()); });
+}
+
+Result<std::string> hash_of_public_key(const std::string& public_pem) {
+  // One key has several encodings. Only one is taken, or a revoked key could return as another.
+  constexpr std::string_view kUncompressedP256 = "MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAE";
+  const Key key(from_pem(public_pem, PEM_read_bio_PUBKEY));
+  const Cert cert = key == nullptr ? Cert() : blank(key.get(), 0);
+  if (cert == nullptr) return fail(Code::Invalid, "not a public key: " + tls_error());
+  const PeerNames names = names_of(cert.get());
+  if (!names.public_pem.contains("KEY-----\n" + std::string(kUncompressedP256)))
+    return fail(Code::Invalid, "the key must be of the kind EC P-256");
+  return names.key;
 }
 
 }  // namespace fettle::io

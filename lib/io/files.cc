@@ -34,7 +34,8 @@ Result<std::string> read_file(const std::string& path, std::size_t bytes_max) {
 Status write_file_atomic(const std::string& path, std::string_view bytes, mode_t mode) {
   const std::string beside = path + ".new";
   {
-    const Descriptor file(open(beside.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode));
+    unlink(beside.c_str());  // another user may have put a link there
+    const Descriptor file(open(beside.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode));
     if (file.get() < 0) return system_error("create " + beside);
     if (fchmod(file.get(), mode) != 0) return system_error("chmod " + beside);
     while (!bytes.empty()) {

@@ -101,6 +101,7 @@ class Stream {
   const std::string& peer_name() const { return peer_.dns; }
   /// Likewise the first URI.
   const std::string& peer_uri() const { return peer_.uri; }
+  const std::string& peer_key() const { return peer_.key; }
 
  private:
   struct Write;

@@ -1,9 +1,15 @@
 #include "io/tls.h"
 
+#include <arpa/inet.h>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
 #include <array>
+#include <ctime>
+
+#include "io/certificates.h"
+#include "io/secrets.h"
 
 namespace fettle::io {
 
@@ -31,6 +37,34 @@ std::string text_of(const ASN1_IA5STRING* string) {
   const auto* text = reinterpret_cast<const char*>(ASN1_STRING_get0_data(string));
   const std::string whole(text, static_cast<std::size_t>(ASN1_STRING_length(string)));
   return whole.find('\0') == std::string::npos ? whole : "";
+}
+
+std::string ip_in(const ASN1_OCTET_STRING* bytes) {
+  const int size = ASN1_STRING_length(bytes);
+  if (size != sizeof(in_addr) && size != sizeof(in6_addr)) return "";
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  inet_ntop(size == sizeof(in_addr) ? AF_INET : AF_INET6, ASN1_STRING_get0_data(bytes), text.data(),
+            INET6_ADDRSTRLEN);
+  return text.data();
+}
+
+/// Of the certificates that the server sent, only a CA with the pinned key is trusted.
+int verify_voter(X509_STORE_CTX* check, void* pin) {
+  STACK_OF(X509)* sent = X509_STORE_CTX_get0_untrusted(check);
+  STACK_OF(X509)* trusted = sk_X509_new_null();
+  for (int i = 0; i < sk_X509_num(sent); ++i) {
+    X509* one = sk_X509_value(sent, i);
+    if (names_of(one).key == *static_cast<std::string*>(pin)) sk_X509_push(trusted, one);
+  }
+  X509_STORE_CTX_set0_trusted_stack(check, trusted);
+  X509_STORE_CTX_set_flags(check, X509_V_FLAG_CHECK_SS_SIGNATURE);
+  const bool signed_by_ca = X509_verify_cert(check) == 1;
+  sk_X509_free(trusted);
+  if (!signed_by_ca) return 0;
+  const auto holder = holder_of(names_of(X509_STORE_CTX_get0_cert(check)));
+  if (holder && holder->role == core::MemberRole::Voter) return 1;
+  X509_STORE_CTX_set_error(check, X509_V_ERR_INVALID_PURPOSE);
+  return 0;
 }
 
 }  // namespace
@@ -73,7 +107,19 @@ bool is_about_certificates() {
 
 Result<std::shared_ptr<TlsContext>> TlsContext::load(const std::string& ca, const std::string& cert,
                                                      const std::string& key) {
-  return load({ca, cert, key}, TLS1_3_VERSION);
+  FETTLE_TRY(auto made, load({ca, cert, key}, TLS1_3_VERSION));
+  SSL_CTX* context = made->context_.get();
+  X509* own = SSL_CTX_get0_certificate(context);
+  if (own == nullptr) return fail(Code::Invalid, "tls.cert names no file");
+  made->own_ = names_of(own);
+  SSL_CTX_ctrl(context, SSL_CTRL_BUILD_CERT_CHAIN,
+               SSL_BUILD_CHAIN_FLAG_UNTRUSTED | SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR |
+                   SSL_BUILD_CHAIN_FLAG_CLEAR_ERROR,
+               nullptr);
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_ctrl(context, SSL_CTRL_GET_CHAIN_CERTS, 0, &chain);
+  if (sk_X509_num(chain) > 0) made->ca_ = names_of(sk_X509_value(chain, sk_X509_num(chain) - 1));
+  return made;
 }
 
 Result<std::shared_ptr<TlsContext>> TlsContext::load_client(const ClientFiles& files) {
@@ -95,7 +141,7 @@ Result<std::shared_ptr<TlsContext>> TlsContext::load(const ClientFiles& files, i
   SSL_CTX_set_num_tickets(context, 0);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
-  if (SSL_CTX_load_verify_locations(context, ca.c_str(), nullptr) != 1) {
+  if (!ca.empty() && SSL_CTX_load_verify_locations(context, ca.c_str(), nullptr) != 1) {
     return fail(Code::Invalid, "tls.ca " + ca + ": " + tls_error());
   }
   if (cert.empty()) return made;
@@ -147,21 +193,63 @@ SslPtr TlsContext::client_connection(const std::string& protocol) const {
   return ssl;
 }
 
-PeerNames peer_names(SSL* ssl) {
-  if (SSL_get_verify_result(ssl) != X509_V_OK) return {};
-  const std::unique_ptr<X509, decltype(&X509_free)> cert(SSL_get1_peer_certificate(ssl), X509_free);
-  if (cert == nullptr) return {};
-  auto* names = static_cast<GENERAL_NAMES*>(
-      X509_get_ext_d2i(cert.get(), NID_subject_alt_name, nullptr, nullptr));
+PeerNames names_of(X509* cert) {
+  auto* names =
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(cert, NID_subject_alt_name, nullptr, nullptr));
   PeerNames found;
   for (int i = 0; names != nullptr && i < sk_GENERAL_NAME_num(names); ++i) {
     const GENERAL_NAME* name = sk_GENERAL_NAME_value(names, i);
+    if (name->type == GEN_IPADD && found.ip.empty()) found.ip = ip_in(name->d.ip);
     if (name->type != GEN_DNS && name->type != GEN_URI) continue;
     std::string& text = name->type == GEN_DNS ? found.dns : found.uri;
     if (text.empty()) text = text_of(name->d.ia5);
   }
   GENERAL_NAMES_free(names);
+  unsigned char* der = nullptr;
+  const int size = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(cert), &der);
+  if (size > 0)
+    found.key = sha256_hex({reinterpret_cast<char*>(der), static_cast<std::size_t>(size)});
+  OPENSSL_free(der);
+  const std::unique_ptr<BIO, decltype(&BIO_free)> pem(BIO_new(BIO_s_mem()), BIO_free);
+  if (PEM_write_bio_X509_PUBKEY(pem.get(), X509_get_X509_PUBKEY(cert)) == 1) {
+    found.public_pem.resize(BIO_ctrl_pending(pem.get()));
+    BIO_read(pem.get(), found.public_pem.data(), static_cast<int>(found.public_pem.size()));
+  }
+  std::tm end{};
+  if (ASN1_TIME_to_tm(X509_get0_notAfter(cert), &end) == 1) found.until.ms = timegm(&end) * 1000;
   return found;
+}
+
+PeerNames peer_names(SSL* ssl) {
+  X509* cert = SSL_get0_peer_certificate(ssl);
+  return cert != nullptr && SSL_get_verify_result(ssl) == X509_V_OK ? names_of(cert) : PeerNames{};
+}
+
+Result<std::shared_ptr<TlsContext>> TlsContext::towards_voter(const std::string& pin,
+                                                              const ClientFiles& own) {
+  FETTLE_TRY(auto made, load(own, TLS1_3_VERSION));
+  made->pin_ = pin;
+  SSL_CTX_set_cert_verify_callback(made->context_.get(), verify_voter, &made->pin_);
+  return made;
+}
+
+void TlsContext::lend(SSL_CTX* server, const std::shared_ptr<TlsContext>* current) {
+  SSL_CTX_set_min_proto_version(server, TLS1_3_VERSION);
+  SSL_CTX_set_num_tickets(server, 0);
+  SSL_CTX_set_session_cache_mode(server, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_mode(server, SSL_MODE_RELEASE_BUFFERS);
+  SSL_CTX_set_verify(server, SSL_VERIFY_PEER, nullptr);
+  const auto show = [](SSL* ssl, void* lent) {
+    SSL_CTX* own = (*static_cast<std::shared_ptr<TlsContext>*>(lent))->context_.get();
+    X509* cert = SSL_CTX_get0_certificate(own);
+    STACK_OF(X509)* chain = nullptr;
+    SSL_CTX_ctrl(own, SSL_CTRL_GET_CHAIN_CERTS, 0, &chain);
+    // A browser then asks its user for a certificate only if the user has one of this CA.
+    SSL_add_client_CA(ssl, sk_X509_num(chain) > 0 ? sk_X509_value(chain, 0) : cert);
+    SSL_ctrl(ssl, SSL_CTRL_SET_VERIFY_CERT_STORE, 1, SSL_CTX_get_cert_store(own));
+    return SSL_use_cert_and_key(ssl, cert, SSL_CTX_get0_privatekey(own), chain, 1);
+  };
+  SSL_CTX_set_cert_cb(server, show, const_cast<std::shared_ptr<TlsContext>*>(current));
 }
 
 }  // namespace fettle::io

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "core/time.h"
 
 namespace fettle::io {
 
@@ -33,6 +34,17 @@ struct ClientFiles {
   friend auto operator<=>(const ClientFiles&, const ClientFiles&) = default;
 };
 
+/// A certificate's first name of each kind, its key and its end.
+struct PeerNames {
+  std::string dns;
+  std::string uri;
+  std::string ip;
+  std::string key;  // SHA-256 of the public key
+  std::string public_pem;
+  core::WallTime until;
+};
+PeerNames names_of(X509* cert);
+
 class TlsContext {
  public:
   /// Reads and checks the three PEM files; key and certificate must belong together.
@@ -43,6 +55,18 @@ class TlsContext {
   /// The same for one of them, whose certificate must be for this name or IP address. Fails once
   /// our own certificate is out of date: what a server says to that tells nothing about the server.
   Result<std::shared_ptr<TlsContext>> towards(const std::string& server) const;
+  /// For a client of Fettle's API. The server must be a voter, of the CA whose key has this hash.
+  /// `own`: a certificate to show, or empty.
+  static Result<std::shared_ptr<TlsContext>> towards_voter(const std::string& pin,
+                                                           const ClientFiles& own = {});
+  /// Lets a server that another library runs show the certificate of `*current`, and check those of
+  /// clients that show one. `*current` may change at any time, and outlives `server`.
+  static void lend(SSL_CTX* server, const std::shared_ptr<TlsContext>* current);
+
+  /// Of a member: its certificate, and the CA that signed it (empty if `ca` does not hold that).
+  const PeerNames& own() const { return own_; }
+  const PeerNames& ca() const { return ca_; }
+
   /// A new connection's state. Both sides present a certificate. `seen` may be null, and outlives
   /// the handshake.
   SslPtr server_connection(ClientHelloSeen* seen) const;
@@ -54,17 +78,16 @@ class TlsContext {
 
   std::shared_ptr<SSL_CTX> context_;
   std::string server_;  // of towards()
+  std::string pin_;     // of towards_voter()
+  PeerNames own_;
+  PeerNames ca_;
 };
 
 /// Whether OpenSSL's newest error is about a certificate: the other side's, or ours there.
 bool is_about_certificates();
 /// The text of OpenSSL's newest error, and clears its queue.
 std::string tls_error();
-/// Whom the verified certificate of the peer names: the first of each; empty if there is none.
-struct PeerNames {
-  std::string dns;
-  std::string uri;
-};
+/// Of the peer's verified certificate; empty if there is none.
 PeerNames peer_names(SSL* ssl);
 
 }  // namespace fettle::io

@@ -62,7 +62,7 @@ bool is_every_address(const std::string& host) {
   return host.find_first_not_of("0.:") == std::string::npos;
 }
 
-/// After the cluster: a founder's own address stands there.
+/// After `tls` and `cluster`: a founder's own address stands there.
 void parse_listen(Report& report, const Value& value, MemberFile& member) {
   Reader reader(report, value, "listen");
   member.listen_cluster = take_address(reader, "cluster");
@@ -76,9 +76,10 @@ void parse_listen(Report& report, const Value& value, MemberFile& member) {
   }
   if (const auto api = take_address(reader, "api")) {
     member.listen_api = *api;
-    if (!is_loopback(api->host)) {
-      reader.wrong(*reader.take("api"), "api",
-                   "an api address beyond loopback is not supported yet", "127.0.0.1:PORT");
+    member.api_beyond_loopback = !is_loopback(api->host);
+    if (member.api_beyond_loopback && member.tls_ca.empty()) {
+      reader.wrong(*reader.take("api"), "api", "an api address beyond loopback needs `tls`",
+                   "127.0.0.1:PORT, or the files of `fettle init tls`");
     }
   }
   member.listen_socket = reader.text_or("socket", member.listen_socket);
@@ -154,6 +155,7 @@ void parse_tls(Report& report, const Value& value, MemberFile& member) {
   member.tls_ca = reader.need_text("ca", "a PEM file");
   member.tls_cert = reader.need_text("cert", "a PEM file");
   member.tls_key = reader.need_text("key", "a PEM file");
+  member.tls_ca_key = reader.text_or("ca_key", "");
 }
 
 /// What reads like a regular expression would allow nothing here, silently.
@@ -296,9 +298,9 @@ ParsedMember parse_member(const core::SourceFile& file, const std::string& host_
     }
     if (const Value* cluster = reader.take("cluster"); cluster != nullptr)
       parse_cluster(report, *cluster, member);
+    if (const Value* tls = reader.take("tls"); tls != nullptr) parse_tls(report, *tls, member);
     if (const Value* listen = reader.take("listen"); listen != nullptr)
       parse_listen(report, *listen, member);
-    if (const Value* tls = reader.take("tls"); tls != nullptr) parse_tls(report, *tls, member);
     parse_spec_files(reader, member);
     if (const Value* allow = reader.take("allow"); allow != nullptr)
       parse_allow(report, *allow, member);

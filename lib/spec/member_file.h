@@ -30,6 +30,7 @@ struct MemberFile {
   std::string log_level = "info";
   std::optional<core::Address> listen_cluster;
   core::Address listen_api{"127.0.0.1", 7700};
+  bool api_beyond_loopback = false;  // then it speaks TLS
   std::string listen_socket = "/run/fettle/fettle.sock";
   std::string cluster = "fettle";
   core::MemberRole role = core::MemberRole::Voter;
@@ -38,6 +39,7 @@ struct MemberFile {
   core::Duration election_timeout{0};  // both 0: the defaults; never only one of them
   core::Duration heartbeat{0};
   std::string tls_ca, tls_cert, tls_key;
+  std::string tls_ca_key;  // only on the voter that lets hosts join
   std::vector<SpecPattern> spec_files;
   std::map<std::string, std::vector<std::string>> allow;
   std::string secrets = "/etc/fettle/secrets";

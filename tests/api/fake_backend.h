@@ -18,6 +18,7 @@
 #include "api/server.h"
 #include "base/check.h"
 #include "io/loop.h"
+#include "io/service.h"
 
 namespace fettle::api {
 
@@ -49,9 +50,10 @@ class FakeBackend : public Backend {
       done(read);
     });
   }
-  void write(core::Command command, std::string key,
+  void write(core::Command command, std::string key, core::Caller caller,
              std::function<void(Result<core::ClientAnswer>)> done) override {
     commands.push_back(std::move(command));
+    callers.push_back(std::move(caller));
     keys.push_back(std::move(key));
     if (hold_writes) return held.push_back(std::move(done));
     later([this, done = std::move(done)] {
@@ -93,6 +95,9 @@ class FakeBackend : public Backend {
   void metrics(std::function<void(Result<Metrics>)> done) override {
     later([this, done = std::move(done)] { done(numbers); });
   }
+  std::string ca_pin() const override { return ""; }
+  std::string api_address() const override { return ""; }
+  Result<io::KeyAndCertificate> authority() const override { return fail(Code::Refused, "no CA"); }
   bool ready() override { return has_leader; }
 
   Snapshot snapshot{std::make_shared<core::State>(), {}, 0};
@@ -110,6 +115,7 @@ class FakeBackend : public Backend {
   std::vector<std::string> transfers;
   std::vector<core::Command> commands;
   std::vector<std::string> keys;
+  std::vector<core::Caller> callers;
   std::vector<std::vector<core::SourceFile>> parsed;
   std::vector<std::function<void(Result<core::ClientAnswer>)>> held;
 
@@ -124,6 +130,7 @@ class ApiServer {
   explicit ApiServer(std::chrono::seconds client_timeout = std::chrono::seconds(10),
                      std::string host = "127.0.0.1")
       : folder_(make_folder()), host_(std::move(host)), socket(folder_ + "/fettle.sock") {
+    io::raise_descriptor_limit(4 * Server::kTcpConnectionsMax);
     std::promise<void> up;
     thread_ = std::thread([this, client_timeout, &up] { serve(client_timeout, up); });
     up.get_future().wait();

@@ -155,7 +155,7 @@ test('a dead agent is committed as lost, its nodes get other observers, and it c
     for (const name of NAMES) await scene.processes.kill(name).exit;
     const stale = await until('no voter answers', SETTLED_MS, async () => {
       const said = await group.stale('a2');
-      return said.notes?.some((note) => /no voter is reachable/.test(note)) && said;
+      return said.notes?.some((note) => /no voter answers now/.test(note)) && said;
     });
     assert.ok(stale.stale_ms > 0 && stale.services[0].name === 'chat');
   }),
