@@ -4,6 +4,8 @@ fettle_library(cli
     test_command.cc
   LINKS fettle_core fettle_spec fettle_io nlohmann_json::nlohmann_json)
 
-add_executable(fettle main.cc)
+file(GLOB verbs CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/verbs_*.cc)
+add_executable(fettle main.cc ${verbs})
+fettle_together(fettle)
 target_compile_definitions(fettle PRIVATE FETTLE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(fettle PRIVATE fettle_cli CLI11::CLI11)
