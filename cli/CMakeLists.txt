@@ -1,5 +1,6 @@
 fettle_library(cli
-  SOURCES client.cc commands.cc doctor.cc drills.cc init_tls.cc kv_commands.cc lock.cc member_commands.cc output.cc post_mortem.cc restart.cc
+  SOURCES access.cc join.cc renew.cc
+    client.cc commands.cc doctor.cc drills.cc init_tls.cc kv_commands.cc lock.cc member_commands.cc output.cc post_mortem.cc restart.cc
     rollouts.cc schema.cc slo.cc snapshot_commands.cc spec_commands.cc spec_files.cc tables.cc telling_commands.cc
     test_command.cc
   LINKS fettle_core fettle_spec fettle_io nlohmann_json::nlohmann_json)

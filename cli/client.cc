@@ -4,7 +4,10 @@
 #include <array>
 #include <random>
 
+#include "core/model.h"
+#include "io/files.h"
 #include "io/resolver.h"
+#include "io/secrets.h"
 
 namespace fettle::cli {
 namespace {
@@ -15,6 +18,11 @@ std::string new_key() {
   constexpr int kWords = 4;
   for (int i = 0; i < kWords; ++i) key += "-" + std::to_string(source());
   return key;
+}
+
+std::string host_and_port(std::string server) {
+  if (server.ends_with('/')) server.pop_back();
+  return server.contains("://") ? server.substr(server.find("://") + 3) : server;
 }
 
 /// An error that the daemon answered.
@@ -78,38 +86,68 @@ std::string key_part(std::string_view key) {
   return path;
 }
 
-Client::Client(std::string socket, std::string server)
-    : socket_(std::move(socket)), server_(std::move(server)) {}
+Status Client::read_token() {
+  constexpr std::size_t kTokenBytesMax = 1024;
+  std::string& token = daemon_.token;
+  if (token.empty() && daemon_.token_file.empty()) return {};
+  if (token.empty()) {
+    const auto text = io::read_file(daemon_.token_file, kTokenBytesMax);
+    if (!text) return fail(Code::Invalid, "--token-file: " + text.error().what);
+    token = text->substr(0, text->find_last_not_of(" \r\n") + 1);
+  }
+  if (token.starts_with("fettle_") && !has_control(token)) return {};
+  return fail(Code::Invalid, "this is not a token: a token is one line that begins with fettle_");
+}
+
+Status Client::choose_tls(const std::string& host) {
+  if (daemon_.tls != nullptr) return {};
+  if (!daemon_.ca_file.empty()) {
+    FETTLE_TRY(const auto trusting, io::TlsContext::load_client({.ca = daemon_.ca_file}));
+    FETTLE_TRY(daemon_.tls, trusting->towards(host));
+    return {};
+  }
+  const std::string pin = io::pin_of_token(daemon_.token);
+  if (daemon_.token.empty())
+    return fail(Code::Invalid, "https needs a token: add --token-file FILE");
+  if (pin.empty())
+    return fail(Code::Invalid, "the token does not name the group's CA: add --ca FILE");
+  FETTLE_TRY(daemon_.tls, io::TlsContext::towards_voter(pin));
+  return {};
+}
 
 Result<io::HttpConnection::Target> Client::target() {
-  if (server_.empty()) return io::HttpConnection::Target{{}, socket_};
-  constexpr std::string_view kScheme = "http://";
-  const std::size_t colon = server_.rfind(':');
-  if (!server_.starts_with(kScheme) || colon < kScheme.size()) {
-    return fail(Code::Invalid, "--server " + server_ + ": expected http://host:port");
+  const std::string& server = daemon_.server;
+  if (server.empty()) return io::HttpConnection::Target{{}, daemon_.socket};
+  const bool secure = server.starts_with("https://");
+  const auto named = core::parse_address(host_and_port(server));
+  if (!named || !(secure || server.starts_with("http://"))) {
+    return fail(Code::Invalid, "--server " + server + ": expected https://host:port");
   }
-  std::string host = server_.substr(kScheme.size(), colon - kScheme.size());
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  const int port = std::atoi(server_.c_str() + colon + 1);
-  constexpr int kPortMax = 65535;
-  if (port <= 0 || port > kPortMax) {
-    return fail(Code::Invalid, "--server " + server_ + ": expected http://host:port");
-  }
+  const auto& [host, port] = *named;
+  if (secure) FETTLE_CHECK(choose_tls(host));
   Result<io::SockAddress> address = fail(Code::Unreachable, host + " has no address");
   io::Resolver resolver(loop_);
-  resolver.resolve(host, static_cast<std::uint16_t>(port), [&](Result<io::SockAddress> found) {
+  resolver.resolve(host, port, [&](Result<io::SockAddress> found) {
     address = std::move(found);
     loop_.stop();
   });
   loop_.run();
   if (!address) return std::unexpected(address.error());
-  return io::HttpConnection::Target{*address, ""};
+  const std::string numeric = to_string(*address);
+  if (!secure && !daemon_.token.empty() && !numeric.starts_with("127.") &&
+      !numeric.starts_with("[::1]")) {
+    return fail(Code::Invalid,
+                "--server " + server + ": others could read the token. Use https://");
+  }
+  return io::HttpConnection::Target{*address, "", daemon_.tls};
 }
 
 Result<io::HttpAnswer> Client::ask(io::HttpRequest request, core::Duration timeout,
                                    std::function<void(std::string_view)> on_body) {
+  FETTLE_CHECK(read_token());
+  if (!daemon_.token.empty()) request.headers["Authorization"] = "Bearer " + daemon_.token;
   FETTLE_TRY(const auto where, target());
-  request.host = server_.empty() ? "localhost" : server_.substr(server_.find("//") + 2);
+  request.host = daemon_.server.empty() ? "localhost" : host_and_port(daemon_.server);
   io::HttpConnection connection(loop_);
   connection.set_keep(false);
   connection.set_body_max(kAnswerBytesMax);
@@ -126,7 +164,7 @@ Result<io::HttpAnswer> Client::ask(io::HttpRequest request, core::Duration timeo
   });
   loop_.run();
   if (auto* answer = std::get_if<io::HttpAnswer>(&*result)) return std::move(*answer);
-  const std::string name = server_.empty() ? socket_ : server_;
+  const std::string name = daemon_.server.empty() ? daemon_.socket : daemon_.server;
   const std::string& why = std::get<io::HttpFailure>(*result).text;
   const bool denied = why.find("permission denied") != std::string::npos;
   return fail(Code::Unreachable, "no answer from fettled at " + name + ": " + why +

@@ -1,4 +1,4 @@
-// Client: what the commands ask of a daemon's API, over its local socket or http://. One request at
+// Client: what the commands ask of a daemon's API, over its local socket or TCP. One request at
 // a time; it turns a loop of its own until the answer is there.
 #pragma once
 
@@ -17,6 +17,16 @@ namespace fettle::cli {
 
 using nlohmann::ordered_json;
 
+/// Whom to ask, and as whom.
+struct Daemon {
+  std::string socket = "/run/fettle/fettle.sock";
+  std::string server;  // `https://host:port` or `http://localhost:port`; empty: the socket
+  std::string token_file;
+  std::string token;    // in the place of the file
+  std::string ca_file;  // of a server that the token's pin does not name, such as a proxy
+  std::shared_ptr<io::TlsContext> tls;  // null: by the pin, or by `ca_file`
+};
+
 class Client {
  public:
   static constexpr std::size_t kAnswerBytesMax = 256U * 1024 * 1024;
@@ -24,8 +34,7 @@ class Client {
   /// A write whose outcome nobody knows is asked for again, under its key.
   static constexpr int kTriesInDoubt = 3;
 
-  /// `server`: `http://host:port`, or empty: the unix socket.
-  Client(std::string socket, std::string server);
+  explicit Client(Daemon daemon) : daemon_(std::move(daemon)) {}
 
   /// The answer's JSON; an error that the daemon answered keeps its code and text.
   Result<ordered_json> get(const std::string& path);
@@ -48,9 +57,10 @@ class Client {
   Result<io::HttpAnswer> ask(io::HttpRequest request, core::Duration timeout,
                              std::function<void(std::string_view)> on_body);
   Result<io::HttpConnection::Target> target();
+  Status read_token();
+  Status choose_tls(const std::string& host);
 
-  std::string socket_;
-  std::string server_;
+  Daemon daemon_;
   io::Loop loop_;
 };
 

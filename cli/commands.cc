@@ -50,7 +50,7 @@ int follow_run(const Common& common, Client& client, const ordered_json& answer,
 }
 
 int act_on_node(const Common& common, const NodeOptions& options, const std::string& verb) {
-  Client client(common.socket, common.server);
+  Client client(common);
   ordered_json body = ordered_json::object();
   if (!options.reason.empty()) body["reason"] = options.reason;
   if (options.force) body["force"] = true;
@@ -90,7 +90,7 @@ Result<ordered_json> await_idle(Client& client, const std::string& node, core::D
 
 /// Cancels or tries again, and follows the run to its end.
 int order_run(const Common& common, const RunOptions& options, const std::string& verb) {
-  Client client(common.socket, common.server);
+  Client client(common);
   ordered_json body = ordered_json::object();
   if (!options.reason.empty()) body["reason"] = options.reason;
   const auto answer = client.post("/v1/runs/" + url_part(options.run) + "/" + verb, body);
@@ -147,7 +147,7 @@ int tell(const Common& common, const Result<ordered_json>& answer) {
 }
 
 int show(const Common& common, const std::string& path, void (*print)(const ordered_json&)) {
-  Client client(common.socket, common.server);
+  Client client(common);
   auto answer = client.get(path);
   int code = 0;
   if (!answer && answer.error().code == Code::NotLeader) {
@@ -169,7 +169,7 @@ int check_status(const Common& common) {
   constexpr int kWarning = 1;
   constexpr int kCritical = 2;
   constexpr int kUnknown = 3;
-  const auto status = Client(common.socket, common.server).get("/v1/status");
+  const auto status = Client(common).get("/v1/status");
   if (!status) {
     std::printf("UNKNOWN: %s\n", status.error().what.c_str());
     return kUnknown;
@@ -219,7 +219,7 @@ int check_status(const Common& common) {
 }
 
 int events(const Common& common, const EventOptions& options) {
-  Client client(common.socket, common.server);
+  Client client(common);
   const auto print = [&](const std::string& data) {
     if (common.format == Format::Table) {
       const ordered_json event = ordered_json::parse(data, nullptr, false);
@@ -259,7 +259,7 @@ int drain(const Common& common, const NodeOptions& options) {
   }
   const int taken = act_on_node(common, options, "isolate");
   if (taken != 0 || options.no_wait) return taken;
-  Client client(common.socket, common.server);
+  Client client(common);
   const auto idle = await_idle(client, options.node, *patience, false);
   if (!idle) {
     say(idle.error());
@@ -276,7 +276,7 @@ int restore(const Common& common, const NodeOptions& options) {
 }
 
 int maintain(const Common& common, const NodeOptions& options) {
-  Client client(common.socket, common.server);
+  Client client(common);
   ordered_json body = ordered_json::object();
   if (!options.reason.empty()) body["reason"] = options.reason;
   if (!options.length.empty()) body["for"] = options.length;
@@ -303,9 +303,8 @@ int maintain(const Common& common, const NodeOptions& options) {
 }
 
 int test_receiver(const Common& common, const std::string& receiver) {
-  return tell(common,
-              Client(common.socket, common.server)
-                  .post("/v1/receivers/" + url_part(receiver) + "/test", ordered_json::object()));
+  return tell(common, Client(common).post("/v1/receivers/" + url_part(receiver) + "/test",
+                                          ordered_json::object()));
 }
 
 int cancel(const Common& common, const RunOptions& options) {
@@ -325,7 +324,7 @@ int resume(const Common& common, const RunOptions& options) {
 }
 
 int run_playbook(const Common& common, const PlaybookOptions& options) {
-  Client client(common.socket, common.server);
+  Client client(common);
   const std::string path = "/v1/playbooks/" + url_part(options.playbook) + "/run";
   if (options.dry_run) {
     return show(common, path + "?node=" + url_part(options.node), print_foreseen);
@@ -341,13 +340,13 @@ int freeze(const Common& common, const FreezeOptions& options) {
   ordered_json body{{"for", options.length}};
   if (!options.reason.empty()) body["reason"] = options.reason;
   if (!options.service.empty()) body["service"] = options.service;
-  return tell(common, Client(common.socket, common.server).post("/v1/freeze", body));
+  return tell(common, Client(common).post("/v1/freeze", body));
 }
 
 int unfreeze(const Common& common, const FreezeOptions& options) {
   ordered_json body = ordered_json::object();
   if (!options.service.empty()) body["service"] = options.service;
-  return tell(common, Client(common.socket, common.server).post("/v1/unfreeze", body));
+  return tell(common, Client(common).post("/v1/unfreeze", body));
 }
 
 }  // namespace fettle::cli

@@ -12,9 +12,7 @@
 namespace fettle::cli {
 
 /// Where to ask, and how to answer; what every command takes.
-struct Common {
-  std::string socket = "/run/fettle/fettle.sock";
-  std::string server;
+struct Common : Daemon {
   Format format = Format::Table;
 };
 

@@ -53,7 +53,7 @@ int doctor(const Common& common, const std::string& through) {
   if (!through.empty() && !(through.starts_with("http://") && spec::is_url(through))) {
     return say({Code::Invalid, "--through: '" + through + "' is not a valid http:// address"});
   }
-  Client client(common.socket, common.server);
+  Client client(common);
   auto answer = client.get(kPath);
   if (!answer) return say(answer.error());
   if (!through.empty()) {

@@ -46,7 +46,7 @@ int follow(const Common& common, Client& client, const std::string& name) {
 }  // namespace
 
 int show_drill(const Common& common, const DrillOptions& options) {
-  Client client(common.socket, common.server);
+  Client client(common);
   const std::string& name = options.name;
   if (options.follow) return follow(common, client, name);
   const auto drill = client.find("drill", name);
@@ -67,7 +67,7 @@ int show_drill(const Common& common, const DrillOptions& options) {
 }
 
 int steer_drill(const Common& common, const DrillOptions& options) {
-  Client client(common.socket, common.server);
+  Client client(common);
   ordered_json body = ordered_json::object();
   if (!options.reason.empty()) body["reason"] = options.reason;
   if (!options.node.empty()) body["node"] = options.node;

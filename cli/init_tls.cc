@@ -14,7 +14,7 @@ namespace {
 
 constexpr mode_t kSecret = 0600;
 constexpr mode_t kPublic = 0644;
-constexpr std::size_t kPemBytesMax = 64U * 1024;
+using io::kPemBytesMax;
 
 struct Subject {
   std::string name;

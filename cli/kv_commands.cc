@@ -27,7 +27,7 @@ int tell_revision(const Common& common, const Result<ordered_json>& answer) {
 }  // namespace
 
 int kv_get(const Common& common, const KvOptions& options) {
-  const auto answer = Client(common.socket, common.server).get(path_of(options.key));
+  const auto answer = Client(common).get(path_of(options.key));
   if (!answer) return say(answer.error());
   if (common.format != Format::Table) {
     print_document(common.format, *answer);
@@ -42,19 +42,19 @@ int kv_put(const Common& common, const KvOptions& options) {
   if (value.is_discarded()) {
     return say({Code::Invalid, "the value is no JSON (a text needs its quotes: '\"like this\"')"});
   }
-  Client client(common.socket, common.server);
+  Client client(common);
   return tell_revision(common, client.write("PUT", path_of(options.key),
                                             {{"value", std::move(value)}}, condition(options)));
 }
 
 int kv_delete(const Common& common, const KvOptions& options) {
-  Client client(common.socket, common.server);
+  Client client(common);
   return tell_revision(common,
                        client.write("DELETE", path_of(options.key), nullptr, condition(options)));
 }
 
 int kv_watch(const Common& common, const KvOptions& options) {
-  Client client(common.socket, common.server);
+  Client client(common);
   const auto print = [&common](const std::string& data) { print_item(common.format, data); };
   std::string last = options.since;
   for (;;) {

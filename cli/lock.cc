@@ -80,8 +80,7 @@ class Held {
   ordered_json of_holder() const { return {{"holder", holder_}, {"token", token_}}; }
   Result<ordered_json> post(const std::string& verb, const ordered_json& body) {
     // An answer that comes past the time that it gives is of no use.
-    return Client(common_.socket, common_.server)
-        .write("POST", path_ + "/" + verb, body, {}, ttl_ / 3);
+    return Client(common_).write("POST", path_ + "/" + verb, body, {}, ttl_ / 3);
   }
 
   Common common_;

@@ -21,8 +21,13 @@ int main(int argc, char** argv) {
   app.add_option("--socket", chosen.common.socket, "the daemon's local socket")
       ->envname("FETTLE_SOCKET")
       ->capture_default_str();
-  app.add_option("--server", chosen.common.server,
-                 "http://host:port instead of the socket; it only reads");
+  app.add_option("--server", chosen.common.server, "https://host:7700 instead of the socket")
+      ->envname("FETTLE_SERVER");
+  app.add_option("--token-file", chosen.common.token_file,
+                 "a file with a token of `fettle token create`")
+      ->envname("FETTLE_TOKEN_FILE");
+  app.add_option("--ca", chosen.common.ca_file,
+                 "trust this CA for --server, and not the one that the token names");
   app.add_option("--output", chosen.common.format,
                  "table, json or yaml; of one incident also markdown")
       ->transform(CLI::Transformer(formats))
@@ -41,6 +46,7 @@ int main(int argc, char** argv) {
   add_silences(app, chosen);
   add_alerts(app, chosen);
   add_members(app, chosen);
+  add_access(app, chosen);
   add_snapshots(app, chosen);
   add_kv(app, chosen);
   add_lock(app, chosen);

@@ -41,7 +41,7 @@ int await_voter(const Common& common, Client& client, const std::string& name) {
 }  // namespace
 
 int member_add(const Common& common, const MemberOptions& options) {
-  Client client(common.socket, common.server);
+  Client client(common);
   const ordered_json body{
       {"name", options.name}, {"address", options.address}, {"role", options.role}};
   const auto answer = client.post("/v1/members", body);
@@ -51,19 +51,18 @@ int member_add(const Common& common, const MemberOptions& options) {
 }
 
 int member_remove(const Common& common, const MemberOptions& options) {
-  return tell(common, Client(common.socket, common.server)
-                          .write("DELETE", member_path(options.name), ordered_json()));
+  return tell(common, Client(common).write("DELETE", member_path(options.name), ordered_json()));
 }
 
 int member_promote(const Common& common, const MemberOptions& options) {
-  return tell(common, Client(common.socket, common.server)
-                          .post(member_path(options.name) + "/promote", ordered_json::object()));
+  return tell(common,
+              Client(common).post(member_path(options.name) + "/promote", ordered_json::object()));
 }
 
 int member_transfer(const Common& common, const MemberOptions& options) {
   ordered_json body = ordered_json::object();
   if (!options.name.empty()) body["to"] = options.name;
-  return tell(common, Client(common.socket, common.server).post("/v1/transfer", body));
+  return tell(common, Client(common).post("/v1/transfer", body));
 }
 
 }  // namespace fettle::cli

@@ -167,7 +167,7 @@ void tell_evidence(const std::string& name, const std::string& text) {
 }  // namespace
 
 int post_mortem(const Common& common, const std::string& id) {
-  Client client(common.socket, common.server);
+  Client client(common);
   const auto answer = client.get("/v1/incidents/" + url_part(id));
   if (!answer) return say(answer.error());
   const ordered_json& one = *answer;

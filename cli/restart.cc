@@ -75,7 +75,7 @@ bool decide(Client& client, const ordered_json& run) {
 
 int restart(const Common& common, const RestartOptions& options) {
   constexpr auto kEvery = std::chrono::milliseconds(200);
-  Client client(common.socket, common.server);
+  Client client(common);
   ordered_json body{{"names", options.names}};
   if (!options.reason.empty()) body["reason"] = options.reason;
   if (options.force) body["force"] = true;

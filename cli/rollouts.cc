@@ -40,7 +40,7 @@ int follow_rollout(const Common& common, Client& client, const std::string& name
 }  // namespace
 
 int show_rollouts(const Common& common, const RolloutOptions& options) {
-  Client client(common.socket, common.server);
+  Client client(common);
   const std::string& name = options.name;
   if (options.follow) {
     if (name.empty()) return say({Code::Invalid, "--follow needs the name of a rollout"});
@@ -58,7 +58,7 @@ int show_rollouts(const Common& common, const RolloutOptions& options) {
 }
 
 int steer_rollout(const Common& common, const RolloutOptions& options) {
-  Client client(common.socket, common.server);
+  Client client(common);
   ordered_json body = ordered_json::object();
   if (!options.reason.empty()) body["reason"] = options.reason;
   if (options.force) body["force"] = true;

@@ -53,7 +53,7 @@ int print(const Common& common, const ordered_json& view) {
 }  // namespace
 
 int snapshot_save(const Common& common, const SnapshotOptions& options) {
-  const auto bytes = Client(common.socket, common.server).get_text("/v1/snapshot");
+  const auto bytes = Client(common).get_text("/v1/snapshot");
   if (!bytes) return say(bytes.error());
   if (const auto whole = core::read_snapshot_file(*bytes); !whole) return say(whole.error());
   if (const Status written = io::write_file_atomic(options.file, *bytes, 0600); !written) {

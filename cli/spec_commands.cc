@@ -75,7 +75,7 @@ int apply(const Common& common, const SpecOptions& options) {
   const auto files = read_spec_files(options.files);
   if (!files) return say(files.error());
   if (const Status texts = check_texts(*files); !texts) return say(texts.error());
-  Client client(common.socket, common.server);
+  Client client(common);
   const auto planned = send(client, *files, "?dry_run=true");
   if (!planned) return say(planned.error());
   const bool people = common.format == Format::Table;
@@ -110,7 +110,7 @@ int show_spec(const Common& common, const SpecOptions& options) {
 }
 
 int rollback(const Common& common, const SpecOptions& options) {
-  Client client(common.socket, common.server);
+  Client client(common);
   const auto planned = client.get("/v1/spec/" + url_part(options.revision));
   if (!planned) return say(planned.error());
   if (common.format == Format::Table) print_changes(*planned);

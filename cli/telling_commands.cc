@@ -7,8 +7,8 @@ namespace {
 int order(const Common& common, const IncidentOptions& options, const std::string& verb) {
   ordered_json body = ordered_json::object();
   if (!options.reason.empty()) body["reason"] = options.reason;
-  return tell(common, Client(common.socket, common.server)
-                          .post("/v1/incidents/" + url_part(options.incident) + "/" + verb, body));
+  return tell(common, Client(common).post(
+                          "/v1/incidents/" + url_part(options.incident) + "/" + verb, body));
 }
 
 }  // namespace
@@ -24,13 +24,12 @@ int resolve(const Common& common, const IncidentOptions& options) {
 int silence_add(const Common& common, const SilenceOptions& options) {
   ordered_json body{{"name", options.name}, {"for", options.length}};
   if (!options.reason.empty()) body["reason"] = options.reason;
-  return tell(common, Client(common.socket, common.server).post("/v1/silences", body));
+  return tell(common, Client(common).post("/v1/silences", body));
 }
 
 int silence_remove(const Common& common, const SilenceOptions& options) {
-  return tell(common,
-              Client(common.socket, common.server)
-                  .write("DELETE", "/v1/silences/" + key_part(options.name), ordered_json()));
+  return tell(common, Client(common).write("DELETE", "/v1/silences/" + key_part(options.name),
+                                           ordered_json()));
 }
 
 }  // namespace fettle::cli

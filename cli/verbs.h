@@ -7,6 +7,7 @@
 #include <functional>
 #include <string>
 
+#include "cli/access.h"
 #include "cli/commands.h"
 
 namespace fettle::cli {
@@ -32,6 +33,9 @@ struct Chosen {
   EventOptions events;
   KvOptions kv;
   MemberOptions member;
+  TokenOptions token;
+  CertOptions cert;
+  JoinOptions join;
   SnapshotOptions snapshot;
   LockOptions lock;
   TlsOptions tls;
@@ -41,6 +45,9 @@ struct Chosen {
 void add_views(CLI::App& app, Chosen& chosen);
 void add_spec(CLI::App& app, Chosen& chosen);
 void add_slo(CLI::App& app, Chosen& chosen);
+
+// verbs_access.cc
+void add_access(CLI::App& app, Chosen& chosen);
 
 // verbs_acts.cc
 void add_acts(CLI::App& app, Chosen& chosen);

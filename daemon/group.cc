@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "daemon/delivery.h"
 #include "daemon/log.h"
+#include "io/service.h"
 
 namespace fettle::daemon {
 
@@ -114,10 +115,18 @@ void Group::agent_reads(const std::string& agent, const wire::ReadState& asked) 
   readers_.agent_reads(agent, asked);
 }
 
+void Group::before_apply() {
+  worked_before_ = io::thread_worked();
+  apply_began_ = now();
+}
+
 void Group::applied(const group::AppliedEntry& news) {
   remember_term(news.entry);
   if (news.entry.kind == raft::EntryKind::Noop) return tell_new_leader(news.entry, news.anew);
-  if (news.command != nullptr) apply_times_.observe(news.took);
+  if (news.command != nullptr) {
+    apply_times_.observe(now() - apply_began_);
+    apply_work_.observe(io::thread_worked() - worked_before_);
+  }
   if (news.command != nullptr && news.anew) count(*news.command, news.applied);
   for (const core::Effect& effect : news.applied.effects) {
     if (const auto* happened = std::get_if<core::effect::Happened>(&effect)) {

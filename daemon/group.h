@@ -71,6 +71,7 @@ class Group final : public GroupSide, private group::Host {
   void cancel(wire::Cancel order) override;
   void deliver(group::Sending sending) override;
   void agent_reads(const std::string& agent, const wire::ReadState& asked) override;
+  void before_apply() override;
   void applied(const group::AppliedEntry& news) override;
   void loaded(const raft::SnapshotMeta& snapshot) override;
   void rights_changed() override;
@@ -118,6 +119,9 @@ class Group final : public GroupSide, private group::Host {
   std::map<Index, Term> term_starts_;  // the first entry of each term that was applied here
   core::EventCounts counts_;           // of what was applied anew since this start
   core::Histogram apply_times_{core::work_bounds()};
+  core::Histogram apply_work_{core::work_bounds()};
+  core::Time apply_began_;
+  core::Duration worked_before_{0};
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -40,7 +40,8 @@ api::GroupMetrics Group::gather() const {
       .pending_writes = voter_.callers().writes(),
       .pending_reads = voter_.callers().reads(),
       .persist = writer_.persist_times(),
-      .apply = apply_times_};
+      .apply = apply_times_,
+      .apply_work = apply_work_};
   for (const Peer& member : voter_.acquaintance().peers()) {
     if (links_ == nullptr) break;
     metrics.peers.push_back({member.name, links_->up(member.name), rtt_ms(member.name)});

@@ -208,6 +208,8 @@ void tell_raft(Exposition& out, const RaftMetrics& raft) {
           "From the order to write a batch until it was durable (fsync included).", raft.persist);
   out.one("fettle_apply_seconds", Type::Histogram,
           "What the group's decisions after one entry of the log took.", raft.apply);
+  out.one("fettle_apply_cpu_seconds", Type::Histogram,
+          "The CPU time that the engine took for one entry.", raft.apply_work);
   out.one("fettle_raft_pending_writes", Type::Gauge,
           "Commands proposed or forwarded here whose callers wait for the answer.",
           raft.pending_writes);

@@ -64,6 +64,7 @@ struct RaftMetrics {
   std::uint64_t pending_reads = 0;
   core::Histogram persist{core::latency_bounds()};  // from the order to write until it is durable
   core::Histogram apply{core::work_bounds()};       // of an entry, by the engine
+  core::Histogram apply_work{core::work_bounds()};  // without the time that others had the core
 };
 
 struct PeerMetrics {

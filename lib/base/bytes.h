@@ -43,20 +43,22 @@ class Writer {
   void operator()(const T&... values) {
     (put(values), ...);
   }
-  std::string take() { return std::move(bytes_); }
-  const std::string& bytes() const { return bytes_; }
+  std::string take() {
+    bytes_.resize(std::exchange(used_, 0));
+    return std::exchange(bytes_, {});
+  }
 
  private:
+  char* room(std::size_t size) {
+    if (bytes_.size() - used_ < size) bytes_.resize(2 * used_ + size + kFirstBytes);
+    used_ += size;
+    return bytes_.data() + (used_ - size);
+  }
   template <typename T>
     requires std::is_integral_v<T>
   void put(T value) {
-    auto bits = static_cast<std::uint64_t>(value);
-    std::array<char, sizeof(T)> little{};
-    for (char& byte : little) {
-      byte = static_cast<char>(bits & 0xffU);
-      bits >>= 8U;
-    }
-    bytes_.append(little.data(), little.size());
+    if constexpr (std::endian::native == std::endian::big) value = std::byteswap(value);
+    std::memcpy(room(sizeof value), &value, sizeof value);
   }
   void put(double value) { put(std::bit_cast<std::uint64_t>(value)); }
   template <typename T>
@@ -66,7 +68,7 @@ class Writer {
   }
   void put(const std::string& value) {
     put(static_cast<std::uint32_t>(value.size()));
-    bytes_ += value;
+    std::memcpy(room(value.size()), value.data(), value.size());
   }
   template <typename Rep, typename Period>
   void put(std::chrono::duration<Rep, Period> value) {
@@ -116,7 +118,9 @@ class Writer {
     fields(*this, const_cast<T&>(value));  // NOLINT(cppcoreguidelines-pro-type-const-cast)
   }
 
+  static constexpr std::size_t kFirstBytes = 32;
   std::string bytes_;
+  std::size_t used_ = 0;
 };
 
 class Reader {
@@ -292,12 +296,26 @@ Result<T> decode(std::string_view bytes) {
   return value;
 }
 
-/// FNV-1a, 64 bit: our own hash where replicas must agree (ring, state digest).
+/// FNV-1a, 64 bit: our own hash where replicas must agree (the ring).
 constexpr std::uint64_t stable_hash(std::string_view bytes) {
   std::uint64_t hash = 0xcbf29ce484222325ULL;
   for (const char c : bytes) {
     hash ^= static_cast<std::uint8_t>(c);
     hash *= 0x100000001b3ULL;
+  }
+  return hash;
+}
+
+/// The same for megabytes (the state's digest): it takes eight bytes at a time.
+inline std::uint64_t stable_hash_of_much(std::string_view bytes) {
+  const std::size_t whole = bytes.size() / 8 * 8;
+  std::uint64_t hash = stable_hash(bytes.substr(whole));
+  for (std::size_t at = 0; at < whole; at += 8) {
+    std::uint64_t word = 0;
+    std::memcpy(&word, bytes.data() + at, sizeof word);
+    if constexpr (std::endian::native == std::endian::big) word = std::byteswap(word);
+    hash = (hash ^ word) * 0x9e3779b97f4a7c15ULL;
+    hash ^= hash >> 29U;
   }
   return hash;
 }

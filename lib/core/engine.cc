@@ -360,7 +360,7 @@ std::vector<DirectorWatch> Engine::director_watches(const std::string& member) c
 std::uint64_t Engine::digest() const {
   const std::string bytes = encode(state_);
   bytes_ = bytes.size();
-  return stable_hash(bytes);
+  return stable_hash_of_much(bytes);
 }
 
 Status Engine::check(const Command& command, const std::string& client) const {

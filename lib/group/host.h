@@ -22,7 +22,6 @@ struct AppliedEntry {
   const core::LogEntry* command;  // null: the entry is Raft's own
   const core::Applied& applied;
   bool anew;  // false: it was in the log before this start, and may have been told then
-  core::Duration took;
 };
 
 /// One try to get a message to people; Voter::alert_finished() follows.
@@ -68,6 +67,7 @@ class Host {
   virtual void applied(const AppliedEntry& news) = 0;
   /// The engine's state is this snapshot's now.
   virtual void loaded(const raft::SnapshotMeta& snapshot) = 0;
+  virtual void before_apply() {}
   virtual void rights_changed() {}
   virtual void before_step(const raft::Input&) {}
   virtual void after_step(const raft::Output&) {}

@@ -177,12 +177,12 @@ void Voter::apply(const raft::Entry& entry) {
     FETTLE_ASSERT_MSG(decoded.has_value(), "a committed entry is readable");
     command = *std::move(decoded);
   }
-  const core::Time began = host_.now();
+  host_.before_apply();
   core::Applied applied;
   if (command) applied = engine_.apply(entry.index, *command);
   if (entry.kind == raft::EntryKind::Configuration) applied = configure(engine_, entry);
   if (applied.halt) return halt(*applied.halt);
-  host_.applied({entry, command ? &*command : nullptr, applied, anew, host_.now() - began});
+  host_.applied({entry, command ? &*command : nullptr, applied, anew});
   if (command) command_applied(command->command, leads() && entry.term == raft_.term());
   for (const core::Effect& effect : applied.effects) carry_out(effect, anew);
   carry_out(duties_.decided(applied.effects));

@@ -18,7 +18,7 @@ constexpr std::uint64_t kFirstSequence = 1;
 std::uint64_t sum_of(const Point& point) {
   Writer writer;
   writer(point.sequence, point.tip);
-  return stable_hash(writer.bytes());
+  return stable_hash(writer.take());
 }
 
 /// Null: there is none.

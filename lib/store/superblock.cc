@@ -18,9 +18,8 @@ std::string encode_slot(const Point& point) {
   FETTLE_ASSERT_MSG(point.tip.size() <= kTipBytesMax, "a tip is larger than its slot");
   Writer writer;
   writer(kMagic, kFormat, point.sequence, point.tip);
-  const std::uint64_t sum = stable_hash(writer.bytes());
-  writer(sum);
   std::string bytes = writer.take();
+  bytes += encode(stable_hash(bytes));
   bytes.resize((bytes.size() + kSectorBytes - 1) / kSectorBytes * kSectorBytes, '\0');
   return bytes;
 }
@@ -37,7 +36,7 @@ std::optional<Point> parse_slot(std::string_view bytes) {
   }
   Writer writer;
   writer(magic, format, point.sequence, point.tip);
-  if (sum != stable_hash(writer.bytes())) return std::nullopt;
+  if (sum != stable_hash(writer.take())) return std::nullopt;
   return point;
 }
 

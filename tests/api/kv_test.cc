@@ -52,7 +52,7 @@ class KvApi : public testing::Test {
     });
   }
   RawClient watch(const std::string& query, const std::string& headers = "") const {
-    RawClient client = RawClient::tcp(server.port);
+    RawClient client = local();
     client.send("GET /v1/kv?" + query + " HTTP/1.1\r\nHost: localhost\r\n" + headers + "\r\n");
     EXPECT_NE(client.take_until("\r\n\r\n").find("content-type: text/event-stream"),
               std::string::npos);
@@ -63,14 +63,11 @@ class KvApi : public testing::Test {
   ApiServer server;
 };
 
-TEST_F(KvApi, GetAnswersValueAndRevisionOverBothListeners) {
+TEST_F(KvApi, GetAnswersValueAndRevisionButNotToEveryLocalUser) {
   holds("locks/a", R"({"by":"ann","n":[1,2.5,null]})", 7);
-  for (const bool over_tcp : {false, true}) {
-    RawClient client = over_tcp ? RawClient::tcp(server.port) : local();
-    const RawAnswer answer = client.get("/v1/kv/locks/a");
-    EXPECT_EQ(answer.status, 200);
-    EXPECT_EQ(answer.body, "{\"value\":{\"by\":\"ann\",\"n\":[1,2.5,null]},\"revision\":7}\n");
-  }
+  EXPECT_EQ(local().get("/v1/kv/locks/a").body,
+            "{\"value\":{\"by\":\"ann\",\"n\":[1,2.5,null]},\"revision\":7}\n");
+  EXPECT_EQ(RawClient::tcp(server.port).get("/v1/kv/locks/a").status, 403);
 }
 
 TEST_F(KvApi, GetIsLinearizableUnlessStaleIsAsked) {
@@ -258,14 +255,14 @@ TEST_F(KvApi, ASnapshotThatTellsNothingNewCutsNobody) {
 }
 
 TEST_F(KvApi, ASinceThatIsNoRevisionIs400) {
-  RawClient client = RawClient::tcp(server.port);
+  RawClient client = local();
   EXPECT_EQ(client.get("/v1/kv?watch=a&since=x").status, 400);
 }
 
 TEST_F(KvApi, WatchesAreBoundedInNumber) {
   std::vector<RawClient> clients;
   for (int i = 0; i < Server::kWatchesMax; ++i) clients.push_back(watch("watch=a"));
-  EXPECT_EQ(RawClient::tcp(server.port).get("/v1/kv?watch=a").status, 503);
+  EXPECT_EQ(local().get("/v1/kv?watch=a").status, 503);
 }
 
 TEST(KvChanges, KeepAsManyBytesAsTheyMay) {

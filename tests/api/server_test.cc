@@ -55,6 +55,7 @@ class ApiReads : public Api, public testing::WithParamInterface<Read> {};
 
 TEST_P(ApiReads, AnswersOverBothListeners) {
   for (const bool over_tcp : {false, true}) {
+    if (over_tcp && role_needed("GET", GetParam().path) > core::ApiRole::Viewer) continue;
     const RawAnswer answer = (over_tcp ? tcp() : local()).get(GetParam().path);
     EXPECT_EQ(answer.status, 200) << answer.body;
     EXPECT_NE(answer.body.find(GetParam().part), std::string::npos) << answer.body;
@@ -168,7 +169,7 @@ TEST_F(Api, AScrapeIsAnsweredInPrometheusFormatWithoutALeaderToo) {
 
 TEST_F(Api, AWebPageThatNamesThisHostByANameOfItsOwnReadsNothing) {
   const auto asks_for = [&](const std::string& host) {
-    return tcp().ask("GET /v1/spec HTTP/1.1\r\nHost: " + host + "\r\n\r\n").status;
+    return tcp().ask("GET /v1/status HTTP/1.1\r\nHost: " + host + "\r\n\r\n").status;
   };
   EXPECT_EQ(asks_for("evil.example:7700"), 421);
   EXPECT_EQ(asks_for("1.evil"), 421);
@@ -425,6 +426,8 @@ TEST_F(Api, TheServerMayEndWithRequestsUnderWay) {
 }
 
 TEST_F(Api, ConnectionsAreBoundedAndTcpCannotLockOutTheLocalSocket) {
+  const ApiServer patient(std::chrono::seconds(100));
+  const auto tcp = [&] { return RawClient::tcp(patient.port); };
   std::vector<RawClient> crowd;
   for (int i = 0; i < Server::kTcpConnectionsMax; ++i) {
     crowd.push_back(tcp());
@@ -432,7 +435,7 @@ TEST_F(Api, ConnectionsAreBoundedAndTcpCannotLockOutTheLocalSocket) {
   }
   RawClient beyond = tcp();
   EXPECT_TRUE(beyond.ends());
-  EXPECT_EQ(local().get("/healthz").status, 200);
+  EXPECT_EQ(RawClient::local(patient.socket).get("/healthz").status, 200);
   crowd.clear();
   RawAnswer again;
   for (int i = 0; i < 1000 && again.status != 200; ++i) again = tcp().get("/healthz");

@@ -146,6 +146,9 @@ TEST(Streams, TheyAreBoundedInNumber) {
   }
   EXPECT_EQ(RawClient::tcp(server.port).get("/v1/events").status, 503);
   EXPECT_EQ(RawClient::tcp(server.port).get("/v1/status").status, 200);
+  EXPECT_EQ(RawClient::local(server.socket).get("/v1/events").status, 200);
+  server.publish({{.index = Index{1}, .kind = "spec.applied"}});
+  for (RawClient& client : clients) ASSERT_TRUE(client.read_until("spec.applied"));
 }
 
 }  // namespace

@@ -8,6 +8,7 @@ const { untilAnswers, request } = require('../trial/lib/http.js');
 const { freeBlock, freePort } = require('../trial/lib/ports.js');
 const { haproxyConfig, startHaproxy } = require('../trial/lib/haproxy.js');
 const { round } = require('./lib/figures.js');
+const { between, totalOf } = require('./lib/histogram.js');
 const { Receiver } = require('../trial/lib/receiver.js');
 const { readOptions } = require('./lib/options.js');
 const { table } = require('./lib/tables.js');
@@ -55,33 +56,10 @@ route: {receiver: oncall}
 `;
 }
 
-/** What a member counted: by the upper bounds of its histogram's buckets, in ms. */
-async function figuresOf(group, name) {
+async function metricsOf(group, name) {
   const { socket: socketPath } = group.member(name);
-  const { body } = await request({ socketPath, path: '/metrics', timeoutMs: METRICS_MS });
-  const buckets = [...body.matchAll(/^fettle_apply_seconds_bucket\{.*?le="([^"]+)"\} (\d+)$/gm)];
-  const changes = body.match(/^fettle_raft_leader_changes_total(?:\{[^}]*\})? (\d+)$/m);
-  const bound = (le) => (le === '+Inf' ? Infinity : Number(le) * 1000);
-  return {
-    buckets: buckets.map(([, le, count]) => [bound(le), Number(count)]),
-    leader_changes: Number(changes[1]),
-  };
+  return (await request({ socketPath, path: '/metrics', timeoutMs: METRICS_MS })).body;
 }
-
-const since = (before, after) => after.map(([bound, count], i) => [bound, count - before[i][1]]);
-
-/** As Prometheus estimates it: evenly spread within a bucket. */
-function quantileOf(buckets, share) {
-  const wanted = share * buckets.at(-1)[1];
-  const at = buckets.findIndex(([, count]) => count >= wanted);
-  const [low, below] = at === 0 ? [0, 0] : buckets[at - 1];
-  const [high, count] = buckets[at];
-  if (!Number.isFinite(high)) return null;
-  return round(low + ((high - low) * (wanted - below)) / (count - below || 1), 3);
-}
-
-const added = (all) =>
-  all[0].map(([bound], i) => [bound, all.reduce((sum, one) => sum + one[i][1], 0)]);
 
 /** The servers, the first `down` of them in a process of their own, and a HAProxy before them. */
 async function startServers(scene, count, down) {
@@ -136,16 +114,20 @@ async function playRun({ nodes: count, down }) {
     await group.start(...MEMBERS);
     await group.untilHealthy(READY_MS);
     tell(`  all ${count} are healthy; ${down} die`);
-    const figures = () => Promise.all(MEMBERS.map((name) => figuresOf(group, name)));
+    const figures = () => Promise.all(MEMBERS.map((name) => metricsOf(group, name)));
     const before = await figures();
     const times = await kill(scene, group, down);
     await scene.bus.pass(WATCHED_MS);
     const after = await figures();
-    const buckets = added(after.map((one, i) => since(before[i].buckets, one.buckets)));
-    const changes = after.map((one, i) => one.leader_changes - before[i].leader_changes);
+    const of = (family) => between(before.join(''), after.join(''), family);
+    const elections = (metrics) => totalOf(metrics, 'fettle_raft_leader_changes_total');
+    const changes = after.map((one, i) => elections(one) - elections(before[i]));
+    const cpu = of('fettle_apply_cpu_seconds');
     result = {
-      entries: round(buckets.at(-1)[1] / MEMBERS.length, 0),
-      apply_ms: { median: quantileOf(buckets, 0.5), p99: quantileOf(buckets, 0.99) },
+      entries: round(cpu.count / MEMBERS.length, 0),
+      apply_ms: of('fettle_apply_seconds'),
+      apply_cpu_ms: cpu,
+      cpu_ms_per_dead_node: round((cpu.count * cpu.mean) / MEMBERS.length / down, 3),
       ...times,
       leader_changes: Math.max(...changes),
     };
@@ -167,7 +149,7 @@ async function main() {
     down,
     apply_ms: {
       median: worst((run) => run.apply_ms.median),
-      p99: worst((run) => run.apply_ms.p99 ?? Infinity),
+      p99: worst((run) => run.apply_ms.p99),
     },
     leader_changes: worst((run) => run.leader_changes),
     runs,

@@ -36,7 +36,8 @@ fettle_test(snapshot_test SOURCES snapshot_test.cc LINKS fettle_core)
 # The stories of the engine's rules, and the same against the simulator's build of the core: --mutant
 # NAME switches on a planted defect, and FETTLE_RENAME=SEED calls every action and own playbook
 # something else.
-set(story_sources canary_test.cc drill_test.cc entangled_test.cc follow_up_test.cc memory_test.cc menders_test.cc
+set(story_sources access_test.cc
+  canary_test.cc drill_test.cc entangled_test.cc follow_up_test.cc memory_test.cc menders_test.cc
   outbox_test.cc recovery_test.cc waking_test.cc
   pages_test.cc parts_test.cc
   planned_test.cc quiet_test.cc repair_test.cc restart_test.cc revisions_test.cc rollback_test.cc rollout_test.cc

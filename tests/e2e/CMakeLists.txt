@@ -8,7 +8,8 @@ add_library(fettle-slow-sync SHARED support/slow_sync.cc)
 target_link_libraries(fettle-slow-sync PRIVATE fettle_options ${CMAKE_DL_LIBS})
 set_target_properties(fettle-slow-sync PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 file(GLOB stories CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.test.js)
-set(unmeasured bad_input beside_figures detect drift exec files gray heal heal_figures isolation kv leases maintain
+set(unmeasured access
+  bad_input beside_figures detect drift exec files gray heal heal_figures isolation kv leases maintain
   membership metrics no_leader package parts peer_faults playbook playbook_tests receivers secrets standalone
   telling told_of_haproxy wrong_setups)
 foreach(story ${stories})

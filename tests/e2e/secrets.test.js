@@ -46,7 +46,7 @@ route: {receiver: oncall}
       said.push(await runToEnd(FETTLE, ['--socket', files.socket, '--output', 'json', view]));
     }
     for (const where of ['/v1/spec', '/v1/status']) {
-      said.push((await request({ port: files.api, path: where })).body);
+      said.push((await request({ socketPath: files.socket, path: where })).body);
     }
     const wrong = scene.write('wrong.yaml', spec('s3cret').replace('"http://', '"htp://'));
     await assert.rejects(runToEnd(FETTLE, ['--socket', files.socket, 'apply', '-f', wrong]), (error) => {

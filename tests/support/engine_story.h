@@ -83,7 +83,8 @@ class EngineStory {
     LogEntry entry{.stamp = now,
                    .wall = WallTime{now.ns / 1'000'000},
                    .client = client,
-                   .command = std::move(command)};
+                   .command = std::move(command),
+                   .caller = caller};
     entry.level = entry_level(engine.state(), entry.command);
     Applied applied = engine.apply(Index{++index}, entry);
     if (after_entry) after_entry(entry, engine);
@@ -245,6 +246,7 @@ class EngineStory {
 
   Engine engine;
   std::vector<KindSpec> actions;
+  Caller caller;  // of the next commands
   Time now{1'000'000'000};
   std::uint64_t index = 0;
   std::uint64_t sequence = 0;

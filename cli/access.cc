@@ -1,0 +1,94 @@
+#include "cli/access.h"
+
+#include <cstdio>
+
+#include "core/model.h"
+#include "io/certificates.h"
+#include "io/files.h"
+
+namespace fettle::cli {
+namespace {
+
+Result<ordered_json> ask_for_token(const Common& common, const char* path,
+                                   const TokenOptions& options) {
+  return Client(common).post(
+      path, {{"name", options.name}, {"role", options.role}, {"for", options.length}});
+}
+
+Result<ordered_json> ask_to_revoke(const Common& common, const CertOptions& options) {
+  ordered_json body{
+      {"member", options.member}, {"former", options.former}, {"reason", options.reason}};
+  if (!options.file.empty()) {
+    FETTLE_TRY(const std::string pem, io::read_file(options.file, io::kPemBytesMax));
+    FETTLE_TRY(const io::PeerNames names, io::names_in(pem));
+    if (names.dns != options.member)
+      return fail(Code::Invalid, options.file + " is not a certificate of " + options.member);
+    body["key"] = names.key;
+  }
+  return Client(common).post("/v1/certificates/revoke", body);
+}
+
+}  // namespace
+
+std::string with_port(const std::string& host, std::uint16_t port) {
+  return core::parse_address(host) ? host : to_string(core::Address{host, port});
+}
+
+/// Only the token goes to stdout, so that `> FILE` makes a token file.
+int token_create(const Common& common, const TokenOptions& options) {
+  const auto answer = ask_for_token(common, "/v1/tokens", options);
+  if (!answer || common.format != Format::Table) return tell(common, answer);
+  std::fprintf(stderr, "%s. It is shown only this once.\n", cell(answer->at("message")).c_str());
+  std::printf("%s\n", cell(answer->at("token")).c_str());
+  return 0;
+}
+
+int token_revoke(const Common& common, const TokenOptions& options) {
+  return tell(common, Client(common).write("DELETE", "/v1/tokens/" + url_part(options.name),
+                                           ordered_json()));
+}
+
+int member_invite(const Common& common, const TokenOptions& options) {
+  const auto answer = ask_for_token(common, "/v1/invitations", options);
+  if (!answer || common.format != Format::Table) return tell(common, answer);
+  std::fprintf(stderr, "%s. Run this there, as root:\n", cell(answer->at("message")).c_str());
+  std::printf("fettle join %s --token %s\n", cell(answer->at("server")).c_str(),
+              cell(answer->at("token")).c_str());
+  return 0;
+}
+
+int cert_revoke(const Common& common, const CertOptions& options) {
+  return tell(common, ask_to_revoke(common, options));
+}
+
+void print_tokens(const ordered_json& answer) {
+  Table table({"NAME", "ID", "ROLE", "MADE BY", "MADE AT", "UNTIL"});
+  for (const ordered_json& one : answer.at("tokens")) {
+    table.row({cell(one.at("name")), cell(one.at("id")), cell(one.at("role")), cell(one.at("by")),
+               time_cell(one.at("created_at")), time_cell(one.at("until"))});
+  }
+  table.print();
+}
+
+void print_certificates(const ordered_json& answer) {
+  Table table({"MEMBER", "STATE", "UNTIL", "KEY"});
+  for (const ordered_json& one : answer.at("certificates")) {
+    table.row({cell(one.at("member")), cell(one.at("state")), time_cell(one.at("until")),
+               cell(one.at("key"))});
+  }
+  table.print();
+}
+
+void print_audit(const ordered_json& answer) {
+  Table table({"AT", "WHO", "FROM", "MEMBER", "TOKEN", "WHAT", "WHY", "REFUSED"});
+  for (const ordered_json& one : answer.at("audit")) {
+    const std::string more =
+        one.at("more") == 0 ? "" : " (and " + cell(one.at("more")) + " more writes)";
+    table.row({time_cell(one.at("at")), cell(one.at("who")), cell(one.at("from")),
+               cell(one.at("member")), cell(one.at("token")), cell(one.at("what")) + more,
+               cell(one.at("why")), cell(one.at("refused"))});
+  }
+  table.print();
+}
+
+}  // namespace fettle::cli

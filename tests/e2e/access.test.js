@@ -1,0 +1,172 @@
+// A group grows from one host by `fettle join`, and people use it from another host with tokens.
+// Each host is a network namespace: m1, m2, m3, the agent a1, and a person's laptop.
+'use strict';
+
+const assert = require('node:assert');
+const fs = require('node:fs');
+const path = require('node:path');
+const { test } = require('node:test');
+const { untilAnswers } = require('../trial/lib/http.js');
+const { runToEnd } = require('../trial/lib/processes.js');
+const { Scene, READY_MS } = require('./support/scene.js');
+const { FETTLE, FETTLED } = require('./support/standalone.js');
+const { Wan } = require('./support/wan.js');
+
+const skip = process.getuid() === 0 ? false : 'needs root: it makes network namespaces';
+const HOSTS = ['m1', 'm2', 'm3', 'a1', 'laptop'];
+const PATIENCE_MS = 40000;
+
+class Host {
+  constructor(scene, name, { address, run }) {
+    Object.assign(this, { scene, name, address, inside: run, url: `https://${address}:7700` });
+    this.config = this.file('fettled.yaml');
+    fs.mkdirSync(this.file(''));
+  }
+
+  file(name) {
+    return path.join(this.scene.folder, this.name, name);
+  }
+
+  run(...argv) {
+    return runToEnd(this.inside[0], [...this.inside.slice(1), ...argv]);
+  }
+
+  fettle(line, ...more) {
+    return this.run(FETTLE, '--socket', this.file('sock'), ...line.trim().split(' '), ...more);
+  }
+
+  async json(line) {
+    return JSON.parse(await this.fettle(line, '--output', 'json'));
+  }
+
+  status(url, ...more) {
+    return this.run('curl', '-s', '--noproxy', '*', '-o', '/dev/null', '-w', '%{http_code}', ...more, url);
+  }
+
+  join(invitation) {
+    return this.fettle(invitation.replace(/^fettle /, ''), '--config', this.config, '--no-start');
+  }
+
+  /** The hosts share their files, so each gets a socket and a data folder of its own. */
+  async start() {
+    const text = fs.readFileSync(this.config, 'utf8');
+    const own = `data_dir: ${this.file('data')}\nlisten:\n  socket: ${this.file('sock')}\n`;
+    fs.writeFileSync(this.config, text.includes('listen:') ? text.replace('listen:\n', own) : text + own);
+    const [command, ...args] = [...this.inside, FETTLED, '--config', this.config];
+    this.process = this.scene.processes.start(this.name, command, args);
+    const ready = { socketPath: this.file('sock'), path: '/readyz' };
+    await untilAnswers(this.scene.bus, `${this.name} is ready`, READY_MS, ready);
+  }
+
+  log() {
+    return fs.readFileSync(this.process.log, 'utf8');
+  }
+
+  async until(what, holds) {
+    const end = performance.now() + PATIENCE_MS;
+    while (!(await holds())) {
+      assert.ok(performance.now() < end, `never so: ${what}`);
+      await this.scene.bus.pass(200);
+    }
+  }
+}
+
+async function hostsJoin({ m1, m2, m3, a1, laptop }) {
+  const tls = m1.file('tls');
+  await m1.fettle(`init tls --cluster test --member m1 --out ${tls}`);
+  fs.writeFileSync(m1.config, `name: m1
+listen:
+  cluster: ${m1.address}:7701
+  api: ${m1.address}:7700
+cluster: {name: test, election_timeout: 2s}
+tls: {ca: ${tls}/ca.pem, ca_key: ${tls}/ca.key, cert: ${tls}/m1.pem, key: ${tls}/m1.key}
+`);
+  await m1.start();
+  for (const [host, role] of [[a1, 'agent'], [m2, 'voter'], [m3, 'voter']]) {
+    const invitation = await m1.fettle(`member invite ${host.name} --role ${role}`);
+    const otherPin = invitation.replace(/_[0-9a-f]{64}/, `_${'0'.repeat(64)}`);
+    await assert.rejects(host.join(otherPin), /certificate is refused/);
+    await host.join(invitation);
+    await assert.rejects(laptop.join(invitation), /another host has used this invitation/);
+    await assert.rejects(host.join(invitation), /set up already/);
+    const written = fs.readFileSync(host.config, 'utf8'); // a busy machine is to cause no election
+    fs.writeFileSync(host.config, written.replace('\ncluster:\n', '$&  election_timeout: 2s\n'));
+    await host.start();
+    await m1.until(`${host.name} is a member`, async () =>
+      (await m1.json('members')).members.some((one) => one.name === host.name && one.role === role));
+  }
+  await assert.rejects(m2.fettle('member invite m4 --role voter'), /m2 signs no certificates/);
+}
+
+async function peopleUseTokens({ m1, m2, a1, laptop }) {
+  const ca = ['--cacert', m1.file('tls/ca.pem')];
+  assert.strictEqual(await laptop.status(`${m2.url}/metrics`, ...ca), '200');
+  assert.strictEqual(await laptop.status(`${m2.url}/v1/status`, ...ca), '401');
+  const onLoopback = () => a1.status('http://localhost:7700/v1/status');
+  assert.strictEqual(await onLoopback(), '200');
+
+  const token = await m2.fettle('token create anna --role operator');
+  fs.writeFileSync(laptop.file('token'), token);
+  const anna = (line, url = m2.url) =>
+    laptop.fettle(line, '--server', url, '--token-file', laptop.file('token'));
+  await anna('freeze --reason works');
+  assert.match(await anna('status', m1.url), /anna/);
+  await assert.rejects(anna('member remove m3'), /needs the role admin/);
+  await assert.rejects(anna('status', `http://${m2.address}:7700`), /others could read the token/);
+  await a1.until('the agent shows nothing', async () => (await onLoopback()) === '401');
+
+  const [{ id }] = (await m1.json('token list')).tokens;
+  const { who, from, member, token: by, what, why } = (await m1.json('audit')).audit.at(-1);
+  assert.deepStrictEqual([who, from, member, by, what, why],
+    ['anna', laptop.address, 'm2', id, 'freeze --for 1h', 'works']);
+  for (const text of [m1.log(), await anna('events')]) assert.match(text, /audit\.write.*anna \(from/);
+  assert.match(await anna('audit'), /root +local +m2 +- +token create anna --role operator/);
+  const secret = token.split('_')[1];
+  await assert.rejects(runToEnd('grep', ['-r', secret, m2.file('data'), m2.process.log]), /exit 1/);
+
+  await m1.fettle('token revoke anna');
+  await assert.rejects(anna('status'), /revoked/);
+}
+
+async function certificateIsRenewed({ m1, m3, laptop }) {
+  const pem = m3.file('tls/member.pem');
+  fs.writeFileSync(pem, await runToEnd('openssl', ['x509', '-in', pem, '-days', '13',
+    '-CA', m1.file('tls/ca.pem'), '-CAkey', m1.file('tls/ca.key')]));
+  const incident = async () => (await m1.json('incidents')).incidents
+    .find(({ reason }) => reason.includes('the certificate of m3 ends'));
+  const shown = () => laptop.run('sh', '-c', `openssl s_client -connect ${m3.address}:7700 </dev/null`);
+  await m1.until('an incident opens', incident);
+  await m3.fettle(`cert renew --config ${m3.config}`);
+  await m1.until('it is over', async () => (await incident()).resolved_at);
+  assert.ok((await shown()).includes(fs.readFileSync(pem, 'utf8')));
+  assert.match(await m1.fettle(`cert renew --config ${m1.config}`), /is valid until/);
+}
+
+async function stolenAgentIsKeptOut({ m1, a1, laptop }) {
+  const [cert, key] = [a1.file('tls/member.pem'), a1.file('tls/member.key')];
+  const impostor = a1.scene.processes.start('impostor', 'ip', [...a1.inside.slice(1),
+    'openssl', 's_server', '-www', '-accept', '7800', '-cert', cert, '-key', key, '-CAfile', a1.file('tls/ca.pem')]);
+  await a1.until('it listens', () => fs.readFileSync(impostor.log, 'utf8').includes('ACCEPT'));
+  await assert.rejects(
+    laptop.fettle(`status --server https://${a1.address}:7800 --token-file ${laptop.file('token')}`),
+    /certificate is refused: uns\w+ certificate purpose/);
+
+  const thief = () => laptop.status(`${m1.url}/v1/status`, '-k', '--cert', cert, '--key', key);
+  assert.strictEqual(await thief(), '200');
+  await m1.fettle('cert revoke a1');
+  assert.strictEqual(await thief(), '401');
+  await a1.until('it is refused', () => /link\.refused_by.*revoked/.test(a1.log()));
+  await assert.rejects(a1.fettle(`cert renew --config ${a1.config}`), /no voter gave/);
+  assert.match(await m1.fettle('cert list'), /a1 +revoked/);
+}
+
+test('hosts join, people use tokens, certificates are renewed and revoked', { timeout: 240000, skip }, () =>
+  Scene.play(async (scene) => {
+    const wan = await Wan.make(scene, HOSTS.length, []);
+    const hosts = Object.fromEntries(HOSTS.map((name, i) => [name, new Host(scene, name, wan.hosts[i])]));
+    await hostsJoin(hosts);
+    await peopleUseTokens(hosts);
+    await certificateIsRenewed(hosts);
+    await stolenAgentIsKeptOut(hosts);
+  }),
+);
