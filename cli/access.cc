@@ -17,12 +17,13 @@ Result<ordered_json> ask_for_token(const Common& common, const char* path,
 
 Result<ordered_json> ask_to_revoke(const Common& common, const CertOptions& options) {
   ordered_json body{
-      {"member", options.member}, {"former", options.former}, {"reason", options.reason}};
-  if (!options.file.empty()) {
-    FETTLE_TRY(const std::string pem, io::read_file(options.file, io::kPemBytesMax));
+      {"member", options.member}, {"former", !options.except.empty()}, {"reason", options.reason}};
+  const std::string& file = options.except.empty() ? options.file : options.except;
+  if (!file.empty()) {
+    FETTLE_TRY(const std::string pem, io::read_file(file, io::kPemBytesMax));
     FETTLE_TRY(const io::PeerNames names, io::names_in(pem));
     if (names.dns != options.member)
-      return fail(Code::Invalid, options.file + " is not a certificate of " + options.member);
+      return fail(Code::Invalid, file + " is not a certificate of " + options.member);
     body["key"] = names.key;
   }
   return Client(common).post("/v1/certificates/revoke", body);

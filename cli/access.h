@@ -15,7 +15,7 @@ struct TokenOptions {
 };
 struct CertOptions {
   std::string member;
-  bool former = false;
+  std::string except;  // a certificate whose key stays
   std::string file;
   std::string reason;
   std::string host;

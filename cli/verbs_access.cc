@@ -44,10 +44,10 @@ void add_certificates(CLI::App& app, Chosen& chosen) {
       add_verb(cert, chosen, "revoke", "refuse the keys of a member from now on, for ever",
                [&] { return cert_revoke(chosen.common, chosen.cert); });
   revoke->add_option("name", chosen.cert.member, "the member")->required();
-  auto* former =
-      revoke->add_flag("--former", chosen.cert.former, "only keys that it no longer uses");
+  auto* except =
+      revoke->add_option("--except", chosen.cert.except, "all but the key of this certificate");
   revoke->add_option("--file", chosen.cert.file, "only the key of this certificate")
-      ->excludes(former);
+      ->excludes(except);
   revoke->add_option("--reason", chosen.cert.reason, "for the audit");
 }
 

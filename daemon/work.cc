@@ -189,6 +189,7 @@ void Work::get_ready() {
     if (!led_ || ready_) return;
     ready_ = caught_up;
     if (!ready_) return readying_.start(kAgainAfter, [this] { get_ready(); });
+    was_ready_ = true;
     look_at_hand();
   });
 }

@@ -76,6 +76,7 @@ class Work final : public api::Backend {
   Result<io::KeyAndCertificate> authority() const override;
   core::Time log_time() const override { return log_time_; }
   bool ready() override { return ready_; }
+  bool was_ready() const override { return was_ready_; }
 
  private:
   static constexpr core::Duration kLogTimeEvery = std::chrono::seconds(1);
@@ -105,6 +106,7 @@ class Work final : public api::Backend {
   core::Time log_time_;  // as of kLogTimeEvery ago at most
   bool led_ = false;     // a leader is known
   bool ready_ = false;
+  bool was_ready_ = false;
   std::unique_ptr<api::Server> server_;
 };
 

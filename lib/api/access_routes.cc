@@ -139,7 +139,7 @@ Status revoke_certificates(const Request& request, Backend& backend, const Done&
   constexpr std::size_t kHashDigits = 64;
   const bool is_hash = command.key.size() == kHashDigits &&
                        command.key.find_first_not_of("0123456789abcdef") == std::string::npos;
-  if (!command.key.empty() && !is_hash)
+  if ((command.former || !command.key.empty()) && !is_hash)
     return fail(Code::Invalid, "key is a hash as `fettle cert list` shows it");
   write(request, backend, std::move(command), done, message_view);
   return {};

@@ -148,6 +148,8 @@ class Backend {
   virtual core::Time log_time() const = 0;
   /// True once a leader is known and its log applied so far.
   virtual bool ready() = 0;
+  /// It was ready once since its start. Until then it may not know what is revoked.
+  virtual bool was_ready() const = 0;
 };
 
 }  // namespace fettle::api

@@ -13,15 +13,15 @@ bool Server::Http::takes(lws* listener, int socket) {
 
 /// Names the visitor. Answers the refusal, if there is one.
 std::optional<Response> Server::Http::admit(Request& request) {
-  if (!config.takes_certificates) request.shown.certificate = {};
+  if (!config.takes_certificates || !backend.was_ready()) request.shown.certificate = {};
   request.visitor = identify(rights, request.shown, io::Loop::wall_now());
+  if (!request.shown.token.empty() && !backend.was_ready()) request.visitor = {};
   const auto denial = deny(request.shown, request.visitor, request.method, request.path);
   if (!denial) return std::nullopt;
   if (request.visitor.name.empty() && !request.shown.token.empty() && !backend.ready()) {
     return error_response(
         503, "not_leader",
-        "this member knows no leader, and does not know the token: ask another voter",
-        request.path);
+        "this member knows no leader, and cannot check the token: ask another voter", request.path);
   }
   constexpr std::size_t kPathShownMax = 100;
   config.on_denied("from=" + request.shown.from + " " + request.method + " " +

@@ -26,7 +26,7 @@ core::ApiRole role_needed(const std::string& method, const std::string& path) {
     core::ApiRole to_read, to_write;
   };
   // By the word after /v1/.
-  static const std::map<std::string, Needs> kNeeds{{"audit", {Viewer, Admin}},
+  static const std::map<std::string, Needs> kNeeds{{"audit", {Operator, Admin}},
                                                    {"certificates", {Viewer, Admin}},
                                                    {"discovery", {Viewer, Admin}},
                                                    {"doctor", {Viewer, Admin}},
@@ -63,10 +63,12 @@ core::ApiRole role_needed(const std::string& method, const std::string& path) {
 std::optional<Denial> deny(const Credentials& shown, const Visitor& visitor,
                            const std::string& method, const std::string& path) {
   const core::ApiRole needed = role_needed(method, path);
-  if (visitor.role >= needed) return std::nullopt;
-  if (method == "POST" && path == "/v1/join" && visitor.invited_as) return std::nullopt;
   const bool is_member =
       shown.token.empty() && shown.way == Credentials::Way::Tls && !visitor.name.empty();
+  // One stolen agent could hold every stream.
+  if (is_member && path == "/v1/events") return Denial{403, "forbidden", "events need a token"};
+  if (visitor.role >= needed) return std::nullopt;
+  if (method == "POST" && path == "/v1/join" && visitor.invited_as) return std::nullopt;
   if (method == "POST" && path == "/v1/certificates/renew" && is_member) return std::nullopt;
   const std::string role(to_string(needed));
   if (!visitor.name.empty()) {

@@ -102,11 +102,10 @@ Result<ordered_json> all_things(const Reading& reading, const std::string& kind)
   if (kind == "maintenance") return ordered_json{{"maintenance", maintenance_view(state)}};
   if (kind == "rollouts") return ordered_json{{"rollouts", rollouts_view(state)}};
   if (kind == "drills") return ordered_json{{"drills", drills_view(state)}};
-  if (kind == "audit") return audit_view(state);
   if (kind == "certificates") return certificates_view(state);
-  if (kind == "tokens") {
+  if (kind == "tokens" || kind == "audit") {
     if (!reading.secrets) return fail(Code::Refused, "this agent may only look: ask a voter");
-    return tokens_view(state);
+    return kind == "audit" ? audit_view(state) : tokens_view(state);
   }
   if (kind == "leases") {
     return ordered_json{{"leases", reading.secrets ? leases_view(state) : ordered_json::array()}};

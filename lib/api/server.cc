@@ -178,8 +178,9 @@ int Server::Http::begin(lws* connection, PerConnection& own) {
   if (!length.refused && !rights.guarded && request.shown.way == Credentials::Way::Loopback) {
     length.refused = wrong_host(connection, request.path);
   }
-  // A stranger on the network keeps no connection: each request takes a turn of `arrivals`.
-  const bool stranger = request.shown.way == Credentials::Way::Tls && request.visitor.name.empty();
+  // Only a token keeps a TLS connection. Each other request takes a turn of `arrivals`.
+  const bool stranger = request.shown.way == Credentials::Way::Tls &&
+                        (request.visitor.name.empty() || request.shown.token.empty());
   const bool reads_body = takes_body(exchange.request);
   // Without a length libwebsockets waits for a body that will not come, and it passes one on only
   // for some methods: such a connection is not kept.

@@ -20,6 +20,12 @@ constexpr std::size_t kWokenPerTurn = 8;
 constexpr core::Duration kWakeEvery = std::chrono::milliseconds(2);
 constexpr int kStreamSendBufferBytes = 64 * 1024;
 
+/// A viewer learns that somebody wrote, and not who or what.
+core::Event shown_to(const Visitor& visitor, core::Event event) {
+  if (event.kind == "audit.write" && visitor.role < core::ApiRole::Operator) event.reason.clear();
+  return event;
+}
+
 }  // namespace
 
 void Server::Http::begin_events(Exchange& exchange) {
@@ -35,7 +41,8 @@ void Server::Http::begin_events(Exchange& exchange) {
   }
   const EventRing::Batch batch = ring.after(*id, EventRing::kKept);
   Response response{200, "application/x-ndjson", batch.gap ? gap_line() : ""};
-  for (const core::Event* event : batch.events) response.body += event_line(*event);
+  for (const core::Event* event : batch.events)
+    response.body += event_line(shown_to(request.visitor, *event));
   answer(exchange, std::move(response));
 }
 
@@ -117,7 +124,8 @@ bool Server::Http::fill(Exchange& exchange) {
   const EventRing::Batch batch = ring.after(exchange.place, kBatchEvents);
   if (batch.gap && exchange.stream_begun) return false;
   if (batch.gap) exchange.pending = sse_gap();
-  for (const core::Event* event : batch.events) exchange.pending += sse_text(*event);
+  for (const core::Event* event : batch.events)
+    exchange.pending += sse_text(shown_to(exchange.request.visitor, *event));
   if (!batch.events.empty()) exchange.place = id_of(*batch.events.back());
   if (!exchange.pending.empty()) exchange.stream_begun = true;
   return true;

@@ -1,5 +1,7 @@
 #include "core/audit.h"
 
+#include <algorithm>
+
 #include "base/text.h"
 #include "core/tokens.h"
 
@@ -52,7 +54,7 @@ struct AsTyped {
   Text operator()(const command::Join&) const { return "join"; }
   Text operator()(const command::RenewCertificate&) const { return "cert renew"; }
   Text operator()(const command::RevokeKeys& c) const {
-    return "cert revoke " + c.member + (c.former ? " --former" : "");
+    return "cert revoke " + c.member + (c.former ? " --except FILE" : "");
   }
   Text operator()(const command::Note& c) const { return c.what; }
   Text operator()(const auto&) const { return ""; }
@@ -101,6 +103,14 @@ bool is_only_counted(std::vector<AuditLine>& lines, const Caller& caller, Time n
   return true;
 }
 
+/// The oldest line of the caller with the most lines, so that nobody can push out those of others.
+void drop_a_line(std::vector<AuditLine>& lines) {
+  std::map<std::string_view, std::size_t> counts;
+  for (const AuditLine& line : lines) ++counts[line.caller.who];
+  lines.erase(std::ranges::max_element(
+      lines, {}, [&](const AuditLine& line) { return counts[line.caller.who]; }));
+}
+
 std::string audit_sentence(const AuditLine& line) {
   const Caller& by = line.caller;
   return by.who + " (from " + by.from + ", at " + by.member +
@@ -127,7 +137,7 @@ void keep_in_audit(Applying& ap, const LogEntry& entry, const ClientAnswer& answ
   std::vector<AuditLine>& lines = routine ? ap.state.audit.routine : ap.state.audit.orders;
   if (routine && is_only_counted(lines, line.caller, line.at)) return;
   ap.happened({.kind = "audit.write", .reason = audit_sentence(line)});
-  if (lines.size() >= (routine ? kAuditRoutineKept : kAuditOrdersKept)) lines.erase(lines.begin());
+  if (lines.size() >= (routine ? kAuditRoutineKept : kAuditOrdersKept)) drop_a_line(lines);
   lines.push_back(std::move(line));
 }
 

@@ -285,7 +285,7 @@ struct RenewCertificate {
   std::string member;
   std::string key;
 };
-/// All known keys of the member; with `former` not the one that it uses now; or only `key`.
+/// All known keys of the member; or only `key`; or, with `former`, all but `key`.
 struct RevokeKeys {
   std::string member;
   bool former = false;

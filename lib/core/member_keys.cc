@@ -2,21 +2,21 @@
 
 #include <algorithm>
 
+#include "core/history.h"
 #include "core/tokens.h"
 
 namespace fettle::core {
 namespace {
 
 std::set<std::string> keys_to_revoke(const State& state, const command::RevokeKeys& command) {
-  if (!command.key.empty()) return {command.key};
+  if (!command.key.empty() && !command.former) return {command.key};
   std::set<std::string> keys;
   for (const KnownKey& one : state.former_keys) {
     if (one.member == command.member) keys.insert(one.key);
   }
   const auto member = state.members.find(command.member);
-  if (member == state.members.end() || member->second.key.empty()) return keys;
-  keys.insert(member->second.key);
-  if (command.former) keys.erase(member->second.key);
+  if (member != state.members.end() && !member->second.key.empty()) keys.insert(member->second.key);
+  keys.erase(command.key);  // a person names it: the key that is in use may be a thief's
   return keys;
 }
 

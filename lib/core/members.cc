@@ -36,7 +36,10 @@ bool may_take(const State& state, const MemberFacts& facts) {
 bool keep_facts(State& state, const MemberFacts& facts) {
   MemberFacts& kept = state.members[facts.name];
   if (kept == facts) return false;
-  if (kept.key != facts.key) remember_key(state, facts.name, kept.key);
+  if (kept.key != facts.key) {
+    std::erase_if(state.former_keys, [&](const KnownKey& one) { return one.key == facts.key; });
+    remember_key(state, facts.name, kept.key);
+  }
   kept = facts;
   return true;
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/history.h"
 #include "core/member_keys.h"
 
 namespace fettle::core {

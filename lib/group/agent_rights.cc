@@ -18,6 +18,12 @@ bool needs_leave(const wire::Frame& frame) {
          std::holds_alternative<wire::HandOver>(frame);
 }
 
+/// Access that would outlast the agent's own.
+bool gives_access(const core::Command& command) {
+  return std::holds_alternative<core::command::CreateToken>(command) ||
+         std::holds_alternative<core::command::Join>(command);
+}
+
 }  // namespace
 
 Status AgentRights::may_ask(const std::string& agent, const wire::Frame& frame) const {
@@ -27,8 +33,9 @@ Status AgentRights::may_ask(const std::string& agent, const wire::Frame& frame) 
                                    agent + "]` under `cluster` in the voters' files");
   }
   const auto* forward = std::get_if<wire::Forward>(&frame);
-  if (forward != nullptr && !core::is_clients(forward->command)) {
-    return fail(Code::Refused, "an agent's client may not ask for this");
+  if (forward != nullptr &&
+      (!core::is_clients(forward->command) || gives_access(forward->command))) {
+    return fail(Code::Refused, "an agent's client may not ask for this: ask a voter");
   }
   return {};
 }

@@ -124,7 +124,7 @@ void Voter::tend_timing() {
             "timing.changed election_timeout=" + core::to_string(now.election_timeout) +
                 " heartbeat=" + core::to_string(now.heartbeat) + " evidence_stagger=" +
                 core::to_string(now.evidence_stagger) + ": the round trip to " + who + " takes " +
-                core::to_string(std::chrono::ceil<std::chrono::milliseconds>(*farthest)));
+                core::to_string(*farthest - *farthest % std::chrono::milliseconds(1)));
   step(raft::Retime{now});
 }
 

@@ -98,6 +98,7 @@ class FakeBackend : public Backend {
   std::string ca_pin() const override { return ""; }
   std::string api_address() const override { return ""; }
   Result<io::KeyAndCertificate> authority() const override { return fail(Code::Refused, "no CA"); }
+  bool was_ready() const override { return has_caught_up; }
   bool ready() override { return has_leader; }
 
   Snapshot snapshot{std::make_shared<core::State>(), {}, 0};
@@ -108,6 +109,7 @@ class FakeBackend : public Backend {
   core::ClientAnswer answer{.text = "done"};
   std::optional<Error> write_fails;
   bool has_leader = true;
+  bool has_caught_up = true;
   bool hold_writes = false;
 
   std::vector<bool> reads;

@@ -44,9 +44,10 @@ std::string who_may(const char* method, const char* path) {
 TEST(Gate, EachRoleMayWhatTheDocumentationSays) {
   for (const char* path : {"/", "/metrics", "/healthz", "/readyz"})
     EXPECT_TRUE(who_may("GET", path).starts_with("anybody")) << path;
-  for (const char* path : {"/v1/status", "/v1/events", "/v1/nodes/a/why", "/v1/audit"})
+  for (const char* path : {"/v1/status", "/v1/events", "/v1/nodes/a/why"})
     EXPECT_EQ(who_may("GET", path), "vera otto ada ") << path;
-  for (const char* path : {"/v1/spec", "/v1/spec/3", "/v1/kv", "/v1/kv/a", "/v1/leases"})
+  for (const char* path :
+       {"/v1/spec", "/v1/spec/3", "/v1/kv", "/v1/kv/a", "/v1/leases", "/v1/audit"})
     EXPECT_EQ(who_may("HEAD", path), "otto ada ") << path;
   for (const char* path :
        {"/v1/nodes/a/isolate", "/v1/freeze", "/v1/runs/1/approve", "/v1/playbooks/p/run"})
@@ -74,6 +75,7 @@ TEST(Gate, AMembersCertificateLooksAndRenewsItselfUntilItIsRevoked) {
   EXPECT_EQ(status_for(shown, "GET", "/v1/status"), 200);
   EXPECT_EQ(status_for(shown, "POST", "/v1/certificates/renew"), 200);
   EXPECT_EQ(status_for(shown, "POST", "/v1/freeze"), 403);
+  EXPECT_EQ(status_for(shown, "GET", "/v1/events"), 403);
   shown.certificate.key = "stolen";
   EXPECT_EQ(status_for(shown, "GET", "/v1/status"), 401);
   EXPECT_EQ(status_for(shown, "POST", "/v1/certificates/renew"), 401);
@@ -131,6 +133,21 @@ TEST_F(Entrance, AStreamEndsWithTheRightToIt) {
   EXPECT_EQ(vera.get("/v1/events", as("vera")).status, 200);
   use({.guarded = true});
   EXPECT_TRUE(vera.ends());
+}
+
+TEST_F(Entrance, AViewerDoesNotLearnWhoWroteWhat) {
+  use(some_rights());
+  server.publish({{.index = Index{1}, .kind = "audit.write", .reason = "kv put plans"}});
+  EXPECT_TRUE(tcp().get("/v1/events?since=0", as("otto")).body.contains("plans"));
+  EXPECT_FALSE(tcp().get("/v1/events?since=0", as("vera")).body.contains("plans"));
+}
+
+TEST_F(Entrance, AfterAStartNoTokenOfTheSnapshotCountsUntilTheLogIsApplied) {
+  use(some_rights());
+  server.on_loop([](FakeBackend& backend, Server&) { backend.has_leader = false; });
+  EXPECT_EQ(tcp().get("/v1/whoami", as("ada")).status, 200);
+  server.on_loop([](FakeBackend& backend, Server&) { backend.has_caught_up = false; });
+  EXPECT_EQ(tcp().get("/v1/whoami", as("ada")).status, 503);
 }
 
 }  // namespace gate_test

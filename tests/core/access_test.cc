@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "core/audit.h"
+#include "core/history.h"
 #include "core/member_keys.h"
 #include "core/tokens.h"
 #include "core/usable.h"
@@ -56,8 +57,10 @@ TEST_F(Access, AnInvitationIsForOneKeyAndForItsTime) {
 TEST_F(Access, KeysAreRevokedByNameAlsoAfterTheMemberIsGone) {
   comes("gpu9", "old");
   comes("gpu9", "new");
-  EXPECT_TRUE(story.tell(command::RevokeKeys{.member = "gpu9", .former = true}).ok);
+  comes("gpu9", "old");  // a thief
+  EXPECT_TRUE(story.tell(command::RevokeKeys{"gpu9", true, "new"}).ok);
   EXPECT_FALSE(story.tell(command::RenewCertificate{"gpu9", "old"}).ok);
+  comes("gpu9", "new");
   EXPECT_TRUE(story.tell(command::RenewCertificate{"gpu9", "new"}).ok);
   story.tell(command::RemoveAgent{"gpu9"});
   EXPECT_FALSE(story.tell(command::RenewCertificate{"gpu9", "new"}).ok);
@@ -79,11 +82,13 @@ TEST_F(Access, AProgramsWritesAreCountedAndPushOutNoOrder) {
   for (std::size_t i = 0; i < kRoutineLinesPerMinute + 1; ++i) story.tell(command::KvPut{"a", "1"});
   EXPECT_TRUE(story.events().empty());
   EXPECT_EQ(state.audit.routine.back().more, 1U);
+  story.caller.who = "another";
   for (std::size_t i = 0; i < kAuditRoutineKept; ++i) {
     story.now = story.now + std::chrono::minutes(1);
     story.tell(command::KvPut{"a", "1"});
   }
   EXPECT_EQ(state.audit.routine.size(), kAuditRoutineKept);
+  EXPECT_EQ(state.audit.routine.front().caller.who, "root");
   EXPECT_EQ(state.audit.orders.size(), 1U);
 }
 

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "group/agent_rights.h"
 #include "group/told_watches.h"
 #include "tests/support/engine_story.h"
 
@@ -42,6 +43,12 @@ TEST(AgentAtADirector, IsToldWhichNodesHaveANewVersionAndAllOfItAgainNowAndThen)
     again += told.take_due(state, agents).size();
   }
   EXPECT_EQ(again, 1U);
+}
+
+TEST(AgentThatMayWrite, MakesNoToken) {
+  const AgentRights rights({"lb1"});
+  EXPECT_TRUE(rights.may_ask("lb1", wire::Forward{.command = core::command::Freeze{}}));
+  EXPECT_FALSE(rights.may_ask("lb1", wire::Forward{.command = core::command::CreateToken{}}));
 }
 
 }  // namespace agent_test
