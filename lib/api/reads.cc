@@ -8,6 +8,7 @@
 #include "api/drill_routes.h"
 #include "api/foreseen_view.h"
 #include "api/node_details.h"
+#include "api/overview.h"
 #include "api/questions.h"
 #include "api/rollout_routes.h"
 #include "api/slo_views.h"
@@ -89,6 +90,7 @@ Result<ordered_json> all_things(const Reading& reading, const std::string& kind)
   const Snapshot& snapshot = reading.snapshot;
   const core::State& state = *snapshot.state;
   if (kind == "status") return status_view(snapshot);
+  if (kind == "overview") return overview_view(snapshot);
   if (kind == "members") return group_view(snapshot);
   if (kind == "services") return ordered_json{{"services", services_view(state)}};
   if (kind == "nodes") return ordered_json{{"nodes", nodes_view(state)}};
@@ -222,7 +224,7 @@ std::optional<StateParts> parts_for(const Question& question) {
   if (kind == "runs") return StateParts::Runs;
   if (kind == "audit" || kind == "tokens" || kind == "certificates") return StateParts::Access;
   if (kind == "leases") return StateParts::Leases;
-  for (const char* of_nodes : {"status", "services", "nodes", "rollouts", "doctor"}) {
+  for (const char* of_nodes : {"status", "overview", "services", "nodes", "rollouts", "doctor"}) {
     if (kind == of_nodes) return StateParts::Nodes;
   }
   return std::nullopt;

@@ -17,10 +17,12 @@
 #include "api/kv_routes.h"
 #include "api/lease_routes.h"
 #include "api/member_routes.h"
+#include "api/page_routes.h"
 #include "api/reads.h"
 #include "api/rollout_routes.h"
 #include "api/spec_routes.h"
 #include "api/telling_routes.h"
+#include "api/trends.h"
 #include "api/views.h"
 #include "core/restarts.h"
 
@@ -147,9 +149,8 @@ void get(const Request& request, Backend& backend, Done done) {
     return done(ok({{"name", request.visitor.name}, {"role", to_string(request.visitor.role)}}));
   }
   if (request.path == "/v1/snapshot") return get_snapshot(request, backend, std::move(done));
-  if (request.path == "/") {
-    return done({200, "text/plain", "fettled: ask /v1/status, or the fettle command\n"});
-  }
+  if (is_page(request.path)) return done(page_response(request.path));
+  if (request.path == "/v1/trends") return done(trends_response(request, backend));
   get_view(request, backend, std::move(done));
 }
 

@@ -5,6 +5,8 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "api/backend.h"
 #include "api/gate.h"
@@ -28,6 +30,8 @@ struct Response {
   int status = 200;
   std::string content_type = "application/json";
   std::string body;
+  /// Further headers. A name is in lower case and ends with a colon.
+  std::vector<std::pair<std::string, std::string>> headers{};
 };
 
 inline constexpr std::size_t kIdempotencyKeyBytesMax = 128;

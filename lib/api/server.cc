@@ -52,6 +52,9 @@ std::optional<std::string> head_of(const Exchange& exchange) {
                                        static_cast<int>(value.size()), &at, end) == 0;
   };
   if (!add("cache-control:", "no-store")) return std::nullopt;
+  for (const auto& [name, value] : exchange.response.headers) {
+    if (!add(name.c_str(), value)) return std::nullopt;
+  }
   if (exchange.close_after && !exchange.streaming && !add("connection:", "close")) {
     return std::nullopt;
   }

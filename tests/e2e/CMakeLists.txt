@@ -8,10 +8,11 @@ add_library(fettle-slow-sync SHARED support/slow_sync.cc)
 target_link_libraries(fettle-slow-sync PRIVATE fettle_options ${CMAKE_DL_LIBS})
 set_target_properties(fettle-slow-sync PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 file(GLOB stories CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.test.js)
-set(unmeasured access
-  bad_input beside_figures detect drift exec files gray heal heal_figures isolation kv leases maintain
-  membership metrics no_leader package parts peer_faults playbook playbook_tests receivers secrets standalone
-  telling told_of_haproxy wrong_setups)
+set(unmeasured
+  access bad_input beside_figures detect drift exec files gray heal heal_figures isolation kv
+  leases maintain manuals membership metrics monitoring no_leader package page page_model parts
+  peer_faults playbook playbook_tests receivers release sandbox secrets standalone telling
+  told_of_haproxy tutorial upgrade wrong_setups)
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
   # A sanitizer keeps freed memory, which is what the soak measures, its runtime does not start in the

@@ -1,0 +1,129 @@
+// The frame of the page: navigation, sign-in, and when to draw. docs/page.md explains the page.
+import { token } from './api.js';
+import { draw, h } from './dom.js';
+import { incidentView, incidentsView, runView, runsView } from './history.js';
+import { Live } from './live.js';
+import { freshness, headline, routeOf } from './model.js';
+import { nodeView, nodesView } from './nodes.js';
+import { overviewView } from './overview.js';
+import { empty, heading, mark, muted } from './parts.js';
+import { budgetsView, drillsView, membersView, rolloutsView } from './plans.js';
+
+const TICK_MS = 1000;
+const TYPING_MS = 250;
+const VIEWS = new Map([
+  ['', { name: 'Overview', all: overviewView }],
+  ['nodes', { name: 'Nodes', all: nodesView, one: nodeView }],
+  ['incidents', { name: 'Incidents', all: incidentsView, one: incidentView }],
+  ['runs', { name: 'Runs', all: runsView, one: runView }],
+  ['rollouts', { name: 'Rollouts', all: rolloutsView }],
+  ['drills', { name: 'Drills', all: drillsView }],
+  ['budgets', { name: 'Budgets', all: budgetsView }],
+  ['members', { name: 'Members', all: membersView }],
+]);
+
+const element = (id) => document.getElementById(id);
+let route = routeOf(location.hash);
+let live;
+let typing;
+
+/** Begins without any data, so that nothing of another token stays. */
+function start() {
+  live?.stop();
+  live = new Live(() => route, render);
+  live.wake();
+  render();
+}
+
+function signInView({ refused }) {
+  const onsubmit = (event) => {
+    event.preventDefault();
+    token.set(event.target.elements.token.value.trim());
+    start();
+  };
+  return h('form.card.signin', { onsubmit }, h('h1', 'Sign in'),
+    h('p.muted', 'This group needs a token. The browser keeps it until you close this tab.'),
+    h('label', 'Token', h('input', { id: 'token', type: 'password', required: true,
+      pattern: '\\s*[!-~]+\\s*', autocomplete: 'off' })),
+    refused && h('p.ink.bad', { role: 'alert' }, 'The token was refused. It is wrong or revoked.'),
+    h('button.primary', 'Sign in'),
+    h('small', 'To make a token, run this on a member:'),
+    h('code', 'fettle token create NAME --role viewer'));
+}
+
+function topBar({ fleet, group, fresh, user, locked }) {
+  const counter = (n, tone, words) =>
+    n > 0 && [' ', h('span.badge', { class: tone }, n, h('span.unseen', words))];
+  const tab = ([view, { name }]) =>
+    h('a', { href: `#/${view}`, 'aria-current': view === route.view && 'page' }, name,
+      view === 'incidents' && counter(fleet.open_incidents, 'bad', ' open'),
+      view === 'runs' && counter(fleet.awaiting.length, 'warn', ' waiting'));
+  const onclick = () => {
+    token.forget();
+    start();
+  };
+  return [
+    h('div.brand', h('img', { src: 'page/icon.svg', alt: '', width: 24, height: 24 }),
+      h('b', 'Fettle'), muted(group)),
+    fleet && h('nav', { 'aria-label': 'Views' }, [...VIEWS].map(tab)),
+    h('div.row.session', !locked &&
+      h('span.badge', { id: 'freshness', class: fresh.tone }, mark(fresh.tone), fresh.word),
+    user && muted(`${user.name} (${user.role})`),
+    token.get() && h('button', { onclick }, 'Sign out')),
+  ];
+}
+
+function content(app) {
+  if (app.locked) return signInView(app);
+  if (!app.fleet) return [h('h1.unseen', 'Fettle'), empty('Loading…')];
+  const view = VIEWS.get(route.view);
+  if (!view) return [heading('No such page'), empty(h('a', { href: '#/' }, 'To the overview'))];
+  return ((route.id && view.one) || view.all)(app);
+}
+
+function render() {
+  const fresh = freshness(live.state, Date.now());
+  const group = live.state.fleet?.cluster.name.replace(/^fettle$/, ''); // the default says nothing
+  const app = { ...live.state, route, group, fresh, replaceRoute, refresh: () => live.refresh() };
+  const focused = document.activeElement;
+  const askedBefore = element('token');
+  const said = app.fleet && (fresh.warning ? 'Stale' : headline(app.fleet, app.nodes)[1]);
+  const title = [said, group, 'Fettle'].filter(Boolean).join(' · ');
+  if (document.title !== title) document.title = title;
+  document.body.classList.toggle('stale', Boolean(fresh.warning));
+  draw(element('top'), topBar(app));
+  draw(element('warning'), fresh.warning && h('p', { class: fresh.tone }, fresh.warning));
+  draw(element('spoken'), said);
+  draw(element('main'), h('div.stack', { key: `${route.view}/${route.id}` }, content(app)));
+  if (focused !== document.activeElement) { // its element has moved, or is gone
+    (focused.isConnected ? focused : element('main')).focus({ preventScroll: true });
+  }
+  if (app.locked && !askedBefore) {
+    element('dialog').close();
+    element('token').focus();
+  }
+}
+
+/** For filters: no new entry in the browser's history, and one read when the typing pauses. */
+function replaceRoute(hash) {
+  history.replaceState(null, '', hash);
+  route = routeOf(hash);
+  render();
+  clearTimeout(typing);
+  typing = setTimeout(() => live.readDetails(), TYPING_MS);
+}
+
+addEventListener('hashchange', () => {
+  const before = route;
+  route = routeOf(location.hash);
+  render();
+  live.readDetails();
+  const place = ({ view, id, query }) => `${view}/${id}/${query.page}`;
+  if (place(route) === place(before)) return;
+  element('main').focus({ preventScroll: true });
+  scrollTo(0, 0);
+});
+document.addEventListener('visibilitychange', () => live.wake());
+element('skip').onclick = () => element('main').focus();
+setInterval(() => document.hidden || render(), TICK_MS);
+start();

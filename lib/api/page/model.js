@@ -1,0 +1,152 @@
+// The page's decisions: what comes first, how bad it is, and how fresh. Pure.
+import { age, capital, clock, count, few } from './words.js';
+
+export const ROWS = 25;
+export const NODE_STATES = ['down', 'degraded', 'unknown', 'out', 'standby', 'healthy'];
+const OVERVIEW_ROWS = 6;
+const OLD_MS = 20000; // two polls
+const QUERY_BYTES_MAX = 900; // the API reads 1,023 bytes of one parameter
+
+const TONES = {
+  good: ['healthy', 'succeeded', 'passed', 'resolved', 'leader', 'follower', 'live'],
+  warn: ['degraded', 'warning', 'waiting', 'paused', 'going_back', 'taken_back', 'rolled_back',
+    'candidate', 'pre-candidate'],
+  bad: ['down', 'critical', 'failed', 'unreachable', 'lost'],
+  busy: ['running', 'changing', 'watching', 'breaking', 'broken', 'ending', 'out', 'standby'],
+};
+export const toneOf = (word) => Object.keys(TONES).find((t) => TONES[t].includes(word)) ?? 'idle';
+
+export function routeOf(hash) {
+  const [path, query] = hash.replace(/^#\/?/, '').split('?');
+  const [view, id = ''] = path.split('/');
+  const named = /^(?!\.+$)[\w.-]{1,63}$/.test(id); // the id becomes part of a request's path
+  return { view, id: named ? id : '', query: Object.fromEntries(new URLSearchParams(query)) };
+}
+
+export function stateOf(node) {
+  if (node.verdict !== 'healthy') return node.verdict;
+  if (node.stale) return 'unknown';
+  if (node.gets_traffic) return 'healthy';
+  return node.role === 'standby' ? 'standby' : 'out';
+}
+
+/** All nodes, the worst first, and otherwise in the order of the spec. */
+export function nodesOf(fleet) {
+  return fleet.services
+    .flatMap(({ name, steered, nodes }) =>
+      nodes.map((node) => ({ ...node, service: name, steered, state: stateOf(node) })))
+    .sort((a, b) => NODE_STATES.indexOf(a.state) - NODE_STATES.indexOf(b.state));
+}
+
+export function matching(nodes, { q = '', service, state }) {
+  const wanted = q.trim().toLowerCase();
+  const text = (n) => `${n.name} ${n.service} ${n.host} ${n.zone} ${n.address}`.toLowerCase();
+  return nodes.filter((node) => (!service || node.service === service) &&
+    (!state || node.state === state) && text(node).includes(wanted));
+}
+
+export function pageOf(list, wanted) {
+  const last = Math.max(1, Math.ceil(list.length / ROWS));
+  const page = Math.min(last, Math.max(1, parseInt(wanted, 10) || 1));
+  return { page, last, total: list.length, rows: list.slice((page - 1) * ROWS, page * ROWS) };
+}
+
+/** The nodes that the route shows as rows. */
+export function rowsOf(nodes, { view, id, query }) {
+  if (view === '') return nodes.slice(0, OVERVIEW_ROWS);
+  return view === 'nodes' && !id ? pageOf(matching(nodes, query), query.page).rows : [];
+}
+
+/** One request, unless the names are very long. */
+export function trendPaths(nodes) {
+  const lists = [];
+  for (const { name } of nodes) {
+    const fits = lists.length > 0 && lists.at(-1).length + name.length < QUERY_BYTES_MAX;
+    lists.push(fits ? `${lists.pop()},${name}` : name);
+  }
+  return lists.map((list) => `trends?nodes=${list}`);
+}
+
+export const openIncidents = (fleet) => fleet.incidents.filter((one) => !one.resolved_at);
+export const gravityOf = (incident) => (incident.node ? incident.verdict : incident.severity);
+
+/** One rule may hold back both the isolation and the repair. */
+export const distinct = (holds) => [...new Map(holds.map((one) => [one.reason, one])).values()];
+
+/** The open incident whose timeline the overview shows. */
+export function leadIncident(fleet) {
+  const rank = (one) => ['warning', 'degraded', 'down', 'critical'].indexOf(gravityOf(one));
+  return openIncidents(fleet).sort((a, b) => rank(b) - rank(a))[0];
+}
+
+/** The reads that a route needs beside the overview. */
+export function detailPaths(fleet, { view, id }) {
+  const open = view === '' ? leadIncident(fleet)
+    : view === 'incidents' && openIncidents(fleet).find((one) => String(one.id) === id);
+  if (open) return [`incidents/${open.id}`, open.node && `nodes/${open.node}/why`].filter(Boolean);
+  if (id && view === 'nodes') return [`nodes/${id}`, `nodes/${id}/why`];
+  return id && ['incidents', 'runs'].includes(view) ? [`${view}/${id}`] : [];
+}
+
+/** The fleet in one sentence: [tone, text]. */
+export function headline(fleet, nodes) {
+  const dead = fleet.services.filter((one) => one.total > 0 && one.serving === 0);
+  if (dead.length > 0) return ['bad', `No node serves ${few(dead.map((one) => one.name))}`];
+  const say = (state, words) => {
+    const found = nodes.filter((node) => node.state === state);
+    if (found.length === 0) return '';
+    return `${found.length > 1 ? `${count(found.length, 'node')} are` : `${found[0].name} is`} ` +
+      (words ?? state);
+  };
+  const sick = [say('down'), say('degraded')].filter(Boolean).join(', ');
+  const tone = say('down') || fleet.critical.length > 0 ? 'bad' : 'warn';
+  if (sick) return [tone, sick];
+  if (fleet.open_incidents > 0) return [tone, count(fleet.open_incidents, 'open incident')];
+  if (nodes.length === 0) return ['idle', 'No services yet'];
+  if (say('unknown')) return ['idle', say('unknown', 'without a current verdict')];
+  if (say('out')) return ['busy', say('out', 'out of traffic')];
+  if (nodes.length === 1) return ['good', `${nodes[0].name} is healthy`];
+  return ['good', `All ${count(nodes.length, 'node')} are healthy`];
+}
+
+/** Whether users still reach the nodes that are down. Empty if no node is down. */
+export function impact(nodes) {
+  const down = nodes.filter((node) => node.verdict === 'down');
+  const names = (wanted) => few(down.filter(wanted).map((node) => node.name));
+  return [
+    ['Still in traffic', names((node) => node.steered && node.gets_traffic)],
+    ['Traffic not steered by Fettle', names((node) => !node.steered)],
+    ['Out of traffic', names((node) => node.steered && !node.gets_traffic)],
+  ].filter(([, list]) => list).map(([what, list]) => `${what}: ${list}.`).join(' ');
+}
+
+/** Whether the data can be trusted. `warning` stays the same while its cause does: it is spoken. */
+export function freshness({ fleet, readAt, failure, streaming }, now) {
+  const why = failure?.status
+    ? `${capital(failure.message)}.` : `${fleet?.member ?? 'The member'} does not answer.`;
+  if (!fleet) return { tone: 'idle', word: 'Connecting', warning: failure && `${why} Retrying.` };
+  if (failure || now - readAt > OLD_MS) {
+    const asOf = readAt - (fleet.stale_ms ?? 0);
+    const next = failure ? `${why} Reconnecting; you can also open another member's page.` : '';
+    return {
+      tone: 'bad',
+      word: `Stale for ${age(now - asOf)}`,
+      warning: `This page is stale: it shows the state of ${clock(asOf, now)}. ${next}`,
+    };
+  }
+  if (fleet.stale_ms !== undefined) {
+    const { leader } = fleet.cluster;
+    const cause = leader ? `The leader ${leader} did not confirm this data.`
+      : 'No leader answers, and Fettle does not act without one.';
+    return {
+      tone: 'warn',
+      word: leader ? 'Unconfirmed' : `No leader for ${age(fleet.stale_ms + now - readAt)}`,
+      warning: `${cause} This is the last state that ${fleet.member} knows, and it may be stale. ` +
+        'Check the members.',
+    };
+  }
+  return streaming ? { tone: 'good', word: 'Live' } : { tone: 'idle', word: 'Polling' };
+}
+
+/** The least pause between two refreshes. A large fleet or a slow member is asked less often. */
+export const pauseMs = (nodes, tookMs) => Math.min(10000, Math.max(1000, nodes, 4 * tookMs));

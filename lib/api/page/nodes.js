@@ -1,0 +1,144 @@
+// Views of nodes: the table, and one node with its votes and probes.
+import { h } from './dom.js';
+import { runCard } from './history.js';
+import { NODE_STATES, distinct, matching, pageOf, toneOf } from './model.js';
+import {
+  badge, card, empty, errorBars, facts, hashOf, heading, latencyLine, link, mark, muted, pager,
+  since, table, time, withDetail,
+} from './parts.js';
+import { capital, number, plain } from './words.js';
+
+export const stateWords = (state) => (state === 'out' ? 'out of traffic' : state);
+
+function traffic(node) {
+  if (!node.steered) return muted('Only watched');
+  if (node.gets_traffic) {
+    return node.verdict === 'down' ? h('b.ink.bad', 'Still in traffic') : 'In traffic';
+  }
+  if (node.role === 'standby') return 'Standby';
+  if (node.admin === 'in_service') return h('b', 'Gets no traffic');
+  return [h('b', capital(node.admin)), node.by_person && h('small', 'by a person')];
+}
+
+function votes(node) {
+  const all = Object.entries(node.votes);
+  const title = all.map(([member, vote]) => `${member}: ${vote}`).join(', ') || 'no observer';
+  const agree = all.filter(([, vote]) => vote === node.verdict).length;
+  return h('span.votes', { title, role: 'img', 'aria-label': title },
+    all.map(([, vote]) => mark(toneOf(vote))), muted(`${agree} of ${all.length}`));
+}
+
+export function nodeTable({ fleet, trends }, rows) {
+  const trend = (node) => trends.get(node.name);
+  const none = (node) => trends.has(node.name) &&
+    muted(Object.hasOwn(node.votes, fleet.member) ? 'No data yet' : `No data on ${fleet.member}`);
+  return [
+    table('Nodes', rows, {
+      Node: (node) => [link('nodes', node.name),
+        h('small', [node.service, node.host, node.zone].filter(Boolean).join(' · '))],
+      Verdict: (node) => [badge(node.verdict), ' ',
+        muted(node.stale ? 'stale' : ['for ', since(node.since)]),
+        node.verdict !== 'healthy' && h('small.reason', node.reason)],
+      Traffic: traffic,
+      Votes: votes,
+      Latency: (node) => (trend(node) ? latencyLine(trend(node)) : none(node)),
+      Errors: (node) => trend(node) && errorBars(trend(node)),
+      Probe: (node) => trend(node) && muted(trend(node).probe),
+    }),
+    h('p.foot', `Latency and errors: the newest 30 probes sent by ${fleet.member}, ` +
+      'not the requests of users.'),
+  ];
+}
+
+function filters({ fleet, nodes, route: { query }, replaceRoute }) {
+  const changed = (more) => hashOf('nodes', { ...query, page: '', ...more });
+  const chip = (state) => {
+    const found = matching(nodes, { ...query, state }).length;
+    const current = (query.state ?? '') === state;
+    return (found > 0 || current || !state) &&
+      h('a.chip', { key: state, href: changed({ state }), 'aria-current': current },
+        state && mark(toneOf(state)), capital(stateWords(state) || 'all'), ' ',
+        muted(number(found)));
+  };
+  const oninput = ({ target }) => replaceRoute(changed({ [target.name]: target.value }));
+  const option = (value, text) =>
+    h('option', { key: value, value, selected: value === (query.service ?? '') }, text);
+  return h('div.row', { role: 'search' },
+    h('input', { id: 'search', type: 'search', name: 'q', value: query.q ?? '', oninput,
+      'aria-label': 'Find nodes', placeholder: 'Name, host, zone or address' }),
+    h('select', { name: 'service', value: query.service ?? '', oninput, 'aria-label': 'Service' },
+      option('', 'All services'), fleet.services.map(({ name }) => option(name, name))),
+    ['', ...NODE_STATES].map(chip));
+}
+
+export function nodesView(app) {
+  const page = pageOf(matching(app.nodes, app.route.query), app.route.query.page);
+  return [heading('Nodes'), filters(app),
+    h('div.card', page.total > 0 ? nodeTable(app, page.rows) : empty('No node matches.'),
+      pager(page, app.route))];
+}
+
+/** The same form and rules as GET /v1/trends. */
+function trendOf({ probe, detail, looks }) {
+  const blind = ({ outcome }) => ['nothing', 'cannot_probe'].includes(outcome);
+  const fine = (look) => blind(look) || ['pass', 'full'].includes(look.outcome);
+  return {
+    name: probe,
+    detail: detail || plain(looks.at(-1)?.outcome ?? ''),
+    took_ms: looks.map((look) => (blind(look) ? null : look.took_ms)),
+    failed: looks.flatMap((look, i) => (fine(look) ? [] : [i])),
+  };
+}
+
+function probesCard({ probes, seen_from: member, observers }) {
+  const others = observers.filter((name) => name !== member).join(', ');
+  return card('Probes', muted(`sent by ${member}`), probes.length === 0
+    ? empty(`${member} has not probed this node.`, others && ` Open the page of ${others}.`)
+    : table('Probes', probes.map(trendOf), {
+      Probe: (one) => one.name, 'Newest result': (one) => one.detail,
+      Latency: latencyLine, Errors: errorBars,
+    }));
+}
+
+function votesCard(node, { opinions }) {
+  const rows = Object.entries(node.votes).map(([name, vote]) =>
+    ({ name, vote, ...opinions.find(({ observer }) => observer === name) }));
+  const said = (one) => `${one.class}: ${plain(one.outcome)}`;
+  return card('Votes', null, table('Votes', rows, {
+    Observer: (row) => row.name,
+    Vote: (row) => badge(row.vote),
+    Reported: (row) => row.at && time(row.at),
+    Result: (row) => row.classes?.map(said).join(', '),
+  }));
+}
+
+function whyCard({ kept_out_by: keeper, would, blocked_by: blocks, others, unmet }) {
+  const lines = [
+    keeper && `Kept out of traffic by ${keeper}.`,
+    would && `Next: ${would.playbook} (${would.mode}), because ${would.reason}`,
+    ...distinct(blocks).map(({ reason, until }) =>
+      ['Blocked', until && [' until ', time(until)], `: ${reason}`]),
+    ...others, ...unmet,
+  ].filter(Boolean);
+  return lines.length > 0 &&
+    card('What Fettle does', null, h('ul.list', lines.map((line) => h('li', line))));
+}
+
+export function nodeView(app) {
+  const { id } = app.route;
+  const node = app.nodes.find(({ name }) => name === id);
+  if (!node) return [heading(id), empty('The spec has no node of this name.')];
+  const incident = app.fleet.incidents.find((one) => one.node === id);
+  return [
+    heading(id, badge(node.verdict), node.stale && badge('stale')),
+    h('div.card', node.reason && h('p.lead', node.reason), facts([
+      ['Service', h('a', { href: hashOf('nodes', { service: node.service }) }, node.service)],
+      ['Traffic', traffic(node)], ['Verdict since', time(node.since)], ['Address', node.address],
+      ['Host', node.host], ['Zone', node.zone], ['Role', capital(node.role)],
+      ['Stands in for', node.stands_for],
+      ['Last incident', incident && link('incidents', incident.id, `Incident ${incident.id}`)]])),
+    withDetail(app, `nodes/${id}/why`,
+      (why) => [whyCard(why), why.runs.map((run) => runCard(app, run))]),
+    withDetail(app, `nodes/${id}`, (more) => [probesCard(more), votesCard(node, more)]),
+  ];
+}

@@ -1,0 +1,84 @@
+// A person's orders. Each one is confirmed in a dialog that names its target, because the page may
+// change under the pointer. Without the role for it, the page shows the command instead.
+import { write } from './api.js';
+import { draw, h } from './dom.js';
+
+const TOAST_MS = 8000;
+const REASON_MAX = 250; // characters; the API takes 1,024 bytes
+let toastTimer;
+
+const mayAct = ({ user }) => ['operator', 'admin'].includes(user?.role);
+const newKey = () => `page-${crypto.getRandomValues(new Uint32Array(4)).join('-')}`;
+
+function toast(text) {
+  const place = document.getElementById('toast');
+  draw(place, h('p', text));
+  clearTimeout(toastTimer);
+  toastTimer = setTimeout(() => draw(place, []), TOAST_MS);
+}
+
+function confirmOrder({ verb, question, effect, path }, done) {
+  const dialog = document.getElementById('dialog');
+  const form = h('form', { key: newKey(), onsubmit: send });
+  let key = newKey();
+  const show = ({ sending, problem, inDoubt }) => draw(dialog, { ...form, children: [
+    h('h2', { id: 'question' }, question),
+    h('p.muted', effect),
+    h('label', 'Reason (optional)', h('input',
+      { name: 'reason', maxlength: REASON_MAX, autocomplete: 'off', readonly: inDoubt })),
+    h('p.ink.bad', { role: 'alert' }, problem),
+    h('div.row.end',
+      h('button', { type: 'button', disabled: sending, onclick: () => dialog.close() }, 'Back'),
+      h('button.primary', { disabled: sending }, verb))] });
+  async function send(event) {
+    event.preventDefault();
+    const isShown = () => dialog.open && event.target.isConnected;
+    show({ sending: true });
+    try {
+      toast((await write(path, { reason: event.target.elements.reason.value }, key)).message);
+      if (isShown()) dialog.close();
+    } catch (error) {
+      const inDoubt = !error.status || error.status === 504;
+      if (!inDoubt) key = newKey(); // the old key would get the same refusal again
+      const problem = inDoubt ? 'No answer came, so the result is unknown. Try again.'
+        : error.message;
+      if (isShown()) show({ problem, inDoubt });
+      else toast(`${question} ${problem}`);
+    }
+    done();
+  }
+  show({});
+  dialog.showModal();
+}
+
+function button(app, order, primary = false) {
+  const onclick = () => confirmOrder(order, app.refresh);
+  return h('button', { key: order.path, class: primary && 'primary', onclick }, order.verb);
+}
+
+export function runOrders(app, { id, awaits, playbook, node, finished_at: finished, steps }) {
+  if (finished) return null;
+  const [verb, word] = awaits === 'approval' ? ['Approve', 'approve'] : ['Resume', 'resume'];
+  if (!mayAct(app)) return awaits && h('code', `fettle ${word} ${id}`);
+  const target = `run ${id}: ${playbook}${node && ` on ${node}`}?`;
+  const left = steps.filter((step) => !step.finished_at).map((step) => step.action);
+  return h('div.row',
+    awaits && button(app, { verb, question: `${verb} ${target}`, path: `runs/${id}/${word}`,
+      effect: left.length > 0 && `Steps to come: ${[...new Set(left)].join(', ')}.` }, true),
+    button(app, { verb: 'Cancel run', question: `Cancel ${target}`, path: `runs/${id}/cancel`,
+      effect: 'The remaining steps will not run.' }));
+}
+
+export function incidentOrders(app, { id, acknowledged, resolved_at: resolved }) {
+  if (acknowledged || resolved) return null;
+  if (!mayAct(app)) return h('code', `fettle ack ${id}`);
+  return button(app, { verb: 'Acknowledge', question: `Acknowledge incident ${id}?`,
+    path: `incidents/${id}/ack`, effect: 'You are working on it: nobody is paged for it again.' });
+}
+
+export function rolloutOrders(app, { name, now, waits_for_person: waits }) {
+  if (!waits) return null;
+  if (!mayAct(app)) return h('code', `fettle rollout resume ${name}`);
+  return button(app, { verb: 'Resume', question: `Resume rollout ${name}?`, effect: now,
+    path: `rollouts/${encodeURIComponent(name)}/resume` }, true);
+}
