@@ -161,7 +161,7 @@ function(fettle_test name)
   set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" TIMEOUT ${arg_TIMEOUT})
 endfunction()
 
-foreach(folder lib/base lib/core lib/raft lib/group lib/spec lib/io lib/store lib/api
+foreach(folder lib/base lib/core lib/raft lib/group lib/spec lib/io lib/store lib/api lib/manual
                directors probes actions alerts cli daemon systemd tests)
   add_subdirectory(${folder})
 endforeach()

@@ -13,6 +13,7 @@
 #include "core/executor.h"
 #include "core/kind.h"
 #include "core/task.h"
+#include "directors/held.h"
 #include "directors/shared.h"
 #include "io/loop.h"
 #include "io/resolver.h"
@@ -29,6 +30,8 @@ struct ActionContext {
   /// The secret's text by its name; never shown, never logged.
   std::function<Result<std::string>(const std::string& name)> secrets{};
   directors::SharedDirectors directors{{loop, resolver, files}};
+  /// Hears of each order to a director; may be empty.
+  std::function<void(const directors::DirectorKey&, const directors::ServerChange&)> on_change{};
 };
 
 class Action {

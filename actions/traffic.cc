@@ -48,6 +48,7 @@ class Traffic final : public Action {
       core::TaskResult result{core::TaskState::Done, seen(state), {}};
       // What was found before the act is not known any more: it was begun by us, so it was ready.
       if (as_wanted) result.output = output(ServerAdmin::Ready, state);
+      if (as_wanted) note(ServerAdmin::Ready, {wanted, share()}, true);
       answer_.answer(
           {std::move(result), as_wanted ? core::Finding::WasDone : core::Finding::NotDone});
     });
@@ -121,14 +122,24 @@ class Traffic final : public Action {
       acted_ = true;
       turn_ = std::move(turn);
       const directors::ServerWish wish{wanted, share()};
+      note(admin_of(found), wish, false);
       director_->set(server_, wish, answer_.left(), [=, this](const Status& set) {
         turn_.reset();
+        if (set) note(admin_of(found), wish, true);
         if (set) return read([=, this](const ServerState& now) { read_back(wanted, found, now); });
         const bool unknown = set.error().code != Code::Refused;
         answer(
             {unknown ? core::TaskState::InDoubt : core::TaskState::Failed, set.error().what, {}});
       });
     }));
+  }
+
+  /// Tells the host's list for `fettle release`.
+  void note(ServerAdmin found, const directors::ServerWish& wish, bool confirmed) {
+    if (!context_.on_change) return;
+    const core::Time settled = io::Loop::now() + (confirmed ? core::Duration{0} : answer_.left());
+    context_.on_change(directors::director_key(key_.first, key_.second),
+                       {server_, found, wish, settled, confirmed});
   }
 
   void read_back(ServerAdmin wanted, const ServerState& found, const ServerState& now) {

@@ -2,11 +2,11 @@ fettle_library(cli
   SOURCES access.cc join.cc renew.cc
     client.cc commands.cc doctor.cc drills.cc init_tls.cc kv_commands.cc lock.cc member_commands.cc output.cc post_mortem.cc restart.cc
     rollouts.cc schema.cc slo.cc snapshot_commands.cc spec_commands.cc spec_files.cc tables.cc telling_commands.cc
-    test_command.cc
-  LINKS fettle_core fettle_spec fettle_io nlohmann_json::nlohmann_json)
+    release.cc test_command.cc
+  LINKS fettle_core fettle_spec fettle_io fettle_directors nlohmann_json::nlohmann_json)
 
 file(GLOB verbs CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/verbs_*.cc)
 add_executable(fettle main.cc ${verbs})
 fettle_together(fettle)
 target_compile_definitions(fettle PRIVATE FETTLE_VERSION="${PROJECT_VERSION}")
-target_link_libraries(fettle PRIVATE fettle_cli CLI11::CLI11)
+target_link_libraries(fettle PRIVATE fettle_cli fettle_manual CLI11::CLI11)

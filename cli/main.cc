@@ -51,6 +51,8 @@ int main(int argc, char** argv) {
   add_kv(app, chosen);
   add_lock(app, chosen);
   add_init(app, chosen);
+  add_release(app, chosen);
+  add_manuals(app, chosen);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

@@ -9,6 +9,7 @@
 
 #include "cli/access.h"
 #include "cli/commands.h"
+#include "cli/release.h"
 
 namespace fettle::cli {
 
@@ -37,6 +38,7 @@ struct Chosen {
   CertOptions cert;
   JoinOptions join;
   SnapshotOptions snapshot;
+  ReleaseOptions release;
   LockOptions lock;
   TlsOptions tls;
 };
@@ -57,6 +59,10 @@ void add_drills(CLI::App& app, Chosen& chosen);
 void add_incidents(CLI::App& app, Chosen& chosen);
 void add_silences(CLI::App& app, Chosen& chosen);
 void add_alerts(CLI::App& app, Chosen& chosen);
+
+// verbs_host.cc
+void add_release(CLI::App& app, Chosen& chosen);
+void add_manuals(CLI::App& app, Chosen& chosen);
 
 // verbs_group.cc
 void add_members(CLI::App& app, Chosen& chosen);

@@ -17,15 +17,19 @@ void add_acts(CLI::App& app, Chosen& chosen) {
   };
   auto* isolate = on_node("isolate", "take a node out of the traffic", cli::isolate);
   isolate->add_flag("--force", chosen.node.force, "also beyond the service's limits");
-  isolate->add_option("--for", chosen.node.length,
-                      "so long: 30m, 2h; default: until a person restores it");
+  isolate
+      ->add_option("--for", chosen.node.length,
+                   "so long: 30m, 2h; default: until a person restores it")
+      ->type_name("DURATION");
   on_node("drain", "take a node out of the traffic and wait for its last answer", cli::drain)
-      ->add_option("--timeout", chosen.node.patience, "wait at most so long; default 5m");
+      ->add_option("--timeout", chosen.node.patience, "wait at most so long; default 5m")
+      ->type_name("DURATION");
   on_node("restore", "give a node its traffic back", cli::restore)
       ->add_flag("--force", chosen.node.force, "also one whose new version was worse");
   on_node("maintain", "planned work: take a node out, wait for its last answer, page nobody",
           cli::maintain)
-      ->add_option("--for", chosen.node.length, "at most so long: 30m, 2h");
+      ->add_option("--for", chosen.node.length, "at most so long: 30m, 2h")
+      ->type_name("DURATION");
 
   const auto on_run = [&](const char* name, const char* help, auto act) {
     auto* command = app.add_subcommand(name, help);
@@ -41,7 +45,9 @@ void add_acts(CLI::App& app, Chosen& chosen) {
   on_run("resume", "let a paused run go on after the step that failed", cli::resume);
 
   auto* freeze = app.add_subcommand("freeze", "Fettle watches but does not act, for a while");
-  freeze->add_option("--for", chosen.freeze.length, "how long, at most 30d")->capture_default_str();
+  freeze->add_option("--for", chosen.freeze.length, "how long, at most 30d")
+      ->type_name("DURATION")
+      ->capture_default_str();
   freeze->add_option("--reason", chosen.freeze.reason, "shown everywhere");
   freeze->add_option("--service", chosen.freeze.service, "only this one");
   freeze->callback([&] { chosen.act = [&] { return cli::freeze(chosen.common, chosen.freeze); }; });
@@ -149,7 +155,9 @@ void add_silences(CLI::App& app, Chosen& chosen) {
   auto* add = silence->add_subcommand("add", "page nobody for it; Fettle goes on to act");
   add->add_option("name", chosen.silence.name, "a node or a service; node/NAME if it is both")
       ->required();
-  add->add_option("--for", chosen.silence.length, "how long, at most 30d")->required();
+  add->add_option("--for", chosen.silence.length, "how long, at most 30d")
+      ->type_name("DURATION")
+      ->required();
   add->add_option("--reason", chosen.silence.reason, "shown everywhere");
   add->callback(
       [&] { chosen.act = [&] { return cli::silence_add(chosen.common, chosen.silence); }; });

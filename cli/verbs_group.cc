@@ -71,7 +71,8 @@ void add_kv(CLI::App& app, Chosen& chosen) {
   auto* watch =
       verb("watch", "each change of the keys with a prefix, as it happens", cli::kv_watch);
   watch->add_option("prefix", chosen.kv.key, "the prefix; none: every key");
-  watch->add_option("--since", chosen.kv.since, "after this revision; default: from now on");
+  watch->add_option("--since", chosen.kv.since, "after this revision; default: from now on")
+      ->type_name("N");
 }
 
 void add_lock(CLI::App& app, Chosen& chosen) {
@@ -96,7 +97,7 @@ void add_init(CLI::App& app, Chosen& chosen) {
   tls->add_option("--cluster", chosen.tls.cluster, "the group's name; default: the CA's");
   tls->add_option("--member", chosen.tls.members, "voters, with commas between")->delimiter(',');
   tls->add_option("--agent", chosen.tls.agents, "agents, with commas between")->delimiter(',');
-  tls->add_option("--out", chosen.tls.out, "the folder to write to")->required();
+  tls->add_option("--out", chosen.tls.out, "the folder to write to")->type_name("DIR")->required();
   tls->callback([&] { chosen.act = [&] { return cli::init_tls(chosen.common, chosen.tls); }; });
 }
 

@@ -19,7 +19,8 @@ void add_views(CLI::App& app, Chosen& chosen) {
   using Print = void (*)(const nlohmann::ordered_json&);
   const auto list = [&](const char* verb, const char* help, Print all, Print one) {
     auto* command = app.add_subcommand(verb, help);
-    command->add_option("id", chosen.id, "only this one, in full");
+    command->add_option("id", chosen.id, "only this one, in full")
+        ->type_name(std::string_view(verb) == "nodes" ? "NODE" : "ID");
     command->callback([&chosen, verb, all, one] {
       chosen.act = [&chosen, verb, all, one] {
         const std::string path = std::string("/v1/") + verb;
@@ -46,14 +47,16 @@ void add_views(CLI::App& app, Chosen& chosen) {
 
   auto* doctor =
       app.add_subcommand("doctor", "does Fettle see, could it act, do people hear of it?");
-  doctor->add_option(
-      "--through", chosen.id,
-      "also send a request to this URL of the director, and see whether it is heard");
+  doctor
+      ->add_option("--through", chosen.id,
+                   "also send a request to this URL of the director, and see whether it is heard")
+      ->type_name("URL");
   doctor->callback([&] { chosen.act = [&] { return cli::doctor(chosen.common, chosen.id); }; });
 
   auto* events = app.add_subcommand("events", "what happened");
   events->add_flag("--follow", chosen.events.follow, "go on as it happens");
-  events->add_option("--since", chosen.events.since, "after this event (index, or index.n)");
+  events->add_option("--since", chosen.events.since, "after this event (index, or index.n)")
+      ->type_name("N");
   events->callback([&] { chosen.act = [&] { return cli::events(chosen.common, chosen.events); }; });
 }
 
@@ -109,7 +112,8 @@ void add_slo(CLI::App& app, Chosen& chosen) {
   auto* slo =
       app.add_subcommand("slo", "how available the services were, and what is left to lose");
   slo->add_option("service", chosen.slo.service, "only this one");
-  slo->add_option("--window", chosen.slo.window, "in which time, such as 7d; else that of its slo");
+  slo->add_option("--window", chosen.slo.window, "in which time, such as 7d; else that of its slo")
+      ->type_name("DURATION");
   slo->callback([&] { chosen.act = [&] { return cli::show_slo(chosen.common, chosen.slo); }; });
 }
 

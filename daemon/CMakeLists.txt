@@ -7,4 +7,4 @@ fettle_library(daemon
 target_compile_definitions(fettle_daemon PUBLIC FETTLE_VERSION="${PROJECT_VERSION}")
 
 add_executable(fettled main.cc)
-target_link_libraries(fettled PRIVATE fettle_daemon CLI11::CLI11)
+target_link_libraries(fettled PRIVATE fettle_daemon fettle_manual CLI11::CLI11)

@@ -108,6 +108,9 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
   watched.looking = false;
   core::DirectorView view;
   if (survey) {
+    if (looked_) {
+      looked_(directors::director_key(watched.watch.kind, watched.watch.options), *survey, began);
+    }
     const std::string before = watched.requests.unheard();
     const core::UserRequests::Log log = read_log(watched, survey->process);
     view = watched.requests.take(*survey, log, began, io::Loop::now());

@@ -18,6 +18,7 @@
 #include "core/user_requests.h"
 #include "daemon/request_logs.h"
 #include "directors/director.h"
+#include "directors/held.h"
 #include "io/timer.h"
 
 namespace fettle::daemon {
@@ -35,6 +36,8 @@ class DirectorWatcher {
   /// loop.
   using Watches = std::function<void(std::function<void(Index, std::vector<core::DirectorWatch>)>)>;
   using Report = std::function<void(std::map<std::string, core::DirectorView>)>;
+  using Looked = std::function<void(const directors::DirectorKey&, const directors::Survey&,
+                                    core::Time began)>;
 
   /// `resolver` outlives it.
   DirectorWatcher(directors::DirectorContext context, Watches watches, Report report);
@@ -44,6 +47,8 @@ class DirectorWatcher {
 
   /// For a check: makes no socket for the log, and tells only of a path that HAProxy could not use.
   void only_look() { hears_ = false; }
+  /// `listener` gets each look that succeeded.
+  void on_look(Looked listener) { looked_ = std::move(listener); }
   /// Looks at all directors now, and from the first call on again and again by itself.
   void look();
   /// What a probe of this host saw of a node; `counted`: core::Judgement::counted.
@@ -80,6 +85,7 @@ class DirectorWatcher {
   directors::DirectorContext context_;
   Watches watches_;
   Report report_;
+  Looked looked_;
   RequestLogs logs_;
   io::Timer timer_;
   bool hears_ = true;

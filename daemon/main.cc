@@ -12,6 +12,7 @@
 #include "daemon/member.h"
 #include "daemon/recovery.h"
 #include "io/service.h"
+#include "manual/describe.h"
 
 namespace {
 
@@ -76,6 +77,23 @@ int run(fettle::daemon::MemberFiles files) {
   return 0;
 }
 
+fettle::manual::About about() {
+  return {.section = 8,
+          .description =
+              "fettled probes the nodes of AI services, takes sick ones out of traffic, "
+              "repairs them and tells people. It runs as fettled.service and logs to stderr. "
+              "SIGTERM stops it; traffic stays as it was last set. SIGHUP reads the files again.",
+          .exit_codes = {{"0", "it ended cleanly; with --check: all is good"},
+                         {"1", "it could not start; with --check: something would fail now"},
+                         {"2", "bad usage or bad files"},
+                         {"74", "the disk failed, or the data are damaged"},
+                         {"76", "the log needs a newer version, or this member's state differs"}},
+          .files = {{"/etc/fettle/fettled.yaml", "the member file; it names the spec files"},
+                    {"/var/lib/fettle", "the data directory"},
+                    {"/run/fettle/fettle.sock", "the socket for fettle(1)"}},
+          .see_also = "fettle(1), /usr/share/doc/fettle/docs/operations.md"};
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -83,7 +101,7 @@ int main(int argc, char** argv) {
   std::string config = "/etc/fettle/fettled.yaml";
   bool only_check = false;
   fettle::daemon::RecoveryOrder recovery;
-  app.add_option("--config", config, "the member file");
+  app.add_option("--config", config, "the member file")->type_name("FILE")->capture_default_str();
   app.add_flag("--check", only_check, "check the files and exit");
   auto* alone = app.add_option("--recover-alone", recovery.cluster,
                                "DANGEROUS: the other voters are lost for good; make this host's "
@@ -91,6 +109,7 @@ int main(int argc, char** argv) {
                     ->type_name("CLUSTER");
   app.add_option("--from", recovery.snapshot_file,
                  "with --recover-alone: begin from this file of `fettle snapshot save`")
+      ->type_name("FILE")
       ->needs(alone);
   app.add_flag(
          "--no-holders", recovery.no_holders,
@@ -103,6 +122,7 @@ int main(int argc, char** argv) {
       ->check(CLI::Range(1, 1000))
       ->needs(alone);
   app.set_version_flag("--version", std::string("fettled " FETTLE_VERSION));
+  fettle::manual::add_manual(app, "fettled", about());
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

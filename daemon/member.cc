@@ -201,6 +201,7 @@ Result<std::unique_ptr<Member>> Member::start(MemberFiles files) {
   member->parser_ = std::make_unique<io::Worker>("fettle-parser");
   member->host_generation_ = member->loaded_host_.generation;
   WorkConfig config{.self = file.name,
+                    .data_dir = file.data_dir,
                     .allow = file.allow,
                     .starts = member->starts_,
                     .loaded = std::move(member->loaded_host_),

@@ -38,6 +38,10 @@ class Performer {
   void perform(core::OrdersIn::Order order, core::HostClock clock);
   void cancel(core::TaskKey key, core::Fence fence, std::string reason);
   void saw_fence(std::uint64_t generation, Term term);
+  /// `listener` hears of each order to a director.
+  void on_change(decltype(actions::ActionContext::on_change) listener) {
+    context_.on_change = std::move(listener);
+  }
 
  private:
   void feed(core::executor::Event event);

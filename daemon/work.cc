@@ -25,6 +25,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
       sender_(loop,
               {poster_, mail_, [this](const std::string& name) { return config_.secrets(name); }}),
       resolver_(loop),
+      held_(loop, config_.data_dir),
       performer_(
           loop, resolver_, disk, parser, store, config_.loaded, config_.allow,
           [this](core::TaskKey key, core::TaskResult result) {
@@ -59,7 +60,10 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
           }),
       counting_(loop),
       readying_(loop),
-      telling_time_(loop) {}
+      telling_time_(loop) {
+  performer_.on_change(std::bind_front(&HeldFile::changed, &held_));
+  directors_.on_look(std::bind_front(&HeldFile::looked, &held_));
+}
 
 GroupEvents Work::events() {
   return {

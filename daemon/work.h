@@ -13,6 +13,7 @@
 #include "daemon/director_watcher.h"
 #include "daemon/group_side.h"
 #include "daemon/member_files.h"
+#include "daemon/held_file.h"
 #include "daemon/observer.h"
 #include "daemon/performer.h"
 #include "io/http_post.h"
@@ -21,6 +22,7 @@ namespace fettle::daemon {
 
 struct WorkConfig {
   std::string self;
+  std::string data_dir;
   core::AllowList allow;
   std::uint64_t starts = 1;  // HostStore::count_start
   store::LoadedHost loaded;
@@ -94,6 +96,7 @@ class Work final : public api::Backend {
   io::MailPoster mail_;
   alerts::Sender sender_;
   io::Resolver resolver_;  // of directors: the looks at them keep their names fresh for the acts
+  HeldFile held_;
   Performer performer_;
   Observer observer_;
   DirectorWatcher directors_;

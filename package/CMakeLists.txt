@@ -2,6 +2,16 @@
 # this file, which dpkg runs. They do what debhelper's scripts do for other services.
 set(FETTLE_MAINTAINER "Fettle <root@localhost>" CACHE STRING "Maintainer of the Debian package")
 
+# `./dev reference` writes these three from the programs' own definitions.
+install(FILES fettle.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME fettle)
+foreach(page fettle.1 fettled.8)
+  string(REGEX MATCH "[0-9]$" section ${page})
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
+  execute_process(COMMAND gzip -9nc ${CMAKE_CURRENT_SOURCE_DIR}/${page}
+    OUTPUT_FILE ${CMAKE_CURRENT_BINARY_DIR}/${page}.gz COMMAND_ERROR_IS_FATAL ANY)
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${page}.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
+endforeach()
+
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME fettle)
 set(CPACK_PACKAGE_CONTACT ${FETTLE_MAINTAINER})
@@ -25,6 +35,7 @@ set(CPACK_DEBIAN_PACKAGE_DEPENDS "libwebsockets-evlib-uv, systemd")
 # ca-certificates: whom the receivers trust that are told over TLS. tzdata: how clocks go at the places
 # of maintenance windows.
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "ca-certificates, haproxy, tzdata")
+set(CPACK_DEBIAN_PACKAGE_SUGGESTS "bash-completion")
 
 # The unit names the daemon by CMAKE_INSTALL_PREFIX, so that must be /usr and not a temporary folder.
 set(CPACK_SET_DESTDIR ON)

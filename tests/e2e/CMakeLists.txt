@@ -17,7 +17,7 @@ foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
   # A sanitizer keeps freed memory, which is what the soak measures, its runtime does not start in the
   # service's sandbox, and it must come before anything preloaded.
-  if(FETTLE_SANITIZE AND name MATCHES "^(heal|restart|rollout|soak|systemd|package|limping)$")
+  if(FETTLE_SANITIZE AND name MATCHES "^(heal|restart|rollout|soak|systemd|package|limping|sandbox|upgrade|tutorial)$")
     continue()
   endif()
   add_test(NAME e2e_${name} COMMAND ${FETTLE_NODE} --test ${story})

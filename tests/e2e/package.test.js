@@ -6,12 +6,10 @@ const assert = require('node:assert');
 const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
-const { Scene, ROOT, BIN } = require('./support/scene.js');
-const { SystemdHost, skipWithoutRoot } = require('./support/systemd_host.js');
+const { Scene, ROOT } = require('./support/scene.js');
+const { SystemdHost, pack, packQuickly, skipWithoutRoot } = require('./support/systemd_host.js');
 const { runToEnd } = require('../trial/lib/processes.js');
 
-const CONFIG = path.join(path.dirname(BIN), 'CPackConfig.cmake');
-const PACK_MS = 120000;
 const SOON_MS = 60000;
 const NEWER = '999.0';
 const STATE = ['ActiveState', 'StatusText', 'MainPID'];
@@ -20,14 +18,6 @@ const needsRoot = skipWithoutRoot(__filename);
 
 const serves = (shown) =>
   shown.ActiveState === 'active' && /^leader, 2 nodes/.test(shown.StatusText);
-
-/** Packs what is built, as `./dev package` does; `version` as CMake has it, or another one. */
-async function pack(folder, ...version) {
-  await runToEnd('cpack', ['--config', CONFIG, '-B', folder, ...version], PACK_MS);
-  const made = fs.readdirSync(folder).filter((name) => name.endsWith('.deb'));
-  assert.strictEqual(made.length, 1, made.join());
-  return path.join(folder, made[0]);
-}
 
 /** The files that the README tells to write: each begins with its path. */
 function filesOfReadme() {
@@ -46,7 +36,7 @@ const ourFiles = "find /etc /usr /var -path /var/tmp -prune -o -path '*fettle*' 
 test('the package installs, starts, upgrades and purges', { timeout: 280000, skip: needsRoot }, (t) =>
   Scene.play(async (scene) => {
     const first = await pack(path.join(scene.folder, 'first'));
-    const newer = await pack(path.join(scene.folder, 'newer'), '-R', NEWER);
+    const newer = await packQuickly(path.join(scene.folder, 'newer'), NEWER);
     const host = await SystemdHost.boot(scene, (tree) => {
       fs.mkdirSync(path.join(tree, 'srv'), { recursive: true });
       fs.copyFileSync(first, path.join(tree, 'srv/first.deb'));

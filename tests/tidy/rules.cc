@@ -92,7 +92,7 @@ Findings check_foreign_headers(const File& file) {
       {"llhttp.h", {"io"}},
       {"systemd/", {"io"}},
       {"spdlog/", {"daemon"}},
-      {"CLI/", {"cli", "daemon"}},
+      {"CLI/", {"cli", "daemon", "manual"}},
       {"openssl/", {"io", "alerts", "daemon"}},
       {"nlohmann/", {"alerts", "api", "cli", "probes"}}};
   Findings wrong;

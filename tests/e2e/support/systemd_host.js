@@ -11,6 +11,7 @@ const { BIN } = require('./scene.js');
 const SCRIPT = path.join(__dirname, 'systemd_host.sh');
 const BUILD = path.dirname(BIN);
 const BOOT_MS = 200000;
+const PACK_MS = 120000;
 const END_MS = 60000;
 const COMMAND_MS = 60000;
 const LOOK_EVERY_MS = 100;
@@ -23,6 +24,19 @@ function install(tree, prefix) {
   const args = [`DESTDIR=${tree}`, 'cmake', '--install', BUILD, '--prefix', prefix];
   return runToEnd('env', args, COMMAND_MS);
 }
+
+/** Packs what is built, as `./dev package` does, and gives the file. `more`: for cpack. */
+async function pack(folder, ...more) {
+  const config = path.join(BUILD, 'CPackConfig.cmake');
+  await runToEnd('cpack', ['--config', config, '-B', folder, ...more], PACK_MS);
+  const made = fs.readdirSync(folder).filter((name) => name.endsWith('.deb'));
+  if (made.length !== 1) throw new Error(`cpack made: ${made}`);
+  return path.join(folder, made[0]);
+}
+
+/** The same as `version`, without the slow search for the libraries that it depends on. */
+const packQuickly = (folder, version) => pack(folder, '-R', version,
+  '-D', 'CPACK_DEBIAN_PACKAGE_SHLIBDEPS=OFF', '-D', 'CPACK_DEBIAN_COMPRESSION_TYPE=none');
 
 /** Adds the program that `stopThread` runs. */
 function addStopThread(tree) {
@@ -45,7 +59,22 @@ class SystemdHost {
     });
     scene.processes.start(name, SCRIPT, ['run', host.folder, tree]);
     await runToEnd(SCRIPT, ['wait', host.folder], BOOT_MS);
+    host.pid = fs.readFileSync(path.join(host.folder, 'init.pid'), 'utf8').trim();
     return host;
+  }
+
+  /** Joins hosts by a switch in the first one. Each gets an `address`. */
+  static async connect(hosts) {
+    const [first] = hosts;
+    await first.run('ip', 'link', 'add', 'eth0', 'type', 'bridge');
+    for (const [i, host] of hosts.entries()) {
+      if (host !== first) {
+        await runToEnd('nsenter', ['-t', first.pid, '-n', 'ip', 'link', 'add', `port${i}`, 'up',
+          'master', 'eth0', 'type', 'veth', 'peer', 'name', 'eth0', 'netns', host.pid]);
+      }
+      host.address = `10.77.0.${i + 1}`;
+      await host.run('sh', '-ec', `ip address add ${host.address}/24 dev eth0; ip link set eth0 up`);
+    }
   }
 
   run(...command) {
@@ -128,4 +157,4 @@ function skipWithoutRoot(file) {
   return why;
 }
 
-module.exports = { SystemdHost, install, addStopThread, skipWithoutRoot };
+module.exports = { SystemdHost, install, pack, packQuickly, addStopThread, skipWithoutRoot };

@@ -90,6 +90,7 @@ settings() {
   mkdir -p "$root/etc/systemd/journald.conf.d"
   printf '[Journal]\nStorage=volatile\nRateLimitBurst=0\n' \
     >"$root/etc/systemd/journald.conf.d/test.conf"
+  rm -f "$root/var/lib/man-db/auto-update" # or each package would index all man pages
   rm -f "$root/usr/sbin/policy-rc.d" # by which images of containers forbid packages to start services
 }
 

@@ -1,0 +1,80 @@
+#include "directors/held.h"
+
+#include <algorithm>
+
+#include "base/bytes.h"
+
+namespace fettle::directors {
+
+template <typename Archive>
+void fields(Archive& ar, HeldServer& v) {
+  ar(v.out, v.shares);
+}
+
+namespace {
+
+constexpr std::uint32_t kUsualShare = 100;
+constexpr std::string_view kHeldFormat = "fettle held servers 1\n";
+
+bool is_empty(const HeldServer& held) { return !held.out && held.shares.empty(); }
+
+/// The part of `held` that the director still shows. An order that failed half-way leaves Mixed.
+HeldServer still_held(HeldServer held, const core::ServerLook& now) {
+  const bool out = now.view.admin == ServerAdmin::Maint || now.view.admin == ServerAdmin::Mixed;
+  held.out = held.out && out && !now.view.disabled;
+  std::erase_if(held.shares, [&](std::uint32_t share) {
+    return !now.has_share(share) || now.has_share(kUsualShare);
+  });
+  return held;
+}
+
+}  // namespace
+
+DirectorKey director_key(const std::string& kind, const core::Options& options) {
+  DirectorKey key{kind, {}};
+  const auto spec = std::ranges::find(kinds(), kind, &core::KindSpec::name);
+  if (spec == kinds().end()) return key;
+  for (const core::OptionSpec& option : spec->options) {
+    const auto given = options.find(option.name);
+    if (option.required && given != options.end()) key.second.insert(*given);
+  }
+  return key;
+}
+
+void note_change(HeldServers& held, const ServerChange& change) {
+  HeldServer& server = held[change.server];
+  const auto [admin, share] = change.wish;
+  server.settled = change.settled;
+  if (admin != ServerAdmin::Ready && change.found == ServerAdmin::Ready) server.out = true;
+  if (admin == ServerAdmin::Ready && change.confirmed) server.out = false;
+  if (share > 0 && change.confirmed) server.shares.clear();
+  if (share > 0 && share < kUsualShare) server.shares.insert(share);
+  if (is_empty(server)) held.erase(change.server);
+}
+
+void note_look(HeldServers& held, const Survey& look, core::Time began) {
+  for (auto& [name, server] : held) {
+    if (began <= server.settled) continue;
+    const auto now = look.servers.find(name);
+    server = now == look.servers.end() ? HeldServer{} : still_held(server, now->second);
+  }
+  std::erase_if(held, [](const auto& entry) { return is_empty(entry.second); });
+}
+
+std::optional<ServerWish> wish_to_release(const HeldServer& held, const core::ServerLook& now) {
+  const HeldServer left = still_held(held, now);
+  const ServerAdmin admin = left.out ? ServerAdmin::Ready : now.view.admin;
+  if (is_empty(left) || admin == ServerAdmin::Mixed) return std::nullopt;
+  return ServerWish{admin, left.shares.empty() ? 0 : kUsualShare};
+}
+
+std::string held_bytes(const Held& held) { return std::string(kHeldFormat) + encode(held); }
+
+Result<Held> held_from(std::string_view bytes) {
+  if (bytes.starts_with(kHeldFormat)) {
+    if (auto held = decode<Held>(bytes.substr(kHeldFormat.size()))) return held;
+  }
+  return fail(Code::Corrupt, "the file is damaged, or a newer version of Fettle wrote it");
+}
+
+}  // namespace fettle::directors

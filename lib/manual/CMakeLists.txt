@@ -1,0 +1,1 @@
+fettle_library(manual SOURCES manual.cc LINKS fettle_base)
