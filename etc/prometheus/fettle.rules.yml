@@ -68,6 +68,14 @@ groups:
         annotations:
           summary: "A write to the log takes more than 100 ms on {{ $labels.instance }}."
           description: "Each act waits for such writes. Check the disk of the data directory."
+      - alert: FettleCertificateEndsSoon
+        expr: >-
+          min by (job, instance) (fettle_certificate_end_timestamp_seconds > 0)
+          - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} ends within 14 days."
+          description: "See: fettle cert list"
   # Fettle pages for these too. These rules do not know Fettle's silences and planned work.
   - name: fettle-services
     rules:

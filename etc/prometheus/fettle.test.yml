@@ -138,6 +138,20 @@ tests:
             exp_annotations:
               summary: "A write to the log takes more than 100 ms on a."
               description: "Each act waits for such writes. Check the disk of the data directory."
+  - name: a certificate ends in 14 days and 10 minutes
+    interval: 1m
+    input_series:
+      - series: fettle_certificate_end_timestamp_seconds{job="fettle",instance="a"}
+        values: 1210200x60
+    alert_rule_test:
+      - {alertname: FettleCertificateEndsSoon, eval_time: 9m, exp_alerts: []}
+      - alertname: FettleCertificateEndsSoon
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: fettle, instance: a}
+            exp_annotations:
+              summary: "A certificate of a ends within 14 days."
+              description: "See: fettle cert list"
   - name: a stale verdict on a service does not count
     interval: 1m
     input_series:
