@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "base/bytes.h"
+#include "core/codec.h"
 #include "core/engine.h"
 #include "core/snapshot_file.h"
 #include "group/loaded_log.h"
@@ -20,6 +21,14 @@ Status take_file(core::Engine& engine, const std::string& path, const std::strin
     return fail(Code::Refused, path + " is of cluster '" + file.cluster + "'");
   }
   return engine.load(file.state);
+}
+
+/// A stand-alone member may get a group name later. Its snapshots must then carry that name.
+Status take_name(core::Engine& engine, const std::string& cluster) {
+  if (engine.state().cluster.empty() || engine.state().cluster == cluster) return {};
+  core::State renamed = engine.state();
+  renamed.cluster = cluster;
+  return engine.load(encode(renamed));
 }
 
 }  // namespace
@@ -44,6 +53,7 @@ Result<std::string> recover_alone(const MemberFiles& files, const RecoveryOrder&
       return fail(Code::Refused, file.data_dir + " holds nothing of a group: nothing is changed");
     }
     FETTLE_TRY(last, group::replay(engine, loaded));
+    FETTLE_CHECK(take_name(engine, file.cluster));
   } else {
     if (loaded.snapshot != nullptr) {
       return fail(Code::Refused, file.data_dir +
@@ -73,7 +83,9 @@ Result<std::string> recover_alone(const MemberFiles& files, const RecoveryOrder&
          std::to_string(state.generation) + " from entry " + std::to_string(state.applied.value) +
          ", with spec revision " + std::to_string(state.revision) +
          ". All numbers go on far above this copy, so that none repeats." + leases +
-
+         (said.from_copy
+              ? " Tokens and keys are as in the copy: revoke again what was revoked since."
+              : "") +
          " If the lost group had reached this generation already, do this again with "
          "--after-generation and its number."
          "\nStart it, then add others with empty data directories (fettle member add). Members of "

@@ -26,32 +26,21 @@ core::ApiRole role_needed(const std::string& method, const std::string& path) {
     core::ApiRole to_read, to_write;
   };
   // By the word after /v1/.
-  static const std::map<std::string, Needs> kNeeds{{"audit", {Operator, Admin}},
-                                                   {"certificates", {Viewer, Admin}},
-                                                   {"discovery", {Viewer, Admin}},
-                                                   {"doctor", {Viewer, Admin}},
-                                                   {"drills", {Viewer, Operator}},
-                                                   {"events", {Viewer, Admin}},
-                                                   {"freeze", {Viewer, Operator}},
-                                                   {"incidents", {Viewer, Operator}},
-                                                   {"kv", {Operator, Operator}},
-                                                   {"leases", {Operator, Operator}},
-                                                   {"maintenance", {Viewer, Admin}},
-                                                   {"members", {Viewer, Admin}},
-                                                   {"nodes", {Viewer, Operator}},
-                                                   {"playbooks", {Operator, Operator}},
-                                                   {"receivers", {Operator, Operator}},
-                                                   {"restart", {Viewer, Operator}},
-                                                   {"rollouts", {Viewer, Operator}},
-                                                   {"runs", {Viewer, Operator}},
-                                                   {"services", {Viewer, Admin}},
-                                                   {"silences", {Viewer, Operator}},
-                                                   {"slo", {Viewer, Admin}},
-                                                   {"spec", {Operator, Admin}},
-                                                   {"status", {Viewer, Admin}},
-                                                   {"trends", {Viewer, Admin}},
-                                                   {"unfreeze", {Viewer, Operator}},
-                                                   {"whoami", {Viewer, Admin}}};
+  static const std::map<std::string, Needs> kNeeds{
+      {"audit", {Operator, Admin}},        {"certificates", {Viewer, Admin}},
+      {"discovery", {Viewer, Admin}},      {"doctor", {Viewer, Admin}},
+      {"drills", {Viewer, Operator}},      {"events", {Viewer, Admin}},
+      {"freeze", {Viewer, Operator}},      {"incidents", {Viewer, Operator}},
+      {"kv", {Operator, Operator}},        {"leases", {Operator, Operator}},
+      {"maintenance", {Viewer, Admin}},    {"members", {Viewer, Admin}},
+      {"nodes", {Viewer, Operator}},       {"overview", {Viewer, Admin}},
+      {"playbooks", {Operator, Operator}}, {"receivers", {Operator, Operator}},
+      {"restart", {Viewer, Operator}},     {"rollouts", {Viewer, Operator}},
+      {"runs", {Viewer, Operator}},        {"services", {Viewer, Admin}},
+      {"silences", {Viewer, Operator}},    {"slo", {Viewer, Admin}},
+      {"spec", {Operator, Admin}},         {"status", {Viewer, Admin}},
+      {"trends", {Viewer, Admin}},         {"unfreeze", {Viewer, Operator}},
+      {"whoami", {Viewer, Admin}}};
   const bool reads = method == "GET" || method == "HEAD";
   const std::vector<std::string> parts = parts_of(path);
   if (parts.empty() || parts[0] != "v1") return reads ? None : Admin;  // page, health, metrics

@@ -284,7 +284,9 @@ ordered_json why_view(const core::State& state, const std::string& name) {
     if (intent) holds.insert(holds.end(), intent->holds.begin(), intent->holds.end());
   }
   ordered_json blocks = ordered_json::array();
+  std::set<std::string> said;  // one rule may hold back both the traffic and the repair
   for (const core::Hold& hold : holds) {
+    if (!said.insert(hold.reason).second) continue;
     const auto in_ms = (hold.until - state.now) / std::chrono::milliseconds(1);
     blocks.push_back(
         {{"rule", to_string(hold.rule)},

@@ -34,7 +34,7 @@ const clamp = (number, [low, high]) => Math.min(high, Math.max(low, number));
 
 class Run {
   constructor(scene, options, say) {
-    Object.assign(this, { options, say, loaded: true, pages: 0, members: {} });
+    Object.assign(this, { options, say, loaded: true, pages: 0, flapPages: 0, members: {} });
     this.rng = new Rng(options.seed);
     this.setting = new Setting(scene, options.nodes);
     this.promises = new Promises(say);
@@ -70,6 +70,9 @@ class Run {
         mustBeStrict: options.minutes >= STRICT_FROM_MINUTES,
       });
     }
+    // A flap pages only if a fault keeps Fettle from taking the node out at once.
+    const faults = Object.values(this.faults).reduce((sum, count) => sum + count);
+    this.promises.progress.check(this.flapPages <= faults, `${this.flapPages} pages for flaps`);
     await lastChecks(this);
   }
 
@@ -86,7 +89,10 @@ class Run {
       setting.ear.commands.length = 0;
       witness.command(command);
     };
-    setting.receiver.onDelivery = () => (this.pages += 1);
+    setting.receiver.onDelivery = ({ status, text }) => {
+      this.pages += 1;
+      if (status === 'firing' && text.includes('flapping-')) this.flapPages += 1;
+    };
   }
 
   #load() {
@@ -150,7 +156,8 @@ class Run {
     const grown = Object.entries(members)
       .flatMap(([name, { why }]) => why.map((problem) => `${name}: ${problem}`));
     const why = [...grown, ...promises.why()];
-    return { load: this.counts(), faults, members, promises: promises.figures(), why };
+    const work = { load: this.counts(), pages_for_flaps: this.flapPages };
+    return { ...work, faults, members, promises: promises.figures(), why };
   }
 }
 
