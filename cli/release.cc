@@ -71,7 +71,11 @@ Status forget_kept(directors::Held& held, const std::vector<std::string>& keep) 
   for (const std::string& server : std::set(keep.begin(), keep.end())) {
     std::size_t found = 0;
     for (auto& [key, servers] : held) found += servers.erase(server);
-    if (found > 0) continue;
+    if (found == 1) continue;
+    if (found > 1)
+      return fail(Code::Invalid,
+                  "--keep: several backends have a server '" + printable(server) +
+                      "'. Nothing was changed. Mark it `disabled` in HAProxy's file instead");
     return fail(Code::Invalid, "--keep: this host holds no server '" + printable(server) +
                                    "'. Nothing was changed. See: fettle release --dry-run");
   }
@@ -179,6 +183,11 @@ void print_rows(const Common& common, const ordered_json& rows) {
         {cell(row["server"]), cell(row["director"]), cell(row["result"]), cell(row["detail"])});
   }
   table.print();
+  if (std::ranges::none_of(rows, [](const ordered_json& row) { return row["result"] == "left"; }))
+    return;
+  std::puts(
+      "To give a server that was left its traffic, tell HAProxy: set server BACKEND/SERVER state "
+      "ready");
 }
 
 Status release_all(const Common& common, const ReleaseOptions& options) {
@@ -194,6 +203,9 @@ Status release_all(const Common& common, const ReleaseOptions& options) {
   const std::string path = data_dir + "/" + directors::kHeldFile;
   FETTLE_TRY(directors::Held held, read_held(path));
   FETTLE_CHECK(forget_kept(held, options.keep));
+  if (!options.dry_run && !options.keep.empty()) {  // it must hold also if this is cut short
+    FETTLE_CHECK(io::write_file_atomic(path, directors::held_bytes(held), 0600));
+  }
   Releaser releaser(options.dry_run);
   for (auto& [key, servers] : held) releaser.release(key, servers);
   print_rows(common, releaser.rows());

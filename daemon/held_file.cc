@@ -33,7 +33,7 @@ HeldFile::~HeldFile() {
 }
 
 void HeldFile::changed(const directors::DirectorKey& key, const directors::ServerChange& change) {
-  directors::note_change(held_[key], change);
+  directors::note_change(held_, key, change);
   save();
 }
 

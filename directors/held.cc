@@ -28,6 +28,17 @@ HeldServer still_held(HeldServer held, const core::ServerLook& now) {
   return held;
 }
 
+/// Each option is equal, or is a list that shares an item with the other.
+bool overlap(const DirectorKey& one, const DirectorKey& other) {
+  return one.first == other.first &&
+         std::ranges::equal(one.second, other.second, [](const auto& a, const auto& b) {
+           const auto* these = std::get_if<core::Texts>(&a.second);
+           const auto* those = std::get_if<core::Texts>(&b.second);
+           return a == b || (these != nullptr && those != nullptr &&
+                             std::ranges::find_first_of(*these, *those) != these->end());
+         });
+}
+
 }  // namespace
 
 DirectorKey director_key(const std::string& kind, const core::Options& options) {
@@ -50,6 +61,14 @@ void note_change(HeldServers& held, const ServerChange& change) {
   if (share > 0 && change.confirmed) server.shares.clear();
   if (share > 0 && share < kUsualShare) server.shares.insert(share);
   if (is_empty(server)) held.erase(change.server);
+}
+
+void note_change(Held& held, const DirectorKey& key, const ServerChange& change) {
+  note_change(held[key], change);
+  if (!change.confirmed || change.wish.admin != ServerAdmin::Ready) return;
+  for (auto& [other, servers] : held) {
+    if (other != key && overlap(key, other)) servers.erase(change.server);
+  }
 }
 
 void note_look(HeldServers& held, const Survey& look, core::Time began) {

@@ -42,6 +42,8 @@ struct ServerChange {
 DirectorKey director_key(const std::string& kind, const core::Options& options);
 
 void note_change(HeldServers& held, const ServerChange& change);
+/// The same at this director. The server may also be listed with an earlier list of backends.
+void note_change(Held& held, const DirectorKey& key, const ServerChange& change);
 /// Forgets each change that the director no longer shows: a person or a restart has undone it.
 void note_look(HeldServers& held, const Survey& look, core::Time began);
 /// The order that undoes Fettle's changes and keeps a person's. Nothing: no order is needed.

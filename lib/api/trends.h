@@ -11,7 +11,7 @@
 
 namespace fettle::api {
 
-inline constexpr std::size_t kTrendNodesMax = 500;
+inline constexpr std::size_t kTrendNodesMax = 50;
 
 /// The looks of the probe that tells most: one that fails now, else one that failed lately; among
 /// equals `canary`, then `live`. Null if no probe has measured anything. Pure.

@@ -93,5 +93,15 @@ TEST(Held, TheFileIsReadWholeOrRefused) {
   }
 }
 
+TEST(Held, ARestoreEndsItAlsoIfTheSpecNamesMoreBackendsByNow) {
+  const auto at = [](core::Texts backends) {
+    return DirectorKey{"haproxy", {{"backend", backends}}};
+  };
+  Held held{{at({"chat"}), after(Ready, {Maint})}, {at({"other"}), after(Ready, {Maint})}};
+  note_change(held, at({"chat", "batch"}), {"a", Maint, {Ready}, Time{20}, true});
+  EXPECT_TRUE(held[at({"chat"})].empty());
+  EXPECT_FALSE(held[at({"other"})].empty());
+}
+
 }  // namespace
 }  // namespace fettle::directors::held_test

@@ -1,6 +1,6 @@
 // A person's orders. Each one is confirmed in a dialog that names its target, because the page may
 // change under the pointer. Without the role for it, the page shows the command instead.
-import { write } from './api.js';
+import { read, write } from './api.js';
 import { draw, h } from './dom.js';
 
 const TOAST_MS = 8000;
@@ -17,11 +17,12 @@ function toast(text) {
   toastTimer = setTimeout(() => draw(place, []), TOAST_MS);
 }
 
-function confirmOrder({ verb, question, effect, path }, done) {
+function confirmOrder({ verb, question, effect, path, isAsShown }, done) {
   const dialog = document.getElementById('dialog');
   const form = h('form', { key: newKey(), onsubmit: send });
   let key = newKey();
-  const show = ({ sending, problem, inDoubt }) => draw(dialog, { ...form, children: [
+  let inDoubt = false;
+  const show = ({ sending, problem }) => draw(dialog, { ...form, children: [
     h('h2', { id: 'question' }, question),
     h('p.muted', effect),
     h('label', 'Reason (optional)', h('input',
@@ -35,14 +36,18 @@ function confirmOrder({ verb, question, effect, path }, done) {
     const isShown = () => dialog.open && event.target.isConnected;
     show({ sending: true });
     try {
+      if (!inDoubt && isAsShown && !(await isAsShown())) {
+        throw Object.assign(new Error('This has changed. Go back and look again.'), { status: 409 });
+      }
       toast((await write(path, { reason: event.target.elements.reason.value }, key)).message);
       if (isShown()) dialog.close();
     } catch (error) {
-      const inDoubt = !error.status || error.status === 504;
+      // A 503 says nothing about an earlier try.
+      if (error.status !== 503) inDoubt = !error.status || error.status >= 502;
       if (!inDoubt) key = newKey(); // the old key would get the same refusal again
       const problem = inDoubt ? 'No answer came, so the result is unknown. Try again.'
         : error.message;
-      if (isShown()) show({ problem, inDoubt });
+      if (isShown()) show({ problem });
       else toast(`${question} ${problem}`);
     }
     done();
@@ -56,7 +61,7 @@ function button(app, order, primary = false) {
   return h('button', { key: order.path, class: primary && 'primary', onclick }, order.verb);
 }
 
-export function runOrders(app, { id, awaits, playbook, node, finished_at: finished, steps }) {
+export function runOrders(app, { id, awaits, playbook, node, finished_at: finished, step, steps }) {
   if (finished) return null;
   const [verb, word] = awaits === 'approval' ? ['Approve', 'approve'] : ['Resume', 'resume'];
   if (!mayAct(app)) return awaits && h('code', `fettle ${word} ${id}`);
@@ -64,6 +69,7 @@ export function runOrders(app, { id, awaits, playbook, node, finished_at: finish
   const left = steps.filter((step) => !step.finished_at).map((step) => step.action);
   return h('div.row',
     awaits && button(app, { verb, question: `${verb} ${target}`, path: `runs/${id}/${word}`,
+      isAsShown: async () => (await read(`runs/${id}`)).step === step,
       effect: left.length > 0 && `Steps to come: ${[...new Set(left)].join(', ')}.` }, true),
     button(app, { verb: 'Cancel run', question: `Cancel ${target}`, path: `runs/${id}/cancel`,
       effect: 'The remaining steps will not run.' }));
@@ -80,5 +86,7 @@ export function rolloutOrders(app, { name, now, waits_for_person: waits }) {
   if (!waits) return null;
   if (!mayAct(app)) return h('code', `fettle rollout resume ${name}`);
   return button(app, { verb: 'Resume', question: `Resume rollout ${name}?`, effect: now,
+    isAsShown: async () =>
+      (await read('rollouts')).rollouts.some((one) => one.name === name && one.now === now),
     path: `rollouts/${encodeURIComponent(name)}/resume` }, true);
 }
