@@ -2,11 +2,9 @@
 #pragma once
 
 #include "cli/commands.h"
+#include "cli/ports.h"
 
 namespace fettle::cli {
-
-inline constexpr std::uint16_t kApiPort = 7700;
-inline constexpr std::uint16_t kClusterPort = 7701;
 
 struct TokenOptions {
   std::string name;

@@ -23,7 +23,7 @@ ordered_json send_through(Client& client, const std::string& url) {
   const std::size_t path = std::min(url.find('/', host), url.size());
   const std::size_t name = url[host] == '[' ? url.find(']', host) : host;  // IPv6 has colons too
   const bool has_port = url.find(':', name) < path;
-  Client director("", url.substr(0, path) + (has_port ? "" : ":80"));
+  Client director({.server = url.substr(0, path) + (has_port ? "" : ":80")});
   const std::string mark = std::to_string(std::random_device{}());
   std::string question = path == url.size() ? "/" : url.substr(path);
   question += question.contains('?') ? "&" : "?";

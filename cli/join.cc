@@ -97,7 +97,7 @@ Result<ordered_json> join_and_start(const Common& common, const JoinOptions& opt
   FETTLE_CHECK(io::write_file_atomic(tls + "/member.pem", welcome.value("certificate", ""), 0644));
   FETTLE_CHECK(io::write_file_atomic(options.config, file_of_joined(welcome, options, tls), 0644));
   std::fprintf(stderr, "wrote %s, and a certificate in %s\n", options.config.c_str(), tls.c_str());
-  if (!options.no_start) FETTLE_CHECK(start_service(Common{{.socket = common.socket}}));
+  if (!options.no_start) FETTLE_CHECK(start_service(common));
   std::string text = cell(welcome.at("name")) +
                      (options.no_start ? " will join " : " has joined ") +
                      cell(welcome.at("cluster")) + " as " + cell(welcome.at("role")) + ".";

@@ -35,6 +35,7 @@ int main(int argc, char** argv) {
   app.set_version_flag("--version", std::string("fettle " FETTLE_VERSION));
   app.require_subcommand(1);
   app.fallthrough();
+  add_setup(app, chosen);
   add_views(app, chosen);
   add_spec(app, chosen);
   add_acts(app, chosen);

@@ -43,6 +43,9 @@ struct Chosen {
   TlsOptions tls;
 };
 
+// verbs_setup.cc
+void add_setup(CLI::App& app, Chosen& chosen);
+
 // verbs_views.cc
 void add_views(CLI::App& app, Chosen& chosen);
 void add_spec(CLI::App& app, Chosen& chosen);

@@ -1,0 +1,74 @@
+// Compares HAProxy's configuration with the recommended one, etc/haproxy/haproxy.cfg.
+#include "cli/setup/haproxy.h"
+
+namespace fettle::cli::setup {
+namespace {
+
+/// The frontends that send to `backend` and do not log each request in the form that Fettle reads.
+Words silent_frontends(const Haproxy& haproxy, const Proxy& backend) {
+  Words names;
+  for (const Proxy& proxy : haproxy.proxies) {
+    const bool reports = proxy.http && proxy.logs && proxy.http_log && !proxy.errors_only;
+    if (!reports && has(proxy.backends, backend.name)) names.push_back(proxy.name);
+  }
+  return names;
+}
+
+void advise_backend(const Proxy& backend, Words& advice) {
+  const auto add = [&](bool needed, const char* text) {
+    if (needed) advice.push_back(backend.name + ": " + text);
+  };
+  const auto& servers = backend.servers;
+  add(std::ranges::any_of(servers, &ServerOptions::cuts_sessions, &Server::options),
+      "running answers are cut when a server leaves traffic. "
+      "Remove `on-marked-down shutdown-sessions`.");
+  add(!backend.redispatch,
+      "a request to a dead server is not sent to another one. Add `option redispatch 1`.");
+  add(!std::ranges::all_of(servers, &ServerOptions::check, &Server::options),
+      "a dead server keeps its traffic while Fettle is stopped. Add `check` to each server.");
+  add(backend.http_check,
+      "busy model servers answer HTTP checks late, so HAProxy may take all of them out. "
+      "Remove `option httpchk` once Fettle runs.");
+  add(backend.leastconn,
+      "dead servers have the fewest connections, so retries go to them. Use `balance roundrobin`.");
+  add(backend.repeats_requests,
+      "model servers may compute one answer twice. Use `retry-on conn-failure` alone.");
+}
+
+}  // namespace
+
+bool reports_requests(const Haproxy& haproxy, const Proxy& backend) {
+  return !haproxy.request_log.empty() && silent_frontends(haproxy, backend).empty();
+}
+
+Words advise(const Haproxy& haproxy, const Words& backends, const std::string& socket) {
+  Words advice;
+  if (backends.empty()) return advice;
+  if (socket.empty()) {
+    advice.emplace_back(
+        "global: Fettle cannot take a server out of traffic without an admin socket. "
+        "Add `stats socket /run/haproxy/admin.sock mode 660 level admin`.");
+  }
+  // The daemon makes the log socket only in the chroot, or beside a local admin socket.
+  if (haproxy.request_log.empty() && (socket.empty() || socket.starts_with('/'))) {
+    const std::string beside =
+        socket.empty() ? "/run/haproxy" : socket.substr(0, socket.rfind('/'));
+    advice.push_back("global: Fettle cannot see slow answers without the request log. Add `log " +
+                     (haproxy.chroot.empty() ? beside : "") +
+                     "/fettle.sock len 2048 format raw local0`.");
+  }
+  for (const Proxy& proxy : haproxy.proxies) {
+    if (proxy.frontend || !proxy.in_file || !has(backends, proxy.name)) continue;
+    for (const std::string& frontend : silent_frontends(haproxy, proxy)) {
+      const std::string text =
+          frontend +
+          ": Fettle cannot read its request log. Use `mode http`, `log global` and "
+          "`option httplog`, without `log-format` and `option dontlog-normal`.";
+      if (!has(advice, text)) advice.push_back(text);
+    }
+    advise_backend(proxy, advice);
+  }
+  return advice;
+}
+
+}  // namespace fettle::cli::setup

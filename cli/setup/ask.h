@@ -1,0 +1,23 @@
+// Ask: setup's questions to HAProxy and to model servers. They change nothing. All calls block, and
+// each answer is bounded in time and size.
+#pragma once
+
+#include <set>
+
+#include "base/result.h"
+#include "cli/setup/found.h"
+
+namespace fettle::cli::setup {
+
+/// The answer to one command at HAProxy's socket: a path, or host:port.
+Result<std::string> ask_haproxy(const std::string& socket, const std::string& command);
+
+struct Reached {
+  Identity identity;
+  core::Address numeric;  // port 0: the name has no address
+};
+
+/// Asks each server kQuestions, many servers at a time.
+std::map<core::Address, Reached> ask_servers(const std::set<core::Address>& servers);
+
+}  // namespace fettle::cli::setup

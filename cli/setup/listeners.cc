@@ -1,0 +1,107 @@
+#include "cli/setup/listeners.h"
+
+#include <arpa/inet.h>
+
+#include <array>
+#include <charconv>
+
+#include "base/text.h"
+#include "core/allow.h"
+
+namespace fettle::cli::setup {
+namespace {
+
+template <typename Number>
+bool read_hex(std::string_view text, Number& into) {
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), into, 16);
+  return error == std::errc() && end == text.data() + text.size();
+}
+
+/// `0100007F:1F40`. The kernel prints each four bytes of the address as a number.
+std::optional<core::Address> kernel_address(const std::string& text) {
+  constexpr std::size_t kDigits = 8;
+  std::array<std::uint32_t, 4> numbers{};
+  const std::size_t colon = text.find(':');
+  if (colon != kDigits && colon != kDigits * numbers.size()) return std::nullopt;
+  for (std::size_t i = 0; i < colon / kDigits; ++i) {
+    if (!read_hex(text.substr(i * kDigits, kDigits), numbers[i])) return std::nullopt;
+  }
+  std::uint16_t port = 0;
+  if (!read_hex(text.substr(colon + 1), port)) return std::nullopt;
+  std::array<char, INET6_ADDRSTRLEN> host{};
+  inet_ntop(colon == kDigits ? AF_INET : AF_INET6, numbers.data(), host.data(), host.size());
+  return core::Address{host.data(), port};
+}
+
+bool names_engine(const std::string& text) {
+  const Words names{"vllm", "sglang", "triton", "text-generation", "llama-server", "ollama"};
+  const std::string lower = lower_case(text);
+  return std::ranges::any_of(names, [&](const std::string& name) { return lower.contains(name); });
+}
+
+bool is_proxy(const std::string& command) {
+  const std::string program = command.substr(0, command.find_first_of(" :"));
+  return has({"haproxy", "nginx", "envoy", "caddy", "traefik", "apache2", "httpd", "socat", "ssh",
+              "sshd", "dockerd"},
+             program.substr(program.rfind('/') + 1));
+}
+
+}  // namespace
+
+std::map<std::string, core::Address> parse_listening(std::string_view table) {
+  constexpr std::size_t kLocal = 1, kState = 3, kInode = 9;
+  std::map<std::string, core::Address> sockets;
+  for (const std::string& line : split(table, "\n")) {
+    const Words row = split(line, " ");
+    if (row.size() <= kInode || row[kState] != "0A") continue;
+    if (const auto address = kernel_address(row[kLocal])) sockets[row[kInode]] = *address;
+  }
+  return sockets;
+}
+
+std::string unit_in(std::string_view cgroup) {
+  for (const std::string& line : split(cgroup, "\n")) {
+    if (!line.starts_with("0::/") && !line.contains(":name=systemd:/")) continue;
+    for (const std::string& part : split(line.substr(line.find('/')), "/")) {
+      if (part.ends_with(".slice") && part != "user.slice") continue;
+      return part.ends_with(".service") && core::is_unit(part) ? part : "";
+    }
+  }
+  return "";
+}
+
+const Listener* listener_at(const std::vector<Listener>& listeners, const core::Address& own) {
+  const char* any = own.host.contains(':') ? "::" : "0.0.0.0";
+  for (const std::string& host : Words{own.host, "::ffff:" + own.host, any, "::"}) {
+    const auto at = std::ranges::find(listeners, core::Address{host, own.port}, &Listener::address);
+    if (at != listeners.end()) return &*at;
+  }
+  return nullptr;
+}
+
+bool may_be_engine(const Listener& listener) {
+  if (listener.command.empty() || is_proxy(listener.command)) return false;
+  if (listener.command.contains("ollama runner")) return false;  // Ollama's own short-lived child
+  const std::string port = std::to_string(listener.address.port);
+  if (has({"8000", "11434", "30000"}, port)) return true;
+  const std::string command = joined(split(listener.command, " ="), " ") + " ";
+  const bool named =
+      command.contains(" --port " + port + " ") || command.contains(" --http-port " + port + " ");
+  return names_engine(command) && (named || has({"80", "3000", "8080"}, port));
+}
+
+bool owns_unit(const Listener& listener, const std::string& main_pid,
+               const std::string& main_command) {
+  if (listener.unit.empty() || is_proxy(listener.command)) return false;
+  return has(listener.pids, main_pid) || names_engine(listener.unit) || names_engine(main_command);
+}
+
+std::string gpu_model_in(std::string_view information) {
+  constexpr std::string_view kKey = "Model:";
+  for (const std::string& line : split(information, "\n")) {
+    if (line.starts_with(kKey)) return ascii(joined(split(line.substr(kKey.size()), " \t"), " "));
+  }
+  return "NVIDIA GPU";
+}
+
+}  // namespace fettle::cli::setup

@@ -1,0 +1,40 @@
+// Listeners: reads what /proc says about listening programs. Decides which of them may be asked,
+// and which unit may be restarted for one. Pure.
+#pragma once
+
+#include <map>
+
+#include "cli/setup/words.h"
+#include "core/model.h"
+
+namespace fettle::cli::setup {
+
+struct Listener {
+  core::Address address;  // `0.0.0.0` and `::` stand for every address
+  Words pids;             // of the processes that hold the socket
+  std::string command;    // of the first one, with blanks between the arguments
+  std::string unit;       // the system service that it runs in; empty: none
+};
+
+/// The listening sockets in /proc/net/tcp or tcp6, by inode.
+std::map<std::string, core::Address> parse_listening(std::string_view table);
+
+/// The system service in /proc/PID/cgroup. Empty for a login session, a container or a user's unit.
+std::string unit_in(std::string_view cgroup);
+
+/// The listener that gets connections to `own`, an address of this host. Null: none.
+const Listener* listener_at(const std::vector<Listener>& listeners, const core::Address& own);
+
+/// True if the port is probably an engine's HTTP port. Other ports must not be asked: stray bytes
+/// can crash a job at the ports of NCCL or torch.distributed.
+bool may_be_engine(const Listener& listener);
+
+/// True if the listener's unit exists to run this server. False for docker.service, cron.service
+/// or a proxy: a restart of those would hit other programs.
+bool owns_unit(const Listener& listener, const std::string& main_pid,
+               const std::string& main_command);
+
+/// The model in /proc/driver/nvidia/gpus/ID/information.
+std::string gpu_model_in(std::string_view information);
+
+}  // namespace fettle::cli::setup

@@ -1,0 +1,236 @@
+#include "cli/setup/look.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <filesystem>
+
+#include "cli/setup/ask.h"
+#include "cli/setup/listeners.h"
+#include "cli/setup/plan.h"
+#include "cli/setup/service.h"
+#include "io/descriptor.h"
+#include "io/files.h"
+#include "io/service.h"
+#include "spec/document.h"
+
+namespace fettle::cli::setup {
+namespace {
+
+constexpr std::size_t kProcBytesMax = 256U * 1024 * 1024;  // /proc/net/tcp of a busy proxy
+constexpr std::size_t kConfigBytesMax = 8U * 1024 * 1024;
+constexpr std::size_t kAskedMax = 1024;
+constexpr std::size_t kSocketsMax = 8;
+constexpr const char* kUsualConfig = "/etc/haproxy/haproxy.cfg";
+
+/// Empty if it cannot be read: a process may end at any time.
+std::string read_proc(const std::string& path) {
+  return io::read_file(path, kProcBytesMax).value_or("");
+}
+
+Words arguments_of(const std::string& process) {
+  return split(read_proc(process + "/cmdline"), std::string_view("\0", 1));
+}
+
+/// The `-f` arguments of a HAProxy that runs as root. Any user can name a process `haproxy`.
+Words configs_in_use() {
+  for (const std::string& process : io::glob("/proc/[0-9]*")) {
+    struct stat owner{};
+    if (stat(process.c_str(), &owner) != 0 || owner.st_uid != 0) continue;
+    if (read_proc(process + "/comm") != "haproxy\n") continue;
+    const Words arguments = arguments_of(process);
+    Words paths;
+    for (std::size_t i = 1; i < arguments.size(); ++i) {
+      if (arguments[i - 1] == "-f" && arguments[i].starts_with('/')) paths.push_back(arguments[i]);
+    }
+    if (!paths.empty()) return paths;
+  }
+  return access(kUsualConfig, F_OK) == 0 ? Words{kUsualConfig} : Words{};
+}
+
+Status read_configs(const Words& paths, Found& found) {
+  std::string text;
+  Words files;
+  for (const std::string& path : paths) {
+    std::error_code ignored;
+    const bool folder = std::filesystem::is_directory(path, ignored);
+    for (const std::string& file : folder ? io::glob(path + "/*.cfg") : Words{path}) {
+      FETTLE_TRY(const std::string one, io::read_file(file, kConfigBytesMax));
+      text += one + "\n";
+      if (text.size() > kConfigBytesMax) return fail(Code::Invalid, path + " is too large");
+      files.push_back(file);
+    }
+  }
+  found.haproxy_files = files;
+  found.haproxy = parse_haproxy(text);
+  if (found.haproxy.conditional) {
+    found.notes.emplace_back("HAProxy's configuration has `.if`. Setup reads all of its branches.");
+  }
+  return {};
+}
+
+Status use_socket(const std::string& socket, Found& found) {
+  FETTLE_TRY(const std::string level, ask_haproxy(socket, "show cli level"));
+  if (!level.starts_with("admin")) return fail(Code::Refused, "it does not have `level admin`");
+  FETTLE_TRY(const std::string state, ask_haproxy(socket, "show servers state"));
+  take_servers_state(found.haproxy, state);
+  found.socket = socket;
+  return {};
+}
+
+Status look_at_haproxy(const Options& options, Found& found) {
+  const bool named = !options.haproxy_configs.empty();
+  const Status read = read_configs(named ? options.haproxy_configs : configs_in_use(), found);
+  if (!read && named) return fail(Code::Invalid, "--haproxy-config: " + read.error().what);
+  if (!read) found.notes.push_back(read.error().what + ". Pass --haproxy-config FILE.");
+  if (const std::string& socket = options.haproxy_socket; !socket.empty()) {
+    const Status used = use_socket(socket, found);
+    if (!used) return fail(Code::Invalid, "--haproxy-socket " + socket + ": " + used.error().what);
+    return {};
+  }
+  Words sockets = found.haproxy.admin_sockets;
+  std::ranges::stable_partition(sockets, [](const auto& one) { return one.starts_with('/'); });
+  sockets.resize(std::min(sockets.size(), kSocketsMax));
+  for (const std::string& socket : sockets) {
+    const Status used = use_socket(socket, found);
+    if (used) return {};
+    found.notes.push_back("HAProxy's socket " + socket + " cannot be used now: " +
+                          used.error().what + ". Start or reload HAProxy.");
+  }
+  if (!sockets.empty()) found.socket = sockets.front();
+  return {};
+}
+
+std::vector<Listener> find_listeners() {
+  std::map<std::string, Listener> by_link;  // as in /proc/PID/fd
+  const std::string table = read_proc("/proc/net/tcp") + read_proc("/proc/net/tcp6");
+  for (const auto& [inode, address] : parse_listening(table)) {
+    by_link["socket:[" + inode + "]"].address = address;
+  }
+  for (const std::string& process : io::glob("/proc/[0-9]*")) {
+    if (process == "/proc/1") continue;  // systemd holds the sockets of the units that it activates
+    for (const std::string& descriptor : io::glob(process + "/fd/*")) {
+      std::error_code ignored;
+      const auto held = by_link.find(std::filesystem::read_symlink(descriptor, ignored).string());
+      if (held == by_link.end()) continue;
+      Listener& listener = held->second;
+      listener.pids.push_back(process.substr(process.rfind('/') + 1));
+      if (listener.pids.size() > 1) continue;
+      listener.command = joined(arguments_of(process), " ");
+      listener.unit = unit_in(read_proc(process + "/cgroup"));
+    }
+  }
+  std::vector<Listener> listeners;
+  for (auto& [link, listener] : by_link) listeners.push_back(std::move(listener));
+  std::ranges::sort(listeners, {}, &Listener::address);
+  return listeners;
+}
+
+bool is_own_unit(const Listener& listener) {
+  if (listener.unit.empty()) return false;
+  const auto pid =
+      run_system_program({"systemctl", "show", "-p", "MainPID", "--value", "--", listener.unit});
+  return pid && owns_unit(listener, *pid, joined(arguments_of("/proc/" + *pid), " "));
+}
+
+/// Not by bind(), as io::is_own() does: with ip_nonlocal_bind, which is common beside HAProxy, that
+/// takes every address. The kernel sends to an address of this host from that very address.
+bool is_here(const core::Address& numeric) {
+  if (numeric.host.starts_with("127.")) return true;
+  const auto to = io::parse_numeric(numeric.host, numeric.port);
+  if (!to) return false;
+  const io::Descriptor probe(socket(to->storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  io::SockAddress from;
+  socklen_t size = sizeof from.storage;
+  if (connect(probe.get(), to->raw(), size) != 0) return false;
+  if (getsockname(probe.get(), reinterpret_cast<sockaddr*>(&from.storage), &size) != 0)
+    return false;
+  return core::parse_address(io::to_string(from)).value_or(core::Address{}).host == numeric.host;
+}
+
+/// Asks the servers, and adds the ports of those on this host to `ports`.
+void visit(const std::set<core::Address>& servers, const std::vector<Listener>& listeners,
+           std::set<std::uint16_t>& ports, Found& found) {
+  for (const auto& [address, reached] : ask_servers(servers)) {
+    Asked& asked = found.servers[address];
+    asked.identity = reached.identity;
+    const Listener* listener = listener_at(listeners, reached.numeric);
+    if (listener == nullptr || !is_here(reached.numeric)) continue;
+    ports.insert(address.port);
+    asked.local = true;
+    (is_own_unit(*listener) ? asked.unit : asked.other_unit) = listener->unit;
+  }
+}
+
+Status look_at_servers(const Options& options, Found& found) {
+  std::set<core::Address> servers;
+  for (const Proxy& backend : found.haproxy.proxies) {
+    if (!is_candidate(backend, options)) continue;
+    for (const Server& server : backend.servers) {
+      if (server.address && !server.options.tls) servers.insert(*server.address);
+    }
+  }
+  for (const std::string& node : options.nodes) {
+    const auto address = core::parse_address(node);
+    if (address && servers.insert(*address).second) found.loose.push_back(*address);
+  }
+  if (servers.size() >= kAskedMax) {
+    return fail(Code::Invalid, "Setup takes fewer than " + std::to_string(kAskedMax) +
+                                   " servers. Choose some backends with --backend NAME.");
+  }
+  const std::vector<Listener> listeners = find_listeners();
+  std::set<std::uint16_t> ports;
+  visit(servers, listeners, ports, found);
+  if (!options.backends.empty()) return {};
+  servers.clear();
+  for (const Listener& listener : listeners) {
+    core::Address at = listener.address;
+    if (servers.size() >= kAskedMax) break;
+    if (!may_be_engine(listener) || !ports.insert(at.port).second) continue;
+    if (at.host == "0.0.0.0" || at.host == "::") {
+      at.host = options.address.empty() ? "127.0.0.1" : options.address;
+    }
+    servers.insert(at);
+    found.loose.push_back(at);
+  }
+  visit(servers, listeners, ports, found);
+  return {};
+}
+
+/// From the drivers' files: nvidia-smi may hang on a GPU that is sick.
+Words find_gpus() {
+  Words models;
+  for (const std::string& gpu : io::glob("/proc/driver/nvidia/gpus/*")) {
+    models.push_back(gpu_model_in(read_proc(gpu + "/information")));
+  }
+  models.insert(models.end(), io::glob("/sys/bus/pci/drivers/amdgpu/*:*").size(), "AMD GPU");
+  return models;
+}
+
+}  // namespace
+
+Result<std::optional<std::string>> read_if_there(const std::string& path) {
+  auto text = io::read_file(path, spec::kFileBytesMax);
+  if (text) return std::optional(std::move(*text));
+  if (text.error().code == Code::NotFound) return std::optional<std::string>();
+  return fail(text.error().code, text.error().what + (geteuid() == 0 ? "" : ". Use sudo."));
+}
+
+Result<Found> look(const Options& options) {
+  Found found{.host_name = io::host_name()};
+  Words paths = io::glob(kSpecPattern);
+  paths.emplace_back(kMemberPath);
+  if (!options.receiver.empty()) paths.emplace_back(kSecretPath);
+  for (const std::string& path : paths) {
+    FETTLE_TRY(const auto text, read_if_there(path));
+    if (text) found.files[path] = *text;
+  }
+  if (only_founds_group(found, options)) return found;
+  if (geteuid() != 0) found.notes.emplace_back("Only root sees all units and sockets. Use sudo.");
+  FETTLE_CHECK(look_at_haproxy(options, found));
+  FETTLE_CHECK(look_at_servers(options, found));
+  found.gpus = find_gpus();
+  return found;
+}
+
+}  // namespace fettle::cli::setup

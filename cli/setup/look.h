@@ -1,0 +1,16 @@
+// Look: gathers the facts about this host from its files, /proc, systemd, HAProxy and the model
+// servers. It changes nothing, and blocks.
+#pragma once
+
+#include "base/result.h"
+#include "cli/setup/found.h"
+
+namespace fettle::cli::setup {
+
+/// Fails only for Fettle's own files and for things that an option names. Other problems are notes.
+Result<Found> look(const Options& options);
+
+/// The text of one of Fettle's files. Absent: the file does not exist.
+Result<std::optional<std::string>> read_if_there(const std::string& path);
+
+}  // namespace fettle::cli::setup

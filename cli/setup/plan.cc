@@ -1,0 +1,235 @@
+#include "cli/setup/plan.h"
+
+#include "base/text.h"
+#include "cli/setup/yaml.h"
+#include "spec/parse.h"
+
+namespace fettle::cli::setup {
+namespace {
+
+using OldMember = std::optional<spec::MemberFile>;
+
+std::string lines_of(const std::vector<spec::Diagnostic>& diagnostics) {
+  std::string text;
+  for (const spec::Diagnostic& one : diagnostics) text += "\n" + to_string(one);
+  return text;
+}
+
+File file_at(const Found& found, const std::string& path, std::string text, bool secret = false) {
+  File file{path, std::move(text), secret};
+  if (found.files.contains(path)) file.before = found.files.at(path);
+  return file;
+}
+
+bool in_group(const spec::MemberFile& member) {
+  return !member.alone() || (member.listen_cluster && !member.tls_ca.empty());
+}
+
+Result<spec::MemberFile> read_member(const Found& found, const std::string& text,
+                                     const std::string& if_wrong) {
+  spec::ParsedMember parsed = spec::parse_member({kMemberPath, text}, found.host_name);
+  if (!parsed.member) return fail(Code::Conflict, if_wrong + lines_of(parsed.diagnostics));
+  return std::move(*parsed.member);
+}
+
+/// Appends to the member file, so the user's edits and the spec stay.
+Result<Plan> extend(const Found& found, const Options& options, const spec::MemberFile& old) {
+  std::string text = found.files.at(kMemberPath);
+  Plan plan{.member = old, .founds_group = !in_group(old)};
+  if (plan.founds_group) {
+    text += (text.ends_with('\n') ? "" : "\n") + group_yaml(old.name, options);
+    const std::string help =
+        "Setup cannot add `listen`, `cluster` and `tls` to the member file. Remove these keys, "
+        "run setup again, and then put your own settings back.";
+    FETTLE_TRY(plan.member, read_member(found, text, help));
+  } else if (old.cluster != options.cluster ||
+             old.listen_cluster != core::Address{options.address, kClusterPort}) {
+    return fail(Code::Conflict, old.name + " is already a member of the group '" + old.cluster +
+                                    "'. Setup changes neither its name nor the address.");
+  }
+  const bool new_receiver =
+      !options.receiver.empty() && file_at(found, kSecretPath, options.receiver + "\n").changes();
+  if (new_receiver || !options.backends.empty() || !options.nodes.empty()) {
+    plan.notes.emplace_back(
+        "The spec stays as it is. --receiver, --backend and --node need --replace on this host.");
+  }
+  plan.files.push_back(file_at(found, kMemberPath, text));
+  return plan;
+}
+
+/// Reads the new spec together with the user's other spec files.
+void check_spec(const Found& found, const std::string& text, Plan& plan) {
+  std::vector<core::SourceFile> sources{{kSpecPath, text}};
+  for (const auto& [path, other] : found.files) {
+    if (path.contains("/conf.d/") && path != kSpecPath) sources.push_back({path, other});
+  }
+  spec::Parsed parsed = spec::parse(sources, spec::Strictness::Apply);
+  plan.spec = std::move(parsed.spec);
+  if (!plan.spec) {
+    plan.obstacle =
+        "The spec would not be valid. Correct the other files in /etc/fettle/conf.d, "
+        "or move them away." +
+        lines_of(parsed.diagnostics);
+    return;
+  }
+  if (plan.spec->route.receiver.empty()) {
+    plan.notes.emplace_back("Nobody will be told of a fault. Pass --receiver URL to change that.");
+  }
+  std::map<core::Address, std::string> ours;
+  for (const Service& service : plan.services) {
+    for (const Node& node : service.nodes) ours[node.address] = node.name;
+  }
+  for (const core::ServiceSpec& other : plan.spec->services) {
+    if (std::ranges::count(plan.services, other.name, &Service::name) > 0) continue;
+    for (const core::NodeSpec& node : other.nodes) {
+      if (!ours.contains(node.address)) continue;
+      plan.obstacle = "Your service " + other.name + " already watches " + to_string(node.address) +
+                      ". Move its file away, or choose other backends with --backend.";
+    }
+  }
+}
+
+void check_overwriting(const Options& options, const OldMember& old, Plan& plan) {
+  Words differ;
+  for (const File& file : plan.files) {
+    if (file.before && file.changes()) differ.push_back(file.path);
+  }
+  if (old && in_group(*old)) {
+    plan.obstacle = old->name + " is a member of the group '" + old->cluster +
+                    "', so setup does not replace its files. Copy what you need from the proposal.";
+  } else if (!differ.empty() && !options.replace && plan.obstacle.empty()) {
+    plan.obstacle = "These files exist and differ from the proposal: " + joined(differ) +
+                    ". Pass --replace to replace them. Setup keeps a copy of each.";
+  }
+}
+
+Status take_services(const Found& found, const Options& options, Plan& plan) {
+  plan.notes = found.notes;
+  plan.services = choose_services(found, options, plan.notes);
+  Words backends;
+  for (const Service& service : plan.services) {
+    backends.insert(backends.end(), service.backends.begin(), service.backends.end());
+  }
+  const auto missing = [&](std::string text) {
+    for (const std::string& note : plan.notes) text += "\n" + ascii(note);
+    return fail(Code::NotFound, text);
+  };
+  for (const std::string& name : options.backends) {
+    if (!has(backends, name))
+      return missing("HAProxy has no usable backend '" + ascii(name) + "'.");
+  }
+  if (plan.services.empty() && options.cluster.empty()) {
+    return missing(
+        "No model server was found. Start the servers, or name them with "
+        "--haproxy-config FILE, --backend NAME or --node HOST:PORT.");
+  }
+  if (!found.haproxy_files.empty()) plan.advice = advise(found.haproxy, backends, found.socket);
+  return {};
+}
+
+Result<Plan> propose(const Found& found, const Options& options, const OldMember& old) {
+  Plan plan{.founds_group = !options.cluster.empty()};
+  FETTLE_CHECK(take_services(found, options, plan));
+  std::string name = core::is_name(found.host_name) ? found.host_name : name_from(found.host_name);
+  if (!options.name.empty()) name = options.name;
+  if (old) name = old->name;
+  std::string member = member_yaml(name, plan.services);
+  if (old && old->data_dir != spec::MemberFile{}.data_dir) {
+    member += "# Kept from the previous file.\ndata_dir: " + scalar(old->data_dir) + "\n";
+  }
+  if (plan.founds_group) member += group_yaml(name, options);
+  FETTLE_TRY(plan.member, read_member(found, member, "The member file would not be valid."));
+  if (!options.receiver.empty()) {
+    plan.files.push_back(file_at(found, kSecretPath, options.receiver + "\n", true));
+  }
+  const std::string spec = spec_yaml(name, plan.services, options);
+  plan.files.push_back(file_at(found, kSpecPath, spec));
+  plan.files.push_back(file_at(found, kMemberPath, member));
+  check_spec(found, spec, plan);
+  check_overwriting(options, old, plan);
+  return plan;
+}
+
+/// Every member of a group probes the nodes, and would reach its own host at such an address.
+void note_loopback(const Found& found, Plan& plan) {
+  std::vector<core::SourceFile> sources;
+  for (const auto& [path, text] : found.files) {
+    if (path.contains("/conf.d/")) sources.push_back({path, text});
+  }
+  const auto spec = plan.spec ? plan.spec : spec::parse(sources, spec::Strictness::Apply).spec;
+  if (!spec) return;
+  Words nodes;
+  for (const core::ServiceSpec& service : spec->services) {
+    for (const core::NodeSpec& node : service.nodes) {
+      const std::string& host = node.address.host;
+      if (host.starts_with("127.") || has({"::1", "localhost"}, host)) nodes.push_back(node.name);
+    }
+  }
+  if (nodes.empty()) return;
+  plan.notes.push_back("Other members cannot reach the loopback address of " + few(nodes) +
+                       ". Change it in the spec and in HAProxy before another host joins.");
+}
+
+}  // namespace
+
+Status check_options(const Options& options) {
+  const auto wrong = [](const std::string& option, const std::string& value, const char* expected) {
+    return fail(Code::Invalid,
+                option + " '" + ascii(value) + "' is not valid. Expected " + expected);
+  };
+  constexpr const char* kName = "at most 63 letters, digits, '.', '_' and '-'.";
+  if (!options.name.empty() && !core::is_name(options.name)) {
+    return wrong("--name", options.name, kName);
+  }
+  if (!options.cluster.empty() && !core::is_name(options.cluster)) {
+    return wrong("--cluster", options.cluster, kName);
+  }
+  if (options.cluster.empty() != options.address.empty()) {
+    return fail(Code::Invalid, "A group needs both --cluster NAME and --address IP.");
+  }
+  if (!options.address.empty() && options.address.find_first_not_of("0.:") == std::string::npos) {
+    return wrong("--address", options.address, "an address that other hosts can reach.");
+  }
+  const bool tells = !options.receiver.empty() || !options.receiver_kind.empty();
+  if (tells && !spec::is_url(options.receiver)) {
+    return fail(Code::Invalid, "--receiver needs a URL that begins with http:// or https://.");
+  }
+  if (!has({"", "webhook", "slack", "feishu", "dingtalk", "wecom", "alertmanager"},
+           options.receiver_kind)) {
+    return wrong("--receiver-kind", options.receiver_kind,
+                 "webhook, slack, feishu, dingtalk, wecom or alertmanager.");
+  }
+  if (!options.haproxy_socket.empty() && !spec::is_socket(options.haproxy_socket)) {
+    return wrong("--haproxy-socket", options.haproxy_socket, "an absolute path, or HOST:PORT.");
+  }
+  for (const std::string& node : options.nodes) {
+    if (!core::parse_address(node)) return wrong("--node", node, "HOST:PORT.");
+  }
+  return {};
+}
+
+bool only_founds_group(const Found& found, const Options& options) {
+  return found.files.contains(kMemberPath) && !options.cluster.empty() && !options.replace;
+}
+
+Result<Plan> make_plan(const Found& found, const Options& options) {
+  OldMember old;
+  if (found.files.contains(kMemberPath)) {
+    const std::string help = "The member file is not valid. Correct it, or move it away.";
+    FETTLE_TRY(old, read_member(found, found.files.at(kMemberPath), help));
+  }
+  if (old && !options.name.empty() && options.name != old->name) {
+    return fail(Code::Conflict, "This member's name is " + old->name +
+                                    ", and its data depend on that. Leave --name out.");
+  }
+  auto plan = old && only_founds_group(found, options) ? extend(found, options, *old)
+                                                       : propose(found, options, old);
+  if (!plan || !plan->founds_group) return plan;
+  if (plan->member.name == "ca") {
+    return fail(Code::Invalid, "'ca' is the name of the CA's files. Choose another with --name.");
+  }
+  note_loopback(found, *plan);
+  return plan;
+}
+
+}  // namespace fettle::cli::setup

@@ -1,0 +1,39 @@
+// Plan: the files that setup proposes, and what happens to those that exist. Pure. The daemon's own
+// parsers check each proposal.
+#pragma once
+
+#include "base/result.h"
+#include "cli/setup/services.h"
+#include "spec/member_file.h"
+
+namespace fettle::cli::setup {
+
+struct File {
+  std::string path;
+  std::string text;
+  bool secret = false;                // mode 0600, and never shown
+  std::optional<std::string> before;  // its text now; absent: it is new
+
+  bool changes() const { return before != text; }
+};
+
+struct Plan {
+  spec::MemberFile member;
+  std::optional<core::Spec> spec;  // with the user's other files; absent if the spec is not touched
+  std::vector<Service> services;
+  std::vector<File> files;  // the member file is the last one: with it the service can start
+  bool founds_group = false;
+  Words advice;  // for HAProxy's configuration
+  Words notes;
+  std::string obstacle;  // why the plan can only be shown; empty: it can be carried out
+};
+
+/// Invalid: names the option that is wrong.
+Status check_options(const Options& options);
+
+/// True if the host is set up, and only becomes a group. Then the plan needs only `found.files`.
+bool only_founds_group(const Found& found, const Options& options);
+
+Result<Plan> make_plan(const Found& found, const Options& options);
+
+}  // namespace fettle::cli::setup

@@ -1,0 +1,143 @@
+#include "cli/setup/report.h"
+
+#include <cstdio>
+
+#include "base/text.h"
+
+namespace fettle::cli::setup {
+namespace {
+
+void heading(const std::string& text) { std::printf("\n%s\n", bold(text).c_str()); }
+
+/// Not wrapped: a line of configuration in an item must stay whole for copying.
+void print_items(const std::string& title, const Words& items) {
+  if (!items.empty()) heading(title);
+  for (const std::string& item : items) std::printf("  - %s\n", printable(item).c_str());
+}
+
+bool is_shown(const File& file) { return !file.secret && file.path.ends_with(".yaml"); }
+
+const char* change_of(const File& file) {
+  if (!file.before) return "create";
+  if (!file.changes()) return "keep";
+  return file.text.starts_with(*file.before) ? "extend" : "replace";
+}
+
+void print_file(const File& file) {
+  heading(file.path);
+  const Words lines = split(file.text, "\n");
+  const Words old = file.before ? split(*file.before, "\n") : lines;
+  for (const std::string& line : lines) {
+    std::printf("%c %s\n", has(old, line) ? ' ' : '+', printable(line).c_str());
+  }
+  const auto lost = std::ranges::count_if(old, [&](const auto& line) { return !has(lines, line); });
+  if (lost > 0) std::printf("- %td of the present file's lines would be removed\n", lost);
+}
+
+void print_deaths(const std::vector<Death>& deaths) {
+  Words skipped;
+  for (const Death& death : deaths) {
+    if (death.steps.empty()) {
+      skipped.push_back(death.node);
+      continue;
+    }
+    heading("If " + death.node + " died and stayed dead (simulated)");
+    for (const Step& step : death.steps) {
+      const double seconds = std::chrono::duration<double>(step.after).count();
+      std::printf("  %6.1f s  %s\n", seconds, printable(step.text).c_str());
+    }
+  }
+  if (!skipped.empty()) std::printf("\nNot simulated, to save time: %s\n", few(skipped).c_str());
+}
+
+ordered_json nodes_document(const Plan& plan) {
+  ordered_json nodes = ordered_json::array();
+  for (const Service& service : plan.services) {
+    for (const Node& node : service.nodes) {
+      nodes.push_back({{"service", service.name},
+                       {"name", node.name},
+                       {"address", to_string(node.address)},
+                       {"engine", node.asked.identity.engine},
+                       {"model", node.asked.identity.model},
+                       {"unit", node.asked.unit}});
+    }
+  }
+  return nodes;
+}
+
+}  // namespace
+
+void print_found(const Found& found, const Plan& plan) {
+  const auto line = [](const char* label, const std::string& text) {
+    std::printf("%-14s%s\n", label, text.empty() ? "none found" : printable(text).c_str());
+  };
+  line("HAProxy", few(found.haproxy_files));
+  line("Admin socket", found.socket);
+  line("GPUs", few(found.gpus));
+  if (plan.services.empty()) return line("Servers", "");
+  std::printf("\n");
+  Table table({"SERVICE", "NODE", "ADDRESS", "ENGINE", "MODEL", "UNIT"});
+  for (const ordered_json& node : nodes_document(plan)) {
+    Words cells;
+    for (const ordered_json& value : node) cells.push_back(cell(value));
+    table.row(cells);
+  }
+  table.print();
+}
+
+void print_plan(const Plan& plan, const std::vector<Death>& deaths) {
+  Words changes;
+  for (const File& file : plan.files) {
+    if (is_shown(file) && file.changes()) print_file(file);
+    changes.push_back(change_of(file) + (" " + file.path));
+  }
+  print_deaths(deaths);
+  print_items("Change this in HAProxy's configuration (setup never edits it)", plan.advice);
+  print_items("Please note", plan.notes);
+  print_items("Files", changes);
+  std::printf("\n");
+}
+
+void print_next_steps(const Plan& plan) {
+  std::printf("fettled is running. Next:\n  fettle status\n  fettle doctor\n");
+  if (plan.spec && !plan.spec->route.receiver.empty()) {
+    std::printf("  fettle alert test %s\n", plan.spec->route.receiver.c_str());
+  }
+  for (const Service& service : plan.services) {
+    if (!service.no_drill.empty()) continue;
+    std::printf("  fettle drill start %s    # kills one server\n", service.drill().c_str());
+  }
+  if (plan.founds_group) std::printf("  fettle member invite NAME --role voter    # or agent\n");
+  const bool tls = plan.member.api_beyond_loopback;
+  std::printf("The page: %s://%s/%s\n", tls ? "https" : "http",
+              to_string(plan.member.listen_api).c_str(),
+              tls ? " (to sign in: fettle token create NAME --role operator)" : "");
+}
+
+ordered_json document_of(const Found& found, const Plan& plan, const std::vector<Death>& deaths) {
+  ordered_json files = ordered_json::array();
+  for (const File& file : plan.files) {
+    files.push_back({{"path", file.path}, {"change", change_of(file)}, {"text", nullptr}});
+    if (is_shown(file)) files.back()["text"] = file.text;
+  }
+  ordered_json played = ordered_json::array();
+  for (const Death& death : deaths) {
+    ordered_json steps = ordered_json::array();
+    for (const Step& step : death.steps) {
+      steps.push_back(
+          {{"after_ms", step.after / std::chrono::milliseconds(1)}, {"text", step.text}});
+    }
+    played.push_back({{"node", death.node}, {"steps", steps}});
+  }
+  return {{"member", plan.member.name},
+          {"haproxy",
+           {{"files", found.haproxy_files}, {"socket", found.socket}, {"advice", plan.advice}}},
+          {"gpus", found.gpus},
+          {"nodes", nodes_document(plan)},
+          {"files", files},
+          {"deaths", played},
+          {"notes", plan.notes},
+          {"obstacle", plan.obstacle}};
+}
+
+}  // namespace fettle::cli::setup

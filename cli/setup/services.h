@@ -1,0 +1,35 @@
+// Services: groups the servers that were found into services, and names them. Pure.
+#pragma once
+
+#include "cli/setup/found.h"
+
+namespace fettle::cli::setup {
+
+struct Node {
+  std::string name;
+  std::string server;  // its name at HAProxy; empty: it is in no backend
+  core::Address address;
+  bool backup = false;
+  Asked asked;
+};
+
+struct Service {
+  std::string name;
+  Words backends;        // that have exactly these servers
+  std::string socket;    // empty: Fettle cannot steer the traffic
+  std::string requests;  // the path of the log socket; empty: HAProxy does not report requests
+  Identity identity;     // as far as the nodes agree
+  std::vector<Node> nodes;
+  std::string no_drill;    // why it gets no drill; empty: it gets one
+  std::string drill_node;  // empty: the drill may kill any node
+
+  std::string drill() const { return name + "-kill"; }
+};
+
+/// True if the servers of this backend may get HTTP requests from setup.
+bool is_candidate(const Proxy& backend, const Options& options);
+
+/// Adds to `notes` what was left out, and what a person must still do.
+std::vector<Service> choose_services(const Found& found, const Options& options, Words& notes);
+
+}  // namespace fettle::cli::setup

@@ -1,0 +1,65 @@
+#include "cli/setup/words.h"
+
+#include "base/text.h"
+
+namespace fettle::cli::setup {
+namespace {
+
+bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
+bool is_alphanumeric(char c) { return is_letter(c) || (c >= '0' && c <= '9'); }
+
+}  // namespace
+
+Words split(std::string_view text, std::string_view separators) {
+  Words words;
+  while (!text.empty()) {
+    const std::size_t end = std::min(text.find_first_of(separators), text.size());
+    if (end > 0) words.emplace_back(text.substr(0, end));
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return words;
+}
+
+std::string ascii(std::string text) {
+  std::ranges::replace_if(text, [](char c) { return c < ' ' || c > '~'; }, '?');
+  return text;
+}
+
+std::string scalar(const std::string& text) {
+  const bool begins_well = !text.empty() && (is_letter(text[0]) || text[0] == '/');
+  const bool plain = std::ranges::all_of(
+      text, [](char c) { return is_alphanumeric(c) || std::string_view("/._-@").contains(c); });
+  if (begins_well && plain && !has({"null", "true", "false"}, lower_case(text))) return text;
+  std::string quoted = "\"";
+  for (const char c : printable(text)) {
+    if (c == '"' || c == '\\') quoted += '\\';
+    quoted += c;
+  }
+  return quoted + "\"";
+}
+
+std::string name_from(std::string_view text) {
+  constexpr std::size_t kStemBytesMax = 48;
+  std::string name;
+  for (const char c : text.substr(0, kStemBytesMax)) {
+    if (name.empty() && !is_alphanumeric(c)) continue;
+    name += is_alphanumeric(c) || c == '.' || c == '_' ? c : '-';
+  }
+  return name.empty() ? "unnamed" : name;
+}
+
+std::string wrapped(const std::string& prefix, const std::string& text) {
+  constexpr std::size_t kColumnsMax = 100;
+  std::string lines;
+  std::string line;
+  for (const std::string& word : split(ascii(text), " ")) {
+    if (!line.empty() && prefix.size() + line.size() + word.size() >= kColumnsMax) {
+      lines += prefix + line + "\n";
+      line.clear();
+    }
+    line += (line.empty() ? "" : " ") + word;
+  }
+  return lines + prefix + line + "\n";
+}
+
+}  // namespace fettle::cli::setup

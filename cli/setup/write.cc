@@ -1,0 +1,126 @@
+#include "cli/setup/write.h"
+
+#include <sys/stat.h>
+
+#include <filesystem>
+
+#include "cli/setup/look.h"
+#include "cli/setup/service.h"
+#include "io/certificates.h"
+#include "io/descriptor.h"
+#include "io/files.h"
+
+namespace fettle::cli::setup {
+namespace {
+
+constexpr mode_t kSecretMode = 0600, kPublicMode = 0644, kFolderMode = 0755;
+constexpr int kCopiesMax = 1000;
+
+bool has_data(const Plan& plan) {
+  return access((plan.member.data_dir + "/group.db").c_str(), F_OK) == 0;
+}
+
+Result<io::KeyAndCertificate> find_or_make_ca(const std::string& cluster) {
+  const std::string path = std::string(kTlsFolder) + "ca";
+  FETTLE_TRY(const auto key, read_if_there(path + ".key"));
+  FETTLE_TRY(const auto cert, read_if_there(path + ".pem"));
+  if (!key && !cert) return io::make_ca(cluster);
+  if (key && cert && io::cluster_of_ca(*cert).value_or("") == cluster) {
+    return io::KeyAndCertificate{*key, *cert};
+  }
+  return fail(Code::Conflict, path + ".pem and ca.key are not a complete CA of '" + cluster +
+                                  "'. Setup never replaces a CA. Move " + kTlsFolder + " away.");
+}
+
+/// The copy's name does not end in .yaml, so the daemon does not read it.
+Result<std::string> keep_copy(const std::string& path, const std::string& text) {
+  for (int i = 1; i <= kCopiesMax; ++i) {
+    const std::string copy = path + ".old-" + std::to_string(i);
+    if (access(copy.c_str(), F_OK) == 0) continue;
+    FETTLE_CHECK(io::write_file_atomic(copy, text, kSecretMode));
+    return copy;
+  }
+  return fail(Code::Io, "There are too many copies " + path + ".old-*. Delete some.");
+}
+
+Status write_one(const File& file, Words& written) {
+  std::filesystem::path folder;
+  for (const auto& part : std::filesystem::path(file.path).parent_path()) {
+    folder /= part;
+    if (mkdir(folder.c_str(), kFolderMode) == 0 || errno == EEXIST) continue;
+    return io::system_error("mkdir " + folder.string());
+  }
+  if (file.before) {
+    FETTLE_TRY(const std::string copy, keep_copy(file.path, *file.before));
+    written.push_back(copy);
+  }
+  FETTLE_CHECK(
+      io::write_file_atomic(file.path, file.text, file.secret ? kSecretMode : kPublicMode));
+  written.push_back(file.path);
+  return {};
+}
+
+/// A stand-alone member's log has no address for it, so nobody could join. Recovery writes address
+/// and group name into the log, and keeps the state. It runs before the member file changes: if it
+/// is interrupted, the member still starts alone, and setup can be run again.
+Status convert_data(const Plan& plan, const File& member) {
+  const std::string draft = member.path + ".draft";
+  FETTLE_CHECK(io::write_file_atomic(draft, member.text, kPublicMode));
+  auto done = run_system_program({"systemctl", "stop", "fettled"});
+  if (done) {
+    done =
+        run_system_program({"fettled", "--config", draft, "--recover-alone", plan.member.cluster});
+  }
+  unlink(draft.c_str());
+  if (done) return {};
+  return fail(Code::Io, done.error().what +
+                            "\nThe member still stands alone. Start it: systemctl start fettled");
+}
+
+}  // namespace
+
+Status add_certificates(Plan& plan) {
+  const spec::MemberFile& member = plan.member;
+  FETTLE_TRY(const auto ca, find_or_make_ca(member.cluster));
+  FETTLE_TRY(const auto own, io::make_member_certificate(ca, member.cluster, member.name,
+                                                         member.role, member.listen_api.host));
+  std::vector<File> files{{std::string(kTlsFolder) + "ca.key", ca.key_pem, true},
+                          {member.tls_ca, ca.cert_pem},
+                          {member.tls_key, own.key_pem, true},
+                          {member.tls_cert, own.cert_pem}};
+  for (File& file : files) {
+    FETTLE_TRY(file.before, read_if_there(file.path));
+  }
+  plan.files.insert(plan.files.begin(), files.begin(), files.end());
+  return {};
+}
+
+void check_data(Plan& plan) {
+  if (!has_data(plan) || !plan.obstacle.empty()) return;
+  if (!plan.files.back().before) {  // the data may belong to a group that still runs elsewhere
+    plan.obstacle = plan.member.data_dir + " holds the data of an earlier member, but " +
+                    kMemberPath +
+                    " is missing. Put that file back, or stop fettled and move the data away.";
+  } else if (plan.founds_group) {
+    plan.notes.emplace_back(
+        "fettled stops for a moment. Its spec, history and isolated nodes are kept. Leases "
+        "(`fettle kv lock`) end, and no new one is granted for about an hour.");
+  }
+}
+
+Status write_plan(const Plan& plan, Words& written) {
+  for (const File& file : plan.files) {
+    FETTLE_TRY(const auto now, read_if_there(file.path));
+    if (now == file.before) continue;
+    return fail(Code::Conflict, file.path + " changed while setup waited. Run setup again.");
+  }
+  for (const File& file : plan.files) {
+    if (file.path == kMemberPath && plan.founds_group && has_data(plan)) {
+      FETTLE_CHECK(convert_data(plan, file));
+    }
+    if (file.changes()) FETTLE_CHECK(write_one(file, written));
+  }
+  return {};
+}
+
+}  // namespace fettle::cli::setup

@@ -1,0 +1,196 @@
+#include "cli/setup/yaml.h"
+
+#include "base/text.h"
+
+namespace fettle::cli::setup {
+namespace {
+
+constexpr const char* kHeading =
+    "# Written by `fettle setup`. You may edit this file; then run `systemctl reload fettled`.\n"
+    "# All keys: /usr/share/doc/fettle/docs/spec.md\n";
+
+/// A comment, and the line that it explains, if there is one.
+std::string choice(std::size_t indent, const std::string& why, const std::string& line = "") {
+  const std::string blanks(indent, ' ');
+  return wrapped(blanks + "# ", why) + (line.empty() ? "" : blanks + line + "\n");
+}
+
+std::string list_of(Words words) {
+  for (std::string& word : words) word = scalar(word);
+  return "[" + joined(words) + "]";
+}
+
+std::string about(const Asked& asked) {
+  if (!asked.unit.empty())
+    return "Runs on this host. Fettle restarts the unit when the node fails.";
+  if (!asked.other_unit.empty()) {
+    return "No restart: it runs inside " + asked.other_unit + ", which may run other programs " +
+           "too. If a restart is safe, add `unit` here and to `allow.units` in fettled.yaml.";
+  }
+  if (asked.local) return "No restart: it runs on this host, but no systemd service was found.";
+  if (!asked.identity.answers) return "Did not answer during setup. Check the address.";
+  return "No restart: that needs a member on the node's host, and `host` and `unit` here.";
+}
+
+std::string nodes_yaml(const std::string& member, const Service& service) {
+  std::string text = "    nodes:\n";
+  std::string said;
+  for (const Node& node : service.nodes) {
+    const std::string why = (node.backup ? "A `backup` server. " : "") + about(node.asked);
+    if (why != std::exchange(said, why)) text += choice(6, why);
+    text += "      - {name: " + scalar(node.name) + ", address: " + scalar(to_string(node.address));
+    if (!node.server.empty() && node.server != node.name)
+      text += ", server: " + scalar(node.server);
+    if (node.asked.local) text += ", host: " + scalar(member);
+    if (!node.asked.unit.empty()) text += ", unit: " + scalar(node.asked.unit);
+    text += "}\n";
+  }
+  return text;
+}
+
+std::string engine_yaml(const Service& service) {
+  const Identity& is = service.identity;
+  std::string text =
+      choice(4, "Selects the probes. Chosen because " + is.evidence + ".", "engine: " + is.engine);
+  if (is.engine == "generic" || is.engine == "ollama") {
+    text +=
+        choice(4, "This profile asks the model nothing. To see hangs, add an `inference` probe.");
+  } else if (is.model.empty()) {
+    text += choice(4, "The servers named no common model. To check it, add `model: {id: NAME}`.");
+  } else {
+    text += choice(4, "From /v1/models. Another model is a fault, so edit this before you switch.",
+                   "model: {id: " + scalar(is.model) + "}");
+  }
+  if (is.engine == "generic" && is.lacks_health) {
+    text += choice(4, "A server has no /health.",
+                   "probes: [{name: live, kind: http, path: /v1/models}]");
+  }
+  if (!is.needs_key) return text;
+  const std::string secret = service.name + "_key";
+  return text + choice(4,
+                       "The servers ask for a key. Put it in /etc/fettle/secrets/" + secret +
+                           " (mode 600), then uncomment the next line.",
+                       "# auth: {type: bearer, secret: " + secret + "}");
+}
+
+std::string traffic_yaml(const Service& service) {
+  if (service.socket.empty()) {
+    return choice(4, service.backends.empty() ? "No `traffic`: no backend has these servers."
+                                              : "No `traffic`: HAProxy has no admin socket.");
+  }
+  std::string text = choice(4, "Fettle takes a failed node out of traffic here.", "traffic:");
+  text += "      kind: haproxy\n      socket: " + scalar(service.socket) + "\n";
+  text += "      backend: " + list_of(service.backends) + "\n";
+  if (service.requests.empty()) {
+    return text + choice(6, "No `requests`: HAProxy does not send its request log to Fettle.");
+  }
+  return text + choice(6, "HAProxy reports each request here, so Fettle sees slow answers too.",
+                       "requests: " + scalar(service.requests));
+}
+
+std::string service_yaml(const std::string& member, const Service& service) {
+  const std::string why = service.backends.empty()
+                              ? "Servers with the same engine and model."
+                              : "The servers of HAProxy's backend " + few(service.backends) + ".";
+  return choice(2, why, "- name: " + scalar(service.name)) + engine_yaml(service) +
+         nodes_yaml(member, service) + traffic_yaml(service) +
+         choice(4, "To only watch and alert, uncomment the next line.", "# builtin: false");
+}
+
+std::string kind_of_receiver(const Options& options) {
+  static const std::map<std::string, std::string> kKinds{{"hooks.slack.com", "slack"},
+                                                         {"open.feishu.cn", "feishu"},
+                                                         {"open.larksuite.com", "feishu"},
+                                                         {"oapi.dingtalk.com", "dingtalk"},
+                                                         {"qyapi.weixin.qq.com", "wecom"}};
+  if (!options.receiver_kind.empty()) return options.receiver_kind;
+  for (const auto& [host, kind] : kKinds) {
+    if (options.receiver.starts_with("https://" + host + "/")) return kind;
+  }
+  return "webhook";
+}
+
+std::string receiver_yaml(const Options& options) {
+  if (options.receiver.empty()) {
+    return "# No --receiver was given. To get alerts, uncomment these lines and set the URL.\n"
+           "# receivers: [{name: oncall, kind: webhook, url: \"https://example.com/hook\"}]\n"
+           "# route: {receiver: oncall}\n";
+  }
+  return "receivers:\n" +
+         choice(
+             2, std::string("The URL may hold a token, so it is kept in ") + kSecretPath + ".",
+             "- {name: oncall, kind: " + kind_of_receiver(options) + ", url_secret: oncall_url}") +
+         choice(0, "All alerts go to this receiver.", "route: {receiver: oncall}");
+}
+
+std::string drills_yaml(const std::vector<Service>& services) {
+  std::string drills;
+  std::string none;
+  for (const Service& service : services) {
+    if (!service.no_drill.empty()) {
+      none += choice(0, "No drill for " + service.name + ": " + service.no_drill + ".");
+      continue;
+    }
+    const std::string node =
+        service.drill_node.empty() ? "" : ", node: " + scalar(service.drill_node);
+    drills +=
+        choice(2, "Kills one server, but only when you run: fettle drill start " + service.drill(),
+               "- {name: " + scalar(service.drill()) + ", service: " + scalar(service.name) + node +
+                   ", fault: unit.kill}");
+  }
+  return none + (drills.empty() ? "" : "drills:\n" + drills);
+}
+
+}  // namespace
+
+std::string member_yaml(const std::string& member, const std::vector<Service>& services) {
+  std::string socket;
+  Words units;
+  for (const Service& service : services) {
+    if (!service.socket.empty()) socket = service.socket;
+    for (const Node& node : service.nodes) {
+      if (!node.asked.unit.empty() && !has(units, node.asked.unit))
+        units.push_back(node.asked.unit);
+    }
+  }
+  std::string text = kHeading;
+  text += choice(0, "Keep this name, even if the host gets a new one.", "name: " + scalar(member));
+  text += choice(0, "The files that describe the services.", "spec: " + list_of({kSpecPattern}));
+  if (socket.empty() && units.empty()) {
+    return text + choice(0, "No `allow`: Fettle may change nothing on this host.");
+  }
+  text += choice(0, "Fettle may change only these things on this host.", "allow:");
+  if (!socket.empty())
+    text += choice(2, "HAProxy's admin socket.", "haproxy: " + list_of({socket}));
+  if (!units.empty()) text += choice(2, "The model servers' units.", "units: " + list_of(units));
+  return text;
+}
+
+std::string group_yaml(const std::string& member, const Options& options) {
+  const std::string address = scalar(to_string(core::Address{options.address, kClusterPort}));
+  const std::string tls = kTlsFolder;
+  std::string text = "listen:\n";
+  text += choice(2, "Other members connect here, with mutual TLS.", "cluster: " + address);
+  text += choice(2, "The API and the page, with TLS and tokens. /metrics is open to the network.",
+                 "api: " + scalar(to_string(core::Address{options.address, kApiPort})));
+  text += "cluster:\n  name: " + scalar(options.cluster) + "\n";
+  text += choice(2, "The first voter. Members that join later need no line here.", "members:");
+  text += "    - {name: " + scalar(member) + ", address: " + address + "}\n";
+  text += choice(0, "The group's CA, and this member's certificate.", "tls:");
+  text += "  ca: " + tls + "ca.pem\n";
+  text += "  cert: " + tls + member + ".pem\n";
+  text += "  key: " + tls + member + ".key\n";
+  text += choice(2, "Signs the certificates of hosts that join. Keep a copy.",
+                 "ca_key: " + tls + "ca.key");
+  return text;
+}
+
+std::string spec_yaml(const std::string& member, const std::vector<Service>& services,
+                      const Options& options) {
+  std::string text = std::string(kHeading) + "version: 1\n";
+  text += services.empty() ? "# No model server was found.\n" : "services:\n";
+  for (const Service& service : services) text += service_yaml(member, service);
+  return text + receiver_yaml(options) + drills_yaml(services);
+}
+
+}  // namespace fettle::cli::setup
