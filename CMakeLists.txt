@@ -177,7 +177,7 @@ set_source_files_properties(lib/spec/kinds.cc probes/registry.cc actions/registr
 # Nothing is ever installed into /etc: what stands there is the operator's.
 install(TARGETS fettle DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(TARGETS fettled DESTINATION ${CMAKE_INSTALL_SBINDIR})
-install(FILES README.md CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(FILES README.md CHANGELOG.md SECURITY.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY etc/ DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 add_subdirectory(package) # the last one: it packs what is installed above

@@ -103,7 +103,7 @@ Result<ordered_json> join_and_start(const Common& common, const JoinOptions& opt
                      cell(welcome.at("cluster")) + " as " + cell(welcome.at("role")) + ".";
   if (options.no_start) text += " To do: systemctl enable --now fettled.";
   if (welcome.at("role") == "voter" && welcome.at("voters").size() == 1)
-    text += " Add a third voter soon: two decide nothing if one fails.";
+    text += " Add a third voter soon: with two voters, the group stops if one fails.";
   if (options.units.empty() && options.sockets.empty())
     text += " It only watches, until `allow` in " + options.config + " lets it act.";
   return ordered_json{{"message", text},

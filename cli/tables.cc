@@ -297,7 +297,7 @@ void print_report(const ordered_json& report) {
   const std::string why = cell(report["reason"]);
   line(bold(cell(report["drill"])) + " " + coloured(cell(report["state"])) + ": " +
        cell(report["fault"]) + " at " + cell(report["node"]) + ", " +
-       time_cell(report["started_at"]) + (why.empty() ? "" : ". " + why));
+       time_cell(report["started_at"]) + (report["reason"] == "" ? "" : ". " + why));
   const auto after = [&](const char* what, const char* key) {
     if (report[key].is_null()) return line(std::string("  never ") + what);
     line(std::string("  ") + what + " after " + cell(report[key]) + " ms");

@@ -58,7 +58,7 @@ void add_joining(CLI::App& app, Chosen& chosen) {
   invite->add_option("name", chosen.token.name, "the name that it will have")->required();
   invite
       ->add_option("--role", chosen.token.role,
-                   "a group has 1, 3 or 5 voters; all other hosts are agents")
+                   "a group has 1, 3, 5 or 7 voters; all other hosts are agents")
       ->check(CLI::IsMember({"voter", "agent"}))
       ->required();
   invite->add_option("--for", chosen.token.length, "how long the invitation holds; default 1h");

@@ -41,8 +41,9 @@ api::GroupStatus Group::status() const {
   status.self = self();
   for (const raft::Server& member : raft.configuration().servers) {
     const bool me = member.id == self();
-    api::MemberStatus one{
-        .name = member.id, .role = member.voter ? "voter" : "learner", .address = member.info};
+    api::MemberStatus one{.name = member.id,
+                          .role = member.voter ? "voter" : "learner",
+                          .address = voter_.config().alone ? "" : member.info};
     const auto facts = state.members.find(member.id);
     if (facts != state.members.end()) {
       one.zone = facts->second.zone;

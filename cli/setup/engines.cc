@@ -63,7 +63,9 @@ Identity identify(const Answers& answers) {
   std::tie(identity.engine, identity.evidence) = engine_of(answers);
   const std::string model = text_in(answers, "/v1/models", "/data/0/id");
   const bool fixed = !has({"", "generic", "ollama"}, identity.engine);
-  if (fixed && model.size() <= kModelBytesMax && ascii(model) == model) identity.model = model;
+  const bool fits_path = model.find_first_of("?#%") == std::string::npos && !model.contains("..");
+  if (fixed && fits_path && model.size() <= kModelBytesMax && ascii(model) == model)
+    identity.model = model;
   const int listed = status_of(answers, "/v1/models");
   identity.needs_key = listed == kUnauthorized || listed == kForbidden;
   identity.lacks_health = listed == kOk && status_of(answers, "/health") == kNotFound;

@@ -29,7 +29,9 @@ std::string read_proc(const std::string& path) {
 }
 
 Words arguments_of(const std::string& process) {
-  return split(read_proc(process + "/cmdline"), std::string_view("\0", 1));
+  constexpr std::size_t kCommandBytesMax = 16U * 1024;  // each socket of the process gets a copy
+  return split(io::read_file(process + "/cmdline", kCommandBytesMax).value_or(""),
+               std::string_view("\0", 1));
 }
 
 /// The `-f` arguments of a HAProxy that runs as root. Any user can name a process `haproxy`.
@@ -38,6 +40,9 @@ Words configs_in_use() {
     struct stat owner{};
     if (stat(process.c_str(), &owner) != 0 || owner.st_uid != 0) continue;
     if (read_proc(process + "/comm") != "haproxy\n") continue;
+    std::error_code gone;  // a link named haproxy may lead to a program such as su
+    const std::string program = std::filesystem::read_symlink(process + "/exe", gone).filename();
+    if (!program.starts_with("haproxy")) continue;
     const Words arguments = arguments_of(process);
     Words paths;
     for (std::size_t i = 1; i < arguments.size(); ++i) {
@@ -185,8 +190,13 @@ Status look_at_servers(const Options& options, Found& found) {
   servers.clear();
   for (const Listener& listener : listeners) {
     core::Address at = listener.address;
-    if (servers.size() >= kAskedMax) break;
+    constexpr std::size_t kUnnamedMax = 64;
+    if (servers.size() >= kUnnamedMax) break;
     if (!may_be_engine(listener) || !ports.insert(at.port).second) continue;
+    if (options.yes && listener.unit.empty()) {  // any user can listen, and could then page people
+      found.notes.push_back(to_string(at) + " is not a system service. To watch it, pass --node.");
+      continue;
+    }
     if (at.host == "0.0.0.0" || at.host == "::") {
       at.host = options.address.empty() ? "127.0.0.1" : options.address;
     }

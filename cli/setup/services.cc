@@ -171,6 +171,11 @@ void add_notes(const Service& service, Words& notes) {
     if (!node.asked.identity.answers) silent.push_back(node.name);
   }
   if (!silent.empty()) notes.push_back("No answer came from " + few(silent) + ".");
+  if (service.identity.engine == "generic") {
+    notes.push_back(service.name +
+                    " gets no canary, so a hang behind a good /health may be missed. Set `engine` "
+                    "if you know it.");
+  }
   if (service.identity.needs_key) {
     notes.push_back(service.name + " asks for an API key. See the comment at `auth` in the spec.");
   }

@@ -27,9 +27,10 @@ Result<core::command::CreateToken> wanted_token(const Request& request, const Ba
       token.role = one;
       if (role == to_string(one)) return token;
     }
-    return fail(Code::Invalid, "role is viewer, operator or admin");
+    return fail(Code::Invalid, "'" + role + "' is not a valid role. Use viewer, operator or admin");
   }
-  if (role != "agent" && role != "voter") return fail(Code::Invalid, "role is agent or voter");
+  if (role != "agent" && role != "voter")
+    return fail(Code::Invalid, "'" + role + "' is not a valid role. Use agent or voter");
   FETTLE_CHECK(backend.authority());
   token.joins = role == "agent" ? core::MemberRole::Agent : core::MemberRole::Voter;
   if (token.length.count() == 0) token.length = kInvitationLasts;
@@ -78,7 +79,8 @@ Result<Joining> joining_in(const Request& request, const Backend& backend) {
   if (joining.address.empty())
     joining.address = to_string(core::Address{request.shown.from, kClusterPort});
   const auto address = core::parse_address(joining.address);
-  if (!address) return fail(Code::Invalid, "address is IP:PORT");
+  if (!address)
+    return fail(Code::Invalid, "'" + joining.address + "' is not a valid address. Use IP:PORT");
   joining.holder.ip = address->host;
   return joining;
 }
@@ -119,7 +121,9 @@ Status let_join(const Request& request, Backend& backend, const Done& done) {
 Status renew_certificate(const Request& request, Backend& backend, const Done& done) {
   const io::PeerNames shown = request.shown.certificate;
   const auto holder = io::holder_of(shown);
-  if (!holder) return fail(Code::Refused, "a member asks for this with its own certificate");
+  if (!holder)
+    return fail(Code::Refused,
+                "this needs a member's certificate. Run `fettle cert renew` on its host");
   FETTLE_TRY(const io::KeyAndCertificate ca, backend.authority());
   write_then(request, backend, core::command::RenewCertificate{holder->member, shown.key}, done,
              [=, path = request.path] {

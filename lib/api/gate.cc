@@ -74,7 +74,7 @@ std::optional<Denial> deny(const Credentials& shown, const Visitor& visitor,
   }
   return Denial{401, "unauthorized",
                 shown.token.empty()
-                    ? "this needs a token. To make one: " + how
+                    ? "this needs a token, and only voters take tokens. To make one: " + how
                     : "the token is unknown, revoked or expired. Only voters take tokens"};
 }
 

@@ -54,7 +54,8 @@ struct AsTyped {
   Text operator()(const command::Join&) const { return "join"; }
   Text operator()(const command::RenewCertificate&) const { return "cert renew"; }
   Text operator()(const command::RevokeKeys& c) const {
-    return "cert revoke " + c.member + (c.former ? " --except FILE" : "");
+    const Text which = c.former ? " except the key " : " only the key ";
+    return "cert revoke " + c.member + (c.key.empty() ? "" : which + c.key);
   }
   Text operator()(const command::Note& c) const { return c.what; }
   Text operator()(const auto&) const { return ""; }

@@ -130,7 +130,8 @@ async function peopleUseTokens({ m1, m2, a1, laptop }) {
 
 async function certificateIsRenewed({ m1, m3, laptop }) {
   const pem = m3.file('tls/member.pem');
-  fs.writeFileSync(pem, await runToEnd('openssl', ['x509', '-in', pem, '-days', '13',
+  fs.writeFileSync(pem, await runToEnd('openssl', ['req', '-new', '-days', '13', '-subj', '/CN=m3',
+    '-key', m3.file('tls/member.key'), '-addext', 'subjectAltName=DNS:m3,URI:fettle://test/voter/m3',
     '-CA', m1.file('tls/ca.pem'), '-CAkey', m1.file('tls/ca.key')]));
   const incident = async () => (await m1.json('incidents')).incidents
     .find(({ reason }) => reason.includes('the certificate of m3 ends'));

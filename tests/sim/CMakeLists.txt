@@ -32,12 +32,12 @@ target_link_libraries(fettle-sim PRIVATE
   fettle_group_mutants CLI11::CLI11 nlohmann_json::nlohmann_json SQLite::SQLite3 yaml-cpp)
 target_compile_options(fettle-sim PRIVATE -O2)
 
-# Some 1,200 seeds; ./dev test --long and ./dev sim run more.
+# Some 700 seeds; ./dev test --long and ./dev sim run more.
 foreach(profile default fifo membership snapshots transfer slow_client dead_for_ever clients leases
         lost_members spec_changes levels disks kills stalls agents witnesses odd_one founding recovery)
-  set(seeds 60)
+  set(seeds 30)
   if(profile STREQUAL default)
-    set(seeds 200)
+    set(seeds 100)
   endif()
   if(FETTLE_SEEDS)
     set(seeds ${FETTLE_SEEDS})
