@@ -15,6 +15,21 @@ Result<ordered_json> ask_for_token(const Common& common, const char* path,
       path, {{"name", options.name}, {"role", options.role}, {"for", options.length}});
 }
 
+/// A new member would probe its own host there, and its votes would take a healthy node out.
+Status check_others_reach_nodes(const Common& common) {
+  FETTLE_TRY(const ordered_json answer, Client(common).get("/v1/nodes"));
+  std::vector<std::string> hidden;
+  for (const ordered_json& node : answer.at("nodes")) {
+    const std::string at = cell(node.at("address"));
+    if (at.starts_with("127.") || at.starts_with("[::1]") || at.starts_with("localhost:"))
+      hidden.push_back(cell(node.at("name")));
+  }
+  if (hidden.empty()) return {};
+  return fail(Code::Conflict, "another host cannot reach the loopback address of " + few(hidden) +
+                                  ", and would vote that they are down. First change the addresses "
+                                  "in the spec and in HAProxy");
+}
+
 Result<ordered_json> ask_to_revoke(const Common& common, const CertOptions& options) {
   ordered_json body{
       {"member", options.member}, {"former", !options.except.empty()}, {"reason", options.reason}};
@@ -50,9 +65,13 @@ int token_revoke(const Common& common, const TokenOptions& options) {
 }
 
 int member_invite(const Common& common, const TokenOptions& options) {
+  if (const Status good = check_others_reach_nodes(common); !good) return say(good.error());
   const auto answer = ask_for_token(common, "/v1/invitations", options);
   if (!answer || common.format != Format::Table) return tell(common, answer);
-  std::fprintf(stderr, "%s. Run this there, as root:\n", cell(answer->at("message")).c_str());
+  std::fprintf(stderr,
+               "%s. First copy the files of /etc/fettle/secrets that it needs: a voter "
+               "cannot page without those of the receivers. Then run this there, as root:\n",
+               cell(answer->at("message")).c_str());
   std::printf("fettle join %s --token %s\n", cell(answer->at("server")).c_str(),
               cell(answer->at("token")).c_str());
   return 0;

@@ -25,6 +25,13 @@ std::string host_and_port(std::string server) {
   return server.contains("://") ? server.substr(server.find("://") + 3) : server;
 }
 
+std::string advice_on(const std::string& why) {
+  if (why.contains("permission denied")) return " (use sudo, or join the group fettle)";
+  if (why.contains("no such file")) return " (start fettled; on a new host run: fettle setup)";
+  if (why.contains("certificate is refused")) return " (is it a voter of the token's group?)";
+  return why.contains("SSL routines") ? " (is that the API's port? It is usually 7700)" : "";
+}
+
 /// An error that the daemon answered.
 Error error_of(const io::HttpAnswer& answer) {
   const ordered_json body = ordered_json::parse(answer.body, nullptr, false);
@@ -94,6 +101,12 @@ Status Client::read_token() {
     const auto text = io::read_file(daemon_.token_file, kTokenBytesMax);
     if (!text) return fail(Code::Invalid, "--token-file: " + text.error().what);
     token = text->substr(0, text->find_last_not_of(" \r\n") + 1);
+  }
+  const std::size_t whole =
+      io::make_token(io::pin_of_token(token).empty() ? "" : io::sha256_hex("")).size();
+  if (token.starts_with("fettle_") && token.size() != whole) {
+    return fail(Code::Invalid, "the token has " + std::to_string(token.size()) +
+                                   " characters, not " + std::to_string(whole) + ": copy it again");
   }
   if (token.starts_with("fettle_") && !has_control(token)) return {};
   return fail(Code::Invalid, "this is not a token: a token is one line that begins with fettle_");
@@ -166,9 +179,7 @@ Result<io::HttpAnswer> Client::ask(io::HttpRequest request, core::Duration timeo
   if (auto* answer = std::get_if<io::HttpAnswer>(&*result)) return std::move(*answer);
   const std::string name = daemon_.server.empty() ? daemon_.socket : daemon_.server;
   const std::string& why = std::get<io::HttpFailure>(*result).text;
-  const bool denied = why.find("permission denied") != std::string::npos;
-  return fail(Code::Unreachable, "no answer from fettled at " + name + ": " + why +
-                                     (denied ? " (use sudo, or join the group fettle)" : ""));
+  return fail(Code::Unreachable, "no answer from fettled at " + name + ": " + why + advice_on(why));
 }
 
 Result<ordered_json> Client::get(const std::string& path) {

@@ -132,7 +132,8 @@ int exit_code(Code code) {
 }
 
 int say(const Error& error) {
-  std::fprintf(stderr, "%s\n", error.what.c_str());
+  const bool denied = error.what.ends_with("Permission denied");
+  std::fprintf(stderr, "%s%s\n", error.what.c_str(), denied ? " (use sudo)" : "");
   return exit_code(error.code);
 }
 

@@ -50,15 +50,17 @@ Status check_can_join(const Common& common, const JoinOptions& options) {
     return fail(Code::Invalid, "--token is missing. `fettle member invite NAME --role ROLE` on " +
                                    options.host + " prints the whole command");
   }
+  if (options.host.contains('/'))
+    return fail(Code::Invalid, "'" + options.host + "' is not valid. Give HOST or HOST:PORT");
   std::vector<std::string> former{options.config};
   if (!options.no_start) former.push_back(spec::MemberFile{}.data_dir + "/host.db");
   std::error_code failed;
   for (const std::string& path : former) {
     if (!std::filesystem::exists(path, failed)) continue;
     return fail(Code::Conflict, path +
-                                    " exists, so this host is set up already. To begin anew: apt "
-                                    "purge fettle, and move the folders /etc/fettle and " +
-                                    spec::MemberFile{}.data_dir + " away");
+                                    " exists, so this host is set up already. If an earlier join "
+                                    "was cut short: systemctl enable --now fettled. To see where "
+                                    "it stands: fettle members. To join anew: docs/access.md");
   }
   const auto address = core::parse_address(with_port(options.address, kClusterPort));
   if (!options.address.empty() && !(address && io::is_own(address->host))) {
@@ -73,7 +75,7 @@ Status check_can_join(const Common& common, const JoinOptions& options) {
 Result<std::string> kept_or_new_key(const std::string& folder) {
   std::error_code failed;
   std::filesystem::create_directories(folder, failed);
-  if (failed) return fail(Code::Io, folder + ": " + failed.message() + " (use sudo)");
+  if (failed) return fail(Code::Io, folder + ": " + failed.message());
   const std::string path = folder + "/member.key";
   if (auto kept = io::read_file(path, io::kPemBytesMax)) return kept;
   FETTLE_TRY(std::string key, io::make_key());
@@ -97,7 +99,13 @@ Result<ordered_json> join_and_start(const Common& common, const JoinOptions& opt
   FETTLE_CHECK(io::write_file_atomic(tls + "/member.pem", welcome.value("certificate", ""), 0644));
   FETTLE_CHECK(io::write_file_atomic(options.config, file_of_joined(welcome, options, tls), 0644));
   std::fprintf(stderr, "wrote %s, and a certificate in %s\n", options.config.c_str(), tls.c_str());
-  if (!options.no_start) FETTLE_CHECK(start_service(common));
+  if (!options.no_start) {
+    std::fprintf(stderr,
+                 "waiting for the group. If this lasts: is port %d of each voter open? "
+                 "See: journalctl -u fettled\n",
+                 kClusterPort);
+    FETTLE_CHECK(start_service(common));
+  }
   std::string text = cell(welcome.at("name")) +
                      (options.no_start ? " will join " : " has joined ") +
                      cell(welcome.at("cluster")) + " as " + cell(welcome.at("role")) + ".";
@@ -105,7 +113,11 @@ Result<ordered_json> join_and_start(const Common& common, const JoinOptions& opt
   if (welcome.at("role") == "voter" && welcome.at("voters").size() == 1)
     text += " Add a third voter soon: with two voters, the group stops if one fails.";
   if (options.units.empty() && options.sockets.empty())
-    text += " It only watches, until `allow` in " + options.config + " lets it act.";
+    text +=
+        " It probes nodes, and its opinions count. Fettle changes nothing on this host until "
+        "`allow` in " +
+        options.config + " permits it.";
+  text += " To see whether it lacks a secret: fettle doctor";
   return ordered_json{{"message", text},
                       {"name", welcome.at("name")},
                       {"role", welcome.at("role")},

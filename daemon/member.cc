@@ -10,6 +10,7 @@
 #include "group/loaded_log.h"
 #include "io/secrets.h"
 #include "io/service.h"
+#include "spec/founding.h"
 
 namespace fettle::daemon {
 namespace {
@@ -96,6 +97,20 @@ group::Config group_config(const MemberFiles& files, const std::string& incarnat
   return config;
 }
 
+bool may_found(const spec::MemberFile& file, const store::LoadedGroup& loaded) {
+  const bool has_group = loaded.snapshot != nullptr;
+  const std::string mark = spec::founding_mark(file);
+  std::error_code failed;
+  if (has_group || !spec::founds_only_by_mark(file) || std::filesystem::exists(mark, failed))
+    return true;
+  log::warn(
+      "group.waiting: this member has no data, and other voters may still run. If they do, run "
+      "there: fettle member remove " +
+      file.name + "; fettle member add " + file.name + " --address " +
+      to_string(own_address(file)) + ". For a new group: touch " + mark + ", and restart fettled");
+  return false;
+}
+
 api::ServerConfig api_config(const MemberFiles& files) {
   const spec::MemberFile& file = files.member;
   return {.tcp = file.listen_api,
@@ -164,9 +179,11 @@ Status Member::open_voter(MemberFiles& files, std::uint64_t seed) {
                                      " is a name; an address of this host is expected");
     }
   }
-  auto group = std::make_unique<Group>(
-      group_loop_, work_loop_, *disk_, *group_store_, group_config(files, incarnation_, seed),
-      std::exchange(loaded_group_, {}), files.certificates.tls, work_->events());
+  group::Config config = group_config(files, incarnation_, seed);
+  if (!may_found(file, loaded_group_)) config.members.clear();
+  auto group = std::make_unique<Group>(group_loop_, work_loop_, *disk_, *group_store_,
+                                       std::move(config), std::exchange(loaded_group_, {}),
+                                       files.certificates.tls, work_->events());
   Group& opened = *group;
   group_ = std::move(group);
   FETTLE_CHECK(work_->start(opened, api_config(files)));
@@ -369,7 +386,12 @@ void Member::use(const MemberFiles& files, alerts::Secrets secrets, bool apply) 
   own.agent_rights = group::AgentRights(files.member.agents_may_write);
   group_->take_files(std::move(own));
   log::info("files.reloaded: zone, log level, allow-list, secrets and certificates" +
-            std::string(file_.files_are_spec() && files.spec ? ", and the spec" : ""));
+            std::string(file_.files_are_spec() && !file_.listen_cluster && files.spec
+                            ? ", and the spec"
+                            : ""));
+  if (file_.listen_cluster && files.spec) {
+    log::info("files.reloaded: with several voters the spec changes only by `fettle apply`");
+  }
   const std::string left = needs_restart(file_, files.member);
   if (!left.empty()) log::warn("files.reloaded: restart fettled to change " + left);
 }

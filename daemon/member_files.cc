@@ -103,11 +103,12 @@ alerts::Secrets load_secrets(const spec::MemberFile& member) {
       all->emplace(name, std::move(*text));
     }
   }
-  return [all, folder = member.secrets](const std::string& name) -> Result<std::string> {
+  return [all, folder = member.secrets,
+          host = member.name](const std::string& name) -> Result<std::string> {
     const auto found = all->find(name);
     if (found == all->end()) {
       return fail(Code::NotFound, "no secret named " + name + " (expected in " + folder + "/" +
-                                      name + "; then reload fettled)");
+                                      name + "; then reload fettled on " + host + ")");
     }
     if (found->second.empty()) return fail(Code::Invalid, "the secret " + name + " is empty");
     return found->second;

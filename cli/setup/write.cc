@@ -9,6 +9,7 @@
 #include "io/certificates.h"
 #include "io/descriptor.h"
 #include "io/files.h"
+#include "spec/founding.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -105,6 +106,9 @@ void check_data(Plan& plan) {
     plan.notes.emplace_back(
         "fettled stops for a moment. Its spec, history and isolated nodes are kept. Leases "
         "(`fettle kv lock`) end, and no new one is granted for about an hour.");
+    plan.notes.emplace_back(
+        "The API and the page move from localhost to https at --address. Change what scrapes them, "
+        "and make new tokens.");
   }
 }
 
@@ -117,6 +121,8 @@ Status write_plan(const Plan& plan, Words& written) {
   for (const File& file : plan.files) {
     if (file.path == kMemberPath && plan.founds_group && has_data(plan)) {
       FETTLE_CHECK(convert_data(plan, file));
+    } else if (file.path == kMemberPath && plan.founds_group) {
+      FETTLE_CHECK(write_one({spec::founding_mark(plan.member), ""}, written));
     }
     if (file.changes()) FETTLE_CHECK(write_one(file, written));
   }

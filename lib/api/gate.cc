@@ -59,6 +59,14 @@ std::optional<Denial> deny(const Credentials& shown, const Visitor& visitor,
   if (visitor.role >= needed) return std::nullopt;
   if (method == "POST" && path == "/v1/join" && visitor.invited_as) return std::nullopt;
   if (method == "POST" && path == "/v1/certificates/renew" && is_member) return std::nullopt;
+  if (path == "/v1/join") {
+    return Denial{
+        401, "unauthorized",
+        "the token is not a valid invitation, or has expired. Run `fettle member invite` again"};
+  }
+  if (shown.token.empty() && !shown.certificate.key.empty() && !is_member) {
+    return Denial{401, "unauthorized", "this certificate is revoked, or is not a member's"};
+  }
   const std::string role(to_string(needed));
   if (!visitor.name.empty()) {
     const bool local = shown.way == Credentials::Way::Socket && shown.token.empty();

@@ -52,8 +52,16 @@ class Host {
     const text = fs.readFileSync(this.config, 'utf8');
     const own = `data_dir: ${this.file('data')}\nlisten:\n  socket: ${this.file('sock')}\n`;
     fs.writeFileSync(this.config, text.includes('listen:') ? text.replace('listen:\n', own) : text + own);
+    this.launch();
+    await this.ready();
+  }
+
+  launch() {
     const [command, ...args] = [...this.inside, FETTLED, '--config', this.config];
     this.process = this.scene.processes.start(this.name, command, args);
+  }
+
+  async ready() {
     const ready = { socketPath: this.file('sock'), path: '/readyz' };
     await untilAnswers(this.scene.bus, `${this.name} is ready`, READY_MS, ready);
   }
@@ -81,11 +89,13 @@ listen:
 cluster: {name: test, election_timeout: 2s}
 tls: {ca: ${tls}/ca.pem, ca_key: ${tls}/ca.key, cert: ${tls}/m1.pem, key: ${tls}/m1.key}
 `);
+  m1.scene.write('m1/data/new-group', '');
   await m1.start();
   for (const [host, role] of [[a1, 'agent'], [m2, 'voter'], [m3, 'voter']]) {
     const invitation = await m1.fettle(`member invite ${host.name} --role ${role}`);
     const otherPin = invitation.replace(/_[0-9a-f]{64}/, `_${'0'.repeat(64)}`);
     await assert.rejects(host.join(otherPin), /certificate is refused/);
+    await assert.rejects(host.join(invitation.slice(0, -2)), /111 characters, not 112/);
     await host.join(invitation);
     await assert.rejects(laptop.join(invitation), /another host has used this invitation/);
     await assert.rejects(host.join(invitation), /set up already/);
@@ -161,6 +171,18 @@ async function stolenAgentIsKeptOut({ m1, a1, laptop }) {
   assert.match(await m1.fettle('cert list'), /a1 +revoked/);
 }
 
+async function firstVoterLosesItsData({ m1, m2 }) {
+  await m1.fettle('member transfer m2');
+  await m1.scene.processes.kill('m1').exit;
+  fs.rmSync(m1.file('data'), { recursive: true });
+  m1.launch();
+  await m1.until('it founds no second group', () => m1.log().includes('this member has no data'));
+  await m2.until('it is removed', () => m2.fettle('member remove m1').catch(() => false));
+  await m2.fettle(`member add m1 --address ${m1.address}:7701`);
+  await m1.ready();
+  assert.match(await m1.fettle('cert list'), /a1 +revoked/);
+}
+
 test('hosts join, people use tokens, certificates are renewed and revoked', { timeout: 240000, skip }, () =>
   Scene.play(async (scene) => {
     const wan = await Wan.make(scene, HOSTS.length, []);
@@ -169,5 +191,6 @@ test('hosts join, people use tokens, certificates are renewed and revoked', { ti
     await peopleUseTokens(hosts);
     await certificateIsRenewed(hosts);
     await stolenAgentIsKeptOut(hosts);
+    await firstVoterLosesItsData(hosts);
   }),
 );

@@ -161,6 +161,8 @@ async function foundsWithoutHaproxy(host, sh) {
 
 /** The first voter moves to other folders, so that this host is free for a second member. */
 async function joinsWithOneCommand(host, sh) {
+  await assert.rejects(sh('fettle member invite gpu2 --role voter'), /exit 4.*loopback address/s);
+  await sh(`echo 'version: 1' >${SPEC} && fettle apply -f ${SPEC} --prune`);
   const invitation = await sh('fettle member invite gpu2 --role voter');
   await sh(`systemctl disable --now fettled && mv /etc/fettle /srv/gpu1 && mv /var/lib/fettle /srv/data &&
     sed -i 's|/etc/fettle|/srv/gpu1|; s|^listen:|data_dir: /srv/data\\n&\\n  socket: /srv/gpu1.sock|' /srv/gpu1/fettled.yaml &&
