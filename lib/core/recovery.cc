@@ -74,6 +74,11 @@ void end_work_of_copy(Applying& ap) {
     node.from_copy = true;
     node.opinions.clear();
     if (node.work && !node.work->left) node.work.reset();
+    if (node.admin != Admin::InService) continue;
+    // An isolation was done at only some directors. The next look there shows what counts.
+    std::erase_if(node.holds, [&pending = node.pending_hosts](const auto& hold) {
+      return hold.second.set == ServerAdmin::Maint && !pending.contains(hold.first);
+    });
   }
   state.directors.clear();
 }

@@ -63,10 +63,13 @@ void weigh_some(Applying& ap, Queue& queue, const std::vector<std::string>& wait
     queue.last_told = next.value();
     if (ap.state.nodes.contains(next.value())) work += take(ap, next.value());
   }
+  // A node that began to wait just now must not take the turn of another in the next entry.
+  const auto newcomers_max = static_cast<std::uint32_t>(work);
   for (; work < most && queue.left > 0; --queue.left) {
     queue.last = *or_first(waiting, std::ranges::upper_bound(waiting, queue.last));
     work += take(ap, queue.last);
   }
+  if (queue.left > 0 && !FETTLE_MUTANT(core_turn_is_taken)) queue.left += newcomers_max;
 }
 
 /// False: only some of its nodes were weighed.

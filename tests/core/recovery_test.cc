@@ -49,6 +49,20 @@ TEST(FromACopy, ADeadNodeLeavesAfterANewLookOnly) {
   EXPECT_EQ(story.acted_on(kIsolate), Names{"a"});
 }
 
+TEST(FromACopy, AnIsolationThatOnlyOneDirectorHadDoneIsNotOverlooked) {
+  Spec spec = story_spec({"a", "b", "c"});
+  spec.services[0].traffic.hosts = {"m1", "m2"};
+  EngineStory story(spec);
+  story.everything_is_healthy();
+  story.tell(command::Isolate{"a", "ann"});
+  ASSERT_EQ(story.performed.back().key.host, "m2");
+  story.done("8", "ready", "maint");
+  recovers(story);
+  story.sees_servers("m1", "7", {});
+  story.sees_servers("m2", "8", {{"a", {.admin = ServerAdmin::Maint}}});
+  EXPECT_EQ(story.node("a").admin, Admin::Isolated);
+}
+
 TEST(FromACopy, ANodeThatTheLostGroupPutBackLeavesIfItIsDead) {
   EngineStory story = healthy({"a", "b", "c"});
   dies(story, "a");

@@ -74,6 +74,26 @@ TEST(OneEntry, StartsNoMoreRunsThanItsBoundAllows) {
   EXPECT_EQ(story.performed.size(), 1U) << "a start costs as much as five nodes";
 }
 
+TEST_F(ManyAsk, ANodeThatBeginsToWaitTakesNobodysTurn) {
+  story = EngineStory(story_spec({"a", "b"}), {"m1", "m2", "m3"}, kEngineLevel, story_actions(),
+                      {.weighed = 1});
+  story.everything_is_healthy();
+  for (int i = 0; i < 2; ++i) {
+    story.all_say("b", Verdict::Down, Outcome::Refused);
+    quietens();
+    acts();
+    story.all_say("b", Verdict::Healthy);
+    quietens();
+    acts();
+  }
+  ASSERT_EQ(story.held_by("b"), std::vector<std::string>{"hold_down"});
+  for (const char* observer : {"m1", "m2"}) {
+    story.says(observer, "a", Verdict::Down, Outcome::Refused);
+    quietens();
+  }
+  EXPECT_EQ(story.acted_on(kRestore), std::vector<std::string>{"b"}) << "it is needed now";
+}
+
 TEST_F(ManyAsk, EachDeadNodeLeavesAndThenItIsQuiet) {
   for (const std::string node : {"a", "b", "c", "d", "e"}) {
     story.all_say(node, Verdict::Down, Outcome::Refused);

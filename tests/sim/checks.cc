@@ -256,9 +256,9 @@ void Checks::verdict_down(Index index, const std::string& node, const core::Engi
 void Checks::applied(const std::string& member, Index index, const core::Engine& engine,
                      const core::Applied& applied, const core::LogEntry* entry,
                      core::Duration real) {
-  if (member == odd_) return;
-  if (!digests_.contains(index)) first_applied(index, engine, applied, entry, real);
-  holds(member, index, engine);
+  // The odd one decides as the others do, and may act before any of them has applied the entry.
+  if (decided_.insert(index).second) first_applied(index, engine, applied, entry, real);
+  if (member != odd_) holds(member, index, engine);
 }
 
 void Checks::first_applied(Index index, const core::Engine& engine, const core::Applied& applied,

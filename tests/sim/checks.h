@@ -113,6 +113,7 @@ class Checks {
   std::map<std::pair<std::string, std::uint64_t>, std::uint64_t> backed_;
   using Opinions = std::map<std::string, core::HeldOpinion>;
   std::map<std::string, Opinions> opinions_;  // by node, before the entry
+  std::set<Index> decided_;
   std::map<Index, std::pair<std::uint64_t, std::string>> digests_;
   std::map<IncidentId, std::string> pages_;  // the newest message of each, by key
   std::set<std::string> alerts_, received_;  // by key
