@@ -32,8 +32,8 @@ HeldServer still_held(HeldServer held, const core::ServerLook& now) {
 bool overlap(const DirectorKey& one, const DirectorKey& other) {
   return one.first == other.first &&
          std::ranges::equal(one.second, other.second, [](const auto& a, const auto& b) {
-           const auto* these = std::get_if<core::Texts>(&a.second);
-           const auto* those = std::get_if<core::Texts>(&b.second);
+           const auto* these = std::get_if<std::vector<std::string>>(&a.second);
+           const auto* those = std::get_if<std::vector<std::string>>(&b.second);
            return a == b || (these != nullptr && those != nullptr &&
                              std::ranges::find_first_of(*these, *those) != these->end());
          });

@@ -94,7 +94,7 @@ TEST(Held, TheFileIsReadWholeOrRefused) {
 }
 
 TEST(Held, ARestoreEndsItAlsoIfTheSpecNamesMoreBackendsByNow) {
-  const auto at = [](core::Texts backends) {
+  const auto at = [](std::vector<std::string> backends) {
     return DirectorKey{"haproxy", {{"backend", backends}}};
   };
   Held held{{at({"chat"}), after(Ready, {Maint})}, {at({"other"}), after(Ready, {Maint})}};

@@ -30,7 +30,7 @@ fettle_test(walkthrough_kinds_test
   LINKS fettle_probes fettle_actions fettle_directors fettle_alerts fettle_spec)
 
 add_executable(fettle-walkthrough $<TARGET_OBJECTS:fettle> $<TARGET_OBJECTS:walkthrough>)
-target_link_libraries(fettle-walkthrough PRIVATE fettle_cli fettle_probes fettle_actions
+target_link_libraries(fettle-walkthrough PRIVATE fettle_setup fettle_cli fettle_probes fettle_actions
   fettle_directors fettle_alerts fettle_manual CLI11::CLI11)
 add_test(NAME walkthrough_language
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/language.sh $<TARGET_FILE:fettle-walkthrough>
