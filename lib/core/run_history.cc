@@ -121,8 +121,10 @@ void drop_old_runs(Applying& ap) {
   for (const bool any : {false, true}) {
     for (auto at = state.runs.begin(); at != state.runs.end() && state.runs.size() > kept;) {
       const Run& run = at->second;
-      const bool just_ended =
-          run.finished + ap.bounds.ended_run_kept > state.now && !failed_reflex(run);
+      // No run is dropped by the entry that ended it: its events are still to be counted.
+      const bool just_ended = failed_reflex(run)
+                                  ? run.finished == state.now
+                                  : run.finished + ap.bounds.ended_run_kept > state.now;
       const bool old = is_over(run.state) && !just_ended && !needed.contains(run.id);
       if (old && (any || failed_reflex(run))) {
         forget_run(state, at);

@@ -64,10 +64,7 @@ void Decisions::applied(Index index, const core::Engine& engine, const core::App
     if (const auto* happened = std::get_if<core::effect::Happened>(&effect)) {
       const core::Event& event = happened->event;
       if (event.kind == "spec.applied") takes_spec(index, state);
-      // A built-in run that fails at once may be forgotten within its own entry.
-      if (event.kind == "run.started" && state.runs.contains(event.run.value())) {
-        began(index, state, state.runs.at(*event.run));
-      }
+      if (event.kind == "run.started") began(index, state, state.runs.at(event.run.value()));
       if (event.kind == "level.raised") raises_level(state);
       if (event.kind == "member.lost") ++counts_[Count::MembersLost];
       if (event.value == "late answer") ++counts_[Count::LateAnswers];
