@@ -75,7 +75,7 @@ INSTANTIATE_TEST_SUITE_P(
                     Read{"/v1/runs", R"({"runs":[{"id":5)"},
                     Read{"/v1/runs/5", R"({"id":5,"playbook":"builtin","incident":17)"},
                     Read{"/v1/spec", R"({"revision":3,"files":[{"name":"chat.yaml")"},
-                    Read{"/healthz", "ok"}, Read{"/readyz", "ready"}, Read{"/", "/v1/status"}));
+                    Read{"/healthz", "ok"}, Read{"/readyz", "ready"}, Read{"/", "<html"}));
 
 TEST_F(Api, ALeaseIsGrantedRenewedAndReleased) {
   server.on_loop(

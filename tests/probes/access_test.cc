@@ -119,7 +119,7 @@ TEST_F(Asking, ACertificateThatIsNotTheNodesIsNoWordAboutTheNode) {
   for (const auto& [access, detail] :
        {std::pair(over_tls(ca, "chat-b"), "hostname mismatch"),
         std::pair(over_tls(ca, ""), "IP address mismatch"),
-        std::pair(over_tls(stranger, "chat-a"), "signature failure")}) {
+        std::pair(over_tls(stranger, "chat-a"), "self-signed certificate")}) {
     BadServer server(node.treat());
     const Look seen = look(server, "http", {}, {}, access);
     EXPECT_EQ(seen.outcome, Outcome::CannotProbe);

@@ -132,6 +132,19 @@ inline void tell_of_rehearsals(EngineStory& story) {
   story.tell(command::Rollback{.revision = 1, .by = "ann"});
 }
 
+inline void tell_of_access(EngineStory& story) {
+  story.caller = {"root", "local", "", "m1"};
+  story.tell(command::CreateToken{"ann", "hash-1", ApiRole::Admin});
+  story.caller = {"ann", "10.0.0.5", "hash-1", "m2"};
+  story.tell(command::CreateToken{"a9", "hash-2", {}, MemberRole::Agent, std::chrono::hours(1)});
+  story.tell(command::Join{"hash-2", "key"});
+  story.tell(command::RevokeKeys{"a9"});
+  story.tell(command::RenewCertificate{"a9", "key"});
+  story.tell(command::RevokeToken{"ann"});
+  story.tell(command::Note{"snapshot save"});
+  story.caller = {};
+}
+
 /// Across index 1000, where the state is hashed, and the leader's word on it.
 inline void tell_of_hash(EngineStory& story) {
   story.index = Bounds{}.hash_every - 2;
@@ -156,6 +169,7 @@ inline EngineStory whole_story() {
   tell_of_members(story);
   tell_of_repairs(story);
   tell_of_rehearsals(story);
+  tell_of_access(story);
   tell_of_hash(story);
   return story;
 }
