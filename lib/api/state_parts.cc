@@ -12,9 +12,8 @@ void take(const T& from, T& to, Member... member) {
 }
 
 void take_incidents(const State& from, State& to) {
-  for (const auto& [id, incident] : from.incidents) {
-    to.incidents.emplace_hint(to.incidents.end(), id, incident)->second.evidence.clear();
-  }
+  for (const auto& [id, incident] : from.incidents) (to.incidents[id] = incident).evidence.clear();
+  to.incidents.take_back();  // several threads may read the copy
 }
 
 void take_nodes(const State& from, State& to) {

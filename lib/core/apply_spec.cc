@@ -168,7 +168,7 @@ void forget_what_left(Applying& ap) {
   for (const Run& run : open_runs(ap.state)) {
     if (!ap.state.nodes.contains(run.node)) ap.state.orphans.insert(run.id);
   }
-  for (auto& [name, node] : ap.state.nodes) {
+  for (auto& [name, node] : ap.state.nodes.to_change()) {
     const ServiceSpec* service = ap.service(node.service);
     const auto foreign = [&](const std::string& host) {
       return service == nullptr || !has_director(ap.state, *service, host);
@@ -234,7 +234,7 @@ void rename(State& state, const std::string& node, const std::string& heir) {
     if (changed != rollout.fresh.end()) changed->name = heir;
     std::ranges::replace(rollout.places, node, heir);
   }
-  for (auto& [name, other] : state.nodes) {
+  for (auto& [name, other] : state.nodes.to_change()) {
     if (other.stands_for == node) other.stands_for = heir;
   }
 }
@@ -337,7 +337,9 @@ void take_spec(Applying& ap, Spec next, const std::string& by) {
   ++state.revision;
   for (const std::string& name : rewatched) state.nodes.at(name).watch_revision = 0;
   for (const std::string& name : moved) leave_address(ap, name);
-  for (auto& [name, heir] : heirs) state.nodes.emplace(name, std::move(heir));
+  for (auto& [name, heir] : heirs) {
+    if (!state.nodes.contains(name)) state.nodes[name] = std::move(heir);
+  }
   add_nodes(ap);
   for (const Roles& roles : changed) {
     for (const auto& [name, role] : roles) {

@@ -13,7 +13,7 @@ struct Bounds {
   std::size_t runs = 500;           // ended ones
   std::size_t incidents = 500;      // resolved ones
   std::size_t incident_runs = 100;  // that an incident lists
-  std::size_t weighed = 50;         // nodes of a service that one entry weighs
+  std::size_t weighed = 25;         // nodes of a service that one entry weighs
   /// Every voter hashes its state after the first entry at or past each multiple of this.
   std::uint64_t hash_every = 1000;
   bool proves = false;  // what it counts step by step is compared with a whole count each time

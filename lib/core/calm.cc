@@ -1,9 +1,9 @@
 #include "core/calm.h"
 
 #include <algorithm>
+#include <string_view>
 
 #include "base/check.h"
-#include "core/attempts.h"
 
 namespace fettle::core {
 namespace {
@@ -17,18 +17,20 @@ bool is_moved_by_rollout(const State& state, const std::string& service) {
   return open && rollout.spec.strategy == Strategy::Weighted;
 }
 
-/// Nothing of the node itself asks for a decision, whatever happens to others.
-bool has_all(const NodeState& node) {
-  return !node.waits && node.role == NodeRole::Active && node.stands_for.empty() && !node.work &&
-         !node.isolation_in_doubt && !node.restoration_in_doubt && node.undone == 0 &&
-         node.pending_hosts.empty() && node.shares.empty();
-}
-
-/// A run at the node waits for others, for a person, or for time to pass; an act that is under way
-/// ends with news.
-bool has_waiting_run(const State& state, const std::set<RunId>& ids) {
-  return std::ranges::any_of(runs_of(state, ids),
-                             [](const Run& run) { return attempt_is_closed(run); });
+/// The nodes at which a run waits for others, for a person, or for time to pass, by name. An act
+/// that is under way ends with news.
+std::vector<std::string_view> with_waiting_run(const State& state) {
+  std::vector<std::string_view> names;
+  for (const RunRow& row : state.runs.rows()) {
+    if (!row.open || row.acts_until) continue;
+    const Run& run = row.value();
+    names.emplace_back(run.node);
+    for (const StepProgress& step : run.steps) {
+      if (step.node != run.node) names.emplace_back(step.node);
+    }
+  }
+  std::ranges::sort(names);
+  return names;
 }
 
 }  // namespace
@@ -49,13 +51,12 @@ std::set<std::string> told_of(const State& state, const ServiceSpec& service, co
 std::vector<std::string> waiting_nodes(const State& state, const ServiceSpec& service) {
   std::vector<std::string> found;
   const bool all = is_moved_by_rollout(state, service.name);
-  auto busy = state.open_at.begin();  // both are in the order of the names
-  for (const auto& [name, node] : state.nodes) {
-    if (node.service != service.name) continue;
-    while (busy != state.open_at.end() && busy->first < name) ++busy;
-    const bool is_busy = busy != state.open_at.end() && busy->first == name;
-    const bool waits = !has_all(node) || (is_busy && has_waiting_run(state, busy->second));
-    if (all || waits) found.push_back(name);
+  const std::vector<std::string_view> awaited = with_waiting_run(state);
+  auto next = awaited.begin();  // both are in the order of the names
+  for (const NodeRow& node : state.nodes.rows()) {
+    while (next != awaited.end() && *next < node.key) ++next;
+    const bool waits = all || !node.calm || (next != awaited.end() && *next == node.key);
+    if (waits && node.service == service.name) found.push_back(node.key);
   }
   return found;
 }

@@ -7,7 +7,6 @@
 #include "core/at_directors.h"
 #include "core/limits.h"
 #include "core/liveness.h"
-#include "core/standing.h"
 
 namespace fettle::core {
 namespace {
@@ -35,7 +34,7 @@ bool takes_capacity(const Run& run) {
          (step->means.does == Does::TakeOut || step->means.lowers);
 }
 
-bool is_out(const NodeState& node, bool leaves) {
+bool is_out(const NodeBrief& node, bool leaves) {
   return node.admin != Admin::InService || node.isolation_in_doubt ||
          (leaves && !FETTLE_MUTANT(core_limit_counted_on_completion));
 }
@@ -56,24 +55,27 @@ Census::Sum& Census::Sum::operator-=(const Counted& one) {
   return *this;
 }
 
-Census::Census(const State& state, const ServiceSpec& service, std::set<std::string> together)
+Census::Census(const State& state, const ServiceSpec& service, const std::set<std::string>& together)
     : state_(state),
       service_(service),
-      leaving_(std::move(together)),
+      leaving_(service.nodes.size()),
       counted_(service.nodes.size()) {
   Taken taken = taken_by_runs(state);
   by_itself_ = taken.only_their_own;
-  leaving_.merge(taken.nodes);
+  for (const std::string& name : together) taken.nodes.push_back(&name);
+  for (const std::string* name : taken.nodes) {
+    if (!state.nodes.contains(*name)) continue;
+    const NodeRow& node = state.nodes.row(*name);
+    if (node.service == service.name) leaving_[node.place] = true;
+  }
   std::set<std::string> replaced;  // by a standby that serves: they are missed by nobody
-  auto leaves = leaving_.begin();  // both are in the order of the names
-  for (const auto& [name, node] : state.nodes) {
+  for (const NodeRow& node : state.nodes.rows()) {
     if (node.service != service.name) continue;
     const bool serves = node.admin == Admin::InService && node.verdict == Verdict::Healthy;
-    if (serves && !node.stands_for.empty() && !FETTLE_MUTANT(core_replaced_node_missed)) {
-      replaced.insert(node.stands_for);
+    if (serves && node.stands_in && !FETTLE_MUTANT(core_replaced_node_missed)) {
+      replaced.insert(node.value().stands_for);
     }
-    while (leaves != leaving_.end() && *leaves < name) ++leaves;
-    counted_[node.place] = count(name, node, leaves != leaving_.end() && *leaves == name);
+    counted_[node.place] = count(node);
   }
   for (const std::string& name : replaced) {
     const auto node = state.nodes.find(name);
@@ -86,9 +88,8 @@ Census::Census(const State& state, const ServiceSpec& service, std::set<std::str
 }
 
 bool Census::update(const std::string& name) {
-  const auto found = state_.nodes.find(name);
-  if (!by_itself_ || found == state_.nodes.end()) return false;
-  const NodeState& node = found->second;
+  if (!by_itself_ || !state_.nodes.contains(name)) return false;
+  const NodeRow& node = state_.nodes.row(name);
   bool leaves = false;
   for (const Run& run : runs_at(state_, name)) {
     if (!takes_capacity(run)) continue;
@@ -97,23 +98,21 @@ bool Census::update(const std::string& name) {
     if (touched.size() > 1 || !touched.contains(run.node)) return false;
     leaves = leaves || touched.contains(name);
   }
-  leaves ? void(leaving_.insert(name)) : void(leaving_.erase(name));
   if (node.service != service_.name) return true;
-  if (!node.stands_for.empty()) return false;
+  if (node.stands_in) return false;
+  leaving_[node.place] = leaves;
   all_ -= counted_[node.place];
-  all_ += counted_[node.place] = count(name, node, leaves);
+  all_ += counted_[node.place] = count(node);
   return true;
 }
 
-Census::Counted Census::count(const std::string& name, const NodeState& node, bool leaves) const {
+Census::Counted Census::count(const NodeRow& node) const {
   if (!is_active(service_.nodes[node.place], node)) return {};
-  if (is_out(node, leaves) || held_out_at_a_director(state_, name, node)) {
-    return {.out = true};
-  }
-  const Standing standing = standing_of(node);
+  const bool held = node.pending && held_out_at_a_director(state_, node.key, node.value());
+  if (held || is_out(node, leaving_[node.place])) return {.out = true};
   return {.in_service = true,
           .healthy = node.verdict == Verdict::Healthy,
-          .able = standing == Standing::Serves || standing == Standing::Unknown};
+          .able = node.verdict != Verdict::Down};
 }
 
 Census::Others Census::without(const std::string& name) const {

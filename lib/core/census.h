@@ -16,12 +16,12 @@ namespace fettle::core {
 bool takes_capacity(const Run& run);
 
 /// `leaves`: it is being isolated.
-bool is_out(const NodeState& node, bool leaves);
+bool is_out(const NodeBrief& node, bool leaves);
 
 class Census {
  public:
   /// `together`: these leave at the same time.
-  Census(const State& state, const ServiceSpec& service, std::set<std::string> together = {});
+  Census(const State& state, const ServiceSpec& service, const std::set<std::string>& together = {});
 
   /// The other active nodes than `name`.
   struct Others {
@@ -33,8 +33,8 @@ class Census {
   };
   Others without(const std::string& name) const;
 
-  /// It is being isolated, as are others of other services.
-  bool is_leaving(const std::string& node) const { return leaving_.contains(node); }
+  /// The node at that place of the service is being isolated.
+  bool is_leaving(std::uint32_t place) const { return leaving_[place]; }
 
   /// Counts the node as it is now. False: more may have changed than that, and it is to be taken
   /// anew.
@@ -58,11 +58,11 @@ class Census {
     Sum& operator-=(const Counted& one);
     friend bool operator==(const Sum&, const Sum&) = default;
   };
-  Counted count(const std::string& name, const NodeState& node, bool leaves) const;
+  Counted count(const NodeRow& node) const;
 
   const State& state_;
   const ServiceSpec& service_;
-  std::set<std::string> leaving_;
+  std::vector<bool> leaving_;  // by place
   bool by_itself_ = true;         // each node leaves by a run of its own, and none is replaced
   std::vector<Counted> counted_;  // by place; who is replaced by a standby counts for nothing
   Sum all_;

@@ -174,8 +174,8 @@ void reconcile_host(Applying& ap, const std::string& name, const std::string& ho
 }
 
 bool misses_something(const State& state, const std::string& host, const std::string& service) {
-  return std::ranges::any_of(state.nodes, [&](const auto& entry) {
-    return entry.second.service == service && entry.second.pending_hosts.contains(host);
+  return std::ranges::any_of(state.nodes.rows(), [&](const NodeRow& node) {
+    return node.pending && node.service == service && node.value().pending_hosts.contains(host);
   });
 }
 
@@ -203,10 +203,10 @@ std::set<std::string> shown_anew(const State& state, const std::string& service,
                                  const DirectorView& before, const DirectorView& now) {
   std::set<std::string> names;
   if (now.since.value == 0 || now.seen > before.seen) {
-    for (const auto& [name, node] : state.nodes) {
+    for (const NodeRow& node : state.nodes.rows()) {
       const Index act = node.traffic_index;
       const bool first = before.seen < act && now.seen >= act;
-      if ((first || now.since.value == 0) && node.service == service) names.insert(name);
+      if ((first || now.since.value == 0) && node.service == service) names.insert(node.key);
     }
   }
   for (const auto& [name, server] : now.servers) names.insert(name);
@@ -258,9 +258,8 @@ void take_view(const State& state, const std::string& service, DirectorView& kep
 /// The kept view is from before a node's last traffic act, and one as of `seen` is not.
 bool outdated(const State& state, const std::string& service, const DirectorView& kept,
               Index seen) {
-  return std::ranges::any_of(state.nodes, [&](const auto& entry) {
-    const NodeState& node = entry.second;
-    return node.service == service && kept.seen < node.traffic_index && seen >= node.traffic_index;
+  return std::ranges::any_of(state.nodes.rows(), [&](const NodeRow& node) {
+    return kept.seen < node.traffic_index && seen >= node.traffic_index && node.service == service;
   });
 }
 

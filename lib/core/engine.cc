@@ -113,18 +113,41 @@ Time node_due(const State& state, const std::string& name, const NodeState& node
                    unsent_due(state, name, node)});
 }
 
+Time due_of_run(const State& state, const RunRow& row) {
+  return row.acts_until ? *row.acts_until : run_due(state, row.value());
+}
+
+/// The entry is applied, and nobody changes the state any more.
+void close_tables(Applying& ap) {
+  State& state = ap.state;
+  state.nodes.take_back();
+  state.incidents.take_back();
+  state.runs.take_back();
+  if (!ap.bounds.proves) return;
+  const auto is_heeded = [&](const NodeRow& row) {
+    return row.timed || node_due(state, row.key, row.value()) == kNever;
+  };
+  FETTLE_ASSERT_MSG(std::ranges::all_of(state.nodes.rows(), is_heeded), "no timer is overlooked");
+  FETTLE_ASSERT(state.nodes.briefs_are_true() && state.incidents.briefs_are_true() &&
+                state.runs.briefs_are_true());
+}
+
 /// Time has moved: freezes end, start periods end, and so does the time for which users' answers
 /// outweigh a silent canary.
 void pass_time(Applying& ap) {
-  for (const Run& run : open_runs(ap.state)) {
-    if (run_due(ap.state, run) > ap.state.now) continue;
+  for (const RunRow& row : ap.state.runs.rows()) {
+    if (!row.open || due_of_run(ap.state, row) > ap.state.now) continue;
+    const Run& run = row.value();
     ap.news.nodes.insert({run.node, run.steps[run.step].node});
   }
   const auto thawed = std::erase_if(ap.state.freezes,
                                     [&](const FreezeState& f) { return f.until <= ap.state.now; });
   if (end_quiet_times(ap.state) || thawed > 0) touch_all(ap);
-  for (auto& [name, node] : ap.state.nodes) {
-    if (node_due(ap.state, name, node) <= ap.state.now) ap.news.nodes.insert(name);
+  for (const NodeRow& row : ap.state.nodes.rows()) {
+    if (!row.timed || node_due(ap.state, row.key, row.value()) > ap.state.now) continue;
+    const std::string& name = row.key;
+    NodeState& node = ap.state.nodes.at(name);
+    ap.news.nodes.insert(name);
     if (node.mute_at <= ap.state.now) {
       update_verdict(ap, name);
       ap.touched.insert(node.service);
@@ -242,6 +265,7 @@ Applied Engine::apply(Index index, const LogEntry& entry) {
   if (check_client(entry.client)) {
     client_table_.keep(state_, entry.client, applied.answer, asked);
   }
+  close_tables(ap);
   hash_if_due(before, applied);
   return applied;
 }
@@ -261,6 +285,7 @@ Applied Engine::configure(Index index, const std::vector<std::string>& servers,
   state_.learners = {learners.begin(), learners.end()};
   configure_members(ap, servers);
   settle(ap);
+  close_tables(ap);
   return applied;
 }
 
@@ -273,6 +298,7 @@ Index Engine::keep_only(Index last, const Survival& said) {
   Applying ap{
       .state = state_, .index = index, .effects = effects, .ring = ring_, .bounds = bounds_};
   core::keep_only(ap, said);
+  close_tables(ap);
   return index;
 }
 
@@ -337,9 +363,13 @@ Time Engine::find_due() const {
                        follow_up_due(state_), beat_due(state_), quiet_due(state_),
                        rollout_due(state_), budget_due(state_), drill_due_at(state_)});
   for (const FreezeState& freeze : state_.freezes) due = std::min(due, freeze.until);
-  for (const Run& run : open_runs(state_)) due = std::min(due, run_due(state_, run));
+  for (const RunRow& row : state_.runs.rows()) {
+    if (row.open) due = std::min(due, due_of_run(state_, row));
+  }
   for (const auto& [service, panic] : state_.panics) due = std::min(due, panic_due(panic));
-  for (const auto& [name, node] : state_.nodes) due = std::min(due, node_due(state_, name, node));
+  for (const NodeRow& row : state_.nodes.rows()) {
+    if (row.timed) due = std::min(due, node_due(state_, row.key, row.value()));
+  }
   return due;
 }
 

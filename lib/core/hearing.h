@@ -16,9 +16,9 @@ namespace fettle::core {
 class Hearing {
  public:
   /// So many opinions, answers and servers of directors are in one entry: to decide on them takes a
-  /// voter about a millisecond. A whole view of a director is never parted. Half of the room is
+  /// voter less than a millisecond. A whole view of a director is never parted. Half of the room is
   /// kept for opinions.
-  static constexpr std::size_t kWordsMax = 32;
+  static constexpr std::size_t kWordsMax = 16;
 
   /// Of what is known already, or on its way, nothing is kept.
   void take(const command::ReportOpinions& news);

@@ -23,13 +23,13 @@ namespace {
 void drop_old_incidents(Applying& ap) {
   State& state = ap.state;
   while (state.incidents.size() > ap.bounds.incidents) {
-    const auto over = std::ranges::find_if(state.incidents, [&](const auto& entry) {
-      const Incident& incident = entry.second;
+    const auto rows = state.incidents.rows();
+    const auto over = std::ranges::find_if(rows, [&](const IncidentRow& incident) {
       const bool read = incident.relapse_until > state.now && !FETTLE_MUTANT(core_relapse_dropped);
-      return incident.resolved_at.has_value() && !incident.page && !read;
+      return incident.resolved && !incident.paged && !read;
     });
-    if (over == state.incidents.end()) return;
-    state.incidents.erase(over);
+    if (over == rows.end()) return;
+    state.incidents.erase(over->key);
   }
 }
 
@@ -193,7 +193,7 @@ Incident& new_incident(Applying& ap, const std::string& service, const std::stri
   incident.opened = incident.since = ap.state.now;
   incident.fault_at = incident.detected_at = ap.state.wall;
   const IncidentId id = incident.id;
-  return ap.state.incidents.insert_or_assign(id, std::move(incident)).first->second;
+  return ap.state.incidents[id] = std::move(incident);
 }
 
 void end_incident(Applying& ap, Incident& incident, const std::string& why, Duration calm) {
@@ -260,7 +260,8 @@ void keep_evidence(State& state, IncidentId id, const std::string& part, const O
   }
   std::size_t kept = 0;
   for (auto at = state.incidents.rbegin(); at != state.incidents.rend(); ++at) {
-    if (!at->second.evidence.empty() && ++kept > kEvidenceKept) at->second.evidence.clear();
+    if (at->second.evidence.empty() || ++kept <= kEvidenceKept) continue;
+    state.incidents.at(at->first).evidence.clear();
   }
 }
 

@@ -43,7 +43,7 @@ std::string host_stopped_by(const State& state, const Run& run) {
 Taken taken_by(const State& state, const std::vector<const Run*>& runs) {
   Taken taken;
   const auto add = [&](const std::string& node, const Run& run) {
-    taken.nodes.insert(node);
+    taken.nodes.push_back(&node);
     taken.only_their_own = taken.only_their_own && node == run.node;
   };
   using Runs = std::multimap<std::string, const Run*>;
@@ -75,7 +75,8 @@ Taken taken_by(const State& state, const std::vector<const Run*>& runs) {
 }
 
 bool isolating(const State& state, const std::string& node) {
-  return taken_by_runs(state).nodes.contains(node);
+  const Taken taken = taken_by_runs(state);
+  return std::ranges::any_of(taken.nodes, [&](const std::string* one) { return *one == node; });
 }
 
 /// A run takes the node out of traffic: its limits were asked already. One that restarts it where
@@ -144,7 +145,7 @@ Time last_silent_out(const State& state, const ServiceSpec& service, const std::
     const NodeState& node = state.nodes.at(spec.name);
     if (spec.name == name || node.cause != Outcome::Timeout) continue;
     const bool under_way =
-        census.is_leaving(spec.name) && !FETTLE_MUTANT(core_silent_found_together);
+        census.is_leaving(node.place) && !FETTLE_MUTANT(core_silent_found_together);
     newest = std::max(newest, under_way ? state.now : node.isolated_time);
   }
   return newest;
@@ -241,18 +242,20 @@ std::string to_string(Rule rule) {
 std::string to_string(const Hold& hold) { return to_string(hold.rule) + ": " + hold.reason; }
 
 bool is_out(const State& state, const std::string& node) {
-  const auto found = state.nodes.find(node);
-  return found != state.nodes.end() && is_out(found->second, isolating(state, node));
+  return state.nodes.contains(node) && is_out(state.nodes.row(node), isolating(state, node));
 }
 
 std::set<std::string> touched_by(const State& state, const Run& run) {
-  return taken_by(state, {&run}).nodes;
+  std::set<std::string> names;
+  const Taken taken = taken_by(state, {&run});
+  for (const std::string* name : taken.nodes) names.insert(*name);
+  return names;
 }
 
 Taken taken_by_runs(const State& state) {
   std::vector<const Run*> runs;
-  for (const Run& run : open_runs(state)) {
-    if (takes_capacity(run)) runs.push_back(&run);
+  for (const RunRow& row : state.runs.rows()) {
+    if (row.takes_capacity) runs.push_back(&row.value());
   }
   return taken_by(state, runs);
 }

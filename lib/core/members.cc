@@ -154,7 +154,7 @@ void keep_only(Applying& ap, const Survival& said) {
   state.members = {{survivor, std::move(facts)}};
   std::erase_if(state.directors, [&](const auto& host) { return host.first != survivor; });
   // An attempt under way keeps its key: the host that has done it says so and does nothing again.
-  for (auto& [id, run] : state.runs) {
+  for (auto& [id, run] : state.runs.to_change()) {
     for (StepProgress& step : run.steps) {
       for (TaskProgress& task : step.tasks) task.task.fence.generation = state.generation;
     }

@@ -95,6 +95,18 @@ std::string mended_by(const State& state, const Incident& incident) {
   return soon ? "Fettle is about to repair " + incident.node : "";
 }
 
+Time repaired_at(const Run& run) {
+  const bool any =
+      std::ranges::any_of(run.steps, [](const StepProgress& step) { return repairs(step.means); });
+  return any && run.state == RunState::Succeeded ? run.finished : Time{};
+}
+
+bool any_was_just_repaired(const State& state) {
+  return std::ranges::any_of(state.runs.rows(), [&](const RunRow& run) {
+    return run.repaired_at.ns != 0 && run.repaired_at + kRepairSoon > state.now;
+  });
+}
+
 Time worked_until(const State& state, const Incident& incident) {
   const Run* run = newest_repair(state, incident);
   const bool done = run != nullptr && run->state == RunState::Succeeded;

@@ -19,6 +19,10 @@ const Run* newest_repair(const State& state, const Incident& incident);
 
 /// A repair that went well has so long to show in the node's verdict; zero: there was none.
 Time worked_until(const State& state, const Incident& incident);
+/// False: that time is over for every incident.
+bool any_was_just_repaired(const State& state);
+/// When a run with a repair among its steps succeeded; zero: it is not such a run.
+Time repaired_at(const Run& run);
 
 /// The open run there that waits for a person's word, or null.
 const Run* asking_run(const State& state, const Incident& incident);

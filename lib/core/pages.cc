@@ -37,7 +37,7 @@ std::vector<IncidentId> incidents_of(const State& state, const std::string& serv
   const ServiceSpec* spec = find_service(state.spec, service);
   if (spec == nullptr) return found;
   std::vector<std::pair<std::uint32_t, IncidentId>> places;
-  for (const auto& [name, node] : state.nodes) {
+  for (const NodeRow& node : state.nodes.rows()) {
     const bool its = node.last_incident && node.service == service;
     if (its) places.emplace_back(node.place, *node.last_incident);
   }
@@ -189,9 +189,8 @@ constexpr Duration kManyEvery = std::chrono::milliseconds(250);
 
 /// People may have to hear of it, or that it is over.
 std::size_t open_incidents(const State& state, const std::string& service) {
-  return std::size_t(std::ranges::count_if(state.incidents, [&](const auto& one) {
-    const Incident& incident = one.second;
-    return incident.service == service && (!incident.resolved_at || incident.page);
+  return std::size_t(std::ranges::count_if(state.incidents.rows(), [&](const IncidentRow& one) {
+    return (!one.resolved || one.paged) && one.service == service;
   }));
 }
 
@@ -305,8 +304,8 @@ void tell_outage_is_over(Applying& ap, IncidentId page) {
 void forget_what_is_hushed(State& state) {
   for (const auto& [page, ids] : state.pages) {
     for (const IncidentId id : ids) {
-      Incident& incident = state.incidents.at(id);
-      if (!incident.resolved_at && is_hushed(state, incident)) incident.told = {};
+      const IncidentRow& row = state.incidents.row(id);
+      if (!row.resolved && is_hushed(state, row.value())) state.incidents.at(id).told = {};
     }
   }
 }
@@ -338,8 +337,9 @@ void close_pages(Applying& ap) {
 void remind(Applying& ap, const ServiceSpec& service) {
   std::vector<std::string> out;
   bool due = false;
-  for (auto& [name, node] : ap.state.nodes) {
-    if (node.service != service.name) continue;
+  for (const NodeRow& row : ap.state.nodes.rows()) {
+    if (!row.timed || row.service != service.name) continue;
+    NodeState& node = ap.state.nodes.at(row.key);
     const bool ends = (node.work ? node.work->until : node.out_until) != kNever;
     if (!kept_out_by_person(node) || ends) {
       node.reminded = Time{};
@@ -347,7 +347,7 @@ void remind(Applying& ap, const ServiceSpec& service) {
     }
     if (node.reminded.ns == 0) node.reminded = ap.state.now;
     due = due || ap.state.now >= node.reminded + kReminder;
-    out.push_back(name);
+    out.push_back(row.key);
   }
   if (!due) return;
   for (const std::string& name : out) ap.state.nodes.at(name).reminded = ap.state.now;
@@ -448,8 +448,8 @@ Time pages_due(const State& state) {
   for (const auto& [service, tale] : state.tales) {
     if (tale.owed) at(tale.next);
   }
-  for (const auto& [id, incident] : state.incidents) {
-    if (incident.resolved_at) continue;
+  for (const IncidentRow& incident : state.incidents.rows()) {
+    if (incident.resolved) continue;
     at(incident.since + kTimeToAct);
     at(incident.since + state.spec.route.warn_after);
   }
@@ -459,15 +459,15 @@ Time pages_due(const State& state) {
     at(found->second.since + kAnswersAgain);
     if (found->second.told.again_and_again) at(found->second.since + kCalm);
   }
+  const bool repaired = !state.pages.empty() && any_was_just_repaired(state);
   for (const auto& [page, ids] : state.pages) {
     Time over = state.now;
     for (const IncidentId id : ids) {
-      const Incident& incident = state.incidents.at(id);
-      if (!incident.resolved_at) {
-        over = kNever;
-        at(worked_until(state, incident));
-      }
-      if (crash_loop(incident)) over = std::max(over, incident.relapse_until);
+      const IncidentRow& incident = state.incidents.row(id);
+      if (!incident.resolved) over = kNever;
+      if (over == kNever && !repaired) break;
+      if (!incident.resolved) at(worked_until(state, incident.value()));
+      if (incident.crash_loop) over = std::max(over, incident.relapse_until);
     }
     due = std::min(due, over);
   }

@@ -7,15 +7,8 @@
 namespace fettle::core {
 namespace {
 
-Time newest_failure(const PanicWatch& panic) {
-  Time newest;
-  for (const auto& [node, at] : panic.downs) newest = std::max(newest, at);
-  return std::max(newest, panic.newest);
-}
-
 std::ptrdiff_t active_of(const State& state, const ServiceSpec& service) {
-  return std::ranges::count_if(state.nodes, [&](const auto& one) {
-    const NodeState& node = one.second;
+  return std::ranges::count_if(state.nodes.rows(), [&](const NodeRow& node) {
     return node.service == service.name && is_active(service.nodes[node.place], node);
   });
 }
@@ -39,10 +32,12 @@ void update_panic(Applying& ap, const std::string& service) {
   if (spec == nullptr || found == ap.state.panics.end()) return;
   PanicWatch& panic = found->second;
   if (panic.downs.empty() && !panic.on && !panic.careful) return;
-  const auto recent = std::ranges::count_if(
-      panic.downs, [&](const auto& down) { return ap.state.now - down.second <= kPanicWindow; });
-  const auto active = panic.on || recent < 2 ? 0 : active_of(ap.state, *spec);
-  if (!panic.on && recent > 1 && recent * 2 > active) {
+  const auto is_recent = [&](const auto& down) { return ap.state.now - down.second <= kPanicWindow; };
+  const bool may_begin = !panic.on && panic.downs.size() > 1;
+  const auto active = may_begin ? active_of(ap.state, *spec) : 0;
+  const bool most = may_begin && std::ssize(panic.downs) * 2 > active;
+  const auto recent = most ? std::ranges::count_if(panic.downs, is_recent) : 0;
+  if (recent > 1 && recent * 2 > active) {
     panic.on = panic.careful = true;
     // Some that failed may only stand by meanwhile.
     panic.reason = std::to_string(recent) + " of " + std::to_string(std::max(recent, active)) +
@@ -50,7 +45,7 @@ void update_panic(Applying& ap, const std::string& service) {
                    ": look at what they share";
     ap.happened(
         {.kind = "panic.began", .service = service, .value = "panic", .reason = panic.reason});
-  } else if (panic.on && ap.state.now >= newest_failure(panic) + kPanicCalm) {
+  } else if (panic.on && ap.state.now >= panic.newest + kPanicCalm) {
     panic.on = false;
     ap.happened(
         {.kind = "panic.ended",
@@ -62,7 +57,7 @@ void update_panic(Applying& ap, const std::string& service) {
 }
 
 Time panic_due(const PanicWatch& panic) {
-  return panic.on ? newest_failure(panic) + kPanicCalm : kNever;
+  return panic.on ? panic.newest + kPanicCalm : kNever;
 }
 
 std::optional<Hold> panic_hold(const State& state, const std::string& service) {

@@ -56,7 +56,7 @@ void catch_up_with(State& state, WallTime wall) {
   for (FreezeState& freeze : state.freezes) shorten(freeze.until, freeze.wall_until);
   for (auto& [name, quiet] : state.silences) shorten(quiet.until, quiet.wall_until);
   for (auto& [name, quiet] : state.windows) shorten(quiet.until, quiet.wall_until);
-  for (auto& [name, node] : state.nodes) {
+  for (auto& [name, node] : state.nodes.to_change()) {
     Time& until = node.work ? node.work->until : node.out_until;
     if (until != kNever) shorten(until, WallTime{state.wall.ms + to_ms(until - state.now)});
   }
@@ -70,7 +70,7 @@ void end_work_of_copy(Applying& ap) {
   for (const RunId id : std::set<RunId>(state.open)) end_run(ap, state.runs.at(id));
   pause_recovered_rollouts(ap, kRecovered);
   stop_recovered_drills(ap, kRecovered);
-  for (auto& [name, node] : state.nodes) {
+  for (auto& [name, node] : state.nodes.to_change()) {
     node.from_copy = true;
     node.opinions.clear();
     if (node.work && !node.work->left) node.work.reset();

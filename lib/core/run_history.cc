@@ -67,11 +67,11 @@ std::set<RunId> needed_runs(const State& state) {
   return needed;
 }
 
-void forget_run(State& state, std::map<RunId, Run>::iterator& at) {
+void forget_run(State& state, Table<RunId, Run>::const_iterator& at) {
   const Run& run = at->second;
-  const auto incident = run.incident ? state.incidents.find(*run.incident) : state.incidents.end();
-  if (FETTLE_MUTANT(core_open_history_dropped) && incident != state.incidents.end()) {
-    incident->second.tried.erase(run.playbook);
+  const bool listed = run.incident && state.incidents.contains(*run.incident);
+  if (FETTLE_MUTANT(core_open_history_dropped) && listed) {
+    state.incidents.at(*run.incident).tried.erase(run.playbook);
   }
   at = state.runs.erase(at);
 }
@@ -154,9 +154,8 @@ void list_run(Applying& ap, const Run& run) {
 }
 
 void keep_outcome(State& state, const Run& run) {
-  const auto found = run.incident ? state.incidents.find(*run.incident) : state.incidents.end();
-  if (found == state.incidents.end()) return;
-  Incident& incident = found->second;
+  if (!run.incident || !state.incidents.contains(*run.incident)) return;
+  Incident& incident = state.incidents.at(*run.incident);
   if (std::ranges::find(incident.runs, run.id) == incident.runs.end()) return;
   const std::string stopped = run.cancelled_by_person ? run.cancel_reason : "";
   Tried& tried = incident.tried[run.playbook];

@@ -373,7 +373,7 @@ RunId start_run(Applying& ap, RunOrder order) {
   run.bound = values_used(ap.state, run, playbook_of(ap.state, run));
   list_run(ap, run);
   const RunId id = run.id;
-  Run& kept = ap.state.runs.insert_or_assign(id, std::move(run)).first->second;
+  Run& kept = ap.state.runs[id] = std::move(run);
   enter_run(ap.state, kept);
   tell(ap, kept, "run.started", kept.playbook, kept.reason);
   if (kept.mode == Mode::Observe) {
@@ -469,10 +469,11 @@ void proceed(Applying& ap, RunId id) {
 
 namespace {
 
-/// When its present step needs the clock.
+Time end_of(const Run& run) { return run.cancelling ? kNever : run.ends_by; }
+
+/// When its present step needs the clock, while no attempt is open.
 Time step_due(const State& state, const Run& run) {
   const StepProgress& step = run.steps[run.step];
-  if (!attempt_is_closed(run)) return step.deadline + kTaskMargin;
   if (is_halfway(run)) return step.next_attempt;
   if (must_queue(state, run)) {
     if (step.node == run.node) return kNever;
@@ -487,9 +488,16 @@ Time step_due(const State& state, const Run& run) {
 
 }  // namespace
 
+std::optional<Time> acts_until(const Run& run) {
+  if (attempt_is_closed(run)) return std::nullopt;
+  if (run.awaits != Awaits::Nothing) return end_of(run);
+  return std::min(end_of(run), run.steps[run.step].deadline + kTaskMargin);
+}
+
 Time run_due(const State& state, const Run& run) {
   if (is_over(run.state) || run.step >= run.steps.size()) return kNever;
-  const Time end = run.cancelling ? kNever : run.ends_by;
+  if (const auto until = acts_until(run)) return *until;
+  const Time end = end_of(run);
   return run.awaits == Awaits::Nothing ? std::min(end, step_due(state, run)) : end;
 }
 

@@ -55,5 +55,7 @@ void continue_run(Applying& ap, RunId id);
 
 /// When the run next needs the clock (kNever: it does not).
 Time run_due(const State& state, const Run& run);
+/// The same while an attempt of the run is open; nothing: none is.
+std::optional<Time> acts_until(const Run& run);
 
 }  // namespace fettle::core

@@ -22,7 +22,8 @@ class Looks {
 
   /// One of them would send the node a request; without a look from after the node's last act, the
   /// log says so.
-  bool send_to(const std::string& name, const NodeState& node) {
+  bool send_to(const NodeRow& node) {
+    const std::string& name = node.key;
     bool looked = false;
     bool sends = false;
     for (auto& [view, place] : at_) {
@@ -47,23 +48,22 @@ class Looks {
 }  // namespace
 
 bool gets_traffic(const State& state, const std::string& name) {
-  const NodeState& node = state.nodes.at(name);
-  return Looks(state, node.service).send_to(name, node);
+  const NodeRow& node = state.nodes.row(name);
+  return Looks(state, node.service).send_to(node);
 }
 
 bool serves(const State& state, const std::string& name) {
-  return state.nodes.at(name).verdict != Verdict::Down && gets_traffic(state, name);
+  return state.nodes.row(name).verdict != Verdict::Down && gets_traffic(state, name);
 }
 
 bool somebody_serves(const State& state, const std::string& service) {
   const ServiceSpec* spec = find_service(state.spec, service);
   if (spec == nullptr) return false;
   Looks looks(state, service);
-  return std::ranges::any_of(state.nodes, [&](const auto& one) {
-    const auto& [name, node] = one;
+  return std::ranges::any_of(state.nodes.rows(), [&](const NodeRow& node) {
     return node.verdict != Verdict::Down && node.service == service &&
            node.place < spec->nodes.size() && spec->nodes[node.place].role != NodeRole::Leaving &&
-           looks.send_to(name, node);
+           looks.send_to(node);
   });
 }
 
@@ -72,18 +72,18 @@ Serving serving_of(const State& state, const std::string& service) {
   const ServiceSpec* spec = find_service(state.spec, service);
   if (spec == nullptr) return found;
   Looks looks(state, service);
-  for (const auto& [name, node] : state.nodes) {
+  for (const NodeRow& node : state.nodes.rows()) {
     if (node.service != service || node.place >= spec->nodes.size()) continue;
     const NodeSpec& own = spec->nodes[node.place];
     if (own.role == NodeRole::Leaving) continue;
-    const bool traffic = looks.send_to(name, node);
+    const bool traffic = looks.send_to(node);
     const bool down = node.verdict == Verdict::Down;
     if (traffic && !down) ++found.serving;
     if (!is_active(own, node)) continue;
     ++found.active;
-    if (is_starting(state, node)) continue;
+    if (node.timed && is_starting(state, node.value())) continue;
     if (down || !traffic) ++found.gone;
-    if (down && !kept_out_by_person(node)) ++found.down;
+    if (down && !(node.timed && kept_out_by_person(node.value()))) ++found.down;
   }
   return found;
 }

@@ -40,10 +40,11 @@ Match match(const State& state, const std::string& service_name) {
   if (service == nullptr) return found;
   std::set<std::string> warm;
   std::set<std::string> replaced;
-  for (const auto& [name, node] : state.nodes) {
-    if (node.service != service_name) continue;
-    if (!node.stands_for.empty()) replaced.insert(node.stands_for);
-    if (node.role == NodeRole::Standby && is_warm(state, name)) warm.insert(name);
+  for (const NodeRow& node : state.nodes.rows()) {
+    const bool spare = node.role == NodeRole::Standby;
+    if ((!spare && !node.stands_in) || node.service != service_name) continue;
+    if (node.stands_in) replaced.insert(node.value().stands_for);
+    if (spare && is_warm(state, node.key)) warm.insert(node.key);
   }
   found.warm = in_order(state, warm);
   for (const NodeSpec& node : service->nodes) {
@@ -88,10 +89,10 @@ std::optional<std::string> standby_for(const State& state, const std::string& no
 }
 
 std::optional<std::string> stands_in_for(const State& state, const std::string& name) {
-  for (const auto& [other, standby] : state.nodes) {
-    const bool serves =
-        standby.admin == Admin::InService && standing_of(standby) == Standing::Serves;
-    if (standby.stands_for == name && serves) return other;
+  for (const NodeRow& row : state.nodes.rows()) {
+    if (!row.stands_in || row.admin != Admin::InService) continue;
+    const NodeState& standby = row.value();
+    if (standby.stands_for == name && standing_of(standby) == Standing::Serves) return row.key;
   }
   return std::nullopt;
 }

@@ -15,6 +15,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "core/briefs.h"
 #include "core/drill.h"
 #include "core/incident.h"
 #include "core/losses.h"
@@ -25,6 +26,7 @@
 #include "core/run.h"
 #include "core/sample.h"
 #include "core/server_view.h"
+#include "core/table.h"
 #include "core/tally.h"
 #include "core/task.h"
 #include "core/telling.h"
@@ -354,9 +356,9 @@ struct State {
   std::uint64_t revision = 0;  // of the spec; 0: none yet
   Spec spec;
   std::map<std::string, MemberFacts> members;  // configured voters first; facts as committed
-  std::map<std::string, NodeState> nodes;
-  std::map<IncidentId, Incident> incidents;  // open ones and the newest of the others
-  std::map<RunId, Run> runs;                 // open ones and the newest of the others
+  Table<std::string, NodeState> nodes;
+  Table<IncidentId, Incident> incidents;  // open ones and the newest of the others
+  Table<RunId, Run> runs;                 // open ones and the newest of the others
   std::set<RunId> open;                      // runs that are not over
   /// Of these, by node: those that are of it, or have a step for it.
   std::map<std::string, std::set<RunId>> open_at;
@@ -406,13 +408,17 @@ struct State {
   Audit audit;
 };
 inline constexpr std::size_t kOutboxMax = 4096;
+using NodeRow = Table<std::string, NodeState>::Row;
+using IncidentRow = Table<IncidentId, Incident>::Row;
+using RunRow = Table<RunId, Run>::Row;
 
 /// A person took the node out of traffic, and it still is.
 inline bool kept_out_by_person(const NodeState& node) {
   return node.owner == Owner::Person && node.admin != Admin::InService;
 }
 /// It is to serve: it neither stands by nor leaves the spec.
-inline bool is_active(const NodeSpec& spec, const NodeState& node) {
+template <typename NodeOrBrief>
+bool is_active(const NodeSpec& spec, const NodeOrBrief& node) {
   return spec.role != NodeRole::Leaving && node.role == NodeRole::Active;
 }
 /// Who gave an order, and why: `anna: a new disk`.
