@@ -161,6 +161,35 @@ bool has_left(const Applying& ap, const Concern& about) {
   return !about.host.empty() && !has_director(ap.state, *service, about.host);
 }
 
+/// The spec leaves it to the members who steers, and this one was removed or has not said yet what
+/// it allows. Its director may live on.
+bool may_steer_again(const State& state, const ServiceSpec* service, const std::string& host) {
+  if (service == nullptr || service->traffic.kind.empty()) return false;
+  const auto member = state.members.find(host);
+  const bool unheard = member == state.members.end() || member->second.incarnation.empty();
+  return unheard && service->traffic.hosts.empty();
+}
+
+/// Nothing waits for a host that is no director. If it may become one again, the node remembers
+/// that Fettle took it out there: that must not be taken for a person's act later (core/drift.h).
+void forget_directors(const State& state, const ServiceSpec* service, NodeState& node) {
+  constexpr std::size_t kFormerHostsMax = 8;
+  const auto foreign = [&](const std::string& host) {
+    return service == nullptr || !has_director(state, *service, host);
+  };
+  for (const std::string& host : node.pending_hosts) {
+    if (node.admin != Admin::InService || !foreign(host)) continue;
+    node.holds.try_emplace(host, ServerHold{.set = ServerAdmin::Maint});  // it missed the return
+  }
+  std::erase_if(node.pending_hosts, foreign);
+  std::size_t kept = 0;
+  std::erase_if(node.holds, [&](const auto& hold) {
+    if (!foreign(hold.first)) return false;
+    const bool owed = is_fettles(hold.second) && may_steer_again(state, service, hold.first);
+    return !owed || ++kept > kFormerHostsMax;
+  });
+}
+
 }  // namespace
 
 void forget_what_left(Applying& ap) {
@@ -173,8 +202,7 @@ void forget_what_left(Applying& ap) {
     const auto foreign = [&](const std::string& host) {
       return service == nullptr || !has_director(ap.state, *service, host);
     };
-    std::erase_if(node.pending_hosts, foreign);
-    std::erase_if(node.holds, [&](const auto& hold) { return foreign(hold.first); });
+    forget_directors(ap.state, service, node);
     std::erase_if(node.shares, [&](const auto& share) {
       const auto host = ap.state.members.find(share.first);
       const bool unheard = host != ap.state.members.end() && host->second.incarnation.empty();
@@ -331,6 +359,7 @@ void take_spec(Applying& ap, Spec next, const std::string& by) {
   std::erase_if(moved, [&](const std::string& name) {
     return spec_of(state, name)->address == named.at(name)->address;
   });
+  const ServerMoves moves = server_moves(state, next);
   for (const std::string& name : removed) remove_node(ap, name);
   ap.counted.clear();  // each census refers to the old spec
   state.spec = std::move(next);
@@ -341,6 +370,7 @@ void take_spec(Applying& ap, Spec next, const std::string& by) {
     if (!state.nodes.contains(name)) state.nodes[name] = std::move(heir);
   }
   add_nodes(ap);
+  follow_servers(ap, moves);
   for (const Roles& roles : changed) {
     for (const auto& [name, role] : roles) {
       state.nodes.at(name).role = role;
@@ -431,8 +461,14 @@ ClientAnswer apply_spec(Applying& ap, const command::ApplySpec& command) {
     next = with_owed_nodes(state, std::move(next), command.removal == Removal::Restore);
   }
   if (auto why = why_not_delete(state, command, next)) return refused(Code::Conflict, *why);
+  const std::string stranded = server_moves(state, next).stranded;
+  const bool may_strand = command.removal == Removal::Abandon || command.removal == Removal::Keep;
+  if (!stranded.empty() && !may_strand) {
+    return refused(Code::Conflict, stranded + ". Apply when the node has its traffic again, or " +
+                                       "with --prune --force abandon: the server stays as it is");
+  }
   const bool same = state.revision > 0 && encode(next) == encode(state.spec);
-  const std::string left = left_out(state, next);
+  const std::string left = left_out(state, next) + (stranded.empty() ? "" : ". " + stranded);
   if (!same) {
     take_spec(ap, std::move(next), command.by);
     keep_revision(ap, command.spec, command.by);

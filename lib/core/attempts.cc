@@ -30,9 +30,10 @@ std::unexpected<Error> host_dead(const std::string& host) {
   return fail(Code::Unreachable, "host_dead: " + host + " is lost");
 }
 
-/// A director host that is lost is absent at once: what it misses is left pending for its return.
+/// A director host that is lost, or no member, is absent at once: what it misses is left pending
+/// for its return.
 TaskState first_state(const State& state, const std::string& host) {
-  return state.lost.contains(host) ? TaskState::Unreachable : TaskState::Open;
+  return is_live(state, host) ? TaskState::Open : TaskState::Unreachable;
 }
 
 Result<std::vector<Share>> director_shares(const Applying& ap, const Run& run,
@@ -47,7 +48,7 @@ Result<std::vector<Share>> director_shares(const Applying& ap, const Run& run,
   if (hosts.empty()) {
     return fail(Code::Refused, "no member's allow-list holds " + service.traffic.place);
   }
-  const auto lost = [&](const std::string& host) { return ap.state.lost.contains(host); };
+  const auto lost = [&](const std::string& host) { return !is_live(ap.state, host); };
   if (std::ranges::all_of(hosts, lost)) return host_dead(hosts.front());
   std::vector<Share> shares;
   for (const std::string& host : hosts) {

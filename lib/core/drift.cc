@@ -49,10 +49,10 @@ Admin admin_of(ServerAdmin set, Admin before) {
 
 /// What Fettle itself did at the other directors is made undone there too, or the log would say in
 /// service of a node that some of them keep out.
-void undo_elsewhere(NodeState& node, const std::string& host) {
+void undo_elsewhere(const Applying& ap, NodeState& node, const std::string& host) {
   for (const auto& [other, hold] : node.holds) {
-    const bool ours = hold.set != ServerAdmin::Ready && hold.found == ServerAdmin::Ready;
-    if (other != host && ours) node.pending_hosts.insert(other);
+    if (other == host || !is_fettles(hold)) continue;
+    if (has_director(ap.state, *ap.service(node.service), other)) node.pending_hosts.insert(other);
   }
 }
 
@@ -70,7 +70,7 @@ void adopt(Applying& ap, const std::string& name, const std::string& host,
   if (node.pending_hosts.erase(host) > 0) {
     close_trouble(ap, about_restart(host, name), "a person decided on " + name + " at " + host);
   }
-  if (admin == Admin::InService) undo_elsewhere(node, host);
+  if (admin == Admin::InService) undo_elsewhere(ap, node, host);
   const std::string where = " at the director on " + host;
   const std::string why =
       server.disabled
@@ -143,14 +143,22 @@ void reconcile_host(Applying& ap, const std::string& name, const std::string& ho
     return adopt(ap, name, host, view);
   }
   const bool wants_out = node.admin != Admin::InService;
-  const bool pending = node.pending_hosts.contains(host);
   const auto hold = node.holds.find(host);
+  // Fettle took the server out before the host's member was replaced, or for another node.
+  const bool left_over = !wants_out && hold != node.holds.end() && is_fettles(hold->second);
+  if (left_over) node.pending_hosts.insert(host);
+  const bool pending = node.pending_hosts.contains(host);
   const bool same_process = hold != node.holds.end() && hold->second.process == view.process;
   const bool agent = server.steered || FETTLE_MUTANT(core_person_taken_for_agent);
   const bool returned = node.owner == Owner::Fettle && !stands_by && now == ServerAdmin::Ready;
   if (node.from_copy && wants_out && returned) return adopt(ap, name, host, view);
   if (same_process && !pending) {
-    if (now == hold->second.set) return;
+    if (now == hold->second.set) {
+      // A person took it out at another director only. Once it is down it leaves this one too.
+      const bool hurts = wants_out && now == ServerAdmin::Ready && node.verdict == Verdict::Down;
+      if (hurts) node.pending_hosts.insert(host);
+      return;
+    }
     return agent ? answer_agent(ap, name, host, now) : adopt(ap, name, host, view);
   }
   const bool as_wanted = now != ServerAdmin::Mixed && wants_out == (now != ServerAdmin::Ready);

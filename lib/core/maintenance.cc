@@ -37,6 +37,26 @@ void end(Applying& ap, const std::string& name, const std::string& why) {
   hand_to_fettle(ap, name, why);
 }
 
+/// The node is out of traffic. Runs that would repair it or put it back are stopped; a planned
+/// restart goes on, and leaves it out. A return that is under way ends first: if it succeeds, the
+/// node is taken out anew.
+void keep_for_work(Applying& ap, const std::string& name) {
+  NodeState& node = ap.state.nodes.at(name);
+  node.out_by = RunId{0};
+  for (const RunId id : open_runs_of(ap.state, name)) {
+    const Run& run = ap.state.runs.at(id);
+    const bool only_isolates = run.steps.size() == 1 && run.steps[0].means.does == Does::TakeOut;
+    if (!run.planned && !only_isolates) cancel_run(ap, id, node.work->reason);
+  }
+  if (!is_returning(ap.state, name)) {
+    node.work->left = true;
+    take_out_everywhere(node);
+    set_admin(ap, name, Admin::Maintenance, Owner::Person, node.work->reason);
+  } else if (node.work->until <= ap.state.now) {
+    end(ap, name, "the time for the planned work is over");
+  }
+}
+
 /// `fettle isolate --for`.
 void end_isolation(Applying& ap, const std::string& name) {
   const NodeState& node = ap.state.nodes.at(name);
@@ -53,11 +73,13 @@ ClientAnswer maintain(Applying& ap, const command::Maintain& command) {
       .by = who,
       .reason = "planned work by " + who + (command.reason.empty() ? "" : ": " + command.reason)};
   if (command.length.count() > 0) work.until = ap.state.now + command.length;
-  if (node.work) {
+  // A node on its way back has not left, and nobody keeps it out any more.
+  const bool returns = node.admin != Admin::InService && is_returning(ap.state, command.node);
+  if (node.work && !returns) {
     work.left = node.work->left;
     work.run = node.work->run;
     work.kept_out = node.work->kept_out;
-  } else if (node.owner == Owner::Person && node.admin != Admin::InService) {
+  } else if (kept_out_by_person(node) && !returns) {
     work.kept_out = "out by a person before the planned work of " + who;
   }
   node.out_by = RunId{0};
@@ -78,10 +100,10 @@ void continue_maintenance(Applying& ap, const std::string& name) {
   PlannedWork& work = *node.work;
   if (!work.left) {
     const bool idle = open_runs_of(ap.state, name).empty();
-    if (node.admin != Admin::InService) {
-      work.left = true;
-      set_admin(ap, name, Admin::Maintenance, Owner::Person, work.reason);
-    } else if (work.until <= ap.state.now || (idle && work.run)) {
+    if (node.admin != Admin::InService) return keep_for_work(ap, name);
+    // Without the work, its run would take the node out for good.
+    if (work.run && ap.state.open.contains(*work.run)) return;
+    if (work.until <= ap.state.now || (idle && work.run)) {
       node.work.reset();  // its time is over, or it could not be taken out: the run tells why
     } else if (idle && why_not_order_isolation(ap.state, name).empty()) {
       begin(ap, name);
@@ -105,6 +127,7 @@ void continue_maintenance(Applying& ap, const std::string& name) {
 
 Time maintenance_due(const NodeState& node) {
   if (!node.work) return kept_out_by_person(node) ? node.out_until : kNever;
+  if (node.work->run && !node.work->left) return kNever;  // the end of that run takes it on
   Time due = node.work->until;
   if (node.work->was_down && node.work->well_since.ns != 0) {
     due = std::min(due, node.work->well_since + kWellFor);
@@ -125,6 +148,10 @@ bool work_can_begin(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   const ServiceSpec* service = find_service(state.spec, node.service);
   if (node.admin == Admin::InService || service == nullptr) return false;
+  const auto still_acts = [&](const Run& run) { return run.cancelling && concerns(run, name); };
+  if (node.work && (!node.work->left || std::ranges::any_of(runs_at(state, name), still_acts))) {
+    return false;
+  }
   return std::ranges::all_of(director_hosts(state, *service), [&](const std::string& host) {
     if (!is_live(state, host)) return true;  // the person is told of it as of every lost member
     const DirectorView* view = fresh_view(state, host, node);

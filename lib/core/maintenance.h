@@ -22,7 +22,8 @@ void continue_maintenance(Applying& ap, const std::string& node);
 /// When time alone takes it on (kNever: it does not).
 Time maintenance_due(const NodeState& node);
 
-/// It is out of traffic for planned work, and no director has a request running there.
+/// It is out of traffic for planned work, no director has a request running there, and the runs
+/// that were stopped for it have ended.
 bool work_can_begin(const State& state, const std::string& node);
 
 /// A host whose director cannot be asked: it may still send requests to the node.

@@ -66,7 +66,9 @@ ClientAnswer stay_out(Applying& ap, const command::Isolate& command, const std::
   set_admin(ap, command.node, Admin::Isolated, Owner::Person, why);
   node.out_until = ends ? ap.state.now + command.length : kNever;
   ap.touched.insert(node.service);
-  return {.text = command.node + " is already out of traffic, and stays so " +
+  const char* how = take_out_everywhere(node) ? " leaves its other directors too, and stays out "
+                                              : " is already out of traffic, and stays so ";
+  return {.text = command.node + how +
                   (ends ? "for " + to_string(command.length) : "until a person restores it")};
 }
 
@@ -146,7 +148,7 @@ ClientAnswer isolate(Applying& ap, const command::Isolate& command) {
   const auto node = steerable(ap, command.node);
   if (!node) return refused(node.error());
   const std::string why = "isolated " + said_by(command.by, command.reason);
-  const bool returns = already_at_it(ap.state, command.node, Does::PutBack) != nullptr;
+  const bool returns = is_returning(ap.state, command.node);
   if (kept_out_by_person(**node) && !returns) return stay_out(ap, command, why);
   if (!command.force) {
     const auto reasons = why_not_order_isolation(ap.state, command.node);

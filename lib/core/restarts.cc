@@ -178,6 +178,13 @@ bool repairs_own(const Run& run) {
   return !run.by_person && step.means.does == Does::Restart && step.node == run.node;
 }
 
+bool has_only_checked(const State& state, const Run& run) {
+  const StepProgress& step = run.steps[run.step];
+  const auto node = state.nodes.find(step.node);
+  const bool untouched = node != state.nodes.end() && !node->second.halted;
+  return repairs_own(run) && step.attempt > 0 && !step.acts.empty() && untouched;
+}
+
 void count_restart(Applying& ap, const Run& run, bool begun) {
   const auto incident =
       run.incident ? ap.state.incidents.find(*run.incident) : ap.state.incidents.end();

@@ -169,6 +169,8 @@ void try_step(Applying& ap, Run& run) {
   if (!begun) {
     AttemptEnd end{.in_doubt = true, .reason = begun.error().what};
     if (part_goes_on(ap, run, end)) return;
+    const bool away = begun.error().code == Code::Unreachable;
+    if (away && has_only_checked(ap.state, run)) count_restart(ap, run, false);
     return step_failed(ap, run, end.reason);
   }
   if (repairs_own(run) && step.attempt == 1) count_restart(ap, run, true);
@@ -317,7 +319,7 @@ void attempt_closed(Applying& ap, Run& run) {
     if (step.next_attempt <= ap.state.now) advance(ap, run);
     return;
   }
-  const bool begun = end.in_doubt || end.absent.empty();
+  const bool begun = end.absent.empty() || (end.in_doubt && !has_only_checked(ap.state, run));
   if (repairs_own(run) && !begun && !FETTLE_MUTANT(core_busy_host_uses_up_restart)) {
     count_restart(ap, run, false);
   }

@@ -4,13 +4,15 @@
 
 #include "base/bytes.h"
 #include "core/limits.h"
+#include "core/traffic.h"
 #include "core/troubles.h"
 
 namespace fettle::core {
 namespace {
 
-const std::string& server_of(const NodeSpec& node) {
-  return node.server.empty() ? node.name : node.server;
+/// Tells a server from all others.
+std::vector<std::string> server_key(const ServiceSpec& service, const NodeSpec& node) {
+  return {service.traffic.kind, service.traffic.place, service.traffic.within, server_of(node)};
 }
 
 bool same_director(const ServiceSpec& a, const ServiceSpec& b) {
@@ -74,6 +76,61 @@ const NodeSpec* heir_of(const State& state, const std::string& name, const Spec&
     }
   }
   return nullptr;
+}
+
+const std::string& server_of(const NodeSpec& node) {
+  return node.server.empty() ? node.name : node.server;
+}
+
+ServerMoves server_moves(const State& state, const Spec& next) {
+  ServerMoves moves;
+  std::map<std::vector<std::string>, std::string> given_up;  // by server: the node that had it
+  for (const ServiceSpec& service : next.services) {
+    for (const NodeSpec& node : service.nodes) {
+      const auto known = state.nodes.find(node.name);
+      if (known == state.nodes.end() || service.traffic.kind.empty()) continue;
+      const ServiceSpec& before = *find_service(state.spec, known->second.service);
+      const NodeSpec& old = *spec_of(state, node.name);
+      // Another socket may lead to the same director. If not, its process tells that.
+      const bool same =
+          before.traffic.within == service.traffic.within && server_of(old) == server_of(node);
+      if (same || before.traffic.kind.empty()) continue;
+      moves.nodes.try_emplace(node.name);
+      given_up.emplace(server_key(before, old), node.name);
+    }
+  }
+  if (given_up.empty()) return moves;
+  const auto done_for = [&](const std::string& name) {
+    ServerMoves::Done done{state.nodes.at(name).holds, state.nodes.at(name).shares};
+    std::erase_if(done.holds, [](const auto& hold) { return !is_fettles(hold.second); });
+    return done;
+  };
+  for (const ServiceSpec& service : next.services) {
+    for (const NodeSpec& node : service.nodes) {
+      const auto from = given_up.extract(server_key(service, node));
+      if (!from.empty()) moves.nodes[node.name] = done_for(from.mapped());
+    }
+  }
+  for (const auto& [server, name] : given_up) {
+    const ServerMoves::Done done = done_for(name);
+    if ((done.holds.empty() && done.shares.empty()) || why_owed(state, name).empty()) continue;
+    moves.stranded = name + " gets another server or backend, so Fettle cannot give its old " +
+                     "server " + server.back() + " its traffic back";
+  }
+  return moves;
+}
+
+void follow_servers(Applying& ap, const ServerMoves& moves) {
+  for (const auto& [name, done] : moves.nodes) {
+    NodeState& node = ap.state.nodes.at(name);
+    node.holds = done.holds;
+    node.shares = done.shares;
+    node.traffic_index = ap.index;
+    if (node.admin == Admin::InService) node.pending_hosts.clear();
+    for (auto& [host, views] : ap.state.directors) {
+      for (auto& [service, view] : views) view.servers.erase(name);
+    }
+  }
 }
 
 Spec with_owed_nodes(const State& state, Spec next, bool persons) {

@@ -32,6 +32,24 @@ std::string why_owed(const State& state, const std::string& node);
 /// was replaced. Null: there is none.
 const NodeSpec* heir_of(const State& state, const std::string& node, const Spec& next);
 
+/// The name of the node's server at its directors.
+const std::string& server_of(const NodeSpec& node);
+
+/// How the next spec gives nodes other servers: by another `server`, or another backend.
+struct ServerMoves {
+  /// What Fettle did to a server. It goes with the server, to the node that has it next.
+  struct Done {
+    std::map<std::string, ServerHold> holds;
+    std::map<std::string, GivenShare> shares;
+  };
+  std::map<std::string, Done> nodes;  // those that get another server, by name
+  std::string stranded;  // a server that Fettle would never give back, as a sentence; empty: none
+};
+ServerMoves server_moves(const State& state, const Spec& next);
+/// Once that spec is in force: these nodes forget their old servers. The next looks at the
+/// directors bring the new ones to the wanted state (core/drift.h).
+void follow_servers(Applying& ap, const ServerMoves& moves);
+
 /// `next`, and of the spec in force each node that must not leave now. `persons`: also those that a
 /// person has out.
 Spec with_owed_nodes(const State& state, Spec next, bool persons = false);

@@ -3,11 +3,13 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "core/attempts.h"
 #include "core/director_hosts.h"
 #include "core/limits.h"
 #include "core/own_playbooks.h"
 #include "core/recovery.h"
 #include "core/runs.h"
+#include "core/spec_files.h"
 #include "core/standby.h"
 #include "core/strategies.h"
 #include "core/troubles.h"
@@ -140,7 +142,8 @@ void remember_director(Applying& ap, const Run& run, const TaskProgress& task,
   const auto found = server_admin_from(text_option(result.output, "found"));
   const auto set = server_admin_from(text_option(result.output, "set"));
   const std::string process = text_option(result.output, "pid");
-  if (process.empty() || !set || !steers(ap, task.host, node->second.service)) {
+  const bool other = text_option(task.task.input, "server") != server_of(*ap.node_spec(step.node));
+  if (process.empty() || !set || other || !steers(ap, task.host, node->second.service)) {
     holds.erase(task.host);  // the next look at its director tells, if it ever has one again
     return;
   }
@@ -176,6 +179,24 @@ void settle_traffic(Applying& ap, const Run& run, const AttemptEnd& end) {
   // For a node in service nothing is in doubt: the next looks tell what its directors hold.
   const bool out = found->second.admin != Admin::InService;
   if (end.in_doubt && out) found->second.restoration_in_doubt = true;
+}
+
+bool is_returning(const State& state, const std::string& node) {
+  return std::ranges::any_of(runs_at(state, node), [&](const Run& run) {
+    const StepProgress* step = step_of(run);
+    if (step == nullptr || step->node != node || step->means.does != Does::PutBack) return false;
+    return !attempt_is_closed(run) || (run.by_person && !run.planned && !run.cancelling);
+  });
+}
+
+bool take_out_everywhere(NodeState& node) {
+  bool any = false;
+  for (const auto& [host, hold] : node.holds) {
+    if (hold.set == ServerAdmin::Maint || hold.set == ServerAdmin::Drain) continue;
+    node.pending_hosts.insert(host);
+    any = true;
+  }
+  return any;
 }
 
 void hand_to_fettle(Applying& ap, const std::string& name, const std::string& why) {

@@ -31,6 +31,18 @@ struct AttemptEnd {
 /// The node's admin state after a closed traffic attempt.
 void settle_traffic(Applying& ap, const Run& run, const AttemptEnd& end);
 
+/// An act that puts the node back is under way, or a person has ordered one.
+bool is_returning(const State& state, const std::string& node);
+
+/// The hold is of a server that Fettle took out of traffic.
+inline bool is_fettles(const ServerHold& hold) {
+  return hold.set != ServerAdmin::Ready && hold.found == ServerAdmin::Ready;
+}
+
+/// A person may have taken the node out at some of its directors only: the others are to follow.
+/// False: there are no others.
+bool take_out_everywhere(NodeState& node);
+
 /// A person who had the node out lets go of it: Fettle gives it traffic as soon as it is healthy,
 /// also if a person had cancelled that before.
 void hand_to_fettle(Applying& ap, const std::string& node, const std::string& why);

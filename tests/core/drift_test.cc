@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "core/at_directors.h"
+#include "core/page_needs.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
@@ -368,6 +369,44 @@ TEST(SeveralDirectors, OneThatSaysNoIsNoAbsence) {
   story.host_answers("m2", TaskState::Refused);
   EXPECT_EQ(story.node("a").admin, Admin::InService);
   EXPECT_TRUE(story.node("a").isolation_in_doubt) << "m1 did it: limits count it";
+}
+
+/// A person has set `b` to maint at m1, and not at m2.
+EngineStory half_out_story() {
+  Spec spec = story_spec({"a", "b", "c"});
+  spec.services[0].traffic.hosts = {"m1", "m2"};
+  EngineStory story(std::move(spec));
+  story.everything_is_healthy();
+  for (const char* host : {"m1", "m2"}) story.sees_servers(host, "7", {});
+  story.sees_servers("m1", "7", {{"b", {.admin = Maint, .sends = false}}});
+  story.sees_servers("m2", "7", {});
+  EXPECT_TRUE(kept_out_by_person(story.node("b")));
+  EXPECT_TRUE(story.performed.empty()) << "it is healthy, and may serve at m2";
+  return story;
+}
+
+TEST(SeveralDirectors, ANodeThatAPersonTookOutAtOneLeavesTheOthersOnceItIsDown) {
+  EngineStory story = half_out_story();
+  story.all_say("b", Verdict::Down, Outcome::Refused);
+  ASSERT_EQ(story.acted_on(kIsolate), std::vector<std::string>{"b"});
+  EXPECT_EQ(story.performed.back().key.host, "m2");
+  const State& state = story.engine.state();
+  const IncidentId incident = story.node("b").incident.value();
+  EXPECT_FALSE(is_hushed(state, state.incidents.at(incident))) << "users at m2 get errors";
+  story.done("7", "ready", "maint");
+  EXPECT_TRUE(is_hushed(state, state.incidents.at(incident)));
+  EXPECT_EQ(story.node("b").owner, Owner::Person);
+}
+
+TEST(SeveralDirectors, ANodeThatAPersonTookOutAtOneLeavesTheOthersByAnOrder) {
+  const std::vector<Command> orders{command::Isolate{.node = "b", .by = "ann"},
+                                    command::Maintain{.node = "b", .by = "ann"}};
+  for (const Command& order : orders) {
+    EngineStory story = half_out_story();
+    story.tell(order);
+    ASSERT_EQ(story.acted_on(kIsolate), std::vector<std::string>{"b"}) << order.index();
+    EXPECT_EQ(story.performed.back().key.host, "m2");
+  }
 }
 
 }  // namespace drift_test

@@ -62,6 +62,50 @@ TEST(Members, ALostMemberThatIsRemovedTroublesNobodyAnyMore) {
   EXPECT_TRUE(story.engine.state().lost.empty());
 }
 
+TEST(Members, ADirectorsHostThatWasRemovedIsNotWaitedFor) {
+  Spec spec = story_spec({"a", "b"});
+  spec.services[0].traffic.hosts = {"m1", "m2"};
+  EngineStory story(std::move(spec));
+  configure(story, {"m1", "m3"});
+  story.everything_is_healthy();
+  story.all_say("a", Verdict::Down, Outcome::Refused);
+  ASSERT_EQ(story.performed.size(), 1U);
+  story.done("7", "ready", "maint");
+  EXPECT_EQ(story.node("a").admin, Admin::Isolated);
+}
+
+TEST(Members, OneThatIsReplacedPutsBackWhatFettleTookOutAtItsDirector) {
+  Spec spec = story_spec({"a", "b"});
+  spec.services[0].traffic.hosts.clear();
+  EngineStory story(std::move(spec));
+  const auto steers = [&](const std::string& name, const std::string& as) {
+    MemberFacts facts = story.engine.state().members.at(name);
+    facts.incarnation = as;
+    facts.allow["haproxy"] = {"/run/haproxy/admin.sock"};
+    story.meets(facts);
+  };
+  steers("m1", "i-m1");
+  steers("m2", "i-m2");
+  story.everything_is_healthy();
+  story.all_say("b", Verdict::Down, Outcome::Refused);
+  for (const char* host : {"m1", "m2"}) {
+    story.host_answers(host, TaskState::Done, {{"pid", "7"}, {"found", "ready"}, {"set", "maint"}});
+  }
+  story.loses("m2");
+  story.all_say("b", Verdict::Healthy);
+  story.done("7", "maint", "ready");
+  ASSERT_EQ(story.node("b").admin, Admin::InService);
+  configure(story, {"m1", "m3"});
+  EXPECT_TRUE(story.node("b").pending_hosts.empty()) << "m2 may never come back";
+  configure(story, {"m1", "m2", "m3"});
+  steers("m2", "i-after-its-disk");
+  story.everything_is_healthy();
+  story.sees("m2", "7", {{"a", ServerAdmin::Ready}, {"b", ServerAdmin::Maint}});
+  EXPECT_EQ(story.node("b").admin, Admin::InService);
+  EXPECT_EQ(story.performed.back().action, kRestore);
+  EXPECT_EQ(story.performed.back().key.host, "m2");
+}
+
 TEST(Members, BeforeTheGroupIsFoundedConfigurationsChangeNothing) {
   Engine engine;
   engine.configure(Index{1}, {"m1", "m2"});

@@ -90,6 +90,20 @@ TEST(Parts, AreNotRestartedWhileOneOfTheirHostsIsDead) {
   EXPECT_EQ(units_of(story, kEvidence), Names{});
 }
 
+TEST(Parts, AreRestartedOnceAHostIsBackThatWasLostDuringTheChecks) {
+  EngineStory story = with_group();
+  dies_and_is_explained(story);
+  story.loses("m3");
+  story.answers(TaskState::Done);
+  ASSERT_EQ(asked_of(story), Names{"check head.service@m2"});
+  ASSERT_EQ(story.last_run().state, RunState::Failed);
+  story.pass(minutes(2));
+  story.regains("m3");
+  story.all_say("a", Verdict::Down, Outcome::Refused);
+  for (int i = 0; i < 8; ++i) story.answers(TaskState::Done);
+  EXPECT_EQ(asked_of(story).back(), "start worker.service@m3");
+}
+
 TEST(Parts, AreRestartedByAPersonAsOneNode) {
   EngineStory story = with_group();
   ASSERT_TRUE(story.tell(command::Restart{.names = {"a"}, .by = "anna"}).ok);

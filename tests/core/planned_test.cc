@@ -244,5 +244,54 @@ TEST(Preflight, ASocketThatNoMemberMaySteerIsTold) {
             std::string::npos);
 }
 
+TEST(PlannedWork, OnANodeThatIsOutAlreadyStopsItsRepair) {
+  StepSpec heal = program();
+  heal.retry = {.count = 2, .delay = seconds(30), .backoff_permille = 1000};
+  EngineStory story =
+      healthy({"a", "b", "c"}, {playbook("heal", {{.id = "out", .action = kIsolate}, heal})});
+  dies(story, "b");
+  story.answers(TaskState::Failed, "exit code 1");
+  ASSERT_EQ(story.last_run().steps[1].state, StepState::Waiting);
+  story.tell(command::Maintain{.node = "b", .by = "ann"});
+  EXPECT_EQ(story.last_run().state, RunState::Cancelled);
+  story.pass(minutes(1));
+  EXPECT_EQ(story.acted_on(kExec).size(), 1U);
+}
+
+TEST(PlannedWork, BeginsOnlyWhenTheRepairThatItStoppedHasEnded) {
+  EngineStory story =
+      healthy({"a", "b", "c"}, {playbook("heal", {{.id = "out", .action = kIsolate}, program()})});
+  dies(story, "b");
+  story.tell(command::Maintain{.node = "b", .by = "ann"});
+  story.shows("m1", {{"b", ServerView{.idle = true}}});
+  EXPECT_FALSE(work_can_begin(story.engine.state(), "b"));
+  story.answers(TaskState::Cancelled);
+  EXPECT_TRUE(work_can_begin(story.engine.state(), "b"));
+}
+
+TEST(PlannedWork, OnANodeThatIsJustPutBackTakesItOutAgain) {
+  EngineStory story = healthy({"a", "b", "c"});
+  dies(story, "b");
+  story.all_say("b", Verdict::Healthy);
+  ASSERT_EQ(story.acted_on(kRestore), Names{"b"});
+  story.tell(command::Maintain{.node = "b", .by = "ann"});
+  story.shows("m1", {{"b", ServerView{.idle = true}}});
+  EXPECT_FALSE(work_can_begin(story.engine.state(), "b"));
+  story.done("7", "maint", "ready");  // too late to stop it
+  ASSERT_EQ(story.acted_on(kIsolate), (Names{"b", "b"}));
+  story.done("7", "ready", "maint");
+  EXPECT_EQ(story.node("b").admin, Admin::Maintenance);
+}
+
+TEST(PlannedWork, WhoseTimeEndsWhileTheNodeLeavesDoesNotKeepItOut) {
+  EngineStory story = healthy({"a", "b", "c"});
+  story.tell(command::Maintain{.node = "a", .length = seconds(1), .by = "ann"});
+  story.pass(seconds(2));
+  EXPECT_GT(story.engine.next_wake(), story.now);
+  story.done("7", "ready", "maint");
+  story.pass(seconds(1));
+  EXPECT_EQ(story.acted_on(kRestore), Names{"a"});
+}
+
 }  // namespace planned_test
 }  // namespace fettle::core

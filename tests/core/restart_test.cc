@@ -341,5 +341,20 @@ TEST(Restart, ThatItsHostDoesNotAllowIsToldBeforeItIsNeeded) {
   EXPECT_TRUE(story.last_incident().resolved_at);
 }
 
+TEST(Restart, OfANodeThatAPersonTakesOutWhileItIsPutBackLeavesItOut) {
+  EngineStory story = ordered({"a"});
+  story.done("7", "ready", "maint");
+  has_no_request_left(story, "a");
+  story.pass(seconds(1));
+  story.answers(TaskState::Done, "started");
+  story.pass(kWellFor);
+  ASSERT_EQ(story.acted_on(kRestore), Names{"a"});
+  ASSERT_TRUE(story.tell(command::Isolate{"a", "bob", "I look at it"}).ok);
+  story.done("7", "maint", "ready");  // too late to stop it
+  ASSERT_EQ(story.acted_on(kIsolate), (Names{"a", "a"}));
+  story.done("7", "ready", "maint");
+  EXPECT_TRUE(kept_out_by_person(story.node("a")));
+}
+
 }  // namespace restart_test
 }  // namespace fettle::core

@@ -149,6 +149,36 @@ TEST(SpecChanges, WhatWasSeenOfANodeBeforeItLeftTheSpecIsNotTakenForSeenOnceItIs
   EXPECT_EQ(story.node("a").admin, Admin::Isolated) << "a look of now counts";
 }
 
+TEST(SpecChanges, ServersThatWereSwappedByMistakeAreBothSetRight) {
+  const Spec right = wider_spec(1, {"a", "b", "c"});
+  Spec swapped = right;
+  std::swap(swapped.services[0].nodes[1].server, swapped.services[0].nodes[2].server);
+  EngineStory story(swapped);
+  story.everything_is_healthy();
+  story.all_say("b", Verdict::Down, Outcome::Refused);
+  story.done("7", "ready", "maint");
+  ASSERT_TRUE(story.tell(command::ApplySpec{.spec = right, .by = "ann"}).ok);
+  story.sees("m1", "7",
+             {{"a", ServerAdmin::Ready}, {"b", ServerAdmin::Ready}, {"c", ServerAdmin::Maint}});
+  EXPECT_EQ(story.node("b").owner, Owner::Fettle);
+  EXPECT_EQ(story.node("c").admin, Admin::InService);
+  EXPECT_EQ(story.acted_on(kIsolate), (std::vector<std::string>{"c", "b"}));
+  EXPECT_EQ(story.acted_on(kRestore), std::vector<std::string>{"c"});
+}
+
+TEST(SpecChanges, AServerThatFettleHoldsOutIsGivenUpOnlyByForce) {
+  Spec spec = wider_spec(1, {"a", "b", "c"});
+  EngineStory story(spec);
+  story.everything_is_healthy();
+  story.all_say("b", Verdict::Down, Outcome::Refused);
+  story.done("7", "ready", "maint");
+  spec.services[0].nodes[1].server = "b2";
+  EXPECT_EQ(story.tell(command::ApplySpec{.spec = spec, .by = "ann"}).code, Code::Conflict);
+  story.tell(command::ApplySpec{.spec = spec, .removal = command::Removal::Abandon, .by = "ann"});
+  story.sees("m1", "7", {{"b", ServerAdmin::Ready}});
+  EXPECT_EQ(story.acted_on(kIsolate), (std::vector<std::string>{"b", "b2"}));
+}
+
 TEST(NewSpec, LeavesNoCensusOfTheOldOneAndNothingOfAFormerDirector) {
   State state = EngineStory(story_spec({"a", "b"})).engine.state();
   state.nodes.at("a").shares["m1"] = {"7", 10};
