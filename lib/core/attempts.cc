@@ -138,7 +138,7 @@ void add_unit(const Applying& ap, const Run& run, const NodeSpec& spec, const st
   if (!node.incident) return;
   const Incident& incident = ap.state.incidents.at(*node.incident);
   // As it will be at the deadline, which the host knows: an order may come late.
-  input["fault_age"] = ap.state.now + act_length(step, input, ap.state.now) - incident.since +
+  input["fault_age"] = ap.state.now + act_length(step, input, ap.state.now) - incident.turned +
                        Duration{std::chrono::milliseconds(incident.mttd_ms)};
 }
 

@@ -91,7 +91,7 @@ void fields(Archive& ar, Incident& v) {
      v.isolation, v.runs, v.earlier_runs, v.timeline, v.opened, v.since, v.ended, v.relapse_until,
      v.falls, v.fallen, v.lost, v.work, v.planned, v.evidence, v.severity, v.page, v.told, v.mender,
      v.firing, v.resolved, v.alarms, v.acknowledged, v.answered, v.told_at, v.calls_since,
-     v.escalated_at);
+     v.escalated_at, v.told_critical, v.turned, v.observed);
 }
 template <typename Archive>
 void fields(Archive& ar, TaskProgress& v) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -57,12 +58,14 @@ struct Incident {
   std::optional<std::int64_t> mttr_ms;
   std::uint32_t restarts = 0;           // that Fettle decided by itself
   std::map<std::string, Tried> tried;   // by playbook
+  std::set<std::string> observed;       // playbooks that wrote down what they would do
   Tried isolation;                      // by any run that was to take the node out: the newest
   std::vector<RunId> runs;              // bounded (core/run_history.h)
   std::vector<RunId> earlier_runs;      // of the faults before the present one; the newest
   std::vector<TimelineEntry> timeline;  // bounded by kTimelineMax
   Time opened;
-  Time since;               // the fault got worse last
+  Time since;               // the fault got worse last; not by a second fall with no health between
+  Time turned;              // the verdict of its node got worse last
   std::string ended;        // why it was resolved
   Time relapse_until;       // a fault before this continues the resolved incident
   std::uint32_t falls = 0;  // times that the node went down, or that nobody of the service answered
@@ -76,6 +79,7 @@ struct Incident {
   // What people know of it (core/pages.h).
   std::optional<IncidentId> page;  // the first incident of the page that tells of it
   Told told;
+  bool told_critical = false;              // a critical message of that page has named it
   Mender mender = Mender::Fettle;          // as the newest page has it
   std::uint32_t firing = 0, resolved = 0;  // messages so far of the page that is named after it
   std::uint32_t alarms = 0;                // how often that page brought news, not only a repeat

@@ -44,7 +44,10 @@ void describe(Applying& ap, Incident& incident, const NodeState& node) {
 void count_fall(const State& state, Incident& incident, const NodeState& node, Verdict before) {
   if (node.verdict == Verdict::Healthy) incident.fallen = false;
   if (!is_bad(node.verdict)) return;
-  if (!is_bad(before) || node.verdict > before) incident.since = state.now;
+  if (!is_bad(before) || node.verdict > before) {
+    incident.turned = state.now;
+    if (!incident.fallen) incident.since = state.now;  // or a node that swings is never told
+  }
   if (node.verdict != Verdict::Down || incident.fallen) return;
   incident.fallen = true;
   const bool meant = kept_out_by_person(node) || is_planned_work(state, incident);
@@ -77,6 +80,7 @@ void reopen(const Applying& ap, Incident& incident) {
   while (earlier.size() > ap.bounds.incident_runs) earlier.erase(earlier.begin());
   incident.runs.clear();
   incident.tried.clear();
+  incident.observed.clear();
   incident.isolation = {};
   incident.blocked_by.clear();
   incident.isolated_at.reset();
@@ -127,7 +131,7 @@ void open(Applying& ap, const std::string& name, NodeState& node, Verdict before
 Duration calm_of(const State& state, const Incident& incident, const NodeState& node) {
   const ServiceSpec* service = find_service(state.spec, node.service);
   if (service == nullptr) return kCalm;
-  const Duration start = std::min(node.verdict_at - incident.since, start_period_of(*service));
+  const Duration start = std::min(node.verdict_at - incident.turned, start_period_of(*service));
   return std::max<Duration>(kCalm, 2 * start);
 }
 
@@ -190,7 +194,7 @@ Incident& new_incident(Applying& ap, const std::string& service, const std::stri
   incident.service = service;
   incident.node = node;
   incident.verdict = Verdict::Degraded;
-  incident.opened = incident.since = ap.state.now;
+  incident.opened = incident.since = incident.turned = ap.state.now;
   incident.fault_at = incident.detected_at = ap.state.wall;
   const IncidentId id = incident.id;
   return ap.state.incidents[id] = std::move(incident);
@@ -302,6 +306,13 @@ void update_outage(Applying& ap, const std::string& service) {
   const Verdict now = nobody ? Verdict::Down : Verdict::Degraded;
   outage->reason = shares(serving, nobody ? "answers" : "answers again", "does not answer");
   if (now == outage->verdict) return;
+  if (nobody && ap.state.now - outage->since >= kCalm) {
+    // Only a node that stays down kept the incident open: this outage is not a relapse.
+    outage->falls = 0;
+    outage->opened = ap.state.now;
+    outage->told = {};
+    outage->acknowledged.reset();
+  }
   outage->verdict = now;
   outage->since = ap.state.now;
   if (nobody) ++outage->falls;

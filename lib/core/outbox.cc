@@ -200,13 +200,12 @@ std::string message_number(const State& state, std::uint64_t number) {
   return state.generation == 1 ? text : text + "-g" + std::to_string(state.generation);
 }
 
-void tell_route(Applying& ap, const std::string& about, std::string text, std::vector<RunId> runs) {
+void tell_route(Applying& ap, const std::string& about, std::string text) {
   const std::string& receiver = ap.state.spec.route.receiver;
   if (receiver.empty()) return;
   Alert notice{.receiver = receiver, .severity = Severity::Warning};
   notice.key = ap.state.cluster + "/" + about + "/" + message_number(ap.state, ap.index.value);
   notice.text = std::move(text);
-  notice.runs = std::move(runs);
   queue_alert(ap, std::move(notice));
 }
 

@@ -35,8 +35,7 @@ std::vector<std::string> receivers_of_pages(const Spec& spec);
 void queue_alert(Applying& ap, Alert alert);
 
 /// Tells the route's receiver what is about no incident. `about` names it in the message's key.
-void tell_route(Applying& ap, const std::string& about, std::string text,
-                std::vector<RunId> runs = {});
+void tell_route(Applying& ap, const std::string& about, std::string text);
 
 ClientAnswer alert_begun(Applying& ap, const command::AlertBegun& command);
 ClientAnswer alert_finished(Applying& ap, const command::AlertFinished& command);

@@ -49,6 +49,14 @@ bool still_hurts(const State& state, const std::string& name, const NodeState& n
   });
 }
 
+/// The newest word to people was that nobody of the service answers, or that it keeps going down.
+bool outage_is_known(const State& state, const std::string& service) {
+  const auto id = state.outages.find(service);
+  if (id == state.outages.end() || !state.incidents.contains(id->second)) return false;
+  const Told& told = state.incidents.at(id->second).told;
+  return told.verdict == Verdict::Down || told.again_and_again;
+}
+
 }  // namespace
 
 bool crash_loop(const Incident& incident) { return incident.falls >= kCrashLoop; }
@@ -80,6 +88,13 @@ Need need_of(const State& state, const Incident& incident) {
   // People know that it goes down again and again; that it stays down is news.
   if (loop && incident.told.again_and_again) need.at = incident.since + kCalm;
   return need;
+}
+
+bool fell_untold(const State& state, const Incident& incident) {
+  if (!incident.page || incident.resolved_at || !state.nodes.contains(incident.node)) return false;
+  if (incident.since <= state.incidents.at(*incident.page).told_at) return false;
+  if (crash_loop(incident) && incident.told_critical) return false;
+  return !outage_is_known(state, incident.service) && !serves(state, incident.node);
 }
 
 bool is_acknowledged(const State& state, const Incident& incident) {

@@ -26,6 +26,11 @@ bool is_over(const State& state, IncidentId id);
 /// work has stopped it, it is silenced, or in a maintenance window.
 bool is_hushed(const State& state, const Incident& incident);
 
+/// The incident is on a page, and its node has stopped serving since the newest message of that
+/// page. This is news if too few nodes serve. It is no news while people know of an outage of the
+/// service, or in a crash loop that was on a critical message already.
+bool fell_untold(const State& state, const Incident& incident);
+
 /// A person is at it, and it is no worse than when they said so.
 bool is_acknowledged(const State& state, const Incident& incident);
 

@@ -50,6 +50,7 @@ std::vector<IncidentId> incidents_of(const State& state, const std::string& serv
 struct Unsaid {
   std::vector<IncidentId> worse;  // than what the page that tells of them said
   std::vector<IncidentId> fresh;  // on no page yet
+  std::vector<IncidentId> few;    // of `worse`: too few serve since their nodes fell
   bool due = false;
   bool at_once = false;  // nobody answers
 
@@ -58,6 +59,7 @@ struct Unsaid {
     if (!more.due) return *this;
     worse.insert(worse.end(), more.worse.begin(), more.worse.end());
     fresh.insert(fresh.end(), more.fresh.begin(), more.fresh.end());
+    few.insert(few.end(), more.few.begin(), more.few.end());
     due = true;
     at_once = at_once || more.at_once;
     return *this;
@@ -83,9 +85,11 @@ Unsaid unsaid_of(const State& state, const std::string& service) {
     if (!news && is_acknowledged(state, incident)) continue;
     bool due = need.at <= state.now;
     if (incident.page) {
+      const bool fell = few && !need.starting && fell_untold(state, incident);
+      if (fell) unsaid.few.push_back(id);
       const bool pause = incident.node.empty() && incident.resolved_at;  // of a crash loop
       const bool worse = need.worst > incident.told && !FETTLE_MUTANT(core_worse_fault_not_told);
-      due = news || (due && !pause && worse);
+      due = news || fell || (due && !pause && worse);
       if (due) unsaid.worse.push_back(id);
     } else {
       const bool node = !incident.node.empty() && !need.starting;
@@ -158,6 +162,7 @@ void tell(Applying& ap, const Unsaid& unsaid) {
     alarm = alarm || turn || worst > incident.told;
     incident.told = std::max(incident.told, worst);
   }
+  for (const IncidentId id : unsaid.few) pages[*state.incidents.at(id).page] = true;
   if (!unsaid.fresh.empty()) {
     const IncidentId page = pages.empty() ? unsaid.fresh.front() : pages.begin()->first;
     for (const IncidentId id : unsaid.fresh) put_on_page(state, page, id);
@@ -297,6 +302,7 @@ void tell_outage_is_over(Applying& ap, IncidentId page) {
   for (const IncidentId id : ids) {
     Incident& incident = ap.state.incidents.at(id);
     if (!crash_loop(incident) || outage(id)) incident.told = {};  // the next time is news
+    incident.told_critical = false;
   }
 }
 
@@ -327,6 +333,7 @@ void close_pages(Applying& ap) {
     for (const IncidentId id : ap.state.pages.at(page)) {
       ap.state.incidents.at(id).page.reset();
       ap.state.incidents.at(id).told = {};
+      ap.state.incidents.at(id).told_critical = false;
       ap.state.incidents.at(id).acknowledged.reset();
     }
     ap.state.pages.erase(page);
@@ -397,12 +404,13 @@ void send_page(Applying& ap, IncidentId page, AlertStatus status, const std::str
   if (!firing) first.resolved = first.firing;  // until it fires again, people know that it is over
   Alert alert = message_of(ap.state, page, status, Purpose::Tell);
   alert.text = before + alert.text;
+  const bool critical = firing && alert.severity == Severity::Critical;
   for (const IncidentId id : ap.state.pages.at(page)) {
     Incident& incident = ap.state.incidents.at(id);
     if (firing) incident.mender = mender_of(ap.state, incident);
     if (firing) note_texts_told(ap.state, incident);
+    if (critical && !incident.resolved_at) incident.told_critical = true;
   }
-  const bool critical = firing && alert.severity == Severity::Critical;
   if (critical && first.calls_since.ns == 0) first.calls_since = ap.state.now;
   queue_alert(ap, std::move(alert));
   if (firing || first.escalated_at.ns == 0) return;

@@ -107,10 +107,10 @@ std::string problem_of(const State& state, const ServiceSpec& service) {
 }
 
 /// No director that was there before can be asked for a while: users may get errors, and nobody
-/// knows. Empty: it is not so.
-std::string nobody_knows(const State& state, const ServiceSpec& service) {
+/// knows. Empty: it is not so. `known`: it was so before, and then it lasts until one answers.
+std::string nobody_knows(const State& state, const ServiceSpec& service, bool known) {
   const auto away = directors_away_since(state, service);
-  if (!away || state.now < *away + kDirectorsAway) return "";
+  if (!away || (!known && state.now < *away + kDirectorsAway)) return "";
   const bool was_there = std::ranges::any_of(service.nodes, [&](const NodeSpec& node) {
     return !state.nodes.at(node.name).holds.empty();
   });
@@ -130,15 +130,21 @@ std::string nobody_knows(const State& state, const ServiceSpec& service) {
 void check_directors(Applying& ap, const std::string& name) {
   const ServiceSpec* service = ap.service(name);
   if (service == nullptr) return;
-  std::string problem = service->traffic.kind.empty() ? "" : nobody_knows(ap.state, *service);
-  const Severity severity = problem.empty() ? Severity::Warning : Severity::Critical;
-  if (problem.empty() && !service->traffic.kind.empty()) problem = problem_of(ap.state, *service);
   const auto open = ap.state.troubles.find(about(name));
-  const bool same =
-      open != ap.state.troubles.end() && ap.state.incidents.at(open->second).reason == problem;
-  if (same) return;
-  close_trouble(ap, about(name), "Fettle can steer the traffic of " + name + " again");
-  if (!problem.empty()) open_trouble(ap, about(name), problem, severity);
+  const bool is_open = open != ap.state.troubles.end();
+  const bool known = is_open && ap.state.incidents.at(open->second).severity == Severity::Critical;
+  const bool steered = !service->traffic.kind.empty();
+  std::string problem = steered ? nobody_knows(ap.state, *service, known) : "";
+  const Severity severity = problem.empty() ? Severity::Warning : Severity::Critical;
+  if (problem.empty() && steered) problem = problem_of(ap.state, *service);
+  if (problem.empty()) {
+    return close_trouble(ap, about(name), "Fettle can steer the traffic of " + name + " again");
+  }
+  if (known && severity != Severity::Critical) {
+    close_trouble(ap, about(name), "the director of " + name + " is no longer away");
+  }
+  open_trouble(ap, about(name), problem, severity);
+  update_trouble(ap, about(name), problem, severity);
 }
 
 Time preflight_due(const State& state) {

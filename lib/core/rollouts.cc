@@ -30,7 +30,7 @@ void tell(Applying& ap, const Rollout& rollout, std::string kind, std::string re
 /// People hear of what they must decide, and of what went wrong while nobody looked.
 void page(Applying& ap, const Rollout& rollout, const std::string& text) {
   tell_route(ap, "rollout-" + rollout.spec.name + "/" + std::string(to_string(rollout.state)),
-             "rollout " + rollout.spec.name + ": " + text, rollout.runs);
+             "rollout " + rollout.spec.name + ": " + text);
 }
 
 /// It waits for a person's word.
@@ -137,10 +137,11 @@ void keep_out(Applying& ap, const Rollout& rollout, ChangedNode& changed) {
   }
   if (!why_not_order_isolation(ap.state, changed.name).empty()) return;
   changed.out = true;
-  start_run(ap, {.playbook = own_playbook(ap.state.spec, Origin::Order, Does::TakeOut),
-                 .node = changed.name,
-                 .by_person = true,
-                 .reason = why});
+  PlaybookSpec isolation = own_playbook(ap.state.spec, Origin::Order, Does::TakeOut);
+  isolation.on_failure.notify = ap.state.spec.route.receiver;  // no person waits for its end
+  start_run(
+      ap,
+      {.playbook = std::move(isolation), .node = changed.name, .by_person = true, .reason = why});
 }
 
 /// Which of those that still have the new version serve users.

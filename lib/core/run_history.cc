@@ -157,6 +157,10 @@ void keep_outcome(State& state, const Run& run) {
   if (!run.incident || !state.incidents.contains(*run.incident)) return;
   Incident& incident = state.incidents.at(*run.incident);
   if (std::ranges::find(incident.runs, run.id) == incident.runs.end()) return;
+  if (run.mode == Mode::Observe) {  // nothing was tried
+    incident.observed.insert(run.playbook);
+    return;
+  }
   const std::string stopped = run.cancelled_by_person ? run.cancel_reason : "";
   Tried& tried = incident.tried[run.playbook];
   if (FETTLE_MUTANT(core_end_of_newest_run_missed) ? run.id > tried.newest

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/matching.h"
 #include "core/menders.h"
 #include "core/outbox.h"
 #include "core/page_needs.h"
@@ -76,6 +77,10 @@ void tell_of_failure(Applying& ap, const Run& run) {
   notice.text = "playbook " + run.playbook + " failed for " + run.node +
                 (undone ? " and took back what it had done: " : ": ") + run.reason +
                 ". Its steps: fettle runs " + number;
+  if (run.origin == Origin::Order && isolates(playbook_of(ap.state, run))) {
+    notice.text = run.node + " may STILL GET TRAFFIC. To take it out: fettle isolate " + run.node +
+                  ". The " + notice.text;
+  }
   queue_alert(ap, std::move(notice));
 }
 

@@ -29,6 +29,13 @@ bool has_failed(const NodeState& node) {
          node.owner != Owner::Person;
 }
 
+/// The node is down, but it never ran, or somebody stopped it on purpose.
+bool is_no_crash(const State& state, const NodeState& node) {
+  const bool planned = node.incident && state.incidents.at(*node.incident).planned;
+  const bool out_before = kept_out_by_person(node) && node.admin_since.ms < node.since.ms;
+  return !node.proven || planned || out_before;
+}
+
 /// Who is missing, and who can help, in the order of the spec: the first helps the first.
 struct Match {
   std::vector<std::string> missing;
@@ -106,7 +113,7 @@ std::optional<Hold> crash_hold(const State& state, const std::string& service) {
   for (const auto& [name, since] : panic->second.downs) {
     const auto node = state.nodes.find(name);
     const NodeSpec* spec = spec_of(state, name);
-    if (node == state.nodes.end() || spec == nullptr) continue;
+    if (node == state.nodes.end() || spec == nullptr || is_no_crash(state, node->second)) continue;
     const bool host_lives = std::ranges::all_of(parts_of(*spec), [&](const PartSpec& part) {
       return part.host.empty() || is_live(state, part.host);
     });

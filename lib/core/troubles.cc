@@ -45,6 +45,17 @@ void open_trouble(Applying& ap, const Concern& about, const std::string& reason,
       open_service_incident(ap, kOwnService, to_string(about.trouble), reason, severity);
 }
 
+void update_trouble(Applying& ap, const Concern& about, const std::string& reason,
+                    Severity severity) {
+  Incident& incident = ap.state.incidents.at(ap.state.troubles.at(about));
+  if (incident.reason == reason && incident.severity == severity) return;
+  if (severity > incident.severity) incident.since = ap.state.now;
+  incident.reason = reason;
+  incident.severity = severity;
+  ap.touched.insert(kOwnService);
+  note(ap, incident.id, "verdict.changed", reason);
+}
+
 void close_trouble(Applying& ap, const Concern& about, const std::string& why) {
   const auto open = ap.state.troubles.find(about);
   if (open == ap.state.troubles.end()) return;

@@ -34,6 +34,9 @@ inline Concern about_restart(const std::string& host, const std::string& node) {
 /// if users get errors by it.
 void open_trouble(Applying& ap, const Concern& about, const std::string& reason,
                   Severity severity = Severity::Warning);
+/// The open trouble has other words now, or is worse. It keeps its page and its acknowledgement.
+void update_trouble(Applying& ap, const Concern& about, const std::string& reason,
+                    Severity severity);
 /// Closes it, if it is open. `why` stands alone on the page: it names what is over.
 void close_trouble(Applying& ap, const Concern& about, const std::string& why);
 /// What people were told of the open trouble.

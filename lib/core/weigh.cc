@@ -384,7 +384,8 @@ void run_observers(Applying& ap, const std::string& name) {
   }
   std::vector<PlaybookSpec> observed;
   for (const PlaybookSpec* playbook : matching(ap.state, name, false)) {
-    if (!already_done(ap.state, node, *playbook)) observed.push_back(*playbook);
+    const Incident& incident = ap.state.incidents.at(*node.incident);
+    if (!incident.observed.contains(playbook->name)) observed.push_back(*playbook);
   }
   const std::string reason = node.reason;
   for (PlaybookSpec& playbook : observed) {

@@ -39,7 +39,7 @@ fettle_test(snapshot_test SOURCES snapshot_test.cc LINKS fettle_core)
 set(story_sources access_test.cc
   canary_test.cc drill_test.cc entangled_test.cc follow_up_test.cc memory_test.cc menders_test.cc
   outbox_test.cc recovery_test.cc waking_test.cc
-  pages_test.cc parts_test.cc
+  pages_test.cc pages_later_test.cc parts_test.cc
   planned_test.cc quiet_test.cc repair_test.cc restart_test.cc revisions_test.cc rollback_test.cc rollout_test.cc
   rollout_trouble_test.cc route_test.cc
   rules_test.cc rungs_test.cc settle_test.cc standby_test.cc state_hashes_test.cc strategies_test.cc witness_test.cc)

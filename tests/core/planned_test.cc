@@ -212,6 +212,26 @@ TEST(Directors, ThatNobodyCanAskIsOneCriticalPageAfterTenSeconds) {
   EXPECT_NE(page.text.find("users of chat may get errors"), std::string::npos) << page.text;
 }
 
+TEST(Directors, ThatStayAwayAreOneIncidentWhateverTheErrorSays) {
+  EngineStory story = healthy({"a", "b"});
+  story.shows("m1", {});
+  story.cannot_see("m1", "connection refused");
+  story.pass(seconds(10));
+  story.pass(seconds(3));
+  const IncidentId id = story.last_incident().id;
+  ASSERT_TRUE(story.tell(command::Acknowledge{id, "ann", ""}).ok);
+  const Names sent = story.outbox();
+  story.cannot_see("m1", "no such file");
+  story.pass(seconds(20));
+  story.pass(seconds(3));
+  EXPECT_EQ(story.outbox(), sent);
+  const Incident& incident = story.engine.state().incidents.at(id);
+  EXPECT_NE(incident.reason.find("no such file"), std::string::npos) << incident.reason;
+  EXPECT_TRUE(incident.acknowledged.has_value());
+  story.loses("m1");
+  EXPECT_FALSE(story.engine.state().incidents.at(id).resolved_at) << "its host is gone, too";
+}
+
 TEST(Preflight, ADirectorThatCannotBeAskedIsToldAfterTwoSeconds) {
   EngineStory story = healthy({"a", "b"});
   story.cannot_see("m1", "/run/haproxy/admin.sock: permission denied");

@@ -61,6 +61,31 @@ TEST_F(RolloutTroubles, AVersionThatCannotBeTakenBackIsKeptOutOfTraffic) {
   EXPECT_EQ(story.node("a").admin, Admin::InService);
 }
 
+TEST_F(RolloutTroubles, AWorseVersionThatCannotBeTakenOutOfTrafficIsTold) {
+  applies([](Spec& spec) { spec.rollouts[0].change.step.compensate = {}; });
+  says(RolloutOrder::Start, true);
+  is_changed("a");
+  compares(Compared::Slower);
+  ASSERT_EQ(state(), RolloutState::Failed);
+  for (int attempt = 0; attempt < 3; ++attempt) {
+    story.answers(TaskState::Failed, "permission denied");
+    story.pass(seconds(1));
+  }
+  ASSERT_EQ(story.node("a").admin, Admin::InService);
+  EXPECT_TRUE(std::ranges::any_of(story.engine.state().outbox, [](const auto& one) {
+    return one.second.text.starts_with("a may STILL GET TRAFFIC");
+  }));
+}
+
+TEST_F(RolloutTroubles, ASilenceDoesNotSwallowItsQuestion) {
+  ASSERT_TRUE(story.tell(command::Silence{"a", minutes(120), "bob", ""}).ok);
+  says(RolloutOrder::Start);
+  is_done(story, kIsolate, "a");
+  story.pass(minutes(30));
+  ASSERT_FALSE(rollout().paused.empty());
+  EXPECT_EQ(story.due_alerts.size(), 1U) << "nobody else would tell that it waits";
+}
+
 TEST_F(RolloutTroubles, AReturnThatCameToNothingIsTriedAgain) {
   says(RolloutOrder::Start);
   is_changed("a");

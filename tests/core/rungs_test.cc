@@ -327,5 +327,19 @@ TEST(Observing, CountsHowOftenTheNodeWasWellWithoutIt) {
   EXPECT_TRUE(story.engine.state().observed.empty()) << "it is armed now";
 }
 
+TEST(Observing, APlaybookThatIsArmedActsOnTheFaultThatItHasObserved) {
+  PlaybookSpec mine = playbook("mine", {program()});
+  mine.mode = Mode::Observe;
+  EngineStory story = healthy({"a", "b", "c"}, {mine});
+  dies(story, "a");
+  story.pass(minutes(1));
+  ASSERT_EQ(ran(story), Names{"mine"});
+  Spec spec = story.engine.state().spec;
+  spec.playbooks[0].mode = Mode::Enforce;
+  ASSERT_TRUE(story.tell(command::ApplySpec{.spec = spec, .by = "test"}).ok);
+  EXPECT_EQ(ran(story), (Names{"mine", "mine"}));
+  EXPECT_EQ(story.last_run().mode, Mode::Enforce);
+}
+
 }  // namespace rungs_test
 }  // namespace fettle::core

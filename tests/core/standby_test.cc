@@ -173,6 +173,18 @@ TEST(Standby, IsNotSentAfterServersThatCrashedTogether) {
   EXPECT_EQ(together.acted_on(kRestore).front(), "s") << "b alone is down now";
 }
 
+TEST(Standby, IsNotKeptAwayByServersThatAPersonStopped) {
+  EngineStory story = with_standby(Failback::Swap, {"a", "b", "c", "d", "e", "s"});
+  for (const char* node : {"a", "b"}) {
+    story.tell(command::Isolate{.node = node, .by = "ann", .reason = "", .force = true});
+    is_done(story, kIsolate, node);
+    story.all_say(node, Verdict::Down, Outcome::Refused);
+  }
+  story.pass(minutes(120));
+  story.all_say("c", Verdict::Down, Outcome::Refused);
+  EXPECT_EQ(story.acted_on(kRestore), Names{"s"});
+}
+
 TEST(Standby, ServesThoughItsOwnRepairWaitsForAPersonIfNobodyElseDoes) {
   StepSpec heal = program();
   heal.on_failure = OnFailure::Pause;
