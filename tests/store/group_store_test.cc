@@ -361,7 +361,7 @@ TEST_F(GroupStoreTest, AFileOfAnotherFormatIsRefusedUntouched) {
   const auto opened = GroupStore::open(path_);
   ASSERT_FALSE(opened);
   EXPECT_EQ(opened.error().code, Code::Invalid);
-  EXPECT_EQ(opened.error().what, path_ + " has format 7, this program 2");
+  EXPECT_EQ(opened.error().what, path_ + " has format 7, this program 3");
 }
 
 TEST_F(GroupStoreTest, AFileThatIsNoDatabaseIsCorrupt) {
