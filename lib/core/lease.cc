@@ -79,13 +79,9 @@ ClientAnswer lease_grant(Applying& ap, const command::LeaseGrant& command) {
                                          " for another " +
                                          to_string(lease_free_at(lease) - state.now));
     }
-    // A shorter duration must not end what the holder was promised before.
-    const Time promised = lease_free_at(lease);
-    lease.duration = command.duration;
-    lease.renewed = state.now;
-    if (lease_free_at(lease) < promised) {
-      lease.renewed = promised - command.duration - lease_margin(command.duration);
-    }
+    // This request may be a late one: the holder may count each renewal by the longer duration.
+    lease.duration = std::max(lease.duration, command.duration);
+    lease.renewed = std::max(lease.renewed, state.now);
     return {.text = "renewed", .number = lease.token};
   }
   if (found == state.leases.end() && state.leases.size() >= kLeasesMax) {

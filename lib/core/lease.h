@@ -47,7 +47,8 @@ Time lease_free_at(const Lease& lease);
 /// last. Until then none is granted, unless a person says that there are `no_holders`.
 void forget_leases(State& state, bool no_holders);
 
-/// Answers the token; of the holder itself it is a renewal. Conflict: somebody else has it.
+/// Answers the token; of the holder itself it is a renewal, which never shortens the duration.
+/// Conflict: somebody else has it.
 /// Invalid: a name (as a key's, core/kv.h), holder or duration that is not valid. Refused: there
 /// are too many, or the old group's may not be over.
 ClientAnswer lease_grant(Applying& ap, const command::LeaseGrant& command);

@@ -83,6 +83,18 @@ TEST(Lease, AskingForLessDoesNotEndWhatWasPromised) {
   EXPECT_TRUE(ask(story, "m2").ok);
 }
 
+TEST(Lease, ALateShorterGrantDoesNotShortenLaterRenewals) {
+  EngineStory story = lease_story();
+  const std::uint64_t token = ask(story, "m1", seconds(60)).number;
+  ask(story, "m1", seconds(3));
+  story.pass(seconds(50));
+  ASSERT_TRUE(story.tell(command::LeaseRenew{"vip", "m1", token}).ok);
+  story.pass(seconds(65));
+  EXPECT_FALSE(ask(story, "m2").ok);
+  story.pass(seconds(1));
+  EXPECT_TRUE(ask(story, "m2").ok);
+}
+
 TEST(Lease, WhatIsNoLeaseIsRefused) {
   EngineStory story = lease_story();
   EXPECT_EQ(story.tell(command::LeaseGrant{"a b", "m1", seconds(3)}).code, Code::Invalid);
