@@ -46,6 +46,7 @@ struct Progress {
   bool answered = false;    // under this leadership; before, last_contact is when that began
   std::uint64_t round = 0;  // newest heartbeat round it answered
   std::optional<std::uint64_t> nudged;  // the round in which it was asked last what it lacks
+  std::uint64_t match_round = 0;        // the leader's newest round when `match` last grew
 
   bool paused = false;  // Probe: one is out
 
@@ -71,6 +72,15 @@ struct Progress {
   }
   bool answered_within(Instant span, Instant now) const {
     return answered && now - last_contact < span;
+  }
+  void matches_up_to(Index index, std::uint64_t newest_round) {
+    if (index <= match) return;
+    match = index;
+    match_round = newest_round;
+  }
+  /// It refuses what it had acknowledged before the refused Append was even sent.
+  bool has_lost_entries(const AppendReply& refusal) const {
+    return refusal.round > match_round && refusal.match <= match;
   }
   void probe(Index from) {
     state = ProgressState::Probe;

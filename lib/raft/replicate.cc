@@ -36,7 +36,7 @@ void Raft::receive(const Message& message, const AppendReply& reply) {
 void Raft::accepted_by(const ServerId& peer, Progress& progress, Index match) {
   match = std::min(match, log_.last_index());
   const bool news = match > progress.match;
-  progress.match = std::max(progress.match, match);
+  progress.matches_up_to(match, round_);
   progress.answered_up_to(match);
   note_round(progress);
   switch (progress.state) {
@@ -73,8 +73,15 @@ void Raft::refused_by(const ServerId& peer, Progress& progress, const AppendRepl
   // Who does not even agree at index 0 knows no configuration; a heartbeat may show it.
   if (reply.match.value == 0) return begin_snapshot(peer, progress);
   const bool probing = progress.state == ProgressState::Probe;
-  if (probing && fettle::next(reply.match) != progress.next) return;  // an older probe's
-  if (!probing && reply.match <= progress.match) return;  // before what it has accepted since
+  if (progress.has_lost_entries(reply)) {
+    // Its machine was rolled back, or its disk lied. The commit index stays where it is.
+    say(peer + " has lost entries that it acknowledged");
+    progress.match = Index{};
+  } else if (probing && fettle::next(reply.match) != progress.next) {
+    return;  // an older probe's
+  } else if (!probing && reply.match <= progress.match) {
+    return;  // before what it has accepted since
+  }
   const Index hint = log_.last_not_after(reply.hint_index, reply.hint_term);
   const Index from = std::min(fettle::next(hint), reply.match);
   progress.probe(std::max(from, fettle::next(progress.match)));

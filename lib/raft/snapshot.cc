@@ -176,7 +176,7 @@ void Raft::restored(const ServerId& peer, Progress& progress, Index match) {
   if (progress.state == ProgressState::Snapshot) {
     match = std::min(match, log_.last_index());
     if (!log_.term_at(match)) {
-      progress.match = std::max(progress.match, match);
+      progress.matches_up_to(match, round_);
       return begin_snapshot(peer, progress);
     }
     progress.commit_sent = std::max(progress.commit_sent, progress.snapshot->meta.index);

@@ -129,5 +129,40 @@ TEST(Append, ARefusalToAnOlderProbeChangesNothing) {
   EXPECT_EQ(a.raft.progress().at("b").next, before);
 }
 
+/// b acknowledges the whole log, up to 3, after one round of heartbeats. Answers that round.
+std::uint64_t all_is_acknowledged(OneServer& a) {
+  a.wins();
+  a.disk_is_done();
+  const std::uint64_t round = bodies_to<Append>("b", a.time_is_up()).at(0).round;
+  a.acks("b", 3, round);
+  return round;
+}
+
+AppendReply holds_only_the_first(std::uint64_t round) {
+  return {.match = Index{3}, .hint_index = Index{1}, .hint_term = Term{1}, .round = round};
+}
+
+TEST(Append, AFollowerThatLostAcknowledgedEntriesGetsThemAgain) {
+  OneServer a({"a", "b", "c"}, {Term{1}, ""}, {entry(1, 1), entry(1, 2)});
+  all_is_acknowledged(a);
+  const std::uint64_t round = bodies_to<Append>("b", a.time_is_up()).at(0).round;
+  const auto probes = bodies<Append>(a.hears("b", 2, holds_only_the_first(round)));
+  ASSERT_EQ(probes.size(), 1U);
+  EXPECT_EQ(probes.front().prev_index, Index{1});
+  EXPECT_EQ(probes.front().entries.size(), 2U);
+  EXPECT_EQ(a.raft.progress().at("b").match, Index{0});
+  EXPECT_EQ(a.raft.commit_index(), Index{3});
+  a.acks("b", 3, round);
+  EXPECT_EQ(a.raft.progress().at("b").state, ProgressState::Replicate);
+}
+
+TEST(Append, ARefusalThatAnAckHasOvertakenProvesNoLoss) {
+  OneServer a({"a", "b", "c"}, {Term{1}, ""}, {entry(1, 1), entry(1, 2)});
+  const std::uint64_t round = all_is_acknowledged(a);
+  a.time_is_up();
+  EXPECT_TRUE(a.hears("b", 2, holds_only_the_first(round)).send.empty());
+  EXPECT_EQ(a.raft.progress().at("b").match, Index{3});
+}
+
 }  // namespace append_test
 }  // namespace fettle::raft
