@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "core/codec.h"
 #include "core/engine.h"
+#include "core/recovery.h"
 #include "core/snapshot_file.h"
 #include "group/loaded_log.h"
 #include "io/files.h"
@@ -64,12 +65,14 @@ Result<std::string> recover_alone(const MemberFiles& files, const RecoveryOrder&
     last = engine.state().applied;
   }
   const Term term = next(loaded.hard.term);
+  const bool from_copy =
+      !order.snapshot_file.empty() || core::may_be_behind(engine.state(), file.name);
   // An older state may be restored on a host that has acted for a later generation: it would refuse
   // the orders of any but a newer one, and know the keys of its runs.
   const core::Survival said{.survivor = file.name,
                             .generation_seen = std::max(host.generation, order.after_generation),
                             .no_holders = order.no_holders,
-                            .from_copy = !order.snapshot_file.empty(),
+                            .from_copy = from_copy,
                             .wall = io::Loop::wall_now()};
   FETTLE_CHECK(store->save({group::go_on_alone(engine, last, term, said, own_address(file))}));
   const core::State& state = engine.state();

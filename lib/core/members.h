@@ -31,7 +31,7 @@ struct Survival {
   std::string survivor;
   std::uint64_t generation_seen = 0;  // the newest that its host has acted for
   bool no_holders = false;            // nobody holds a lease of the old group any more
-  bool from_copy = false;             // the lost group went on after this state (core/recovery.h)
+  bool from_copy = false;             // the lost group may have gone on (core/recovery.h)
   WallTime wall{};                    // now
 };
 /// How many generations the new group is ahead of `state`. Each has its own range of numbers.

@@ -65,6 +65,12 @@ void catch_up_with(State& state, WallTime wall) {
   state.wall = wall;
 }
 
+bool may_be_behind(const State& state, const std::string& survivor) {
+  return std::ranges::any_of(state.members, [&](const auto& member) {
+    return member.first != survivor && member.second.role == MemberRole::Voter;
+  });
+}
+
 void end_work_of_copy(Applying& ap) {
   State& state = ap.state;
   for (const RunId id : std::set<RunId>(state.open)) end_run(ap, state.runs.at(id));

@@ -12,6 +12,10 @@ namespace fettle::core {
 /// if it had not.
 void catch_up_with(State& state, WallTime wall);
 
+/// The group had other voters, so it may have gone on without `survivor`. No survivor can know that
+/// it did not: its state is then treated as a copy.
+bool may_be_behind(const State& state, const std::string& survivor);
+
 /// Ends the runs and the drill that are open in a copy, and pauses its rollouts. No act follows
 /// from the copy's verdicts before the nodes have been looked at again.
 void end_work_of_copy(Applying& ap);

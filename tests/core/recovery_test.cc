@@ -3,6 +3,7 @@
 
 #include "core/drills.h"
 #include "core/history.h"
+#include "core/recovery.h"
 #include "core/troubles.h"
 #include "tests/support/rollout_story.h"
 #include "tests/support/told_story.h"
@@ -24,6 +25,13 @@ void recovers(EngineStory& story, std::uint64_t generation_seen = 0) {
   story.meets({.name = "m1", .incarnation = "i-m1"});
   story.engine.configure(Index{++story.index}, {"m1", "m2"});
   story.meets(m2);
+}
+
+TEST(FromACopy, ASurvivorCountsAsOneUnlessItWasTheOnlyVoter) {
+  EngineStory three = healthy({"a", "b", "c"});
+  EXPECT_TRUE(may_be_behind(three.engine.state(), "m1"));
+  EngineStory one(story_spec({"a"}), {"m1"});
+  EXPECT_FALSE(may_be_behind(one.engine.state(), "m1"));
 }
 
 TEST(FromACopy, NoProgramRunsAgainAndTheNodeReturnsOnceItIsHealthy) {

@@ -226,6 +226,7 @@ test('all but one are lost for good: the survivor goes on alone, under a generat
       );
       const said = await runToEnd(FETTLED, ['--config', config, '--recover-alone', 'test']);
       assert.match(said, /alone, as generation 2/);
+      assert.match(said, /as in the copy/, 'the others may have gone on without it');
       await group.start('m1');
       const status = await group.get('m1', '/v1/status');
       assert.strictEqual(status.cluster.generation, 2);
