@@ -84,6 +84,7 @@ void Voter::drop_other_incarnations() {
 }
 
 void Voter::on_up(const std::string& peer) {
+  links_->send(peer, acquaintance_.own_hello());  // its facts may have changed with the link down
   carry_out(duties_.up(host_.now(), peer));
   carry_out(duties_.hears({links_->hello(peer)->facts}));
   if (relay_.connected(peer)) way_is_new();

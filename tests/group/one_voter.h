@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <memory>
+#include <set>
 
 #include "group/voter.h"
 #include "tests/support/engine_story.h"
@@ -60,6 +61,8 @@ class OneVoter final : public Host, public Network {
   core::Engine engine;
   std::unique_ptr<Voter> voter;
   std::vector<Sending> sent;
+  std::map<std::string, wire::Hello> hellos_sent;  // the newest over an open link, by peer
+  std::set<std::string> mute;                      // peers whose answers do not arrive
   std::map<std::string, raft::Instant> round_trips;
 
  private:
@@ -94,8 +97,10 @@ class OneVoter final : public Host, public Network {
     return round_trips.contains(peer) ? std::optional(round_trips.at(peer)) : std::nullopt;
   }
   bool send(const std::string& peer, const wire::Frame& frame) override {
+    const auto* greeting = std::get_if<wire::Hello>(&frame);
+    if (greeting != nullptr && up(peer)) hellos_sent[peer] = *greeting;
     const auto* said = std::get_if<wire::Raft>(&frame);
-    if (said == nullptr || !up(peer)) return up(peer);
+    if (said == nullptr || !up(peer) || mute.contains(peer)) return up(peer);
     raft::Message reply{peer, "m1", said->message.term, {}};
     if (const auto* asked = std::get_if<raft::VoteRequest>(&said->message.body)) {
       reply.body = raft::VoteReply{asked->pre, true};

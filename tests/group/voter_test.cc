@@ -128,6 +128,13 @@ TEST_F(Leader, ProposesAgainWhatWasRefusedDuringAHandOverThatFailed) {
   EXPECT_EQ(m1.engine.state().members.at("m1").zone, "north");
 }
 
+TEST_F(Leader, TellsAPeerTheFactsThatChangedWhileItsLinkWasDown) {
+  m1.loses("m2");
+  m1.voter->change_facts([](core::MemberFacts& facts) { facts.zone = "north"; });
+  m1.is_followed_by("m2");
+  EXPECT_EQ(m1.hellos_sent["m2"].facts.zone, "north");
+}
+
 TEST(LoneVoter, PagesWithoutItsLogWhenItsDiskHangs) {
   OneVoter m1({"m1"});
   m1.pass(minutes(2));
