@@ -15,6 +15,11 @@ void Contact::down(const std::string& peer, Time now) {
   link = {.up = false, .since = now, .steady = steady};
 }
 
+void Contact::set_silent(const std::string& peer, bool silent, Time now) {
+  Link& link = links_[peer];
+  link.silent_since = silent ? std::min(link.silent_since, now) : kNever;
+}
+
 void Contact::begin_to_lead(Time now) {
   leads_since_ = now;
   proposed_.clear();
@@ -30,10 +35,12 @@ command::UpdateMembers Contact::due(const State& state, const std::string& self,
   for (const auto& [name, facts] : state.members) {
     const bool lost = state.lost.contains(name);
     const Link& link = links_[name];
-    const Duration standing = now - std::max(link.since, leads_since_);
+    const bool silent = link.up && link.silent_since != kNever;
+    const bool works = link.up && !silent;
+    const Duration standing = now - std::max(silent ? link.silent_since : link.since, leads_since_);
     const Duration enough = link.steady ? std::min(kBackSoon, back_after_) : back_after_;
-    const bool is_back = name == self || (link.up && now - link.since >= enough);
-    const bool is_lost = name != self && !link.up && standing >= lost_after_;
+    const bool is_back = name == self || (works && now - link.since >= enough);
+    const bool is_lost = name != self && !works && standing >= lost_after_;
     if (!(lost ? is_back : is_lost)) {
       proposed_.erase(name);
       continue;
@@ -43,6 +50,9 @@ command::UpdateMembers Contact::due(const State& state, const std::string& self,
     proposed_[name] = now;
     if (lost) {
       update.back.push_back(name);
+    } else if (silent) {
+      update.lost.push_back({name, "the leader reaches it, but hears nothing from it. Check that " +
+                                       name + " can connect to " + self});
     } else {
       update.lost.push_back(
           {name, "the leader has had no link to it for " + to_string(lost_after_)});

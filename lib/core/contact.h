@@ -16,6 +16,9 @@ class Contact {
   /// A link that is down this long (beside Links::kSilenceMax, if its peer only fell silent) is a
   /// lost member.
   static constexpr Duration kLostAfter = std::chrono::seconds(3);
+  /// A voter from which nothing comes for this long is silent, though the link to it is up: its own
+  /// connection to the leader is down. Its time until it is lost begins then.
+  static constexpr Duration kSilentAfter = std::chrono::seconds(5);
   /// A link that is up this long is a member that is back.
   static constexpr Duration kBackAfter = std::chrono::seconds(2);
   /// It is enough if the link had stood for kSteady before: what its host missed is made good at
@@ -30,6 +33,7 @@ class Contact {
 
   void up(const std::string& peer, Time now);
   void down(const std::string& peer, Time now);
+  void set_silent(const std::string& peer, bool silent, Time now);
   /// This member leads from now on: nobody's silence before counts.
   void begin_to_lead(Time now);
 
@@ -42,6 +46,7 @@ class Contact {
     bool up = false;
     Time since;
     bool steady = false;  // it had stood for long when it was lost
+    Time silent_since = kNever;
   };
 
   Duration lost_after_;

@@ -97,6 +97,10 @@ class Duties {
   /// A link to the member is up, or down.
   Effects up(Time now, const std::string& member);
   Effects down(Time now, const std::string& member);
+  /// Nothing comes from the voter (Contact::kSilentAfter), or something does.
+  void set_silent(Time now, const std::string& voter, bool silent) {
+    contact_.set_silent(voter, silent, now);
+  }
   Effects hears(Time now, const std::string& voter, const AgentLinks& links);
   const Reach& reach() const { return reach_; }
 

@@ -5,6 +5,7 @@
 namespace fettle::group {
 
 void Voter::on_frame(const std::string& peer, wire::Frame frame) {
+  peers_heard_[peer] = host_.now();
   std::visit(
       [&](auto& held) {
         if constexpr (requires { this->on(peer, held); }) on(peer, held);

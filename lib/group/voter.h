@@ -108,6 +108,7 @@ class Voter {
   void propose_what_is_known();
   void rejected(const raft::Rejected& rejected);
   void tend_duties();
+  void find_silent_peers();
   void carry_out(core::Duties::Effects effects);
   void carry_out(core::duties::Order& order);
   void carry_out(core::duties::Recall& order);
@@ -221,6 +222,7 @@ class Voter {
   ToldWatches told_watches_;
   Callers callers_;
   Limping limping_;
+  std::map<std::string, core::Time> peers_heard_;  // their newest frames, while these are recent
 
   // The log.
   std::deque<raft::Input> inputs_;        // the first one is being carried out

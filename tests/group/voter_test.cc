@@ -135,6 +135,28 @@ TEST_F(Leader, TellsAPeerTheFactsThatChangedWhileItsLinkWasDown) {
   EXPECT_EQ(m1.hellos_sent["m2"].facts.zone, "north");
 }
 
+TEST_F(Leader, CallsAVoterLostThatItReachesButDoesNotHear) {
+  m1.mute = {"m3"};
+  m1.pass(core::Contact::kSilentAfter + core::Contact::kLostAfter - seconds(1));
+  EXPECT_TRUE(m1.engine.state().lost.empty());
+  m1.pass(seconds(2));
+  EXPECT_TRUE(m1.engine.state().lost.contains("m3"));
+  m1.pass(seconds(10));
+  EXPECT_TRUE(m1.engine.state().lost.contains("m3"));
+  m1.mute.clear();
+  m1.pass(seconds(1));
+  EXPECT_TRUE(m1.engine.state().lost.empty());
+}
+
+TEST_F(Leader, DoesNotCallAVoterLostThatOnlyWaitsForItsDisk) {
+  m1.mute = {"m3"};
+  for (int i = 0; i < 20; ++i) {
+    m1.links().on_frame("m3", wire::Ping{});
+    m1.pass(seconds(1));
+  }
+  EXPECT_TRUE(m1.engine.state().lost.empty());
+}
+
 TEST(LoneVoter, PagesWithoutItsLogWhenItsDiskHangs) {
   OneVoter m1({"m1"});
   m1.pass(minutes(2));
