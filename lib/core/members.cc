@@ -120,6 +120,7 @@ void update_members(Applying& ap, const command::UpdateMembers& command) {
     ap.happened({.kind = "member.changed", .value = name, .reason = name + " said who it is"});
   }
   tell_liveness(ap, news);
+  if (!news.lost.empty()) recount_hashes(ap);
 }
 
 std::uint64_t generations_ahead(const State& state, const Survival& said) {

@@ -68,6 +68,14 @@ void tell_odd_ones(Applying& ap, const Hashes& hashes, std::uint64_t majority) {
   }
 }
 
+void tell_if_split(Applying& ap, Index index, const Hashes& hashes) {
+  if (!differ(hashes) || !is_complete(ap.state, hashes)) return;
+  open_trouble(ap, about_state(""),
+               "the members' states differ after entry " + std::to_string(index.value) +
+                   ", and no majority agrees on one, so nobody has stopped: " +
+                   "freeze what Fettle does (fettle freeze), and keep their data for a report");
+}
+
 }  // namespace
 
 bool is_news(const State& state, const command::StateHash& said) {
@@ -97,11 +105,15 @@ void take_hash(Applying& ap, const command::StateHash& said) {
   hashes[said.voter] = said.hash;
   if (const auto majority = majority_of(ap.state, hashes)) {
     tell_odd_ones(ap, hashes, *majority);
-  } else if (differ(hashes) && is_complete(ap.state, hashes)) {
-    open_trouble(ap, about_state(""),
-                 "the members' states differ after entry " + std::to_string(said.index.value) +
-                     ", and no majority agrees on one, so nobody has stopped: " +
-                     "freeze what Fettle does (fettle freeze), and keep their data for a report");
+  } else {
+    tell_if_split(ap, said.index, hashes);
+  }
+}
+
+void recount_hashes(Applying& ap) {
+  for (auto at = ap.state.hashes.rbegin(); at != ap.state.hashes.rend(); ++at) {
+    if (majority_of(ap.state, at->second)) return;  // older entries no longer matter
+    tell_if_split(ap, at->first, at->second);
   }
 }
 

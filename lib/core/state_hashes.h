@@ -22,6 +22,9 @@ std::optional<std::uint64_t> majority_hash(const State& state, const command::St
 /// Counts it, and tells people of whoever differs.
 void take_hash(Applying& ap, const command::StateHash& said);
 
+/// A member was lost: the hash that the group still waited for may not come.
+void recount_hashes(Applying& ap);
+
 /// The voters have just hashed their states: from now on their words on that entry count.
 void expect_hashes(State& state, Index index);
 

@@ -2,6 +2,7 @@
 // to people fared, and what its state hashes to.
 #include <algorithm>
 
+#include "core/state_hashes.h"
 #include "group/loaded_log.h"
 #include "group/voter.h"
 
@@ -47,6 +48,15 @@ void Voter::answer(const core::TaskKey& key, core::TaskResult result) {
 void Voter::tell_hash() {
   const auto own = engine_.newest_hash();
   if (own) tell_leader(wire::Hashed{{self(), own->index, own->hash}});
+}
+
+/// While the log does not hold it: its proposal may have been refused.
+void Voter::tell_hash_again() {
+  const auto own = engine_.newest_hash();
+  if (!own) return;
+  const core::command::StateHash said{self(), own->index, own->hash};
+  if (leads()) return carry_out(duties_.hears(said));
+  if (core::is_news(engine_.state(), said)) tell_hash();
 }
 
 /// Every voter has the whole outbox, and sends from its own copy.

@@ -226,7 +226,7 @@ void Voter::on_alarm() {
 }
 
 void Voter::tick() {
-  /// How a message fared is told again while the log does not hold it.
+  /// How a message fared, and the state's hash, are told again while the log does not hold them.
   constexpr core::Duration kToldAgainAfter = std::chrono::seconds(2);
   link_to_peers();
   tend_timing();
@@ -234,7 +234,10 @@ void Voter::tick() {
   tend_duties();
   watch_leadership();
   watch_disk();
-  if (host_.now() - told_alerts_ >= kToldAgainAfter) tell_finished_alerts();
+  if (host_.now() - told_alerts_ >= kToldAgainAfter) {
+    tell_finished_alerts();
+    tell_hash_again();
+  }
   callers_.give_up_overdue(host_.now());
 }
 

@@ -137,6 +137,7 @@ class Voter {
   bool tell_leader(const wire::Frame& frame);
   void way_is_new();
   void tell_hash();
+  void tell_hash_again();
   void send_alert(const core::effect::Send& order);
   void tell_finished(const core::command::AlertFinished& finished);
   void tell_finished_alerts();

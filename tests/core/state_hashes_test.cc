@@ -92,6 +92,14 @@ TEST_F(StateHashes, WithoutAMajorityNobodyStopsAndPeopleAreTold) {
   EXPECT_EQ(troubles(), std::vector<std::string>{""});
 }
 
+TEST_F(StateHashes, PeopleAreToldOnceTheVoterThatCouldDecideIsLost) {
+  story.tell(hash_of("m1"));
+  story.tell(hash_of("m2", true));
+  EXPECT_TRUE(troubles().empty());
+  story.loses("m3");
+  EXPECT_EQ(troubles(), std::vector<std::string>{""});
+}
+
 TEST_F(StateHashes, AMemberThatWasJustAddedIsNoReasonToTellPeople) {
   EngineStory alone(story_spec({"a"}), {"m1"});
   alone.engine.configure(Index{++alone.index}, {"m1", "m2"});

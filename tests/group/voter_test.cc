@@ -21,6 +21,15 @@ std::vector<Sending> pages_of(const OneVoter& m1, const std::string& trouble) {
   return pages;
 }
 
+/// Writes until the log has at least so many entries.
+void fills_log(OneVoter& m1, std::uint64_t entries) {
+  for (std::uint64_t at = m1.voter->applied().value; at < entries; ++at) {
+    m1.voter->write(core::command::KvPut{"a", "1"}, "", [](const auto&) {});
+    if (at % 20 == 0) m1.pass(milliseconds(50));
+  }
+  m1.pass(milliseconds(50));
+}
+
 TEST(Founding, NeedsAMajorityThatIsHere) {
   OneVoter m1;
   m1.links().on_failed("m2");
@@ -155,6 +164,24 @@ TEST_F(Leader, DoesNotCallAVoterLostThatOnlyWaitsForItsDisk) {
     m1.pass(seconds(1));
   }
   EXPECT_TRUE(m1.engine.state().lost.empty());
+}
+
+TEST_F(Leader, ProposesItsHashAgainThatWasRefusedDuringAHandOver) {
+  const std::uint64_t every = core::Bounds{}.hash_every;
+  fills_log(m1, every - 100);
+  ASSERT_FALSE(m1.engine.newest_hash());
+  for (int i = 0; i < 100; ++i) {
+    m1.voter->write(core::command::KvPut{"a", "1"}, "", [](const auto&) {});
+  }
+  // The writes are in the log, and not committed, when the hand-over begins.
+  m1.mute = {"m2", "m3"};
+  m1.pass(milliseconds(50));
+  m1.mute.clear();
+  m1.voter->transfer("m2", [](const auto& answer) { EXPECT_FALSE(answer); });
+  m1.pass(seconds(5));
+  const auto own = m1.engine.newest_hash();
+  ASSERT_TRUE(own);
+  EXPECT_TRUE(m1.engine.state().hashes.at(own->index).contains("m1"));
 }
 
 TEST(LoneVoter, PagesWithoutItsLogWhenItsDiskHangs) {
