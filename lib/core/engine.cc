@@ -322,6 +322,11 @@ std::optional<effect::HashDue> Engine::newest_hash() const {
   return effect::HashDue{hashes_.rbegin()->first, hashes_.rbegin()->second};
 }
 
+bool Engine::is_agreed(Index index) const {
+  const auto own = hashes_.find(index);
+  return own != hashes_.end() && agreed_hash(state_, index) == own->second;
+}
+
 void Engine::hash_if_due(Index before, Applied& applied) {
   const Index index = state_.applied;
   if (before.value / bounds_.hash_every == index.value / bounds_.hash_every) return;

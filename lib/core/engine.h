@@ -67,6 +67,9 @@ class Engine {
 
   /// The newest entry after which this voter hashed its own state.
   std::optional<effect::HashDue> newest_hash() const;
+  /// This voter hashed its state after that entry, and most voters are known to agree.
+  bool is_agreed(Index index) const;
+  std::uint64_t hash_every() const { return bounds_.hash_every; }
 
   /// Invalid: apply() would refuse the command, whatever the state is (core/usable.h).
   Status check(const Command& command, const std::string& client) const;

@@ -99,6 +99,11 @@ std::optional<std::uint64_t> majority_hash(const State& state, const command::St
   return majority_of(state, hashes);
 }
 
+std::optional<std::uint64_t> agreed_hash(const State& state, Index index) {
+  const auto told = state.hashes.find(index);
+  return told == state.hashes.end() ? std::nullopt : majority_of(state, told->second);
+}
+
 void take_hash(Applying& ap, const command::StateHash& said) {
   if (!is_news(ap.state, said)) return;
   Hashes& hashes = ap.state.hashes[said.index];

@@ -19,6 +19,9 @@ inline constexpr std::size_t kHashedEntriesKept = 4;
 /// yet.
 std::optional<std::uint64_t> majority_hash(const State& state, const command::StateHash& said);
 
+/// The same by what the log holds already.
+std::optional<std::uint64_t> agreed_hash(const State& state, Index index);
+
 /// Counts it, and tells people of whoever differs.
 void take_hash(Applying& ap, const command::StateHash& said);
 

@@ -29,6 +29,7 @@ struct Config {
   raft::Config raft;  // name, timing and seed are filled in
   core::Contact contact = core::Contact();
   /// The log is compacted after so much of it; a snapshot of a small state then costs little.
+  /// It grows to twice as much at most while the voters have not agreed on their state.
   std::uint64_t compact_entries = 10'000;
   std::size_t compact_bytes = std::size_t{16} * 1024 * 1024;
 };

@@ -137,6 +137,7 @@ void Voter::restore(const raft::Snapshot& snapshot) {
   host_.log(Level::Info, "snapshot.restored index=" + std::to_string(snapshot.meta.index.value));
   caught_up();
   log_bytes_ = 0;
+  next_snapshot_.reset();
   facts_changed_ = true;
 }
 
@@ -153,15 +154,40 @@ void Voter::rights_changed() {
   tell_agents_of_leader();
 }
 
-/// Hands Raft a snapshot once enough was applied since the last.
-void Voter::compact() {
-  if (!acquaintance_.in_group()) return;
+/// So many `times` the bounds of the log were applied since the last snapshot.
+bool Voter::log_has_grown(std::uint64_t times) const {
   const Index last = std::max(compacted_, raft_.snapshot()->meta.index);
-  const std::uint64_t entries = applied_.value - last.value;
-  if (entries < config_.compact_entries && log_bytes_ < config_.compact_bytes) return;
-  compacted_ = applied_;
-  log_bytes_ = 0;
-  step(raft::Compact{applied_, engine_.save()});
+  return (applied_.value - last.value) / times >= config_.compact_entries ||
+         log_bytes_ / times >= config_.compact_bytes;
+}
+
+/// The state was hashed just now. If a snapshot is due, this state is to be it.
+void Voter::keep_hashed_state() {
+  if (next_snapshot_ && engine_.state().hashes.contains(next_snapshot_->index)) return;
+  if (log_has_grown(1)) next_snapshot_ = SavedState{applied_, engine_.save(), log_bytes_};
+}
+
+/// A log of large entries does not wait for the next hash, only for the answer to the last one.
+bool Voter::waits_for_agreement() const {
+  const bool hash_comes_in_time =
+      log_bytes_ < config_.compact_bytes && engine_.hash_every() <= config_.compact_entries;
+  if (next_snapshot_ || hash_comes_in_time) return true;
+  const auto own = engine_.newest_hash();
+  return own && !engine_.is_agreed(own->index);
+}
+
+/// Hands Raft a snapshot once enough was applied since the last: if it can, of a state that most
+/// voters agree on. A wrong state in a snapshot would outlast a restart, and spread to followers.
+void Voter::compact() {
+  if (!acquaintance_.in_group() || !log_has_grown(1)) return;
+  if (!next_snapshot_ || !engine_.is_agreed(next_snapshot_->index)) {
+    if (!log_has_grown(2) && waits_for_agreement()) return;
+    next_snapshot_ = SavedState{applied_, engine_.save(), log_bytes_};
+  }
+  SavedState taken = *std::exchange(next_snapshot_, std::nullopt);
+  compacted_ = taken.index;
+  log_bytes_ -= taken.log_bytes;
+  step(raft::Compact{taken.index, std::move(taken.data)});
 }
 
 void Voter::apply(const raft::Entry& entry) {
@@ -207,6 +233,7 @@ void Voter::carry_out(const core::Effect& effect, bool anew) {
     // The message of an entry from before this start may be out already.
     if (alert->by == self() && anew) send_alert(*alert);
   } else if (std::holds_alternative<core::effect::HashDue>(effect)) {
+    keep_hashed_state();
     tell_hash();
   } else if (std::holds_alternative<core::effect::RightsChanged>(effect)) {
     rights_changed();

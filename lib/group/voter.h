@@ -85,6 +85,12 @@ class Voter {
   std::uint64_t dropped_relays() const { return dropped_relays_; }
 
  private:
+  struct SavedState {
+    Index index;
+    std::string data;
+    std::size_t log_bytes;  // applied between the last snapshot and this state
+  };
+
   // voter.cc: Raft's steps and the log's entries
   void step(raft::Input input);
   void carry_out(raft::Output output);
@@ -94,6 +100,9 @@ class Voter {
   void restore(const raft::Snapshot& snapshot);
   void caught_up();
   void rights_changed();
+  bool log_has_grown(std::uint64_t times) const;
+  void keep_hashed_state();
+  bool waits_for_agreement() const;
   void compact();
   void apply(const raft::Entry& entry);
   void command_applied(const core::Command& command, bool own);
@@ -241,6 +250,8 @@ class Voter {
   bool facts_changed_ = false;  // in this step: links may be another incarnation's
   bool was_member_ = false;     // for the log's lines alone
   bool told_waits_ = false;     // likewise
+
+  std::optional<SavedState> next_snapshot_;  // waits until most voters agree on its hash
 
   // The leader.
   std::pair<std::string, Term> followed_;

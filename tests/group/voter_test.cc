@@ -184,6 +184,41 @@ TEST_F(Leader, ProposesItsHashAgainThatWasRefusedDuringAHandOver) {
   EXPECT_TRUE(m1.engine.state().hashes.at(own->index).contains("m1"));
 }
 
+/// A snapshot is due at the entry at which the state is hashed.
+class Compaction : public testing::Test {
+ protected:
+  Compaction() {
+    m1.config.compact_entries = every;
+    m1.start();
+    m1.is_followed_by("m2");
+    m1.is_followed_by("m3");
+    m1.pass(seconds(2));
+    fills_log(m1, every + 10);
+  }
+  const raft::Snapshot& snapshot() const { return *m1.voter->raft().snapshot(); }
+
+  const std::uint64_t every = core::Bounds{}.hash_every;
+  OneVoter m1;
+};
+
+TEST_F(Compaction, TakesTheHashedStateOnceMostVotersAgreeOnIt) {
+  EXPECT_EQ(snapshot().meta.index, Index{0});
+  const auto own = m1.engine.newest_hash().value();
+  m1.links().on_frame("m2", wire::Hashed{{"m2", own.index, own.hash}});
+  m1.pass(seconds(1));
+  EXPECT_EQ(snapshot().meta.index, own.index);
+  core::Engine loaded;
+  ASSERT_TRUE(loaded.load(snapshot().data));
+  EXPECT_EQ(loaded.state().applied, own.index);
+}
+
+TEST_F(Compaction, WaitsNoLongerThanUntilTheLogIsTwiceAsLong) {
+  fills_log(m1, 2 * every - 100);
+  EXPECT_EQ(snapshot().meta.index, Index{0});
+  fills_log(m1, 2 * every);
+  EXPECT_GE(snapshot().meta.index.value, 2 * every);
+}
+
 TEST(LoneVoter, PagesWithoutItsLogWhenItsDiskHangs) {
   OneVoter m1({"m1"});
   m1.pass(minutes(2));
