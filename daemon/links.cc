@@ -343,7 +343,6 @@ bool Links::payload(std::uint64_t id, std::string_view payload) {
   }
   if (const auto* ping = std::get_if<wire::Ping>(&*frame)) {
     in.stream->write(pack(wire::Pong{ping->sent_ns, events_.engine_time()}));
-    if (!in.agent) return true;
   }
   if (in.agent) {
     agent_frame(id, std::move(*frame));

@@ -58,13 +58,12 @@ void Voter::tend_duties() {
   carry_out(duties_.tick(host_.now()));
 }
 
-/// Any frame counts, a ping too: a follower whose disk hangs may not answer Raft. A new leader gives
-/// each peer time, but a lost one must be heard before it is back.
+/// Any frame counts, a ping too: a follower whose disk hangs may not answer Raft. A new leader
+/// gives each peer time, but a lost one must be heard before it is back.
 void Voter::find_silent_peers() {
   const core::Time now = host_.now();
-  std::erase_if(peers_heard_, [&](const auto& one) {
-    return now - one.second >= core::Contact::kSilentAfter;
-  });
+  std::erase_if(peers_heard_,
+                [&](const auto& one) { return now - one.second >= core::Contact::kSilentAfter; });
   for (const auto& [peer, progress] : raft_.progress()) {
     const bool overdue =
         now - core::Time{progress.last_contact.count()} >= core::Contact::kSilentAfter;

@@ -22,6 +22,7 @@ struct LinkEvents {
   /// A peer introduces itself, known so far or not; an error refuses it, and it is told why. What
   /// is accepted must be one of the peers when this returns (set_peers).
   std::function<Status(const wire::Hello&)> on_hello;
+  /// Also its pings, which are answered already.
   std::function<void(const std::string& peer, wire::Frame frame)> on_frame;
   std::function<void(const std::string& peer)> on_up;
   std::function<void(const std::string& peer)> on_down;

@@ -84,10 +84,10 @@ void Voter::drop_other_incarnations() {
 }
 
 void Voter::on_up(const std::string& peer) {
-  links_->send(peer, acquaintance_.own_hello());  // its facts may have changed with the link down
   carry_out(duties_.up(host_.now(), peer));
   carry_out(duties_.hears({links_->hello(peer)->facts}));
   if (relay_.connected(peer)) way_is_new();
+  links_->send(peer, acquaintance_.own_hello());  // facts may have changed while it was down
 }
 
 void Voter::on_down(const std::string& peer) {
