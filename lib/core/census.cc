@@ -55,7 +55,8 @@ Census::Sum& Census::Sum::operator-=(const Counted& one) {
   return *this;
 }
 
-Census::Census(const State& state, const ServiceSpec& service, const std::set<std::string>& together)
+Census::Census(const State& state, const ServiceSpec& service,
+               const std::set<std::string>& together)
     : state_(state),
       service_(service),
       leaving_(service.nodes.size()),

@@ -21,7 +21,8 @@ bool is_out(const NodeBrief& node, bool leaves);
 class Census {
  public:
   /// `together`: these leave at the same time.
-  Census(const State& state, const ServiceSpec& service, const std::set<std::string>& together = {});
+  Census(const State& state, const ServiceSpec& service,
+         const std::set<std::string>& together = {});
 
   /// The other active nodes than `name`.
   struct Others {
@@ -62,7 +63,7 @@ class Census {
 
   const State& state_;
   const ServiceSpec& service_;
-  std::vector<bool> leaving_;  // by place
+  std::vector<bool> leaving_;     // by place
   bool by_itself_ = true;         // each node leaves by a run of its own, and none is replaced
   std::vector<Counted> counted_;  // by place; who is replaced by a standby counts for nothing
   Sum all_;

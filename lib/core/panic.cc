@@ -32,7 +32,9 @@ void update_panic(Applying& ap, const std::string& service) {
   if (spec == nullptr || found == ap.state.panics.end()) return;
   PanicWatch& panic = found->second;
   if (panic.downs.empty() && !panic.on && !panic.careful) return;
-  const auto is_recent = [&](const auto& down) { return ap.state.now - down.second <= kPanicWindow; };
+  const auto is_recent = [&](const auto& down) {
+    return ap.state.now - down.second <= kPanicWindow;
+  };
   const bool may_begin = !panic.on && panic.downs.size() > 1;
   const auto active = may_begin ? active_of(ap.state, *spec) : 0;
   const bool most = may_begin && std::ssize(panic.downs) * 2 > active;
@@ -56,9 +58,7 @@ void update_panic(Applying& ap, const std::string& service) {
   if (!panic.on && panic.downs.empty()) panic.careful = false;
 }
 
-Time panic_due(const PanicWatch& panic) {
-  return panic.on ? panic.newest + kPanicCalm : kNever;
-}
+Time panic_due(const PanicWatch& panic) { return panic.on ? panic.newest + kPanicCalm : kNever; }
 
 std::optional<Hold> panic_hold(const State& state, const std::string& service) {
   const auto panic = state.panics.find(service);

@@ -186,10 +186,8 @@ bool has_only_checked(const State& state, const Run& run) {
 }
 
 void count_restart(Applying& ap, const Run& run, bool begun) {
-  const auto incident =
-      run.incident ? ap.state.incidents.find(*run.incident) : ap.state.incidents.end();
-  if (incident == ap.state.incidents.end()) return;
-  std::uint32_t& restarts = incident->second.restarts;
+  if (!run.incident || !ap.state.incidents.contains(*run.incident)) return;
+  std::uint32_t& restarts = ap.state.incidents.at(*run.incident).restarts;
   restarts = begun ? restarts + 1 : std::max(restarts, 1U) - 1;
 }
 

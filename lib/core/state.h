@@ -359,7 +359,7 @@ struct State {
   Table<std::string, NodeState> nodes;
   Table<IncidentId, Incident> incidents;  // open ones and the newest of the others
   Table<RunId, Run> runs;                 // open ones and the newest of the others
-  std::set<RunId> open;                      // runs that are not over
+  std::set<RunId> open;                   // runs that are not over
   /// Of these, by node: those that are of it, or have a step for it.
   std::map<std::string, std::set<RunId>> open_at;
   std::set<RunId> orphans;  // of these, those whose node left the spec: they wait to be closed

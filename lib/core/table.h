@@ -71,8 +71,9 @@ class Table {
   }
   /// False: somebody changed a value that was not lent.
   bool briefs_are_true() const {
-    return std::ranges::all_of(
-        rows(), [](const Row& one) { return static_cast<const Brief&>(one) == brief_of(one.value()); });
+    return std::ranges::all_of(rows(), [](const Row& one) {
+      return static_cast<const Brief&>(one) == brief_of(one.value());
+    });
   }
 
   // As std::map has them. A walk only reads, unless it goes over to_change().

@@ -15,7 +15,7 @@ namespace fettle::core {
 namespace {
 
 template <typename T, typename... Of>
-constexpr bool is_one_of = (std::is_same_v<T, Of> || ...);
+constexpr bool is_any_of = (std::is_same_v<T, Of> || ...);
 
 std::unexpected<Error> invalid(std::string what) { return fail(Code::Invalid, std::move(what)); }
 
@@ -252,7 +252,7 @@ bool is_clients(const Command& command) {
   namespace c = command;
   return std::visit(
       []<typename T>(const T&) {
-        return is_one_of<T, c::ApplySpec, c::Isolate, c::Restore, c::Maintain, c::Freeze,
+        return is_any_of<T, c::ApplySpec, c::Isolate, c::Restore, c::Maintain, c::Freeze,
                          c::Unfreeze, c::Cancel, c::Retry, c::Proceed, c::Restart, c::RunPlaybook,
                          c::KvPut, c::KvDelete, c::LeaseGrant, c::LeaseRenew, c::LeaseRelease,
                          c::Acknowledge, c::Resolve, c::Silence, c::EndSilence, c::SteerRollout,
