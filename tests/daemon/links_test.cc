@@ -101,6 +101,41 @@ TEST_F(VoterLinks, TheIncarnationThatTheGroupKnowsStays) {
   EXPECT_FALSE(until([this] { return !a.links.up("b") || !b.links.up("a"); }, milliseconds(200)));
 }
 
+/// A handshake in memory, with a client that sends its own certificate `more` times more.
+bool takes_chain(const io::SslPtr& server, const io::TlsContext& other, int more) {
+  const io::SslPtr client = other.client_connection("");
+  for (int i = 0; i < more; ++i) {
+    SSL_ctrl(client.get(), SSL_CTRL_CHAIN_CERT, 1, SSL_get_certificate(client.get()));
+  }
+  BIO* here = nullptr;
+  BIO* there = nullptr;
+  constexpr std::size_t kRoom = 256U * 1024;
+  BIO_new_bio_pair(&here, kRoom, &there, kRoom);
+  SSL_set_bio(server.get(), here, here);
+  SSL_set_bio(client.get(), there, there);
+  SSL_set_accept_state(server.get());
+  for (int turn = 0; turn < 4; ++turn) {
+    SSL_do_handshake(client.get());
+    const int done = SSL_do_handshake(server.get());
+    if (done == 1) return true;
+    if (SSL_get_error(server.get(), done) != SSL_ERROR_WANT_READ) break;
+  }
+  EXPECT_TRUE(io::tls_error().contains("excessive message size"));
+  return false;
+}
+
+TEST(Handshakes, NeitherListenerParsesALongChain) {
+  Certificates certificates;
+  const auto own = certificates.of("a");
+  const auto other = certificates.of("b");
+  const std::unique_ptr<SSL_CTX, io::SslFree> api(SSL_CTX_new(TLS_method()));
+  io::TlsContext::lend(api.get(), &own);
+  for (const int more : {2, 50}) {
+    EXPECT_EQ(takes_chain(own->server_connection(nullptr), *other, more), more == 2);
+    EXPECT_EQ(takes_chain(io::SslPtr(SSL_new(api.get())), *other, more), more == 2);
+  }
+}
+
 TEST(Pings, AThousandOrdersAtOnceCostTwo) {
   Pings pings;
   ASSERT_TRUE(pings.ask());
