@@ -182,7 +182,7 @@ void fields(Archive& ar, State& v) {
      v.directors, v.troubles, v.outages, v.pages, v.unsaid, v.deaf, v.kv, v.leases, v.leases_from,
      v.lost, v.joined, v.observed, v.silences, v.windows, v.queues, v.tales, v.heartbeat, v.hashes,
      v.rollouts, v.histories, v.drills, v.doubts, v.revisions, v.learners, v.overdue, v.rights,
-     v.former_keys, v.audit);
+     v.former_keys, v.audit, v.had_peers);
 }
 template <typename Archive>
 void fields(Archive& ar, Event& v) {

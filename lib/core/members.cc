@@ -77,6 +77,7 @@ void add_member(Applying& ap, const std::string& name) {
 }  // namespace
 
 void configure_members(Applying& ap, const std::vector<std::string>& servers) {
+  if (servers.size() > 1) ap.state.had_peers = true;
   std::vector<std::string> gone;
   for (const auto& [name, facts] : ap.state.members) {
     const bool holds_log = facts.role == MemberRole::Voter;

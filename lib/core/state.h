@@ -406,6 +406,8 @@ struct State {
   Rights rights;
   std::vector<KnownKey> former_keys;  // the newest last (core/member_keys.h)
   Audit audit;
+  /// The group has had a second voter or learner: no member's files are the spec ever again.
+  bool had_peers = false;
 };
 inline constexpr std::size_t kOutboxMax = 4096;
 using NodeRow = Table<std::string, NodeState>::Row;

@@ -7,9 +7,11 @@
 
 namespace fettle::group {
 
-/// A member that others joined since is not alone any more, whatever its file says.
+/// A member that others joined since is not alone any more, whatever its file says. Nor do its
+/// files count again once the others are gone: they lack all that was applied meanwhile.
 bool Voter::files_are_spec() const {
-  return config_.files_are_spec && raft_.configuration().servers.size() == 1;
+  return config_.files_are_spec && !engine_.state().had_peers &&
+         raft_.configuration().servers.size() == 1;
 }
 
 void Voter::take_files(core::MemberFacts facts, std::optional<core::Spec> spec,

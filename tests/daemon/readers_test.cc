@@ -104,7 +104,7 @@ TEST_F(Reads, NoFieldOfTheStateIsOverlooked) {
   std::size_t count = 0;
   auto counter = [&count](const auto&... field) { count += sizeof...(field); };
   fields(counter, state);
-  EXPECT_EQ(count, 53U) << "If a view reads the new field, add it to api/state_parts.cc.";
+  EXPECT_EQ(count, 54U) << "If a view reads the new field, add it to api/state_parts.cc.";
 }
 
 TEST_F(Reads, OneNodeIsRenderedAtOnceAndAllNodesOffTheLoop) {

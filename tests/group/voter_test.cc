@@ -1,6 +1,7 @@
 // Stories of one voter: when it founds a group, whom it hears, and when it pages by itself.
 #include <gtest/gtest.h>
 
+#include "group/loaded_log.h"
 #include "tests/group/one_voter.h"
 
 namespace fettle::group {
@@ -217,6 +218,30 @@ TEST_F(Compaction, WaitsNoLongerThanUntilTheLogIsTwiceAsLong) {
   EXPECT_EQ(snapshot().meta.index, Index{0});
   fills_log(m1, 2 * every);
   EXPECT_GE(snapshot().meta.index.value, 2 * every);
+}
+
+TEST(LoneVoter, ItsFilesAreNotTheSpecAgainAfterOthersHadJoined) {
+  OneVoter m1({"m1"});
+  m1.config.files_are_spec = true;
+  m1.pass(seconds(2));
+  m1.start();
+  m1.pass(seconds(2));
+  ASSERT_TRUE(m1.voter->files_are_spec());
+  const Index joined = next(m1.engine.state().applied);
+  m1.engine.configure(joined, {"m1", "m2"});
+  const raft::Persist alone =
+      go_on_alone(m1.engine, joined, m1.voter->raft().term(), {.survivor = "m1"}, {"m1", 7701});
+  m1.disk = {};
+  m1.disk.hard = *alone.hard;
+  m1.disk.snapshot = alone.snapshot;
+  m1.config.spec = core::story_spec({"a", "b", "stale"});
+  m1.start();
+  m1.pass(seconds(5));
+  ASSERT_TRUE(m1.voter->leads());
+  m1.voter->apply_files();  // a reload
+  m1.pass(seconds(1));
+  EXPECT_FALSE(m1.voter->files_are_spec());
+  EXPECT_EQ(m1.engine.state().nodes.size(), 2U);
 }
 
 TEST(LoneVoter, PagesWithoutItsLogWhenItsDiskHangs) {
