@@ -54,7 +54,7 @@ group::AgentEdges Agent::edges() {
   return {
       .send = [this](const std::string& voter, const wire::Frame& f) { uplinks_.send(voter, f); },
       .ask_time = [this] { uplinks_.ask_time(); },
-      .set_voters = [this](std::vector<wire::Voter> all) { uplinks_.set_voters(std::move(all)); },
+      .set_voters = [this](std::vector<wire::Voter> all) { take_voters(std::move(all)); },
       .give_up = [this](const std::string& v) { uplinks_.give_up(v, "it reaches no leader"); },
       .way_is_new = [this] { tell_leader(); },
       .watch =
@@ -69,6 +69,14 @@ group::AgentEdges Agent::edges() {
           [this](const wire::Cancel& order) {
             to_work([this, order] { events_.cancel(order.key, order.fence, order.reason); });
           }};
+}
+
+void Agent::take_voters(std::vector<wire::Voter> all) {
+  if (std::string told = encode(all); told != voters_kept_) {
+    voters_kept_ = std::move(told);
+    to_work([this, all] { config_.keep_voters(all); });
+  }
+  uplinks_.set_voters(std::move(all));
 }
 
 void Agent::on_down(const std::string& voter) {

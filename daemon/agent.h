@@ -22,9 +22,11 @@ namespace fettle::daemon {
 struct AgentConfig {
   core::MemberFacts facts;  // of this agent
   std::string cluster;
-  std::vector<wire::Voter> voters;  // as its file names them; from the first link on the group does
+  std::vector<wire::Voter> voters;  // as known at the start; from the first link on the group tells
   std::uint64_t generation = 1;     // the newest that this host has heard of
   std::uint64_t seed = 1;
+  /// On the work loop: the group has named other voters than before.
+  std::function<void(std::vector<wire::Voter>)> keep_voters = [](const auto&) {};
 };
 
 class Agent final : public GroupSide {
@@ -83,6 +85,7 @@ class Agent final : public GroupSide {
   };
 
   group::AgentEdges edges();
+  void take_voters(std::vector<wire::Voter> all);
   void on_down(const std::string& voter);
   void tell_facts();
   void on_frame(const std::string& voter, wire::Frame frame);
@@ -111,6 +114,7 @@ class Agent final : public GroupSide {
   std::uint64_t next_id_;
   std::map<std::uint64_t, Pending> pending_;
   LastRead last_read_;
+  std::string voters_kept_;  // encoded
 };
 
 }  // namespace fettle::daemon

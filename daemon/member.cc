@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "daemon/log.h"
 #include "group/loaded_log.h"
+#include "io/files.h"
 #include "io/secrets.h"
 #include "io/service.h"
 #include "spec/founding.h"
@@ -62,6 +63,16 @@ core::MemberFacts facts_of(const MemberFiles& files, const std::string& incarnat
 
 std::string fresh_incarnation() { return io::random_hex(16); }
 
+std::string voters_path(const spec::MemberFile& file) { return file.data_dir + "/voters"; }
+
+/// An agent's file lacks the voters that joined after it. Without this list it still has the file.
+std::vector<wire::Voter> voters_heard_of(const spec::MemberFile& file) {
+  constexpr std::size_t kBytesMax = 64U * 1024;
+  const auto bytes = io::read_file(voters_path(file), kBytesMax);
+  if (!bytes) return {};
+  return decode<std::vector<wire::Voter>>(*bytes).value_or(std::vector<wire::Voter>());
+}
+
 AgentConfig agent_config(const MemberFiles& files, const std::string& incarnation,
                          std::uint64_t generation, std::uint64_t seed) {
   const spec::MemberFile& file = files.member;
@@ -72,6 +83,11 @@ AgentConfig agent_config(const MemberFiles& files, const std::string& incarnatio
                      .seed = seed};
   for (const spec::MemberAddress& one : file.members) {
     config.voters.push_back({one.name, one.address});
+  }
+  for (wire::Voter& one : voters_heard_of(file)) {
+    const bool named =
+        std::ranges::find(config.voters, one.name, &wire::Voter::name) != config.voters.end();
+    if (!named) config.voters.push_back(std::move(one));
   }
   return config;
 }
@@ -194,14 +210,29 @@ Status Member::open_group(MemberFiles& files) {
   FETTLE_TRY(const std::uint64_t seed, random_number());
   const spec::MemberFile& file = files.member;
   if (!file.is_agent()) return open_voter(files, seed);
-  auto agent = std::make_unique<Agent>(group_loop_, work_loop_,
-                                       agent_config(files, incarnation_, host_generation_, seed),
+  AgentConfig config = agent_config(files, incarnation_, host_generation_, seed);
+  config.keep_voters = [this, alive = alive_](const std::vector<wire::Voter>& voters) {
+    if (*alive) keep_voters(voters);
+  };
+  auto agent = std::make_unique<Agent>(group_loop_, work_loop_, std::move(config),
                                        files.certificates.tls, work_->events());
   Agent& opened = *agent;
   group_ = std::move(agent);
   FETTLE_CHECK(work_->start(opened, api_config(files)));
   opened.start();
   return {};
+}
+
+void Member::keep_voters(const std::vector<wire::Voter>& voters) {
+  auto written = std::make_shared<Status>();
+  disk_->submit(
+      work_loop_,
+      [written, path = voters_path(file_), bytes = encode(voters)] {
+        *written = io::write_file_atomic(path, bytes, 0600);
+      },
+      [written] {
+        if (!*written) log::warn("agent.voters_not_kept: " + written->error().what);
+      });
 }
 
 Result<std::unique_ptr<Member>> Member::start(MemberFiles files) {

@@ -45,6 +45,7 @@ class Member {
   Status open_incarnation();
   Status open_group(MemberFiles& files);
   Status open_voter(MemberFiles& files, std::uint64_t seed);
+  void keep_voters(const std::vector<wire::Voter>& voters);
   void read_again(std::function<void(Result<MemberFiles>, alerts::Secrets)> take);
   void look_for(std::uint64_t digest, std::function<void()> then);
   void look_at_files();

@@ -174,3 +174,17 @@ test('an agent whose data are lost is refused until it is removed', { timeout: 1
     await group.ready('a2');
   }),
 );
+
+test('an agent whose file names only a dead voter finds the others after a restart', { timeout: 120000 }, () =>
+  Scene.play(async (scene) => {
+    const fs = require('node:fs');
+    const { group } = await startGroup(scene);
+    await until('it has kept the voters', SETTLED_MS,
+      () => fs.existsSync(path.join(scene.folder, 'data', 'a2', 'voters')));
+    for (const name of ['a2', 'm1']) await scene.processes.kill(name).exit;
+    const { file } = group.member('a2'); // as if it had joined before m2 and m3
+    fs.writeFileSync(file, fs.readFileSync(file, 'utf8').replace(/^ +- \{name: m[23],.*\n/gm, ''));
+    await group.start('a2');
+    assert.deepStrictEqual(await withTwoLinks(group, 'a2'), ['m2', 'm3']);
+  }),
+);
