@@ -276,7 +276,29 @@ Result<std::unique_ptr<Member>> Member::start(MemberFiles files) {
   return member;
 }
 
+/// Once an entry is applied, the group is on disk. A mark that stayed would found a second group
+/// after a loss of group.db.
+void Member::use_up_founding_mark() {
+  const std::string mark = spec::founding_mark(file_);
+  std::error_code failed;
+  if (file_.is_agent() || !std::filesystem::exists(mark, failed)) return;
+  const auto remove = [this, mark, alive = alive_](Index applied, core::Time) {
+    if (!*alive || applied.value == 0) return;
+    founding_->stop();
+    auto why = std::make_shared<std::error_code>();
+    disk_->submit(
+        work_loop_, [mark, why] { std::filesystem::remove(mark, *why); },
+        [mark, why] {
+          if (*why) log::warn("group.mark_stays: " + why->message() + "; remove " + mark);
+        });
+  };
+  constexpr core::Duration kAskEvery = std::chrono::milliseconds(100);
+  founding_ = std::make_unique<io::Timer>(work_loop_);
+  founding_->start_repeating(kAskEvery, [this, remove] { group_->applied(remove); });
+}
+
 void Member::run() {
+  use_up_founding_mark();
   look_at_files();
   work_loop_.run();
 }
@@ -435,6 +457,7 @@ Member::~Member() {
   }
   stopping_.reset();
   next_look_.reset();
+  founding_.reset();
   if (work_ != nullptr)
     work_->close();  // turns the work loop: what it may call must still be there
   watchdog_.reset();

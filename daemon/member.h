@@ -46,6 +46,7 @@ class Member {
   Status open_group(MemberFiles& files);
   Status open_voter(MemberFiles& files, std::uint64_t seed);
   void keep_voters(const std::vector<wire::Voter>& voters);
+  void use_up_founding_mark();
   void read_again(std::function<void(Result<MemberFiles>, alerts::Secrets)> take);
   void look_for(std::uint64_t digest, std::function<void()> then);
   void look_at_files();
@@ -70,6 +71,7 @@ class Member {
   std::string problem_;             // with them; empty: there is none
   bool told_wrong_ = false;
   std::unique_ptr<io::Timer> next_look_;
+  std::unique_ptr<io::Timer> founding_;  // runs while the founding mark is there
   std::string incarnation_;
   std::uint64_t starts_ = 0;
   std::uint64_t host_generation_ = 1;  // the newest that this host heard of

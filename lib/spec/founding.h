@@ -1,6 +1,6 @@
 // The file of a group's first voter does not name the voters that joined it later. With lost data
 // it would found a second group beside theirs. So it founds one only where `fettle setup` left a
-// mark, and the mark is lost with the data.
+// mark, and deletes the mark once the group is on disk.
 #pragma once
 
 #include "spec/member_file.h"

@@ -91,6 +91,7 @@ tls: {ca: ${tls}/ca.pem, ca_key: ${tls}/ca.key, cert: ${tls}/m1.pem, key: ${tls}
 `);
   m1.scene.write('m1/data/new-group', '');
   await m1.start();
+  await m1.until('the mark is used up', () => !fs.existsSync(m1.file('data/new-group')));
   for (const [host, role] of [[a1, 'agent'], [m2, 'voter'], [m3, 'voter']]) {
     const invitation = await m1.fettle(`member invite ${host.name} --role ${role}`);
     const otherPin = invitation.replace(/_[0-9a-f]{64}/, `_${'0'.repeat(64)}`);
