@@ -80,6 +80,9 @@ struct Server::Http {
   core::Rights rights;
   std::shared_ptr<io::TlsContext> tls = config.tls;
   Arrivals arrivals;
+  /// For long answers to `/v1/events?since=`. Clients on the network cannot use up the local one.
+  core::TimeShare tcp_replays{10, std::chrono::seconds(1)};
+  core::TimeShare local_replays = tcp_replays;
   Response scraped;  // the newest answer to /metrics over TLS
   core::Time scraped_until;
   std::vector<std::function<void(Response)>> scrapers;  // that wait for the next one

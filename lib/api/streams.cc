@@ -40,9 +40,17 @@ void Server::Http::begin_events(Exchange& exchange) {
                   error_response(400, "invalid", "since is an index, or index.n", request.path));
   }
   const EventRing::Batch batch = ring.after(*id, EventRing::kKept);
+  core::TimeShare& share = is_local(exchange.connection) ? local_replays : tcp_replays;
+  const bool costly = batch.events.size() > kBatchEvents;
+  const core::Time began = io::Loop::now();
+  if (costly && share.wait(began).count() > 0) {
+    return answer(exchange, error_response(503, "busy", "too many ask for past events: ask again",
+                                           request.path));
+  }
   Response response{200, "application/x-ndjson", batch.gap ? gap_line() : ""};
   for (const core::Event* event : batch.events)
     response.body += event_line(shown_to(request.visitor, *event));
+  if (costly) share.spent(began, io::Loop::now());
   answer(exchange, std::move(response));
 }
 

@@ -96,6 +96,23 @@ TEST(Streams, SinceGivesLinesOfJsonAndEnds) {
   EXPECT_EQ(client.get("/v1/events?since=0").body.find("gap"), std::string::npos);
 }
 
+TEST(Streams, ACrowdThatAsksForAllPastEventsGetsOnlyAShareOfTheLoop) {
+  ApiServer server;
+  server.publish(events(1, EventRing::kKept, 200));
+  std::vector<RawClient> crowd;
+  for (int i = 0; i < 40; ++i) crowd.push_back(RawClient::tcp(server.port));
+  for (RawClient& one : crowd) {
+    one.send("GET /v1/events?since=0 HTTP/1.1\r\nHost: localhost\r\n\r\n");
+  }
+  std::size_t busy = 0;
+  for (RawClient& one : crowd) busy += one.take_until("\r\n").contains(" 503") ? 1U : 0U;
+  EXPECT_GT(busy, 0U);
+  EXPECT_LT(busy, crowd.size());
+  const std::string newest = "/v1/events?since=" + std::to_string(EventRing::kKept - 1);
+  EXPECT_EQ(RawClient::tcp(server.port).get(newest).status, 200);
+  EXPECT_EQ(RawClient::local(server.socket).get("/v1/events?since=8000").status, 200);
+}
+
 TEST(Streams, ManyEventsAtOnceComeWhole) {
   ApiServer server;
   server.publish(events(1, EventRing::kKept, 200));
