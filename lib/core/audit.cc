@@ -105,11 +105,13 @@ bool is_only_counted(std::vector<AuditLine>& lines, const Caller& caller, Time n
 }
 
 /// The oldest line of the caller with the most lines, so that nobody can push out those of others.
+/// A refused one goes first: it changed nothing, and must not push out a write that did.
 void drop_a_line(std::vector<AuditLine>& lines) {
   std::map<std::string_view, std::size_t> counts;
   for (const AuditLine& line : lines) ++counts[line.caller.who];
-  lines.erase(std::ranges::max_element(
-      lines, {}, [&](const AuditLine& line) { return counts[line.caller.who]; }));
+  lines.erase(std::ranges::max_element(lines, {}, [&](const AuditLine& line) {
+    return std::pair(counts[line.caller.who], !line.refusal.empty());
+  }));
 }
 
 std::string audit_sentence(const AuditLine& line) {
@@ -134,6 +136,9 @@ void keep_in_audit(Applying& ap, const LogEntry& entry, const ClientAnswer& answ
                  .refusal = answer.ok ? "" : for_audit(answer.text)};
   if (line.what.empty()) return;
   add_options(line, entry.command);
+  if (answer.ok && std::holds_alternative<command::ApplySpec>(entry.command)) {
+    line.what += " (revision " + std::to_string(answer.number) + ")";
+  }
   const bool routine = is_routine(entry.command);
   std::vector<AuditLine>& lines = routine ? ap.state.audit.routine : ap.state.audit.orders;
   if (routine && is_only_counted(lines, line.caller, line.at)) return;

@@ -92,6 +92,23 @@ TEST_F(Access, AProgramsWritesAreCountedAndPushOutNoOrder) {
   EXPECT_EQ(state.audit.orders.size(), 1U);
 }
 
+TEST_F(Access, RefusedOrdersPushOutNoOrderThatWasCarriedOut) {
+  story.caller = {"eve", "local", "", "m1"};
+  ASSERT_TRUE(story.tell(freeze).ok);
+  for (std::size_t i = 0; i <= kAuditOrdersKept; ++i) {
+    ASSERT_FALSE(story.tell(command::Cancel{.run = RunId{99999}}).ok);
+  }
+  EXPECT_EQ(state.audit.orders.size(), kAuditOrdersKept);
+  EXPECT_EQ(state.audit.orders.front().why, "works");
+}
+
+TEST_F(Access, TheLineOfAnApplyNamesItsRevision) {
+  story.caller = {"root", "local", "", "m1"};
+  const command::ApplySpec apply{.spec = story_spec({"a", "b", "c"}), .any_base = true};
+  ASSERT_TRUE(story.tell(apply).ok);
+  EXPECT_TRUE(state.audit.orders.back().what.ends_with(" (revision 2)"));
+}
+
 TEST_F(Access, EveryCommandOfAClientLeavesALine) {
   story.caller = {"root\n", "local", "", "m1"};
   const auto ask = [&](Command one) {
