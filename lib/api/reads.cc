@@ -159,13 +159,12 @@ Result<std::string> bytes_of(const Question& question, const Reading& reading) {
     FETTLE_TRY(const ordered_json view, view_of(question, reading));
     return dump(view);
   }
+  if (!reading.secrets) return fail(Code::Refused, "this agent may only look: ask a voter");
   if (question.wants == Question::Wants::Needs) {
-    if (!reading.secrets) return fail(Code::Refused, "this agent may only look");
     return to_bytes(core::needed_at(state, reading.snapshot.group.self));
   }
   AppliedSpec applied{state.cluster, state.revision, state.spec};
   applied.spec.sources.clear();
-  if (!reading.secrets) hide_options(applied.spec);
   return to_bytes(applied);
 }
 

@@ -4,6 +4,7 @@
 #include "api/arrivals.h"
 #include "base/rng.h"
 #include "io/secrets.h"
+#include "tests/api/example_state.h"
 #include "tests/api/fake_backend.h"
 #include "tests/api/raw_client.h"
 
@@ -140,6 +141,20 @@ TEST_F(Entrance, AViewerDoesNotLearnWhoWroteWhat) {
   server.publish({{.index = Index{1}, .kind = "audit.write", .reason = "kv put plans"}});
   EXPECT_TRUE(tcp().get("/v1/events?since=0", as("otto")).body.contains("plans"));
   EXPECT_FALSE(tcp().get("/v1/events?since=0", as("vera")).body.contains("plans"));
+}
+
+TEST_F(Entrance, AViewerGetsNoEvidence) {
+  use(some_rights());
+  server.on_loop([](FakeBackend& backend, Server&) {
+    auto state = std::make_shared<core::State>(example_state());
+    state->incidents.at(IncidentId{17}).evidence["log"] = "a user's prompt";
+    backend.snapshot = example_snapshot();
+    backend.snapshot.state = state;
+  });
+  EXPECT_TRUE(tcp().get("/v1/incidents/17", as("otto")).body.contains("a user's prompt"));
+  const RawAnswer shown = tcp().get("/v1/incidents/17", as("vera"));
+  EXPECT_EQ(shown.status, 200);
+  EXPECT_FALSE(shown.body.contains("a user's prompt"));
 }
 
 TEST_F(Entrance, AfterAStartNoTokenOfTheSnapshotCountsUntilTheLogIsApplied) {

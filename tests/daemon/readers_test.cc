@@ -82,6 +82,11 @@ TEST_F(Reads, AnAgentWithoutRightsGetsNoSecretWhateverItAsks) {
   EXPECT_EQ(read("gpu9", {.path = "/v1/snapshot"}), "no such path");
 }
 
+TEST_F(Reads, AnAgentWithoutRightsGetsNoPartOfTheSpec) {
+  EXPECT_EQ(read("gpu9", {.wants = Question::Wants::Spec}),
+            "this agent may only look: ask a voter");
+}
+
 TEST_F(Reads, TheCopyForStatusHoldsNoStoreNoFileAndNoOtherSecret) {
   EXPECT_FALSE(encode(api::copy_of(state, api::StateParts::Nodes)).contains("SECRET"));
 }
