@@ -58,6 +58,7 @@ struct overloaded : F... {
 ClientAnswer found_group(Applying& ap, const command::Found& command) {
   if (!ap.state.cluster.empty()) return {.text = "already founded"};
   ap.state.cluster = command.cluster;
+  ap.state.had_peers = command.voters.size() > 1;
   for (const MemberFacts& voter : command.voters) ap.state.members.emplace(voter.name, voter);
   return {.text = command.cluster};
 }
