@@ -2,6 +2,7 @@
 
 #include <cstdio>
 
+#include "core/ip_range.h"
 #include "core/model.h"
 #include "io/certificates.h"
 #include "io/files.h"
@@ -20,9 +21,8 @@ Status check_others_reach_nodes(const Common& common) {
   FETTLE_TRY(const ordered_json answer, Client(common).get("/v1/nodes"));
   std::vector<std::string> hidden;
   for (const ordered_json& node : answer.at("nodes")) {
-    const std::string at = cell(node.at("address"));
-    if (at.starts_with("127.") || at.starts_with("[::1]") || at.starts_with("localhost:"))
-      hidden.push_back(cell(node.at("name")));
+    const auto at = core::parse_address(cell(node.at("address")));
+    if (at && core::is_loopback(at->host)) hidden.push_back(cell(node.at("name")));
   }
   if (hidden.empty()) return {};
   return fail(Code::Conflict, "another host cannot reach the loopback address of " + few(hidden) +

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/commands.h"
-#include "cli/ports.h"
+#include "core/ports.h"
 
 namespace fettle::cli {
 

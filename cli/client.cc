@@ -4,6 +4,7 @@
 #include <array>
 #include <random>
 
+#include "core/ip_range.h"
 #include "core/model.h"
 #include "io/files.h"
 #include "io/resolver.h"
@@ -146,9 +147,8 @@ Result<io::HttpConnection::Target> Client::target() {
   });
   loop_.run();
   if (!address) return std::unexpected(address.error());
-  const std::string numeric = to_string(*address);
-  if (!secure && !daemon_.token.empty() && !numeric.starts_with("127.") &&
-      !numeric.starts_with("[::1]")) {
+  const auto numeric = core::parse_address(to_string(*address));
+  if (!secure && !daemon_.token.empty() && !(numeric && core::is_loopback(numeric->host))) {
     return fail(Code::Invalid,
                 "--server " + server + ": others could read the token. Use https://");
   }

@@ -132,7 +132,7 @@ int init_tls(const Common& common, const TlsOptions& options) {
     return 0;
   }
   for (const std::string& path : *written) std::printf("wrote %s\n", path.c_str());
-  std::printf("keep %s/ca.key off the hosts; give each host ca.pem and its own pair\n",
+  std::printf("give each host ca.pem and its own pair; only a voter that signs gets %s/ca.key\n",
               options.out.c_str());
   return 0;
 }

@@ -31,7 +31,8 @@ std::string file_of_joined(const ordered_json& welcome, const JoinOptions& optio
   std::string text = "# Written by `fettle join`.\nname: " + said("name");
   if (const auto address = core::parse_address(welcome.value("address", ""))) {
     text += "listen:\n  cluster: " + said("address") +
-            "  api: " + in_yaml(with_port(address->host, kApiPort)) + "  # with TLS and tokens\n";
+            "  api: " + in_yaml(with_port(address->host, core::kApiPort)) +
+            "  # with TLS and tokens\n";
   }
   text += "cluster:\n  name: " + said("cluster") + "  role: " + said("role") +
           "  members:  # the voters that this host asks first\n";
@@ -62,7 +63,7 @@ Status check_can_join(const Common& common, const JoinOptions& options) {
                                     "was cut short: systemctl enable --now fettled. To see where "
                                     "it stands: fettle members. To join anew: docs/access.md");
   }
-  const auto address = core::parse_address(with_port(options.address, kClusterPort));
+  const auto address = core::parse_address(with_port(options.address, core::kClusterPort));
   if (!options.address.empty() && !(address && io::is_own(address->host))) {
     return fail(Code::Invalid,
                 "--address " + options.address + " is not an IP address of this host");
@@ -90,9 +91,9 @@ Result<ordered_json> join_and_start(const Common& common, const JoinOptions& opt
   FETTLE_TRY(const std::string key, kept_or_new_key(tls));
   FETTLE_TRY(const std::string half, io::public_half(key));
   Daemon voter = common;
-  voter.server = "https://" + with_port(options.host, kApiPort);
+  voter.server = "https://" + with_port(options.host, core::kApiPort);
   const std::string address =
-      options.address.empty() ? "" : with_port(options.address, kClusterPort);
+      options.address.empty() ? "" : with_port(options.address, core::kClusterPort);
   FETTLE_TRY(const ordered_json welcome,
              Client(voter).post("/v1/join", {{"public_key", half}, {"address", address}}));
   FETTLE_CHECK(io::write_file_atomic(tls + "/ca.pem", welcome.value("ca", ""), 0644));
@@ -103,7 +104,7 @@ Result<ordered_json> join_and_start(const Common& common, const JoinOptions& opt
     std::fprintf(stderr,
                  "waiting for the group. If this lasts: is port %d of each voter open? "
                  "See: journalctl -u fettled\n",
-                 kClusterPort);
+                 core::kClusterPort);
     FETTLE_CHECK(start_service(common));
   }
   std::string text = cell(welcome.at("name")) +

@@ -30,7 +30,7 @@ Result<std::string> signed_by_voter(const spec::MemberFile& file, const std::str
   Error error{Code::Unreachable,
               "no voter gave a certificate (docs/access.md has the way by hand):"};
   for (const std::string& host : hosts) {
-    const auto answer = Client({.server = "https://" + with_port(host, kApiPort), .tls = tls})
+    const auto answer = Client({.server = "https://" + with_port(host, core::kApiPort), .tls = tls})
                             .post("/v1/certificates/renew", ordered_json::object());
     if (answer) return answer->value("certificate", "");
     error = {answer.error().code, error.what + "\n  " + host + ": " + answer.error().what};

@@ -1,6 +1,7 @@
 // The verb `fettle setup`.
 #include <memory>
 
+#include "cli/setup/plan.h"
 #include "cli/setup/setup.h"
 #include "cli/verbs.h"
 
@@ -18,7 +19,7 @@ void add_setup(CLI::App& app, Chosen& chosen) {
   };
   add("--receiver", "URL", options->receiver, "where alerts go")->envname("FETTLE_RECEIVER");
   add("--receiver-kind", "KIND", options->receiver_kind,
-      "webhook, slack, feishu, dingtalk, wecom or alertmanager; default: by the URL");
+      (setup::choice_of_receiver_kinds() + "; default: by the URL").c_str());
   add("--name", "NAME", options->name, "this member's name; default: the host name");
   add("--cluster", "NAME", options->cluster, "make this host the first voter of a new group");
   add("--address", "IP", options->address, "with --cluster: where other hosts reach this one");

@@ -380,22 +380,32 @@ void Member::look_at_files() {
 }
 
 /// A renewed certificate needs no reload, which would also apply a half-edited spec. Files that do
-/// not fit together are passed over: somebody may be copying them just now.
+/// not fit together are passed over with one warning: somebody may be copying them just now.
 void Member::look_at_certificates() {
-  auto found = std::make_shared<Certificates>();
+  struct Look {
+    std::uint64_t digest = 0;
+    Result<Certificates> found = Certificates{};
+  };
+  auto look = std::make_shared<Look>();
   parser_->submit(
       work_loop_,
-      [found, file = newest_, in_use = certificates_] {
-        if (digest_of_certificates(file) != in_use)
-          *found = read_certificates(file).value_or(Certificates{});
+      [look, file = newest_, in_use = certificates_] {
+        look->digest = digest_of_certificates(file);
+        if (look->digest != in_use) look->found = read_certificates(file);
       },
-      [this, found, in_use = certificates_, alive = alive_] {
-        if (!*alive || in_use != certificates_ || found->tls == nullptr) return;
-        const io::PeerNames& own = found->tls->own();
-        if (own.uri != io::identity_uri(file_.cluster, file_.role, file_.name) ||
-            found->tls->ca().key.empty())
+      [this, look, in_use = certificates_, alive = alive_] {
+        if (!*alive || in_use != certificates_) return;
+        const bool is_new = std::exchange(certificates_seen_, look->digest) != look->digest;
+        const Result<Certificates>& found = look->found;
+        if (found && found->tls == nullptr) return;
+        const Status good =
+            found ? check_own(*found->tls, file_) : Status(std::unexpected(found.error()));
+        if (!good) {
+          if (is_new) log::warn("certificate.ignored " + good.error().what);
           return;
-        log::info("certificate.loaded until=" + core::to_string(own.until));
+        }
+        log::info("certificate.loaded until=" + core::to_string(found->tls->own().until));
+        if (!found->cannot_sign.empty()) log::warn(found->cannot_sign);
         use(*found);
       });
 }

@@ -70,6 +70,7 @@ class Member {
   std::uint64_t certificates_ = 0;  // the digest of those in use
   std::string problem_;             // with them; empty: there is none
   bool told_wrong_ = false;
+  std::uint64_t certificates_seen_ = 0;  // the digest of the files at the last look
   std::unique_ptr<io::Timer> next_look_;
   std::unique_ptr<io::Timer> founding_;  // runs while the founding mark is there
   std::string incarnation_;

@@ -125,14 +125,30 @@ std::uint64_t digest_of_certificates(const spec::MemberFile& member) {
 }
 
 /// People may keep the CA's key off the host while nobody joins: a missing one is no error.
+/// Nor is a wrong one, since the member can do all its other work.
 Result<Certificates> read_certificates(const spec::MemberFile& member) {
   Certificates read{.digest = digest_of_certificates(member)};
   if (member.tls_ca.empty()) return read;
   FETTLE_TRY(read.tls, io::TlsContext::load(member.tls_ca, member.tls_cert, member.tls_key));
   const auto key = io::read_file(member.tls_ca_key, io::kPemBytesMax);
   const auto ca = io::read_file(member.tls_ca, io::kPemBytesMax);
-  if (key && ca) read.authority = {*key, *ca};
+  if (!key || !ca) return read;
+  if (const Status fits = io::check_ca({*key, *ca})) {
+    read.authority = {*key, *ca};
+  } else {
+    read.cannot_sign = member.name + " signs no certificates: " + fits.error().what + ". " +
+                       member.tls_ca_key + " must be the key of the first CA in " + member.tls_ca;
+  }
   return read;
+}
+
+Status check_own(const io::TlsContext& tls, const spec::MemberFile& member) {
+  const std::string own = io::identity_uri(member.cluster, member.role, member.name);
+  if (tls.own().uri != own) {
+    return fail(Code::Invalid, "tls.cert names '" + printable(tls.own().uri) + "', not " + own);
+  }
+  if (tls.ca().key.empty()) return fail(Code::Invalid, "tls.cert is not signed by a CA of tls.ca");
+  return {};
 }
 
 Result<MemberFiles> read_member_files(const std::string& path) {
@@ -150,6 +166,8 @@ Result<MemberFiles> read_member_files(const std::string& path) {
   files.member = std::move(*parsed.member);
   const spec::MemberFile& member = files.member;
   FETTLE_TRY(files.certificates, read_certificates(member));
+  if (!files.certificates.cannot_sign.empty())
+    files.notes.push_back(files.certificates.cannot_sign);
   for (const std::string& key : member.without_effect) {
     files.notes.push_back(key + ": accepted, without effect in this version");
   }

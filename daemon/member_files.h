@@ -23,11 +23,14 @@ struct Texts {
 struct Certificates {
   std::shared_ptr<io::TlsContext> tls;             // null: the member file has no `tls`
   std::optional<io::KeyAndCertificate> authority;  // with `tls.ca_key`
+  std::string cannot_sign{};                       // why that key is of no use; or empty
   std::uint64_t digest = 0;
 };
 /// Of what the files of `tls` hold now.
 std::uint64_t digest_of_certificates(const spec::MemberFile& member);
 Result<Certificates> read_certificates(const spec::MemberFile& member);
+/// Invalid: the certificate names another member, or its CA is not known.
+Status check_own(const io::TlsContext& tls, const spec::MemberFile& member);
 
 struct MemberFiles {
   std::string path;  // of the member file

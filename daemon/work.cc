@@ -147,6 +147,8 @@ std::string Work::ca_pin() const {
 Result<io::KeyAndCertificate> Work::authority() const {
   const auto& ca = config_.certificates.authority;
   if (ca && config_.votes && !config_.api_address.empty()) return *ca;
+  if (!config_.certificates.cannot_sign.empty())
+    return fail(Code::Refused, config_.certificates.cannot_sign);
   return fail(Code::Refused,
               config_.self +
                   " signs no certificates. Ask the voter whose file has `tls.ca_key` and a "

@@ -3,9 +3,9 @@
 
 #include <map>
 
-#include "cli/ports.h"
 #include "cli/setup/engines.h"
 #include "cli/setup/haproxy.h"
+#include "core/ports.h"
 
 namespace fettle::cli::setup {
 

@@ -9,6 +9,7 @@
 #include "cli/setup/listeners.h"
 #include "cli/setup/plan.h"
 #include "cli/setup/service.h"
+#include "core/ip_range.h"
 #include "io/descriptor.h"
 #include "io/files.h"
 #include "io/service.h"
@@ -141,7 +142,7 @@ bool is_own_unit(const Listener& listener) {
 /// Not by bind(), as io::is_own() does: with ip_nonlocal_bind, which is common beside HAProxy, that
 /// takes every address. The kernel sends to an address of this host from that very address.
 bool is_here(const core::Address& numeric) {
-  if (numeric.host.starts_with("127.")) return true;
+  if (core::is_loopback(numeric.host)) return true;
   const auto to = io::parse_numeric(numeric.host, numeric.port);
   if (!to) return false;
   const io::Descriptor probe(socket(to->storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));

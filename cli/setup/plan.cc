@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "cli/setup/yaml.h"
+#include "core/ip_range.h"
 #include "spec/parse.h"
 
 namespace fettle::cli::setup {
@@ -43,7 +44,7 @@ Result<Plan> extend(const Found& found, const Options& options, const spec::Memb
         "run setup again, and then put your own settings back.";
     FETTLE_TRY(plan.member, read_member(found, text, help));
   } else if (old.cluster != options.cluster ||
-             old.listen_cluster != core::Address{options.address, kClusterPort}) {
+             old.listen_cluster != core::Address{options.address, core::kClusterPort}) {
     return fail(Code::Conflict, old.name + " is already a member of the group '" + old.cluster +
                                     "'. Setup changes neither its name nor the address.");
   }
@@ -161,8 +162,7 @@ void note_loopback(const Found& found, Plan& plan) {
   Words nodes;
   for (const core::ServiceSpec& service : spec->services) {
     for (const core::NodeSpec& node : service.nodes) {
-      const std::string& host = node.address.host;
-      if (host.starts_with("127.") || has({"::1", "localhost"}, host)) nodes.push_back(node.name);
+      if (core::is_loopback(node.address.host)) nodes.push_back(node.name);
     }
   }
   if (nodes.empty()) return;
@@ -170,10 +170,30 @@ void note_loopback(const Found& found, Plan& plan) {
                        ". Change it in the spec and in HAProxy before another host joins.");
 }
 
+/// A URL is all that setup asks for, so a kind that requires more is left out.
+Words kinds_by_url() {
+  Words names;
+  for (const core::KindSpec& kind : spec::receiver_kinds()) {
+    const bool has_url =
+        std::ranges::find(kind.options, "url", &core::OptionSpec::name) != kind.options.end();
+    if (has_url && std::ranges::none_of(kind.options, &core::OptionSpec::required))
+      names.push_back(kind.name);
+  }
+  return names;
+}
+
 }  // namespace
 
+std::string choice_of_receiver_kinds() {
+  Words names = kinds_by_url();
+  const std::string last = names.back();
+  names.pop_back();
+  return joined(names) + " or " + last;
+}
+
 Status check_options(const Options& options) {
-  const auto wrong = [](const std::string& option, const std::string& value, const char* expected) {
+  const auto wrong = [](const std::string& option, const std::string& value,
+                        const std::string& expected) {
     return fail(Code::Invalid,
                 option + " '" + ascii(value) + "' is not valid. Expected " + expected);
   };
@@ -194,10 +214,8 @@ Status check_options(const Options& options) {
   if (tells && !spec::is_url(options.receiver)) {
     return fail(Code::Invalid, "--receiver needs a URL that begins with http:// or https://.");
   }
-  if (!has({"", "webhook", "slack", "feishu", "dingtalk", "wecom", "alertmanager"},
-           options.receiver_kind)) {
-    return wrong("--receiver-kind", options.receiver_kind,
-                 "webhook, slack, feishu, dingtalk, wecom or alertmanager.");
+  if (!options.receiver_kind.empty() && !has(kinds_by_url(), options.receiver_kind)) {
+    return wrong("--receiver-kind", options.receiver_kind, choice_of_receiver_kinds() + ".");
   }
   if (!options.haproxy_socket.empty() && !spec::is_socket(options.haproxy_socket)) {
     return wrong("--haproxy-socket", options.haproxy_socket, "an absolute path, or HOST:PORT.");

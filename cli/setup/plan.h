@@ -28,6 +28,9 @@ struct Plan {
   std::string obstacle;  // why the plan can only be shown; empty: it can be carried out
 };
 
+/// The words that --receiver-kind takes: `webhook, slack or …`.
+std::string choice_of_receiver_kinds();
+
 /// Invalid: names the option that is wrong.
 Status check_options(const Options& options);
 

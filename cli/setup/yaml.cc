@@ -168,12 +168,12 @@ std::string member_yaml(const std::string& member, const std::vector<Service>& s
 }
 
 std::string group_yaml(const std::string& member, const Options& options) {
-  const std::string address = scalar(to_string(core::Address{options.address, kClusterPort}));
+  const std::string address = scalar(to_string(core::Address{options.address, core::kClusterPort}));
   const std::string tls = kTlsFolder;
   std::string text = "listen:\n";
   text += choice(2, "Other members connect here, with mutual TLS.", "cluster: " + address);
   text += choice(2, "The API and the page, with TLS and tokens. /metrics is open to the network.",
-                 "api: " + scalar(to_string(core::Address{options.address, kApiPort})));
+                 "api: " + scalar(to_string(core::Address{options.address, core::kApiPort})));
   text += "cluster:\n  name: " + scalar(options.cluster) + "\n";
   text += choice(2, "The first voter. Members that join later need no line here.", "members:");
   text += "    - {name: " + scalar(member) + ", address: " + address + "}\n";

@@ -12,4 +12,5 @@ scrape_configs:
     tls_config: {ca_file: /etc/prometheus/fettle-ca.pem}  # a copy of /etc/fettle/tls/ca.pem
     static_configs:
       # Every member, by the name in its certificate: the member's name. It must resolve here.
+      # An agent made by `fettle join` first needs `listen: {api: "IP:7700"}` in its member file.
       - targets: ["gpu1:7700", "gpu2:7700", "gpu3:7700"]

@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "core/ports.h"
 #include "io/secrets.h"
 
 namespace fettle::api {
@@ -75,9 +76,8 @@ Result<Joining> joining_in(const Request& request, const Backend& backend) {
   // An agent gets no address into its certificate: it could name that of a voter.
   if (*role == core::MemberRole::Agent) return joining;
   FETTLE_TRY(joining.address, text_in(body, "address"));
-  constexpr std::uint16_t kClusterPort = 7701;
   if (joining.address.empty())
-    joining.address = to_string(core::Address{request.shown.from, kClusterPort});
+    joining.address = to_string(core::Address{request.shown.from, core::kClusterPort});
   const auto address = core::parse_address(joining.address);
   if (!address)
     return fail(Code::Invalid, "'" + joining.address + "' is not a valid address. Use IP:PORT");

@@ -55,6 +55,10 @@ bool is_in_range(std::string_view ip, std::string_view range) {
   return (one->bytes.at(at) ^ all->bytes.at(at)) >> (8 - rest) == 0;
 }
 
+bool is_loopback(std::string_view host) {
+  return host == "localhost" || is_in_range(host, "127.0.0.0/8") || is_in_range(host, "::1");
+}
+
 bool is_hosts_own(std::string_view ip) {
   constexpr std::array<std::string_view, 6> kOwn{"0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16",
                                                  "::",        "::1",         "fe80::/10"};

@@ -1,6 +1,7 @@
 #include "io/certificates.h"
 
 #include <openssl/ec.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
@@ -86,6 +87,14 @@ auto from_pem(const std::string& pem, Read read) {
 
 Cert read_certificate(const std::string& pem) { return Cert(from_pem(pem, PEM_read_bio_X509)); }
 
+Status check_pair(const Key& key, const Cert& cert) {
+  const bool read = key != nullptr && cert != nullptr;
+  if (read && X509_check_private_key(cert.get(), key.get()) == 1) return {};
+  ERR_clear_error();  // or the next TLS call of this thread would take the error for its own
+  return fail(Code::Invalid, read ? "the CA's key and certificate do not belong together"
+                                  : "the CA is not readable");
+}
+
 }  // namespace
 
 std::string identity_uri(const std::string& cluster, core::MemberRole role,
@@ -102,6 +111,11 @@ Result<std::string> cluster_of_ca(const std::string& cert_pem) {
                                 text.data(), static_cast<int>(text.size()));
   if (size <= 0) return fail(Code::Invalid, "not a CA of Fettle: its subject has no O (cluster)");
   return std::string(text.data(), static_cast<std::size_t>(size));
+}
+
+Status check_ca(const KeyAndCertificate& ca) {
+  return check_pair(Key(from_pem(ca.key_pem, PEM_read_bio_PrivateKey)),
+                    read_certificate(ca.cert_pem));
 }
 
 Result<KeyAndCertificate> make_ca(const std::string& cluster) {
@@ -128,10 +142,7 @@ Result<std::string> certify(const KeyAndCertificate& ca, const Holder& holder,
   const auto& [cluster, member, role, ip] = holder;
   const Key ca_key(from_pem(ca.key_pem, PEM_read_bio_PrivateKey));
   const Cert ca_cert = read_certificate(ca.cert_pem);
-  if (ca_key == nullptr || ca_cert == nullptr) return fail(Code::Invalid, "the CA is not readable");
-  if (X509_check_private_key(ca_cert.get(), ca_key.get()) != 1) {
-    return fail(Code::Invalid, "the CA's key and certificate do not belong together");
-  }
+  FETTLE_CHECK(check_pair(ca_key, ca_cert));
   const Key key(from_pem(public_pem, PEM_read_bio_PUBKEY));
   const Cert cert = key == nullptr ? Cert() : blank(key.get(), 730);
   if (cert == nullptr || !set_name(cert.get(), cluster, member)) return fail(Code::Io, tls_error());

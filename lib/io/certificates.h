@@ -22,6 +22,8 @@ struct KeyAndCertificate {
 Result<KeyAndCertificate> make_ca(const std::string& cluster);
 /// The cluster of a CA that make_ca() made. Invalid: the text is not such a certificate.
 Result<std::string> cluster_of_ca(const std::string& cert_pem);
+/// Invalid: the key cannot sign for the first certificate of the text.
+Status check_ca(const KeyAndCertificate& ca);
 /// What a certificate says of its owner, as a URI: `fettle://llm-prod/voter/gpu1`.
 std::string identity_uri(const std::string& cluster, core::MemberRole role,
                          const std::string& member);

@@ -52,11 +52,6 @@ std::optional<core::Address> take_address(Reader& reader, const std::string& key
   return address;
 }
 
-bool is_loopback(const std::string& host) {
-  return host == "localhost" || host == "::1" ||
-         (host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string::npos);
-}
-
 /// `0.0.0.0` or `::`, however it is written: it says where to listen, and nothing to others.
 bool is_every_address(const std::string& host) {
   return host.find_first_not_of("0.:") == std::string::npos;
@@ -76,7 +71,7 @@ void parse_listen(Report& report, const Value& value, MemberFile& member) {
   }
   if (const auto api = take_address(reader, "api")) {
     member.listen_api = *api;
-    member.api_beyond_loopback = !is_loopback(api->host);
+    member.api_beyond_loopback = !core::is_loopback(api->host);
     if (member.api_beyond_loopback && member.tls_ca.empty()) {
       reader.wrong(*reader.take("api"), "api", "an api address beyond loopback needs `tls`",
                    "127.0.0.1:PORT, or the files of `fettle init tls`");

@@ -27,6 +27,16 @@ TEST(IpRanges, KnowWhatOnlyTheHostReaches) {
   }
 }
 
+TEST(IpRanges, KnowLoopbackHoweverItIsWritten) {
+  for (const char* host :
+       {"localhost", "127.0.0.1", "127.9.9.9", "::1", "0:0:0:0:0:0:0:1", "::ffff:127.0.0.1"}) {
+    EXPECT_TRUE(is_loopback(host)) << host;
+  }
+  for (const char* host : {"", "127.example.com", "128.0.0.1", "0.0.0.0", "::", "169.254.0.1"}) {
+    EXPECT_FALSE(is_loopback(host)) << host;
+  }
+}
+
 TEST(IpRanges, AreNothingElse) {
   for (const char* wrong : {"", "10.0.0", "10.0.0.0/33", "10.0.0.0/", "10.0.0.0/-1", "10.0.0.0/8x",
                             "fd00::/129", "gpu1", "*", "10.0.0.0/8/8"}) {

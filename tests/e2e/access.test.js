@@ -8,7 +8,7 @@ const path = require('node:path');
 const { test } = require('node:test');
 const { untilAnswers } = require('../trial/lib/http.js');
 const { runToEnd } = require('../trial/lib/processes.js');
-const { Scene, READY_MS } = require('./support/scene.js');
+const { ROOT, Scene, READY_MS } = require('./support/scene.js');
 const { FETTLE, FETTLED } = require('./support/standalone.js');
 const { Wan } = require('./support/wan.js');
 
@@ -139,6 +139,61 @@ async function peopleUseTokens({ m1, m2, a1, laptop }) {
   await assert.rejects(anna('status'), /revoked/);
 }
 
+/** The example's job as it is shipped, and an agent as docs/metrics.md tells. */
+async function membersAreScraped({ m1, m2, a1, laptop }) {
+  const { scene } = laptop;
+  const example = (name) => fs.readFileSync(path.join(ROOT, 'etc/prometheus', name), 'utf8');
+  scene.write('fettle.rules.yml', example('fettle.rules.yml'));
+  const config = scene.write('prometheus.yml', example('prometheus.yml')
+    .replace('/etc/prometheus/fettle-ca.pem', m1.file('tls/ca.pem'))
+    .replace(/targets: .*/, `targets: ["${m2.address}:7700"]`)
+    .replace('15s', '1s'));
+  const [command, ...args] = [...laptop.inside, 'prometheus', `--config.file=${config}`,
+    `--storage.tsdb.path=${laptop.file('prometheus')}`, '--web.listen-address=127.0.0.1:9090'];
+  scene.processes.start('prometheus', command, args);
+  const query = 'http://127.0.0.1:9090/api/v1/query?query=fettle_member_info';
+  await laptop.until('Prometheus has scraped over TLS', async () =>
+    (await laptop.run('curl', '-s', '--noproxy', '*', query).catch(() => '')).includes('"member":"m2"'));
+  await scene.processes.kill('prometheus').exit;
+
+  await scene.processes.kill('a1').exit;
+  const text = fs.readFileSync(a1.config, 'utf8');
+  fs.writeFileSync(a1.config, text.replace('listen:\n', `$&  api: ${a1.address}:7700\n`));
+  a1.launch();
+  await a1.ready();
+  assert.strictEqual(await laptop.status('https://a1:7700/metrics', '--cacert', m1.file('tls/ca.pem'),
+    '--resolve', `a1:7700:${a1.address}`), '200');
+}
+
+async function wrongFilesAreNamed({ m1, m2, m3 }) {
+  const count = (host, words) => host.log().split(words).length - 1;
+  const put = (file, text) => {
+    fs.writeFileSync(`${file}.new`, text, { mode: 0o600 });
+    fs.renameSync(`${file}.new`, file);
+  };
+  const caKeyBecomes = async (text) => {
+    const before = count(m1, 'certificate.loaded');
+    put(m1.file('tls/ca.key'), text);
+    await m1.until('it takes the files', () => count(m1, 'certificate.loaded') > before);
+  };
+  const read = (host, name) => fs.readFileSync(host.file(`tls/${name}`));
+  const [caKey, pem, key] = [read(m1, 'ca.key'), read(m3, 'member.pem'), read(m3, 'member.key')];
+
+  put(m3.file('tls/member.pem'), read(m2, 'member.pem'));
+  await m3.until('it names the key', () => count(m3, 'certificate.ignored tls.key') > 0);
+  put(m3.file('tls/member.key'), read(m2, 'member.key'));
+  const other = "certificate.ignored tls.cert names 'fettle://test/voter/m2'";
+  await m3.until('it names the other member', () => count(m3, other) > 0);
+
+  await caKeyBecomes(key);
+  await assert.rejects(m1.fettle('member invite m4 --role voter'), /do not belong together.*ca\.key/);
+  await caKeyBecomes(caKey);
+
+  assert.strictEqual(count(m3, other), 1, 'm3 has looked again meanwhile');
+  put(m3.file('tls/member.pem'), pem);
+  put(m3.file('tls/member.key'), key);
+}
+
 async function certificateIsRenewed({ m1, m3, laptop }) {
   const pem = m3.file('tls/member.pem');
   fs.writeFileSync(pem, await runToEnd('openssl', ['req', '-new', '-days', '13', '-subj', '/CN=m3',
@@ -190,6 +245,8 @@ test('hosts join, people use tokens, certificates are renewed and revoked', { ti
     const hosts = Object.fromEntries(HOSTS.map((name, i) => [name, new Host(scene, name, wan.hosts[i])]));
     await hostsJoin(hosts);
     await peopleUseTokens(hosts);
+    await membersAreScraped(hosts);
+    await wrongFilesAreNamed(hosts);
     await certificateIsRenewed(hosts);
     await stolenAgentIsKeptOut(hosts);
     await firstVoterLosesItsData(hosts);

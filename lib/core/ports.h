@@ -3,9 +3,9 @@
 
 #include <cstdint>
 
-namespace fettle::cli {
+namespace fettle::core {
 
 inline constexpr std::uint16_t kApiPort = 7700;
 inline constexpr std::uint16_t kClusterPort = 7701;
 
-}  // namespace fettle::cli
+}  // namespace fettle::core
