@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/ids.h"
 
 namespace fettle::core {
@@ -119,7 +120,7 @@ class Table {
 
  private:
   struct Hash {
-    std::size_t operator()(const std::string& name) const { return std::hash<std::string>{}(name); }
+    std::size_t operator()(const std::string& name) const { return stable_hash(name); }
     template <typename Tag>
     std::size_t operator()(Id<Tag> id) const {
       return id.value;

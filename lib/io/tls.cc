@@ -16,10 +16,12 @@ namespace fettle::io {
 namespace {
 
 /// A chain is parsed on the loop before anybody knows whose it is. Three certificates with RSA
-/// keys of 4096 bits fit.
-void limit_chains(SSL_CTX* context) {
+/// keys of 4096 bits fit. A stranger may not choose a costly key exchange either.
+void limit_handshakes(SSL_CTX* context) {
   constexpr long kChainBytesMax = 8L * 1024;
   SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_CERT_LIST, kChainBytesMax, nullptr);
+  std::string groups = "X25519:P-256";
+  SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS_LIST, 0, groups.data());
 }
 
 /// The first name of the client's list: 2 bytes length of all, then 1 byte length and the name.
@@ -116,7 +118,7 @@ Result<std::shared_ptr<TlsContext>> TlsContext::load(const std::string& ca, cons
                                                      const std::string& key) {
   FETTLE_TRY(auto made, load({ca, cert, key}, TLS1_3_VERSION));
   SSL_CTX* context = made->context_.get();
-  limit_chains(context);
+  limit_handshakes(context);
   X509* own = SSL_CTX_get0_certificate(context);
   if (own == nullptr) return fail(Code::Invalid, "tls.cert names no file");
   made->own_ = names_of(own);
@@ -247,7 +249,7 @@ void TlsContext::lend(SSL_CTX* server, const std::shared_ptr<TlsContext>* curren
   SSL_CTX_set_session_cache_mode(server, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_mode(server, SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_verify(server, SSL_VERIFY_PEER, nullptr);
-  limit_chains(server);
+  limit_handshakes(server);
   const auto show = [](SSL* ssl, void* lent) {
     SSL_CTX* own = (*static_cast<std::shared_ptr<TlsContext>*>(lent))->context_.get();
     X509* cert = SSL_CTX_get0_certificate(own);

@@ -102,8 +102,10 @@ TEST_F(VoterLinks, TheIncarnationThatTheGroupKnowsStays) {
 }
 
 /// A handshake in memory, with a client that sends its own certificate `more` times more.
-bool takes_chain(const io::SslPtr& server, const io::TlsContext& other, int more) {
+bool takes_chain(const io::SslPtr& server, const io::TlsContext& other, int more,
+                 std::string group = "X25519") {
   const io::SslPtr client = other.client_connection("");
+  SSL_ctrl(client.get(), SSL_CTRL_SET_GROUPS_LIST, 0, group.data());
   for (int i = 0; i < more; ++i) {
     SSL_ctrl(client.get(), SSL_CTRL_CHAIN_CERT, 1, SSL_get_certificate(client.get()));
   }
@@ -120,11 +122,12 @@ bool takes_chain(const io::SslPtr& server, const io::TlsContext& other, int more
     if (done == 1) return true;
     if (SSL_get_error(server.get(), done) != SSL_ERROR_WANT_READ) break;
   }
-  EXPECT_TRUE(io::tls_error().contains("excessive message size"));
+  const std::string why = io::tls_error();
+  EXPECT_TRUE(why.contains(more > 0 ? "excessive message size" : "no suitable key share")) << why;
   return false;
 }
 
-TEST(Handshakes, NeitherListenerParsesALongChain) {
+TEST(Handshakes, NeitherListenerTakesALongChainOrACostlyKeyExchange) {
   Certificates certificates;
   const auto own = certificates.of("a");
   const auto other = certificates.of("b");
@@ -134,6 +137,8 @@ TEST(Handshakes, NeitherListenerParsesALongChain) {
     EXPECT_EQ(takes_chain(own->server_connection(nullptr), *other, more), more == 2);
     EXPECT_EQ(takes_chain(io::SslPtr(SSL_new(api.get())), *other, more), more == 2);
   }
+  EXPECT_FALSE(takes_chain(own->server_connection(nullptr), *other, 0, "ffdhe8192"));
+  EXPECT_FALSE(takes_chain(io::SslPtr(SSL_new(api.get())), *other, 0, "ffdhe8192"));
 }
 
 TEST(Pings, AThousandOrdersAtOnceCostTwo) {
