@@ -153,7 +153,8 @@ std::shared_ptr<const core::State> Readers::copy_for(const LongRead& one) {
   renderer_.submit(loop_, [old = std::exchange(kept, nullptr)]() mutable { old.reset(); }, [] {});
   auto copy = std::make_shared<core::State>(api::copy_of(engine_.state(), one.parts));
   // The engine knows no terms, so that no replica's state hangs on one; readers are told them.
-  for (auto& [id, run] : copy->runs) run.fence.term = asks_.term_at(run.fence.index);
+  for (auto& [id, run] : copy->runs.to_change()) run.fence.term = asks_.term_at(run.fence.index);
+  copy->runs.take_back();
   kept = std::move(copy);
   return kept;
 }
