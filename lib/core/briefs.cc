@@ -40,7 +40,13 @@ IncidentBrief brief_of(const Incident& incident) {
 
 RunBrief brief_of(const Run& run) {
   if (is_over(run.state)) return {.repaired_at = repaired_at(run)};
-  return {.acts_until = acts_until(run), .open = true, .takes_capacity = takes_capacity(run)};
+  const bool takes = takes_capacity(run);
+  const StepProgress* step = step_of(run);
+  const bool own = takes && step->means.does == Does::TakeOut && step->node == run.node;
+  return {.takes_out = own ? run.node : "",
+          .acts_until = acts_until(run),
+          .open = true,
+          .takes_capacity = takes};
 }
 
 }  // namespace fettle::core

@@ -46,6 +46,7 @@ struct IncidentBrief {
 IncidentBrief brief_of(const Incident& incident);
 
 struct RunBrief {
+  std::string takes_out;           // its own node, while that takes capacity; else empty
   std::optional<Time> acts_until;  // an attempt is open, and nothing falls due before this
   Time repaired_at;                // it has repaired a node, and succeeded then; zero: it has not
   bool open = false;

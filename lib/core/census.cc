@@ -63,12 +63,9 @@ Census::Census(const State& state, const ServiceSpec& service,
       counted_(service.nodes.size()) {
   Taken taken = taken_by_runs(state);
   by_itself_ = taken.only_their_own;
-  for (const std::string& name : together) taken.nodes.push_back(&name);
-  for (const std::string* name : taken.nodes) {
-    if (!state.nodes.contains(*name)) continue;
-    const NodeRow& node = state.nodes.row(*name);
-    if (node.service == service.name) leaving_[node.place] = true;
-  }
+  taken.nodes.insert(taken.nodes.end(), together.begin(), together.end());
+  std::ranges::sort(taken.nodes);
+  auto leaves = taken.nodes.begin();  // both are in the order of the names
   std::set<std::string> replaced;  // by a standby that serves: they are missed by nobody
   for (const NodeRow& node : state.nodes.rows()) {
     if (node.service != service.name) continue;
@@ -76,6 +73,8 @@ Census::Census(const State& state, const ServiceSpec& service,
     if (serves && node.stands_in && !FETTLE_MUTANT(core_replaced_node_missed)) {
       replaced.insert(node.value().stands_for);
     }
+    while (leaves != taken.nodes.end() && *leaves < node.key) ++leaves;
+    leaving_[node.place] = leaves != taken.nodes.end() && *leaves == node.key;
     counted_[node.place] = count(node);
   }
   for (const std::string& name : replaced) {

@@ -43,7 +43,7 @@ std::string host_stopped_by(const State& state, const Run& run) {
 Taken taken_by(const State& state, const std::vector<const Run*>& runs) {
   Taken taken;
   const auto add = [&](const std::string& node, const Run& run) {
-    taken.nodes.push_back(&node);
+    taken.nodes.emplace_back(node);
     taken.only_their_own = taken.only_their_own && node == run.node;
   };
   using Runs = std::multimap<std::string, const Run*>;
@@ -76,7 +76,7 @@ Taken taken_by(const State& state, const std::vector<const Run*>& runs) {
 
 bool isolating(const State& state, const std::string& node) {
   const Taken taken = taken_by_runs(state);
-  return std::ranges::any_of(taken.nodes, [&](const std::string* one) { return *one == node; });
+  return std::ranges::find(taken.nodes, node) != taken.nodes.end();
 }
 
 /// A run takes the node out of traffic: its limits were asked already. One that restarts it where
@@ -248,16 +248,20 @@ bool is_out(const State& state, const std::string& node) {
 std::set<std::string> touched_by(const State& state, const Run& run) {
   std::set<std::string> names;
   const Taken taken = taken_by(state, {&run});
-  for (const std::string* name : taken.nodes) names.insert(*name);
+  for (const std::string_view name : taken.nodes) names.emplace(name);
   return names;
 }
 
 Taken taken_by_runs(const State& state) {
   std::vector<const Run*> runs;
+  std::vector<std::string_view> own;
   for (const RunRow& row : state.runs.rows()) {
-    if (row.takes_capacity) runs.push_back(&row.value());
+    if (!row.takes_capacity) continue;
+    row.takes_out.empty() ? runs.push_back(&row.value()) : own.push_back(row.takes_out);
   }
-  return taken_by(state, runs);
+  Taken taken = taken_by(state, runs);
+  taken.nodes.insert(taken.nodes.end(), own.begin(), own.end());
+  return taken;
 }
 
 std::vector<Hold> why_not_isolate(const State& state, const std::string& name,

@@ -93,7 +93,7 @@ std::set<std::string> touched_by(const State& state, const Run& run);
 
 /// The same for all steps that take capacity now, found in one walk over the nodes.
 struct Taken {
-  std::vector<const std::string*> nodes;  // into the state; a name may come twice
+  std::vector<std::string_view> nodes;  // into the state; a name may come twice
   bool only_their_own = true;             // no run touches another node than the one that it is of
 };
 Taken taken_by_runs(const State& state);
