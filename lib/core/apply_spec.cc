@@ -220,7 +220,7 @@ void forget_what_left(Applying& ap) {
   }
   const auto is_gone = [&](const auto& one) { return ap.service(one.first) == nullptr; };
   std::erase_if(ap.state.queues, is_gone);
-  std::erase_if(ap.state.tales, is_gone);
+  ap.state.tales.clear();  // the route may group services in another way now
   std::vector<Concern> gone;
   for (const auto& [about, id] : ap.state.troubles) {
     if (has_left(ap, about)) gone.push_back(about);

@@ -146,7 +146,7 @@ void fields(Archive& ar, Queue& v) {
 }
 template <typename Archive>
 void fields(Archive& ar, Tale& v) {
-  ar(v.next, v.owed);
+  ar(v.next, v.owed, v.looked, v.few, v.due);
 }
 template <typename Archive>
 void fields(Archive& ar, Observed& v) {

@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "core/history.h"
 #include "core/incidents.h"
-#include "core/limits.h"
 #include "core/menders.h"
 #include "core/outbox.h"
 #include "core/page_needs.h"
@@ -17,90 +16,18 @@
 #include "core/parts.h"
 #include "core/quiet.h"
 #include "core/run_notices.h"
-#include "core/serving.h"
+#include "core/tales.h"
 #include "core/troubles.h"
+#include "core/unsaid.h"
 #include "core/verdicts.h"
 
 namespace fettle::core {
 namespace {
 
-/// The incidents that people may have to be told of, those of the whole service first.
-std::vector<IncidentId> incidents_of(const State& state, const std::string& service) {
-  std::vector<IncidentId> found;
-  const auto add = [&](const std::optional<IncidentId>& id) {
-    if (id && state.incidents.contains(*id)) found.push_back(*id);
-  };
-  if (const auto at = state.outages.find(service); at != state.outages.end()) add(at->second);
-  if (service == kOwnService) {
-    for (const auto& [about, id] : state.troubles) add(id);
-  }
-  const ServiceSpec* spec = find_service(state.spec, service);
-  if (spec == nullptr) return found;
-  std::vector<std::pair<std::uint32_t, IncidentId>> places;
-  for (const NodeRow& node : state.nodes.rows()) {
-    const bool its = node.last_incident && node.service == service;
-    if (its) places.emplace_back(node.place, *node.last_incident);
-  }
-  std::ranges::sort(places);
-  for (const auto& [place, id] : places) add(id);
-  return found;
-}
-
-/// What there is to tell of a service.
-struct Unsaid {
-  std::vector<IncidentId> worse;  // than what the page that tells of them said
-  std::vector<IncidentId> fresh;  // on no page yet
-  std::vector<IncidentId> few;    // of `worse`: too few serve since their nodes fell
-  bool due = false;
-  bool at_once = false;  // nobody answers
-
-  /// What is not due yet is left out.
-  Unsaid& operator+=(const Unsaid& more) {
-    if (!more.due) return *this;
-    worse.insert(worse.end(), more.worse.begin(), more.worse.end());
-    fresh.insert(fresh.end(), more.fresh.begin(), more.fresh.end());
-    few.insert(few.end(), more.few.begin(), more.few.end());
-    due = true;
-    at_once = at_once || more.at_once;
-    return *this;
-  }
-};
-
 /// The page of such a cause (`host`, `service`) takes the place of its nodes' own.
 bool inhibits(const State& state, std::string_view cause) {
   const std::vector<std::string>& causes = state.spec.route.inhibit;
   return std::ranges::find(causes, cause) != causes.end();
-}
-
-Unsaid unsaid_of(const State& state, const std::string& service) {
-  Unsaid unsaid;
-  if (freeze_hold(state, service) && FETTLE_MUTANT(core_freeze_silences)) return unsaid;
-  const bool few = serving_of(state, service).few() && !FETTLE_MUTANT(core_few_left_waits);
-  for (const IncidentId id : incidents_of(state, service)) {
-    const Incident& incident = state.incidents.at(id);
-    const Need need = need_of(state, incident);
-    if (need.at == kNever) continue;
-    const bool news =
-        incident.page && (is_peoples_turn(state, incident) || has_new_text(state, incident));
-    if (!news && is_acknowledged(state, incident)) continue;
-    bool due = need.at <= state.now;
-    if (incident.page) {
-      const bool fell = few && !need.starting && fell_untold(state, incident);
-      if (fell) unsaid.few.push_back(id);
-      const bool pause = incident.node.empty() && incident.resolved_at;  // of a crash loop
-      const bool worse = need.worst > incident.told && !FETTLE_MUTANT(core_worse_fault_not_told);
-      due = news || fell || (due && !pause && worse);
-      if (due) unsaid.worse.push_back(id);
-    } else {
-      const bool node = !incident.node.empty() && !need.starting;
-      due = due || (few && node && !serves(state, incident.node));
-      unsaid.fresh.push_back(id);
-    }
-    const bool nobody = incident.node.empty() && incident.verdict == Verdict::Down;
-    unsaid.due = unsaid.due || due;
-    unsaid.at_once = unsaid.at_once || (due && nobody);
-  }
-  return unsaid;
 }
 
 /// By lost host: its own incident, then those of its nodes that failed no earlier than it may have.
@@ -189,35 +116,6 @@ Unsaid take_outages(const State& state, Unsaid& unsaid) {
   return outages;
 }
 
-/// To look at hundreds of incidents takes time: that is done now and then, not at every entry.
-constexpr Duration kManyEvery = std::chrono::milliseconds(250);
-
-/// People may have to hear of it, or that it is over.
-std::size_t open_incidents(const State& state, const std::string& service) {
-  return std::size_t(std::ranges::count_if(state.incidents.rows(), [&](const IncidentRow& one) {
-    return (!one.resolved || one.paged) && one.service == service;
-  }));
-}
-
-bool is_looked_at_later(Applying& ap, const std::vector<std::string>& services) {
-  std::map<std::string, Tale>& tales = ap.state.tales;
-  const auto later = [&](const std::string& service) {
-    const auto tale = tales.find(service);
-    return tale != tales.end() && tale->second.next > ap.state.now;
-  };
-  const auto waits = std::ranges::find_if(services, later);
-  if (waits != services.end()) {
-    tales.at(*waits).owed = true;
-    return true;
-  }
-  for (const std::string& service : services) {
-    tales.erase(service);
-    if (open_incidents(ap.state, service) <= ap.bounds.weighed) continue;
-    tales[service] = {.next = ap.state.now + kManyEvery};
-  }
-  return false;
-}
-
 /// Messages of these services wait for each other.
 void tell_together(Applying& ap, const std::vector<std::string>& services) {
   State& state = ap.state;
@@ -227,9 +125,7 @@ void tell_together(Applying& ap, const std::vector<std::string>& services) {
     state.unsaid.erase(services.front());
     return;
   }
-  const Time since = state.unsaid.try_emplace(services.front(), state.now).first->second;
-  const bool waits = state.now < since + state.spec.route.group_wait &&
-                     !FETTLE_MUTANT(core_each_fault_its_own_page);
+  const bool waits = waits_for_others(state, services);
   if (waits && !unsaid.at_once) return;
   if (!inhibits(state, "service")) {
     tell(ap, take_outages(state, unsaid));
@@ -303,16 +199,6 @@ void tell_outage_is_over(Applying& ap, IncidentId page) {
     Incident& incident = ap.state.incidents.at(id);
     if (!crash_loop(incident) || outage(id)) incident.told = {};  // the next time is news
     incident.told_critical = false;
-  }
-}
-
-/// A fault that still stands when its silence, or a person's work on its node, is over is news.
-void forget_what_is_hushed(State& state) {
-  for (const auto& [page, ids] : state.pages) {
-    for (const IncidentId id : ids) {
-      const IncidentRow& row = state.incidents.row(id);
-      if (!row.resolved && is_hushed(state, row.value())) state.incidents.at(id).told = {};
-    }
   }
 }
 
@@ -419,21 +305,34 @@ void send_page(Applying& ap, IncidentId page, AlertStatus status, const std::str
 }
 
 void tell_people(Applying& ap, const std::set<std::string>& services) {
-  if (services.empty()) return;
+  std::set<std::string> asked = in_a_round(ap.state);
+  asked.insert(services.begin(), services.end());
+  if (asked.empty()) return;
   for (const std::string& name : services) {
     if (ap.service(name) == nullptr) continue;
     update_outage(ap, name);
     note_serving(ap, name);
   }
   if (ap.state.spec.route.receiver.empty()) return close_pages(ap);
-  auto groups = groups_of(ap.state, services);
-  std::erase_if(groups, [&](const auto& group) { return is_looked_at_later(ap, group); });
-  if (groups.empty()) return;
-  forget_what_is_hushed(ap.state);
-  const bool hosts = services.contains(kOwnService) && !ap.state.lost.empty();
+  std::vector<std::vector<std::string>> groups;  // that are read whole
+  std::set<std::string> read;
+  std::set<std::string> done;
+  for (auto& group : groups_of(ap.state, asked)) {
+    const auto is_news = [&](const std::string& name) { return services.contains(name); };
+    const LookedThrough looked = look_through(ap, group, std::ranges::any_of(group, is_news));
+    if (looked != LookedThrough::NotYet) done.insert(group.begin(), group.end());
+    if (looked != LookedThrough::ReadAll) continue;
+    read.insert(group.begin(), group.end());
+    groups.push_back(std::move(group));
+  }
+  if (done.empty()) return;
+  for (const IncidentRow& incident : ap.state.incidents.rows()) {
+    if (incident.paged && read.contains(incident.service)) forget_if_hushed(ap.state, incident);
+  }
+  const bool hosts = done.contains(kOwnService) && !ap.state.lost.empty();
   if (hosts && inhibits(ap.state, "host")) join_told_hosts(ap.state);
   for (const auto& group : groups) tell_together(ap, group);
-  for (const std::string& name : services) {
+  for (const std::string& name : done) {
     const ServiceSpec* service = ap.service(name);
     if (service == nullptr) continue;
     tell_answers_again(ap, name);

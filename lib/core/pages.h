@@ -20,7 +20,8 @@ inline constexpr Duration kReminder = std::chrono::hours(24);
 /// A member that is lost so soon after its nodes failed is why they did.
 inline constexpr Duration kSameCause = std::chrono::minutes(1);
 
-/// Queues the messages that the state of these services calls for now.
+/// Queues the messages that the state of these services calls for now, and goes on with
+/// each round through many incidents (core/tales.h).
 void tell_people(Applying& ap, const std::set<std::string>& services);
 
 /// What the open page has to say now, to the route's receiver or, if it is to escalate, to the one

@@ -21,6 +21,7 @@
 #include "core/rollouts.h"
 #include "core/runs.h"
 #include "core/slo.h"
+#include "core/tales.h"
 #include "core/troubles.h"
 #include "core/weigh.h"
 
@@ -164,14 +165,16 @@ void settle(Applying& ap) {
   }
   if (ap.bounds.proves) prove_rest(ap);
   const bool news = !ap.goes_on || !ap.changed.empty();
-  if (news) tell_people(ap, settled);
+  tell_people(ap, news ? settled : std::set<std::string>{});
   follow_up(ap);
   beat(ap);
   send_due_alerts(ap);
   if (ap.watches_changed) ap.effects.emplace_back(effect::WatchesChanged{});
 }
 
-bool is_unsettled(const State& state) { return !state.queues.empty(); }
+bool is_unsettled(const State& state) {
+  return !state.queues.empty() || !in_a_round(state).empty();
+}
 
 void take_turns_on(Applying& ap) {
   ap.goes_on = true;

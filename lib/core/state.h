@@ -294,10 +294,13 @@ struct Queue {
   std::string last;            // likewise
 };
 
-/// The many incidents of a service are looked at only now and then (core/pages.h).
+/// The many incidents of a service are looked through in rounds (core/tales.h).
 struct Tale {
-  Time next;          // not before
-  bool owed = false;  // something has happened since the last time
+  Time next;                         // no round begins before
+  bool owed = false;                 // something has happened since the last one began
+  std::optional<IncidentId> looked;  // up to this one; nothing: no round is under way
+  std::set<std::string> few;         // services of which too few nodes served when it began
+  bool due = false;                  // it has found a message that waits for others
 };
 
 /// What a playbook would have done (core/observed.h).

@@ -111,6 +111,33 @@ TEST_F(ManyAsk, EachDeadNodeLeavesAndThenItIsQuiet) {
   EXPECT_FALSE(is_unsettled(story.engine.state()));
 }
 
+TEST(ManyIncidents, TheOneThatHurtsUsersIsToldInTimeWhereverItStands) {
+  std::vector<std::string> names;
+  for (char name = 'a'; name <= 't'; ++name) names.emplace_back(1, name);
+  for (std::size_t hurts = 0; hurts < 8; ++hurts) {
+    EngineStory story(story_spec(names), {"m1", "m2", "m3"}, kEngineLevel, story_actions(),
+                      {.weighed = 1});
+    story.everything_is_healthy();
+    story.tell(command::Freeze{.length = seconds(600), .by = "ann"});
+    for (std::size_t i = 0; i < 8; ++i) story.all_say(names[i], Verdict::Degraded, Outcome::Slow);
+    const auto pass = [&](int tenths) {
+      for (int i = 0; i < tenths; ++i) {
+        story.now = story.now + std::chrono::milliseconds(100);
+        for (int n = 0; n < 100 && story.engine.next_wake() <= story.now; ++n) {
+          story.tell(command::Wake{});
+        }
+      }
+    };
+    pass(100);
+    ASSERT_TRUE(story.engine.state().pages.empty()) << "warnings wait";
+    story.all_say(names[hurts], Verdict::Down, Outcome::Refused);
+    pass(35);  // 1 s to act, 2 s for other faults, and two rounds
+    EXPECT_EQ(story.engine.state().pages.size(), 1U) << names[hurts];
+    pass(10);
+    EXPECT_GT(story.engine.next_wake(), story.now) << "the rounds end";
+  }
+}
+
 TEST_F(ManyAsk, WhatAPersonDoesToACalmNodeIsSeenAmongManySickOnes) {
   for (const std::string node : {"a", "b", "c", "d"}) {
     story.all_say(node, Verdict::Degraded, Outcome::Slow);
