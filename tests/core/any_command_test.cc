@@ -71,7 +71,7 @@ Command sensible(EngineStory& story, Rng& rng) {
   const std::string node = std::string(1, static_cast<char>('a' + rng.between(0, 2)));
   const std::string member = "m" + std::to_string(rng.between(1, 3));
   const auto some = [&]<typename T>(const T& held) {
-    return held.empty() ? typename T::key_type{}
+    return held.empty() ? decltype(held.begin()->first){}
                         : std::next(held.begin(),
                                     static_cast<std::ptrdiff_t>(rng.between(0, held.size() - 1)))
                               ->first;
