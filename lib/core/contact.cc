@@ -16,7 +16,7 @@ void Contact::down(const std::string& peer, Time now) {
 }
 
 void Contact::set_silent(const std::string& peer, bool silent, Time now) {
-  Link& link = links_[peer];
+  Link& link = links_.try_emplace(peer, Link{.since = now}).first->second;
   link.silent_since = silent ? std::min(link.silent_since, now) : kNever;
 }
 
@@ -34,7 +34,8 @@ command::UpdateMembers Contact::due(const State& state, const std::string& self,
   command::UpdateMembers update;
   for (const auto& [name, facts] : state.members) {
     const bool lost = state.lost.contains(name);
-    const Link& link = links_[name];
+    // A member that was added just now has its time to connect, too.
+    const Link& link = links_.try_emplace(name, Link{.since = now}).first->second;
     const bool silent = link.up && link.silent_since != kNever;
     const bool works = link.up && !silent;
     const Duration standing = now - std::max(silent ? link.silent_since : link.since, leads_since_);

@@ -87,9 +87,12 @@ TEST_F(LeaderStory, ANewLeaderGivesEverybodyTheWholeTime) {
   EXPECT_EQ(after(milliseconds(1)), Words{"lost m2"});
 }
 
-TEST_F(LeaderStory, AMemberThatWasNeverReachedIsLostToo) {
+TEST_F(LeaderStory, AMemberThatIsAddedHasItsTimeToConnectAndIsLostIfItNeverDoes) {
+  after(seconds(60));
   state.members["m4"].name = "m4";
-  EXPECT_EQ(after(Contact::kLostAfter), Words{"lost m4"});
+  EXPECT_EQ(after(milliseconds(50)), Words{});
+  EXPECT_EQ(after(Contact::kLostAfter - milliseconds(1)), Words{});
+  EXPECT_EQ(after(milliseconds(1)), Words{"lost m4"});
 }
 
 TEST_F(LeaderStory, ALeaderThatWasTakenForLostIsBackAtOnce) {
