@@ -118,6 +118,12 @@ Result<ordered_json> join_and_start(const Common& common, const JoinOptions& opt
         " It probes nodes, and its opinions count. Fettle changes nothing on this host until "
         "`allow` in " +
         options.config + " permits it.";
+  if (welcome.at("role") == "voter") {
+    text +=
+        "\nSecrets are not copied for you. If your receivers have secrets, copy "
+        "/etc/fettle/secrets from another voter to this host, or this voter cannot page. Then: "
+        "systemctl reload fettled.";
+  }
   text += " To see whether it lacks a secret: fettle doctor";
   return ordered_json{{"message", text},
                       {"name", welcome.at("name")},

@@ -51,7 +51,13 @@ int member_add(const Common& common, const MemberOptions& options) {
 }
 
 int member_remove(const Common& common, const MemberOptions& options) {
-  return tell(common, Client(common).write("DELETE", member_path(options.name), ordered_json()));
+  const int told =
+      tell(common, Client(common).write("DELETE", member_path(options.name), ordered_json()));
+  if (told != 0 || common.format != Format::Table) return told;
+  std::puts(
+      "Now run `fettle doctor`, and check that other members sign certificates, steer HAProxy and "
+      "have the receivers' secrets.");
+  return 0;
 }
 
 int member_promote(const Common& common, const MemberOptions& options) {

@@ -86,7 +86,8 @@ Status forget_kept(directors::Held& held, const std::vector<std::string>& keep) 
 /// Speaks to one director after the other, and keeps a row for each server that people should know.
 class Releaser {
  public:
-  explicit Releaser(bool dry_run) : dry_run_(dry_run) {}
+  explicit Releaser(const ReleaseOptions& options)
+      : dry_run_(options.dry_run), keep_(options.keep) {}
 
   /// Afterwards `held` has the servers that were not given back.
   void release(const DirectorKey& key, HeldServers& held) {
@@ -110,7 +111,7 @@ class Releaser {
       const auto wish =
           held.contains(name) ? directors::wish_to_release(held.at(name), now) : std::nullopt;
       if ((wish ? wish->admin : now.view.admin) != ServerAdmin::Ready) {
-        row(name, "left", std::string(to_string(now.view.admin)) + ": this host does not hold it");
+        row(name, "left", std::string(to_string(now.view.admin)) + ": " + why_left(name));
       }
       if (!wish) continue;
       done[name] = change_text(now, *wish);
@@ -125,6 +126,11 @@ class Releaser {
       row(name, dry_run_ ? "would_release" : result, change + refused[name]);
     }
     return {};
+  }
+
+  const char* why_left(const std::string& server) const {
+    if (std::ranges::count(keep_, server) == 0) return "this host does not hold it";
+    return "kept, as you asked; later releases leave it too";
   }
 
   static std::string change_text(const core::ServerLook& now, const directors::ServerWish& wish) {
@@ -168,6 +174,7 @@ class Releaser {
   }
 
   bool dry_run_;
+  std::vector<std::string> keep_;
   io::Loop loop_;
   io::Resolver resolver_{loop_};
   io::Worker files_{"fettle-files"};
@@ -184,6 +191,12 @@ void print_rows(const Common& common, const ordered_json& rows) {
         {cell(row["server"]), cell(row["director"]), cell(row["result"]), cell(row["detail"])});
   }
   table.print();
+  const auto released = [](const ordered_json& row) { return row["result"] == "released"; };
+  if (std::ranges::any_of(rows, released)) {
+    std::puts(
+        "If fettled starts again, it takes this for a person's decision: a sick node keeps its "
+        "traffic.\nThen check `fettle nodes`, and take such a node out: fettle isolate NODE");
+  }
   if (std::ranges::none_of(rows, [](const ordered_json& row) { return row["result"] == "left"; }))
     return;
   std::puts(
@@ -207,7 +220,7 @@ Status release_all(const Common& common, const ReleaseOptions& options) {
   if (!options.dry_run && !options.keep.empty()) {  // it must hold also if this is cut short
     FETTLE_CHECK(io::write_file_atomic(path, directors::held_bytes(held), 0600));
   }
-  Releaser releaser(options.dry_run);
+  Releaser releaser(options);
   for (auto& [key, servers] : held) releaser.release(key, servers);
   print_rows(common, releaser.rows());
   if (!options.dry_run && !held.empty()) {

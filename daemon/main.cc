@@ -34,7 +34,10 @@ int say(const Error& error) {
 
 int check(const fettle::daemon::MemberFiles& files) {
   for (const std::string& line : files.spec_errors) std::fprintf(stderr, "%s\n", line.c_str());
-  if (!files.spec_errors.empty()) return kExitBadInput;
+  if (!files.spec_errors.empty()) {
+    std::fprintf(stderr, "the member file is good, but the spec is not\n");  // postinst reads this
+    return kExitBadInput;
+  }
   for (const std::string& note : files.notes) std::fprintf(stderr, "%s\n", note.c_str());
   if (files.member.spec_files.empty() && !files.member.is_agent()) {
     std::fprintf(stderr, "it names no spec files (`spec: [FILES]`), so none was checked\n");

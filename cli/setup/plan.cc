@@ -90,6 +90,15 @@ void check_spec(const Found& found, const std::string& text, Plan& plan) {
   }
 }
 
+/// Goes by the text, so that it also sees the route of a spec that is not valid.
+bool drops_route(const Plan& plan) {
+  if (!plan.spec || !plan.spec->route.receiver.empty()) return false;
+  for (const File& file : plan.files) {
+    if (file.path == kSpecPath && file.before) return file.before->contains("\nroute:");
+  }
+  return false;
+}
+
 void check_overwriting(const Options& options, const OldMember& old, Plan& plan) {
   Words differ;
   for (const File& file : plan.files) {
@@ -101,6 +110,10 @@ void check_overwriting(const Options& options, const OldMember& old, Plan& plan)
   } else if (!differ.empty() && !options.replace && plan.obstacle.empty()) {
     plan.obstacle = "These files exist and differ from the proposal: " + joined(differ) +
                     ". Pass --replace to replace them. Setup keeps a copy of each.";
+  } else if (plan.obstacle.empty() && drops_route(plan)) {
+    plan.obstacle =
+        "The present spec has a route for alerts and the new one has none, so nobody would be "
+        "paged. Pass --receiver URL. To do without alerts, first remove `route` from the spec.";
   }
 }
 

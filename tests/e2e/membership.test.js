@@ -69,7 +69,7 @@ test('a first member that never came can be removed', { timeout: 120000 }, () =>
   Scene.play(async (scene) => {
     const group = await SmallGroup.make(scene, { spec: 'version: 1\n' });
     await group.start('m1', 'm2');
-    assert.match(await group.fettle('m1', 'member', 'remove', 'm3'), /m3 is removed/);
+    assert.match(await group.fettle('m1', 'member', 'remove', 'm3'), /m3 is removed.*fettle doctor/s);
     assert.deepStrictEqual(names(await group.get('m2', '/v1/status')), ['m1', 'm2']);
   }),
 );

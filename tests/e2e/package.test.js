@@ -91,6 +91,16 @@ test('the package installs, starts, upgrades and purges', { timeout: 280000, ski
       assert.match(await host.run('fettle', 'kv', 'get', 'kept'), /by every upgrade/);
     });
 
+    await t.test('an upgrade with a wrong member file leaves the old daemon running', async () => {
+      const file = '/etc/fettle/fettled.yaml';
+      const before = await host.show('ActiveState', 'MainPID');
+      await host.run('sh', '-c', `cp ${file} /run/good.yaml && echo 'alow: {}' >>${file}`);
+      const said = await host.run('sh', '-c', 'dpkg -i /srv/newer.deb 2>&1');
+      await host.run('cp', '/run/good.yaml', file);
+      assert.match(said, /fettled\.yaml.*NOT restarted/s);
+      assert.deepStrictEqual(await host.show('ActiveState', 'MainPID'), before);
+    });
+
     await t.test('removed, it is stopped, and its files and data stay', async () => {
       await host.run('dpkg', '-r', 'fettle');
       const names = await host.run('sh', '-c', 'cat /proc/[0-9]*/comm');

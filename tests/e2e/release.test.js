@@ -76,6 +76,10 @@ test("it undoes Fettle's changes, and no change of a person", { timeout: 200000 
       await assert.rejects(release(member, '--keep', 'kep'), /exit 2\n.*no server 'kep'/);
       await unchanged();
     });
+    await t.test('a kept server is said to be kept', async () => {
+      const words = ['release', '--config', member, '--dry-run', '--keep', 'kept'];
+      assert.match(await runToEnd(FETTLE, words), /kept, as you asked/);
+    });
     await t.test('without HAProxy it names the servers and fails', async () => {
       fs.renameSync(site.socket, `${site.socket}.away`);
       await assert.rejects(release(member), /exit 1\n.*"dead".*"failed".*try again/s);

@@ -168,7 +168,8 @@ async function joinsWithOneCommand(host, sh) {
     sed -i 's|/etc/fettle|/srv/gpu1|; s|^listen:|data_dir: /srv/data\\n&\\n  socket: /srv/gpu1.sock|' /srv/gpu1/fettled.yaml &&
     systemd-run -u gpu1 -p Type=notify fettled --config /srv/gpu1/fettled.yaml`);
   await sh('curl -sf --retry 30 --retry-delay 1 --cacert /srv/gpu1/tls/ca.pem https://10.9.0.1:7700/readyz');
-  assert.match(await sh(`${invitation.trim()} --address 10.9.0.2`), /gpu2 has joined prod as voter/);
+  assert.match(await sh(`${invitation.trim()} --address 10.9.0.2`),
+    /gpu2 has joined prod as voter.*cannot page/s);
   assert.match(await sh('systemctl is-enabled fettled && fettle members'), /gpu1.*\ngpu2/);
 }
 

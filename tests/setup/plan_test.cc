@@ -126,6 +126,15 @@ TEST(SetupPlan, AnEditedFileNeedsReplace) {
   EXPECT_EQ(plan_for(found, {.replace = true}).obstacle, "");
 }
 
+TEST(SetupPlan, ReplaceDoesNotDropPaging) {
+  const Found found = after_setup(site(), {.receiver = "http://pager/"});
+  Options options;
+  options.replace = true;
+  EXPECT_TRUE(plan_for(found, options).obstacle.contains("Pass --receiver"));
+  options.receiver = "http://pager/";
+  EXPECT_EQ(plan_for(found, options).obstacle, "");
+}
+
 TEST(SetupPlan, AReplacedMemberKeepsItsNameAndData) {
   Found found = site();
   found.files[kMemberPath] = "name: old\ndata_dir: /data\n";
