@@ -44,6 +44,18 @@ std::uint64_t count_fds() {
   return count == 0 ? 0 : count - 1;  // one is the directory that was being read
 }
 
+/// To count a thousand descriptors takes milliseconds, and the caller's loop also probes.
+std::uint64_t recent_fds() {
+  constexpr auto kCountedEvery = std::chrono::seconds(5);
+  thread_local core::Time next;
+  thread_local std::uint64_t count = 0;
+  if (Loop::now() >= next) {
+    count = count_fds();
+    next = Loop::now() + kCountedEvery;
+  }
+  return count;
+}
+
 /// The start is in ticks of the clock that Loop::now() reads.
 double start_time(std::uint64_t ticks, double ticks_per_second) {
   constexpr double kNs = 1e9;
@@ -63,7 +75,7 @@ std::optional<ProcessUsage> process_usage() {
   usage.cpu_seconds = static_cast<double>(fields[kUtime] + fields[kStime]) / ticks;
   usage.virtual_bytes = fields[kVsize];
   usage.resident_bytes = fields[kRss] * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
-  usage.open_fds = count_fds();
+  usage.open_fds = recent_fds();
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) == 0) usage.max_fds = limit.rlim_cur;
   static const double kStarted = start_time(fields[kStartTime], ticks);  // does not jitter
