@@ -7,7 +7,7 @@ const { test } = require('node:test');
 const { Scene } = require('./support/scene.js');
 const { skipWithoutRoot } = require('./support/systemd_host.js');
 const { CASES } = require('../bench/rollout/cases.js');
-const { Stage } = require('../bench/rollout/stage.js');
+const { Stage, CANARY_PROMPT } = require('../bench/rollout/stage.js');
 
 const WARM_UP_MS = 10000;
 const COUNTED_MS = 90000; // the group keeps new counts once a minute
@@ -15,7 +15,8 @@ const needsRoot = skipWithoutRoot(__filename);
 
 test('a new version that fails is taken back', { timeout: 280000, skip: needsRoot }, () =>
   Scene.play(async (scene) => {
-    const one = { ...CASES.rolling_failing, fault: { error_rate: 0.35 } };
+    // The canary passes: two failed ones in a row would keep the version from all users.
+    const one = { ...CASES.rolling_failing, fault: { error_rate: 0.35, spares: CANARY_PROMPT } };
     const stage = await Stage.boot(scene, one);
     await scene.bus.pass(WARM_UP_MS);
     const { state, reason } = await stage.release();

@@ -92,4 +92,4 @@ class Stage extends ServedHost {
   }
 }
 
-module.exports = { Stage };
+module.exports = { Stage, CANARY_PROMPT: SQL };

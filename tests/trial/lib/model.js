@@ -61,7 +61,7 @@ class Model {
    * until a restart), truncate, stall_stream_ms (before each word but the first), fd_leak (a request), model (the name of
    * another one), garbage (what a model writes whose numbers are broken), hold_mb (memory),
    * slow_share (of the requests that slow_ms is for), freeze (the whole process stands still, deaf to
-   * SIGTERM). {} clears them.
+   * SIGTERM), spares (error_rate leaves out prompts with this text). {} clears them.
    */
   setFault(fault) {
     this.fault = fault;
@@ -105,7 +105,8 @@ class Model {
     for (let i = 0; i < (fdLeak || 0) && this.leaked.length < LEAKED_MAX; i += 1) {
       this.leaked.push(fs.openSync('/dev/null', 'r'));
     }
-    if (errorRate && Math.random() < errorRate) {
+    const spared = this.fault.spares !== undefined && text.includes(this.fault.spares);
+    if (errorRate && !spared && Math.random() < errorRate) {
       throw new Error('CUDA error: an illegal memory access was encountered (injected)');
     }
   }
