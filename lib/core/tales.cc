@@ -14,13 +14,18 @@ constexpr Duration kRoundEvery = std::chrono::milliseconds(250);
 constexpr std::size_t kLooksPerWeighing = 3;
 
 /// People may have to hear of it, or that it is over.
-bool is_of_interest(const IncidentRow& incident, const std::vector<std::string>& services) {
-  return (!incident.resolved || incident.paged || incident.crash_loop) &&
+/// The rule of `is_over` (core/page_needs.h) is asked of the row, which needs no search.
+bool is_of_interest(const IncidentRow& incident, const std::vector<std::string>& services,
+                    Time now) {
+  const bool may_relapse = incident.crash_loop && now < incident.relapse_until;
+  return (!incident.resolved || incident.paged || may_relapse) &&
          std::ranges::find(services, incident.service) != services.end();
 }
 
 bool are_many(const Applying& ap, const std::vector<std::string>& services) {
-  const auto counts = [&](const IncidentRow& one) { return is_of_interest(one, services); };
+  const auto counts = [&](const IncidentRow& one) {
+    return is_of_interest(one, services, ap.state.now);
+  };
   return std::size_t(std::ranges::count_if(ap.state.incidents.rows(), counts)) > ap.bounds.weighed;
 }
 
@@ -38,7 +43,7 @@ Unsaid look_on(Applying& ap, const std::vector<std::string>& services, Tale& tal
   const auto rows = ap.state.incidents.rows();
   auto next = std::ranges::upper_bound(rows, *tale.looked, {}, &IncidentRow::key);
   for (auto room = ap.bounds.weighed * kLooksPerWeighing; next != rows.end() && room > 0; ++next) {
-    if (!is_of_interest(*next, services)) continue;
+    if (!is_of_interest(*next, services, ap.state.now)) continue;
     --room;
     tale.looked = next->key;
     forget_if_hushed(ap.state, *next);

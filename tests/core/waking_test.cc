@@ -127,6 +127,29 @@ TEST(DirectorsNews, HoldOnlyNodesOfTheServiceAndShortTexts) {
   EXPECT_LE(news.servers.at("a").why_not.size(), 200U);
 }
 
+TEST(CrashLoop, ManyThatAreOverKeepNoServiceInRounds) {
+  std::vector<std::string> nodes;
+  for (std::size_t i = 0; i <= Bounds{}.weighed; ++i) nodes.push_back("n" + std::to_string(i));
+  ToldStory story(story_spec(nodes));
+  const auto crashes = [&](const std::string& node) {
+    story.dies(node);
+    story.live(seconds(20));
+    story.returns(node);
+    story.live(minutes(1));
+  };
+  for (const std::string& node : nodes) {
+    for (int i = 0; i < 3; ++i) crashes(node);
+    story.live(minutes(30));
+  }
+  const auto was_loop = [](const IncidentRow& one) {
+    return one.crash_loop && one.resolved && !one.paged;
+  };
+  const auto loops = std::ranges::count_if(story.engine.state().incidents.rows(), was_loop);
+  ASSERT_EQ(std::size_t(loops), nodes.size());
+  crashes(nodes.front());
+  EXPECT_TRUE(story.engine.state().tales.empty());
+}
+
 TEST_F(Rollouts, AWeightedOneOnManyNodesLetsTheGroupRest) {
   Names nodes;
   for (std::size_t i = 0; i <= Bounds{}.weighed; ++i) nodes.push_back("n" + std::to_string(i));
