@@ -16,6 +16,7 @@
 #include "core/rollouts.h"
 #include "core/runs.h"
 #include "core/slo.h"
+#include "core/spec_files.h"
 #include "core/strategies.h"
 #include "core/traffic.h"
 #include "core/troubles.h"
@@ -449,7 +450,7 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
       watch.compare = rollout->spec.verify;
     }
     for (const NodeSpec& spec : service.nodes) {
-      watch.servers.emplace(spec.name, spec.server.empty() ? spec.name : spec.server);
+      watch.servers.emplace(spec.name, server_of(spec));
       const NodeState& node = state.nodes.at(spec.name);
       const bool bad = is_bad(node.verdict);
       const bool late = !bad && is_late(state, node);

@@ -9,6 +9,7 @@
 #include "core/limits.h"
 #include "core/liveness.h"
 #include "core/runs.h"
+#include "core/spec_files.h"
 #include "core/standing.h"
 #include "core/troubles.h"
 
@@ -96,7 +97,7 @@ std::string problem_of(const State& state, const ServiceSpec& service) {
     for (const NodeSpec& node : service.nodes) {
       if (view->servers.contains(node.name)) continue;
       missing.push_back(node.name);
-      servers += (servers.empty() ? "" : ", ") + (node.server.empty() ? node.name : node.server);
+      servers += (servers.empty() ? "" : ", ") + server_of(node);
     }
     if (missing.empty()) continue;
     return could_not(missing, "the director on " + host + " has no server " + servers +

@@ -115,7 +115,7 @@ Options traffic_input(const State& state, const ServiceSpec& service, const Node
   Options input = service.traffic.options;
   input["director"] = service.traffic.kind;
   input["node"] = spec.name;
-  input["server"] = spec.server.empty() ? spec.name : spec.server;
+  input["server"] = server_of(spec);
   const auto before = node.holds.find(host);
   if (before != node.holds.end()) {
     input["pid"] = before->second.process;

@@ -32,7 +32,8 @@ Unsaid unsaid_of(const State& state, const std::string& service);
 /// The same of one incident. `few`: fewer than half of its service's nodes serve.
 void add_unsaid(const State& state, const Incident& incident, bool few, Unsaid& unsaid);
 
-/// A message of these services is due. True: it still waits for others (`route.group_wait`).
+/// A message of these services is due. Starts its wait for others (`route.group_wait`), unless that
+/// has begun already. True: it still waits.
 bool waits_for_others(State& state, const std::vector<std::string>& services);
 
 /// A fault that still stands when its silence, or a person's work on its node, is over is news.
