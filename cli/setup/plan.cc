@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "cli/setup/yaml.h"
 #include "core/ip_range.h"
+#include "spec/document.h"
 #include "spec/parse.h"
 
 namespace fettle::cli::setup {
@@ -90,11 +91,18 @@ void check_spec(const Found& found, const std::string& text, Plan& plan) {
   }
 }
 
-/// Goes by the text, so that it also sees the route of a spec that is not valid.
+/// Also sees the route of a spec that is not valid. Only a file that is not YAML goes by its text.
+bool has_route(const std::string& text) {
+  std::vector<spec::Diagnostic> wrong;
+  const spec::Value root = spec::read_document(kSpecPath, text, wrong);
+  if (std::ranges::count(root.map, "route", &spec::Value::Entry::key) > 0) return true;
+  return !wrong.empty() && ("\n" + text).contains("\nroute:");
+}
+
 bool drops_route(const Plan& plan) {
   if (!plan.spec || !plan.spec->route.receiver.empty()) return false;
   for (const File& file : plan.files) {
-    if (file.path == kSpecPath && file.before) return file.before->contains("\nroute:");
+    if (file.path == kSpecPath && file.before) return has_route(*file.before);
   }
   return false;
 }

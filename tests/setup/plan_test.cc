@@ -135,6 +135,18 @@ TEST(SetupPlan, ReplaceDoesNotDropPaging) {
   EXPECT_EQ(plan_for(found, options).obstacle, "");
 }
 
+TEST(SetupPlan, ReplaceSeesARouteHoweverItIsWritten) {
+  Found found = after_setup();
+  for (const char* text : {"route: {receiver: oncall}\nversion: 1\n",
+                           R"({"version": 1, "route": {"receiver": "oncall"}})",
+                           "route: {receiver: oncall}\nservices: [\n"}) {
+    found.files[kSpecPath] = text;
+    EXPECT_TRUE(plan_for(found, {.replace = true}).obstacle.contains("Pass --receiver")) << text;
+  }
+  found.files[kSpecPath] = "version: 1\n# route: {receiver: oncall}\n";
+  EXPECT_EQ(plan_for(found, {.replace = true}).obstacle, "");
+}
+
 TEST(SetupPlan, AReplacedMemberKeepsItsNameAndData) {
   Found found = site();
   found.files[kMemberPath] = "name: old\ndata_dir: /data\n";
