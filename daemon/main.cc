@@ -1,8 +1,8 @@
 // fettled: the daemon. Exit codes: 0 ended cleanly; 1 it could not start, or --check found what
-// would fail now; 2 bad usage or bad files,
-// nothing changed; 74 the disk failed, or what was acknowledged is damaged or missing; 76 the log
-// needs a newer version, or this member's state is not the others' (the service manager must
-// restart after none of these).
+// would fail now; 2 bad usage or bad files, nothing changed; 3 --check found errors in the spec
+// alone; 74 the disk failed, or what was acknowledged is damaged or missing; 76 the log needs a
+// newer version, or this member's state is not the others' (the service manager must restart after
+// none of these).
 #include <CLI/CLI.hpp>
 #include <csignal>
 #include <cstdio>
@@ -22,6 +22,7 @@ namespace daemon_log = fettle::daemon::log;
 
 constexpr int kExitFailed = 1;
 constexpr int kExitBadInput = 2;
+constexpr int kExitBadSpec = 3;  // package/postinst tells it from a bad member file
 /// A kept connection for each probe of each node; a service manager's usual soft limit is 1024.
 constexpr std::size_t kDescriptorsWanted = 65'536;
 
@@ -35,8 +36,8 @@ int say(const Error& error) {
 int check(const fettle::daemon::MemberFiles& files) {
   for (const std::string& line : files.spec_errors) std::fprintf(stderr, "%s\n", line.c_str());
   if (!files.spec_errors.empty()) {
-    std::fprintf(stderr, "the member file is good, but the spec is not\n");  // postinst reads this
-    return kExitBadInput;
+    std::fprintf(stderr, "the member file is good, but the spec is not\n");
+    return kExitBadSpec;
   }
   for (const std::string& note : files.notes) std::fprintf(stderr, "%s\n", note.c_str());
   if (files.member.spec_files.empty() && !files.member.is_agent()) {
@@ -89,6 +90,7 @@ fettle::manual::About about() {
           .exit_codes = {{"0", "it ended cleanly; with --check: all is good"},
                          {"1", "it could not start; with --check: something would fail now"},
                          {"2", "bad usage or bad files"},
+                         {"3", "with --check: the member file is good, but the spec is not"},
                          {"74", "the disk failed, or the data are damaged"},
                          {"76", "the log needs a newer version, or this member's state differs"}},
           .files = {{"/etc/fettle/fettled.yaml", "the member file; it names the spec files"},

@@ -186,10 +186,14 @@ test('a pattern that matches no file is an error with its place', { timeout: 300
   Scene.play(async (scene) => {
     const files = await memberFiles(scene, 'version: 1\n');
     fs.renameSync(files.spec, `${files.spec}.old`);
-    for (const more of [['--check'], []]) {
+    for (const [code, ...more] of [[3, '--check'], [2]]) {
       await assert.rejects(
         runToEnd(FETTLED, ['--config', files.member, ...more]),
-        /exit 2\n[^]*fettled\.yaml:1:8: spec\[0\]: no file matches [^]*conf\.d\/\*\.yaml/,
+        (error) => {
+          assert.match(error.message, new RegExp(`exit ${code}\n`));
+          assert.match(error.message, /fettled\.yaml:1:8: spec\[0\]: no file matches [^]*conf\.d\/\*\.yaml/);
+          return true;
+        },
       );
     }
   }),

@@ -161,6 +161,7 @@ const FILES = [
     wrong: 'a typo in the member file',
     member: (text) => text.replace('allow:', 'alow:'),
     told: /:3:\d+: alow: .*did you mean .*allow/,
+    checkCode: 2,
   },
 ];
 
@@ -168,13 +169,13 @@ for (const setup of FILES) {
   test(`${setup.wrong}: neither the check nor the start takes it`, { timeout: 60000 }, () =>
     Scene.play(async (scene) => {
       const files = await setUp(scene, setup);
-      const refused = (error) => {
-        assert.match(error.message, /exit 2\n/);
+      const refused = (code) => (error) => {
+        assert.match(error.message, new RegExp(`exit ${code}\n`));
         assert.match(error.message, setup.told);
         return true;
       };
-      await assert.rejects(check(files), refused);
-      await assert.rejects(runToEnd(FETTLED, ['--config', files.member]), refused);
+      await assert.rejects(check(files), refused(setup.checkCode ?? 3));
+      await assert.rejects(runToEnd(FETTLED, ['--config', files.member]), refused(2));
     }),
   );
 }
