@@ -66,6 +66,7 @@ class Traffic final : public Action {
     server_ = core::text_option(input, "server");
     answer_.begin(within, std::move(done), [this]() -> Told {
       director_.reset();  // what it was asked last is not asked any more
+      wanted_.reset();
       turn_.reset();
       return {{acted_ ? core::TaskState::InDoubt : core::TaskState::Unreachable,
                place_ + ": no answer in time",
@@ -114,24 +115,37 @@ class Traffic final : public Action {
 
   /// Changes the state; what the director did not confirm may or may not have happened.
   void change(ServerAdmin wanted, const ServerState& found) {
-    context_.directors.await_turn(key_, place_, answer_.if_open([=, this](Shared::Turn turn) {
+    const directors::ServerWish wish{wanted, share()};
+    const auto sending = [=, this](Shared::Turn turn) {
+      acted_ = true;
+      turn_ = std::move(turn);
+      note(admin_of(found), wish, false);
+    };
+    const auto sent = [=, this](const Status& set) {
+      turn_.reset();
+      if (set) note(admin_of(found), wish, true);
+      if (set) return read([=, this](const ServerState& now) { read_back(wanted, found, now); });
+      const bool unknown = set.error().code != Code::Refused;
+      answer({unknown ? core::TaskState::InDoubt : core::TaskState::Failed, set.error().what, {}});
+    };
+    const auto alone = [=, this](Shared::Turn turn) {
       if (answer_.left() <= core::Duration{0}) {  // this host stood still since it began
+        if (acted_) return sent(fail(Code::Timeout, place_ + ": no answer in time"));
         return answer(
             {core::TaskState::Refused, "its time was over before it changed anything", {}});
       }
-      acted_ = true;
-      turn_ = std::move(turn);
-      const directors::ServerWish wish{wanted, share()};
-      note(admin_of(found), wish, false);
-      director_->set(server_, wish, answer_.left(), [=, this](const Status& set) {
-        turn_.reset();
-        if (set) note(admin_of(found), wish, true);
-        if (set) return read([=, this](const ServerState& now) { read_back(wanted, found, now); });
-        const bool unknown = set.error().code != Code::Refused;
-        answer(
-            {unknown ? core::TaskState::InDoubt : core::TaskState::Failed, set.error().what, {}});
-      });
-    }));
+      sending(std::move(turn));
+      director_->set(server_, wish, answer_.left(), sent);
+    };
+    std::optional<Shared::Joint> joint;
+    if (wish.share == 0) {  // a share must be confirmed before the state is sent
+      wanted_ = std::make_shared<bool>(true);
+      const core::Duration left = answer_.left();
+      joint = Shared::Joint{{server_, wanted, io::Loop::now() + left, wanted_},
+                            answer_.if_open(sending),
+                            answer_.if_open(sent)};
+    }
+    context_.directors.await_turn(key_, place_, answer_.if_open(alone), std::move(joint));
   }
 
   /// Tells the host's list for `fettle release`.
@@ -201,6 +215,7 @@ class Traffic final : public Action {
   std::string server_;
   bool acted_ = false;  // the director was told to change something
   Shared::Turn turn_;
+  std::shared_ptr<void> wanted_;  // without it, its change is not sent with others
   io::OneAnswer<Told> answer_;
 };
 

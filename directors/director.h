@@ -39,6 +39,17 @@ struct ServerWish {
   std::uint32_t share = 0;
 };
 
+/// A state for a server, which may be sent together with others.
+struct JointOrder {
+  std::string server;
+  ServerAdmin admin = ServerAdmin::Ready;
+  core::Time until;
+  std::weak_ptr<void> wanted;  // expired: it was cancelled
+
+  /// Once it is false it stays so, and the order must not be sent.
+  bool is_due() const { return !wanted.expired() && io::Loop::now() < until; }
+};
+
 /// Where a director of this host writes how each request ended: a datagram socket.
 struct RequestLog {
   std::string path;
@@ -57,6 +68,13 @@ class Director {
   /// It ends no request, and lifts no check's verdict.
   virtual void set(const std::string& server, const ServerWish& wish, core::Duration timeout,
                    std::function<void(Status)> done) = 0;
+
+  /// How many of `orders`, from the first on, fit into one `set_all`. Fewer than two: the first
+  /// goes alone, by `set`. A kind that has no `set_all` leaves both as they are.
+  virtual std::size_t room_for(const std::vector<JointOrder>& /*orders*/) const { return 0; }
+  /// Sends those that are due at the moment of sending. Refused: any of them may be undone.
+  virtual void set_all(const std::vector<JointOrder>& /*orders*/, core::Duration /*timeout*/,
+                       const std::function<void(Status)>& /*done*/) {}
 
   /// Nothing: it tells of no requests. `process`: as a survey named it.
   virtual Result<std::optional<RequestLog>> request_log(const std::string& process) const;

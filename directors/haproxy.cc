@@ -24,6 +24,8 @@ namespace {
 
 /// What is beyond it is not read: 2,000 servers, or 2,000 running requests, fit.
 constexpr std::size_t kAnswerBytesMax = 4U * 1024 * 1024;
+/// Of a line for several servers. It must fit HAProxy's `tune.bufsize`: 16 KiB, at times only 8.
+constexpr std::size_t kJointLineBytesMax = 4096;
 
 /// Without the brackets that an IPv6 address stands in.
 std::string host_of(std::string text) {
@@ -35,6 +37,8 @@ std::string host_of(std::string text) {
 bool is_plain(const std::string& word) {
   return !word.empty() && word.find_first_of(" ;/\\\r\n\t") == std::string::npos;
 }
+
+std::string state_words(ServerAdmin admin) { return " state " + std::string(to_string(admin)); }
 
 std::string line_of(const std::string& file) {
   std::ifstream in(file);
@@ -89,7 +93,7 @@ class Haproxy final : public Director {
 
   void survey(bool requests, core::Duration timeout,
               std::function<void(Result<Survey>)> done) override {
-    ask(haproxy::question(backends_, requests), timeout,
+    ask([this, requests] { return haproxy::question(backends_, requests); }, timeout,
         [this, done = std::move(done)](const Result<Answer>& answer) {
           if (!answer) return done(std::unexpected(answer.error()));
           auto look = haproxy::read_look(answer->text, backends_, answer->cut);
@@ -107,7 +111,7 @@ class Haproxy final : public Director {
   /// The share comes first: a server that returns gets no more than that, or does not return.
   void set(const std::string& server, const ServerWish& wish, core::Duration timeout,
            std::function<void(Status)> done) override {
-    const std::string state = " state " + std::string(to_string(wish.admin));
+    const std::string state = state_words(wish.admin);
     if (wish.share == 0) return order(server, state, timeout, std::move(done));
     const core::Time end = io::Loop::now() + timeout;
     order(server, " weight " + std::to_string(wish.share) + "%", timeout,
@@ -115,6 +119,29 @@ class Haproxy final : public Director {
             if (!given) return done(given);
             order(server, state, std::max<core::Duration>(end - io::Loop::now(), kPauseMin), done);
           });
+  }
+
+  std::size_t room_for(const std::vector<JointOrder>& orders) const override {
+    std::string line;
+    std::size_t count = 0;
+    for (const JointOrder& one : orders) {
+      add_commands(line, one.server, state_words(one.admin));
+      if (!is_plain(one.server) || line.size() > kJointLineBytesMax) break;
+      ++count;
+    }
+    return count;
+  }
+
+  void set_all(const std::vector<JointOrder>& orders, core::Duration timeout,
+               const std::function<void(Status)>& done) override {
+    const auto line_now = [this, orders] {
+      std::string line;
+      for (const JointOrder& one : orders) {
+        if (one.is_due()) add_commands(line, one.server, state_words(one.admin));
+      }
+      return line;
+    };
+    command(line_now, timeout, done);
   }
 
   Result<std::optional<RequestLog>> request_log(const std::string& process) const override {
@@ -155,16 +182,26 @@ class Haproxy final : public Director {
     bool cut = false;  // HAProxy had more to say than is read
   };
   using Answered = std::function<void(Result<Answer>)>;
+  /// It is called when the connection is open, which may be many tries later.
+  using MakeLine = std::function<std::string()>;
 
   /// The same to the server in each of its backends.
-  void order(const std::string& server, const std::string& what, core::Duration timeout,
-             std::function<void(Status)> done) {
-    std::string line;
+  void add_commands(std::string& line, const std::string& server, const std::string& what) const {
     for (const std::string& backend : backends_) {
       if (!line.empty()) line += ";";
       line += "set server " + backend + "/" + server + what;
     }
-    if (!is_plain(server)) line.clear();
+  }
+
+  void order(const std::string& server, const std::string& what, core::Duration timeout,
+             std::function<void(Status)> done) {
+    if (!is_plain(server)) return command(nullptr, timeout, std::move(done));
+    std::string line;
+    add_commands(line, server, what);
+    command([line] { return line; }, timeout, std::move(done));
+  }
+
+  void command(MakeLine line, core::Duration timeout, std::function<void(Status)> done) {
     ask(std::move(line), timeout, [done = std::move(done)](const Result<Answer>& answer) {
       if (!answer) return done(std::unexpected(answer.error()));
       const std::string said = haproxy::printable(answer->text);
@@ -173,12 +210,12 @@ class Haproxy final : public Director {
     });
   }
 
-  /// Empty: the line would have had a name that can't stand in one.
-  void ask(std::string line, core::Duration timeout, Answered done) {
+  /// Null: the line would have had a name that can't stand in one.
+  void ask(MakeLine line, core::Duration timeout, Answered done) {
     done_ = std::move(done);
     answer_ = {};
     timer_.start(timeout, [this] { finish(fail(Code::Timeout, socket_ + ": no answer in time")); });
-    if (line.empty()) {
+    if (line == nullptr) {
       timer_.start(core::Duration{0},
                    [this] { finish(fail(Code::Invalid, "no such server name")); });
       return;
@@ -192,7 +229,7 @@ class Haproxy final : public Director {
     ++asked_;
     stream_ = std::make_unique<io::Stream>(loop_);
     io::StreamEvents events{
-        .on_open = [this] { stream_->write(line_ + "\n"); },
+        .on_open = [this] { stream_->write(line_() + "\n"); },
         .on_data = [this](std::string_view bytes) { take(bytes); },
         .on_end = [this](io::End end, const std::string& text) { ended(end, text); },
     };
@@ -249,7 +286,7 @@ class Haproxy final : public Director {
   io::Resolver& resolver_;
   io::Timer timer_;
   io::Timer again_;
-  std::string line_;
+  MakeLine line_;
   core::Duration pause_{0};
   std::uint64_t asked_ = 0;  // tells a name that was looked up for a connection from a late one
   std::unique_ptr<io::Stream> stream_;

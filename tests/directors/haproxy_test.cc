@@ -9,6 +9,7 @@
 
 #include "core/evidence.h"
 #include "directors/director.h"
+#include "directors/shared.h"
 #include "tests/actions/programs.h"
 
 namespace fettle::directors {
@@ -285,6 +286,107 @@ TEST_F(Haproxy, HundredsOfOrdersAtOnceAreAllDone) {
   }
   EXPECT_TRUE(turn_until(loop, [&] { return done.size() == directors.size(); }));
   for (const Status& status : done) EXPECT_TRUE(status) << status.error().what;
+}
+
+/// Changes that wait for their turn, and behave as a traffic act does.
+class HaproxyJoint : public Haproxy {
+ protected:
+  struct Change {
+    std::shared_ptr<void> wanted = std::make_shared<bool>(true);
+    SharedDirectors::Turn turn;
+    std::unique_ptr<Director> director;
+    std::optional<Status> told;
+  };
+
+  Change& take_out(const std::string& server, core::Duration within = kPatience) {
+    Change& change = changes.emplace_back();
+    const auto sending = [this, &change](SharedDirectors::Turn turn) {
+      if (turn == nullptr || turn != last_turn.lock()) ++connections;
+      last_turn = turn;
+      change.turn = std::move(turn);
+    };
+    const auto sent = [&change](const Status& status) {
+      change.told = status;
+      change.turn.reset();
+    };
+    const JointOrder order{server, ServerAdmin::Maint, io::Loop::now() + within, change.wanted};
+    const auto alone = [=, this, &change](SharedDirectors::Turn turn) {
+      if (!order.is_due()) return;
+      sending(std::move(turn));
+      change.director = *make(key.first, key.second, {loop, resolver, files});
+      change.director->set(server, {order.admin}, within, sent);
+    };
+    shared.await_turn(key, "socket", alone, SharedDirectors::Joint{order, sending, sent});
+    return change;
+  }
+  void take_out_a(std::size_t times) {
+    for (std::size_t i = 0; i < times; ++i) take_out("a");
+  }
+  bool confirmed(std::size_t count) {
+    const auto is_confirmed = [](const Change& one) { return one.told && one.told->has_value(); };
+    return turn_until(
+        loop, [&] { return std::cmp_equal(std::ranges::count_if(changes, is_confirmed), count); });
+  }
+
+  static constexpr std::size_t kAlone = SharedDirectors::kChangesAtOnce;  // these need not wait
+  SharedDirectors::Key key{
+      "haproxy", {{"socket", folder.path("admin.sock")}, {"backend", std::string("be_chat")}}};
+  std::deque<Change> changes;
+  std::weak_ptr<void> last_turn;
+  std::size_t connections = 0;
+  SharedDirectors shared{{loop, resolver, files}};
+};
+
+TEST_F(HaproxyJoint, AThousandChangesTakeFewConnections) {
+  take_out_a(999);
+  take_out("b");
+  EXPECT_TRUE(confirmed(1000));
+  EXPECT_LE(connections, kAlone + 9);
+  EXPECT_EQ(look().servers.at("b").view.admin, ServerAdmin::Maint);
+}
+
+TEST_F(HaproxyJoint, ALineIsBounded) {
+  const auto named = [](std::size_t bytes) {
+    return JointOrder{.server = std::string(bytes, 'x')};
+  };
+  const std::size_t room = 4096 - 1 - 2 * std::string("set server be_chat/ state ready").size();
+  EXPECT_EQ(director->room_for({named(1), named(room - 1)}), 2U);
+  EXPECT_EQ(director->room_for({named(1), named(room)}), 1U);
+  EXPECT_EQ(director->room_for({named(1), {.server = "a;help"}, named(1)}), 1U);
+}
+
+TEST_F(HaproxyJoint, AnUnknownServerAmongThemFailsAlone) {
+  take_out_a(kAlone + 3);
+  const Change& unknown = take_out("nobody");
+  take_out("b");
+  EXPECT_TRUE(confirmed(kAlone + 4));
+  ASSERT_TRUE(turn_until(loop, [&] { return unknown.told.has_value(); }));
+  ASSERT_FALSE(unknown.told->has_value());
+  EXPECT_EQ(unknown.told->error().what, "HAProxy: No such server.");
+  EXPECT_EQ(look().servers.at("b").view.admin, ServerAdmin::Maint);
+}
+
+TEST_F(HaproxyJoint, AChangeThatIsCancelledOrLateIsNotSent) {
+  take_out_a(kAlone + 1);
+  take_out("b").wanted.reset();
+  take_out("b", seconds(0));
+  take_out_a(1);
+  EXPECT_TRUE(confirmed(kAlone + 2));
+  EXPECT_EQ(look().servers.at("b").view.admin, ServerAdmin::Ready);
+}
+
+TEST_F(HaproxyJoint, AChangeThatIsCancelledWhileItConnectsIsNotSent) {
+  const auto kept = std::make_shared<bool>(true);
+  auto cancelled = std::make_shared<bool>(true);
+  const core::Time until = io::Loop::now() + kPatience;
+  bool done = false;
+  director->set_all(
+      {{"a", ServerAdmin::Maint, until, kept}, {"b", ServerAdmin::Maint, until, cancelled}},
+      kPatience, [&](const Status& status) { done = status.has_value(); });
+  cancelled.reset();
+  EXPECT_TRUE(turn_until(loop, [&] { return done; }));
+  EXPECT_EQ(look().servers.at("a").view.admin, ServerAdmin::Maint);
+  EXPECT_EQ(look().servers.at("b").view.admin, ServerAdmin::Ready);
 }
 
 TEST_F(Haproxy, ARestartIsAnotherProcessAndForgetsWhatWasSet) {
