@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "actions/action.h"
 #include "core/evidence.h"
 #include "directors/director.h"
 #include "directors/shared.h"
@@ -386,6 +387,39 @@ TEST_F(HaproxyJoint, AChangeThatIsCancelledWhileItConnectsIsNotSent) {
   cancelled.reset();
   EXPECT_TRUE(turn_until(loop, [&] { return done; }));
   EXPECT_EQ(look().servers.at("a").view.admin, ServerAdmin::Maint);
+  EXPECT_EQ(look().servers.at("b").view.admin, ServerAdmin::Ready);
+}
+
+TEST_F(Haproxy, ActsThatGoTogetherAreNotedAndADestroyedOneIsNotSent) {
+  const std::string socket = folder.path("admin.sock");
+  core::AllowList allow;
+  allow[kinds().front().allow] = {socket};
+  actions::Door door{loop, files, allow};
+  actions::ActionContext context{loop, allow, door, resolver, files};
+  std::vector<std::unique_ptr<actions::Action>> acts;
+  int noted = 0, confirmed = 0, done = 0;
+  bool b_noted = false;
+  context.on_change = [&](const DirectorKey&, const ServerChange& change) {
+    if (change.server == "a") ++(change.confirmed ? confirmed : noted);
+    if (b_noted) acts.at(9).reset();  // its line is not written yet
+    b_noted = b_noted || change.server == "b";
+  };
+  // The first has a look of its own; the others share the next one.
+  for (const char* server : {"off", "a", "a", "a", "a", "a", "a", "a", "a", "b", "a"}) {
+    core::Task task;
+    task.input = {{"director", std::string("haproxy")},
+                  {"socket", socket},
+                  {"backend", std::string("be_chat")},
+                  {"server", std::string(server)}};
+    acts.push_back(*actions::make("traffic.isolate", context));
+    acts.back()->start(task, kPatience, [&](const core::TaskResult& result) {
+      EXPECT_EQ(result.state, core::TaskState::Done) << result.text;
+      ++done;
+    });
+  }
+  EXPECT_TRUE(turn_until(loop, [&] { return done == 10; }));
+  EXPECT_EQ(noted, 9);
+  EXPECT_EQ(confirmed, 9);
   EXPECT_EQ(look().servers.at("b").view.admin, ServerAdmin::Ready);
 }
 
