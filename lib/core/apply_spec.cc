@@ -1,6 +1,7 @@
 #include "core/apply_spec.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "base/bytes.h"
@@ -136,6 +137,7 @@ void add_nodes(Applying& ap) {
   renew_all(ap);
   for (const ServiceSpec& service : ap.state.spec.services) {
     std::uint32_t place = 0;
+    FETTLE_ASSERT(std::ranges::is_partitioned(service.nodes, std::not_fn(is_leaving)));
     for (const NodeSpec& spec : service.nodes) {
       NodeState& node = ap.state.nodes[spec.name];
       if (node.service.empty()) {
@@ -144,6 +146,9 @@ void add_nodes(Applying& ap) {
         node.reason = kNoViewYet;
       }
       if (node.watch_revision == 0) await_first_pass(ap.state, service, node);
+      if (node.last_incident && ap.state.incidents.contains(*node.last_incident)) {
+        ap.state.incidents.at(*node.last_incident).service = service.name;  // it may have moved
+      }
       node.service = service.name;
       node.place = place++;
     }

@@ -7,6 +7,7 @@
 #include "core/at_directors.h"
 #include "core/limits.h"
 #include "core/liveness.h"
+#include "core/spec_files.h"
 
 namespace fettle::core {
 namespace {
@@ -59,6 +60,7 @@ Census::Census(const State& state, const ServiceSpec& service,
                const std::set<std::string>& together)
     : state_(state),
       service_(service),
+      staying_(staying_of(service)),
       leaving_(service.nodes.size()),
       counted_(service.nodes.size()) {
   Taken taken = taken_by_runs(state);
@@ -107,7 +109,7 @@ bool Census::update(const std::string& name) {
 }
 
 Census::Counted Census::count(const NodeRow& node) const {
-  if (!is_active(service_.nodes[node.place], node)) return {};
+  if (node.place >= staying_ || node.role != NodeRole::Active) return {};
   const bool held = node.pending && held_out_at_a_director(state_, node.key, node.value());
   if (held || is_out(node, leaving_[node.place])) return {.out = true};
   return {.in_service = true,

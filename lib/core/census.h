@@ -63,6 +63,7 @@ class Census {
 
   const State& state_;
   const ServiceSpec& service_;
+  std::size_t staying_;           // from this place on the nodes leave the spec
   std::vector<bool> leaving_;     // by place
   bool by_itself_ = true;         // each node leaves by a run of its own, and none is replaced
   std::vector<Counted> counted_;  // by place; who is replaced by a standby counts for nothing

@@ -276,7 +276,7 @@ Applied Engine::configure(Index index, const std::vector<std::string>& servers,
   FETTLE_ASSERT_MSG(index > state_.applied, "entries are applied in order, once");
   Applied applied;
   due_.reset();
-  state_.applied = index;
+  const Index before = std::exchange(state_.applied, index);
   if (state_.cluster.empty()) return applied;
   Applying ap{.state = state_,
               .index = index,
@@ -287,6 +287,7 @@ Applied Engine::configure(Index index, const std::vector<std::string>& servers,
   configure_members(ap, servers);
   settle(ap);
   close_tables(ap);
+  hash_if_due(before, applied);
   return applied;
 }
 

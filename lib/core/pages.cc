@@ -325,7 +325,7 @@ void tell_people(Applying& ap, const std::set<std::string>& services) {
     read.insert(group.begin(), group.end());
     groups.push_back(std::move(group));
   }
-  if (done.empty()) return;
+  if (done.empty()) return close_pages(ap);
   for (const IncidentRow& incident : ap.state.incidents.rows()) {
     if (incident.paged && read.contains(incident.service)) forget_if_hushed(ap.state, incident);
   }

@@ -3,13 +3,15 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "core/spec_files.h"
 
 namespace fettle::core {
 namespace {
 
 std::ptrdiff_t active_of(const State& state, const ServiceSpec& service) {
+  const std::size_t staying = staying_of(service);
   return std::ranges::count_if(state.nodes.rows(), [&](const NodeRow& node) {
-    return node.service == service.name && is_active(service.nodes[node.place], node);
+    return node.place < staying && node.role == NodeRole::Active && node.service == service.name;
   });
 }
 

@@ -1,6 +1,7 @@
 #include "core/run_history.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 
 #include "base/check.h"
@@ -117,7 +118,7 @@ void drop_old_runs(Applying& ap) {
   const std::size_t kept = ap.bounds.runs;
   const std::uint64_t every = std::max<std::uint64_t>(1, kept / 10);  // each time is a long walk
   if (state.runs.size() <= kept || state.next_run % every != 0) return;
-  const std::set<RunId> needed = needed_runs(state);
+  std::optional<std::set<RunId>> needed;  // in a mass outage no run is old enough to ask for
   for (const bool any : {false, true}) {
     for (auto at = state.runs.begin(); at != state.runs.end() && state.runs.size() > kept;) {
       const Run& run = at->second;
@@ -125,14 +126,16 @@ void drop_old_runs(Applying& ap) {
       const bool just_ended = failed_reflex(run)
                                   ? run.finished == state.now
                                   : run.finished + ap.bounds.ended_run_kept > state.now;
-      const bool old = is_over(run.state) && !just_ended && !needed.contains(run.id);
-      if (old && (any || failed_reflex(run))) {
+      const bool old = is_over(run.state) && !just_ended && (any || failed_reflex(run));
+      if (old && !needed) needed = needed_runs(state);
+      if (old && !needed->contains(run.id)) {
         forget_run(state, at);
       } else {
         ++at;
       }
     }
   }
+  if (!needed) return;
   std::set<std::uint64_t> used;
   for (const auto& [id, run] : state.runs) used.insert(run.steps_of);
   std::erase_if(state.playbooks, [&](const auto& one) { return !used.contains(one.first); });

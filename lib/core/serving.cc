@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/liveness.h"
+#include "core/spec_files.h"
 #include "core/verdicts.h"
 
 namespace fettle::core {
@@ -60,9 +61,9 @@ bool somebody_serves(const State& state, const std::string& service) {
   const ServiceSpec* spec = find_service(state.spec, service);
   if (spec == nullptr) return false;
   Looks looks(state, service);
+  const std::size_t staying = staying_of(*spec);
   return std::ranges::any_of(state.nodes.rows(), [&](const NodeRow& node) {
-    return node.verdict != Verdict::Down && node.service == service &&
-           node.place < spec->nodes.size() && spec->nodes[node.place].role != NodeRole::Leaving &&
+    return node.verdict != Verdict::Down && node.service == service && node.place < staying &&
            looks.send_to(node);
   });
 }
@@ -72,14 +73,13 @@ Serving serving_of(const State& state, const std::string& service) {
   const ServiceSpec* spec = find_service(state.spec, service);
   if (spec == nullptr) return found;
   Looks looks(state, service);
+  const std::size_t staying = staying_of(*spec);
   for (const NodeRow& node : state.nodes.rows()) {
-    if (node.service != service || node.place >= spec->nodes.size()) continue;
-    const NodeSpec& own = spec->nodes[node.place];
-    if (own.role == NodeRole::Leaving) continue;
+    if (node.service != service || node.place >= staying) continue;
     const bool traffic = looks.send_to(node);
     const bool down = node.verdict == Verdict::Down;
     if (traffic && !down) ++found.serving;
-    if (!is_active(own, node)) continue;
+    if (node.role != NodeRole::Active) continue;
     ++found.active;
     if (node.timed && is_starting(state, node.value())) continue;
     if (down || !traffic) ++found.gone;

@@ -87,7 +87,9 @@ bool settle_service(Applying& ap, const ServiceSpec& service, const News& news) 
   told.merge(queue.told);
   std::vector<std::string> waiting = waiting_nodes(ap.state, service);
   const std::size_t events = ap.changed.size();
-  const bool whole = told.size() + waiting.size() <= ap.bounds.weighed;
+  // Each node with news may start a run. A small service is decided in one entry all the same.
+  const std::size_t cost_of_news = service.nodes.size() > ap.bounds.weighed ? 1 + kCostOfStart : 1;
+  const bool whole = told.size() * cost_of_news + waiting.size() <= ap.bounds.weighed;
   if (whole) {
     for (const std::string& name : waiting) reconcile(ap, name);
   }

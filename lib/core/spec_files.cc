@@ -1,6 +1,7 @@
 #include "core/spec_files.h"
 
 #include <algorithm>
+#include <span>
 
 #include "base/bytes.h"
 #include "core/limits.h"
@@ -160,13 +161,20 @@ Spec with_owed_nodes(const State& state, Spec next, bool persons) {
   return next;
 }
 
+std::size_t staying_of(const ServiceSpec& service) {
+  std::size_t count = service.nodes.size();
+  while (count > 0 && service.nodes[count - 1].role == NodeRole::Leaving) --count;
+  return count;
+}
+
 std::optional<Spec> without_leavers(const State& state, const std::set<std::string>& services) {
   const auto leaves = [&](const NodeSpec& node) {
     return node.role == NodeRole::Leaving && why_owed(state, node.name).empty();
   };
   const bool any = std::ranges::any_of(services, [&](const std::string& name) {
     const ServiceSpec* service = find_service(state.spec, name);
-    return service != nullptr && std::ranges::any_of(service->nodes, leaves);
+    return service != nullptr &&
+           std::ranges::any_of(std::span(service->nodes).subspan(staying_of(*service)), leaves);
   });
   if (!any) return std::nullopt;
   Spec spec = state.spec;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "core/incidents.h"
 #include "core/serving.h"
 #include "core/unsaid.h"
 
@@ -27,6 +28,16 @@ bool are_many(const Applying& ap, const std::vector<std::string>& services) {
     return is_of_interest(one, services, ap.state.now);
   };
   return std::size_t(std::ranges::count_if(ap.state.incidents.rows(), counts)) > ap.bounds.weighed;
+}
+
+/// That nobody serves waits for no round.
+bool outage_is_untold(State& state, const std::vector<std::string>& services) {
+  Unsaid unsaid;
+  for (const std::string& service : services) {
+    const Incident* outage = open_outage(state, service);
+    if (outage != nullptr) add_unsaid(state, *outage, false, unsaid);
+  }
+  return unsaid.at_once;
 }
 
 Tale new_round(const State& state, const std::vector<std::string>& services) {
@@ -61,6 +72,10 @@ LookedThrough look_through(Applying& ap, const std::vector<std::string>& service
   const std::string& first = services.front();
   if (!state.tales.contains(first) && !are_many(ap, services)) return LookedThrough::ReadAll;
   Tale& tale = state.tales[first];
+  if (outage_is_untold(state, services)) {
+    tale = {.next = tale.next};
+    return LookedThrough::ReadAll;
+  }
   tale.owed = tale.owed || news;
   if (!tale.looked) {
     if (!tale.owed || tale.next > state.now) return LookedThrough::NotYet;
