@@ -138,6 +138,27 @@ TEST(ManyIncidents, TheOneThatHurtsUsersIsToldInTimeWhereverItStands) {
   }
 }
 
+TEST(ManyIncidents, ThatNobodyServesWaitsForNoRound) {
+  const std::vector<std::string> names{"a", "b", "c", "d", "e", "f", "g", "h"};
+  EngineStory story(story_spec(names), {"m1", "m2", "m3"}, kEngineLevel, story_actions(), kFew);
+  story.everything_is_healthy();
+  story.tell(command::Freeze{.length = seconds(600), .by = "ann"});
+  for (const std::string& name : names) story.all_say(name, Verdict::Down, Outcome::Refused);
+  const State& state = story.engine.state();
+  ASSERT_TRUE(state.outages.contains("chat"));
+  EXPECT_TRUE(state.incidents.at(state.outages.at("chat")).page);
+}
+
+TEST_F(ManyAsk, AnIncidentFollowsItsNodeToAnotherService) {
+  story.all_say("a", Verdict::Degraded, Outcome::Slow);
+  const IncidentId id = *story.node("a").incident;
+  Spec next = spec();
+  next.services[0].name = "talk";
+  story.tell(command::ApplySpec{.spec = next, .removal = command::Removal::Abandon, .by = "ann"});
+  ASSERT_EQ(story.node("a").service, "talk");
+  EXPECT_EQ(story.engine.state().incidents.at(id).service, "talk");
+}
+
 TEST_F(ManyAsk, WhatAPersonDoesToACalmNodeIsSeenAmongManySickOnes) {
   for (const std::string node : {"a", "b", "c", "d"}) {
     story.all_say(node, Verdict::Degraded, Outcome::Slow);

@@ -50,6 +50,11 @@ TEST_F(StateHashes, AreDueOnceAtEveryThousandthEntry) {
   EXPECT_TRUE(story.effects_of<effect::HashDue>().empty());
 }
 
+TEST_F(StateHashes, AChangeOfTheVotersSwallowsNone) {
+  story.engine.configure(Index{2 * kEvery}, {"m1", "m2", "m3"}, {});
+  EXPECT_EQ(story.engine.newest_hash()->index, Index{2 * kEvery});
+}
+
 TEST_F(StateHashes, TheOddOneStopsOnceMostAreAgainstIt) {
   EngineStory odd = odd_one();
   const LogEntry first{.command = hash_of("m1")};
