@@ -29,7 +29,7 @@ namespace fettle::core {
 namespace {
 
 /// To start a run costs as much as weighing so many nodes.
-constexpr std::size_t kCostOfStart = 4;
+constexpr std::size_t kCostOfStart = 9;
 
 /// Answers what it cost.
 std::size_t take(Applying& ap, const std::string& node) {

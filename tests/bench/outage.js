@@ -143,14 +143,16 @@ async function main() {
     tell(`  ${i}/${wanted}: ${JSON.stringify(runs.at(-1))}`);
   }
   const worst = (of) => Math.max(...runs.map(of));
+  const worstOf = (times) => ({
+    median: worst((run) => run[times].median),
+    p99: worst((run) => run[times].p99),
+  });
   const result = {
     bench: 'outage',
     nodes,
     down,
-    apply_ms: {
-      median: worst((run) => run.apply_ms.median),
-      p99: worst((run) => run.apply_ms.p99),
-    },
+    apply_ms: worstOf('apply_ms'),
+    apply_cpu_ms: worstOf('apply_cpu_ms'),
     leader_changes: worst((run) => run.leader_changes),
     runs,
   };

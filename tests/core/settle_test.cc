@@ -71,7 +71,7 @@ TEST(OneEntry, StartsNoMoreRunsThanItsBoundAllows) {
     story.all_say(node, Verdict::Down, Outcome::Refused);
   }
   story.tell(command::Unfreeze{.by = "ann"});
-  EXPECT_EQ(story.performed.size(), 1U) << "a start costs as much as five nodes";
+  EXPECT_EQ(story.performed.size(), 1U) << "a start costs more than five nodes";
 }
 
 TEST_F(ManyAsk, ANodeThatBeginsToWaitTakesNobodysTurn) {
