@@ -146,9 +146,7 @@ void add_nodes(Applying& ap) {
         node.reason = kNoViewYet;
       }
       if (node.watch_revision == 0) await_first_pass(ap.state, service, node);
-      if (node.last_incident && ap.state.incidents.contains(*node.last_incident)) {
-        ap.state.incidents.at(*node.last_incident).service = service.name;  // it may have moved
-      }
+      if (node.service != service.name) move_incident(ap.state, node, service.name);
       node.service = service.name;
       node.place = place++;
     }

@@ -68,7 +68,7 @@ Census::Census(const State& state, const ServiceSpec& service,
   taken.nodes.insert(taken.nodes.end(), together.begin(), together.end());
   std::ranges::sort(taken.nodes);
   auto leaves = taken.nodes.begin();  // both are in the order of the names
-  std::set<std::string> replaced;  // by a standby that serves: they are missed by nobody
+  std::set<std::string> replaced;     // by a standby that serves: they are missed by nobody
   for (const NodeRow& node : state.nodes.rows()) {
     if (node.service != service.name) continue;
     const bool serves = node.admin == Admin::InService && node.verdict == Verdict::Healthy;

@@ -280,6 +280,16 @@ void resolve_at_once(Applying& ap, const std::string& name, const std::string& w
   if (node.incident) resolve(ap, node, why, Duration{0});
 }
 
+void move_incident(State& state, const NodeState& node, const std::string& service) {
+  if (!node.last_incident || !state.incidents.contains(*node.last_incident)) return;
+  Incident& incident = state.incidents.at(*node.last_incident);
+  if (incident.resolved_at) {
+    incident.relapse_until = std::min(incident.relapse_until, state.now);
+  } else {
+    incident.service = service;
+  }
+}
+
 Incident* open_outage(State& state, const std::string& service) {
   const auto last = state.outages.find(service);
   if (last == state.outages.end()) return nullptr;

@@ -152,11 +152,17 @@ TEST(ManyIncidents, ThatNobodyServesWaitsForNoRound) {
 TEST_F(ManyAsk, AnIncidentFollowsItsNodeToAnotherService) {
   story.all_say("a", Verdict::Degraded, Outcome::Slow);
   const IncidentId id = *story.node("a").incident;
+  story.all_say("b", Verdict::Degraded, Outcome::Slow);
+  const IncidentId over = *story.node("b").incident;
+  story.all_say("b", Verdict::Healthy);
+  quietens();
+  ASSERT_TRUE(story.engine.state().incidents.at(over).resolved_at);
   Spec next = spec();
   next.services[0].name = "talk";
   story.tell(command::ApplySpec{.spec = next, .removal = command::Removal::Abandon, .by = "ann"});
   ASSERT_EQ(story.node("a").service, "talk");
   EXPECT_EQ(story.engine.state().incidents.at(id).service, "talk");
+  EXPECT_EQ(story.engine.state().incidents.at(over).service, "chat") << "it was counted there";
 }
 
 TEST_F(ManyAsk, WhatAPersonDoesToACalmNodeIsSeenAmongManySickOnes) {
