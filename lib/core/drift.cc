@@ -222,6 +222,19 @@ std::set<std::string> shown_anew(const State& state, const std::string& service,
   return names;
 }
 
+/// One look may be the first since hundreds of isolations. These nodes count as out already, so
+/// they can wait for their turn (core/settle.h).
+void put_off_the_isolated(Applying& ap, const std::string& service, const DirectorView& view,
+                          std::set<std::string>& anew) {
+  if (anew.size() <= ap.bounds.weighed) return;
+  for (auto next = anew.begin(); next != anew.end();) {
+    const auto name = next++;
+    if (view.servers.contains(*name) || ap.state.nodes.row(*name).admin == Admin::InService)
+      continue;
+    ap.state.queues[service].told.insert(anew.extract(name));
+  }
+}
+
 /// Without the servers that are as in `before`.
 DirectorView changes_since(const DirectorView& before, DirectorView now) {
   const bool comparable = before.process == now.process && before.problem.empty() &&
@@ -331,7 +344,8 @@ void take_directors(Applying& ap, const command::ReportDirectors& report) {
     for (const auto& [node, lost] : view.lost) {
       count_losses(ap, node, more_than(kept.lost[node], lost));
     }
-    const std::set<std::string> anew = shown_anew(ap.state, service, kept, view);
+    std::set<std::string> anew = shown_anew(ap.state, service, kept, view);
+    put_off_the_isolated(ap, service, view, anew);
     ap.news.nodes.insert(anew.begin(), anew.end());
     take_view(ap.state, service, kept, view);
     kept.at = since;

@@ -23,6 +23,7 @@
 #include "core/slo.h"
 #include "core/tales.h"
 #include "core/troubles.h"
+#include "core/verdicts.h"
 #include "core/weigh.h"
 
 namespace fettle::core {
@@ -39,6 +40,13 @@ std::size_t take(Applying& ap, const std::string& node) {
   update_blind(ap, node);
   resolve_if_over(ap, node);
   return 1 + kCostOfStart * (ap.state.next_run - runs);
+}
+
+/// It waited for its turn: what its directors show may not have been read yet.
+void catch_up(Applying& ap, const std::string& node) {
+  if (!ap.state.nodes.contains(node) || ap.state.nodes.row(node).admin == Admin::InService) return;
+  update_verdict(ap, node);
+  reconcile(ap, node);
 }
 
 void look_after(Applying& ap, const ServiceSpec& service) {
@@ -62,6 +70,7 @@ void weigh_some(Applying& ap, Queue& queue, const std::vector<std::string>& wait
     const auto next =
         queue.told.extract(or_first(queue.told, queue.told.upper_bound(queue.last_told)));
     queue.last_told = next.value();
+    catch_up(ap, next.value());
     if (ap.state.nodes.contains(next.value())) work += take(ap, next.value());
   }
   // A node that began to wait just now must not take the turn of another in the next entry.
@@ -84,13 +93,18 @@ bool settle_service(Applying& ap, const ServiceSpec& service, const News& news) 
   if (auto rest = ap.state.queues.extract(service.name); !rest.empty()) {
     queue = std::move(rest.mapped());
   }
-  told.merge(queue.told);
+  const bool waited = !queue.told.empty();
+  queue.told.merge(told);
+  told = std::move(queue.told);
   std::vector<std::string> waiting = waiting_nodes(ap.state, service);
   const std::size_t events = ap.changed.size();
   // Each node with news may start a run. A small service is decided in one entry all the same.
   const std::size_t cost_of_news = service.nodes.size() > ap.bounds.weighed ? 1 + kCostOfStart : 1;
   const bool whole = told.size() * cost_of_news + waiting.size() <= ap.bounds.weighed;
   if (whole) {
+    for (const std::string& name : told) {
+      if (waited) catch_up(ap, name);
+    }
     for (const std::string& name : waiting) reconcile(ap, name);
   }
   look_after(ap, service);

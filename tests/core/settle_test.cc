@@ -178,6 +178,32 @@ TEST_F(ManyAsk, WhatAPersonDoesToACalmNodeIsSeenAmongManySickOnes) {
   EXPECT_EQ(story.node("h").admin, Admin::Isolated);
 }
 
+TEST_F(ManyAsk, TheFirstLookAfterManyIsolationsIsReadInTurns) {
+  const std::vector<std::string> dead{"a", "b", "c", "d", "e", "f"};
+  std::map<std::string, ServerAdmin> servers;
+  for (const auto& [name, node] : story.engine.state().nodes) servers[name] = ServerAdmin::Ready;
+  story.sees("m1", "7", servers);
+  for (const std::string& node : dead) story.all_say(node, Verdict::Down, Outcome::Refused);
+  quietens();
+  acts();
+  ASSERT_EQ(out(), dead);
+  // The parts of a look come first, then how new it is. A person has changed each server since.
+  DirectorView look = story.engine.state().directors.at("m1").at("chat");
+  look.since = look.seen;
+  for (const std::string& node : dead) look.servers.at(node).admin = ServerAdmin::Drain;
+  story.tell(command::ReportDirectors{"m1", {{"chat", look}}});
+  quietens();
+  look.servers.clear();
+  look.seen = story.engine.state().applied;
+  story.tell(command::ReportDirectors{"m1", {{"chat", look}}});
+  const auto is_persons = [&](const std::string& node) {
+    return story.node(node).owner == Owner::Person;
+  };
+  EXPECT_LE(std::ranges::count_if(dead, is_persons), 2);
+  quietens();
+  EXPECT_TRUE(std::ranges::all_of(dead, is_persons));
+}
+
 TEST_F(ManyAsk, ANodeThatLeavesTheSpecLeavesTheQueue) {
   story.tell(
       command::ApplySpec{.spec = story_spec({"a", "b", "c"}), .removal = command::Removal::Prune});
