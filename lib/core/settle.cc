@@ -46,6 +46,7 @@ std::size_t take(Applying& ap, const std::string& node) {
 void catch_up(Applying& ap, const std::string& node) {
   if (!ap.state.nodes.contains(node) || ap.state.nodes.row(node).admin == Admin::InService) return;
   update_verdict(ap, node);
+  ap.news.nodes.erase(node);  // it has its turn now, and would else ask for the next one for ever
   reconcile(ap, node);
 }
 

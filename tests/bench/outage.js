@@ -28,6 +28,8 @@ const METRICS_MS = 30000;
 const LOOK_EVERY_MS = 1000;
 const WATCHED_MS = 30000; // after the last one has left
 const P99_MAX_MS = 2;
+/** With more the group does not come to rest, and its idle entries would hide the slow ones. */
+const entriesMax = (down) => 200 + 1.5 * down;
 
 const optionsOf = () =>
   readOptions({
@@ -167,8 +169,11 @@ async function main() {
   ]);
   console.log(table(head, rows));
   if (json) console.log(JSON.stringify(result));
+  const rests = worst((run) => run.entries) <= entriesMax(down);
+  if (!rests) tell(`more than ${entriesMax(down)} entries: the group did not come to rest`);
   // By the clock an entry also waits for a core, which all members and HAProxy share here.
-  process.exitCode = result.apply_cpu_ms.p99 < P99_MAX_MS && result.leader_changes === 0 ? 0 : 1;
+  const quick = result.apply_cpu_ms.p99 < P99_MAX_MS;
+  process.exitCode = quick && rests && result.leader_changes === 0 ? 0 : 1;
 }
 
 main().catch((error) => {
