@@ -78,6 +78,8 @@ void Duties::end() {
 void Duties::applied(const Command& command) {
   if (std::holds_alternative<command::Wake>(command)) {
     wake_ = false;
+  } else if (std::holds_alternative<command::RaiseLevel>(command)) {
+    raise_ = false;  // it is refused if a voter has gone back to an older version meanwhile
   } else if (const auto* heard = std::get_if<command::Heard>(&command)) {
     hearing_.applied();
     heard_refused_ = false;

@@ -103,6 +103,26 @@ TEST_F(Leader, AHashThatComesBeforeItLeadsSurelyIsKept) {
   EXPECT_TRUE(story.engine.state().hashes.at(own->index).contains("m2"));
 }
 
+TEST_F(Leader, ALevelThatWasRefusedIsRaisedOnceTheVoterIsNewAgain) {
+  constexpr std::uint32_t kNewer = kEngineLevel + 1;
+  story = EngineStory(spec(), {"m1", "m2", "m3"}, kNewer);
+  const auto m3_supports = [&](std::uint32_t level) {
+    MemberFacts facts = story.engine.state().members.at("m3");
+    facts.level = level;
+    story.meets(facts);
+  };
+  m3_supports(kEngineLevel);
+  leads();
+  m3_supports(kNewer);
+  Duties::Effects on_its_way = duties.tick(now);
+  m3_supports(kEngineLevel);
+  take(std::move(on_its_way));
+  ASSERT_EQ(story.engine.state().level, kEngineLevel);
+  m3_supports(kNewer);
+  pass(seconds(1));
+  EXPECT_EQ(story.engine.state().level, kNewer);
+}
+
 TEST_F(Leader, TheRefusalOfAnotherCommandRepeatsNoWords) {
   leads();
   ASSERT_TRUE(duties.hears(command::ReportDirectors{"m2", {{"chat", {.process = "7"}}}}));
