@@ -81,7 +81,27 @@ TEST_F(Memory, WhatAPersonCancelledStaysCancelledWhenItsRunIsForgotten) {
   EXPECT_EQ(story.held_by("c").front(), "person");
 }
 
+TEST_F(Memory, APlaybookThatAPersonCancelledDoesNotBeginAgainWhenItsRunIsForgotten) {
+  Spec spec = memory_spec();
+  spec.playbooks[0].trigger = {.verdict = Trigger::Degraded};
+  spec.playbooks[0].steps = {{.id = "out", .action = kIsolate}};
+  story = EngineStory(spec, {"m1", "m2", "m3"}, kEngineLevel, story_actions(), kSmall);
+  story.everything_is_healthy();
+  story.all_say("c", Verdict::Degraded, Outcome::Slow);
+  ASSERT_EQ(story.last_run().playbook, "heal");
+  const RunId run = story.last_run().id;
+  story.tell(command::Cancel{.run = run, .by = "anna"});
+  story.answers(TaskState::Cancelled);
+  for (int i = 0; i < 12; ++i) flaps("d");
+  ASSERT_FALSE(remembers(run));
+  EXPECT_EQ(std::ranges::count(story.acted_on(kIsolate), "c"), 1);
+  EXPECT_EQ(story.held_by("c"), std::vector<std::string>{"person"});
+}
+
 TEST_F(Memory, AFaultContinuesItsIncidentThoughManyOthersHaveEndedSince) {
+  story = EngineStory(memory_spec(), {"m1", "m2", "m3"}, kEngineLevel, story_actions(),
+                      {.incidents = 1});
+  story.everything_is_healthy();
   story.all_say("a", Verdict::Down, Outcome::Refused);
   const IncidentId first = *story.node("a").incident;
   if (is_open()) story.done("7", "ready", "maint");
@@ -92,6 +112,7 @@ TEST_F(Memory, AFaultContinuesItsIncidentThoughManyOthersHaveEndedSince) {
     story.all_say(node, Verdict::Degraded, Outcome::Slow);
     story.all_say(node, Verdict::Healthy);
   }
+  ASSERT_GE(story.engine.state().next_incident, first.value + 3) << "more than are kept";
   story.all_say("a", Verdict::Down, Outcome::Refused);
   EXPECT_EQ(story.node("a").incident, first) << "it served for less than ten minutes";
 }
