@@ -4,7 +4,6 @@
 
 #include "core/director_hosts.h"
 #include "core/engine.h"
-#include "core/level.h"
 #include "core/preflight.h"
 #include "core/runs.h"
 #include "daemon/at_hand.h"
@@ -29,8 +28,8 @@ class Rehearsal {
   }
 
   void tell(core::Command command) {
-    core::LogEntry entry{.stamp = now_, .command = std::move(command)};
-    entry.level = core::entry_level(state(), entry.command);
+    const core::LogEntry entry{
+        .level = state().level, .stamp = now_, .command = std::move(command)};
     engine_.apply(Index{++index_}, entry);
   }
   void lacks(AtHand::Lacks lacks) {

@@ -305,8 +305,9 @@ Index Engine::keep_only(Index last, const Survival& said) {
 }
 
 std::optional<std::string> Engine::why_halt(Index index, const LogEntry& entry) const {
-  if (entry.level > supported_ && !FETTLE_MUTANT(core_level_beyond_applied)) {
-    return "entry " + std::to_string(index.value) + ": " + beyond_level(entry.level, supported_);
+  const std::uint32_t level = level_needed(state_, entry);
+  if (level > supported_ && !FETTLE_MUTANT(core_level_beyond_applied)) {
+    return "entry " + std::to_string(index.value) + ": " + beyond_level(level, supported_);
   }
   const auto* told = std::get_if<command::StateHash>(&entry.command);
   if (told == nullptr) return std::nullopt;

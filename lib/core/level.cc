@@ -6,9 +6,10 @@
 
 namespace fettle::core {
 
-std::uint32_t entry_level(const State& state, const Command& command) {
-  const auto* raise = std::get_if<command::RaiseLevel>(&command);
-  return raise == nullptr ? state.level : std::max(state.level, raise->level);
+std::uint32_t level_needed(const State& state, const LogEntry& entry) {
+  const auto* raise = std::get_if<command::RaiseLevel>(&entry.command);
+  if (raise == nullptr || why_not_level(state, raise->level)) return entry.level;
+  return std::max(entry.level, raise->level);
 }
 
 std::optional<std::string> why_not_level(const State& state, std::uint32_t level) {

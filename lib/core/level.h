@@ -15,8 +15,9 @@
 
 namespace fettle::core {
 
-/// What a voter must support to read an entry with `command` in a group of this state.
-std::uint32_t entry_level(const State& state, const Command& command);
+/// What a voter must support to apply `entry` to this state. A raise that is refused needs no more
+/// than any entry: the voter that has gone back to an older version goes on.
+std::uint32_t level_needed(const State& state, const LogEntry& entry);
 
 /// Why the group is not at `level`, as a sentence that names a voter that does not support it; or
 /// nothing: every voter's committed facts do.

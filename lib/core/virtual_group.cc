@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "core/canaries.h"
 #include "core/drift.h"
-#include "core/level.h"
 #include "core/outbox.h"
 #include "core/parts.h"
 #include "core/runs.h"
@@ -170,7 +169,7 @@ std::string VirtualGroup::commit(Command command) {
                  .wall = WallTime{now_.ns / 1'000'000},
                  .client = "",
                  .command = std::move(command)};
-  entry.level = entry_level(engine_.state(), entry.command);
+  entry.level = engine_.state().level;
   const Applied applied = engine_.apply(Index{++index_}, entry);
   FETTLE_ASSERT(!applied.halt);
   if (heard_) heard_(applied.effects);

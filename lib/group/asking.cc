@@ -1,7 +1,6 @@
 // A voter takes commands, reads and changes of members from clients. A follower asks the leader
 // in their place.
 #include "core/lease.h"
-#include "core/level.h"
 #include "group/changes.h"
 #include "group/voter.h"
 
@@ -28,7 +27,7 @@ Status Voter::check_proposal(const core::LogEntry& entry, std::size_t bytes) con
 
 void Voter::propose(core::Command command, std::string client, WriteDone done,
                     core::Caller caller) {
-  core::LogEntry entry{.level = core::entry_level(engine_.state(), command),
+  core::LogEntry entry{.level = engine_.state().level,
                        .stamp = stamp(),
                        .wall = host_.wall(),
                        .client = core::keeps_answer(command) ? client : "",

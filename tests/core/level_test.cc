@@ -92,8 +92,7 @@ TEST(Level, MixedVersionsHoldEqualStatesUntilTheGroupIsRaised) {
   const EngineStory story = newer_story();
   std::uint64_t index = 0;
   const auto both = [&](Command command) {
-    const LogEntry entry{.level = entry_level(newer.state(), command),
-                         .command = std::move(command)};
+    const LogEntry entry{.level = newer.state().level, .command = std::move(command)};
     EXPECT_FALSE(newer.apply(Index{++index}, entry).halt);
     const bool goes_on = !older.apply(Index{index}, entry).halt;
     EXPECT_EQ(newer.digest() == older.digest(), goes_on) << index;
@@ -103,6 +102,7 @@ TEST(Level, MixedVersionsHoldEqualStatesUntilTheGroupIsRaised) {
       "test", {facts_of(story, "m1", kNewer), facts_of(story, "m2", kEngineLevel)}}));
   EXPECT_TRUE(both(command::ApplySpec{.spec = story_spec({"a", "b"}), .by = "test"}));
   EXPECT_TRUE(both(command::Freeze{.length = std::chrono::seconds(10), .by = "test"}));
+  EXPECT_TRUE(both(command::RaiseLevel{kNewer})) << "it is refused, so the older one goes on";
   EXPECT_TRUE(both(command::UpdateMembers{.facts = {facts_of(story, "m2", kNewer)}}));
   EXPECT_FALSE(both(command::RaiseLevel{kNewer}));
 }

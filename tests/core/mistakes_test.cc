@@ -157,7 +157,7 @@ TEST(Mistakes, AtAForeignLoadBalancerOneNodeIsOutAtATimeIfThePlaybookIsAsThePage
 void wakes_at(EngineStory& story, Duration passed, WallTime clock) {
   story.now = story.now + passed;
   LogEntry entry{.stamp = story.now, .wall = clock, .client = "", .command = command::Wake{}};
-  entry.level = entry_level(story.engine.state(), entry.command);
+  entry.level = story.engine.state().level;
   for (const Effect& effect : story.engine.apply(Index{++story.index}, entry).effects) {
     const auto* act = std::get_if<effect::Perform>(&effect);
     if (act != nullptr) story.performed.push_back(act->task);

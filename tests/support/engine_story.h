@@ -11,7 +11,6 @@
 
 #include "core/declared.h"
 #include "core/engine.h"
-#include "core/level.h"
 #include "core/weigh.h"
 #include "tests/support/story_words.h"
 
@@ -85,7 +84,7 @@ class EngineStory {
                    .client = client,
                    .command = std::move(command),
                    .caller = caller};
-    entry.level = entry_level(engine.state(), entry.command);
+    entry.level = engine.state().level;
     Applied applied = engine.apply(Index{++index}, entry);
     if (after_entry) after_entry(entry, engine);
     entries.emplace_back(Index{index}, std::move(entry));

@@ -8,7 +8,6 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "core/drift.h"
-#include "core/level.h"
 #include "directors/haproxy_log.h"
 #include "spec/parse.h"
 
@@ -139,7 +138,7 @@ void Fleet::apply(core::Command command) {
   const core::Time now = time_of(clock_.now());
   core::LogEntry entry{
       .stamp = now, .wall = core::WallTime{now.ns / 1'000'000}, .command = std::move(command)};
-  entry.level = core::entry_level(engine_.state(), entry.command);
+  entry.level = engine_.state().level;
   const core::Applied applied = engine_.apply(Index{++index_}, entry);
   bool again = false;
   for (const core::Effect& effect : applied.effects) {
