@@ -74,7 +74,9 @@ class Director {
   virtual std::size_t room_for(const std::vector<JointOrder>& /*orders*/) const { return 0; }
   /// Sends those that are due at the moment of sending. Refused: any of them may be undone.
   virtual void set_all(const std::vector<JointOrder>& /*orders*/, core::Duration /*timeout*/,
-                       const std::function<void(Status)>& /*done*/) {}
+                       const std::function<void(Status)>& done) {
+    done(fail(Code::Refused, "this kind of director takes one change at a time"));
+  }
 
   /// Nothing: it tells of no requests. `process`: as a survey named it.
   virtual Result<std::optional<RequestLog>> request_log(const std::string& process) const;
