@@ -18,6 +18,7 @@
 #include "core/observed.h"
 #include "core/orders.h"
 #include "core/outbox.h"
+#include "core/panic.h"
 #include "core/revisions.h"
 #include "core/ring.h"
 #include "core/rollouts.h"
@@ -106,10 +107,7 @@ void remove_node(Applying& ap, const std::string& name) {
 
 /// It is new, or it has another address, port or path: what it passed before says nothing.
 void await_first_pass(State& state, const ServiceSpec& service, NodeState& node) {
-  if (node.last_incident && !node.incident) {  // its next fault is none of the old address
-    const auto last = state.incidents.find(*node.last_incident);
-    if (last != state.incidents.end()) last->second.relapse_until = Time{};
-  }
+  end_for_good(state, node.last_incident);  // its next fault is none of the old address
   node.proven = false;
   node.watched_since = state.wall;
   const Duration start = start_period_of(service);
@@ -146,7 +144,10 @@ void add_nodes(Applying& ap) {
         node.reason = kNoViewYet;
       }
       if (node.watch_revision == 0) await_first_pass(ap.state, service, node);
-      if (node.service != service.name) move_incident(ap.state, node, service.name);
+      if (node.service != service.name) {
+        move_incident(ap.state, node, service.name);
+        move_fall(ap.state, spec.name, service.name);
+      }
       node.service = service.name;
       node.place = place++;
     }

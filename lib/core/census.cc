@@ -7,6 +7,7 @@
 #include "core/at_directors.h"
 #include "core/limits.h"
 #include "core/liveness.h"
+#include "core/serving.h"
 #include "core/spec_files.h"
 
 namespace fettle::core {
@@ -109,7 +110,7 @@ bool Census::update(const std::string& name) {
 }
 
 Census::Counted Census::count(const NodeRow& node) const {
-  if (node.place >= staying_ || node.role != NodeRole::Active) return {};
+  if (!is_active(node, staying_)) return {};
   const bool held = node.pending && held_out_at_a_director(state_, node.key, node.value());
   if (held || is_out(node, leaving_[node.place])) return {.out = true};
   return {.in_service = true,

@@ -10,6 +10,7 @@
 #include "core/faults.h"
 #include "core/guard_rails.h"
 #include "core/history.h"
+#include "core/incidents.h"
 #include "core/outbox.h"
 #include "core/own_playbooks.h"
 #include "core/runs.h"
@@ -66,18 +67,10 @@ void trust(Applying& ap, const Drill& drill) {
   }
 }
 
-/// What fails at the node from here on is no drill: it is another incident, and mended anew.
-void close_incident(State& state, const Drill& drill) {
-  if (!drill.incident) return;
-  const auto incident = state.incidents.find(*drill.incident);
-  const bool over = incident != state.incidents.end() && incident->second.resolved_at;
-  if (over) incident->second.relapse_until = Time{};
-}
-
 void finish(Applying& ap, Drill& drill, DrillState state) {
   drill.state = state;
   drill.finished_at = ap.state.wall;
-  close_incident(ap.state, drill);
+  end_for_good(ap.state, drill.incident);  // what fails at the node from here on is no drill
   const std::string why = state == DrillState::Failed ? joined(drill.missed) : drill.reason;
   tell(ap, drill, "drill.finished",
        std::string(to_string(state)) + (why.empty() ? "" : ": " + why));

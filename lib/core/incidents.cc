@@ -280,14 +280,15 @@ void resolve_at_once(Applying& ap, const std::string& name, const std::string& w
   if (node.incident) resolve(ap, node, why, Duration{0});
 }
 
+void end_for_good(State& state, std::optional<IncidentId> id) {
+  if (!id || !state.incidents.contains(*id)) return;
+  Incident& incident = state.incidents.at(*id);
+  if (incident.resolved_at) incident.relapse_until = Time{};
+}
+
 void move_incident(State& state, const NodeState& node, const std::string& service) {
-  if (!node.last_incident || !state.incidents.contains(*node.last_incident)) return;
-  Incident& incident = state.incidents.at(*node.last_incident);
-  if (incident.resolved_at) {
-    incident.relapse_until = std::min(incident.relapse_until, state.now);
-  } else {
-    incident.service = service;
-  }
+  end_for_good(state, node.last_incident);
+  if (node.incident) state.incidents.at(*node.incident).service = service;
 }
 
 Incident* open_outage(State& state, const std::string& service) {

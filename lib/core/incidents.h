@@ -49,6 +49,9 @@ Incident& new_incident(Applying& ap, const std::string& service, const std::stri
 /// Resolves it; a fault of the same within `calm` continues it.
 void end_incident(Applying& ap, Incident& incident, const std::string& why, Duration calm);
 
+/// If it is resolved, no fault continues it any more.
+void end_for_good(State& state, std::optional<IncidentId> id);
+
 /// The node comes to another service, and its open incident with it. A resolved one was counted
 /// where it happened: it stays there, and the next fault is a new one.
 void move_incident(State& state, const NodeState& node, const std::string& service);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "core/serving.h"
 #include "core/spec_files.h"
 
 namespace fettle::core {
@@ -11,7 +12,7 @@ namespace {
 std::ptrdiff_t active_of(const State& state, const ServiceSpec& service) {
   const std::size_t staying = staying_of(service);
   return std::ranges::count_if(state.nodes.rows(), [&](const NodeRow& node) {
-    return node.place < staying && node.role == NodeRole::Active && node.service == service.name;
+    return is_active(node, staying) && node.service == service.name;
   });
 }
 
@@ -26,6 +27,16 @@ void watch_for_panic(State& state, const std::string& name) {
   }
   panic.downs[name] = state.now;
   panic.newest = state.now;
+}
+
+void move_fall(State& state, const std::string& name, const std::string& service) {
+  const auto old = state.panics.find(state.nodes.at(name).service);
+  if (old == state.panics.end()) return;
+  auto fall = old->second.downs.extract(name);
+  if (fall.empty()) return;
+  PanicWatch& panic = state.panics[service];
+  panic.newest = std::max(panic.newest, fall.mapped());
+  panic.downs.insert(std::move(fall));
 }
 
 void update_panic(Applying& ap, const std::string& service) {

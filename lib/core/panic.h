@@ -18,6 +18,8 @@ inline constexpr Duration kPanicCalm = std::chrono::seconds(60);
 
 /// The verdict of the node has just changed.
 void watch_for_panic(State& state, const std::string& node);
+/// The node comes to `service`: if it is down, it counts there from now on.
+void move_fall(State& state, const std::string& node, const std::string& service);
 /// Begins or ends the panic of a service.
 void update_panic(Applying& ap, const std::string& service);
 /// When the panic of a service may end (kNever: there is none).

@@ -9,6 +9,11 @@
 
 namespace fettle::core {
 
+/// `is_active` for a row; `staying`: `staying_of` its service.
+inline bool is_active(const NodeRow& node, std::size_t staying) {
+  return node.place < staying && node.role == NodeRole::Active;
+}
+
 /// A director would send the node a request now, by the newest looks at the directors; without a
 /// look from after the last act, by what the log says.
 bool gets_traffic(const State& state, const std::string& node);

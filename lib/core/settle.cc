@@ -44,9 +44,11 @@ std::size_t take(Applying& ap, const std::string& node) {
 
 /// It waited for its turn: what its directors show may not have been read yet.
 void catch_up(Applying& ap, const std::string& node) {
-  if (!ap.state.nodes.contains(node) || ap.state.nodes.row(node).admin == Admin::InService) return;
-  update_verdict(ap, node);
-  ap.news.nodes.erase(node);  // it has its turn now, and would else ask for the next one for ever
+  if (!ap.state.nodes.contains(node)) return;
+  if (ap.state.nodes.row(node).admin != Admin::InService) {
+    update_verdict(ap, node);
+    ap.news.nodes.erase(node);  // it has its turn now, and would else ask for the next one for ever
+  }
   reconcile(ap, node);
 }
 
@@ -103,8 +105,8 @@ bool settle_service(Applying& ap, const ServiceSpec& service, const News& news) 
   const std::size_t cost_of_news = service.nodes.size() > ap.bounds.weighed ? 1 + kCostOfStart : 1;
   const bool whole = told.size() * cost_of_news + waiting.size() <= ap.bounds.weighed;
   if (whole) {
-    for (const std::string& name : told) {
-      if (waited) catch_up(ap, name);
+    if (waited) {
+      for (const std::string& name : told) catch_up(ap, name);
     }
     for (const std::string& name : waiting) reconcile(ap, name);
   }

@@ -165,6 +165,47 @@ TEST_F(ManyAsk, AnIncidentFollowsItsNodeToAnotherService) {
   EXPECT_EQ(story.engine.state().incidents.at(over).service, "chat") << "it was counted there";
 }
 
+TEST_F(ManyAsk, ANodeThatIsDownCountsInTheServiceThatItComesTo) {
+  story.tell(command::Freeze{.length = seconds(600), .by = "ann"});
+  story.all_say("h", Verdict::Down, Outcome::Refused);
+  Spec next = spec();
+  next.services.push_back(next.services[0]);
+  next.services[1].name = "talk";
+  next.services[1].nodes = {next.services[0].nodes.back()};
+  next.services[0].nodes.pop_back();
+  story.tell(command::ApplySpec{.spec = next, .removal = command::Removal::Abandon, .by = "ann"});
+  ASSERT_EQ(story.node("h").service, "talk");
+  const State& state = story.engine.state();
+  EXPECT_TRUE(state.panics.at("chat").downs.empty()) << "or chat stays careful after each panic";
+  EXPECT_TRUE(state.panics.at("talk").downs.contains("h"));
+}
+
+TEST_F(ManyAsk, ALookThatCameDuringAStepIsReadWhenItsRunHasEnded) {
+  Spec next = spec();
+  next.playbooks = {{.name = "out", .mode = Mode::Enforce}};
+  next.playbooks[0].steps = {{.id = "out", .action = kIsolate}};
+  next.playbooks[0].steps[0].retry = {.count = 3, .delay = seconds(60)};
+  next.playbooks[0].limits.deadline = seconds(10);
+  declare(next, story_actions());
+  ASSERT_TRUE(story.tell(command::ApplySpec{.spec = next, .by = "ann"}).ok);
+  story.all_say("h", Verdict::Down, Outcome::Refused);
+  quietens();
+  const RunId run = story.last_run().id;
+  ASSERT_EQ(story.last_run().playbook, "out");
+  story.answers(TaskState::Failed, "no such server");
+  story.all_say("h", Verdict::Healthy);
+  quietens();
+  story.sees_servers("m1", "7", {{"h", ServerView{.admin = ServerAdmin::Drain}}});
+  quietens();
+  ASSERT_FALSE(is_over(story.engine.state().runs.at(run).state)) << "it waits to try again";
+  ASSERT_EQ(story.node("h").admin, Admin::InService);
+  story.pass(seconds(10));
+  quietens();
+  ASSERT_TRUE(is_over(story.engine.state().runs.at(run).state));
+  EXPECT_EQ(story.node("h").admin, Admin::Draining);
+  EXPECT_EQ(story.node("h").owner, Owner::Person);
+}
+
 TEST_F(ManyAsk, WhatAPersonDoesToACalmNodeIsSeenAmongManySickOnes) {
   for (const std::string node : {"a", "b", "c", "d"}) {
     story.all_say(node, Verdict::Degraded, Outcome::Slow);
