@@ -67,17 +67,19 @@ Census::Census(const State& state, const ServiceSpec& service,
   Taken taken = taken_by_runs(state);
   by_itself_ = taken.only_their_own;
   taken.nodes.insert(taken.nodes.end(), together.begin(), together.end());
-  std::ranges::sort(taken.nodes);
-  auto leaves = taken.nodes.begin();  // both are in the order of the names
-  std::set<std::string> replaced;     // by a standby that serves: they are missed by nobody
+  for (const std::string_view view : taken.nodes) {
+    const std::string name(view);
+    if (!state.nodes.contains(name)) continue;
+    const NodeRow& node = state.nodes.row(name);
+    if (node.service == service.name) leaving_[node.place] = true;
+  }
+  std::set<std::string> replaced;  // by a standby that serves: they are missed by nobody
   for (const NodeRow& node : state.nodes.rows()) {
     if (node.service != service.name) continue;
     const bool serves = node.admin == Admin::InService && node.verdict == Verdict::Healthy;
     if (serves && node.stands_in && !FETTLE_MUTANT(core_replaced_node_missed)) {
       replaced.insert(node.value().stands_for);
     }
-    while (leaves != taken.nodes.end() && *leaves < node.key) ++leaves;
-    leaving_[node.place] = leaves != taken.nodes.end() && *leaves == node.key;
     counted_[node.place] = count(node);
   }
   for (const std::string& name : replaced) {

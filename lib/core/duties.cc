@@ -1,6 +1,7 @@
 #include "core/duties.h"
 
 #include <algorithm>
+#include <span>
 
 #include "base/check.h"
 #include "core/attempts.h"
@@ -24,6 +25,29 @@ const TaskKey* key_of(const Effect& effect) {
   if (const auto* perform = std::get_if<effect::Perform>(&effect)) return &perform->task.key;
   if (const auto* cancel = std::get_if<effect::Cancel>(&effect)) return &cancel->key;
   return nullptr;
+}
+
+std::span<const TaskProgress> tasks_of(const Run& run) {
+  if (run.step >= run.steps.size()) return {};
+  return run.steps[run.step].tasks;
+}
+
+/// No task that was decided before this index is still open.
+Index oldest_open(const State& state) {
+  Index oldest{state.applied.value + 1};
+  for (const Run& run : open_runs(state)) {
+    for (const TaskProgress& part : tasks_of(run)) {
+      if (part.state == TaskState::Open) oldest = std::min(oldest, part.task.fence.index);
+    }
+  }
+  return oldest;
+}
+
+bool is_open(const State& state, const TaskKey& key) {
+  if (!state.open.contains(key.run)) return false;
+  return std::ranges::any_of(tasks_of(state.runs.at(key.run)), [&](const TaskProgress& part) {
+    return part.state == TaskState::Open && part.task.key == key;
+  });
 }
 
 }  // namespace
@@ -130,18 +154,11 @@ Duties::Effects Duties::confirmed(std::uint64_t token, bool ok) {
   const auto found = confirming_.extract(token);
   if (found.empty() || !ok || !leads_) return {};
   const std::size_t turn = found.mapped().turn;
-  Index below{engine_.state().applied.value + 1};
-  std::set<TaskKey> open;
-  for (const Effect& effect : engine_.outstanding()) {
-    const auto* perform = std::get_if<effect::Perform>(&effect);
-    const auto* cancel = std::get_if<effect::Cancel>(&effect);
-    below = std::min(below, perform ? perform->task.fence.index : cancel->fence.index);
-    open.insert(*key_of(effect));
-  }
+  const Index below = oldest_open(engine_.state());
   Effects out;
   for (Effect& effect : found.mapped().decided) {
     const TaskKey key = *key_of(effect);
-    const std::string via = open.contains(key) ? way_to(key.host, turn) : "";
+    const std::string via = is_open(engine_.state(), key) ? way_to(key.host, turn) : "";
     if (via.empty()) continue;  // it was answered meanwhile, or nobody reaches the host now
     if (auto* perform = std::get_if<effect::Perform>(&effect)) {
       perform->task.fence.term = term_;

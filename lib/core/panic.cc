@@ -9,11 +9,14 @@
 namespace fettle::core {
 namespace {
 
-std::ptrdiff_t active_of(const State& state, const ServiceSpec& service) {
+/// It counts no further than `enough`.
+std::ptrdiff_t active_of(const State& state, const ServiceSpec& service, std::ptrdiff_t enough) {
   const std::size_t staying = staying_of(service);
-  return std::ranges::count_if(state.nodes.rows(), [&](const NodeRow& node) {
-    return is_active(node, staying) && node.service == service.name;
-  });
+  std::ptrdiff_t active = 0;
+  for (const NodeRow& node : state.nodes.rows()) {
+    if (is_active(node, staying) && node.service == service.name && ++active == enough) break;
+  }
+  return active;
 }
 
 }  // namespace
@@ -49,7 +52,7 @@ void update_panic(Applying& ap, const std::string& service) {
     return ap.state.now - down.second <= kPanicWindow;
   };
   const bool may_begin = !panic.on && panic.downs.size() > 1;
-  const auto active = may_begin ? active_of(ap.state, *spec) : 0;
+  const auto active = may_begin ? active_of(ap.state, *spec, std::ssize(panic.downs) * 2) : 0;
   const bool most = may_begin && std::ssize(panic.downs) * 2 > active;
   const auto recent = most ? std::ranges::count_if(panic.downs, is_recent) : 0;
   if (recent > 1 && recent * 2 > active) {

@@ -11,8 +11,6 @@ namespace fettle::core {
 namespace {
 
 constexpr Duration kRoundEvery = std::chrono::milliseconds(250);
-/// To weigh a node costs as much as a look at so many incidents.
-constexpr std::size_t kLooksPerWeighing = 3;
 
 /// People may have to hear of it, or that it is over.
 /// The rule of `is_over` (core/page_needs.h) is asked of the row, which needs no search.
@@ -53,7 +51,7 @@ Unsaid look_on(Applying& ap, const std::vector<std::string>& services, Tale& tal
   Unsaid unsaid;
   const auto rows = ap.state.incidents.rows();
   auto next = std::ranges::upper_bound(rows, *tale.looked, {}, &IncidentRow::key);
-  for (auto room = ap.bounds.weighed * kLooksPerWeighing; next != rows.end() && room > 0; ++next) {
+  for (auto room = ap.bounds.weighed; next != rows.end() && room > 0; ++next) {
     if (!is_of_interest(*next, services, ap.state.now)) continue;
     --room;
     tale.looked = next->key;
