@@ -19,10 +19,23 @@ bool knows_sleep(const ProbeSpec& probe) {
   return is_progress(probe.question()) && !list_option(probe.options, kAsleep).empty();
 }
 
+std::uint32_t stretch_of(const std::vector<Watch>& watches) {
+  constexpr Duration kHour = std::chrono::hours(1);
+  constexpr std::int64_t kMax = LookTimes::kDirectorLooksMax * (kHour / std::chrono::seconds(1));
+  std::int64_t looks = 0;  // in an hour
+  for (const Watch& watch : watches) {
+    for (const ProbeSpec& probe : watch.probes) {
+      if (probe.from == From::Director) looks += kHour / std::max(probe.interval, LookTimes::kSlot);
+    }
+  }
+  return static_cast<std::uint32_t>(std::max<std::int64_t>(1, (looks + kMax - 1) / kMax));
+}
+
 }  // namespace
 
 LookTimes::Changes LookTimes::watch(const std::vector<Watch>& watches, const Now& now) {
   Changes changes;
+  stretch_ = stretch_of(watches);
   std::map<Key, std::pair<const Watch*, const ProbeSpec*>> wanted;
   for (const Watch& watch : watches) {
     for (const ProbeSpec& spec : watch.probes) wanted[{watch.node, spec.name}] = {&watch, &spec};
@@ -78,8 +91,10 @@ void LookTimes::remove(std::map<Key, Target>::iterator target) {
 }
 
 void LookTimes::set_pace(Target& target, const Watch& watch, const Now& now) {
-  target.turn = target.spec.interval * watch.turn.number;
-  const Duration before = std::exchange(target.interval, watch.interval_of(target.spec));
+  const std::uint32_t stretch = target.spec.from == From::Director ? stretch_ : 1;
+  const auto own_turn = static_cast<std::uint32_t>(stable_hash(target.node) % stretch);
+  target.turn = target.spec.interval * (stretch > 1 ? own_turn : watch.turn.number);
+  const Duration before = std::exchange(target.interval, watch.interval_of(target.spec) * stretch);
   const bool was_called = target.called;
   target.called = target.spec.from == From::Turn && watch.turn.called;
   const bool called = target.called && !was_called;

@@ -3,7 +3,7 @@ fettle_test(expression_test SOURCES expression_test.cc spec_keys_test.cc templat
 fettle_test(urls_test SOURCES confidences_test.cc faults_test.cc ip_range_test.cc urls_test.cc LINKS fettle_core)
 fettle_test(calendar_test SOURCES calendar_test.cc LINKS fettle_core)
 fettle_test(ring_test SOURCES ring_test.cc LINKS fettle_core)
-fettle_test(judge_test SOURCES judge_test.cc signals_test.cc LINKS fettle_core)
+fettle_test(judge_test SOURCES judge_test.cc look_times_test.cc signals_test.cc LINKS fettle_core)
 fettle_test(evidence_test
   SOURCES evidence_test.cc evidence_peers_test.cc gray_test.cc losses_test.cc
     user_requests_test.cc versions_test.cc LINKS fettle_core TIMEOUT 300)

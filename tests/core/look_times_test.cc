@@ -1,0 +1,81 @@
+// Stories of a member whose director has very many nodes behind it.
+#include "core/look_times.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+namespace fettle::core {
+namespace look_times_test {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+class BehindADirector : public testing::Test {
+ protected:
+  void there_are(int nodes) {
+    std::vector<Watch> watches(static_cast<std::size_t>(nodes));
+    for (std::size_t i = 0; i < watches.size(); ++i) {
+      watches[i].node = "n" + std::to_string(i);
+      watches[i].probes = {probe("traffic", From::Director), probe("port", From::Each)};
+    }
+    times.watch(watches, now);
+    live(seconds(1));  // the first looks come at once
+    looks.clear();
+    most_at_once = 0;
+  }
+  static ProbeSpec probe(const std::string& name, From from) {
+    ProbeSpec spec;
+    spec.name = name;
+    spec.from = from;
+    spec.interval = milliseconds(from == From::Director ? 100 : 600);
+    return spec;
+  }
+  void live(Duration length) {
+    const Time end = now.at + length;
+    for (; now.at < end; now.at = now.at + LookTimes::kSlot) {
+      int at_once = 0;
+      for (const auto& [target, late] : times.begin(now).begin) {
+        ++looks[target->spec.name][target->node];
+        at_once += target->spec.from == From::Director;
+        times.finished(*target, {.counted = Outcome::Pass}, now);
+      }
+      most_at_once = std::max(most_at_once, at_once);
+    }
+  }
+  /// How many nodes had how many looks of that probe.
+  std::map<int, int> counted(const std::string& name) {
+    std::map<int, int> nodes;
+    for (const auto& [node, count] : looks[name]) ++nodes[count];
+    return nodes;
+  }
+
+  using Counted = std::map<int, int>;
+  LookTimes times;
+  LookTimes::Now now{.at = Time{} + seconds(10), .wall = seconds(1'700'000'000)};
+  std::map<std::string, std::map<std::string, int>> looks;  // by probe and node
+  int most_at_once = 0;
+};
+
+TEST_F(BehindADirector, EachNodeIsAskedAboutAsItsProbeSaysUpToTheBound) {
+  there_are(500);
+  live(milliseconds(1200));
+  EXPECT_EQ(counted("traffic"), (Counted{{12, 500}}));
+  there_are(501);
+  live(milliseconds(1200));
+  EXPECT_EQ(counted("traffic"), (Counted{{6, 501}}));
+}
+
+TEST_F(BehindADirector, ThousandsAreAskedAboutLessOftenUntilTheyAreFewAgain) {
+  there_are(3000);
+  live(milliseconds(1200));
+  EXPECT_EQ(counted("traffic"), (Counted{{2, 3000}}));
+  EXPECT_EQ(counted("port"), (Counted{{2, 3000}})) << "other probes keep their pace";
+  EXPECT_LT(most_at_once, 150) << "the looks are spread";
+  there_are(100);
+  live(milliseconds(1200));
+  EXPECT_EQ(counted("traffic"), (Counted{{12, 100}}));
+}
+
+}  // namespace look_times_test
+}  // namespace fettle::core
