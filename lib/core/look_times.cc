@@ -19,23 +19,27 @@ bool knows_sleep(const ProbeSpec& probe) {
   return is_progress(probe.question()) && !list_option(probe.options, kAsleep).empty();
 }
 
-std::uint32_t stretch_of(const std::vector<Watch>& watches) {
-  constexpr Duration kHour = std::chrono::hours(1);
-  constexpr std::int64_t kMax = LookTimes::kDirectorLooksMax * (kHour / std::chrono::seconds(1));
-  std::int64_t looks = 0;  // in an hour
+/// How long it takes to ask once about each node behind a director, within the bound.
+Duration director_round(const std::vector<Watch>& watches) {
+  std::int64_t looks = 0;
   for (const Watch& watch : watches) {
-    for (const ProbeSpec& probe : watch.probes) {
-      if (probe.from == From::Director) looks += kHour / std::max(probe.interval, LookTimes::kSlot);
-    }
+    looks += std::ranges::count(watch.probes, From::Director, &ProbeSpec::from);
   }
-  return static_cast<std::uint32_t>(std::max<std::int64_t>(1, (looks + kMax - 1) / kMax));
+  return Duration(std::chrono::seconds(looks)) / LookTimes::kDirectorLooksMax;
+}
+
+/// So many of its intervals lie between two looks of the probe.
+std::uint32_t stretch_of(const ProbeSpec& probe, Duration round) {
+  const Duration interval = std::max(probe.interval, LookTimes::kSlot);
+  if (probe.from != From::Director || round <= interval) return 1;
+  return static_cast<std::uint32_t>((round + interval - Duration{1}) / interval);
 }
 
 }  // namespace
 
 LookTimes::Changes LookTimes::watch(const std::vector<Watch>& watches, const Now& now) {
   Changes changes;
-  stretch_ = stretch_of(watches);
+  director_round_ = director_round(watches);
   std::map<Key, std::pair<const Watch*, const ProbeSpec*>> wanted;
   for (const Watch& watch : watches) {
     for (const ProbeSpec& spec : watch.probes) wanted[{watch.node, spec.name}] = {&watch, &spec};
@@ -91,7 +95,7 @@ void LookTimes::remove(std::map<Key, Target>::iterator target) {
 }
 
 void LookTimes::set_pace(Target& target, const Watch& watch, const Now& now) {
-  const std::uint32_t stretch = target.spec.from == From::Director ? stretch_ : 1;
+  const std::uint32_t stretch = stretch_of(target.spec, director_round_);
   const auto own_turn = static_cast<std::uint32_t>(stable_hash(target.node) % stretch);
   target.turn = target.spec.interval * (stretch > 1 ? own_turn : watch.turn.number);
   const Duration before = std::exchange(target.interval, watch.interval_of(target.spec) * stretch);

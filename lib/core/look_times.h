@@ -36,9 +36,9 @@ class LookTimes {
   /// Canaries that this member sends to a node in an hour, those of its turn included. Beyond them
   /// it sends only those of its turn.
   static constexpr std::uint32_t kCanariesMax = 600;
-  /// The host of a director asks about every node behind it, while observers share the nodes. So
-  /// often it does that in a second, of all nodes together. Beyond that each is asked about less
-  /// often than its probe says, or no time would be left to act.
+  /// The host of a director asks about every node behind it, while observers share the nodes. It
+  /// does that at most so often in a second, or no time would be left to act. With very many nodes
+  /// a quick probe so looks less often than it says.
   static constexpr std::uint32_t kDirectorLooksMax = 5000;
 
   struct Now {
@@ -123,7 +123,7 @@ class LookTimes {
   std::vector<Target*> by_id_;
   std::vector<std::uint32_t> free_;           // numbers
   std::map<Time, std::vector<Target*>> due_;  // who is due together is one entry
-  std::uint32_t stretch_ = 1;  // of the intervals of probes that look from a director
+  Duration director_round_{0};                // no probe at a director looks more often
 };
 
 }  // namespace fettle::core

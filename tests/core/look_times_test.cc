@@ -19,6 +19,7 @@ class BehindADirector : public testing::Test {
       watches[i].node = "n" + std::to_string(i);
       watches[i].probes = {probe("traffic", From::Director), probe("port", From::Each)};
     }
+    watches[0].probes[0].interval = first_interval;
     times.watch(watches, now);
     live(seconds(1));  // the first looks come at once
     looks.clear();
@@ -51,6 +52,7 @@ class BehindADirector : public testing::Test {
   }
 
   using Counted = std::map<int, int>;
+  Duration first_interval = milliseconds(100);  // of the first node's probe `traffic`
   LookTimes times;
   LookTimes::Now now{.at = Time{} + seconds(10), .wall = seconds(1'700'000'000)};
   std::map<std::string, std::map<std::string, int>> looks;  // by probe and node
@@ -75,6 +77,14 @@ TEST_F(BehindADirector, ThousandsAreAskedAboutLessOftenUntilTheyAreFewAgain) {
   there_are(100);
   live(milliseconds(1200));
   EXPECT_EQ(counted("traffic"), (Counted{{12, 100}}));
+}
+
+TEST_F(BehindADirector, AProbeThatIsSlowAlreadyKeepsItsPace) {
+  first_interval = seconds(2);
+  there_are(3000);
+  live(seconds(6));
+  EXPECT_EQ(looks["traffic"]["n0"], 3);
+  EXPECT_EQ(looks["traffic"]["n1"], 10);
 }
 
 }  // namespace look_times_test
