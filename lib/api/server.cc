@@ -7,7 +7,9 @@
 // to another address than the configured one (the start ends).
 #include "api/server.h"
 
+#include <fcntl.h>
 #include <grp.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -23,9 +25,27 @@
 #include "api/incoming.h"
 #include "api/kv_routes.h"
 #include "io/address.h"
+#include "io/descriptor.h"
 
 namespace fettle::api {
 namespace {
+
+/// libwebsockets 4.1 closes the descriptor that wakes it at once, and again at the end of the
+/// loop's next turn. By then a probe may have got that number. So a stand-in takes it, and is
+/// closed then.
+void begin_to_destroy(lws_context* context) {
+  constexpr int kEarlyMax = 1024;  // the server starts before probes and clients take numbers
+  const auto is_open = [](int fd) { return fcntl(fd, F_GETFD) != -1; };
+  const io::Descriptor stand_in(eventfd(0, EFD_CLOEXEC));
+  std::vector<int> before;
+  for (int fd = 0; fd < kEarlyMax; ++fd) {
+    if (is_open(fd)) before.push_back(fd);
+  }
+  lws_context_destroy(context);
+  for (const int fd : before) {
+    if (!is_open(fd)) fcntl(stand_in.get(), F_DUPFD_CLOEXEC, fd);
+  }
+}
 
 constexpr auto kHeartbeat = std::chrono::seconds(15);
 
@@ -380,7 +400,7 @@ Server::~Server() {
   if (http_->context == nullptr) return;
   // On a foreign loop the context closes its handles on the loop's next turns and is freed after.
   constexpr int kTurns = 20;
-  lws_context_destroy(http_->context);
+  begin_to_destroy(http_->context);
   for (int i = 0; i < kTurns; ++i) http_->loop.turn();
   lws_context_destroy(http_->context);
 }
