@@ -60,6 +60,8 @@ struct Applying {
   /// Of a service that the spec names, as it is now: what it counts of a node changes with an event
   /// about that node.
   const Census& census_of(const ServiceSpec& service);
+  /// What a census counts of the node has changed, and no event says so.
+  void count_again(const std::string& node);
   auto census() {
     return [this](const ServiceSpec& of) -> const Census& { return census_of(of); };
   }

@@ -383,6 +383,7 @@ void reconcile(Applying& ap, const std::string& name) {
   }
   const bool unclear = node.isolation_in_doubt || node.restoration_in_doubt;
   const std::vector<std::string> hosts = director_hosts(ap.state, *service);
+  const std::set<std::string> pending = node.pending_hosts;
   bool shown = false;
   for (const std::string& host : hosts) {
     const DirectorView* view = fresh_view(ap.state, host, node);
@@ -392,6 +393,8 @@ void reconcile(Applying& ap, const std::string& name) {
     shown = shown || view->servers.contains(name);
   }
   if (shown) node.from_copy = false;
+  // A node in service counts as out while a director still has it out.
+  if (node.admin == Admin::InService && node.pending_hosts != pending) ap.count_again(name);
   tell_of_directors(ap, *service, hosts, name);
 }
 

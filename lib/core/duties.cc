@@ -28,8 +28,9 @@ const TaskKey* key_of(const Effect& effect) {
 }
 
 std::span<const TaskProgress> tasks_of(const Run& run) {
-  if (run.step >= run.steps.size()) return {};
-  return run.steps[run.step].tasks;
+  const StepProgress* step = step_of(run);
+  if (step == nullptr) return {};
+  return step->tasks;
 }
 
 /// No task that was decided before this index is still open.

@@ -343,11 +343,11 @@ void Engine::hash_if_due(Index before, Applied& applied) {
 std::vector<Effect> Engine::outstanding() const {
   std::vector<Effect> effects;
   for (const Run& run : open_runs(state_)) {
-    if (run.step >= run.steps.size()) continue;
-    const StepProgress& step = run.steps[run.step];
-    for (const TaskProgress& part : step.tasks) {
+    const StepProgress* step = step_of(run);
+    if (step == nullptr) continue;
+    for (const TaskProgress& part : step->tasks) {
       if (part.state != TaskState::Open) continue;
-      const bool stops = step.means.interruptible || FETTLE_MUTANT(core_restart_cut_short);
+      const bool stops = step->means.interruptible || FETTLE_MUTANT(core_restart_cut_short);
       if (run.cancelling && !is_halfway(run) && stops) {
         effects.emplace_back(effect::Cancel{part.task.key, part.task.fence, run.cancel_reason});
         continue;

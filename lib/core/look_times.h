@@ -38,7 +38,7 @@ class LookTimes {
   static constexpr std::uint32_t kCanariesMax = 600;
   /// The host of a director asks about every node behind it, while observers share the nodes. It
   /// does that at most so often in a second, or no time would be left to act. With very many nodes
-  /// a quick probe so looks less often than it says.
+  /// a quick probe therefore looks less often than its interval says.
   static constexpr std::uint32_t kDirectorLooksMax = 5000;
 
   struct Now {

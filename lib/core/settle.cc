@@ -49,11 +49,7 @@ void catch_up(Applying& ap, const std::string& node) {
     update_verdict(ap, node);
     ap.news.nodes.erase(node);  // it has its turn now, and would else ask for the next one for ever
   }
-  const bool pending = ap.state.nodes.row(node).pending;
   reconcile(ap, node);
-  // No event tells the census that a director still has the node out.
-  const NodeRow& row = ap.state.nodes.row(node);
-  if (row.admin == Admin::InService && (pending || row.pending)) ap.counted.erase(row.service);
 }
 
 void look_after(Applying& ap, const ServiceSpec& service) {

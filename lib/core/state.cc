@@ -102,6 +102,11 @@ const Census& Applying::census_of(const ServiceSpec& service) {
   return *kept.census;
 }
 
+void Applying::count_again(const std::string& node) {
+  const auto kept = counted.find(state.nodes.row(node).service);
+  if (kept != counted.end() && !kept->second.census->update(node)) counted.erase(kept);
+}
+
 const ServiceSpec* Applying::service(const std::string& name) const {
   return find_service(state.spec, name);
 }

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "core/at_directors.h"
+#include "core/census.h"
 #include "core/page_needs.h"
 #include "tests/support/engine_story.h"
 
@@ -110,6 +111,19 @@ TEST(Drift, ARestartedDirectorIsBroughtBackToTheWantedStateAndTheGapIsTold) {
   EXPECT_EQ(story.node("a").relapses, relapses) << "the node did not relapse, its director did";
   story.sees("m1", "8", {{"a", Maint}, {"b", Ready}});
   EXPECT_EQ(story.performed.size(), 2U);
+}
+
+TEST(Drift, ANodeThatADirectorStillHasOutCountsAsOutInTheSameEntry) {
+  State state = isolated_alone().engine.state();
+  state.nodes.at("a").admin = Admin::InService;  // as a node that took over the server of another
+  std::vector<Effect> effects;
+  RingCache ring;
+  Applying ap{.state = state, .index = state.applied, .effects = effects, .ring = ring};
+  const ServiceSpec& chat = state.spec.services[0];
+  ASSERT_EQ(ap.census_of(chat).without("b").out, 0U);
+  reconcile(ap, "a");
+  ASSERT_TRUE(ap.changed.empty()) << "no event tells of it";
+  EXPECT_EQ(ap.census_of(chat).without("b").out, 1U);
 }
 
 TEST(Drift, ARestartThatKeptTheWantedStateNeedsNothing) {
