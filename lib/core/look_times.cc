@@ -19,13 +19,25 @@ bool knows_sleep(const ProbeSpec& probe) {
   return is_progress(probe.question()) && !list_option(probe.options, kAsleep).empty();
 }
 
-/// How long it takes to ask once about each node behind a director, within the bound.
+/// The shortest time between two looks of a probe at a director that keeps the bound. Slow probes
+/// keep their pace, and the quick ones share what is left.
 Duration director_round(const std::vector<Watch>& watches) {
-  std::int64_t looks = 0;
+  constexpr Duration kHour = std::chrono::hours(1);
+  std::vector<Duration> intervals;
   for (const Watch& watch : watches) {
-    looks += std::ranges::count(watch.probes, From::Director, &ProbeSpec::from);
+    for (const ProbeSpec& probe : watch.probes) {
+      if (probe.from != From::Director) continue;
+      intervals.push_back(std::max(probe.interval, LookTimes::kSlot));
+    }
   }
-  return Duration(std::chrono::seconds(looks)) / LookTimes::kDirectorLooksMax;
+  std::ranges::sort(intervals);
+  std::int64_t left = LookTimes::kDirectorLooksMax * (kHour / std::chrono::seconds(1));  // an hour
+  for (; !intervals.empty(); intervals.pop_back()) {
+    const Duration round = kHour * std::ssize(intervals) / left;
+    if (intervals.back() < round) return round;
+    left -= kHour / intervals.back();
+  }
+  return Duration{0};
 }
 
 /// So many of its intervals lie between two looks of the probe.

@@ -19,7 +19,7 @@ class BehindADirector : public testing::Test {
       watches[i].node = "n" + std::to_string(i);
       watches[i].probes = {probe("traffic", From::Director), probe("port", From::Each)};
     }
-    watches[0].probes[0].interval = first_interval;
+    for (std::size_t i = 0; i < slow; ++i) watches[i].probes[0].interval = seconds(2);
     times.watch(watches, now);
     live(seconds(1));  // the first looks come at once
     looks.clear();
@@ -52,7 +52,7 @@ class BehindADirector : public testing::Test {
   }
 
   using Counted = std::map<int, int>;
-  Duration first_interval = milliseconds(100);  // of the first node's probe `traffic`
+  std::size_t slow = 0;  // the probe `traffic` of so many nodes, the first, has an interval of 2 s
   LookTimes times;
   LookTimes::Now now{.at = Time{} + seconds(10), .wall = seconds(1'700'000'000)};
   std::map<std::string, std::map<std::string, int>> looks;  // by probe and node
@@ -80,11 +80,21 @@ TEST_F(BehindADirector, ThousandsAreAskedAboutLessOftenUntilTheyAreFewAgain) {
 }
 
 TEST_F(BehindADirector, AProbeThatIsSlowAlreadyKeepsItsPace) {
-  first_interval = seconds(2);
+  slow = 1;
   there_are(3000);
   live(seconds(6));
   EXPECT_EQ(looks["traffic"]["n0"], 3);
   EXPECT_EQ(looks["traffic"]["n1"], 10);
+}
+
+TEST_F(BehindADirector, SlowProbesTakeOnlyTheirOwnShareOfTheBound) {
+  slow = 2000;  // 1,000 looks in a second: 400 quick ones have room beside them
+  there_are(2400);
+  live(seconds(2));
+  EXPECT_EQ(counted("traffic"), (Counted{{1, 2000}, {20, 400}}));
+  there_are(2401);
+  live(seconds(2));
+  EXPECT_EQ(counted("traffic"), (Counted{{1, 2000}, {10, 401}}));
 }
 
 }  // namespace look_times_test
