@@ -113,8 +113,12 @@ TEST(Mutations, NeverCrashAndNeverSayBothYesAndNo) {
   texts.insert(texts.end(), good.begin(), good.end());
   const auto end = std::chrono::steady_clock::now() + kFor;
   std::uint64_t usable = 0, refused = 0;
-  for (std::uint64_t seed = kFirstSeed; std::chrono::steady_clock::now() < end && !HasFailure();
-       ++seed) {
+  const auto goes_on = [&](std::uint64_t tried) {
+    constexpr std::uint64_t kTriesMax = 1000;
+    // A slow machine may not have met a harmless mutation yet when the time is over.
+    return std::chrono::steady_clock::now() < end || (usable == 0 && tried < kTriesMax);
+  };
+  for (std::uint64_t seed = kFirstSeed; goes_on(seed - kFirstSeed) && !HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Rng rng(seed);
     const std::vector<std::string>& from = seed % 2 == 0 ? good : texts;
