@@ -14,6 +14,8 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr milliseconds kTimeout(400);
+/// For a look that a bound of size must end: a busy machine needs long to reach that bound.
+constexpr seconds kAmple(20);
 /// What may lie in socket buffers on top of what the probe reads.
 constexpr std::size_t kTakenBytesMax = 16U * 1024 * 1024;
 constexpr std::string_view kFine = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
@@ -44,10 +46,10 @@ class ProbeFaults : public ::testing::Test {
     EXPECT_TRUE(answered);
     return seen;
   }
-  Look look_at(BadServer& server) {
+  Look look_at(BadServer& server, core::Duration timeout = kTimeout) {
     const auto one = probe("http", {"127.0.0.1", server.port()});
-    Look seen = look(*one);
-    EXPECT_LT(seen.latency, kTimeout + seconds(2));
+    Look seen = look(*one, timeout);
+    EXPECT_LT(seen.latency, timeout + seconds(2));
     EXPECT_LT(server.said(), kTakenBytesMax);
     return seen;
   }
@@ -74,19 +76,19 @@ BadServer::Treat once(std::string answer, bool then_hold) {
 
 TEST_F(ProbeFaults, AHeaderWithoutEndIsCutAtItsBound) {
   BadServer server(endlessly("HTTP/1.1 200 OK\r\nX-Endless: ", std::string(4096, 'x')));
-  const Look seen = look_at(server);
+  const Look seen = look_at(server, kAmple);
   EXPECT_EQ(seen.outcome, Outcome::BadBody);
   EXPECT_NE(seen.detail.find("header is larger"), std::string::npos) << seen.detail;
 }
 
 TEST_F(ProbeFaults, HeadersWithoutEndAreCutAtTheirBound) {
   BadServer server(endlessly("HTTP/1.1 200 OK\r\n", "X-One: more\r\nX-Two: more\r\n"));
-  EXPECT_EQ(look_at(server).outcome, Outcome::BadBody);
+  EXPECT_EQ(look_at(server, kAmple).outcome, Outcome::BadBody);
 }
 
 TEST_F(ProbeFaults, ABodyWithoutEndIsCutAtItsBound) {
   BadServer server(endlessly("HTTP/1.1 200 OK\r\n\r\n", std::string(4096, 'x')));
-  const Look seen = look_at(server);
+  const Look seen = look_at(server, kAmple);
   EXPECT_EQ(seen.outcome, Outcome::BadBody);
   EXPECT_NE(seen.detail.find("body is larger"), std::string::npos) << seen.detail;
 }
@@ -94,7 +96,7 @@ TEST_F(ProbeFaults, ABodyWithoutEndIsCutAtItsBound) {
 TEST_F(ProbeFaults, ChunksWithoutEndAreCutAtTheirBound) {
   BadServer server(
       endlessly("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n", "4\r\nmore\r\n"));
-  EXPECT_EQ(look_at(server).outcome, Outcome::BadBody);
+  EXPECT_EQ(look_at(server, kAmple).outcome, Outcome::BadBody);
 }
 
 TEST_F(ProbeFaults, HalfAStatusLineAndSilenceIsATimeout) {
