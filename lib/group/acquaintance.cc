@@ -156,9 +156,10 @@ Status Acquaintance::meet_agent(const wire::Hello& hello) const {
 /// names another incarnation of it: it may have joined or been added again since, and may be the
 /// one to bring the log. Its log knows everything that this one knows to be committed (leader
 /// completeness); that it is of this very group is shown by its knowing this member, unless that
-/// is too new to be known.
+/// is too new to be known. Once it leads it alone is heard so: the link that carries the answers to
+/// it may come up after its first message.
 bool Acquaintance::is_ahead(const wire::Hello& hello) const {
-  if (!raft_.leader().empty()) return false;
+  if (!raft_.leader().empty() && raft_.leader() != hello.facts.name) return false;
   const auto knows = [&](const std::string& name, const std::string& incarnation) {
     const auto known = hello.incarnations.find(name);
     return known != hello.incarnations.end() && known->second == incarnation;

@@ -75,6 +75,29 @@ TEST_F(Leader, KnowsItsPeersByItsLogBeforeThatIsAppliedAgain) {
   EXPECT_FALSE(m1.links().on_hello(wiped));
 }
 
+TEST_F(Leader, ThatReturnsAnswersALeaderThatJoinedMeanwhile) {
+  m1.start();
+  const raft::Raft& raft = m1.voter->raft();
+  const auto joined = [&](const std::string& name) {
+    wire::Hello hello = m1.hello_of(name);
+    hello.in_group = true;
+    hello.generation = m1.links().hello().generation;
+    hello.last_term = next(raft.term());
+    hello.incarnations = {{"m1", "i-m1"}, {name, "i-" + name}};
+    return hello;
+  };
+  const wire::Hello m4 = joined("m4");
+  const wire::Hello m5 = joined("m5");
+  ASSERT_TRUE(m1.links().on_hello(m4));  // m4 has called
+  m1.links().on_frame("m4", wire::Raft{{"m4", "m1", m4.last_term, raft::Append{}}});
+  ASSERT_EQ(raft.leader(), "m4");
+  EXPECT_TRUE(m1.links().on_hello(m4)) << "m1 has called back, and this link carries its answers";
+  EXPECT_FALSE(m1.links().on_hello(m5));
+  wire::Hello wiped = m1.hello_of("m4");
+  wiped.facts.incarnation = "another";
+  EXPECT_FALSE(m1.links().on_hello(wiped));
+}
+
 TEST_F(Leader, ThatReturnsAloneAfterAPowerLossPagesThoughItHasAppliedNoSpec) {
   m1.start();
   m1.pass(Distress::kAfter - seconds(1));
