@@ -68,6 +68,7 @@ void Member::crash(bool damage) {
   voter_.reset();
   engine_.reset();
   alarm_ = core::kNever;
+  removals_ = 0;
   damage_ = damage;
   const Disk::Crash torn = group_disk_.crash();
   if (torn.torn) ++world_.counts()[Count::TornWrites];
@@ -162,7 +163,11 @@ void Member::read(const std::string& key, ReadDone done) {
 }
 
 void Member::change(const core::MemberChange& change) {
-  later(Instant{0}, [this, change] { voter_->change_members(change, [](const auto&) {}); });
+  const int removals = change.kind == core::MemberChange::Kind::Remove ? 1 : 0;
+  removals_ += removals;
+  later(Instant{0}, [this, change, removals] {
+    voter_->change_members(change, [this, removals](const auto&) { removals_ -= removals; });
+  });
 }
 
 void Member::transfer(const std::string& to) {

@@ -41,6 +41,8 @@ class Member final : public Host, private group::Host {
   /// A linearizable read of the key-value store.
   void read(const std::string& key, ReadDone done);
   void change(const core::MemberChange& change);
+  /// It was told to remove a member, and has not answered yet.
+  bool removes_somebody() const { return alive() && removals_ > 0; }
   void transfer(const std::string& to);
   /// As Links::finds_dead() and Links::breaks().
   void finds_dead(const std::string& peer);
@@ -134,7 +136,8 @@ class Member final : public Host, private group::Host {
   std::unique_ptr<core::Engine> engine_;
   std::unique_ptr<group::Voter> voter_;
   core::Time alarm_ = core::kNever;
-  Term led_;  // before this step of Raft; 0: it did not lead
+  int removals_ = 0;  // orders without an answer
+  Term led_;          // before this step of Raft; 0: it did not lead
 };
 
 }  // namespace fettle::sim

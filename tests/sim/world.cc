@@ -286,7 +286,7 @@ void World::heal() {
 
 /// In every configuration that is in force somewhere, a majority lives without it, and of the
 /// founders, too, even if an order on its way makes voters of the dead; and it is host of no
-/// director.
+/// director. No removal is on its way: a leader takes who died this instant for alive.
 bool World::may_stay_dead(const Member& member) {
   const std::string& name = member.name();
   if (removed_.contains(name) || name == names_[0] || name == names_[1]) return false;
@@ -304,6 +304,7 @@ bool World::may_stay_dead(const Member& member) {
   };
   if (too_many(founders(names_))) return false;
   return std::ranges::none_of(members_, [&](const auto& one) {
+    if (one->removes_somebody()) return true;
     return one->alive() && !one->raft().configuration().servers.empty() &&
            too_many(one->raft().configuration());
   });
