@@ -60,11 +60,11 @@ struct Applying {
   /// Of a service that the spec names, as it is now: what it counts of a node changes with an event
   /// about that node.
   const Census& census_of(const ServiceSpec& service);
-  /// What a census counts of the node has changed, and no event says so.
-  void count_again(const std::string& node);
   auto census() {
     return [this](const ServiceSpec& of) -> const Census& { return census_of(of); };
   }
+  /// What a census counts of the node has changed, and no event says so.
+  void count_again(const std::string& node);
   const ServiceSpec* service(const std::string& name) const;
   const NodeSpec* node_spec(const std::string& name) const;
 };

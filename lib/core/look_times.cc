@@ -19,6 +19,11 @@ bool knows_sleep(const ProbeSpec& probe) {
   return is_progress(probe.question()) && !list_option(probe.options, kAsleep).empty();
 }
 
+/// No probe looks more often than once in a slot.
+Duration real_interval(const ProbeSpec& probe) {
+  return std::max(probe.interval, LookTimes::kSlot);
+}
+
 /// The shortest time between two looks of a probe at a director that keeps the bound. Slow probes
 /// keep their pace, and the quick ones share what is left.
 Duration director_round(const std::vector<Watch>& watches) {
@@ -26,12 +31,12 @@ Duration director_round(const std::vector<Watch>& watches) {
   std::vector<Duration> intervals;
   for (const Watch& watch : watches) {
     for (const ProbeSpec& probe : watch.probes) {
-      if (probe.from != From::Director) continue;
-      intervals.push_back(std::max(probe.interval, LookTimes::kSlot));
+      if (probe.from == From::Director) intervals.push_back(real_interval(probe));
     }
   }
   std::ranges::sort(intervals);
-  std::int64_t left = LookTimes::kDirectorLooksMax * (kHour / std::chrono::seconds(1));  // an hour
+  // Looks in an hour.
+  std::int64_t left = LookTimes::kDirectorLooksMax * (kHour / std::chrono::seconds(1));
   for (; !intervals.empty(); intervals.pop_back()) {
     const Duration round = kHour * std::ssize(intervals) / left;
     if (intervals.back() < round) return round;
@@ -42,7 +47,7 @@ Duration director_round(const std::vector<Watch>& watches) {
 
 /// So many of its intervals lie between two looks of the probe.
 std::uint32_t stretch_of(const ProbeSpec& probe, Duration round) {
-  const Duration interval = std::max(probe.interval, LookTimes::kSlot);
+  const Duration interval = real_interval(probe);
   if (probe.from != From::Director || round <= interval) return 1;
   return static_cast<std::uint32_t>((round + interval - Duration{1}) / interval);
 }

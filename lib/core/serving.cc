@@ -79,7 +79,7 @@ Serving serving_of(const State& state, const std::string& service) {
     const bool traffic = looks.send_to(node);
     const bool down = node.verdict == Verdict::Down;
     if (traffic && !down) ++found.serving;
-    if (node.role != NodeRole::Active) continue;
+    if (!is_active(node, staying)) continue;
     ++found.active;
     if (node.timed && is_starting(state, node.value())) continue;
     if (down || !traffic) ++found.gone;

@@ -6,7 +6,7 @@ fettle_test(ring_test SOURCES ring_test.cc LINKS fettle_core)
 fettle_test(judge_test SOURCES judge_test.cc look_times_test.cc signals_test.cc LINKS fettle_core)
 fettle_test(evidence_test
   SOURCES evidence_test.cc evidence_peers_test.cc gray_test.cc losses_test.cc
-    user_requests_test.cc versions_test.cc LINKS fettle_core TIMEOUT 300)
+    user_requests_test.cc versions_test.cc LINKS fettle_core)
 fettle_test(executor_test SOURCES executor_test.cc LINKS fettle_core)
 
 # The random test proves that it finds planted defects, so it compiles its own executor.

@@ -1,6 +1,6 @@
 fettle_test(spec_test SOURCES spec_test.cc LINKS fettle_spec)
 fettle_test(spec_bad_files_test SOURCES bad_files_test.cc LINKS fettle_spec)
-fettle_test(spec_playbook_library_test SOURCES playbook_library_test.cc LINKS fettle_spec TIMEOUT 300)
+fettle_test(spec_playbook_library_test SOURCES playbook_library_test.cc LINKS fettle_spec)
 fettle_test(rehearsal_test SOURCES rehearsal_test.cc LINKS fettle_spec)
 fettle_test(spec_text_test SOURCES text_test.cc LINKS fettle_spec)
 fettle_test(spec_bounds_test SOURCES bounds_test.cc LINKS fettle_spec)
