@@ -152,23 +152,22 @@ Status Acquaintance::meet_agent(const wire::Hello& hello) const {
   return {};
 }
 
-/// Without a leader, whoever has a newer log is heard, though this one's does not name it yet, or
-/// names another incarnation of it: it may have joined or been added again since, and may be the
-/// one to bring the log. Its log knows everything that this one knows to be committed (leader
-/// completeness); that it is of this very group is shown by its knowing this member, unless that
-/// is too new to be known. Once it leads it alone is heard so: the link that carries the answers to
-/// it may come up after its first message.
+/// Without a leader, whoever has a log that is not older is heard, though this member does not know
+/// it yet, or knows another incarnation of it: it may have joined or been added again since, and
+/// may be the one to bring the log, or to commit it. Its log knows everything that this one knows
+/// to be committed (leader completeness). That it is of this very group is shown by an incarnation
+/// that both know, unless this member is too new to know any. Once it leads it alone is heard so:
+/// the link that carries the answers to it may come up after its first message.
 bool Acquaintance::is_ahead(const wire::Hello& hello) const {
   if (!raft_.leader().empty() && raft_.leader() != hello.facts.name) return false;
-  const auto knows = [&](const std::string& name, const std::string& incarnation) {
-    const auto known = hello.incarnations.find(name);
-    return known != hello.incarnations.end() && known->second == incarnation;
-  };
-  const std::string& mine = config_.facts.incarnation;
-  return std::pair(hello.last_term, hello.last_index) >
+  const auto own = hello.incarnations.find(hello.facts.name);
+  if (own == hello.incarnations.end() || own->second != hello.facts.incarnation) return false;
+  const bool same_group = std::ranges::any_of(hello.incarnations, [this](const auto& one) {
+    return !one.second.empty() && one.second == incarnation_of(one.first);
+  });
+  return std::pair(hello.last_term, hello.last_index) >=
              std::pair(raft_.log().last_term(), raft_.log().last_index()) &&
-         knows(hello.facts.name, hello.facts.incarnation) &&
-         (knows(self(), mine) || incarnation_of(self()) != mine);
+         (same_group || incarnation_of(self()) != config_.facts.incarnation);
 }
 
 Status Acquaintance::is_known_incarnation(const wire::Hello& hello) const {

@@ -34,6 +34,8 @@ class Acquaintance {
   Status meet(const wire::Hello& hello);
   Status meet_agent(const wire::Hello& hello) const;
   Status is_known_incarnation(const wire::Hello& hello) const;
+  /// Empty: it is not known yet.
+  std::string incarnation_of(const std::string& name) const;
   void unreachable(const std::string& peer);
   void refused_by(const std::string& peer, const wire::Refused& refusal);
   /// The state knows all that the log knew at the start.
@@ -56,7 +58,6 @@ class Acquaintance {
   raft::Configuration first_configuration() const;
   Status meet_before_begin(const wire::Hello& hello);
   bool is_ahead(const wire::Hello& hello) const;
-  std::string incarnation_of(const std::string& name) const;
 
   const Config& config_;
   const raft::Raft& raft_;

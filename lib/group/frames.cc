@@ -13,9 +13,14 @@ void Voter::on_frame(const std::string& peer, wire::Frame frame) {
       frame);
 }
 
-/// It says anew what it is: its files were read again.
+/// It says anew what it is: its files were read again. Which incarnation a new member is, only its
+/// own address can say: a removed daemon of the same name may still call.
 void Voter::on(const std::string& peer, wire::Hello& frame) {
   if (frame.facts.name != peer || !acquaintance_.is_known_incarnation(frame)) return;
+  const wire::Hello* at_address = links_->hello(peer);
+  const bool same =
+      at_address != nullptr && at_address->facts.incarnation == frame.facts.incarnation;
+  if (!same && acquaintance_.incarnation_of(peer).empty()) return;
   links_->renew(peer, frame);
   carry_out(duties_.hears({frame.facts}));
 }

@@ -178,10 +178,14 @@ bool Voter::waits_for_agreement() const {
 
 /// Hands Raft a snapshot once enough was applied since the last: if it can, of a state that most
 /// voters agree on. A wrong state in a snapshot would outlast a restart, and spread to followers.
+///
+/// A removal is followed by a snapshot at once. A new member of the same name must not be sent the
+/// time before: it would take itself for the voter that the old one was, and could elect itself.
 void Voter::compact() {
-  if (!acquaintance_.in_group() || !log_has_grown(1)) return;
-  if (!next_snapshot_ || !engine_.is_agreed(next_snapshot_->index)) {
-    if (!log_has_grown(2) && waits_for_agreement()) return;
+  const bool at_once = std::exchange(removal_applied_, false);
+  if (!acquaintance_.in_group() || (!at_once && !log_has_grown(1))) return;
+  if (at_once || !next_snapshot_ || !engine_.is_agreed(next_snapshot_->index)) {
+    if (!at_once && !log_has_grown(2) && waits_for_agreement()) return;
     next_snapshot_ = SavedState{applied_, engine_.save(), log_bytes_};
   }
   SavedState taken = *std::exchange(next_snapshot_, std::nullopt);
@@ -190,9 +194,16 @@ void Voter::compact() {
   step(raft::Compact{taken.index, std::move(taken.data)});
 }
 
+bool Voter::removes_somebody(const raft::Entry& entry) const {
+  if (entry.kind != raft::EntryKind::Configuration) return false;
+  const raft::Configuration& before = raft_.configuration_at(Index{entry.index.value - 1});
+  return raft::configuration_in(entry).servers.size() < before.servers.size();
+}
+
 void Voter::apply(const raft::Entry& entry) {
   applied_ = entry.index;
   log_bytes_ += entry.data.size();
+  removal_applied_ |= removes_somebody(entry);
   // An entry of a newer term has replaced whatever was loaded at its place.
   const bool anew = entry.index > loaded_index_ || entry.term > loaded_term_;
   if (anew || entry.index == loaded_index_) caught_up();

@@ -105,6 +105,7 @@ class Voter {
   bool waits_for_agreement() const;
   void compact();
   void apply(const raft::Entry& entry);
+  bool removes_somebody(const raft::Entry& entry) const;
   void command_applied(const core::Command& command, bool own);
   void carry_out(const core::Effect& effect, bool anew);
   void set_alarm();
@@ -252,6 +253,7 @@ class Voter {
   bool told_waits_ = false;     // likewise
 
   std::optional<SavedState> next_snapshot_;  // waits until most voters agree on its hash
+  bool removal_applied_ = false;             // in this step
 
   // The leader.
   std::pair<std::string, Term> followed_;

@@ -55,6 +55,10 @@ class Raft {
   const Timing& timing() const { return config_; }
   /// The one in force, committed or not, and the index of its entry (or of its snapshot's).
   const Configuration& configuration() const { return history_.newest().configuration; }
+  /// In force at an index that is not before the snapshot.
+  const Configuration& configuration_at(Index index) const {
+    return history_.as_of(index).configuration;
+  }
   Index configuration_index() const { return history_.newest().index; }
   bool is_self_voter() const { return is_voter(configuration(), config_.self); }
   /// Null: none was ever made or received.

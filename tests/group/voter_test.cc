@@ -75,27 +75,80 @@ TEST_F(Leader, KnowsItsPeersByItsLogBeforeThatIsAppliedAgain) {
   EXPECT_FALSE(m1.links().on_hello(wiped));
 }
 
+/// Of a member that has joined while m1 was away, and whose log is newer.
+wire::Hello joined(const OneVoter& m1, const std::string& name) {
+  wire::Hello hello = m1.hello_of(name);
+  hello.in_group = true;
+  hello.generation = m1.links().hello().generation;
+  hello.last_term = next(m1.voter->raft().term());
+  hello.incarnations = {{"m1", "i-m1"}, {"m2", "i-m2"}, {name, "i-" + name}};
+  return hello;
+}
+
+void changes(OneVoter& m1, const core::MemberChange& change) {
+  bool done = false;
+  m1.voter->change_members(change, [&](const auto& answer) { done = answer.has_value(); });
+  m1.pass(seconds(1));
+  ASSERT_TRUE(done);
+}
+
 TEST_F(Leader, ThatReturnsAnswersALeaderThatJoinedMeanwhile) {
   m1.start();
-  const raft::Raft& raft = m1.voter->raft();
-  const auto joined = [&](const std::string& name) {
-    wire::Hello hello = m1.hello_of(name);
-    hello.in_group = true;
-    hello.generation = m1.links().hello().generation;
-    hello.last_term = next(raft.term());
-    hello.incarnations = {{"m1", "i-m1"}, {name, "i-" + name}};
-    return hello;
-  };
-  const wire::Hello m4 = joined("m4");
-  const wire::Hello m5 = joined("m5");
+  const wire::Hello m4 = joined(m1, "m4");
   ASSERT_TRUE(m1.links().on_hello(m4));  // m4 has called
   m1.links().on_frame("m4", wire::Raft{{"m4", "m1", m4.last_term, raft::Append{}}});
-  ASSERT_EQ(raft.leader(), "m4");
+  ASSERT_EQ(m1.voter->raft().leader(), "m4");
   EXPECT_TRUE(m1.links().on_hello(m4)) << "m1 has called back, and this link carries its answers";
-  EXPECT_FALSE(m1.links().on_hello(m5));
+  EXPECT_FALSE(m1.links().on_hello(joined(m1, "m5")));
   wire::Hello wiped = m1.hello_of("m4");
   wiped.facts.incarnation = "another";
   EXPECT_FALSE(m1.links().on_hello(wiped));
+}
+
+TEST_F(Leader, ThatWasRemovedAndAddedAgainHearsANewMemberOfItsOwnGroupOnly) {
+  m1.start();
+  wire::Hello m4 = joined(m1, "m4");
+  m4.incarnations.erase("m1");  // the group has forgotten it
+  wire::Hello stranger = m4;
+  stranger.incarnations["m2"] = "of another group";
+  stranger.incarnations["m9"] = "";
+  EXPECT_FALSE(m1.links().on_hello(stranger));
+  EXPECT_TRUE(m1.links().on_hello(m4));
+}
+
+TEST_F(Leader, ThatReturnsHearsAReplacedMemberWithTheSameLogButNotWithAnOlderOne) {
+  m1.start();
+  wire::Hello m3 = joined(m1, "m3");
+  m3.facts.incarnation = m3.incarnations["m3"] = "another";
+  m3.last_term = m1.voter->raft().log().last_term();
+  m3.last_index = Index{m1.voter->raft().log().last_index().value - 1};
+  EXPECT_FALSE(m1.links().on_hello(m3));
+  m3.last_index = next(m3.last_index);
+  EXPECT_TRUE(m1.links().on_hello(m3)) << "without its vote nobody may ever commit that log";
+}
+
+TEST_F(Leader, DoesNotTakeARemovedDaemonForTheNewMemberOfItsName) {
+  using Kind = core::MemberChange::Kind;
+  m1.loses("m3");
+  changes(m1, {Kind::Remove, "m3"});
+  changes(m1, {Kind::Add, "m3", "elsewhere:7701"});
+  wire::Hello old = m1.hello_of("m3");
+  old.facts.incarnation = "old";
+  m1.links().on_frame("m3", old);
+  m1.pass(seconds(1));
+  EXPECT_EQ(m1.engine.state().members.at("m3").incarnation, "");
+  m1.is_followed_by("m3");
+  m1.pass(seconds(1));
+  EXPECT_EQ(m1.engine.state().members.at("m3").incarnation, "i-m3");
+}
+
+TEST_F(Leader, KeepsNothingToSendInWhichARemovedMemberVotes) {
+  const raft::Raft& raft = m1.voter->raft();
+  changes(m1, {core::MemberChange::Kind::Add, "m4", "m4:7701"});
+  EXPECT_EQ(raft.snapshot()->meta.index, Index{0});
+  changes(m1, {core::MemberChange::Kind::Remove, "m3"});
+  EXPECT_EQ(raft::find_server(raft.snapshot()->meta.configuration, "m3"), nullptr);
+  EXPECT_EQ(raft.snapshot()->meta.configuration_index, raft.configuration_index());
 }
 
 TEST_F(Leader, ThatReturnsAloneAfterAPowerLossPagesThoughItHasAppliedNoSpec) {
