@@ -56,7 +56,7 @@ test('the log is compacted by bytes, and who lacks what is gone gets the snapsho
   }),
 );
 
-test('all are killed after one was added anew: two of them go by their logs, not by the older snapshot', { timeout: 120000 }, () =>
+test('all are killed after one was added anew: two of them, the new one among them, go on', { timeout: 120000 }, () =>
   Scene.play(async (scene) => {
     const group = await SmallGroup.make(scene, { spec: 'version: 1\n' });
     await group.start(...NAMES);

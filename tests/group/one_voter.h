@@ -47,6 +47,7 @@ class OneVoter final : public Host, public Network {
     FETTLE_ASSERT(links().on_hello(linked_[peer]).has_value());
     links().on_up(peer);
   }
+  const wire::Hello& hello_heard(const std::string& peer) const { return linked_.at(peer); }
   void loses(const std::string& peer) {
     linked_.erase(peer);
     links().on_down(peer);
@@ -92,6 +93,9 @@ class OneVoter final : public Host, public Network {
   bool up(const std::string& peer) const override { return linked_.contains(peer); }
   const wire::Hello* hello(const std::string& peer) const override {
     return up(peer) ? &linked_.at(peer) : nullptr;
+  }
+  void renew(const std::string& peer, const wire::Hello& said) override {
+    if (up(peer)) linked_[peer] = said;
   }
   std::optional<raft::Instant> round_trip(const std::string& peer) const override {
     return round_trips.contains(peer) ? std::optional(round_trips.at(peer)) : std::nullopt;

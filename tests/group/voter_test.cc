@@ -124,7 +124,11 @@ TEST_F(Leader, ThatReturnsHearsAReplacedMemberWithTheSameLogButNotWithAnOlderOne
   m3.last_index = Index{m1.voter->raft().log().last_index().value - 1};
   EXPECT_FALSE(m1.links().on_hello(m3));
   m3.last_index = next(m3.last_index);
+  m3.address = {"behind-nat", 7701};
   EXPECT_TRUE(m1.links().on_hello(m3)) << "without its vote nobody may ever commit that log";
+  const std::vector<Peer> peers = m1.voter->acquaintance().peers();
+  EXPECT_EQ(std::ranges::count(peers, core::Address{"m3", 7701}, &Peer::address), 1)
+      << "the same log names the same address";
 }
 
 TEST_F(Leader, DoesNotTakeARemovedDaemonForTheNewMemberOfItsName) {
@@ -138,8 +142,26 @@ TEST_F(Leader, DoesNotTakeARemovedDaemonForTheNewMemberOfItsName) {
   m1.pass(seconds(1));
   EXPECT_EQ(m1.engine.state().members.at("m3").incarnation, "");
   m1.is_followed_by("m3");
+  m1.links().on_frame("m3", old);
+  EXPECT_EQ(m1.hello_heard("m3").facts.incarnation, "i-m3");
   m1.pass(seconds(1));
   EXPECT_EQ(m1.engine.state().members.at("m3").incarnation, "i-m3");
+}
+
+TEST_F(Leader, KnowsAReplacedMemberByItsLogAndNotByAnOlderSnapshot) {
+  using Kind = core::MemberChange::Kind;
+  changes(m1, {Kind::Add, "m4", "m4:7701"});
+  changes(m1, {Kind::Remove, "m4"});
+  const auto older = m1.disk.snapshot;
+  m1.loses("m3");
+  changes(m1, {Kind::Remove, "m3"});
+  changes(m1, {Kind::Add, "m3", "m3:7701"});
+  m1.disk.snapshot = older;  // it crashes before the next one is written
+  m1.start();
+  ASSERT_EQ(m1.engine.state().members.at("m3").incarnation, "i-m3");
+  wire::Hello successor = m1.hello_of("m3");
+  successor.facts.incarnation = "another";
+  EXPECT_TRUE(m1.links().on_hello(successor));
 }
 
 TEST_F(Leader, KeepsNothingToSendInWhichARemovedMemberVotes) {
