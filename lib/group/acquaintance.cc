@@ -104,6 +104,10 @@ wire::Hello Acquaintance::own_hello() const {
       hello.incarnations.emplace(server.id, std::move(known));
     }
   }
+  // Its removal may stand in a log that nobody else has: then only it can be elected.
+  if (!raft_.is_self_voter() && raft_.may_campaign()) {
+    hello.incarnations[self()] = config_.facts.incarnation;
+  }
   return hello;
 }
 

@@ -61,6 +61,8 @@ class Raft {
   }
   Index configuration_index() const { return history_.newest().index; }
   bool is_self_voter() const { return is_voter(configuration(), config_.self); }
+  /// As a voter, or as one whose removal is not committed yet.
+  bool may_campaign() const;
   /// Null: none was ever made or received.
   const std::shared_ptr<const Snapshot>& snapshot() const { return snapshot_; }
   /// By peer; empty unless it leads.
@@ -137,7 +139,6 @@ class Raft {
   void stand_back_for(const ServerId& other);
   bool asks_again_soon() const;
   bool hears_a_leader() const;
-  bool may_campaign() const;
   bool may_vote() const;
   bool knows_leader_lost() const { return leader_lost_in_ == hard_.term; }
   bool was_leader(const ServerId& server) const;

@@ -164,6 +164,20 @@ TEST_F(Leader, KnowsAReplacedMemberByItsLogAndNotByAnOlderSnapshot) {
   EXPECT_TRUE(m1.links().on_hello(successor));
 }
 
+TEST_F(Leader, SaysThatItIsAMemberUntilItsOwnRemovalIsCommitted) {
+  m1.mute = {"m2", "m3"};
+  m1.voter->change_members({core::MemberChange::Kind::Remove, "m1"}, [](const auto&) {});
+  m1.pass(milliseconds(100));
+  m1.start();
+  ASSERT_FALSE(m1.voter->raft().is_self_voter());
+  EXPECT_TRUE(m1.links().hello().incarnations.contains("m1")) << "or nobody hears it ask for votes";
+  m1.mute.clear();
+  m1.is_followed_by("m2");
+  m1.is_followed_by("m3");
+  m1.pass(seconds(2));
+  EXPECT_FALSE(m1.links().hello().incarnations.contains("m1"));
+}
+
 TEST_F(Leader, KeepsNothingToSendInWhichARemovedMemberVotes) {
   const raft::Raft& raft = m1.voter->raft();
   changes(m1, {core::MemberChange::Kind::Add, "m4", "m4:7701"});
