@@ -170,7 +170,7 @@ TEST_F(Leader, SaysThatItIsAMemberUntilItsOwnRemovalIsCommitted) {
   m1.pass(milliseconds(100));
   m1.start();
   ASSERT_FALSE(m1.voter->raft().is_self_voter());
-  EXPECT_TRUE(m1.links().hello().incarnations.contains("m1")) << "or nobody hears it ask for votes";
+  EXPECT_EQ(m1.links().hello().incarnations["m1"], "i-m1") << "or nobody hears it ask for votes";
   m1.mute.clear();
   m1.is_followed_by("m2");
   m1.is_followed_by("m3");
