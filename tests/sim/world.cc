@@ -346,6 +346,17 @@ bool left_to_a_person(const Decisions::Runs& runs, const std::string& node) {
   return false;
 }
 
+/// A person cancelled the newest re-assertion of its incident: no other follows, whatever ran
+/// since.
+bool reassertion_cancelled(const Decisions::Runs& runs, const core::NodeState& node) {
+  for (auto run = runs.rbegin(); node.incident && run != runs.rend(); ++run) {
+    const bool its = run->second.incident == node.incident;
+    if (its && run->second.origin == core::Origin::Reassertion)
+      return run->second.cancelled_by_person;
+  }
+  return false;
+}
+
 /// A person cancelled its return, and it has not been taken out anew since.
 bool return_cancelled(const Decisions::Runs& runs, const std::string& node) {
   for (auto run = runs.rbegin(); run != runs.rend(); ++run) {
@@ -432,7 +443,9 @@ std::string World::not_converged(const core::State& state, const std::string& na
     const bool before = hold != node.holds.end() && hold->second.found != core::ServerAdmin::Ready;
     if (out && before && checks_.decisions().revision() > 1) continue;
     // It missed a restore, and what is down is not put back.
-    if (!up && out && node.pending_hosts.contains(host)) continue;
+    const bool pending = node.pending_hosts.contains(host);
+    if (!up && out && pending) continue;
+    if (pending && reassertion_cancelled(checks_.decisions().ended(), node)) continue;
     return name + " is " + std::string(to_string(node.admin)) + ", but the director of " + host +
            " has it " + (out ? "out" : "in");
   }
