@@ -16,13 +16,15 @@ namespace {
 constexpr std::size_t kNamed = 4;  // as many as a text shows
 
 /// In service, but a director in reach that missed the restore still has it out: until that is made
-/// good, another one isolated there would be one too many.
+/// good, another one isolated there would be one too many. A look from before the node's last
+/// act does not show that it is in.
 bool held_out_at_a_director(const State& state, const std::string& name, const NodeState& node) {
   return std::ranges::any_of(node.pending_hosts, [&](const std::string& host) {
     const DirectorView* view = readable_view(state, host, node.service);
     if (view == nullptr || !is_live(state, host)) return false;
     const auto server = view->servers.find(name);
-    return server != view->servers.end() && server->second.admin != ServerAdmin::Ready;
+    if (server == view->servers.end()) return false;
+    return server->second.admin != ServerAdmin::Ready || fresh_view(state, host, node) == nullptr;
   });
 }
 

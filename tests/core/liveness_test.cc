@@ -275,6 +275,29 @@ TEST(HostDead, ANodeThatADirectorStillHoldsOutAtItsReturnCountsAsOutUntilItIsBro
   EXPECT_EQ(reasons.front().rule, Rule::MaxIsolated);
 }
 
+TEST(HostDead, ANodeWhoseReturnADirectorMissedCountsAsOutUntilANewLookShowsItIn) {
+  using enum ServerAdmin;
+  Spec spec = story_spec({"a", "b", "c"});
+  spec.services[0].traffic.hosts = {"m1", "m2"};
+  EngineStory story = group_of({"m1", "m2", "m3"}, std::move(spec));
+  story.everything_is_healthy();
+  story.sees("m2", "7", {{"a", Ready}, {"b", Ready}, {"c", Ready}});
+  story.all_say("a", Verdict::Down, Outcome::Refused);
+  for (const char* host : {"m1", "m2"}) {
+    story.host_answers(host, TaskState::Done, {{"pid", "7"}, {"set", "maint"}});
+  }
+  story.loses("m2");  // before its next look
+  story.all_say("a", Verdict::Healthy);
+  story.host_answers("m1", TaskState::Done, {{"pid", "7"}});
+  ASSERT_EQ(story.node("a").admin, Admin::InService);
+  story.regains("m2");
+  const auto reasons = why_not_isolate(story.engine.state(), "b");
+  ASSERT_FALSE(reasons.empty()) << "m2's last look is from before `a` left";
+  EXPECT_EQ(reasons.front().rule, Rule::MaxIsolated);
+  story.sees("m2", "9", {{"a", Ready}, {"b", Ready}, {"c", Ready}});
+  EXPECT_TRUE(why_not_isolate(story.engine.state(), "b").empty());
+}
+
 TEST(HostDead, WithEveryDirectorsHostLostTheIsolationFailsAndSaysWhy) {
   EngineStory story = group_of({"m1", "m2", "m3"});
   story.everything_is_healthy();
