@@ -346,13 +346,13 @@ bool left_to_a_person(const Decisions::Runs& runs, const std::string& node) {
   return false;
 }
 
-/// A person cancelled the newest re-assertion of its incident: no other follows, whatever ran
-/// since.
-bool reassertion_cancelled(const Decisions::Runs& runs, const core::NodeState& node) {
-  for (auto run = runs.rbegin(); node.incident && run != runs.rend(); ++run) {
-    const bool its = run->second.incident == node.incident;
-    if (its && run->second.origin == core::Origin::Reassertion)
-      return run->second.cancelled_by_person;
+/// A person cancelled the newest re-assertion since the incident was opened, or opened again: no
+/// other follows, whatever ran since.
+bool reassertion_cancelled(const Decisions::Runs& runs, const core::Incident& incident) {
+  for (auto id = incident.runs.rbegin(); id != incident.runs.rend(); ++id) {
+    const auto run = runs.find(*id);
+    if (run == runs.end() || run->second.origin != core::Origin::Reassertion) continue;
+    return run->second.cancelled_by_person;
   }
   return false;
 }
@@ -445,7 +445,10 @@ std::string World::not_converged(const core::State& state, const std::string& na
     // It missed a restore, and what is down is not put back.
     const bool pending = node.pending_hosts.contains(host);
     if (!up && out && pending) continue;
-    if (pending && reassertion_cancelled(checks_.decisions().ended(), node)) continue;
+    if (pending && node.incident &&
+        reassertion_cancelled(checks_.decisions().ended(), state.incidents.at(*node.incident))) {
+      continue;
+    }
     return name + " is " + std::string(to_string(node.admin)) + ", but the director of " + host +
            " has it " + (out ? "out" : "in");
   }
