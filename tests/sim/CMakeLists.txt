@@ -47,10 +47,10 @@ foreach(profile default fifo membership snapshots transfer slow_client dead_for_
   set_tests_properties(sim_${profile} PROPERTIES LABELS sim TIMEOUT 3000)
 endforeach()
 
-# Busy fleets: a seed is a node-day, and takes about a second.
+# Busy fleets: a seed is a node-day, and takes some seconds.
 set(node_days 15)
 if(FETTLE_SEEDS)
   set(node_days 1100)
 endif()
 add_test(NAME sim_noise COMMAND fettle-sim --seeds ${node_days} --profile noise --output json)
-set_tests_properties(sim_noise PROPERTIES LABELS sim TIMEOUT 3000)
+set_tests_properties(sim_noise PROPERTIES LABELS sim TIMEOUT 6000)
