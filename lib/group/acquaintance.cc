@@ -21,14 +21,6 @@ bool names(const std::vector<Peer>& peers, const std::string& name) {
   return std::ranges::find(peers, name, &Peer::name) != peers.end();
 }
 
-std::pair<Term, Index> end_of_log(const wire::Hello& hello) {
-  return {hello.last_term, hello.last_index};
-}
-
-std::pair<Term, Index> end_of_log(const raft::Raft& raft) {
-  return {raft.log().last_term(), raft.log().last_index()};
-}
-
 /// The oldest makes room.
 void remember(std::vector<Peer>& peers, const wire::Hello& hello) {
   std::erase_if(peers, [&](const Peer& one) { return one.name == hello.facts.name; });
@@ -131,7 +123,8 @@ Status Acquaintance::meet(const wire::Hello& hello) {
                                     " --address HOST:PORT makes it one)");
   }
   if (!ahead) return is_known_incarnation(hello);
-  const bool may_have_moved = end_of_log(hello) > end_of_log(raft_);
+  const bool may_have_moved =
+      hello.last_term != raft_.log().last_term() || hello.last_index != raft_.log().last_index();
   if (server == nullptr || (may_have_moved && server->info != to_string(hello.address))) {
     remember(ahead_, hello);
   }
@@ -180,7 +173,7 @@ bool Acquaintance::is_ahead(const wire::Hello& hello) const {
   const bool same_group = std::ranges::any_of(hello.incarnations, [this](const auto& one) {
     return !one.second.empty() && one.second == incarnation_of(one.first);
   });
-  return end_of_log(hello) >= end_of_log(raft_) &&
+  return raft_.log().up_to_date(hello.last_index, hello.last_term) &&
          (same_group || incarnation_of(self()) != config_.facts.incarnation);
 }
 

@@ -164,7 +164,7 @@ bool Voter::log_has_grown(std::uint64_t times) const {
 /// The state was hashed just now. If a snapshot is due, this state is to be it.
 void Voter::keep_hashed_state() {
   if (next_snapshot_ && engine_.state().hashes.contains(next_snapshot_->index)) return;
-  if (log_has_grown(1)) next_snapshot_ = SavedState{applied_, engine_.save(), log_bytes_};
+  if (log_has_grown(1)) next_snapshot_ = saved_state();
 }
 
 /// A log of large entries does not wait for the next hash, only for the answer to the last one.
@@ -182,16 +182,21 @@ bool Voter::waits_for_agreement() const {
 /// A removal is followed by a snapshot at once. A new member of the same name must not be sent the
 /// time before: it would take itself for the voter that the old one was, and could elect itself.
 void Voter::compact() {
-  const bool at_once = std::exchange(removal_applied_, false);
-  if (!acquaintance_.in_group() || (!at_once && !log_has_grown(1))) return;
-  if (at_once || !next_snapshot_ || !engine_.is_agreed(next_snapshot_->index)) {
-    if (!at_once && !log_has_grown(2) && waits_for_agreement()) return;
-    next_snapshot_ = SavedState{applied_, engine_.save(), log_bytes_};
+  const bool removed = std::exchange(removal_applied_, false);
+  if (!acquaintance_.in_group()) return;
+  if (removed) return compact_to(saved_state());
+  if (!log_has_grown(1)) return;
+  if (next_snapshot_ && engine_.is_agreed(next_snapshot_->index)) {
+    return compact_to(*std::move(next_snapshot_));
   }
-  SavedState taken = *std::exchange(next_snapshot_, std::nullopt);
-  compacted_ = taken.index;
-  log_bytes_ -= taken.log_bytes;
-  step(raft::Compact{taken.index, std::move(taken.data)});
+  if (log_has_grown(2) || !waits_for_agreement()) compact_to(saved_state());
+}
+
+void Voter::compact_to(SavedState state) {
+  next_snapshot_.reset();
+  compacted_ = state.index;
+  log_bytes_ -= state.log_bytes;
+  step(raft::Compact{state.index, std::move(state.data)});
 }
 
 bool Voter::removes_somebody(const raft::Entry& entry) const {

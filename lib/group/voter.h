@@ -103,7 +103,9 @@ class Voter {
   bool log_has_grown(std::uint64_t times) const;
   void keep_hashed_state();
   bool waits_for_agreement() const;
+  SavedState saved_state() const { return {applied_, engine_.save(), log_bytes_}; }
   void compact();
+  void compact_to(SavedState state);
   void apply(const raft::Entry& entry);
   bool removes_somebody(const raft::Entry& entry) const;
   void command_applied(const core::Command& command, bool own);

@@ -32,7 +32,7 @@ bool Raft::may_campaign() const {
   if (is_self_voter()) return true;
   if (configuration_index() <= commit_) return false;
   const Index before{configuration_index().value - 1};
-  return is_voter(history_.as_of(before).configuration, config_.self);
+  return is_voter(configuration_at(before), config_.self);
 }
 
 /// Without a configuration a server has forgotten what it voted and acknowledged, or has not begun:

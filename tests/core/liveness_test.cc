@@ -231,11 +231,16 @@ TEST(HostDead, AnAttemptUnderWayIsClosedOnlyByItsDeadlineAndAMargin) {
   EXPECT_EQ(story.performed.size(), 1U) << "nobody knows whether it ran: it is not run again";
 }
 
-TEST(HostDead, ADirectorOnALostHostIsLeftPendingAndBroughtThereAtItsReturn) {
-  Spec spec = story_spec({"a", "b"});
+EngineStory healthy_behind_two_directors(const std::vector<std::string>& nodes) {
+  Spec spec = story_spec(nodes);
   spec.services[0].traffic.hosts = {"m1", "m2"};
   EngineStory story = group_of({"m1", "m2", "m3"}, std::move(spec));
   story.everything_is_healthy();
+  return story;
+}
+
+TEST(HostDead, ADirectorOnALostHostIsLeftPendingAndBroughtThereAtItsReturn) {
+  EngineStory story = healthy_behind_two_directors({"a", "b"});
   story.loses("m2");
   story.all_say("a", Verdict::Down, Outcome::Refused);
   ASSERT_EQ(story.performed.size(), 1U) << "one act, at the director that lives";
@@ -251,10 +256,7 @@ TEST(HostDead, ADirectorOnALostHostIsLeftPendingAndBroughtThereAtItsReturn) {
 
 TEST(HostDead, ANodeThatADirectorStillHoldsOutAtItsReturnCountsAsOutUntilItIsBroughtBack) {
   using enum ServerAdmin;
-  Spec spec = story_spec({"a", "b", "c"});
-  spec.services[0].traffic.hosts = {"m1", "m2"};
-  EngineStory story = group_of({"m1", "m2", "m3"}, std::move(spec));
-  story.everything_is_healthy();
+  EngineStory story = healthy_behind_two_directors({"a", "b", "c"});
   story.all_say("a", Verdict::Down, Outcome::Refused);
   for (const char* host : {"m1", "m2"}) {
     story.host_answers(host, TaskState::Done,
@@ -277,10 +279,7 @@ TEST(HostDead, ANodeThatADirectorStillHoldsOutAtItsReturnCountsAsOutUntilItIsBro
 
 TEST(HostDead, ANodeWhoseReturnADirectorMissedCountsAsOutUntilANewLookShowsItIn) {
   using enum ServerAdmin;
-  Spec spec = story_spec({"a", "b", "c"});
-  spec.services[0].traffic.hosts = {"m1", "m2"};
-  EngineStory story = group_of({"m1", "m2", "m3"}, std::move(spec));
-  story.everything_is_healthy();
+  EngineStory story = healthy_behind_two_directors({"a", "b", "c"});
   story.sees("m2", "7", {{"a", Ready}, {"b", Ready}, {"c", Ready}});
   story.all_say("a", Verdict::Down, Outcome::Refused);
   for (const char* host : {"m1", "m2"}) {

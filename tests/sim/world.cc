@@ -335,12 +335,11 @@ const Member* World::only_leader() const {
 
 namespace {
 
-/// The last run on the node failed: what its directors hold is for a person to settle. What differs
-/// at a director because a person cancelled its re-assertion is no new decision.
+/// The last run on the node failed or was cancelled: what its directors hold is for a person to
+/// settle. A re-assertion is no new decision, and does not count as the last run.
 bool left_to_a_person(const Decisions::Runs& runs, const std::string& node) {
   for (auto run = runs.rbegin(); run != runs.rend(); ++run) {
-    const bool reasserts = run->second.origin == core::Origin::Reassertion;
-    if (run->second.node != node || (reasserts && !run->second.cancelled_by_person)) continue;
+    if (run->second.node != node || run->second.origin == core::Origin::Reassertion) continue;
     return run->second.state == core::RunState::Failed || run->second.cancelled_by_person;
   }
   return false;
