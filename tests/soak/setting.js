@@ -190,7 +190,9 @@ while [ "$1" = ${STEPS[1]} ] && [ -e ${this.gateFile} ]; do sleep 0.2; done
       for (const name of names)
         if (this.paused.delete(name)) this.processes.signal(name, 'SIGCONT');
     };
-    await body(resume).finally(resume);
+    await this.until(`${names} stand still`, () => names.every((name) => this.processes.standsStill(name)))
+      .then(() => body(resume))
+      .finally(resume);
   }
 }
 

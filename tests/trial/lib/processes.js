@@ -59,6 +59,13 @@ class Processes {
     return one;
   }
 
+  /** SIGSTOP reaches one thread first. Until that one gets a core, the others still work. */
+  standsStill(name) {
+    const threads = `/proc/${this.started.get(name).pid}/task`;
+    const stopped = (id) => /^State:\sT/m.test(fs.readFileSync(`${threads}/${id}/status`, 'utf8'));
+    return fs.readdirSync(threads).every(stopped);
+  }
+
   /** SIGTERM, some grace, SIGKILL; the last started first. */
   async stopAll() {
     for (const name of [...this.started.keys()].reverse()) {
