@@ -92,12 +92,17 @@ class MailServer {
       fs.chmodSync(scene.folder, 0o711);
       for (const one of ['', 'spool', 'mails', 'key.pem']) fs.chownSync(path.join(folder, one), uid, uid);
     }
-    scene.processes.start('exim', 'env', [
+    const exim = scene.processes.start('exim', 'env', [
       'LD_PRELOAD=libnss_wrapper.so',
       `NSS_WRAPPER_PASSWD=${users}`,
       `NSS_WRAPPER_GROUP=${groups}`,
       ...[path.join(folder, 'exim4'), '-C', config, '-bdf'],
     ]);
+    // With its children: one that logs after the end would make the test's folder again.
+    scene.atEnd(() => {
+      exim.asked = true;
+      if (!exim.ended) process.kill(-exim.pid, 'SIGKILL');
+    });
     const end = performance.now() + READY_MS;
     while (!(await listens(this.port))) {
       if (scene.bus.failure) throw scene.bus.failure;
