@@ -444,7 +444,7 @@ std::string World::not_converged(const core::State& state, const std::string& na
     // It missed a restore, and what is down is not put back.
     const bool pending = node.pending_hosts.contains(host);
     if (!up && out && pending) continue;
-    if (pending && node.incident &&
+    if ((pending || node.restoration_in_doubt) && node.incident &&
         reassertion_cancelled(checks_.decisions().ended(), state.incidents.at(*node.incident))) {
       continue;
     }
