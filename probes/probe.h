@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "core/gray.h"
 #include "core/model.h"
+#include "core/request_kind.h"
 #include "core/time.h"
 #include "core/value.h"
 #include "core/words.h"
@@ -52,6 +53,8 @@ struct Target {
   core::Address address;
   core::ModelSpec model{};
   core::AccessSpec access{};
+  std::string service{};
+  core::Duration start_period{0};  // the longest that a node of the service may take to start
 };
 
 /// The secret's text by its name; never shown, never logged.
@@ -66,6 +69,8 @@ struct ProbeContext {
   Secrets secrets{};
   /// Shared by all probes of a member.
   std::shared_ptr<io::TlsFiles> tls = std::make_shared<io::TlsFiles>(loop);
+  /// May change from one probe to the next. Not set: nothing is known.
+  std::function<core::CanaryHints(const std::string& node)> hints{};
 };
 
 /// What the end of a connection says of the node, or of ourselves.

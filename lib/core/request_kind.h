@@ -1,0 +1,38 @@
+// RequestKind: what a request asks of a model. A canary asks for the kind that users ask for.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace fettle::core {
+
+enum class RequestKind : std::uint8_t { Unknown, Chat, Completions, Embeddings, Rerank };
+constexpr RequestKind enum_last(RequestKind /*any*/) { return RequestKind::Rerank; }
+
+/// What a POST to `path` (without its query) asks for, by how the path ends.
+constexpr RequestKind request_kind_of(std::string_view path) {
+  const auto ends = [path](auto... endings) { return (path.ends_with(endings) || ...); };
+  if (ends("/chat/completions", "/api/chat", "/v1/messages", "/v1/responses")) {
+    return RequestKind::Chat;
+  }
+  if (ends("/completions", "/completion", "/generate", "/generate_stream", "/infill")) {
+    return RequestKind::Completions;
+  }
+  if (ends("/embeddings", "/embedding", "/embed")) return RequestKind::Embeddings;
+  if (ends("/rerank", "/reranking")) return RequestKind::Rerank;
+  return RequestKind::Unknown;
+}
+
+/// What the group knows of a node that its canary needs.
+struct CanaryHints {
+  /// What most users of the service ask for, by the request log.
+  RequestKind kind = RequestKind::Unknown;
+  /// The node is down or out of traffic, or its users fail: the canary may load a model there if
+  /// none is loaded.
+  bool must_prove = false;
+  /// Nodes died after this canary, and it has never passed: it must not be sent.
+  bool stopped = false;
+  friend bool operator==(const CanaryHints&, const CanaryHints&) = default;
+};
+
+}  // namespace fettle::core
