@@ -133,6 +133,8 @@ function(fettle_library name)
   endif()
 endfunction()
 
+set(FETTLE_REPORT_SKIPS ${CMAKE_SOURCE_DIR}/tests/support/report_skips.sh)
+
 # fettle_test(NAME SOURCES a_test.cc ... LINKS targets ... [LABELS unit|slow]): one GoogleTest binary.
 # Label `unit` is the default. A unit test of the pure folders alone is also `pure`: ./dev test runs
 # these under asan too, and the target pure_tests builds them.
@@ -159,6 +161,26 @@ function(fettle_test name)
     add_dependencies(pure_tests ${name})
   endif()
   set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" TIMEOUT ${arg_TIMEOUT})
+endfunction()
+
+# fettle_node_test(NAME FILE [LABELS e2e] [TIMEOUT seconds] [SERIAL] [ENVIRONMENT NAME=value ...]): one
+# file for Node's test runner, with the built programs in FETTLE_BIN_DIR. If it skips a test and fails
+# none, ctest reports it as skipped. SERIAL runs it alone. Each test in the file sets its own time
+# limit; TIMEOUT only ends a runner that hangs, and must not be lower than those.
+find_program(FETTLE_NODE node REQUIRED)
+function(fettle_node_test name file)
+  cmake_parse_arguments(arg "SERIAL" "TIMEOUT" "LABELS;ENVIRONMENT" ${ARGN})
+  if(NOT arg_LABELS)
+    set(arg_LABELS e2e)
+  endif()
+  if(NOT arg_TIMEOUT)
+    set(arg_TIMEOUT 900)
+  endif()
+  cmake_path(ABSOLUTE_PATH file)
+  list(APPEND arg_ENVIRONMENT FETTLE_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  add_test(NAME ${name} COMMAND ${FETTLE_REPORT_SKIPS} ${FETTLE_NODE} --test --test-reporter=tap ${file})
+  set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" TIMEOUT ${arg_TIMEOUT}
+    RUN_SERIAL ${arg_SERIAL} SKIP_RETURN_CODE 77 ENVIRONMENT "${arg_ENVIRONMENT}")
 endfunction()
 
 foreach(folder lib/base lib/core lib/raft lib/group lib/spec lib/io lib/store lib/api lib/manual
