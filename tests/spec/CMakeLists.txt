@@ -11,7 +11,7 @@ fettle_test(spec_kinds_test SOURCES kinds_test.cc
   LINKS fettle_spec fettle_probes fettle_actions fettle_directors fettle_alerts)
 fettle_test(spec_reference_test SOURCES reference_test.cc LINKS fettle_spec)
 # Debian's own, which has the packages that ./dev deps installs.
-find_program(FETTLE_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
+set(FETTLE_PYTHON /usr/bin/python3 CACHE FILEPATH "Python with jsonschema and yaml, for one test")
 add_test(NAME spec_schema_test
   COMMAND ${FETTLE_PYTHON} tests/spec/schema_test.py $<TARGET_FILE:fettle>
   WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

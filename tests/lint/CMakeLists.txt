@@ -1,0 +1,2 @@
+# The tests of `./dev lint` itself.
+fettle_node_test(lint_tools lint.test.js LABELS lint)

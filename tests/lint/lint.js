@@ -1,0 +1,143 @@
+// `./dev lint`: runs the linters and type checkers on new files (new_files.js), in the current folder.
+// Usage: lint.js [FILE…] | --follow-moves COMMIT. Exit code: 0 clean, 1 findings, 2 wrong arguments.
+'use strict';
+
+const { execFile } = require('node:child_process');
+const fs = require('node:fs');
+const os = require('node:os');
+const path = require('node:path');
+const { LIST, followMoves, languageOf, newFiles } = require('./new_files.js');
+
+const MODULES = path.join(__dirname, 'node_modules');
+const OUTPUT_BYTES_MAX = 64 << 20;
+
+/**
+ * One run of a tool. `findings` picks what counts from the output of a run that failed.
+ * @typedef {{tool: string, command: string[], findings?: (output: string) => string}} Job
+ */
+
+/**
+ * A job for each file. A header is checked through a file that includes it, or else by itself.
+ * @param {string[]} files
+ * @returns {Job[]}
+ */
+function clangTidy(files) {
+  const headers = files.filter((file) => file.endsWith('.h'));
+  const units = files.filter((file) => file.endsWith('.cc'));
+  const text = units.map((file) => fs.readFileSync(file, 'utf8')).join('\n');
+  const included = (header) =>
+    [header, header.replace(/^lib\//, '')].some((name) => text.includes(`\n#include "${name}"`));
+  const filter = `(^|/)(${headers.map((file) => file.replace(/[^\w/-]/g, '\\$&')).join('|') || '/'})$`;
+  return [...units, ...headers.filter((header) => !included(header))].map((file) => ({
+    tool: 'clang-tidy',
+    command: ['clang-tidy-19', '--quiet', '-p', 'build/lint', '--warnings-as-errors=*',
+      `--header-filter=${filter}`, file],
+  }));
+}
+
+/**
+ * tsc also checks whatever the files import; its errors in other files do not count.
+ * @param {string[]} files
+ * @returns {Job}
+ */
+function tsc(files) {
+  const counts = (error) => {
+    const file = /^(\S.*?)\(\d+,\d+\): error/.exec(error)?.[1];
+    return file === undefined || files.includes(file);
+  };
+  return {
+    tool: 'tsc',
+    command: [process.execPath, path.join(MODULES, 'typescript/bin/tsc'), '--allowJs', '--checkJs',
+      '--strict', '--noEmit', '--skipLibCheck', '--pretty', 'false', '--target', 'es2022',
+      '--module', 'preserve', '--typeRoots', path.join(MODULES, '@types'), ...files],
+    findings: (output) => output.split(/^(?=\S)/m).filter(counts).join(''),
+  };
+}
+
+/**
+ * @param {string[]} files
+ * @returns {Job[]}
+ */
+function jobsFor(files) {
+  const of = (language) => files.filter((file) => languageOf(file) === language);
+  const typed = (language) => of(language).filter((file) => !file.startsWith('tests/'));
+  const job = (tool, command, chosen) => (chosen.length > 0 ? [{ tool, command: [...command, ...chosen] }] : []);
+  const eslint = [process.execPath, path.join(MODULES, 'eslint/bin/eslint.js'), '--max-warnings=0',
+    '--config', path.join(__dirname, 'eslint.config.js')];
+  const mypy = ['/usr/bin/mypy', '--strict', '--follow-imports=silent', '--cache-dir=build/lint/mypy'];
+  return [
+    ...job('clang-format', ['clang-format-19', '--dry-run', '--Werror'], of('c++')),
+    ...job('eslint', eslint, of('javascript')),
+    ...job('flake8', ['/usr/bin/flake8', '--max-line-length=100'], of('python')),
+    ...job('shellcheck', ['shellcheck', '--external-sources', '--source-path=SCRIPTDIR'], of('shell')),
+    ...(typed('javascript').length > 0 ? [tsc(typed('javascript'))] : []),
+    ...typed('python').flatMap((file) => job('mypy', mypy, [file])),
+    ...clangTidy(of('c++')),
+  ];
+}
+
+/**
+ * @param {Job} job
+ * @returns {Promise<string>} what it found, or why it could not run; empty if it passed
+ */
+function run({ command: [program, ...args], findings = (output) => output }) {
+  return new Promise((resolve) => {
+    execFile(program, args, { maxBuffer: OUTPUT_BYTES_MAX }, (error, stdout, stderr) => {
+      if (!error) return resolve('');
+      const output = stdout + stderr.replace(/^\d+ warnings? generated\.\n/gm, '');
+      resolve(Number.isInteger(error.code) && output ? findings(output) : `${error.message}\n`);
+    });
+  });
+}
+
+/**
+ * @param {string[]} files
+ * @returns {Promise<string[]>} the tools that failed
+ */
+async function lint(files) {
+  const jobs = jobsFor(files);
+  const failed = new Set();
+  const work = async () => {
+    for (let job = jobs.shift(); job; job = jobs.shift()) {
+      const found = await run(job);
+      if (!found) continue;
+      failed.add(job.tool);
+      console.log(`${job.tool}:\n${found}`);
+    }
+  };
+  await Promise.all(Array.from({ length: os.availableParallelism() }, work));
+  return [...failed].sort();
+}
+
+/**
+ * @param {string[]} args
+ * @returns {Promise<number>} the exit code
+ */
+async function main(args) {
+  if (args[0] === '--follow-moves' && args.length === 2) {
+    for (const file of followMoves(args[1])) console.log(`added to ${LIST}: ${file}`);
+    return 0;
+  }
+  const named = args.map((file) => path.relative('.', file));
+  const missing = named.find((file) => !fs.statSync(file, { throwIfNoEntry: false })?.isFile());
+  if (missing !== undefined) {
+    console.error(`lint: not a file: ${missing}\nusage: ./dev lint [FILE…] | --follow-moves COMMIT`);
+    return 2;
+  }
+  const files = newFiles().filter((file) => named.length === 0 || named.includes(file));
+  for (const file of named.filter((one) => !files.includes(one))) {
+    console.log(`lint: not a new source file, so not checked: ${file}`);
+  }
+  const failed = await lint(files);
+  if (failed.length === 0) {
+    console.log(`lint: no findings; files checked: ${files.length}`);
+    return 0;
+  }
+  console.log(`lint: failed: ${failed.join(', ')}`);
+  console.log(`lint: a file that was only renamed or split off belongs in ${LIST}`);
+  return 1;
+}
+
+main(process.argv.slice(2)).then((code) => {
+  process.exitCode = code;
+});
