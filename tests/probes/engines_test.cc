@@ -1,5 +1,6 @@
-// The shipped profiles against the answers of their engines. These are written down after the
-// engines' public sources: engines/NAME/STATE.http, each with the file and version that it follows.
+// The shipped profiles against the answers of their engines: engines/NAME/STATE.http. Those of
+// llama.cpp and Ollama are recorded from the real programs (docs/engines.md). The others are
+// written down after the engines' public sources, each with the file and version that it follows.
 // Another engine is a folder and a line of kEngines.
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -24,7 +25,10 @@ struct Engine {
   std::map<std::string, Outcome> health;  // by state: what `live` sees
   bool turns_away = true;                 // it refuses requests when it is full
   std::string more;                       // what docs/detection.md tells to add to such a service
+  std::string text = " 7 4 1";            // that the canary gets
 };
+
+constexpr const char* kTinyModelsText = " The keeper climbs his narrow stairs before dawn";
 
 const std::vector<Engine> kEngines{
     {.name = "generic", .health = {{"loading", Outcome::BadStatus}}},
@@ -44,12 +48,16 @@ const std::vector<Engine> kEngines{
      .counters = {{"heartbeat", 912.0}, {"running", 3.0}, {"waiting", 2.0}},
      .health = {{"dead", Outcome::BadStatus}}},
     {.name = "llamacpp",
-     .model = "qwen3",
-     .counters = {{"heartbeat", 1234570.0}, {"running", 3.0}, {"waiting", 2.0}},
+     .model = "tiny",
+     .counters = {{"heartbeat", 32.0}, {"running", 0.0}, {"waiting", 0.0}},
      .health = {{"loading", Outcome::BadStatus}},
-     .turns_away = false},
+     .turns_away = false,
+     .text = kTinyModelsText},
     {.name = "triton", .model = "ensemble", .counters = {{"heartbeat", 1766300812.0}}},
-    {.name = "ollama", .model = "qwen3:8b", .more = ", probes: [{name: canary, kind: inference}]"},
+    {.name = "ollama",
+     .model = "tiny",
+     .more = ", probes: [{name: canary, kind: inference}]",
+     .text = kTinyModelsText},
 };
 
 /// What a server says to a request. Status 0: it says nothing.
@@ -195,7 +203,7 @@ TEST_F(Engines, AReadyServerPassesAllThatItsProfileAsks) {
         EXPECT_EQ(seen.readings, engine.counters);
       }
       if (probe.kind == "inference") {
-        EXPECT_EQ(seen.readings.at("text"), core::Value(std::string(" 7 4 1")));
+        EXPECT_EQ(seen.readings.at("text"), core::Value(engine.text));
       }
     }
   }
@@ -280,6 +288,13 @@ TEST_F(Engines, WithItsCountersSwitchedOffThereIsNothingToSee) {
     SCOPED_TRACE(engine.name);
     EXPECT_EQ(look(engine, "progress", "uncounted").outcome, Outcome::Nothing);
   }
+}
+
+TEST_F(Engines, LlamaCppCountsTheRequestsThatRunAndThoseThatWait) {
+  const auto llamacpp = std::ranges::find(kEngines, "llamacpp", &Engine::name);
+  const Look seen = look(*llamacpp, "progress", "busy");
+  EXPECT_EQ(seen.readings.at("running"), core::Value(3.0));
+  EXPECT_EQ(seen.readings.at("waiting"), core::Value(2.0));
 }
 
 TEST_F(Engines, MemoryUnderTwoNamesCountsOnce) {

@@ -1,0 +1,109 @@
+#!/usr/bin/env bash
+# `./dev engines`: gets the real llama.cpp and Ollama, and makes a tiny model for them. The programs
+# are linked into build/engines/bin, where the trial and the tests look. docs/engines.md explains it.
+set -euo pipefail
+
+here=$(cd "$(dirname "$0")" && pwd)
+folder=${FETTLE_ENGINES_DIR:-$here/../../build/engines}
+readonly install_seconds=900
+
+declare -A program=([llamacpp]=llama-server [ollama]=ollama)
+declare -A package=([llamacpp]=llama.cpp [ollama]=ollama)
+declare -A version=([llamacpp]=9222 [ollama]=0.24.0) # as in docs/engines.md
+
+usage() {
+  cat >&2 <<'TEXT'
+usage: ./dev engines [--only llamacpp|ollama] [--from-path] [--if-possible] [--record]
+  --only NAME     this engine alone
+  --from-path     use the program in PATH, even where conda-forge is available
+  --if-possible   exit with 0 also if an engine is not available
+  --record        record the captures in tests/probes/engines/ from the real programs
+TEXT
+  exit "$1"
+}
+
+say() { echo "engines: $*" >&2; }
+
+# install NAME MATCH: the CPU build of the package that fits MATCH.
+install() {
+  local name=$1 match=$2 manager
+  for manager in micromamba conda; do
+    command -v "$manager" >/dev/null || continue
+    say "installing $match from conda-forge with $manager"
+    rm -rf "${folder:?}/$name"
+    if timeout "$install_seconds" "$manager" create --yes --quiet --prefix "$folder/$name" \
+      --override-channels --channel conda-forge "$match=cpu*" >"$folder/$name.log" 2>&1; then
+      return 0
+    fi
+    say "$manager could not install $match; see $folder/$name.log"
+  done
+  return 1
+}
+
+# The version that was tried, or the newest one on a platform that lacks it.
+from_conda_forge() {
+  local name=$1 wanted=${package[$1]}=${version[$1]}
+  if [ "$(cat "$folder/$name/wanted" 2>/dev/null)" != "$wanted" ]; then
+    install "$name" "$wanted" || install "$name" "${package[$name]}=*" || return 1
+    echo "$wanted" >"$folder/$name/wanted"
+  fi
+  ln -sfn "../$name/bin/${program[$name]}" "$folder/bin/${program[$name]}"
+}
+
+from_path() {
+  local found
+  found=$(command -v "${program[$1]}") || return 1
+  ln -sfn "$(realpath "$found")" "$folder/bin/${program[$1]}"
+}
+
+get() {
+  local name=$1
+  if [ "$only_path" = yes ]; then
+    from_path "$name"
+  else
+    # A link to a program outside stays: --from-path made it.
+    [[ -x $folder/bin/${program[$name]} && $(readlink "$folder/bin/${program[$name]}") == /* ]] ||
+      from_conda_forge "$name" || from_path "$name"
+  fi
+}
+
+names=(llamacpp ollama)
+only_path=no optional=no record=no
+while [ $# -gt 0 ]; do
+  case $1 in
+    --only)
+      [[ ${2:-} == llamacpp || ${2:-} == ollama ]] || {
+        say "'${2:-}' is not an engine that can be run here (expected llamacpp or ollama)"
+        exit 2
+      }
+      names=("$2")
+      shift
+      ;;
+    --from-path) only_path=yes ;;
+    --if-possible) optional=yes ;;
+    --record) record=yes ;;
+    --help) usage 0 ;;
+    *) usage 2 ;;
+  esac
+  shift
+done
+
+mkdir -p "$folder/bin"
+folder=$(cd "$folder" && pwd)
+available=()
+for name in "${names[@]}"; do
+  if get "$name"; then
+    available+=("$name")
+    say "$name is $(realpath "$folder/bin/${program[$name]}")"
+  else
+    say "$name is not available, so its tests are skipped. To get it, put micromamba, conda or" \
+      "${program[$name]} into PATH and run ./dev engines"
+  fi
+done
+
+if [ "${#available[@]}" -gt 0 ]; then
+  node "$here/tiny_model.js" "$folder/tiny.gguf"
+  node "$here/tiny_model.js" "$folder/tiny-embeddings.gguf" --embeds
+  [ "$record" = no ] || FETTLE_ENGINES_DIR=$folder node "$here/record.js" "${available[@]}"
+fi
+[ "$optional" = yes ] || [ "${#available[@]}" = "${#names[@]}" ]
