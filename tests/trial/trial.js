@@ -1,5 +1,5 @@
 // The trial: a model server dies, the traffic moves, someone is told. docs/trial.md explains it.
-// Usage: node trial.js [--once] [--output text|json] [--keep] [--bin FOLDER]
+// Usage: node trial.js [--engine NAME [--shipped-timings]] [--once] [--output text|json] [--keep] [--bin FOLDER]
 'use strict';
 
 const path = require('path');
@@ -8,9 +8,15 @@ const { parseArgs } = require('util');
 const { Timeline } = require('./lib/timeline.js');
 const { Trial, MEMBERS } = require('./lib/trial.js');
 const { hang, leaderKilled } = require('./lib/faults.js');
+const { EngineTrial } = require('./lib/engine_trial.js');
+const engineStory = require('./lib/engine_story.js');
+const { SERVERS, unavailable } = require('../engines/servers.js');
 const { control, heal, emptyResult } = require('./lib/story.js');
 
-const USAGE = `usage: ./dev run [--once] [--output text|json] [--keep]
+const USAGE = `usage: ./dev run [--engine NAME [--shipped-timings]] [--once] [--output text|json] [--keep]
+  --engine NAME   three servers of a real engine: ${Object.keys(SERVERS).join(' or ')}
+  --shipped-timings
+                  do not shorten the interval and timeout of that engine's canary
   --once          tell the story and exit: 0 only if all of it held
   --output json   the last line of stdout is one JSON object with the figures
   --keep          keep the temporary folder with files and logs`;
@@ -18,10 +24,17 @@ const LOG_LINES = 12;
 const LOAD_REPORT_MS = 1000;
 const DOWN_FOR_MS = 8000;
 
+function checkEngine(engine) {
+  if (!Object.hasOwn(SERVERS, engine)) throw new Error(`--engine is ${Object.keys(SERVERS).join(' or ')}`);
+  if (unavailable(engine)) throw new Error(`--engine ${engine} ${unavailable(engine)}`);
+}
+
 function readOptions() {
   try {
     const { values } = parseArgs({
       options: {
+        engine: { type: 'string' },
+        'shipped-timings': { type: 'boolean', default: false },
         once: { type: 'boolean', default: false },
         output: { type: 'string', default: 'text' },
         keep: { type: 'boolean', default: false },
@@ -35,6 +48,8 @@ function readOptions() {
     }
     if (!['text', 'json'].includes(values.output)) throw new Error('--output is text or json');
     if (values.output === 'json' && !values.once) throw new Error('--output json needs --once');
+    if (values.engine !== undefined) checkEngine(values.engine);
+    else if (values['shipped-timings']) throw new Error('--shipped-timings needs --engine');
     return values;
   } catch (error) {
     console.error(`${error.message}\n${USAGE}`);
@@ -64,6 +79,7 @@ function interruptOn(trial, once) {
 
 async function tellOnce(trial, result) {
   await trial.start();
+  if (trial.engine) return engineStory.tell(trial, result);
   await control(trial, result, result.why);
   await heal(trial, result, result.why);
   await hang(trial, result, result.why);
@@ -74,7 +90,7 @@ async function tellOnce(trial, result) {
 async function tellAndStay(trial, result) {
   await trial.start();
   reportLoad(trial);
-  await heal(trial, result, result.why);
+  await (trial.engine ? engineStory.tell(trial, result) : heal(trial, result, result.why));
   if (process.stdin.isTTY) listenToKeys(trial);
   trial.timeline.say(
     'trial',
@@ -144,8 +160,9 @@ async function main() {
   const began = performance.now();
   const timeline = new Timeline(options.output === 'json' ? process.stderr : process.stdout);
   const binFolder = path.resolve(options.bin);
-  const trial = new Trial({ binFolder, keep: options.keep, timeline });
-  const result = emptyResult(MEMBERS.length);
+  const { engine, keep, 'shipped-timings': shippedTimings } = options;
+  const trial = new (engine ? EngineTrial : Trial)({ binFolder, keep, timeline, engine, shippedTimings });
+  const result = engine ? engineStory.emptyResult(engine) : emptyResult(MEMBERS.length);
   interruptOn(trial, options.once);
   let exitCode = null;
   try {

@@ -13,8 +13,12 @@ const BACKEND = 'be_chat';
 const serverLine = ({ name, port, address = '127.0.0.1' }) =>
   `  server ${name} ${address}:${port}\n`;
 
-/** The paths and text of a configuration in `folder`; `servers` is [{name, port, address}]. */
-function haproxyConfig(folder, port, servers) {
+/**
+ * The paths and text of a configuration in `folder`; `servers` is [{name, port, address}].
+ * `requestLog`: the socket at which Fettle takes the request log.
+ */
+function haproxyConfig(folder, port, servers, { requestLog = '', timeoutServer = '10s' } = {}) {
+  const logs = requestLog && `  log ${requestLog} len 2048 format raw local0\n  option httplog\n`;
   const socket = path.join(folder, 'haproxy.sock');
   const watchSocket = path.join(folder, 'haproxy-watch.sock');
   const text = `global
@@ -31,8 +35,8 @@ defaults
   retries 0
   timeout connect 1s
   timeout client 10s
-  timeout server 10s
-
+  timeout server ${timeoutServer}
+${logs}
 frontend fe_chat
   bind 127.0.0.1:${port}
   http-after-response set-header X-Server %[srv_name]

@@ -87,7 +87,8 @@ async function writeGroup(
     out,
   ]);
   fs.writeFileSync(path.join(folder, 'secrets', SECRET_NAME), group.secret, { mode: 0o600 });
-  fs.writeFileSync(path.join(folder, 'conf.d', 'chat.yaml'), specText(group, director));
+  const spec = group.specText?.(director) ?? specText(group, director);
+  fs.writeFileSync(path.join(folder, 'conf.d', 'chat.yaml'), spec);
   for (const member of members) {
     fs.mkdirSync(member.dataDir, { recursive: true });
     member.file = path.join(folder, 'members', `${member.name}.yaml`);
@@ -100,4 +101,4 @@ function fettle(group, member, ...args) {
   return runToEnd(group.binaries.fettle, ['--socket', member.socket, ...args]);
 }
 
-module.exports = { writeGroup, fettle, specText, CLUSTER, LIVE };
+module.exports = { writeGroup, fettle, specText, CLUSTER, LIVE, SECRET_NAME };

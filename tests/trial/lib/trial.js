@@ -27,8 +27,9 @@ const SOCKET_PATH_MAX = 100;
 const MODEL_SERVER = path.join(__dirname, '..', 'model_server.js');
 
 class Trial {
-  constructor({ binFolder, keep, timeline }) {
+  constructor({ binFolder, keep, timeline, serverNames = SERVERS }) {
     this.keep = keep;
+    this.serverNames = serverNames;
     this.bus = new Bus();
     this.timeline = timeline;
     this.binaries = {
@@ -53,7 +54,7 @@ class Trial {
     await this.watch.open();
     await untilAnswers(this.bus, 'HAProxy passes requests on', READY_MS, {
       port: this.haproxy.port,
-      path: '/health',
+      path: this.healthPath(),
     });
     this.timeline.say(
       'haproxy',
@@ -62,7 +63,19 @@ class Trial {
     await this.receiver.listen(this.receiverPort);
     await this.#startMembers();
     this.load.start();
-    await Promise.all(SERVERS.map((name) => this.untilVerdict(name, 'healthy', HEALTHY_MS)));
+    await Promise.all(this.serverNames.map((name) => this.untilVerdict(name, 'healthy', HEALTHY_MS)));
+  }
+
+  healthPath() {
+    return '/health';
+  }
+
+  makeHaproxyConfig(port) {
+    return haproxyConfig(this.folder, port, this.servers);
+  }
+
+  makeLoad() {
+    return new Load(this.bus, this.haproxy.port);
   }
 
   /** Ends everything; the folder goes too unless it is to be kept. */
@@ -140,10 +153,10 @@ class Trial {
   }
 
   async #plan() {
-    const ports = await freePorts(SERVERS.length + 2 + 2 * MEMBERS.length);
-    this.servers = SERVERS.map((name) => ({ name, port: ports.pop() }));
+    const ports = await freePorts(this.serverNames.length + 2 + 2 * MEMBERS.length);
+    this.servers = this.serverNames.map((name) => ({ name, port: ports.pop() }));
     this.receiverPort = ports.pop();
-    this.haproxy = haproxyConfig(this.folder, ports.pop(), this.servers);
+    this.haproxy = this.makeHaproxyConfig(ports.pop());
     this.members = MEMBERS.map((name) => ({
       name,
       clusterPort: ports.pop(),
@@ -158,7 +171,7 @@ class Trial {
     this.watch.onChange = (change) => this.timeline.haproxy(change);
     this.countedSocket = path.join(this.folder, 'haproxy-counted.sock');
     this.effects = new Effects(this.folder);
-    this.load = new Load(this.bus, this.haproxy.port);
+    this.load = this.makeLoad();
   }
 
   async #startMembers() {
