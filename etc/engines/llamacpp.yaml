@@ -15,6 +15,7 @@ engines:
         timeout: 1m
         fall: 1
         rise: 1
+        longest_prefill: 5m
         heartbeat: "llamacpp:n_decode_total"
         running: "llamacpp:requests_processing"
         waiting: "llamacpp:requests_deferred"
