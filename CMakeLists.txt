@@ -137,7 +137,7 @@ set(FETTLE_REPORT_SKIPS ${CMAKE_SOURCE_DIR}/tests/support/report_skips.sh)
 
 # fettle_test(NAME SOURCES a_test.cc ... LINKS targets ... [LABELS unit|slow]): one GoogleTest binary.
 # Label `unit` is the default. A unit test of the pure folders alone is also `pure`: ./dev test runs
-# these under asan too, and the target pure_tests builds them.
+# these under asan, ./dev test --quick under dev, and the target pure_tests builds them.
 add_custom_target(pure_tests)
 function(fettle_test name)
   cmake_parse_arguments(arg "" "TIMEOUT" "SOURCES;LINKS;LABELS;ARGS" ${ARGN})
@@ -153,20 +153,22 @@ function(fettle_test name)
   fettle_together(${name})
   # Run from the sources' root, so that a compiler cache serves every clone.
   target_compile_definitions(${name} PRIVATE FETTLE_SOURCE_DIR=".")
-  add_test(NAME ${name} COMMAND ${name} ${arg_ARGS} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  add_test(NAME ${name} COMMAND ${FETTLE_REPORT_SKIPS} $<TARGET_FILE:${name}> ${arg_ARGS}
+    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set(beyond ${arg_LINKS})
   list(REMOVE_ITEM beyond fettle_base fettle_core fettle_raft fettle_group fettle_spec fettle_proposal)
   if(unit IN_LIST arg_LABELS AND NOT beyond)
     list(APPEND arg_LABELS pure)
     add_dependencies(pure_tests ${name})
   endif()
-  set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" TIMEOUT ${arg_TIMEOUT})
+  set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" TIMEOUT ${arg_TIMEOUT}
+    SKIP_RETURN_CODE 77)
 endfunction()
 
 # fettle_node_test(NAME FILE [LABELS e2e] [TIMEOUT seconds] [SERIAL] [ENVIRONMENT NAME=value ...]): one
 # file for Node's test runner, with the built programs in FETTLE_BIN_DIR. If it skips a test and fails
 # none, ctest reports it as skipped. SERIAL runs it alone. Each test in the file sets its own time
-# limit; TIMEOUT only ends a runner that hangs, and must not be lower than those.
+# limit; TIMEOUT only ends a runner that hangs, and must not be lower than their sum.
 find_program(FETTLE_NODE node REQUIRED)
 function(fettle_node_test name file)
   cmake_parse_arguments(arg "SERIAL" "TIMEOUT" "LABELS;ENVIRONMENT" ${ARGN})
@@ -174,7 +176,7 @@ function(fettle_node_test name file)
     set(arg_LABELS e2e)
   endif()
   if(NOT arg_TIMEOUT)
-    set(arg_TIMEOUT 900)
+    set(arg_TIMEOUT 1200)
   endif()
   cmake_path(ABSOLUTE_PATH file)
   list(APPEND arg_ENVIRONMENT FETTLE_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
@@ -195,6 +197,29 @@ endforeach()
 # tests/walkthrough puts its own in the place of these.
 set_source_files_properties(lib/spec/kinds.cc probes/registry.cc actions/registry.cc
   DIRECTORY lib/spec probes actions PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
+# other_tests: what `ctest -LE pure` needs. That is every program and preloaded library, except the pure
+# tests and the one program that only ./dev mutants runs. The benches' programs are in it, so that CI
+# shows that they compile.
+function(fettle_programs folder result)
+  get_directory_property(targets DIRECTORY ${folder} BUILDSYSTEM_TARGETS)
+  get_directory_property(folders DIRECTORY ${folder} SUBDIRECTORIES)
+  foreach(target IN LISTS targets)
+    get_target_property(type ${target} TYPE)
+    if(type MATCHES "^(EXECUTABLE|SHARED_LIBRARY|MODULE_LIBRARY)$")
+      list(APPEND ${result} ${target})
+    endif()
+  endforeach()
+  foreach(inner IN LISTS folders)
+    fettle_programs(${inner} ${result})
+  endforeach()
+  return(PROPAGATE ${result})
+endfunction()
+fettle_programs(${CMAKE_SOURCE_DIR} programs)
+get_target_property(pure_programs pure_tests MANUALLY_ADDED_DEPENDENCIES)
+list(REMOVE_ITEM programs ${pure_programs} raft_stories_mutants)
+add_custom_target(other_tests)
+add_dependencies(other_tests ${programs})
 
 # Nothing is ever installed into /etc: what stands there is the operator's.
 install(TARGETS fettle DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -1,5 +1,4 @@
 # Real processes: the built daemon, a real HAProxy, real model servers. Node's own test runner.
-find_program(FETTLE_NODE node REQUIRED)
 add_executable(fettle-stop-thread support/stop_thread.cc)
 target_link_libraries(fettle-stop-thread PRIVATE fettle_options)
 add_executable(fettle-delay-switch support/delay_switch.cc)
@@ -8,11 +7,22 @@ add_library(fettle-slow-sync SHARED support/slow_sync.cc)
 target_link_libraries(fettle-slow-sync PRIVATE fettle_options ${CMAKE_DL_LIBS})
 set_target_properties(fettle-slow-sync PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 file(GLOB stories CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.test.js)
-set(unmeasured
-  access bad_input beside_figures detect drift exec files gray heal heal_figures isolation kv
-  leases maintain manuals membership metrics monitoring no_leader package page page_model parts
-  peer_faults playbook playbook_tests receivers release sandbox secrets standalone telling
-  told_of_haproxy tutorial upgrade wrong_setups)
+
+# The files run in parallel; ports are claimed between processes (tests/trial/lib/ports.js). These run
+# alone, because other tests on the same cores would spoil what they measure.
+set(serial
+  agents           # counts handshakes: no link may time out
+  cut_off          # a node leaves traffic within 1 s
+  director_faults  # a step ends within 2 s of its timeouts
+  group_faults     # an alert arrives within 5 s, and a handover raises none
+  late_reply       # over 100 requests in a window of 300 ms
+  limping          # no election by timeout
+  receiver_faults  # an alert arrives within 5 s
+  restart          # no request is lost under load
+  rollout          # versions are compared by their requests
+  soak             # detection times under load
+  trial            # no request is lost under load
+  wan)             # round trips to within 15 ms
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
   # A sanitizer keeps freed memory, which is what the soak measures, its runtime does not start in the
@@ -20,14 +30,9 @@ foreach(story ${stories})
   if(FETTLE_SANITIZE AND name MATCHES "^(heal|restart|rollout|soak|systemd|package|limping|sandbox|upgrade|tutorial)$")
     continue()
   endif()
-  add_test(NAME e2e_${name} COMMAND ${FETTLE_NODE} --test ${story})
-  # One at a time, for they measure; those that wait for what must happen, however long it takes,
-  # run beside others. Ports are claimed between processes (tests/trial/lib/ports.js).
-  set(serial ON)
-  if(name IN_LIST unmeasured)
-    set(serial OFF)
+  set(alone "")
+  if(name IN_LIST serial)
+    set(alone SERIAL)
   endif()
-  set_tests_properties(e2e_${name} PROPERTIES
-    LABELS e2e TIMEOUT 300 RUN_SERIAL ${serial}
-    ENVIRONMENT "FETTLE_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+  fettle_node_test(e2e_${name} ${story} ${alone})
 endforeach()
