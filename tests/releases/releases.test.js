@@ -1,0 +1,104 @@
+// Today's programs open what each recorded release wrote, and still offer all that it offered.
+'use strict';
+
+const assert = require('node:assert');
+const fs = require('node:fs');
+const path = require('node:path');
+const { test } = require('node:test');
+const { Scene } = require('../e2e/support/scene.js');
+const { runToEnd } = require('../trial/lib/processes.js');
+const { readJson, siteOf, startAndSettle } = require('./opened.js');
+const { DATA } = require('./site.js');
+const survey = require('./survey.js');
+
+const LIMIT = { timeout: 180000 };
+const RECOVERY_GAP = 1000000;
+
+function assertListKept(release, name, today) {
+  const recorded = fs.readFileSync(path.join(release, `${name}.txt`), 'utf8').trimEnd().split('\n');
+  const offered = new Set(today);
+  const gone = recorded.filter((line) => !offered.has(line));
+  assert.ok(gone.length === 0, `gone from ${name}.txt:\n${gone.join('\n')}`);
+}
+
+/** What `today` lacks of `recorded`, a line each. Objects may gain keys, and lists items anywhere. */
+function lost(recorded, today, at = '') {
+  if (Array.isArray(recorded) && Array.isArray(today)) {
+    let next = 0;
+    return recorded.flatMap((item, i) => {
+      const losses = today.slice(next).map((one) => lost(item, one, `${at}[${i}]`));
+      const found = losses.findIndex((lines) => lines.length === 0);
+      next += found + 1;
+      return losses.sort((a, b) => a.length - b.length)[0] ?? [`${at}[${i}] is gone`];
+    });
+  }
+  if (recorded instanceof Object && today instanceof Object && Array.isArray(recorded) === Array.isArray(today)) {
+    return Object.keys(recorded).flatMap((key) => lost(recorded[key], today[key], `${at}.${key}`));
+  }
+  return recorded === today ? [] : [`${at} was ${JSON.stringify(recorded)}, is ${JSON.stringify(today)}`];
+}
+
+/** The recorded state is there, its token is accepted, and a repair that the release began is finished. */
+async function assertGoesOn(site, release, recorded) {
+  assert.deepStrictEqual(lost(recorded, await survey.state(site)), []);
+  const { name, role } = await site.whoHas(readJson(release, 'recording.json').token);
+  assert.deepStrictEqual({ name, role }, { name: 'deploy', role: 'operator' });
+  const open = recorded.incidents.find(({ node }) => node === 'chat-c');
+  await site.startServer('chat-c');
+  await site.until(`/v1/incidents/${open.id}`, (incident) => incident.resolved_at);
+  await site.untilOutOfTraffic(['chat-b']); // a person's isolation stays
+}
+
+const releases = fs.readdirSync(__dirname, { withFileTypes: true }).filter((entry) => entry.isDirectory());
+assert.ok(releases.length > 0, 'no release is recorded');
+
+for (const { name } of releases) {
+  const release = path.join(__dirname, name);
+
+  test(`${name}: its commands and flags are there`, LIMIT, async () =>
+    assertListKept(release, 'commands', await survey.commands()));
+
+  test(`${name}: the keys of its spec and of its member file are there`, LIMIT, () =>
+    Scene.play(async (scene) => {
+      assertListKept(release, 'spec_keys', await survey.specKeys());
+      assertListKept(release, 'member_keys', await survey.memberKeys(scene));
+    }));
+
+  test(`${name}: its example files are valid`, LIMIT, async () =>
+    assertListKept(release, 'examples', await survey.examples(path.join(release, 'etc'))));
+
+  test(`${name}: its metrics, API routes and fields are there`, LIMIT, () =>
+    Scene.play(async (scene) => {
+      const site = await siteOf(scene, release);
+      site.unpackData(path.join(release, 'data'));
+      await startAndSettle(site);
+      assertListKept(release, 'api', await survey.api(site));
+      assertListKept(release, 'metrics', await survey.metrics(site));
+    }));
+
+  test(`${name}: a member goes on from its data directory, also after a second start`, LIMIT, () =>
+    Scene.play(async (scene) => {
+      const site = await siteOf(scene, release);
+      site.unpackData(path.join(release, 'data'));
+      assert.match(await site.fettle('release', '--dry-run', '--data-dir', DATA), /chat-b/);
+      await startAndSettle(site);
+      await site.killMember();
+      await startAndSettle(site);
+      await assertGoesOn(site, release, readJson(release, 'state.json'));
+    }));
+
+  test(`${name}: a new group goes on from its snapshot file`, LIMIT, () =>
+    Scene.play(async (scene) => {
+      const site = await siteOf(scene, release);
+      const snapshot = path.join(release, 'snapshot');
+      const inspected = JSON.parse(await site.fettle('snapshot', 'inspect', snapshot, '--output', 'json'));
+      await runToEnd('env', site.fettled('--recover-alone', inspected.cluster, '--from', snapshot));
+      await startAndSettle(site);
+      // A recovery ends the leases, and gives the spec a revision that nobody has seen.
+      const recorded = readJson(release, 'state.json');
+      recorded['/v1/leases'].leases = [];
+      recorded['/v1/spec'].revision += RECOVERY_GAP;
+      recorded['/v1/spec/history'].revisions.at(-1).revision += RECOVERY_GAP;
+      await assertGoesOn(site, release, recorded);
+    }));
+}

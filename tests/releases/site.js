@@ -1,0 +1,154 @@
+// The site of every recording: one member, a real HAProxy, four nodes and a webhook receiver, at the
+// fixed ports and paths that the recorded data name. It runs only within isolated.sh.
+'use strict';
+
+const assert = require('node:assert');
+const fs = require('node:fs');
+const http = require('node:http');
+const path = require('node:path');
+const zlib = require('node:zlib');
+const { eventually } = require('../e2e/support/eventually.js');
+const { BIN, READY_MS } = require('../e2e/support/scene.js');
+const { FETTLE, FETTLED } = require('../e2e/support/standalone.js');
+const { haproxyAnswers, haproxyConfig, startHaproxy } = require('../trial/lib/haproxy.js');
+const { request, untilAnswers } = require('../trial/lib/http.js');
+const { runToEnd } = require('../trial/lib/processes.js');
+
+const FOLDER = '/run/fettle';
+const DATA = `${FOLDER}/data`;
+const SOCKET = `${FOLDER}/fettle.sock`;
+const MEMBER_FILE = `${FOLDER}/fettled.yaml`;
+const PORTS = { 'chat-a': 8001, 'chat-b': 8002, 'chat-c': 8003, 'embed-a': 8004, receiver: 9099 };
+const NODES = ['chat-a', 'chat-b', 'chat-c'];
+const API_PORT = 7700;
+const HAPROXY_PORT = 8000;
+const ANSWER_MS = 20000;
+const MEMBER = `name: gpu1
+data_dir: ${DATA}
+listen: {api: "127.0.0.1:${API_PORT}", socket: ${SOCKET}}
+allow: {haproxy: [${FOLDER}/haproxy.sock]}
+`;
+
+class Site {
+  /** Starts everything but the member. `down`: the nodes that do not listen. */
+  static async start(scene, down = []) {
+    assert.ok(process.env.FETTLE_ISOLATED, 'run this through tests/releases/isolated.sh');
+    fs.rmSync(FOLDER, { recursive: true, force: true });
+    fs.mkdirSync(FOLDER);
+    fs.writeFileSync(MEMBER_FILE, MEMBER);
+    const site = Object.assign(new Site(), { scene, servers: new Map() });
+    scene.atEnd(() => Promise.all([...site.servers.keys()].map((name) => site.stopServer(name))));
+    for (const name of Object.keys(PORTS)) if (!down.includes(name)) await site.startServer(name);
+    site.haproxy = haproxyConfig(FOLDER, HAPROXY_PORT, NODES.map((name) => ({ name, port: PORTS[name] })));
+    await startHaproxy(scene.processes, site.haproxy);
+    await untilAnswers(scene.bus, 'HAProxy answers', READY_MS, { port: HAPROXY_PORT, path: '/' });
+    return site;
+  }
+
+  startServer(name) {
+    const server = http.createServer((_, response) => response.end('fine\n'));
+    this.servers.set(name, server);
+    return new Promise((resolve) => server.listen(PORTS[name], '127.0.0.1', resolve));
+  }
+
+  stopServer(name) {
+    const server = this.servers.get(name);
+    this.servers.delete(name);
+    return new Promise((resolve) => server.close(resolve).closeAllConnections());
+  }
+
+  /** Sets the member's wall clock to `ms`, so that recorded silences and tokens never expire. */
+  setClock(ms) {
+    const shim = process.env.FETTLE_CLOCK_SHIM || path.join(BIN, '../lib/libfettle-clock-shim.so');
+    assert.ok(fs.existsSync(shim), `${shim} is missing: ./dev build dev fettle-clock-shim`);
+    fs.writeFileSync(`${FOLDER}/clock`, BigInt64Array.of(BigInt(ms - Date.now()) * 1000000n));
+    this.environment = [`LD_PRELOAD=${shim}`, `FETTLE_CLOCK_FILE=${FOLDER}/clock`];
+  }
+
+  /** The arguments of `env` that run fettled. */
+  fettled(...args) {
+    return [...(this.environment ?? []), FETTLED, '--config', MEMBER_FILE, ...args];
+  }
+
+  async startMember() {
+    this.scene.processes.start('fettled', 'env', this.fettled());
+    await untilAnswers(this.scene.bus, 'fettled is ready', READY_MS, { socketPath: SOCKET, path: '/readyz' });
+  }
+
+  /** kill -9, which leaves the write-ahead logs beside the databases. */
+  killMember() {
+    return this.scene.processes.kill('fettled').exit;
+  }
+
+  /** Writes the files of the data directory to `folder`, each compressed. */
+  packData(folder) {
+    fs.mkdirSync(folder);
+    const params = { [zlib.constants.BROTLI_PARAM_QUALITY]: 9, [zlib.constants.BROTLI_PARAM_LGWIN]: 24 };
+    for (const name of fs.readdirSync(DATA)) {
+      const packed = zlib.brotliCompressSync(fs.readFileSync(path.join(DATA, name)), { params });
+      fs.writeFileSync(path.join(folder, `${name}.br`), packed);
+    }
+  }
+
+  unpackData(folder) {
+    fs.mkdirSync(DATA, { mode: 0o700 });
+    for (const name of fs.readdirSync(folder)) {
+      const bytes = zlib.brotliDecompressSync(fs.readFileSync(path.join(folder, name)));
+      fs.writeFileSync(path.join(DATA, path.basename(name, '.br')), bytes, { mode: 0o600 });
+    }
+  }
+
+  fettle(...args) {
+    return runToEnd(FETTLE, ['--socket', SOCKET, ...args]);
+  }
+
+  /** {status, body} of a request on the local socket. */
+  ask(method, route, body) {
+    return request({ socketPath: SOCKET, method, path: route, timeoutMs: ANSWER_MS,
+      headers: { 'content-type': 'application/json' }, body: body && JSON.stringify(body) });
+  }
+
+  /** The JSON of a request that must succeed. */
+  async must(method, route, body) {
+    const answer = await this.ask(method, route, body);
+    assert.strictEqual(answer.status, 200, `${method} ${route}: ${answer.body}`);
+    return JSON.parse(answer.body);
+  }
+
+  get(route) {
+    return this.must('GET', route);
+  }
+
+  async whoHas(token) {
+    const headers = { authorization: `Bearer ${token}` };
+    return JSON.parse((await request({ port: API_PORT, path: '/v1/whoami', headers, timeoutMs: ANSWER_MS })).body);
+  }
+
+  until(route, wanted) {
+    return eventually(async () => {
+      const said = await this.get(route);
+      assert.ok(wanted(said), `${route} is never ${wanted}: ${JSON.stringify(said)}`);
+      return said;
+    });
+  }
+
+  untilNoRunIsOpen() {
+    return this.until('/v1/runs', ({ runs }) => runs.every((run) => run.finished_at));
+  }
+
+  async takeOutOfTraffic(nodes) {
+    const { socket, backend } = this.haproxy;
+    for (const node of nodes) await haproxyAnswers(socket, `set server ${backend}/${node} state maint`);
+  }
+
+  /** Waits until HAProxy has exactly these nodes in maintenance. */
+  untilOutOfTraffic(nodes) {
+    return eventually(async () => {
+      const rows = (await haproxyAnswers(this.haproxy.socket, 'show stat')).split('\n');
+      const out = rows.filter((row) => row.includes(',MAINT,')).map((row) => row.split(',')[1]);
+      assert.deepStrictEqual(out, nodes);
+    });
+  }
+}
+
+module.exports = { Site, DATA, FOLDER };

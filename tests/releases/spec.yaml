@@ -1,0 +1,36 @@
+version: 1
+services:
+  - name: chat
+    engine: generic
+    slo: {availability: 99.9%, window: 30d}
+    nodes:
+      - {name: chat-a, address: "127.0.0.1:8001", host: gpu1, zone: az1}
+      - {name: chat-b, address: "127.0.0.1:8002", host: gpu1, zone: az1}
+      - {name: chat-c, address: "127.0.0.1:8003", zone: az2}
+    traffic: {kind: haproxy, socket: /run/fettle/haproxy.sock, backend: be_chat}
+  - name: embed
+    engine: generic
+    nodes:
+      - {name: embed-a, address: "127.0.0.1:8004", host: gpu1, unit: embed.service}
+playbooks:
+  - name: tell
+    mode: enforce
+    trigger: {verdict: manual}
+    conditions: node.name != ""
+    steps:
+      - {id: wait, action: wait.healthy, timeout: 20s}
+      - {id: tell, action: notify.send, input: {receiver: oncall, severity: info, text: "${node.name} is well"}}
+rollouts:
+  - name: embed-v2
+    service: embed
+    change:
+      action: exec.run
+      input: {command: [/usr/local/lib/fettle/set-model, v2]}
+      compensate: {action: exec.run, input: {command: [/usr/local/lib/fettle/set-model, v1]}}
+drills:
+  - {name: kill-one, service: embed, fault: unit.kill, expect: {detected: 1s}}
+maintenance:
+  - {name: patch, nodes: [chat-a], weekdays: [sunday], times: "02:00-02:01", location: UTC}
+receivers:
+  - {name: oncall, kind: webhook, url: "http://127.0.0.1:9099/hook"}
+route: {receiver: oncall, warn_after: 0s}
