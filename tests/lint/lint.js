@@ -3,6 +3,7 @@
 'use strict';
 
 const { execFile } = require('node:child_process');
+const { createHash } = require('node:crypto');
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
@@ -13,26 +14,46 @@ const OUTPUT_BYTES_MAX = 64 << 20;
 
 /**
  * One run of a tool. `findings` picks what counts from the output of a run that failed.
- * @typedef {{tool: string, command: string[], findings?: (output: string) => string}} Job
+ * `passed` names a file that is made when the job passes; while it exists the job is not run.
+ * @typedef {{tool: string, command: string[], findings?: (output: string) => string, passed?: string}} Job
  */
 
 /**
+ * A C++ file and all files of ours that it includes, directly or not.
+ * @param {string} file
+ * @returns {string[]}
+ */
+function withIncludes(file) {
+  const found = new Set([file]);
+  for (const one of found) {
+    for (const [, name] of fs.readFileSync(one, 'utf8').matchAll(/^#include "(.*)"/gm)) {
+      const header = [path.dirname(one), '.', 'lib', 'tests'].map((folder) => path.join(folder, name)).find(fs.existsSync);
+      if (header) found.add(header);
+    }
+  }
+  return [...found];
+}
+
+/**
  * A job for each file. A header is checked through a file that includes it, or else by itself.
+ * clang-tidy takes tens of seconds, so a file that has passed is not checked again until it, a header
+ * of ours that it includes, or the configuration changes.
  * @param {string[]} files
  * @returns {Job[]}
  */
 function clangTidy(files) {
   const headers = files.filter((file) => file.endsWith('.h'));
   const units = files.filter((file) => file.endsWith('.cc'));
-  const text = units.map((file) => fs.readFileSync(file, 'utf8')).join('\n');
-  const included = (header) =>
-    [header, header.replace(/^lib\//, '')].some((name) => text.includes(`\n#include "${name}"`));
-  const filter = `(^|/)(${headers.map((file) => file.replace(/[^\w/-]/g, '\\$&')).join('|') || '/'})$`;
-  return [...units, ...headers.filter((header) => !included(header))].map((file) => ({
-    tool: 'clang-tidy',
-    command: ['clang-tidy-19', '--quiet', '-p', 'build/lint', '--warnings-as-errors=*',
-      `--header-filter=${filter}`, file],
-  }));
+  const included = new Set(units.flatMap(withIncludes));
+  return [...units, ...headers.filter((header) => !included.has(header))].map((file) => {
+    const inputs = withIncludes(file);
+    const linted = inputs.filter((one) => files.includes(one)).map((one) => one.replace(/[^\w/-]/g, '\\$&'));
+    const command = ['clang-tidy-19', '--quiet', '-p', 'build/lint', '--warnings-as-errors=*',
+      `--header-filter=(^|/)(${linted.join('|')})$`, file];
+    const texts = ['.clang-tidy', 'CMakeLists.txt', ...inputs].filter(fs.existsSync).map((one) => fs.readFileSync(one, 'utf8'));
+    const hash = createHash('sha256').update(JSON.stringify([command, texts])).digest('hex');
+    return { tool: 'clang-tidy', command, passed: `build/lint/passed-${hash}` };
+  });
 }
 
 /**
@@ -95,11 +116,12 @@ function run({ command: [program, ...args], findings = (output) => output }) {
  * @returns {Promise<string[]>} the tools that failed
  */
 async function lint(files) {
-  const jobs = jobsFor(files);
+  const jobs = jobsFor(files).filter(({ passed }) => !(passed && fs.existsSync(passed)));
   const failed = new Set();
   const work = async () => {
     for (let job = jobs.shift(); job; job = jobs.shift()) {
       const found = await run(job);
+      if (!found && job.passed) fs.writeFileSync(job.passed, '');
       if (!found) continue;
       failed.add(job.tool);
       console.log(`${job.tool}:\n${found}`);

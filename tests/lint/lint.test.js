@@ -68,6 +68,18 @@ test('a header is linted through a new file only if it is new itself', (t) => {
   assertFails(repository(t, files).lint(), 'clang-tidy', /a\.h:2:.*modernize-use-nullptr/);
 });
 
+test('a file that has passed is checked again when a header changes, and a failure is not remembered', (t) => {
+  const { cwd, lint } = repository(t, {
+    'lib/base/a.h': '#pragma once\nusing Number = int;\n',
+    'lib/base/b.h': '#pragma once\n#include "base/a.h"\n',
+    'lib/c.cc': '#include "base/b.h"\n\nNumber nothing() { return 0; }\n',
+  }, ['lib/base/a.h', 'lib/base/b.h']);
+  assertPasses(lint(), 1);
+  fs.writeFileSync(path.join(cwd, 'lib/base/a.h'), '#pragma once\nusing Number = int*;\n');
+  assertFails(lint(), 'clang-tidy', /c\.cc:3:.*modernize-use-nullptr/);
+  assertFails(lint(), 'clang-tidy', /c\.cc:3:.*modernize-use-nullptr/);
+});
+
 test('an old module is not type-checked through a new one', (t) => {
   const files = {
     'lib/api/page/a.js': UNTYPED_JS,
