@@ -152,7 +152,7 @@ void Agent::ask_write(const std::function<wire::Frame(std::uint64_t id)>& make, 
     return to_work([done] { done(fail(Code::Busy, "too many commands wait")); });
   }
   const wire::Frame frame = make(id);
-  if (encode(frame).size() > wire::kAgentFrameBytesMax) {
+  if (wire::to_bytes(frame).size() > wire::kAgentFrameBytesMax) {
     return to_work([done] {
       done(fail(Code::Refused, "this is too large for an agent's link: ask a voter"));
     });

@@ -48,6 +48,7 @@ void Links::take_agent(std::uint64_t id, const wire::Hello& hello) {
   Incoming& in = *in_.at(id);
   in.reader.set_payload_max(wire::kAgentFrameBytesMax);
   in.peer = name;
+  in.level = hello.facts.level;
   in.heard = io::Loop::now();
   ++agent_handshakes_;
   agents_.emplace(name, id);
@@ -89,7 +90,8 @@ void Links::forget_agent(std::uint64_t id, const Incoming& in) {
 bool Links::send_to_agent(const std::string& agent, const wire::Frame& frame) {
   const auto found = agents_.find(agent);
   if (found == agents_.end()) return false;
-  in_.at(found->second)->stream->write(pack(frame));
+  const Incoming& in = *in_.at(found->second);
+  in.stream->write(pack(frame, in.level));
   return true;
 }
 

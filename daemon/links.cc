@@ -93,14 +93,14 @@ void Links::connect_all() {
   pinger_.start_repeating(kPingEvery, [this] { beat(); });
 }
 
-std::string Links::pack(const wire::Frame& frame) const {
-  return io::make_frame(wire::kVersion, encode(frame));
+std::string Links::pack(const wire::Frame& frame, std::uint32_t level) const {
+  return io::make_frame(wire::kVersion, wire::to_bytes(frame, level));
 }
 
 bool Links::send(const std::string& peer, const wire::Frame& frame) {
   const auto found = out_.find(peer);
   if (found == out_.end() || !found->second->up) return false;
-  found->second->stream->write(pack(frame));
+  found->second->stream->write(pack(frame, found->second->hello->facts.level));
   return true;
 }
 
@@ -191,7 +191,7 @@ void Links::ended(Outgoing& out, io::End end, const std::string& text) {
 
 /// What the peer says on the connection that we opened: its hello, once, and pongs.
 void Links::reply(Outgoing& out, std::string_view payload) {
-  auto frame = decode<wire::Frame>(payload);
+  auto frame = wire::frame_in(payload);
   if (!frame) return lost(out, frame.error().what);
   out.heard = io::Loop::now();
   if (const auto* pong = std::get_if<wire::Pong>(&*frame)) {
@@ -324,7 +324,7 @@ void Links::heard(std::uint64_t id, std::string_view bytes) {
 /// One frame on a connection that a peer opened; false stops reading it.
 bool Links::payload(std::uint64_t id, std::string_view payload) {
   Incoming& in = *in_.at(id);
-  auto frame = decode<wire::Frame>(payload);
+  auto frame = wire::frame_in(payload);
   if (!frame) {
     log::warn("link.refused peer=" + in.stream->peer_name() + ": " + frame.error().what);
     drop(id);

@@ -104,11 +104,12 @@ class Links final : public group::Network {
   struct Incoming {
     std::unique_ptr<io::Stream> stream;
     io::FrameReader reader;
-    std::string peer;      // after its hello
-    wire::Hello hello;     // of a peer
-    bool refused = false;  // it is told so; nothing of it is read any more
-    bool agent = false;    // by what its client hello names
-    core::Time heard;      // of an agent, or since the handshake of who has not said hello
+    std::string peer;         // after its hello
+    wire::Hello hello;        // of a peer
+    std::uint32_t level = 1;  // that an agent supports
+    bool refused = false;     // it is told so; nothing of it is read any more
+    bool agent = false;       // by what its client hello names
+    core::Time heard;         // of an agent, or since the handshake of who has not said hello
     core::TimeShare time{kAgentShare, kAgentInAdvance};  // of an agent
     bool rests = false;                                  // it took more than that
     Incoming();
@@ -132,7 +133,7 @@ class Links final : public group::Network {
   void refuse(std::uint64_t id, const Error& why);
   void drop(std::uint64_t id);
   void beat();
-  std::string pack(const wire::Frame& frame) const;
+  std::string pack(const wire::Frame& frame, std::uint32_t level = 1) const;
 
   // agent_links.cc
   bool wait_turn(std::uint64_t id);

@@ -37,8 +37,8 @@ Uplinks::Uplinks(io::Loop& loop, std::shared_ptr<io::TlsContext> tls, std::strin
 
 Uplinks::~Uplinks() { *alive_ = false; }
 
-std::string Uplinks::pack(const wire::Frame& frame) const {
-  return io::make_frame(wire::kVersion, encode(frame));
+std::string Uplinks::pack(const wire::Frame& frame, std::uint32_t level) const {
+  return io::make_frame(wire::kVersion, wire::to_bytes(frame, level));
 }
 
 core::Duration Uplinks::by_chance(core::Duration within) {
@@ -89,7 +89,7 @@ void Uplinks::give_up(const std::string& voter, const std::string& why) {
 bool Uplinks::send(const std::string& voter, const wire::Frame& frame) {
   const Link* link = find(voter);
   if (link == nullptr) return false;
-  link->stream->write(pack(frame));
+  link->stream->write(pack(frame, link->level));
   return true;
 }
 
@@ -173,7 +173,7 @@ void Uplinks::dial(Link& link, const io::SockAddress& address) {
 }
 
 void Uplinks::heard(Link& link, std::string_view payload) {
-  auto frame = decode<wire::Frame>(payload);
+  auto frame = wire::frame_in(payload);
   if (!frame) return lost(link, frame.error().what);
   link.heard = io::Loop::now();
   if (const auto* pong = std::get_if<wire::Pong>(&*frame)) {
@@ -198,6 +198,7 @@ void Uplinks::greeted(Link& link, const wire::Hello& hello) {
   }
   if (const Status good = events_.on_hello(hello); !good) return lost(link, good.error().what);
   link.up = true;
+  link.level = hello.facts.level;
   link.pause = kPauseMin;
   failures_.erase(link.voter);
   log::info("link.up peer=" + link.voter);

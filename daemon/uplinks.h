@@ -86,6 +86,7 @@ class Uplinks {
     io::Timer timer;  // until the next opening; while up: the pings
     core::Duration pause = kPauseMin;
     bool up = false;
+    std::uint32_t level = 1;  // that its voter supports
     core::Time heard;
     Pings pings;
     std::optional<double> rtt_ms;
@@ -102,7 +103,7 @@ class Uplinks {
   void beat(Link& link);
   void lost(Link& link, const std::string& why);
   core::Duration by_chance(core::Duration within);
-  std::string pack(const wire::Frame& frame) const;
+  std::string pack(const wire::Frame& frame, std::uint32_t level = 1) const;
 
   io::Loop& loop_;
   std::shared_ptr<io::TlsContext> tls_;

@@ -48,6 +48,22 @@ Number number(std::string_view text) {
   return value;
 }
 
+/// `9m58s`, `1h0m`, `2d3h`; zero for anything else, such as `<NEVER>`.
+core::Duration duration_in(std::string_view text) {
+  constexpr std::string_view kUnits = "smhd";
+  constexpr std::array<std::int64_t, 4> kSeconds{1, 60, 3600, 86'400};
+  std::chrono::seconds all{0};
+  for (int part = 0; part < 2; ++part) {
+    const std::size_t end = text.find_first_not_of("0123456789");
+    const std::size_t unit =
+        end == 0 || end >= text.size() ? kUnits.size() : kUnits.find(text[end]);
+    if (unit >= kUnits.size()) break;
+    all += std::chrono::seconds(number<std::uint16_t>(text) * kSeconds.at(unit));
+    text.remove_prefix(end + 1);
+  }
+  return all;
+}
+
 Cells split_blanks(std::string_view line) {
   Cells cells;
   while (!line.empty()) {
@@ -316,7 +332,7 @@ class Reader {
     requests_begun_ = true;
     request_ = {.id = number(value_of(line, "id"))};
     backend_.clear();
-    plain_ = queued_ = false;
+    plain_ = queued_ = connected_ = sent_ = false;
     method_ = status_ = 0;
   }
 
@@ -329,7 +345,13 @@ class Reader {
       plain_ = value_of(line, "mode") == "tcp";
     } else if (line.starts_with("server=")) {
       request_.server = value_of(line, "server");
+    } else if (line.starts_with("task=")) {
+      const core::Duration left = duration_in(value_of(line, "exp"));
+      if (left > core::Duration{0}) request_.timeout = left + duration_in(value_of(line, "age"));
+    } else if (line.starts_with("scb=") || line.starts_with("si[1]=")) {
+      connected_ = line.find("state=EST") != std::string_view::npos;
     } else if (line.starts_with("txn=")) {
+      sent_ = value_of(line, "req.st") == "MSG_DONE";
       method_ = number<unsigned>(value_of(line, "meth"));
       status_ = number<unsigned>(value_of(line, "status"));  // -1, before it is there: 0
     } else if (line.starts_with("res=")) {
@@ -350,6 +372,8 @@ class Reader {
     constexpr unsigned kUpgraded = 101;
     constexpr unsigned kFirstError = 400;
     request_.speaks = plain_ || status_ == kUpgraded || (method_ == kPost && status_ < kFirstError);
+    // Until then other timers run, and afterwards each byte starts this one anew.
+    if (!connected_ || !sent_ || request_.answered > 0) request_.timeout = {};
     requests_.running.push_back(std::move(request_));
   }
 
@@ -366,6 +390,8 @@ class Reader {
   std::string backend_;
   bool plain_ = false;
   bool queued_ = false;
+  bool connected_ = false;
+  bool sent_ = false;  // the server has all of the request
   bool answer_seen_ = false;
   unsigned method_ = 0;
   unsigned status_ = 0;

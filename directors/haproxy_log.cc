@@ -146,7 +146,9 @@ std::optional<core::EndedRequest> read_log_line(std::string_view line, std::uint
   request.client = hash_of(owner_of(client.substr(0, client.rfind(':')), address), salt);
   asked = asked.substr(0, asked.find_first_of("?\""));
   request.speaks = speaks_for_engine(asked);
-  request.kind = hash_of(asked.substr(0, asked.find(' ', asked.find(' ') + 1)), salt);
+  asked = asked.substr(0, asked.find(' ', asked.find(' ') + 1));
+  if (request.speaks) request.asks = core::request_kind_of(asked);
+  request.kind = hash_of(asked, salt);
   return request;
 }
 

@@ -20,6 +20,16 @@ double number_in(std::string_view text) {
   return whole ? value : kNone;
 }
 
+/// Which of a server's independent engines a series is about; empty: it does not say. The ranks of
+/// tensor and pipeline parallelism move together, so their labels are not among these.
+std::string rank_of(const core::Texts& labels) {
+  for (const char* name : {"engine", "engine_index", "engine_id", "dp_rank", "rank"}) {
+    const auto label = labels.find(name);
+    if (label != labels.end()) return label->second;
+  }
+  return "";
+}
+
 }  // namespace
 
 Counters::Counters(const std::map<std::string, std::vector<std::string>>& wanted) {
@@ -55,10 +65,13 @@ void Counters::line(std::string_view text) {
   core::Texts labels;
   const bool readable = core::take_labels(text, labels);
   const double value = readable ? number_in(text) : std::numeric_limits<double>::quiet_NaN();
+  const std::string rank = rank_of(labels);
+  const bool ranked = !rank.empty() && ranks_.size() <= kRanksMax;
   for (auto one = first; one != last; ++one) {
     const core::Texts& needed = one->second.labels;
     const bool meant = std::ranges::includes(labels, needed);
     if (meant || !readable) found_[one->second.what] += value;
+    if (meant && ranked) ranks_[rank][one->second.what] += value;
   }
 }
 
@@ -66,6 +79,17 @@ std::map<std::string, double> Counters::found() {
   if (!kept_.empty()) line(std::exchange(kept_, {}));
   std::erase_if(found_, [](const auto& one) { return !std::isfinite(one.second); });
   return found_;
+}
+
+std::map<std::string, core::Values> Counters::ranks() const {
+  std::map<std::string, core::Values> all;
+  if (ranks_.size() < 2 || ranks_.size() > kRanksMax) return all;
+  for (const auto& [rank, readings] : ranks_) {
+    for (const auto& [what, value] : readings) {
+      if (found_.contains(what)) all[rank][what] = value;
+    }
+  }
+  return all;
 }
 
 }  // namespace fettle::probes

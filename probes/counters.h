@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/metric.h"
+#include "core/value.h"
 
 namespace fettle::probes {
 
@@ -16,6 +17,7 @@ class Counters {
  public:
   static constexpr std::size_t kBytesMax = std::size_t{4} << 20U;
   static constexpr std::size_t kLineMax = 4096;
+  static constexpr std::size_t kRanksMax = 256;
 
   /// By what is asked for: the metrics that tell it, as core::parse_metric() reads them. Of several
   /// that are there, and of one's lines with different labels, the sum counts.
@@ -26,6 +28,9 @@ class Counters {
   /// What was found; of nothing else. Once all is taken. What has one line that holds no number
   /// (NaN, infinite, cut) is not known.
   std::map<std::string, double> found();
+  /// The same by rank, of lines with a label that names one. After found(). Empty: there are fewer
+  /// than two ranks, or more than kRanksMax.
+  std::map<std::string, core::Values> ranks() const;
 
  private:
   struct Wanted {
@@ -36,6 +41,7 @@ class Counters {
 
   std::multimap<std::string, Wanted, std::less<>> wanted_;  // by the metric's name
   std::map<std::string, double> found_;
+  std::map<std::string, std::map<std::string, double>> ranks_;
   std::string kept_;
   std::size_t bytes_ = 0;
 };

@@ -31,9 +31,10 @@ MetricsPage::MetricsPage(const Target& target, const core::Options& options, Wan
 }
 
 void MetricsPage::look(core::Duration timeout, Probe::Done done, Judge judge) {
-  const auto told = [unseen = unseen_, done = std::move(done)](Look look) {
+  const auto told = [this, unseen = unseen_, done = std::move(done)](Look look) {
     const bool seen = look.outcome == core::Outcome::Pass || look.outcome == core::Outcome::Nothing;
     if (!seen && look.outcome != core::Outcome::CannotProbe) look.outcome = unseen;
+    if (look.outcome == core::Outcome::Pass && counters_) look.ranks = counters_->ranks();
     done(std::move(look));
   };
   asker_.begin(timeout, told, [this, judge = std::move(judge)] {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -31,6 +32,7 @@ struct Look {
   std::string detail;
   core::Values readings{};  // as the kind declares them; only of a node that answered
   core::Duration latency{0};
+  std::map<std::string, core::Values> ranks{};  // core::Sample::ranks
 };
 
 class Probe {

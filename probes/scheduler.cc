@@ -16,15 +16,26 @@ core::LookTimes::Now now() {
 }  // namespace
 
 Scheduler::Scheduler(ProbeContext context, OnSample on_sample)
-    : context_(context), on_sample_(std::move(on_sample)), timer_(context.loop) {}
+    : context_(context), on_sample_(std::move(on_sample)), timer_(context.loop) {
+  context_.hints = [this](const std::string& node) {
+    const auto found = hints_.find(node);
+    return found == hints_.end() ? core::CanaryHints{} : found->second;
+  };
+}
 
 std::vector<std::string> Scheduler::watch(const std::vector<core::Watch>& watches) {
   std::vector<std::string> problems;
+  hints_.clear();
+  for (const core::Watch& watch : watches) {
+    if (watch.hints != core::CanaryHints{}) hints_.emplace(watch.node, watch.hints);
+  }
   const core::LookTimes::Changes changes = times_.watch(watches, now());
   for (const std::uint32_t id : changes.gone) probes_[id].reset();
   for (const auto& [target, watch] : changes.added) {
-    auto probe =
-        make(target->spec, {watch->node, watch->address, watch->model, watch->access}, context_);
+    auto probe = make(target->spec,
+                      {watch->node, watch->address, watch->model, watch->access, watch->service,
+                       core::start_period_of(watch->probes)},
+                      context_);
     if (!probe) {
       problems.push_back(watch->node + "/" + target->spec.name + ": " + probe.error().what);
       times_.drop(*target);
@@ -69,7 +80,9 @@ void Scheduler::finished(const Target& target, core::Time began, Look look) {
                                                 .at = began,
                                                 .latency = look.latency,
                                                 .detail = std::move(look.detail),
-                                                .readings = std::move(look.readings)});
+                                                .readings = std::move(look.readings),
+                                                .ranks = std::move(look.ranks),
+                                                .from = target.spec.from});
   times_.finished(target, judgement, now());
   arm();
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -42,6 +43,7 @@ class Scheduler {
   void run_due();
   void finished(const Target& target, core::Time began, Look look);
 
+  std::map<std::string, core::CanaryHints> hints_;  // by node
   ProbeContext context_;
   OnSample on_sample_;
   core::LookCounts counts_;

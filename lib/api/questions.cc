@@ -43,7 +43,9 @@ void fields(Archive& ar, AppliedSpec& v) {
 std::string to_bytes(const Question& question) { return encode(question); }
 std::string to_bytes(const KvQuery& query) { return encode(query); }
 std::string to_bytes(const KvRead& read) { return encode(read); }
-std::string to_bytes(const AppliedSpec& spec) { return encode(spec); }
+std::string to_bytes(const AppliedSpec& spec, std::uint32_t level) {
+  return encode_tagged(spec, level);
+}
 std::string to_bytes(const core::NeededThings& needs) { return encode(needs); }
 
 Result<Question> question_in(std::string_view bytes) {
@@ -64,7 +66,7 @@ Result<KvRead> kv_in(const Result<Rendered>& answer) {
 
 Result<AppliedSpec> spec_in(const Result<Rendered>& answer) {
   if (!answer) return std::unexpected(answer.error());
-  return decode<AppliedSpec>(answer->bytes);
+  return decode_tagged<AppliedSpec>(answer->bytes, core::kEngineLevel);
 }
 
 Result<core::NeededThings> needs_in(const Result<Rendered>& answer) {

@@ -23,7 +23,7 @@ Result<Question> question_in(std::string_view bytes);
 Result<KvQuery> kv_query_in(std::string_view bytes);
 
 std::string to_bytes(const KvRead& read);
-std::string to_bytes(const AppliedSpec& spec);
+std::string to_bytes(const AppliedSpec& spec, std::uint32_t level = core::kEngineLevel);
 std::string to_bytes(const core::NeededThings& needs);
 /// These pass on the error of a read that failed.
 Result<KvRead> kv_in(const Result<Rendered>& answer);

@@ -165,7 +165,9 @@ Result<std::string> bytes_of(const Question& question, const Reading& reading) {
   }
   AppliedSpec applied{state.cluster, state.revision, state.spec};
   applied.spec.sources.clear();
-  return to_bytes(applied);
+  const auto asker = state.members.find(reading.snapshot.group.self);
+  const std::uint32_t supported = asker == state.members.end() ? 1 : asker->second.level;
+  return to_bytes(applied, std::min(supported, state.level));
 }
 
 Question question_of(const Request& request, const Backend& backend) {

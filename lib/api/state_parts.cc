@@ -25,7 +25,7 @@ void take_nodes(const State& from, State& to) {
        &State::orphans, &State::playbooks, &State::freezes, &State::failures, &State::starts,
        &State::panics, &State::canaries, &State::directors, &State::troubles, &State::outages,
        &State::deaf, &State::lost, &State::joined, &State::observed, &State::silences,
-       &State::windows, &State::rollouts, &State::drills, &State::doubts);
+       &State::windows, &State::rollouts, &State::drills, &State::doubts, &State::canary_deaths);
 }
 
 }  // namespace
@@ -51,7 +51,7 @@ State copy_of(const State& state, StateParts parts) {
       take(state, copy, &State::members, &State::rights, &State::audit);
       break;
     case StateParts::Spec:
-      copy.spec = state.spec;
+      take(state, copy, &State::spec, &State::members);
       break;
     case StateParts::Revisions:
       take(state, copy, &State::spec, &State::revisions);

@@ -6,6 +6,9 @@
 //   std::string bytes = encode(vote);
 //   Result<Vote> back = decode<Vote>(bytes);
 //
+// An archive has a level, so that a struct can gain a field: `since(ar, 2, v.field)` leaves it out
+// below level 2. Without a level an archive has every field.
+//
 // An enum needs `constexpr E enum_last(E)` in its namespace: a number past it is refused on
 // reading. A Reader never trusts a length: it is checked against the bytes that are left before
 // anything is allocated, and everything after the first error reads as zero.
@@ -16,6 +19,7 @@
 #include <chrono>
 #include <cstdint>
 #include <cstring>
+#include <limits>
 #include <map>
 #include <optional>
 #include <set>
@@ -35,9 +39,18 @@ namespace fettle {
 /// it.
 inline constexpr std::size_t kDecodeBytesMax = std::size_t{256} * 1024 * 1024;
 
+inline constexpr std::uint32_t kEveryField = std::numeric_limits<std::uint32_t>::max();
+
+/// Fields that exist from `level` on.
+template <typename Archive, typename... T>
+void since(Archive& ar, std::uint32_t level, T&... values) {
+  if (ar.level >= level) ar(values...);
+}
+
 class Writer {
  public:
   static constexpr bool kReading = false;
+  std::uint32_t level = kEveryField;
 
   template <typename... T>
   void operator()(const T&... values) {
@@ -126,6 +139,7 @@ class Writer {
 class Reader {
  public:
   static constexpr bool kReading = true;
+  std::uint32_t level = kEveryField;
 
   explicit Reader(std::string_view bytes) : rest_(bytes) {}
 
@@ -278,22 +292,45 @@ class Reader {
 };
 
 template <typename T>
-std::string encode(const T& value) {
+std::string encode(const T& value, std::uint32_t level = kEveryField) {
   Writer writer;
+  writer.level = level;
   writer(value);
   return writer.take();
 }
 
 /// Reads exactly one T that fills `bytes`; anything else is Corrupt.
 template <typename T>
-Result<T> decode(std::string_view bytes) {
+Result<T> decode(std::string_view bytes, std::uint32_t level = kEveryField) {
   if (bytes.size() > kDecodeBytesMax) return fail(Code::Corrupt, "message too large");
   Reader reader(bytes);
+  reader.level = level;
   T value{};
   reader(value);
   if (!reader.ok()) return fail(Code::Corrupt, reader.error());
   if (!reader.at_end()) return fail(Code::Corrupt, "bytes left over");
   return value;
+}
+
+/// No variant, text or list begins with these bytes.
+inline constexpr std::string_view kLevelTag = "\xff\xff\xff\xff";
+
+/// Bytes that name their own level, for a T that begins with a variant, a text or a list. Those of
+/// level 1 have no tag.
+template <typename T>
+std::string encode_tagged(const T& value, std::uint32_t level) {
+  if (level <= 1) return encode(value, 1);
+  return std::string(kLevelTag) + encode(level) + encode(value, level);
+}
+
+/// Refused: they are of a level above `supported`.
+template <typename T>
+Result<T> decode_tagged(std::string_view bytes, std::uint32_t supported) {
+  if (!bytes.starts_with(kLevelTag)) return decode<T>(bytes, 1);
+  bytes.remove_prefix(kLevelTag.size());
+  FETTLE_TRY(const auto level, decode<std::uint32_t>(bytes.substr(0, sizeof supported)));
+  if (level > supported) return fail(Code::Refused, "it is of level " + std::to_string(level));
+  return decode<T>(bytes.substr(sizeof level), level);
 }
 
 /// FNV-1a, 64 bit: our own hash where replicas must agree (the ring).

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "core/assignment.h"
 #include "core/at_hand.h"
+#include "core/canary_hints.h"
 #include "core/codec.h"
 #include "core/director_hosts.h"
 #include "core/drills.h"
@@ -126,6 +127,8 @@ void leave_address(Applying& ap, const std::string& name) {
   resolve_at_once(ap, name, "the spec names another address of " + name);
   node.verdict = Verdict::Unknown;
   node.reason = kNoViewYet;
+  node.stalled_at = Time{};
+  node.hung_at = kNever;
   node.answers.clear();
   node.since = ap.state.wall;
   node.verdict_at = ap.state.now;
@@ -381,6 +384,7 @@ void take_spec(Applying& ap, Spec next, const std::string& by) {
       state.nodes.at(name).stands_for.clear();
     }
   }
+  forget_canary_deaths(ap);
   forget_what_left(ap);
   forget_observed(state);
   forget_old_marks(state);

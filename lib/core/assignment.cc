@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "core/canaries.h"
+#include "core/canary_hints.h"
 #include "core/director_hosts.h"
 #include "core/liveness.h"
 #include "core/ring.h"
@@ -221,6 +222,7 @@ std::map<std::string, std::vector<Watch>> watches_of(const State& state,
           if (std::ranges::find(lookers, member) != lookers.end()) watch.probes.push_back(probe);
         }
         watch.turn = turn_of(state, node, member);
+        if (has_canary(service)) watch.hints = hints_for(state, spec.name);
         all[member].push_back(std::move(watch));
       }
     }

@@ -14,7 +14,8 @@ NodeBrief brief_of(const NodeState& node) {
   const bool owed = node.undone > 0 || !node.pending_hosts.empty() || !node.shares.empty();
   const bool counts = node.start_until.ns != 0 || node.reminded.ns != 0 ||
                       node.blind_since.ns != 0 || node.unsent_since.ns != 0;
-  const bool ends = node.weigh_at != kNever || node.mute_at != kNever;
+  const bool ends = node.weigh_at != kNever || node.mute_at != kNever || is_stalled(node) ||
+                    node.waits_until.ns != 0;
   return {.service = node.service,
           .last_incident = node.last_incident,
           .traffic_index = node.traffic_index,
@@ -25,6 +26,7 @@ NodeBrief brief_of(const NodeState& node) {
           .isolation_in_doubt = node.isolation_in_doubt,
           .stands_in = !node.stands_for.empty(),
           .pending = !node.pending_hosts.empty(),
+          .stalled = is_stalled(node),
           .calm = in_place && !node.waits && !node.work && !doubt && !owed,
           .timed = counts || ends || node.work || kept_out_by_person(node)};
 }

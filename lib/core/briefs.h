@@ -28,6 +28,7 @@ struct NodeBrief {
   bool isolation_in_doubt = false;
   bool stands_in = false;  // for another node
   bool pending = false;    // a director missed an act
+  bool stalled = false;    // is_stalled()
   bool calm = false;       // it asks for no decision, whatever happens to other nodes
   bool timed = false;      // false: nothing of it falls due, and no person keeps it out
   friend bool operator==(const NodeBrief&, const NodeBrief&) = default;

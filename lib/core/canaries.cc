@@ -96,6 +96,24 @@ bool users_wait(const NodeState& node) {
   });
 }
 
+Answer users_of(const State& state, const ServiceSpec& service, const NodeState& node) {
+  return count_votes(node, kUsers, quorum_of(state, service, node, kUsers), false);
+}
+
+bool users_fail_at(const State& state, const ServiceSpec& service, const NodeState& node) {
+  const Answer users = users_of(state, service, node);
+  return users.votes > 0 && is_bad(users.verdict) && users.cause == Outcome::BadStatus;
+}
+
+bool has_bad_response(const State& state, const ServiceSpec& service, const NodeState& node) {
+  return quorum_finds(state, service, node, kCanary, &Findings::bad_response);
+}
+
+bool passes_somewhere(const State& state, const ServiceSpec& service) {
+  const auto all = state.canaries.find(service.name);
+  return all != state.canaries.end() && all->second.passes > 0;
+}
+
 /// Judges a failed canary by those of the peers, where users cannot tell.
 Answer beside_peers(const State& state, const ServiceSpec& service, const NodeState& node,
                     const Answer& canary) {
@@ -147,6 +165,20 @@ bool any_canary_fails(const State& state, const std::string& service) {
          all->second.called + all->second.fails + all->second.silent > 0;
 }
 
+bool canary_ever_passed(const State& state, const ServiceSpec& service) {
+  return std::ranges::any_of(
+      service.nodes, [&](const NodeSpec& spec) { return state.nodes.at(spec.name).canary_passed; });
+}
+
+bool is_not_taken(const State& state, const ServiceSpec& service, const NodeState& node) {
+  const auto held = node.answers.find(kCanary);
+  if (state.level < kGateCanaryHints || held == node.answers.end()) return false;
+  const auto [verdict, cause] = held->second;
+  const bool errs =
+      is_bad(verdict) && (cause == Outcome::BadStatus || has_bad_response(state, service, node));
+  return errs && !users_fail_at(state, service, node) && !canary_ever_passed(state, service);
+}
+
 void watch_silence(const State& state, const ServiceSpec& service, NodeState& node) {
   const auto all = state.canaries.find(service.name);
   const auto engine = node.answers.find({FaultClass::Progress, From::Turn});
@@ -172,7 +204,8 @@ Answer beside_others(const State& state, const ServiceSpec& service, const std::
   if (!is_bad(canary.verdict) || FETTLE_MUTANT(core_canary_alone_is_down)) {
     return canary;
   }
-  const Answer users = count_votes(node, kUsers, quorum_of(state, service, node, kUsers), false);
+  if (is_not_taken(state, service, node)) return {Verdict::Healthy, Outcome::Pass, canary.votes};
+  const Answer users = users_of(state, service, node);
   if (canary.cause == Outcome::Crawls) {
     // An observer may hold it down since earlier canaries that got no answer in time.
     const bool both = is_bad(users.verdict) && users.cause == Outcome::Crawls;
@@ -185,12 +218,13 @@ Answer beside_others(const State& state, const ServiceSpec& service, const std::
 
   const bool silent = canary.cause == Outcome::Timeout;
   const bool can_tell = users_can_tell(canary.cause);
-  const bool users_fail =
-      can_tell && users.votes > 0 && is_bad(users.verdict) && users.cause == Outcome::BadStatus;
-  if (users_fail && !silent) return canary;  // two witnesses
-  const bool served = can_tell && users.verdict == Verdict::Healthy && users.votes > 0 &&
+  if (can_tell && !silent && users_fail_at(state, service, node)) return canary;  // two witnesses
+  const bool hidden = !can_tell || has_bad_response(state, service, node);  // behind status 200
+  const bool served = !hidden && users.verdict == Verdict::Healthy && users.votes > 0 &&
                       !(silent && (node.mute || users_wait(node)));
-  const bool never_passed = !node.canary_passed && node.admin == Admin::InService;
+  const bool unlike_peers =
+      state.level >= kGateFindings && hidden && passes_somewhere(state, service);
+  const bool never_passed = !node.canary_passed && node.admin == Admin::InService && !unlike_peers;
   return never_passed || served ? degraded : beside_peers(state, service, node, canary);
 }
 

@@ -24,6 +24,12 @@ constexpr bool users_can_tell(Outcome fault) {
   return fault != Outcome::Nonsense && fault != Outcome::WrongModel && fault != Outcome::Asleep;
 }
 
+/// The canary has passed at a node of the service since it is as the spec has it.
+bool canary_ever_passed(const State& state, const ServiceSpec& service);
+/// The node answers its canary with an error, no node has ever passed it, and users do not fail:
+/// the engine does not take this question.
+bool is_not_taken(const State& state, const ServiceSpec& service, const NodeState& node);
+
 /// Sets NodeState::mute and mute_at.
 void watch_silence(const State& state, const ServiceSpec& service, NodeState& node);
 
@@ -33,6 +39,8 @@ void watch_silence(const State& state, const ServiceSpec& service, NodeState& no
 /// if users get errors too. Else it only degrades the node. A canary without any answer outweighs
 /// served users after a minute in which most peers were well, unless the engine's counters go on:
 /// something in front of the engine may answer them.
+///
+/// An error or an empty body under status 200 outweighs served users: the log shows only the 200.
 ///
 /// If it passes at a peer, the fault is the node's own. While peers are still asked, the node is
 /// only degraded.

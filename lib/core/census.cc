@@ -119,7 +119,7 @@ Census::Counted Census::count(const NodeRow& node) const {
   if (held || is_out(node, leaving_[node.place])) return {.out = true};
   return {.in_service = true,
           .healthy = node.verdict == Verdict::Healthy,
-          .able = node.verdict != Verdict::Down};
+          .able = node.verdict != Verdict::Down && !node.stalled};
 }
 
 Census::Others Census::without(const std::string& name) const {

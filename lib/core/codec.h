@@ -1,5 +1,5 @@
 // The bytes of commands and of the whole engine state: one fields() per struct (base/bytes.h).
-// Changing one is a change of the engine's level.
+// A new field needs a gate (core/gates.h). A state and an entry are written at their own level.
 #pragma once
 
 #include "base/bytes.h"
@@ -40,6 +40,7 @@ void fields(Archive& ar, Concern& v) {
 template <typename Archive>
 void fields(Archive& ar, DirectorView& v) {
   ar(v.process, v.servers, v.problem, v.seen, v.since, v.at, v.backup, v.lost, v.compared, v.asked);
+  since(ar, kGateCanaryHints, v.kind);
 }
 template <typename Archive>
 void fields(Archive& ar, PlannedWork& v) {
@@ -67,6 +68,8 @@ void fields(Archive& ar, NodeState& v) {
      v.last_incident, v.reminded, v.isolation_in_doubt, v.restoration_in_doubt, v.relapses,
      v.isolated_time, v.cut_short, v.cut_short_by, v.blind_since, v.unsent_since, v.undone, v.work,
      v.waits, v.weigh_at, v.from_copy);
+  since(ar, kGateProofOfHang, v.stalled_at, v.hung_at, v.waits_until);
+  since(ar, kGateCanaryHints, v.death_counted);
 }
 template <typename Archive>
 void fields(Archive& ar, TimelineEntry& v) {
@@ -172,17 +175,17 @@ template <typename Archive>
 void fields(Archive& ar, LostMember& v) {
   ar(v.since, v.at, v.reason);
 }
-/// A field that a later level brings stands at the end, and only in states of that level: a voter
-/// that lacks the level reads and hashes the same bytes as before.
 template <typename Archive>
 void fields(Archive& ar, State& v) {
-  ar(v.now, v.wall, v.applied, v.level, v.generation, v.cluster, v.next_run, v.next_incident,
-     v.revision, v.spec, v.members, v.nodes, v.incidents, v.runs, v.open, v.open_at, v.orphans,
-     v.playbooks, v.outbox, v.freezes, v.clients, v.failures, v.starts, v.panics, v.canaries,
-     v.directors, v.troubles, v.outages, v.pages, v.unsaid, v.deaf, v.kv, v.leases, v.leases_from,
-     v.lost, v.joined, v.observed, v.silences, v.windows, v.queues, v.tales, v.heartbeat, v.hashes,
-     v.rollouts, v.histories, v.drills, v.doubts, v.revisions, v.learners, v.overdue, v.rights,
-     v.former_keys, v.audit, v.had_peers);
+  ar(v.now, v.wall, v.applied, v.level);
+  ar.level = v.level;
+  ar(v.generation, v.cluster, v.next_run, v.next_incident, v.revision, v.spec, v.members, v.nodes,
+     v.incidents, v.runs, v.open, v.open_at, v.orphans, v.playbooks, v.outbox, v.freezes, v.clients,
+     v.failures, v.starts, v.panics, v.canaries, v.directors, v.troubles, v.outages, v.pages,
+     v.unsaid, v.deaf, v.kv, v.leases, v.leases_from, v.lost, v.joined, v.observed, v.silences,
+     v.windows, v.queues, v.tales, v.heartbeat, v.hashes, v.rollouts, v.histories, v.drills,
+     v.doubts, v.revisions, v.learners, v.overdue, v.rights, v.former_keys, v.audit, v.had_peers);
+  since(ar, kGateCanaryHints, v.canary_deaths);
 }
 template <typename Archive>
 void fields(Archive& ar, Event& v) {
@@ -194,8 +197,13 @@ void fields(Archive& ar, AgentLinks& v) {
   ar(v.term, v.whole, v.up, v.down);
 }
 template <typename Archive>
+void fields(Archive& ar, CanaryHints& v) {
+  ar(v.kind, v.must_prove, v.stopped);
+}
+template <typename Archive>
 void fields(Archive& ar, Watch& v) {
   ar(v.service, v.node, v.address, v.model, v.access, v.revision, v.confirm_gap, v.probes, v.turn);
+  since(ar, kGateCanaryHints, v.hints);
 }
 template <typename Archive>
 void fields(Archive& ar, Outlier& v) {
@@ -205,6 +213,7 @@ template <typename Archive>
 void fields(Archive& ar, DirectorWatch& v) {
   ar(v.service, v.kind, v.options, v.servers, v.bad, v.late, v.outlier, v.closely, v.fresh,
      v.compare);
+  since(ar, kGateProofOfHang, v.unfit, v.hang_after);
 }
 
 namespace command {
@@ -394,7 +403,9 @@ void fields(Archive& ar, Note& v) {
 
 template <typename Archive>
 void fields(Archive& ar, LogEntry& v) {
-  ar(v.level, v.stamp, v.wall, v.client, v.command, v.caller);
+  ar(v.level);
+  ar.level = v.level;
+  ar(v.stamp, v.wall, v.client, v.command, v.caller);
 }
 
 }  // namespace fettle::core

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/gates.h"
 #include "core/sample.h"
 #include "core/state.h"
 #include "core/task.h"
@@ -309,9 +310,6 @@ using Command = std::variant<
     command::SteerRollout, command::SteerDrill, command::DrillDue, command::PlaybookAsks,
     command::Rollback, command::CreateToken, command::RevokeToken, command::Join,
     command::RenewCertificate, command::RevokeKeys, command::Note>;
-
-/// The highest engine level that this version supports (core/level.h).
-inline constexpr std::uint32_t kEngineLevel = 1;
 
 /// What the log carries: the command and its stamps.
 struct LogEntry {

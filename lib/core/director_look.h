@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "core/server_view.h"
+#include "core/time.h"
 
 namespace fettle::core {
 
@@ -47,6 +48,8 @@ struct RequestLook {
   /// Its answer speaks for the engine: it is one to a POST and not an error, an upgraded
   /// connection, or a plain TCP stream. A GET is answered beside an engine that hangs.
   bool speaks = false;
+  /// How long the director lets it wait for a response in all; zero: not known, or for ever.
+  Duration timeout{0};
 };
 
 struct RequestsLook {

@@ -8,6 +8,7 @@
 #include "core/at_directors.h"
 #include "core/canaries.h"
 #include "core/director_hosts.h"
+#include "core/hangs.h"
 #include "core/history.h"
 #include "core/incidents.h"
 #include "core/liveness.h"
@@ -203,7 +204,8 @@ bool is_news(const State& state, const std::string& host, const std::string& ser
 
 bool same_sight(const DirectorView& a, const DirectorView& b) {
   return a.process == b.process && a.servers == b.servers && a.problem == b.problem &&
-         a.backup == b.backup && a.lost == b.lost && a.compared == b.compared;
+         a.backup == b.backup && a.lost == b.lost && a.compared == b.compared &&
+         (a.kind == b.kind || b.kind == RequestKind::Unknown);
 }
 
 /// The nodes of which the new look shows something else, or the first since their last act; of a
@@ -258,7 +260,9 @@ DirectorView bounded(const State& state, const std::string& service, DirectorVie
   };
   std::erase_if(view.servers, is_elsewhere);
   std::erase_if(view.lost, is_elsewhere);
+  if (state.level < kGateCanaryHints) view.kind = RequestKind::Unknown;
   for (auto& [node, server] : view.servers) {
+    if (state.level < kGateProofOfHang) server.pending = Pending::Unknown;
     if (server.address.size() > kTextBytesMax) server.address.clear();
     if (server.why_not.size() <= kTextBytesMax) continue;
     server.why_not = std::string(beginning(server.why_not, kTextBytesMax / 2));
@@ -270,7 +274,9 @@ void take_view(const State& state, const std::string& service, DirectorView& kep
                const DirectorView& view) {
   std::map<std::string, ServerView> before = std::move(kept.servers);
   if (view.since.value == 0) before.clear();
+  const RequestKind kind = kept.kind;
   kept = bounded(state, service, view);
+  if (kept.kind == RequestKind::Unknown) kept.kind = kind;  // its host may only have restarted
   kept.since = Index{};
   for (auto& [node, server] : std::exchange(kept.servers, std::move(before))) {
     kept.servers.insert_or_assign(node, std::move(server));
@@ -347,7 +353,9 @@ void take_directors(Applying& ap, const command::ReportDirectors& report) {
     std::set<std::string> anew = shown_anew(ap.state, service, kept, view);
     put_off_the_isolated(ap, service, view, anew);
     ap.news.nodes.insert(anew.begin(), anew.end());
+    const RequestKind kind = kept.kind;
     take_view(ap.state, service, kept, view);
+    if (kept.kind != kind) ap.watches_changed = true;
     kept.at = since;
     for (const std::string& node : anew) update_verdict(ap, node);
     ap.touched.insert(service);
@@ -462,6 +470,7 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
     DirectorWatch watch{
         .service = service.name, .kind = service.traffic.kind, .options = service.traffic.options};
     watch.outlier = outlier_of(service);
+    watch.hang_after = service.hang_after;
     if (const Rollout* rollout = open_rollout(state, service.name); rollout != nullptr) {
       for (const ChangedNode& node : rollout->fresh) watch.fresh.insert(node.name);
       watch.compare = rollout->spec.verify;
@@ -472,6 +481,7 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
       const bool bad = is_bad(node.verdict);
       const bool late = !bad && is_late(state, node);
       if (bad) watch.bad.emplace(spec.name, node.cause);
+      if (const auto fault = pending_matters(node)) watch.unfit.emplace(spec.name, *fault);
       if (late) watch.late.insert(spec.name);
       watch.closely = watch.closely || bad || late || node.admin != Admin::InService ||
                       node.pending_hosts.contains(member);

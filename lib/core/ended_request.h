@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/request_kind.h"
 #include "core/time.h"
 
 namespace fettle::core {
@@ -30,6 +31,7 @@ struct EndedRequest {
   bool speaks = false;      // for the engine: a GET is answered beside one that hangs
   Duration took{0};         // from when the server had it to the last byte; zero: not known
   std::uint64_t bytes = 0;  // of the answer
+  RequestKind asks = RequestKind::Unknown;  // by its path, before that is hashed
 };
 
 }  // namespace fettle::core

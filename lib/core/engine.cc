@@ -14,6 +14,7 @@
 #include "core/drift.h"
 #include "core/drills.h"
 #include "core/follow_up.h"
+#include "core/hangs.h"
 #include "core/heartbeat.h"
 #include "core/history.h"
 #include "core/incidents.h"
@@ -109,8 +110,8 @@ void follow_wall_clock(State& state, WallTime wall) {
 /// When something of the node itself falls due.
 Time node_due(const State& state, const std::string& name, const NodeState& node) {
   const Time starts = node.start_until.ns == 0 ? kNever : node.start_until;
-  return std::min({starts, node.weigh_at, node.mute_at, maintenance_due(node),
-                   reminder_due(state, node), blind_due(state, name, node),
+  return std::min({starts, node.weigh_at, node.mute_at, waiting_due(state, node),
+                   maintenance_due(node), reminder_due(state, node), blind_due(state, name, node),
                    unsent_due(state, name, node)});
 }
 
@@ -149,7 +150,7 @@ void pass_time(Applying& ap) {
     const std::string& name = row.key;
     NodeState& node = ap.state.nodes.at(name);
     ap.news.nodes.insert(name);
-    if (node.mute_at <= ap.state.now) {
+    if (node.mute_at <= ap.state.now || (is_stalled(node) && node.hung_at <= ap.state.now)) {
       update_verdict(ap, name);
       ap.touched.insert(node.service);
     }

@@ -110,6 +110,11 @@ void EvidenceJudge::ended(const std::string& server, const EndedRequest& request
   learn_rhythm(*node, at, unseen > kUnseen ? unseen : Duration{0});
 }
 
+std::optional<Time> EvidenceJudge::last_response(const std::string& name) const {
+  const auto node = nodes_.find(name);
+  return node == nodes_.end() ? std::nullopt : node->second.gave;
+}
+
 bool EvidenceJudge::has_backup(const DirectorLook& look) const {
   return std::ranges::any_of(look.servers, [&](const auto& server) {
     const auto& [name, at] = server;

@@ -87,6 +87,9 @@ class EvidenceJudge {
   /// given up, the counts alone do not show that others were answered.
   void ended(const std::string& server, const EndedRequest& request, Time at);
 
+  /// When a response of the node last moved or completed. Moves are seen only under suspicion.
+  std::optional<Time> last_response(const std::string& node) const;
+
   /// A `backup` server that is no node of the service would take the requests if no node did.
   bool has_backup(const DirectorLook& look) const;
 

@@ -83,9 +83,19 @@ std::uint64_t GrayJudge::held(const std::string& name) const {
   return running == running_.end() ? 0 : running->second;
 }
 
+void GrayJudge::holds(std::map<std::string, std::uint64_t> running) {
+  running_ = std::move(running);
+  std::set<std::string> piled;
+  for (const auto& [name, count] : running_) {
+    if (newest_ && piles_up(name, *newest_)) piled.insert(name);
+  }
+  piled_ = std::move(piled);
+}
+
 bool GrayJudge::piles_up(const std::string& name, Time at) const {
   const std::uint64_t own = held(name);
   if (own < kPiledUp || is_out(name)) return false;
+  if (piled_.contains(name)) return true;
   bool beside = false;
   for (const auto& [other, running] : running_) {
     const auto node = groups_[0].nodes.find(other);
@@ -182,6 +192,7 @@ std::optional<Loss> GrayJudge::ended(const std::string& name, const EndedRequest
   if (found == group.nodes.end()) return std::nullopt;
   const bool tells = request.ending != Ending::NoWord && request.ending != Ending::Refused;
   if (!tells) return std::nullopt;
+  if (request.speaks && request.ending == Ending::Whole) piled_.erase(name);
   Node& node = found->second;
   const auto seen = look(name, request, at);
   if (!node.out && at >= node.counts_from) {

@@ -74,8 +74,9 @@ class GrayJudge {
   /// node, and its first kSettles back in traffic do not count.
   void serves(const std::string& node, bool sends, Time at);
   /// The requests that each node has now. One that has kCrawls times as many as any other, and
-  /// kPiledUp at least, crawls: those that never end are in no log.
-  void holds(std::map<std::string, std::uint64_t> running) { running_ = std::move(running); }
+  /// kPiledUp at least, crawls: those that never end are in no log. It goes on crawling, however
+  /// many the others have, until it completes a response or has fewer than kPiledUp.
+  void holds(std::map<std::string, std::uint64_t> running);
   std::uint64_t held(const std::string& node) const;
 
   /// Requests come in the order of their ends. Answers what the user lost, if anything.
@@ -161,7 +162,8 @@ class GrayJudge {
   std::array<Group, 2> groups_;  // [1]: by what speaks for the engine
   std::map<ThingId, Thing> things_;
   std::map<std::string, std::uint64_t> running_;
-  std::optional<Time> newest_;  // of the requests that told something
+  std::set<std::string> piled_;  // nodes that crawl so, and have completed nothing since
+  std::optional<Time> newest_;   // of the requests that told something
 };
 
 }  // namespace fettle::core

@@ -138,6 +138,7 @@ Duration calm_of(const State& state, const Incident& incident, const NodeState& 
 void resolve(Applying& ap, NodeState& node, const std::string& why, Duration calm) {
   Incident& incident = ap.state.incidents.at(*node.incident);
   node.incident.reset();
+  node.waits_until = Time{};
   end_incident(ap, incident, why, calm);
 }
 

@@ -83,7 +83,8 @@ Judgement Judge::observe(const Sample& sample, Duration loop_lag) {
       (loop_lag > kLoopLagMax || doubts_itself(found->first, node, *probe, sample));
   const Outcome outcome = doubtful ? Outcome::CannotProbe : seen;
   const bool counted = count(*probe, sample, seen, outcome);
-  const bool changed = forget_canaries(node, *probe) || counted;
+  const bool found_more = note_findings(node, *probe, sample, outcome);
+  const bool changed = forget_canaries(node, *probe) || counted || found_more;
   Judgement judgement{.counted = outcome, .seen = seen, .why = why};
   const bool undecided = probe->failures < probe->spec.fall || may_pass_by(*probe, sample);
   judgement.confirm = is_failure(outcome) && !probe->doubts && undecided;
@@ -96,6 +97,31 @@ Judgement Judge::observe(const Sample& sample, Duration loop_lag) {
   judgement.opinion =
       Opinion{sample.node, node.revision, node.sequence, grade(node, ended(sample))};
   return judgement;
+}
+
+/// True: they have changed.
+bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& sample,
+                          Outcome outcome) {
+  constexpr double kUnavailable = 503;
+  const bool canary = is_canary(probe.spec.question());
+  if (canary) {
+    node.canary_passed = node.canary_passed || sample.outcome == Outcome::Pass;
+    const bool sent = sample.outcome != Outcome::Refused && sample.outcome != Outcome::Nothing;
+    if (sent) node.canary_at = ended(sample);
+  }
+  if (outcome == Outcome::CannotProbe) return false;
+  Findings now;
+  if (outcome == Outcome::NoProgress) now = signals_.frozen(sample.node, probe.spec.options);
+  const auto status = sample.readings.find("status");
+  now.unavailable = outcome == Outcome::BadStatus && status != sample.readings.end() &&
+                    status->second == Value(kUnavailable);
+  now.bad_response = canary && outcome == Outcome::BadBody && sample.outcome == outcome;
+  now.queued = canary && sample.outcome == Outcome::Timeout &&
+               (outcome == Outcome::Full || outcome == Outcome::Crawls);
+  const bool dead = !canary && (outcome == Outcome::Refused || outcome == Outcome::Reset);
+  now.after_canary = dead && !node.canary_passed && node.canary_at &&
+                     probe.streak_began - *node.canary_at <= kDiesWithin;
+  return std::exchange(probe.findings, now) != now;
 }
 
 /// What a canary found before the health path failed says nothing of what comes after: another
@@ -230,6 +256,8 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
       opinion.grade = probe.grade;
       opinion.outcome = probe.outcome;
       opinion.probe = is_bad(probe.grade) ? probe.spec.name : "";
+      opinion.findings =
+          is_bad(probe.grade) ? probe.findings : Findings{.queued = probe.findings.queued};
       began = probe.grade_began;
     } else if (equal) {
       // Bad since the first bad probe, healthy only since the last one became so.

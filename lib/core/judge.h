@@ -74,6 +74,8 @@ class Judge {
   static constexpr Duration kCrawlsFor = std::chrono::seconds(30);
   /// One whose canaries fail calls the others for so long; what they see by then stands beside it.
   static constexpr Duration kCallsFor = std::chrono::seconds(60);
+  /// A node that dies so soon after a canary may have died of it.
+  static constexpr Duration kDiesWithin = std::chrono::seconds(5);
 
   /// Replaces what is watched. The counters of a (node, revision) that stays are kept.
   void watch(const std::vector<Watch>& watches);
@@ -105,6 +107,7 @@ class Judge {
     bool ever_passed = false;
     bool doubts = false;     // a director saw no progress: canaries are to tell
     bool looks_bad = false;  // the last look that could look failed, doubted or not
+    Findings findings{};     // of its newest failure
   };
   struct NodeState {
     std::string service;
@@ -114,6 +117,8 @@ class Judge {
     std::vector<ProbeState> probes;
     std::set<Question> questions;        // of the probes that affect something
     std::vector<ClassOpinion> reported;  // ages left at zero
+    std::optional<Time> canary_at;       // when the newest canary ended
+    bool canary_passed = false;
   };
   struct Turned {  // from passing to failing
     Time at;
@@ -123,6 +128,7 @@ class Judge {
 
   bool doubts_itself(const std::string& name, const NodeState& node, ProbeState& probe,
                      const Sample& sample);
+  bool note_findings(NodeState& node, ProbeState& probe, const Sample& sample, Outcome outcome);
   static bool forget_canaries(NodeState& node, const ProbeState& health);
   static bool count(ProbeState& probe, const Sample& sample, Outcome seen, Outcome outcome);
   static bool count_nothing(ProbeState& probe);

@@ -31,6 +31,17 @@ std::optional<std::uint32_t> level_to_raise(const State& state, std::uint32_t kn
   return std::nullopt;
 }
 
+Status check_level(const State& state, const Spec& spec) {
+  for (const ServiceSpec& service : spec.services) {
+    if (state.level >= kGateProofOfHang || service.hang_after == Duration{0}) continue;
+    return fail(Code::Refused,
+                "`hang_after` of " + service.name + " " +
+                    why_not_level(state, kGateProofOfHang)
+                        .value_or("needs an engine level that the group reaches in a moment"));
+  }
+  return {};
+}
+
 ClientAnswer raise_level(Applying& ap, const command::RaiseLevel& command) {
   if (command.level <= ap.state.level) return {.text = "already there", .number = ap.state.level};
   if (auto why = why_not_level(ap.state, command.level)) {

@@ -1,6 +1,6 @@
 // Level: which commands, behaviour and bytes of the engine every voter of the group understands.
 // A newer version keeps to the group's level until the leader, seeing that every voter supports a
-// higher one, commits RaiseLevel. So far there is level 1 alone. Code of a later level must ask
+// higher one, commits RaiseLevel. core/gates.h lists what each level brings. Its code must ask
 // State::level first, and a leader must not propose a command of it before the group is there.
 // Pure.
 #pragma once
@@ -25,6 +25,9 @@ std::optional<std::string> why_not_level(const State& state, std::uint32_t level
 
 /// The level that a leader which knows levels up to `known` is to raise the group to, if any.
 std::optional<std::uint32_t> level_to_raise(const State& state, std::uint32_t known);
+
+/// Refused: the spec says something that the group's level cannot hold yet.
+Status check_level(const State& state, const Spec& spec);
 
 ClientAnswer raise_level(Applying& ap, const command::RaiseLevel& command);
 

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/census.h"
+#include "core/hangs.h"
 #include "core/liveness.h"
 #include "core/maintenance.h"
 #include "core/panic.h"
@@ -176,7 +177,7 @@ void guard_mistakes(const State& state, const ServiceSpec& service, const std::s
                     const Census& census, std::vector<Hold>& holds) {
   const Census::Others others = census.without(name);
   const NodeState& node = state.nodes.at(name);
-  const Standing standing = standing_of(node);
+  const Standing standing = is_stalled(node) ? Standing::Silent : standing_of(node);
   const bool proof =
       witness_of(state, name).against(standing) && !FETTLE_MUTANT(core_proof_overlooked);
   const bool silent = standing == Standing::Silent;
@@ -218,7 +219,9 @@ std::vector<Hold> why_not(const State& state, const std::string& name, const Tak
   std::vector<Hold> holds;
   std::optional<Census> own;
   const Census& census = taken ? taken(*service) : own.emplace(state, *service, together);
-  if (serves_nobody(standing_of(node)) && !FETTLE_MUTANT(core_dead_counted_as_capacity)) {
+  const bool left_waiting = is_stalled(node) && witness_of(state, name).against(Standing::Silent);
+  if ((serves_nobody(standing_of(node)) || left_waiting) &&
+      !FETTLE_MUTANT(core_dead_counted_as_capacity)) {
     guard_mistakes(state, *service, name, census, holds);
   } else {
     guard_capacity(state, *service, name, census.without(name), holds);
@@ -295,8 +298,9 @@ namespace {
 /// What a stop of the node would cut off now.
 std::optional<Hold> answers_hold(const State& state, const std::string& name) {
   const auto found = state.nodes.find(name);
-  const bool serves = found != state.nodes.end() && found->second.verdict != Verdict::Down;
-  const ServiceSpec* service = serves ? find_service(state.spec, found->second.service) : nullptr;
+  if (found == state.nodes.end()) return std::nullopt;
+  if (found->second.verdict == Verdict::Down) return drain_hold(state, name);
+  const ServiceSpec* service = find_service(state.spec, found->second.service);
   if (service == nullptr || FETTLE_MUTANT(core_playbook_cuts_answers)) return std::nullopt;
   if (service->traffic.kind.empty()) {
     return Hold{Rule::LastAnswers,

@@ -76,9 +76,11 @@ Duration retry_delay(const RetryPolicy& retry, std::uint32_t attempt) {
   return delay;
 }
 
-Duration start_period_of(const ServiceSpec& service) {
+Duration start_period_of(const ServiceSpec& service) { return start_period_of(service.probes); }
+
+Duration start_period_of(const std::vector<ProbeSpec>& probes) {
   Duration longest{0};
-  for (const ProbeSpec& probe : service.probes) longest = std::max(longest, probe.start_period);
+  for (const ProbeSpec& probe : probes) longest = std::max(longest, probe.start_period);
   return longest;
 }
 

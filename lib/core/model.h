@@ -10,7 +10,9 @@
 #include <variant>
 #include <vector>
 
+#include "base/bytes.h"
 #include "core/drill_spec.h"
+#include "core/gates.h"
 #include "core/time.h"
 #include "core/words.h"
 
@@ -156,10 +158,13 @@ struct ServiceSpec {
   BuiltIn builtin = BuiltIn::Restart;  // where its nodes name a `unit`; else Isolate
   Failback failback = Failback::Swap;
   SloSpec slo;
+  Duration hang_after{0};  // 0: the load balancer's response timeout, else kHangAfter
 };
+inline constexpr Duration kHangAfter = std::chrono::minutes(10);
 
 /// The longest time that a node of the service may take to start.
 Duration start_period_of(const ServiceSpec& service);
+Duration start_period_of(const std::vector<ProbeSpec>& probes);
 
 struct TriggerSpec {
   Trigger verdict = Trigger::Down;
@@ -387,6 +392,7 @@ template <typename Archive>
 void fields(Archive& ar, ServiceSpec& v) {
   ar(v.name, v.engine, v.model, v.access, v.nodes, v.probes, v.traffic, v.min_healthy,
      v.max_isolated, v.observers, v.confirm_gap, v.builtin, v.failback, v.slo);
+  since(ar, kGateProofOfHang, v.hang_after);
 }
 template <typename Archive>
 void fields(Archive& ar, TriggerSpec& v) {

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "core/at_directors.h"
+#include "core/hangs.h"
 #include "core/incidents.h"
 #include "core/liveness.h"
 #include "core/menders.h"
@@ -27,6 +28,7 @@ Need need_of_node(const State& state, const Incident& incident) {
   const bool hurts = traffic && down;
   Need need{.worst = {hurts ? Severity::Critical : Severity::Warning, incident.verdict, loop},
             .at = incident.since + state.spec.route.warn_after};
+  need.at = std::max(need.at, quiet_until(node, incident));
   if (hurts) need.at = incident.since + kTimeToAct;
   if (loop || FETTLE_MUTANT(core_every_fault_pages_at_once)) need.at = state.now;
   need.starting = is_starting(state, node);

@@ -139,7 +139,7 @@ std::string node_sentence(const State& state, const Incident& incident, bool out
   if (node.verdict == Verdict::Down) {
     return down_sentence(state, incident, node, outage);
   }
-  if (node.busy) return name + " is " + node.reason + ".";
+  if (node.busy || is_stalled(node)) return name + " is " + node.reason + ".";
   if (node.verdict == Verdict::Degraded) {
     return name + " is degraded: " + cause_of(state, name, node) + ".";
   }

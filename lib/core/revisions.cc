@@ -11,8 +11,10 @@ namespace fettle::core {
 
 void keep_revision(Applying& ap, const Spec& spec, const std::string& by) {
   auto& kept = ap.state.revisions;
-  kept.push_back(
-      {.number = ap.state.revision, .by = by, .at = ap.state.wall, .spec = encode(spec)});
+  kept.push_back({.number = ap.state.revision,
+                  .by = by,
+                  .at = ap.state.wall,
+                  .spec = encode_tagged(spec, ap.state.level)});
   std::size_t bytes = 0;
   for (const Revision& one : kept) bytes += one.spec.size();
   while (kept.size() > kRevisionsKept || (bytes > kRevisionsBytesMax && kept.size() > 1)) {
@@ -22,7 +24,7 @@ void keep_revision(Applying& ap, const Spec& spec, const std::string& by) {
 }
 
 Result<Spec> spec_of(const Revision& revision) {
-  Result<Spec> spec = decode<Spec>(revision.spec);
+  Result<Spec> spec = decode_tagged<Spec>(revision.spec, kEveryField);
   if (spec) return spec;
   return fail(Code::Conflict, "revision " + std::to_string(revision.number) +
                                   " was kept by another version of Fettle, which wrote it in "

@@ -265,7 +265,12 @@ void advance(Applying& ap, Run& run) {
   if (step.means.does == Does::AwaitHealth) return await(ap, run, health_wait(ap.state, run));
   if (step.means.does == Does::AwaitIdle) return await(ap, run, idle_wait(ap.state, run));
   if (step.means.does == Does::Promote) return await(ap, run, standby_wait(ap.state, run));
-  if (step.means.does == Does::AwaitPasses) return await(ap, run, passes_wait(ap.state, run));
+  if (step.means.does == Does::AwaitPasses) {
+    const Wait wait = passes_wait(ap.state, run);
+    // While it waits, a canary may load a model (core/canary_hints.h).
+    if (step.state != StepState::Waiting || wait.over) ap.watches_changed = true;
+    return await(ap, run, wait);
+  }
   host_step(ap, run);
 }
 

@@ -8,7 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "core/findings.h"
 #include "core/model.h"
+#include "core/request_kind.h"
 #include "core/time.h"
 #include "core/value.h"
 #include "core/words.h"
@@ -24,6 +26,8 @@ struct Sample {
   Duration latency{0};
   std::string detail;  // bounded; what was seen: `status 503`, `connect: refused`
   Values readings;     // as its kind declares them
+  std::map<std::string, Values> ranks{};  // the same by rank, where an engine counts each apart
+  From from = From::Each;                 // of its probe
 };
 
 /// One observer's answer to one question about one node.
@@ -39,6 +43,7 @@ struct ClassOpinion {
   /// node answers none of its requests.
   bool calls = false;
   std::string probe{};  // whose looks led to a bad grade
+  Findings findings{};
   friend bool operator==(const ClassOpinion&, const ClassOpinion&) = default;
 };
 
@@ -64,10 +69,11 @@ struct Watch {
   Address address;
   ModelSpec model{};
   AccessSpec access{};
-  std::uint64_t revision = 0;  // changes whenever anything but `turn` changes, or its observers
+  std::uint64_t revision = 0;  // changes whenever the spec of the node changes, or its observers
   Duration confirm_gap{0};
   std::vector<ProbeSpec> probes;
   Turn turn{};  // at the probes that are asked in turn
+  CanaryHints hints{};
 
   /// From one look of this member to its next.
   Duration interval_of(const ProbeSpec& probe) const {
@@ -95,6 +101,8 @@ struct DirectorWatch {
   bool closely = false;
   std::set<std::string> fresh;  // nodes with a new version, which is compared with the old one
   CompareSpec compare;
+  std::map<std::string, Outcome> unfit{};  // whose pending requests matter, and their fault
+  Duration hang_after{0};                  // as ServiceSpec has it
   friend bool operator==(const DirectorWatch&, const DirectorWatch&) = default;
 };
 
@@ -109,6 +117,7 @@ void fields(Archive& ar, Question& v) {
 template <typename Archive>
 void fields(Archive& ar, ClassOpinion& v) {
   ar(v.question, v.grade, v.outcome, v.age, v.ends_start, v.blind, v.late, v.calls, v.probe);
+  since(ar, kGateFindings, v.findings);
 }
 template <typename Archive>
 void fields(Archive& ar, Opinion& v) {

@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/bytes.h"
+#include "core/gates.h"
 #include "core/words.h"
 
 namespace fettle::core {
@@ -27,6 +29,16 @@ constexpr std::string_view to_string(Evidence evidence) {
                                        : "none";
 }
 
+/// Whether a restart would cut a user's request, at a node whose verdict is bad
+/// (core/pending_requests.h).
+enum class Pending : std::uint8_t {
+  Unknown,
+  None,     // no request runs there, and the node has failed a probe since the last one ended
+  Running,  // requests run there
+  Hung      // they do, and none has moved or completed for `hang_after`
+};
+constexpr Pending enum_last(Pending) { return Pending::Hung; }
+
 struct ServerView {
   ServerAdmin admin = ServerAdmin::Ready;
   bool sends = true;         // it would send a request there now; to a backup: if no other took it
@@ -38,6 +50,7 @@ struct ServerView {
   bool disabled = false;     // it is out, and the director's own file says so (`disabled`)
   bool idle = false;         // it is out, and no request runs there any more
   Evidence evidence = Evidence::None;
+  Pending pending = Pending::Unknown;
   friend bool operator==(const ServerView&, const ServerView&) = default;
 };
 
@@ -45,6 +58,7 @@ template <typename Archive>
 void fields(Archive& ar, ServerView& v) {
   ar(v.admin, v.sends, v.why_not, v.address, v.weight, v.backup, v.steered, v.disabled, v.idle,
      v.evidence);
+  since(ar, kGateProofOfHang, v.pending);
 }
 
 }  // namespace fettle::core

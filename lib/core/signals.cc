@@ -72,19 +72,63 @@ Outcome Signals::progress(const Sample& sample) {
     engine.moves_since.reset();
   }
   engine.looked = sample.at;
+  follow_ranks(engine, sample);
   engine.asleep = number(sample.readings, kAsleep).value_or(0) > 0;
   if (engine.asleep) {
     engine.still_since.reset();
     engine.stuck_since.reset();
+    engine.ranks.clear();
     return Outcome::Asleep;
   }
   const auto lasts = [&](const std::optional<Time>& since, Duration length) {
     return since && sample.at - *since >= length;
   };
-  if (lasts(engine.still_since, kStill) || lasts(engine.stuck_since, kStuck)) {
+  if (lasts(engine.still_since, kStill) || lasts(engine.stuck_since, kStuck) ||
+      a_rank_stands(engine, kStill)) {
     return Outcome::NoProgress;
   }
   return rests && asked_in_vain(sample.node) ? Outcome::Nothing : Outcome::Pass;
+}
+
+void Signals::follow_ranks(Engine& engine, const Sample& sample) {
+  std::map<std::string, Rank> ranks;
+  for (const auto& [name, readings] : sample.ranks) {
+    const auto heartbeat = number(readings, kHeartbeat);
+    if (!heartbeat) continue;
+    const auto before = engine.ranks.find(name);
+    Rank rank{.heartbeat = *heartbeat, .memory = number(readings, kMemory)};
+    if (before != engine.ranks.end()) {
+      const Rank& was = before->second;
+      const bool still = was.heartbeat == rank.heartbeat && was.memory == rank.memory;
+      rank.moved = still ? was.moved : sample.at;
+      if (still) rank.still_since = was.still_since;
+    }
+    const bool has_work = number(readings, kRunning) > 0.0 || number(readings, kWaiting) > 0.0;
+    follow(rank.still_since, has_work, sample.at);
+    ranks.emplace(name, rank);
+  }
+  engine.ranks = std::move(ranks);
+}
+
+/// One rank has stood still with work for so long, and another one has moved meanwhile.
+bool Signals::a_rank_stands(const Engine& engine, Duration length) {
+  std::optional<Time> moved;
+  for (const auto& [name, rank] : engine.ranks) moved = std::max(moved, rank.moved);
+  return std::ranges::any_of(engine.ranks, [&](const auto& rank) {
+    const std::optional<Time>& since = rank.second.still_since;
+    return since && engine.looked - *since >= length && moved > since;
+  });
+}
+
+Findings Signals::frozen(const std::string& node, const Options& options) const {
+  const auto found = engines_.find(node);
+  if (found == engines_.end()) return {};
+  const Engine& engine = found->second;
+  const auto option = options.find("longest_prefill");
+  const auto* declared = option == options.end() ? nullptr : std::get_if<Duration>(&option->second);
+  const Duration prefill = declared == nullptr ? kLongestPrefill : *declared;
+  return {.frozen = engine.still_since && engine.looked - *engine.still_since >= prefill,
+          .rank_frozen = a_rank_stands(engine, prefill)};
 }
 
 bool Signals::asked_in_vain(const std::string& node) const {

@@ -7,6 +7,9 @@
 //   answers none. While it reads a long prompt the memory that it uses grows, and the heartbeat may
 //   rest. Or, for kStuck: requests wait, none runs, and none uses memory.
 //
+// - Frozen: no progress for the probe's `longest_prefill`. Where an engine counts each rank apart,
+//   one rank that stands still beside others that move is no progress too.
+//
 // - Full: a canary was not answered in time, but the heartbeat moved meanwhile. That says nothing
 //   against the node, unless its peers answer a canary at once: then it crawls. It takes two looks
 //   at the counters within one canary.
@@ -48,14 +51,14 @@ inline constexpr Question kCanary{FaultClass::Quality, From::Turn};
 /// How requests of its users end.
 inline constexpr Question kUsers{FaultClass::Quality, From::Director};
 constexpr bool is_canary(const Question& question) { return question == kCanary; }
-constexpr bool is_progress(const Question& question) {
-  return question == Question{FaultClass::Progress, From::Turn};
-}
+inline constexpr Question kProgress{FaultClass::Progress, From::Turn};
+constexpr bool is_progress(const Question& question) { return question == kProgress; }
 
 class Signals {
  public:
   static constexpr Duration kStill = std::chrono::seconds(10);
   static constexpr Duration kStuck = std::chrono::seconds(30);
+  static constexpr Duration kLongestPrefill = std::chrono::minutes(1);  // unless the probe says
   static constexpr Duration kSlowMin = std::chrono::milliseconds(500);
 
   /// Forgets all other nodes.
@@ -63,8 +66,16 @@ class Signals {
   /// What the look counts as; `seen`: what it is by itself.
   Outcome outcome(const std::string& service, const Question& question, const Sample& sample,
                   Outcome seen);
+  /// What the newest counters of the node prove, for a probe with these options.
+  Findings frozen(const std::string& node, const Options& options) const;
 
  private:
+  struct Rank {
+    double heartbeat = 0;
+    std::optional<double> memory;
+    std::optional<Time> moved;
+    std::optional<Time> still_since;  // with work
+  };
   struct Engine {
     double heartbeat = 0;
     std::optional<double> memory;
@@ -73,6 +84,7 @@ class Signals {
     std::optional<Time> still_since;  // with work
     std::optional<Time> stuck_since;
     bool asleep = false;
+    std::map<std::string, Rank> ranks;
   };
   struct Canary {
     std::string service;
@@ -81,6 +93,8 @@ class Signals {
   };
 
   Outcome progress(const Sample& sample);
+  static void follow_ranks(Engine& engine, const Sample& sample);
+  static bool a_rank_stands(const Engine& engine, Duration length);
   bool asked_in_vain(const std::string& node) const;
   bool sleeps(const std::string& node) const;
   bool moves(const Sample& canary) const;

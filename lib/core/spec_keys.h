@@ -258,6 +258,12 @@ void describe(Visitor& v, ServiceSpec& service) {
          .max = ns(seconds(60)),
          .doc = "from a look that failed to the next"},
         service.confirm_gap);
+  v.key({.name = "hang_after",
+         .min = ns(seconds(1)),
+         .max = ns(std::chrono::hours(24)),
+         .doc = "a node hangs if requests wait there and none moves for so long; else the load "
+                "balancer's response timeout, or 10m"},
+        service.hang_after);
   v.key({.name = "builtin",
          .doc = "what is done with a dead node that no playbook takes; restart: it is taken out of "
                 "traffic too, and needs a `unit`"},

@@ -25,7 +25,7 @@ bool is_called(const State& state, const std::string& node) {
 
 /// The node needs a standby in its place.
 bool has_failed(const NodeState& node) {
-  return node.role == NodeRole::Active && node.verdict == Verdict::Down && node.proven &&
+  return node.role == NodeRole::Active && is_unfit(node) && node.proven &&
          node.owner != Owner::Person;
 }
 

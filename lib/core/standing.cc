@@ -60,6 +60,15 @@ Witness witness_of(const State& state, const std::string& node) {
   return witness;
 }
 
+Pending pending_at(const State& state, const std::string& node) {
+  std::set<Pending> said;
+  each_view(state, node, [&said](const ServerView& server) { said.insert(server.pending); });
+  for (const Pending first : {Pending::Running, Pending::Unknown, Pending::Hung, Pending::None}) {
+    if (said.contains(first)) return first;
+  }
+  return Pending::Unknown;
+}
+
 bool needs_every_node(const State& state, const ServiceSpec& service) {
   const Serving serving = serving_of(state, service.name);
   return serving.few() || serving.serving < service.min_healthy;

@@ -110,8 +110,9 @@ enum class Trouble : std::uint8_t {
   Unsent,      // a director sends nothing to a healthy node
   Budget,      // a service loses more requests than its `slo` allows
   State,       // the state of that member is not the others'
+  Canary,      // nodes of a service died of its canary, which is stopped
 };
-constexpr Trouble enum_last(Trouble) { return Trouble::State; }
+constexpr Trouble enum_last(Trouble) { return Trouble::Canary; }
 std::string to_string(Trouble trouble);
 struct Concern {
   Trouble trouble = Trouble::Member;
@@ -133,8 +134,9 @@ struct DirectorView {
   bool backup = false;  // a `backup` server that is no node of the service would serve
   /// What users lost at each node whose verdict is bad, since its trouble began.
   std::map<std::string, Losses> lost;
-  Compared compared = Compared::Unknown;  // the new version, while a rollout goes on
-  Asked asked;                            // on its way to the leader; State::histories keeps it
+  Compared compared = Compared::Unknown;    // the new version, while a rollout goes on
+  Asked asked;                              // on its way to the leader; State::histories keeps it
+  RequestKind kind = RequestKind::Unknown;  // what most of its users ask for
   friend bool operator==(const DirectorView&, const DirectorView&) = default;
 };
 
@@ -231,6 +233,12 @@ struct NodeState {
   bool waits = false;      // for others: limits or a condition hold back what it needs
   Time weigh_at = kNever;  // something that holds an act on it back ends then
   bool from_copy = false;  // no director has shown it since the group was recovered from a copy
+  /// Since when it would be down if waiting were proof of a hang (core/hangs.h); zero: it is not.
+  Time stalled_at;
+  Time hung_at = kNever;  // then it has waited long enough, unless a load balancer knows better
+  /// Its canary has timed out. Until then slowness alone notifies nobody; zero: it has not.
+  Time waits_until;
+  bool death_counted = false;  // it is down, and State::canary_deaths counts that
 };
 
 /// One message, from its making until it is delivered or given up (core/outbox.h).
@@ -411,6 +419,8 @@ struct State {
   Audit audit;
   /// The group has had a second voter or learner: no member's files are the spec ever again.
   bool had_peers = false;
+  /// By service: nodes that died right after a canary that has never passed (core/canary_hints.h).
+  std::map<std::string, std::uint32_t> canary_deaths;
 };
 inline constexpr std::size_t kOutboxMax = 4096;
 using NodeRow = Table<std::string, NodeState>::Row;
@@ -420,6 +430,12 @@ using RunRow = Table<RunId, Run>::Row;
 /// A person took the node out of traffic, and it still is.
 inline bool kept_out_by_person(const NodeState& node) {
   return node.owner == Owner::Person && node.admin != Admin::InService;
+}
+/// Its canary times out while users' requests may run there: a hang, or one long response.
+inline bool is_stalled(const NodeState& node) { return node.stalled_at.ns != 0; }
+/// It should get no new requests.
+inline bool is_unfit(const NodeState& node) {
+  return node.verdict == Verdict::Down || is_stalled(node);
 }
 /// It is to serve: it neither stands by nor leaves the spec.
 template <typename NodeOrBrief>

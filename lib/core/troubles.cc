@@ -13,9 +13,9 @@ Concern about_blind(const std::string& node) { return {.trouble = Trouble::Blind
 }  // namespace
 
 std::string to_string(Trouble trouble) {
-  static const std::array<const char*, 12> kWords{"address", "blind",  "director", "drift",
-                                                  "files",   "steer",  "lacks",    "masters",
-                                                  "member",  "unsent", "budget",   "state"};
+  static const std::array<const char*, 13> kWords{
+      "address", "blind",  "director", "drift",  "files", "steer", "lacks",
+      "masters", "member", "unsent",   "budget", "state", "canary"};
   return FETTLE_WORD(kWords.at(static_cast<std::size_t>(trouble)));
 }
 

@@ -23,6 +23,7 @@ std::unexpected<Error> invalid(std::string what) { return fail(Code::Invalid, st
 class FieldCheck {
  public:
   [[maybe_unused]] static constexpr bool kReading = false;
+  static constexpr std::uint32_t level = kEveryField;
 
   FieldCheck(std::size_t text_max, bool one_line) : text_max_(text_max), one_line_(one_line) {}
 

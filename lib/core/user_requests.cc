@@ -24,6 +24,7 @@ void UserRequests::watch(const DirectorWatch& watch, Time at) {
   std::map<std::string, bool> fresh;
   for (const auto& [node, server] : servers_) fresh[server] = watch.fresh.contains(node);
   versions_.watch(fresh, watch.compare, at);
+  pending_.watch(watch, at);
   evidence_.judged(suspects_of(watch), at);
   for (const auto& [node, server] : servers_) losses_[server].judged(watch.bad.contains(node), at);
 }
@@ -37,6 +38,7 @@ void UserRequests::begin_anew() {
 }
 
 bool UserRequests::probed(const Sample& sample, Outcome counted) {
+  pending_.probed(sample, counted);
   return evidence_.probed(sample.node, sample.probe, counted, sample.at + sample.latency);
 }
 
@@ -56,6 +58,13 @@ DirectorView UserRequests::take(const DirectorLook& look, const Log& log, Time b
   if (std::exchange(logged_, logged) != logged) begin_anew();
   count(look, logged, now);
   DirectorView view{.process = look.process, .servers = evidence_.take(look, began, logged)};
+  if (look.requests) pending_.learn_timeout(*look.requests);
+  if (look.requests && !look.requests->whole) pending_.missed(began);
+  for (auto& [node, server] : view.servers) {
+    const bool runs = look.older_runs || look.servers.at(servers_.at(node)).running > 0;
+    server.pending = pending_.take(node, runs, evidence_.last_response(node), began);
+  }
+  view.kind = kind_.kind();
   view.backup = evidence_.has_backup(look);
   view.lost = losses(now);
   view.compared = versions_.said(now);
@@ -68,6 +77,7 @@ DirectorView UserRequests::take(const DirectorLook& look, const Log& log, Time b
 
 DirectorView UserRequests::failed(const std::string& why, Time now) {
   unheard_ = why;
+  pending_.missed(now);
   DirectorView view{.problem = why};
   view.lost = losses(now);
   return view;
@@ -90,6 +100,7 @@ void UserRequests::count(const DirectorLook& look, bool logged, Time now) {
 void UserRequests::heard(const EndedRequest& request, Time at) {
   ++heard_;
   hearing_.heard();
+  kind_.ended(request);
   if (!logged_) return;  // a log that leaves out what went well would speak against every node
   evidence_.ended(request.server, request, at);
   ended(request.server, request, at);

@@ -16,8 +16,10 @@
 #include "core/gray.h"
 #include "core/log_hearing.h"
 #include "core/losses.h"
+#include "core/pending_requests.h"
 #include "core/sample.h"
 #include "core/state.h"
+#include "core/usual_kind.h"
 #include "core/versions.h"
 
 namespace fettle::core {
@@ -63,6 +65,8 @@ class UserRequests {
   std::map<std::string, std::string> servers_;  // by node
   std::optional<Outlier> outlier_;
   EvidenceJudge evidence_;
+  PendingRequests pending_;
+  UsualKind kind_;
   GrayJudge gray_;
   VersionJudge versions_;
   CountedRequests counted_;

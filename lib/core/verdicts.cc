@@ -7,6 +7,8 @@
 #include "base/check.h"
 #include "core/assignment.h"
 #include "core/canaries.h"
+#include "core/canary_hints.h"
+#include "core/hangs.h"
 #include "core/incidents.h"
 #include "core/signals.h"
 #include "core/standing.h"
@@ -40,6 +42,7 @@ std::string reason_of(const Applying& ap, const std::string& name, const NodeSta
     const bool answers = standing_of(node) == Standing::Faulty;
     return (answers ? "never well since " : "never answered since ") + since + " UTC: " + text;
   }
+  if (is_stalled(node)) return "stalled: " + text + "; it hangs, or writes a long response";
   return node.busy ? "busy: " + text + ", but it answers requests" : text;
 }
 
@@ -62,9 +65,13 @@ bool is_blind(const NodeState& node, const Question& question) {
   return static_cast<std::size_t>(blind) > lookers.size() / 2;
 }
 
-void watch_blindness(const State& state, NodeState& node, const std::set<Question>& questions) {
-  const bool blind = std::ranges::any_of(
-      questions, [&](const Question& question) { return is_blind(node, question); });
+/// A canary that is stopped has an incident of its own.
+void watch_blindness(const State& state, const ServiceSpec& service, NodeState& node) {
+  const bool blind = std::ranges::any_of(questions_of(service), [&](const Question& question) {
+    if (!is_canary(question)) return is_blind(node, question);
+    return !is_canary_stopped(state, service.name) &&
+           (is_blind(node, question) || is_not_taken(state, service, node));
+  });
   if (!blind) {
     node.blind_since = Time{};
   } else if (node.blind_since.ns == 0) {
@@ -142,8 +149,9 @@ Whole weigh_all(const State& state, const ServiceSpec& service, const std::strin
     if (canary) {
       whole.awaits_canary = answer.verdict == Verdict::Unknown;
       node.canary_passed = node.canary_passed || passed;
-      answer = beside_others(state, service, name, answer);
+      if (!hangs_for_users(state, name)) answer = beside_others(state, service, name, answer);
     }
+    if (is_progress(question)) answer = weigh_ranks(state, service, name, answer);
     known = known || answer.verdict != Verdict::Unknown;
     if (is_unheard(node, question) && !is_bad(answer.verdict)) continue;
     whole.passed = whole.passed || passed;
@@ -206,15 +214,18 @@ namespace {
 void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& name) {
   NodeState& node = ap.state.nodes.at(name);
   ap.news.nodes.insert(name);
-  const std::set<Question> questions = questions_of(service);
+  const auto hints = has_canary(service) ? std::optional(hints_for(ap.state, name)) : std::nullopt;
+  const bool was_stalled = is_stalled(node);
   watch_silence(ap.state, service, node);
   Witness witness = witness_of(ap.state, name);
   witness.answers = witness.answers && !node.mute;
-  watch_blindness(ap.state, node, questions);
   Whole whole = weigh_all(ap.state, service, name, node, witness.waits && !witness.answers);
+  watch_blindness(ap.state, service, node);
   Answer& worst = whole.worst;
   // A node that was down is well once its canary has passed, too.
   if (worst.verdict == Verdict::Unknown && whole.awaits_canary && is_bad(node.verdict)) {
+    weigh_waiting(ap.state, service, name, whole.question, worst);
+    if (was_stalled) ap.count_again(name);
     return take_turns(ap, service, name);
   }
   if (is_bad(worst.verdict)) {
@@ -228,12 +239,17 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   node.busy = node.busy && late && !FETTLE_MUTANT(core_busy_is_down);
   if (node.busy) worst.verdict = Verdict::Degraded;
   if (!whole.by_quorum && node.verdict != Verdict::Unknown) {
-    worst.verdict = std::min(worst.verdict, node.verdict);
+    const Verdict before = is_stalled(node) ? Verdict::Down : node.verdict;
+    worst.verdict = std::min(worst.verdict, before);
   }
+  worst = weigh_waiting(ap.state, service, name, whole.question, worst);
+  if (is_stalled(node) != was_stalled) ap.count_again(name);
   const bool nobody_left =
       is_bad(worst.verdict) && worst.verdict == node.verdict && worst.votes == 0;
   record(ap, name, node, worst.verdict,
          nobody_left ? node.reason : reason_of(ap, name, node, worst));
+  count_canary_death(ap, service, name);
+  if (hints && hints_for(ap.state, name) != hints) ap.watches_changed = true;
   take_turns(ap, service, name);
 }
 

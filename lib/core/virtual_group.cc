@@ -131,7 +131,10 @@ void VirtualGroup::found(const Spec& spec) {
   command::Found group{"test", {}};
   command::UpdateMembers agents;
   for (const std::string& name : members_of(spec)) {
-    MemberFacts facts{.name = name, .incarnation = "i-" + name, .allow = used_on(name, spec)};
+    MemberFacts facts{.name = name,
+                      .incarnation = "i-" + name,
+                      .level = kEngineLevel,
+                      .allow = used_on(name, spec)};
     const bool voter = group.voters.size() < kVotersMax;
     if (!voter) facts.role = MemberRole::Agent;
     const bool first = group.voters.empty();
@@ -145,6 +148,7 @@ void VirtualGroup::found(const Spec& spec) {
     (voter ? group.voters : agents.facts).push_back(std::move(facts));
   }
   commit(std::move(group));
+  commit(command::RaiseLevel{kEngineLevel});
   if (!agents.facts.empty()) commit(std::move(agents));
 }
 
@@ -373,7 +377,8 @@ DirectorView VirtualGroup::view_of(const std::string& host, const DirectorWatch&
     view.servers[node] = {.admin = out ? ServerAdmin::Maint : ServerAdmin::Ready,
                           .sends = !out,
                           .idle = out,
-                          .evidence = evidence_of(watch, node)};
+                          .evidence = evidence_of(watch, node),
+                          .pending = watch.unfit.contains(node) ? Pending::None : Pending::Unknown};
   }
   return view;
 }

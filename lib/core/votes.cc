@@ -60,6 +60,20 @@ std::size_t quorum_of(const State& state, const ServiceSpec& service, const Node
   return lone ? majority : std::max<std::size_t>(majority, 2);
 }
 
+std::size_t count_finding(const NodeState& node, const Question& question, bool Findings::* which) {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(lookers_from(node, question.from), [&](const std::string& member) {
+        const ClassOpinion* said = said_by(node, member, question);
+        return said != nullptr && said->findings.*which;
+      }));
+}
+
+bool quorum_finds(const State& state, const ServiceSpec& service, const NodeState& node,
+                  const Question& question, bool Findings::* which) {
+  const std::size_t found = state.level < kGateFindings ? 0 : count_finding(node, question, which);
+  return found > 0 && found >= quorum_of(state, service, node, question);
+}
+
 Answer count_votes(const NodeState& node, const Question& question, std::size_t quorum,
                    bool waits) {
   std::size_t down = 0;

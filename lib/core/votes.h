@@ -36,4 +36,10 @@ struct Answer {
 /// word.
 Answer count_votes(const NodeState& node, const Question& question, std::size_t quorum, bool waits);
 
+/// How many of those who vote on the question report this finding.
+std::size_t count_finding(const NodeState& node, const Question& question, bool Findings::* which);
+/// A quorum does.
+bool quorum_finds(const State& state, const ServiceSpec& service, const NodeState& node,
+                  const Question& question, bool Findings::* which);
+
 }  // namespace fettle::core

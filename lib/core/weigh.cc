@@ -7,6 +7,7 @@
 #include "core/drift.h"
 #include "core/expression.h"
 #include "core/failures.h"
+#include "core/hangs.h"
 #include "core/matching.h"
 #include "core/new_version.h"
 #include "core/own_playbooks.h"
@@ -157,7 +158,7 @@ std::optional<Hold> in_doubt_hold(const State& state, const NodeState& node,
 /// A sick node that still answers something leaves once its standby serves.
 std::optional<Hold> takeover_hold(const State& state, const std::string& name,
                                   const NodeState& node) {
-  const Time until = node.verdict_at + kTakesOverWithin;
+  const Time until = std::max(node.verdict_at, node.stalled_at) + kTakesOverWithin;
   const bool out = node.admin != Admin::InService;
   if (out || serves_nobody(standing_of(node)) || state.now >= until) return std::nullopt;
   const auto standby = standby_for(state, name);
@@ -215,6 +216,9 @@ std::vector<Hold> repair_holds(const Weighed& at, const PlaybookSpec& playbook) 
   });
   if (node.busy && !harmless) {
     holds.push_back({Rule::Busy, name + " is busy, and still answers requests: it is left alone"});
+  }
+  if (is_stalled(node) && !harmless) {
+    holds.push_back({Rule::Busy, name + " may be writing a long response: it is not repaired yet"});
   }
   if (!harmless) add(not_mended_hold(state, name, playbook));
   if (!harmless) add(panic_hold(state, node.service));
@@ -299,12 +303,12 @@ std::optional<Intent> traffic_intent(const Weighed& at, const ServiceSpec& servi
   }
   std::optional<Intent> wanted;
   if (FETTLE_MUTANT(core_failed_run_keeps_out) && failed_last(state, node)) return again;
-  if (node.verdict == Verdict::Down && !out && service.builtin != BuiltIn::Off && !open.isolates) {
+  if (is_unfit(node) && !out && service.builtin != BuiltIn::Off && !open.isolates) {
     const bool left_to_repair = repair && isolates_first(state, name, repair->playbook) &&
                                 repair->holds.empty() && repair->playbook.mode == Mode::Enforce;
     if (left_to_repair) return again;
     wanted = Intent{own_playbook(state.spec, Origin::Reflex, Does::TakeOut),
-                    name + " is down: " + node.reason};
+                    name + (is_stalled(node) ? " is " : " is down: ") + node.reason};
   } else if (node.verdict == Verdict::Healthy && out && node.owner == Owner::Fettle &&
              may_return(state, node, open) && !keeps_out(state, name) &&
              !(repair && repair->holds.empty())) {
@@ -342,12 +346,13 @@ std::optional<Intent> restart_intent(const Weighed& at) {
   const auto& [state, name, node, census] = at;
   const bool wanted = node.verdict == Verdict::Down && node.incident && node.proven &&
                       mended_by_restart(node.cause) && !is_starting(state, node);
-  if (!wanted || !can_restart(state, name)) return std::nullopt;
+  if (!wanted || !can_restart(state, name) || is_only_unavailable(state, node)) return std::nullopt;
   const bool tried = state.incidents.at(*node.incident).restarts > 0 && !node.halted;
   if (tried && !FETTLE_MUTANT(core_restarts_for_ever)) return std::nullopt;
   Intent intent{repair_playbook(state.spec), name + " is down: " + node.reason};
   intent.holds = repair_holds(at, intent.playbook);
-  for (auto hold : {takeover_hold(state, name, node), shared_unit_hold(state, name)}) {
+  for (auto hold :
+       {takeover_hold(state, name, node), shared_unit_hold(state, name), drain_hold(state, name)}) {
     if (hold) intent.holds.push_back(*std::move(hold));
   }
   return intent;

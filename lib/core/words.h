@@ -37,6 +37,12 @@ std::string_view to_string(Outcome outcome);
 /// `connection refused`: for people.
 std::string_view in_plain_words(Outcome outcome);
 
+/// A server that is only busy can look like this.
+constexpr bool is_slowness(Outcome outcome) {
+  return outcome == Outcome::Timeout || outcome == Outcome::Slow || outcome == Outcome::Crawls ||
+         outcome == Outcome::Full || outcome == Outcome::NoProgress;
+}
+
 /// A node's (or class's) health, ordered from "nothing known" to worst.
 enum class Verdict : std::uint8_t { Unknown, Healthy, Degraded, Down };
 constexpr Verdict enum_last(Verdict) { return Verdict::Down; }

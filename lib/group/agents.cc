@@ -107,7 +107,7 @@ void Voter::pass_up(const std::string& agent, wire::Frame frame) {
     ++dropped_relays_;
     return relay_.missed(agent);
   }
-  links_->send(raft_.leader(), wire::Relay{agent, encode(frame)});
+  links_->send(raft_.leader(), wire::Relay{agent, wire::to_bytes(frame, engine_.state().level)});
 }
 
 /// As leader. The handlers check that the agent speaks for itself alone.
@@ -117,7 +117,7 @@ void Voter::take_from_agent(const std::string& agent, wire::Frame frame) {
 
 /// As leader: a voter stands for what the agent said. As follower: the leader's order to an agent.
 void Voter::on(const std::string& peer, wire::Relay& frame) {
-  auto inner = decode<wire::Frame>(frame.frame);
+  auto inner = wire::frame_in(frame.frame);
   if (!inner)
     return host_.log(Level::Warn, "relay.refused peer=" + peer + ": " + inner.error().what);
   if (raft_.role() == raft::Role::Leader) {
@@ -140,7 +140,7 @@ void Voter::send_by(const std::string& via, const std::string& host, const wire:
   if (via == self()) {
     send_to(host, frame);
   } else {
-    links_->send(via, wire::Relay{host, encode(frame)});
+    links_->send(via, wire::Relay{host, wire::to_bytes(frame, engine_.state().level)});
   }
 }
 

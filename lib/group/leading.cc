@@ -2,6 +2,7 @@
 // that reaches their host. And what a limping leader owes the group: to hand over.
 #include <algorithm>
 
+#include "core/level.h"
 #include "group/voter.h"
 
 namespace fettle::group {
@@ -38,6 +39,9 @@ void Voter::propose_what_is_known() {
   carry_out(duties_.hears(std::move(said)));
   if (files_are_spec()) return apply_files();
   if (engine_.state().revision > 0 || !config_.spec) return;
+  if (const Status fits = core::check_level(engine_.state(), *config_.spec); !fits) {
+    return host_.log(Level::Info, "spec.waits: " + fits.error().what);
+  }
   propose(core::command::ApplySpec{
       .spec = *config_.spec, .any_base = false, .by = self() + "'s files"});
 }

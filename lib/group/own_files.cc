@@ -2,6 +2,7 @@
 // are the spec: applied at the start and whenever they were read again. In a group `fettle apply`
 // decides, and the status tells whose files differ.
 #include "base/bytes.h"
+#include "core/level.h"
 #include "core/spec_files.h"
 #include "group/voter.h"
 
@@ -38,6 +39,7 @@ void Voter::tell_facts() {
 void Voter::apply_files() {
   if (!leads() || !files_are_spec() || !config_.spec) return;
   const core::State& state = engine_.state();
+  if (!core::check_level(state, *config_.spec)) return;  // alone, it raises the level at once
   const bool in_force = encode(core::with_owed_nodes(state, *config_.spec)) == encode(state.spec);
   if (state.revision > 0 && in_force) return;
   propose(core::command::ApplySpec{

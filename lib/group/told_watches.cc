@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "core/assignment.h"
+#include "core/canary_hints.h"
 #include "core/codec.h"
 #include "core/director_hosts.h"
 #include "core/drift.h"
@@ -25,6 +26,8 @@ Digests node_digests(const core::State& state, const ToldWatches::Agents& agents
   for (const core::ServiceSpec& service : state.spec.services) {
     for (const core::NodeSpec& spec : service.nodes) {
       const core::NodeState& node = state.nodes.at(spec.name);
+      const auto hints =
+          core::has_canary(service) ? core::hints_for(state, spec.name) : core::CanaryHints{};
       for (const std::string& observer : core::lookers_of(node)) {
         const auto digest = digests.find(observer);
         if (digest == digests.end()) continue;
@@ -34,6 +37,7 @@ Digests node_digests(const core::State& state, const ToldWatches::Agents& agents
         mix(digest->second, turn.number);
         mix(digest->second, turn.of);
         mix(digest->second, turn.called ? 1 : 0);
+        mix(digest->second, stable_hash(encode(hints)));
       }
     }
     for (const std::string& host : core::director_hosts(state, service)) {

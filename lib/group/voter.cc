@@ -237,6 +237,8 @@ void Voter::command_applied(const core::Command& command, bool own) {
   host_clock_.passed(engine_.state().now, host_.now());
   duties_.applied(command);
   if (const auto* told = std::get_if<core::command::AlertFinished>(&command)) alert_applied(*told);
+  // Its own files may have waited for this level.
+  if (own && std::holds_alternative<core::command::RaiseLevel>(command)) propose_what_is_known();
   const auto* news = std::get_if<core::command::UpdateMembers>(&command);
   facts_changed_ |= news != nullptr && !news->facts.empty();
 }

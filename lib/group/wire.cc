@@ -1,4 +1,16 @@
 #include "group/wire.h"
 
-template std::string fettle::encode(const fettle::wire::Frame&);
-template fettle::Result<fettle::wire::Frame> fettle::decode<fettle::wire::Frame>(std::string_view);
+#include <algorithm>
+
+namespace fettle::wire {
+
+std::string to_bytes(const Frame& frame, std::uint32_t level) {
+  const bool hello = std::holds_alternative<Hello>(frame);
+  return encode_tagged(frame, hello ? 1 : std::min(level, core::kEngineLevel));
+}
+
+Result<Frame> frame_in(std::string_view bytes) {
+  return decode_tagged<Frame>(bytes, core::kEngineLevel);
+}
+
+}  // namespace fettle::wire

@@ -20,7 +20,8 @@
 
 namespace fettle::wire {
 
-/// The version of this format; a peer with another one is refused.
+/// The version of the framing and of the hello, which every release keeps. The version of all other
+/// frames is a level (core/gates.h): the highest that both ends have named in their hellos.
 inline constexpr std::uint8_t kVersion = 7;
 /// Bounds one frame; a spec of many files fits.
 inline constexpr std::size_t kFrameBytesMax = 32U * 1024 * 1024;
@@ -279,9 +280,9 @@ void fields(Archive& ar, StateRead& v) {
   ar(v.id, v.ok, v.code, v.text, v.bytes, v.stale_ms);
 }
 
-}  // namespace fettle::wire
+/// The frame for a peer that supports `level`; 1 until its hello has told more. Frames hold nearly
+/// all of our types: what encodes them is compiled once, in wire.cc.
+std::string to_bytes(const Frame& frame, std::uint32_t level = core::kEngineLevel);
+Result<Frame> frame_in(std::string_view bytes);
 
-/// Frames hold nearly all of our types: what encodes them is compiled once, in wire.cc.
-extern template std::string fettle::encode(const fettle::wire::Frame&);
-extern template fettle::Result<fettle::wire::Frame> fettle::decode<fettle::wire::Frame>(
-    std::string_view);
+}  // namespace fettle::wire

@@ -48,7 +48,7 @@ TEST(SpecHistory, TellsWhatARollbackWouldChange) {
   core::State state = *example_snapshot().state;
   core::Spec spec = state.spec;
   spec.services[0].max_isolated = 2;
-  state.revisions = {{.number = 2, .by = "ann", .spec = encode(spec)}};
+  state.revisions = {{.number = 2, .by = "ann", .spec = encode_tagged(spec, state.level)}};
   EXPECT_EQ(revision_view(state, "history").value()["revisions"][0]["by"], "ann");
   EXPECT_EQ(revision_view(state, "2").value()["changes"],
             ordered_json({"~ service chat: max_isolated 1 → 2"}));

@@ -3,10 +3,10 @@ fettle_test(expression_test SOURCES expression_test.cc spec_keys_test.cc templat
 fettle_test(urls_test SOURCES confidences_test.cc faults_test.cc ip_range_test.cc urls_test.cc LINKS fettle_core)
 fettle_test(calendar_test SOURCES calendar_test.cc LINKS fettle_core)
 fettle_test(ring_test SOURCES ring_test.cc LINKS fettle_core)
-fettle_test(judge_test SOURCES judge_test.cc look_times_test.cc signals_test.cc LINKS fettle_core)
+fettle_test(judge_test SOURCES findings_test.cc judge_test.cc look_times_test.cc signals_test.cc LINKS fettle_core)
 fettle_test(evidence_test
   SOURCES evidence_test.cc evidence_peers_test.cc gray_test.cc losses_test.cc
-    user_requests_test.cc versions_test.cc LINKS fettle_core)
+    pending_requests_test.cc user_requests_test.cc versions_test.cc LINKS fettle_core)
 fettle_test(executor_test SOURCES executor_test.cc LINKS fettle_core)
 
 # The random test proves that it finds planted defects, so it compiles its own executor.
@@ -37,7 +37,7 @@ fettle_test(snapshot_test SOURCES snapshot_test.cc LINKS fettle_core)
 # NAME switches on a planted defect, and FETTLE_RENAME=SEED calls every action and own playbook
 # something else.
 set(story_sources access_test.cc
-  canary_test.cc drill_test.cc entangled_test.cc follow_up_test.cc memory_test.cc menders_test.cc
+  canary_test.cc drill_test.cc entangled_test.cc follow_up_test.cc hangs_test.cc memory_test.cc menders_test.cc
   outbox_test.cc recovery_test.cc waking_test.cc
   pages_test.cc pages_later_test.cc parts_test.cc
   planned_test.cc quiet_test.cc repair_test.cc restart_test.cc revisions_test.cc rollback_test.cc rollout_test.cc
@@ -56,5 +56,7 @@ foreach(seed 1 2 3)
     LABELS sim TIMEOUT 120 ENVIRONMENT FETTLE_RENAME=${seed})
 endforeach()
 add_test(NAME engine_stories_recorded COMMAND core_stories_mutants --gtest_brief=1
-  --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/stories.txt)
-set_tests_properties(engine_stories_recorded PROPERTIES LABELS sim TIMEOUT 300)
+  --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level2/stories.txt)
+add_test(NAME engine_stories_level_1 COMMAND core_stories_mutants --gtest_brief=1
+  --level 1 --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level1/stories.txt)
+set_tests_properties(engine_stories_recorded engine_stories_level_1 PROPERTIES LABELS sim TIMEOUT 300)

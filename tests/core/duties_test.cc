@@ -104,20 +104,20 @@ TEST_F(Leader, AHashThatComesBeforeItLeadsSurelyIsKept) {
 }
 
 TEST_F(Leader, ALevelThatWasRefusedIsRaisedOnceTheVoterIsNewAgain) {
-  constexpr std::uint32_t kNewer = kEngineLevel + 1;
+  constexpr std::uint32_t kNewer = EngineStory::level + 1;
   story = EngineStory(spec(), {"m1", "m2", "m3"}, kNewer);
   const auto m3_supports = [&](std::uint32_t level) {
     MemberFacts facts = story.engine.state().members.at("m3");
     facts.level = level;
     story.meets(facts);
   };
-  m3_supports(kEngineLevel);
+  m3_supports(EngineStory::level);
   leads();
   m3_supports(kNewer);
   Duties::Effects on_its_way = duties.tick(now);
-  m3_supports(kEngineLevel);
+  m3_supports(EngineStory::level);
   take(std::move(on_its_way));
-  ASSERT_EQ(story.engine.state().level, kEngineLevel);
+  ASSERT_EQ(story.engine.state().level, EngineStory::level);
   m3_supports(kNewer);
   pass(seconds(1));
   EXPECT_EQ(story.engine.state().level, kNewer);

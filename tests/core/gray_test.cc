@@ -113,6 +113,9 @@ TEST(Gray, RequestsThatNeverEndPileUpAtTheNodeThatHasThem) {
   service.serve(1);
   service.judge.holds({{"a", 10}, {"b", 0}, {"c", 0}});
   EXPECT_EQ(service.suspicion("a"), Worse::Crawls);
+  service.judge.holds({{"a", 11}, {"b", 1}, {"c", 0}});
+  EXPECT_EQ(service.suspicion("a"), Worse::Crawls) << "a request at a peer is no good news of it";
+  service.serve(1);
   for (const std::uint64_t others : {1U, 100U}) {
     service.judge.holds({{"a", 10 * others}, {"b", others}, {"c", 0}});
     EXPECT_EQ(service.suspicion("a"), std::nullopt) << "the load is just uneven";

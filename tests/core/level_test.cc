@@ -1,6 +1,6 @@
 // Engine levels: a newer version keeps to what every voter knows; and what it did with a log once,
-// it does for ever. `level_test --rewrite` records the log and its hashes anew, for a change that
-// is meant (one of a level that nobody has yet).
+// it does for ever. `level_test --rewrite` records the log and its hashes anew for the newest
+// level, which no release has yet.
 #include "core/level.h"
 
 #include <gtest/gtest.h>
@@ -34,7 +34,7 @@ TEST(Level, IsRaisedOnlyOnceEveryVoterSupportsIt) {
   EngineStory story = newer_story();
   story.meets(facts_of(story, "m3", kEngineLevel));
   EXPECT_EQ(level_to_raise(story.engine.state(), kNewer), std::nullopt);
-  EXPECT_EQ(story.tell(command::RaiseLevel{kNewer}).text, "needs engine level 2; m3 supports 1");
+  EXPECT_EQ(story.tell(command::RaiseLevel{kNewer}).text, "needs engine level 3; m3 supports 2");
   EXPECT_EQ(story.engine.state().level, kEngineLevel);
   story.meets(facts_of(story, "m3", kNewer));
   EXPECT_EQ(level_to_raise(story.engine.state(), kNewer), kNewer);
@@ -48,7 +48,7 @@ TEST(Level, IsNotRaisedBeforeAVoterHasSaidWhatItSupports) {
   EngineStory story = newer_story();
   story.engine.configure(Index{++story.index}, {"m1", "m2", "m3", "m4"});
   EXPECT_EQ(story.tell(command::RaiseLevel{kNewer}).text,
-            "needs engine level 2; m4 has not said yet what it supports");
+            "needs engine level 3; m4 has not said yet what it supports");
 }
 
 TEST(Level, IsRaisedWhateverAgentsSupport) {
@@ -61,7 +61,7 @@ TEST(Level, AnEntryBeyondItsVersionStopsAVoterBeforeAnythingIsApplied) {
   Engine old;
   const LogEntry entry{.level = kNewer, .command = command::Wake{}};
   const Applied applied = old.apply(Index{7}, entry);
-  EXPECT_EQ(applied.halt, "entry 7: an entry needs engine level 2; this version supports up to 1");
+  EXPECT_EQ(applied.halt, "entry 7: an entry needs engine level 3; this version supports up to 2");
   EXPECT_EQ(old.state().applied, Index{});
 }
 
@@ -72,13 +72,13 @@ TEST(Level, TheBytesOfAnEntryOfAHigherLevelNeedNotBeKnown) {
   const auto read = decode_entry(bytes);
   ASSERT_FALSE(read.has_value());
   EXPECT_EQ(read.error().code, Code::Refused);
-  EXPECT_EQ(read.error().what, "an entry needs engine level 2; this version supports up to 1");
+  EXPECT_EQ(read.error().what, "an entry needs engine level 3; this version supports up to 2");
 }
 
 TEST(Level, ASnapshotOfAHigherLevelIsRefused) {
   EngineStory story = newer_story();
   Engine old;
-  EXPECT_TRUE(old.load(story.engine.save())) << "the group is still at level 1";
+  EXPECT_TRUE(old.load(story.engine.save())) << "the group is still at this level";
   story.tell(command::RaiseLevel{kNewer});
   const Status loaded = old.load(story.engine.save());
   ASSERT_FALSE(loaded.has_value());
@@ -107,7 +107,47 @@ TEST(Level, MixedVersionsHoldEqualStatesUntilTheGroupIsRaised) {
   EXPECT_FALSE(both(command::RaiseLevel{kNewer}));
 }
 
-constexpr const char* kRecorded = FETTLE_SOURCE_DIR "/tests/core/data/engine.log";
+TEST(Level, AFieldOfALaterLevelIsLeftOutBelowIt) {
+  Spec spec = story_spec({"a"});
+  const std::string without = encode(spec, 1);
+  spec.services[0].hang_after = std::chrono::seconds(90);
+  EXPECT_EQ(encode(spec, 1), without);
+  EXPECT_EQ(encode_tagged(spec, 1), without) << "as the release of level 1 reads it";
+  const auto at = [&](std::uint32_t level) {
+    return decode_tagged<Spec>(encode_tagged(spec, level), kEngineLevel);
+  };
+  EXPECT_EQ(at(1).value().services[0].hang_after, Duration{0});
+  EXPECT_EQ(at(2).value().services[0].hang_after, std::chrono::seconds(90));
+  EXPECT_EQ(at(kNewer).error().code, Code::Refused);
+}
+
+TEST(Level, ASpecThatTheGroupCannotHoldYetIsRefusedWithTheVoterToUpgrade) {
+  EngineStory story(story_spec({"a"}), {"m1"}, 1);
+  Spec spec = story_spec({"a"});
+  EXPECT_TRUE(check_level(story.engine.state(), spec));
+  spec.services[0].hang_after = std::chrono::seconds(90);
+  EXPECT_EQ(check_level(story.engine.state(), spec).error().what,
+            "`hang_after` of chat needs engine level 2; m1 supports 1");
+  EXPECT_TRUE(check_level(newer_story().engine.state(), spec));
+}
+
+TEST(Level, ARevisionOfAnOlderLevelCanBeGoneBackTo) {
+  EngineStory::level = 1;
+  EngineStory story(story_spec({"a"}), {"m1"}, kEngineLevel);
+  EngineStory::level = kEngineLevel;
+  ASSERT_TRUE(story.tell(command::RaiseLevel{kEngineLevel}).ok);
+  Spec spec = story_spec({"a"});
+  spec.services[0].hang_after = std::chrono::seconds(90);
+  story.tell(command::ApplySpec{.spec = spec, .by = "test"});
+  ASSERT_TRUE(story.tell(command::Rollback{.revision = 1, .by = "ann"}).ok);
+  EXPECT_EQ(story.engine.state().spec.services[0].hang_after, Duration{0});
+  ASSERT_TRUE(story.tell(command::Rollback{.revision = 2, .by = "ann"}).ok);
+  EXPECT_EQ(story.engine.state().spec.services[0].hang_after, std::chrono::seconds(90));
+}
+
+std::string recording_of(std::uint32_t level) {
+  return FETTLE_SOURCE_DIR "/tests/core/data/level" + std::to_string(level) + "/engine.log";
+}
 
 std::string to_hex(std::string_view bytes) {
   constexpr std::string_view kDigits = "0123456789abcdef";
@@ -131,7 +171,7 @@ std::string from_hex(std::string_view text) {
 
 /// A line an entry: its index, the state's hash after it, its bytes.
 void rewrite() {
-  std::ofstream file(kRecorded);
+  std::ofstream file(recording_of(kEngineLevel));
   Engine engine;
   for (const auto& [index, entry] : whole_story().entries) {
     engine.apply(index, entry);
@@ -140,8 +180,11 @@ void rewrite() {
   }
 }
 
-TEST(RecordedLog, GivesTheRecordedHashes) {
-  std::ifstream file(kRecorded);
+class RecordedLog : public testing::TestWithParam<std::uint32_t> {};
+INSTANTIATE_TEST_SUITE_P(EveryLevel, RecordedLog, testing::Range(1U, kEngineLevel + 1));
+
+TEST_P(RecordedLog, GivesTheRecordedHashes) {
+  std::ifstream file(recording_of(GetParam()));
   Engine engine;
   std::string line;
   std::size_t entries = 0;
@@ -157,8 +200,8 @@ TEST(RecordedLog, GivesTheRecordedHashes) {
     ASSERT_EQ(engine.digest(), hash) << "after entry " << index;
     ++entries;
   }
-  EXPECT_GT(entries, 50U) << kRecorded;
-  EXPECT_EQ(engine.state().level, kEngineLevel) << "it goes through every level";
+  EXPECT_GT(entries, 50U) << recording_of(GetParam());
+  EXPECT_EQ(engine.state().level, GetParam());
 }
 
 }  // namespace

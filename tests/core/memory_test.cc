@@ -32,7 +32,7 @@ Spec memory_spec() {
 
 class Memory : public testing::Test {
  protected:
-  Memory() : story(memory_spec(), {"m1", "m2", "m3"}, kEngineLevel, story_actions(), kSmall) {
+  Memory() : story(memory_spec(), {"m1", "m2", "m3"}, EngineStory::level, story_actions(), kSmall) {
     MemberFacts facts = story.engine.state().members.at("m2");
     facts.allow["exec"] = {"/usr/local/lib/fettle/*"};
     story.meets(facts);
@@ -85,7 +85,7 @@ TEST_F(Memory, APlaybookThatAPersonCancelledDoesNotBeginAgainWhenItsRunIsForgott
   Spec spec = memory_spec();
   spec.playbooks[0].trigger = {.verdict = Trigger::Degraded};
   spec.playbooks[0].steps = {{.id = "out", .action = kIsolate}};
-  story = EngineStory(spec, {"m1", "m2", "m3"}, kEngineLevel, story_actions(), kSmall);
+  story = EngineStory(spec, {"m1", "m2", "m3"}, EngineStory::level, story_actions(), kSmall);
   story.everything_is_healthy();
   story.all_say("c", Verdict::Degraded, Outcome::Slow);
   ASSERT_EQ(story.last_run().playbook, "heal");
@@ -99,7 +99,7 @@ TEST_F(Memory, APlaybookThatAPersonCancelledDoesNotBeginAgainWhenItsRunIsForgott
 }
 
 TEST_F(Memory, AFaultContinuesItsIncidentThoughManyOthersHaveEndedSince) {
-  story = EngineStory(memory_spec(), {"m1", "m2", "m3"}, kEngineLevel, story_actions(),
+  story = EngineStory(memory_spec(), {"m1", "m2", "m3"}, EngineStory::level, story_actions(),
                       {.incidents = 1});
   story.everything_is_healthy();
   story.all_say("a", Verdict::Down, Outcome::Refused);

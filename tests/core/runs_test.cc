@@ -194,7 +194,7 @@ EngineStory restarting(bool whole_host, std::uint32_t max_isolated) {
   for (NodeSpec& node : spec.services[0].nodes) node.host = node.name == "c" ? "m3" : "m2";
   std::vector<KindSpec> kinds = story_actions();
   kinds.push_back({.name = "restart", .means = {.lowers = true, .whole_host = whole_host}});
-  EngineStory story(spec, {"m1", "m2", "m3"}, kEngineLevel, kinds);
+  EngineStory story(spec, {"m1", "m2", "m3"}, EngineStory::level, kinds);
   story.everything_is_healthy();
   return story;
 }

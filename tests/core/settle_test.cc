@@ -15,7 +15,7 @@ constexpr Bounds kFew{.weighed = 2};
 
 class ManyAsk : public testing::Test {
  protected:
-  ManyAsk() : story(spec(), {"m1", "m2", "m3"}, kEngineLevel, story_actions(), kFew) {
+  ManyAsk() : story(spec(), {"m1", "m2", "m3"}, EngineStory::level, story_actions(), kFew) {
     quietens();
     story.everything_is_healthy();
     quietens();
@@ -64,7 +64,7 @@ class ManyAsk : public testing::Test {
 TEST(OneEntry, StartsNoMoreRunsThanItsBoundAllows) {
   Spec spec = story_spec({"a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l", "m"});
   spec.services[0].max_isolated = 6;
-  EngineStory story(spec, {"m1", "m2", "m3"}, kEngineLevel, story_actions(), {.weighed = 5});
+  EngineStory story(spec, {"m1", "m2", "m3"}, EngineStory::level, story_actions(), {.weighed = 5});
   story.everything_is_healthy();
   story.tell(command::Freeze{.length = seconds(60), .by = "ann"});
   for (const std::string node : {"a", "b", "c", "d", "e", "f"}) {
@@ -75,8 +75,8 @@ TEST(OneEntry, StartsNoMoreRunsThanItsBoundAllows) {
 }
 
 TEST_F(ManyAsk, ANodeThatBeginsToWaitTakesNobodysTurn) {
-  story = EngineStory(story_spec({"a", "b"}), {"m1", "m2", "m3"}, kEngineLevel, story_actions(),
-                      {.weighed = 1});
+  story = EngineStory(story_spec({"a", "b"}), {"m1", "m2", "m3"}, EngineStory::level,
+                      story_actions(), {.weighed = 1});
   story.everything_is_healthy();
   for (int i = 0; i < 2; ++i) {
     story.all_say("b", Verdict::Down, Outcome::Refused);
@@ -115,7 +115,7 @@ TEST(ManyIncidents, TheOneThatHurtsUsersIsToldInTimeWhereverItStands) {
   std::vector<std::string> names;
   for (char name = 'a'; name <= 't'; ++name) names.emplace_back(1, name);
   for (std::size_t hurts = 0; hurts < 8; ++hurts) {
-    EngineStory story(story_spec(names), {"m1", "m2", "m3"}, kEngineLevel, story_actions(),
+    EngineStory story(story_spec(names), {"m1", "m2", "m3"}, EngineStory::level, story_actions(),
                       {.weighed = 1});
     story.everything_is_healthy();
     story.tell(command::Freeze{.length = seconds(600), .by = "ann"});
@@ -140,7 +140,8 @@ TEST(ManyIncidents, TheOneThatHurtsUsersIsToldInTimeWhereverItStands) {
 
 TEST(ManyIncidents, ThatNobodyServesWaitsForNoRound) {
   const std::vector<std::string> names{"a", "b", "c", "d", "e", "f", "g", "h"};
-  EngineStory story(story_spec(names), {"m1", "m2", "m3"}, kEngineLevel, story_actions(), kFew);
+  EngineStory story(story_spec(names), {"m1", "m2", "m3"}, EngineStory::level, story_actions(),
+                    kFew);
   story.everything_is_healthy();
   story.tell(command::Freeze{.length = seconds(600), .by = "ann"});
   for (const std::string& name : names) story.all_say(name, Verdict::Down, Outcome::Refused);

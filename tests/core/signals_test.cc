@@ -9,7 +9,6 @@ namespace signals_test {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr Question kProgress{FaultClass::Progress, From::Turn};
 constexpr Question kCanary{FaultClass::Quality, From::Turn};
 
 class Story {

@@ -2,6 +2,7 @@
 //   --mutant NAME    switches on a planted defect
 //   --recorded FILE  each story's log must give the states that FILE has recorded for it
 //   --rewrite FILE   records them anew
+//   --level N        tells the stories that FILE has at this older level, which cannot be rewritten
 // Every rule has a story, so no rule can come to decide otherwise without a change of that file.
 // Members of one engine level must decide alike: after a release such a change needs a new level.
 #include <gtest/gtest.h>
@@ -45,18 +46,32 @@ bool write(const Stories& stories, const std::string& path) {
   return file.good();
 }
 
+/// As a filter of GoogleTest.
+std::string names_in(const std::string& path) {
+  std::string names;
+  std::ifstream file(path);
+  for (std::string line; std::getline(file, line);) names += line.substr(0, line.find(' ')) + ":";
+  return names;
+}
+
 bool are_as_recorded(const Stories& stories, const std::string& path) {
   Stories recorded;
   std::ifstream file(path);
   for (std::string name; file >> name;)
     file >> std::hex >> recorded[name].log >> recorded[name].states;
-  if (stories == recorded) return true;
+  if (stories == recorded && !stories.empty()) return true;
+  for (const auto& [name, one] : recorded) {
+    if (!stories.contains(name)) std::cout << name << ": it is not told any more\n";
+  }
   for (const auto& [name, one] : stories) {
     if (one == recorded[name]) continue;
     const bool same_log = one.log == recorded[name].log;
     std::cout << name << (same_log ? ": the same log gives another state\n" : ": another log\n");
   }
-  std::cout << path << " differs. If that is meant, run ./dev record\n";
+  std::cout << path << " differs. "
+            << (EngineStory::level == kEngineLevel
+                    ? "If that is meant, run ./dev record\n"
+                    : "Its level is released: put the change behind a gate (core/gates.h)\n");
   return false;
 }
 
@@ -64,17 +79,28 @@ bool are_as_recorded(const Stories& stories, const std::string& path) {
 
 int main(int argc, char** argv) {
   namespace recording = fettle::core::recording;
+  using fettle::core::EngineStory;
   testing::InitGoogleTest(&argc, argv);
   std::string recorded, rewritten;
   for (int i = 1; i < argc; i += 2) {
     const std::string_view word = argv[i];
-    if (i + 1 == argc || (word != "--mutant" && word != "--recorded" && word != "--rewrite")) {
+    const bool known =
+        word == "--mutant" || word == "--recorded" || word == "--rewrite" || word == "--level";
+    if (i + 1 == argc || !known) {
       std::cerr << "unknown argument " << word << "\n";
       return 2;
     }
     if (word == "--mutant") fettle::enable_mutant(argv[i + 1]);
     if (word == "--recorded") recorded = argv[i + 1];
     if (word == "--rewrite") rewritten = argv[i + 1];
+    if (word == "--level") EngineStory::level = static_cast<std::uint32_t>(std::stoul(argv[i + 1]));
+  }
+  if (EngineStory::level != fettle::core::kEngineLevel) {
+    if (!rewritten.empty()) {
+      std::cerr << "the recording of a released level is never rewritten\n";
+      return 2;
+    }
+    GTEST_FLAG_SET(filter, recording::names_in(recorded));
   }
   recording::Stories stories;
   if (!recorded.empty() || !rewritten.empty()) recording::record_into(stories);

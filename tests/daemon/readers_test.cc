@@ -19,7 +19,7 @@ core::State with_secrets() {
   core::State state = api::example_state();
   state.spec.sources[0].text = "# SECRET\n";
   state.spec.receivers[0].options["url"] = std::string("http://SECRET/hook");
-  state.revisions = {{.number = 3, .by = "SECRET", .spec = encode(state.spec)}};
+  state.revisions = {{.number = 3, .by = "SECRET", .spec = encode_tagged(state.spec, state.level)}};
   state.incidents.at(IncidentId{17}).evidence["log"] = "SECRET";
   state.leases["vip"] = {.holder = "SECRET", .duration = std::chrono::hours(1)};
   state.kv.values["key"] = {"SECRET", 1};

@@ -91,6 +91,8 @@ TEST(HaproxyAnswers, TellTheRequestsThatTheServersHave) {
   };
   EXPECT_TRUE(is(running[0], 9, "chat-a", 226, true)) << "a POST that is being answered";
   EXPECT_TRUE(is(running[1], 12, "chat-a", 0, true)) << "a POST that waits";
+  EXPECT_EQ(running[1].timeout, std::chrono::seconds(59)) << "`timeout server 1m`, rounded down";
+  EXPECT_EQ(running[0].timeout, core::Duration{0}) << "each byte has begun its timer anew";
   EXPECT_TRUE(is(running[2], 15, "chat-a", 191, false)) << "a GET";
   EXPECT_TRUE(is(running[3], 20, "raw-a", 219, true)) << "plain TCP";
 }

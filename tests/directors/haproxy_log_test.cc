@@ -101,6 +101,15 @@ TEST(HaproxyLog, APostThatNeedsNoEngineDoesNotSpeakForIt) {
   EXPECT_EQ(ask("10.0.0.1", "POST /v1/x/", 307).ending, Ending::NoWord);
 }
 
+TEST(HaproxyLog, TellsWhatKindOfRequestAPathIs) {
+  using core::RequestKind;
+  EXPECT_EQ(ask("10.0.0.1", "POST /openai/v1/chat/completions?a=1").asks, RequestKind::Chat);
+  EXPECT_EQ(ask("10.0.0.1", "POST /api/generate").asks, RequestKind::Completions);
+  EXPECT_EQ(ask("10.0.0.1", "POST /v1/embeddings").asks, RequestKind::Embeddings);
+  EXPECT_EQ(ask("10.0.0.1", "POST /v2/rerank").asks, RequestKind::Rerank);
+  EXPECT_EQ(ask("10.0.0.1", "GET /v1/embeddings").asks, RequestKind::Unknown);
+}
+
 TEST(HaproxyLog, OneIpv6NetworkIsOneClient) {
   const std::string asked = "POST /v1/x";
   const std::uint64_t client = ask("2001:db8:1:2::7", asked).client;

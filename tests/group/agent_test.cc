@@ -51,5 +51,18 @@ TEST(AgentThatMayWrite, MakesNoToken) {
   EXPECT_FALSE(rights.may_ask("lb1", wire::Forward{.command = core::command::CreateToken{}}));
 }
 
+TEST(Wire, AFrameHasOnlyTheFieldsThatItsReceiverKnows) {
+  const wire::Watches told{.nodes = {{.node = "a", .hints = {.stopped = true}}}};
+  const auto stopped_at = [&](std::uint32_t level) {
+    const wire::Frame frame = wire::frame_in(wire::to_bytes(told, level)).value();
+    return std::get<wire::Watches>(frame).nodes.at(0).hints.stopped;
+  };
+  EXPECT_FALSE(stopped_at(1));
+  EXPECT_TRUE(stopped_at(2));
+  EXPECT_TRUE(stopped_at(core::kEngineLevel + 1)) << "a newer peer gets what this version writes";
+  EXPECT_FALSE(wire::to_bytes(told, 1).starts_with(kLevelTag));
+  EXPECT_FALSE(wire::to_bytes(wire::Hello{}).starts_with(kLevelTag)) << "every release reads it";
+}
+
 }  // namespace agent_test
 }  // namespace fettle::group

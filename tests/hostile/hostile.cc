@@ -66,7 +66,7 @@ class Stranger {
   }
 
   void say(const wire::Frame& frame) {
-    if (!ended_) stream_->write(io::make_frame(wire::kVersion, encode(frame)));
+    if (!ended_) stream_->write(io::make_frame(wire::kVersion, wire::to_bytes(frame)));
   }
   /// Hears what comes until nothing does.
   void listen() {
@@ -86,7 +86,8 @@ class Stranger {
   void repeat(const wire::Frame& frame, core::Duration length) {
     constexpr std::size_t kAhead = 16U * 1024 * 1024;
     std::string block;
-    while (block.size() < kAhead / 64) block += io::make_frame(wire::kVersion, encode(frame));
+    while (block.size() < kAhead / 64)
+      block += io::make_frame(wire::kVersion, wire::to_bytes(frame));
     const core::Time end = io::Loop::now() + length;
     tells_ = false;
     while (!ended_ && io::Loop::now() < end) {
@@ -122,7 +123,7 @@ class Stranger {
   }
   void take(std::string_view bytes) {
     const Status read = reader_.feed(bytes, [this](std::string_view payload) {
-      const auto frame = decode<wire::Frame>(payload);
+      const auto frame = wire::frame_in(payload);
       if (frame) hears(*frame);
       return true;
     });
@@ -250,7 +251,7 @@ wire::Frame sensible(Rng& rng, const std::string& self) {
     case 5:
       return wire::AgentLinks{.term = Term{1}, .whole = true, .up = {{.name = "a9"}}};
     case 6:
-      return wire::Relay{"a9", encode(wire::Frame{wire::Report{{"a9", "i", {opinion}}}})};
+      return wire::Relay{"a9", wire::to_bytes(wire::Frame{wire::Report{{"a9", "i", {opinion}}}})};
     case 7:
       return wire::ReadIndex{9};
     default:

@@ -140,6 +140,22 @@ TEST(CountersText, LabelsChooseLines) {
   EXPECT_EQ(counters.found(), (std::map<std::string, double>{{"errors", 7.0}, {"all", 37.0}}));
 }
 
+TEST(CountersText, EachRankIsAlsoReadApart) {
+  const auto ranks_of = [](const std::string& text) {
+    Counters counters(Wanted{{"beat", {"steps"}}});
+    counters.take(text);
+    counters.found();
+    return counters.ranks();
+  };
+  EXPECT_EQ(ranks_of("steps{engine=\"0\",model=\"a\"} 3\nsteps{engine=\"0\",model=\"b\"} 1\n"
+                     "steps{engine=\"1\"} 9\n"),
+            (std::map<std::string, core::Values>{{"0", {{"beat", 4.0}}}, {"1", {{"beat", 9.0}}}}));
+  EXPECT_TRUE(ranks_of("steps{mode=\"prefill\"} 3\nsteps{mode=\"decode\"} 1\n").empty());
+  std::string many;
+  for (int i = 0; i < 1000; ++i) many += "steps{dp_rank=\"" + std::to_string(i) + "\"} 1\n";
+  EXPECT_TRUE(ranks_of(many).empty());
+}
+
 TEST(CountersText, ASumWithAPartThatIsNoNumberIsNotKnown) {
   for (const char* part : {"NaN", "+Inf", "-Inf", "x", "", "1e999", "5x"}) {
     Counters counters(Wanted{{"queue", {"queue"}}});

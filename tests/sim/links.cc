@@ -37,7 +37,8 @@ Links::Links(World& world, Host& host, group::LinkEvents events)
 
 void Links::put(Packet::Kind kind, const std::string& to, const Connection& by,
                 const wire::Frame& frame) {
-  Packet packet{kind, host_.name(), by.number, host_.incarnation(), by.other, encode(frame)};
+  Packet packet{kind,     host_.name(),         by.number, host_.incarnation(),
+                by.other, wire::to_bytes(frame)};
   may_go_astray(frame) ? world_.send(to, packet) : world_.stream(to, std::move(packet));
 }
 
@@ -136,7 +137,7 @@ void Links::drop_agent(const std::string& agent, const std::string&) {
 
 void Links::take(const Packet& packet) {
   if (!packet.receiver.empty() && packet.receiver != host_.incarnation()) return;
-  auto frame = decode<wire::Frame>(packet.frame);
+  auto frame = wire::frame_in(packet.frame);
   if (!frame) return world_.checks().broken("a frame is not readable: " + frame.error().what);
   if (packet.kind == Packet::Kind::Dial) return is_dialled(packet, std::get<wire::Hello>(*frame));
   if (packet.kind == Packet::Kind::Forth) return take_forth(packet, *std::move(frame));

@@ -25,6 +25,7 @@ namespace fettle {
 class ByChance {
  public:
   static constexpr bool kReading = true;
+  std::uint32_t level = std::numeric_limits<std::uint32_t>::max();
 
   /// `percent` of the fields are changed, with `names` among the new values.
   ByChance(Rng& rng, std::uint64_t percent, const std::vector<std::string>& names)

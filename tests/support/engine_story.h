@@ -58,9 +58,12 @@ inline Spec story_spec(const std::vector<std::string>& nodes) {
 
 class EngineStory {
  public:
+  /// The level at which the stories are told: an older one replays them against its recording.
+  static inline std::uint32_t level = kEngineLevel;
+
   /// `supported`: the highest engine level that every member's version takes part in.
   explicit EngineStory(Spec spec, std::vector<std::string> members = {"m1", "m2", "m3"},
-                       std::uint32_t supported = kEngineLevel,
+                       std::uint32_t supported = level,
                        std::vector<KindSpec> kinds = story_actions(),
                        const Bounds& bounds = {.proves = true})
       : engine(supported, bounds), actions(std::move(kinds)) {
@@ -73,6 +76,7 @@ class EngineStory {
       found.voters.push_back(facts);
     }
     tell(found);
+    if (std::min(supported, level) > 1) tell(command::RaiseLevel{std::min(supported, level)});
     tell(command::ApplySpec{.spec = std::move(spec), .by = "test"});
   }
 
@@ -173,6 +177,12 @@ class EngineStory {
       server.sends = server.sends && !out;
     }
     tell(command::ReportDirectors{host, {{"chat", std::move(view)}}});
+  }
+  /// No user's request runs at any node, so a restart would cut nothing. Level 1 does not ask that.
+  void no_request_runs(std::map<std::string, ServerView> servers = {}) {
+    if (level < kGateProofOfHang) return;
+    for (const auto& [name, node] : engine.state().nodes) servers[name].pending = Pending::None;
+    shows("m1", servers);
   }
   void requests_fail(const std::string& node) {
     shows("m1", {{node, ServerView{.evidence = Evidence::Fails}}});

@@ -161,7 +161,7 @@ inline EngineStory whole_story() {
   story.everything_is_healthy();
   story.sees("m1", "7", {{"a", ServerAdmin::Ready}, {"b", ServerAdmin::Ready}});
   tell_of_traffic(story);
-  story.tell(command::RaiseLevel{kEngineLevel});
+  story.tell(command::RaiseLevel{EngineStory::level});
   tell_of_people(story);
   tell_of_quiet(story);
   story.tell(command::Maintain{.node = "b", .length = std::chrono::hours(1), .by = "ann"});

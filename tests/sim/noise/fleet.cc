@@ -112,6 +112,7 @@ void Fleet::found() {
     found.voters.push_back(std::move(facts));
   }
   apply(std::move(found));
+  apply(core::command::RaiseLevel{core::kEngineLevel});
   apply(core::command::ApplySpec{.spec = spec(), .by = "noise"});
 }
 

@@ -171,7 +171,8 @@ void Observer::finished(Target& target, Outcome outcome, Instant latency, core::
                       .probe = target.spec().name,
                       .outcome = outcome,
                       .at = fleet_.time_of(target.began),
-                      .latency = latency};
+                      .latency = latency,
+                      .from = target.spec().from};
   if (target.kind == Kind::Counters) {
     sample.outcome = outcome == Outcome::Pass ? outcome : Outcome::Nothing;
     if (outcome == Outcome::Pass) sample.readings = fleet_.server(target.node()).counters();

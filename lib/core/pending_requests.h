@@ -1,0 +1,53 @@
+// PendingRequests: would a restart of a sick node cut a user's request at this director? It makes
+// ServerView::pending for the nodes that DirectorWatch::unfit names. Pure; it has no clock.
+//
+// A node that was slow or silent may only have been busy, so it is not enough that its last request
+// has ended. One of this host's own probes must have begun after that, and have failed in the same
+// way. A host that is no observer of the node has no such probes, and leaves that to one that is.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "core/director_look.h"
+#include "core/sample.h"
+#include "core/server_view.h"
+#include "core/time.h"
+
+namespace fettle::core {
+
+class PendingRequests {
+ public:
+  void watch(const DirectorWatch& watch, Time at);
+  /// What a probe of this host's observer counted as.
+  void probed(const Sample& sample, Outcome counted);
+  /// Learns the director's response timeout from the requests that wait there.
+  void learn_timeout(const RequestsLook& requests);
+  /// Takes one node of a look that began at `at`. `runs`: a request may run there. `moved`: when a
+  /// response there last moved.
+  Pending take(const std::string& name, bool runs, std::optional<Time> moved, Time at);
+  /// The director did not show all requests: responses may have moved unseen.
+  void missed(Time at) { seen_since_ = at; }
+
+ private:
+  struct Node {
+    bool observed = false;               // this host probes it
+    std::optional<Time> ran;             // the newest look that found a request there
+    std::map<Outcome, Time> failed;      // when the newest probe with that outcome began
+    std::map<std::string, Time> silent;  // probes that time out: since when
+    std::optional<Outcome> cause;        // of its verdict, if it is unfit
+    Time cause_since;
+  };
+
+  Duration hang_after() const;
+  static bool is_confirmed(const Node& node);
+  static Time silent_since(const Node& node);
+
+  std::map<std::string, Node> nodes_;
+  Duration declared_{0};  // `hang_after`
+  Duration timeout_{0};   // of the director; zero: not known
+  Time seen_since_;
+};
+
+}  // namespace fettle::core

@@ -1,0 +1,307 @@
+// Stories of canaries that time out or fail: when that proves a hang, when a node that is down may
+// be restarted, and when the canary itself is at fault.
+#include <gtest/gtest.h>
+
+#include "core/signals.h"
+#include "tests/support/told_story.h"
+#include "tests/support/unit_story.h"
+
+namespace fettle::core::hangs_test {
+
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+Spec engine_spec(const Names& nodes) {
+  Spec spec = unit_spec(nodes);
+  auto& probes = spec.services.front().probes;
+  for (const Question& question : {kProgress, kCanary, kUsers}) {
+    ProbeSpec probe = probes.front();
+    probe.name = "probe-" + std::to_string(probes.size());
+    probe.from = question.from;
+    probe.fault_class = question.fault_class;
+    probe.affects = question == kCanary ? Affects::Down : Affects::Degraded;
+    probes.push_back(probe);
+  }
+  return spec;
+}
+
+/// Engines that Fettle may restart, whose canary has not been asked yet.
+class NewFleet : public ::testing::Test {
+ protected:
+  explicit NewFleet(const Names& nodes = {"a", "b", "c"}) : story(engine_spec(nodes)) {
+    MemberFacts facts = story.engine.state().members.at("m2");
+    facts.allow["units"] = {"*.service"};
+    story.meets(facts);
+    story.acts[kRestartUnit] = TaskState::Open;
+    for (const std::string& node : nodes) {
+      say(node, kProgress, Verdict::Unknown, Outcome::Nothing);
+      users(node, Verdict::Unknown, Outcome::Nothing);
+    }
+  }
+  void say(const std::string& node, Question question, Verdict grade, Outcome outcome,
+           Findings findings = {}) {
+    for (const std::string& observer : Names(story.node(node).observers)) {
+      story.says(observer, node,
+                 {.question = question, .grade = grade, .outcome = outcome, .findings = findings});
+    }
+    story.live(Duration{0});
+  }
+  void users(const std::string& node, Verdict grade, Outcome outcome) {
+    story.says("m1", node, {.question = kUsers, .grade = grade, .outcome = outcome});
+  }
+  void passes(const std::string& node) { say(node, kCanary, Verdict::Healthy, Outcome::Pass); }
+  void times_out(const std::string& node) { say(node, kCanary, Verdict::Down, Outcome::Timeout); }
+  void requests_at(const std::string& node, Pending pending) {
+    story.shows("m1", {{node, ServerView{.pending = pending}}});
+    story.live(Duration{0});
+  }
+  [[nodiscard]] Verdict verdict(const std::string& node) const { return story.node(node).verdict; }
+  [[nodiscard]] bool is_out(const std::string& node) const {
+    return story.node(node).admin != Admin::InService;
+  }
+  [[nodiscard]] Names restarted() const { return units_of(story, kRestartUnit); }
+  [[nodiscard]] CanaryHints hints() const { return story.engine.watches("m2").front().hints; }
+
+  ToldStory story;
+};
+
+class Waiting : public NewFleet {
+ protected:
+  explicit Waiting(const Names& nodes = {"a", "b", "c"}) : NewFleet(nodes) {
+    for (const std::string& node : nodes) passes(node);
+    story.begin();
+  }
+};
+
+class WaitingAlone : public Waiting {
+ protected:
+  WaitingAlone() : Waiting({"a"}) {}
+};
+
+class Draining : public Waiting {};
+
+TEST_F(Waiting, OneLongResponseCostsItsNodeTheTrafficAndNothingElse) {
+  users("a", Verdict::Degraded, Outcome::Crawls);
+  times_out("a");
+  requests_at("a", Pending::Running);
+  story.live(minutes(9));
+  EXPECT_EQ(verdict("a"), Verdict::Degraded);
+  EXPECT_TRUE(is_out("a"));
+  users("a", Verdict::Unknown, Outcome::Nothing);
+  passes("a");
+  story.live(minutes(30));
+  EXPECT_FALSE(is_out("a"));
+  EXPECT_EQ(restarted(), Names{});
+  EXPECT_EQ(story.heard.size(), 0U);
+}
+
+TEST_F(Waiting, LongResponsesAreNoRelapses) {
+  for (int i = 0; i < 5; ++i) {
+    times_out("a");
+    requests_at("a", Pending::Running);
+    story.live(minutes(3));
+    passes("a");
+    EXPECT_FALSE(is_out("a")) << i;
+  }
+  EXPECT_EQ(story.heard.size(), 0U);
+}
+
+TEST_F(Waiting, AtEveryNodeTakesAtMostOneOutAndRestartsNone) {
+  for (const char* node : {"a", "b", "c"}) times_out(node);
+  const ServerView runs{.pending = Pending::Running};
+  story.shows("m1", {{"a", runs}, {"b", runs}, {"c", runs}});
+  story.live(minutes(9));
+  EXPECT_EQ(story.acted_on(kIsolate), Names{"a"});
+  EXPECT_EQ(restarted(), Names{});
+  EXPECT_EQ(story.heard.size(), 0U);
+}
+
+TEST_F(Waiting, ThatGoesOnIsToldAfterHangAfter) {
+  times_out("a");
+  requests_at("a", Pending::Running);
+  story.live(minutes(60));
+  ASSERT_EQ(story.heard.size(), 1U);
+  EXPECT_GE(story.heard[0].after, minutes(10));
+  EXPECT_LT(story.heard[0].after, minutes(11));
+  EXPECT_EQ(restarted(), Names{}) << "its response still moves";
+}
+
+TEST_F(Waiting, WithoutAUsersRequestIsAHang) {
+  times_out("a");
+  EXPECT_EQ(story.engine.director_watches("m1").at(0).unfit.at("a"), Outcome::Timeout);
+  requests_at("a", Pending::None);
+  EXPECT_EQ(verdict("a"), Verdict::Down);
+  EXPECT_EQ(restarted(), Names{"a.service"});
+}
+
+TEST_F(Waiting, WithAFrozenHeartbeatIsAHang) {
+  times_out("a");
+  requests_at("a", Pending::Running);
+  say("a", kProgress, Verdict::Degraded, Outcome::NoProgress);
+  EXPECT_EQ(verdict("a"), Verdict::Degraded) << "it may read a long prompt";
+  say("a", kProgress, Verdict::Degraded, Outcome::NoProgress, {.frozen = true});
+  EXPECT_EQ(restarted(), Names{"a.service"});
+}
+
+TEST_F(Waiting, BehindAMovingHeartbeatIsNoCrawl) {
+  users("a", Verdict::Degraded, Outcome::Crawls);
+  say("a", kCanary, Verdict::Degraded, Outcome::Crawls, {.queued = true});
+  requests_at("a", Pending::Running);
+  story.live(minutes(9));
+  EXPECT_EQ(verdict("a"), Verdict::Degraded);
+  EXPECT_TRUE(is_out("a"));
+  EXPECT_EQ(story.heard.size(), 0U);
+}
+
+TEST_F(WaitingAlone, IsRestartedOnceNothingHasMovedForHangAfter) {
+  times_out("a");
+  requests_at("a", Pending::Running);
+  story.live(minutes(9));
+  EXPECT_FALSE(is_out("a"));
+  EXPECT_EQ(restarted(), Names{});
+  requests_at("a", Pending::Hung);
+  EXPECT_EQ(restarted(), Names{"a.service"});
+}
+
+TEST_F(WaitingAlone, IsRestartedAlsoIfItsUsersStillSeemServed) {
+  users("a", Verdict::Healthy, Outcome::Pass);
+  times_out("a");
+  requests_at("a", Pending::Hung);
+  EXPECT_EQ(restarted(), Names{"a.service"});
+}
+
+TEST_F(WaitingAlone, WithoutWordOfItsRequestsHasTheWholeOfHangAfter) {
+  times_out("a");
+  story.live(minutes(10) - seconds(1));
+  EXPECT_EQ(verdict("a"), Verdict::Degraded);
+  story.live(seconds(2));
+  EXPECT_EQ(restarted(), Names{"a.service"});
+}
+
+TEST_F(WaitingAlone, WhoseHealthPathTimesOutIsNotRestartedSooner) {
+  story.dies("a", Outcome::Timeout);
+  requests_at("a", Pending::Running);
+  story.live(minutes(9));
+  EXPECT_EQ(restarted(), Names{});
+  EXPECT_EQ(story.held_by("a").back(), "last_answers");
+  requests_at("a", Pending::Hung);
+  EXPECT_EQ(restarted(), Names{"a.service"});
+}
+
+TEST_F(Draining, ANodeThatIsDownEndsItsRequestsBeforeItsRestart) {
+  say("a", kCanary, Verdict::Down, Outcome::Nonsense);
+  requests_at("a", Pending::Running);
+  story.live(minutes(4));
+  EXPECT_TRUE(is_out("a"));
+  EXPECT_EQ(restarted(), Names{});
+  requests_at("a", Pending::None);
+  EXPECT_EQ(restarted(), Names{"a.service"});
+}
+
+TEST_F(Draining, OneFrozenRankIsDownAndHasDrainTimeout) {
+  say("a", kProgress, Verdict::Degraded, Outcome::NoProgress);
+  requests_at("a", Pending::Running);
+  EXPECT_FALSE(is_out("a"));
+  say("a", kProgress, Verdict::Degraded, Outcome::NoProgress, {.rank_frozen = true});
+  EXPECT_TRUE(is_out("a")) << "although its canary passes";
+  story.live(minutes(5) - seconds(1));
+  EXPECT_EQ(restarted(), Names{});
+  story.live(seconds(2));
+  EXPECT_EQ(restarted(), Names{"a.service"});
+}
+
+TEST_F(Draining, ARankWithoutAnyUsersRequestOnlyHasAnOldGauge) {
+  say("a", kProgress, Verdict::Degraded, Outcome::NoProgress);
+  requests_at("a", Pending::None);
+  say("a", kProgress, Verdict::Degraded, Outcome::NoProgress, {.rank_frozen = true});
+  EXPECT_EQ(verdict("a"), Verdict::Degraded);
+}
+
+TEST_F(Draining, Status503AloneBringsNoRestart) {
+  const Question health{FaultClass::Reachability, From::Each};
+  say("a", health, Verdict::Down, Outcome::BadStatus, {.unavailable = true});
+  requests_at("a", Pending::None);
+  story.live(minutes(60));
+  EXPECT_TRUE(is_out("a"));
+  EXPECT_EQ(restarted(), Names{});
+  say("a", health, Verdict::Down, Outcome::BadStatus);
+  EXPECT_EQ(restarted(), Names{"a.service"});
+}
+
+class Status200 : public Waiting {};
+
+TEST_F(Status200, IsNoProofOfAGoodResponse) {
+  users("a", Verdict::Healthy, Outcome::Pass);
+  say("a", kCanary, Verdict::Down, Outcome::BadBody);
+  EXPECT_EQ(verdict("a"), Verdict::Degraded) << "only the probe's own `pass` does not hold";
+  say("a", kCanary, Verdict::Down, Outcome::BadBody, {.bad_response = true});
+  EXPECT_EQ(verdict("a"), Verdict::Down);
+}
+
+TEST_F(NewFleet, ANodeWithoutTheModelLeavesOnceAPeerShowsThatTheSpecIsRight) {
+  say("a", kCanary, Verdict::Down, Outcome::WrongModel);
+  EXPECT_FALSE(is_out("a"));
+  passes("b");
+  EXPECT_TRUE(is_out("a"));
+}
+
+TEST_F(NewFleet, AQuestionThatNoNodeHasEverTakenGivesNoVerdict) {
+  for (const char* node : {"a", "b", "c"}) say(node, kCanary, Verdict::Down, Outcome::BadStatus);
+  story.live(minutes(4));
+  for (const char* node : {"a", "b", "c"}) EXPECT_EQ(verdict(node), Verdict::Healthy) << node;
+  EXPECT_EQ(story.heard.size(), 0U);
+  story.live(minutes(2));
+  ASSERT_EQ(story.heard.size(), 1U);
+  EXPECT_TRUE(says(story.heard[0], "cannot look")) << story.heard[0];
+  passes("b");
+  EXPECT_EQ(verdict("a"), Verdict::Degraded) << "b takes it";
+}
+
+TEST_F(NewFleet, ACanaryThatDeathsFollowStopsUntilTheSpecChanges) {
+  const Question port{FaultClass::Reachability, From::Each};
+  say("a", port, Verdict::Down, Outcome::Refused, {.after_canary = true});
+  EXPECT_FALSE(hints().stopped) << "three observers saw one death";
+  say("b", port, Verdict::Down, Outcome::Refused, {.after_canary = true});
+  EXPECT_TRUE(hints().stopped);
+  story.live(minutes(20));
+  const auto of_canary = [](const auto& message) { return says(message, "after its canary"); };
+  EXPECT_TRUE(std::ranges::any_of(story.heard, of_canary));
+  Spec spec = story.engine.state().spec;
+  spec.services.front().min_healthy = 2;
+  story.tell(command::ApplySpec{.spec = spec, .by = "test"});
+  EXPECT_FALSE(hints().stopped);
+  EXPECT_TRUE(story.engine.state().troubles.empty());
+}
+
+class Hints : public Waiting {};
+
+TEST_F(Hints, ACanaryThatHasPassedIsNotStoppedByDeaths) {
+  const Question port{FaultClass::Reachability, From::Each};
+  for (const char* node : {"a", "b"}) {
+    say(node, port, Verdict::Down, Outcome::Refused, {.after_canary = true});
+  }
+  EXPECT_FALSE(hints().stopped);
+}
+
+TEST_F(Hints, EveryObserverLearnsWhatUsersAskFor) {
+  const auto report = [this](RequestKind kind) {
+    const DirectorView view{.process = "7", .seen = Index{story.index}, .kind = kind};
+    return command::ReportDirectors{"m1", {{"chat", view}}};
+  };
+  story.tell(report(RequestKind::Embeddings));
+  EXPECT_EQ(story.effects_of<effect::WatchesChanged>().size(), 1U);
+  story.tell(report(RequestKind::Unknown));
+  EXPECT_EQ(hints().kind, RequestKind::Embeddings) << "the director's host was only restarted";
+}
+
+TEST_F(Hints, OnlyANodeThatIsDownOrWhoseUsersFailMayHaveAModelLoaded) {
+  EXPECT_FALSE(hints().must_prove);
+  users("a", Verdict::Degraded, Outcome::BadStatus);
+  EXPECT_TRUE(hints().must_prove);
+  users("a", Verdict::Healthy, Outcome::Pass);
+  EXPECT_FALSE(hints().must_prove);
+  story.dies("a");
+  EXPECT_TRUE(hints().must_prove);
+}
+
+}  // namespace fettle::core::hangs_test

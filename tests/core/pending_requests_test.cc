@@ -1,0 +1,90 @@
+// What a director's host makes of its requests and probes for the proof of a hang, and of the
+// kinds of request in its log.
+#include "core/pending_requests.h"
+
+#include <gtest/gtest.h>
+
+#include "core/usual_kind.h"
+
+namespace fettle::core::pending_requests_test {
+
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+/// One node, whose verdict is bad from the start.
+class Sick {
+ public:
+  explicit Sick(Outcome cause, Duration hang_after = {}) {
+    requests.watch({.servers = {{"a", "a"}}, .unfit = {{"a", cause}}, .hang_after = hang_after},
+                   now);
+  }
+  Pending look(bool runs, Duration later = seconds(1)) {
+    now = now + later;
+    return requests.take("a", runs, moved, now);
+  }
+  void probe(Outcome outcome, Duration took, From from = From::Turn) {
+    requests.probed({.node = "a", .probe = "p", .at = now + -took, .latency = took, .from = from},
+                    outcome);
+  }
+
+  PendingRequests requests;
+  std::optional<Time> moved;
+  Time now{Duration(minutes(60)).count()};
+};
+
+TEST(PendingRequests, ACanaryThatWaitedBehindAResponseProvesNothingOnceThatHasEnded) {
+  Sick node(Outcome::Timeout);
+  EXPECT_EQ(node.look(true), Pending::Running);
+  node.probe(Outcome::Timeout, seconds(10));
+  EXPECT_EQ(node.look(false, seconds(30)), Pending::Running);
+  node.probe(Outcome::Timeout, seconds(10), From::Director);
+  EXPECT_EQ(node.look(false), Pending::Running) << "that is of the requests before";
+  node.probe(Outcome::Timeout, seconds(10));
+  EXPECT_EQ(node.look(false), Pending::None);
+}
+
+TEST(PendingRequests, ANodeWithErrorsOnlyHasToEndItsRequests) {
+  Sick node(Outcome::BadStatus);
+  node.probe(Outcome::BadStatus, seconds(1));
+  EXPECT_EQ(node.look(true, minutes(30)), Pending::Running);
+  EXPECT_EQ(node.look(false), Pending::None);
+}
+
+TEST(PendingRequests, HangOnceNothingHasMovedForTheDirectorsTimeoutOrTenMinutes) {
+  for (const Duration timeout : {Duration{0}, Duration(minutes(1)), Duration(minutes(45))}) {
+    Sick node(Outcome::Timeout);
+    node.requests.learn_timeout({.running = {{.timeout = timeout}, {}}});
+    const Duration limit = timeout == Duration{0} ? Duration(minutes(10)) : timeout;
+    EXPECT_EQ(node.look(true, limit - seconds(1)), Pending::Running);
+    EXPECT_EQ(node.look(true), Pending::Hung);
+  }
+}
+
+TEST(PendingRequests, TheSpecsHangAfterWinsAndBeginsAnewWithEachMove) {
+  Sick node(Outcome::Timeout, seconds(20));
+  node.requests.learn_timeout({.running = {{.timeout = seconds(5)}}});
+  EXPECT_EQ(node.look(true, seconds(19)), Pending::Running);
+  node.moved = node.now;
+  EXPECT_EQ(node.look(true, seconds(19)), Pending::Running);
+  node.requests.missed(node.now);
+  EXPECT_EQ(node.look(true, seconds(19)), Pending::Running);
+  EXPECT_EQ(node.look(true), Pending::Hung);
+}
+
+TEST(UsualKind, FollowsMostRequestsThatWereAnsweredAndDoesNotFlap) {
+  UsualKind usual;
+  usual.ended({.ending = Ending::Refused, .asks = RequestKind::Rerank});
+  EXPECT_EQ(usual.kind(), RequestKind::Unknown);
+  const auto answered = [&](RequestKind kind, int count) {
+    for (int i = 0; i < count; ++i) usual.ended({.ending = Ending::Whole, .asks = kind});
+  };
+  for (int round = 0; round < 20; ++round) {
+    answered(RequestKind::Chat, 5);
+    answered(RequestKind::Embeddings, 8);
+    EXPECT_EQ(usual.kind(), RequestKind::Chat);
+  }
+  answered(RequestKind::Embeddings, 64);
+  EXPECT_EQ(usual.kind(), RequestKind::Embeddings);
+}
+
+}  // namespace fettle::core::pending_requests_test
