@@ -5,12 +5,14 @@
 const path = require('node:path');
 const { CASES } = require('./heal/cases.js');
 const { brokenDemands, summed } = require('./heal/demands.js');
+const { playOneSlot } = require('./heal/one_slot.js');
 const { Side, SET_UPS } = require('./heal/side.js');
 const { playCases } = require('./lib/cases.js');
 const { table } = require('./lib/tables.js');
 
 const USAGE = `usage: ./dev bench heal [--only CASE[,CASE]] [--runs N] [--keep FOLDER]
                         [--output text|json]
+       ./dev bench heal --one-slot …   long responses and hangs at real engines: docs/engines.md
   --only CASE[,CASE]   some of the cases: ${Object.keys(CASES).join(', ')}
   --runs N             runs of each case (1)
   --keep FOLDER        keep the hosts' journals and Fettle's incidents and runs there
@@ -71,12 +73,16 @@ function tableOf(cases) {
   );
 }
 
-playCases({
-  bench: 'heal',
-  usage: USAGE,
-  cases: CASES,
-  tells: (one) => one.tells,
-  playRun,
-  sumUp,
-  tableOf,
-});
+if (process.argv.includes('--one-slot')) {
+  playOneSlot();
+} else {
+  playCases({
+    bench: 'heal',
+    usage: USAGE,
+    cases: CASES,
+    tells: (one) => one.tells,
+    playRun,
+    sumUp,
+    tableOf,
+  });
+}

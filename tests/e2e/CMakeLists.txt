@@ -27,7 +27,7 @@ foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
   # A sanitizer keeps freed memory, which is what the soak measures, its runtime does not start in the
   # service's sandbox, and it must come before anything preloaded.
-  if(FETTLE_SANITIZE AND name MATCHES "^(heal|restart|rollout|soak|systemd|package|limping|sandbox|upgrade|tutorial)$")
+  if(FETTLE_SANITIZE AND name MATCHES "^(heal|one_slot|restart|rollout|soak|systemd|package|limping|sandbox|upgrade|tutorial)$")
     continue()
   endif()
   set(alone "")

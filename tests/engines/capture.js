@@ -66,7 +66,7 @@ class Capture {
   /** Writes the file. Paths of this machine are replaced; everything else is as the engine sent it. */
   write() {
     const { engine, version, folder } = this.source;
-    const program = fs.realpathSync(programOf(engine));
+    const program = programOf(engine);
     const responses = this.#responses.join('')
       .replaceAll(program, `/usr/bin/${path.basename(program)}`)
       .replaceAll(folder, '/srv');

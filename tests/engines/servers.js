@@ -44,7 +44,9 @@ process.on('exit', () => {
 });
 
 /** @type {(engine: string) => string} */
-const programOf = (engine) => path.join(FOLDER, 'bin', PROGRAMS[engine]);
+const linkTo = (engine) => path.join(FOLDER, 'bin', PROGRAMS[engine]);
+/** @type {(engine: string) => string} */
+const programOf = (engine) => fs.realpathSync(linkTo(engine));
 
 /**
  * Why the engine cannot run here; false if it can. Fits the option `skip` of a test.
@@ -52,7 +54,7 @@ const programOf = (engine) => path.join(FOLDER, 'bin', PROGRAMS[engine]);
  * @returns {string | false}
  */
 function unavailable(engine) {
-  if (fs.existsSync(programOf(engine))) return false;
+  if (fs.existsSync(linkTo(engine))) return false;
   return `needs ${PROGRAMS[engine]}: put it, micromamba or conda into PATH and run ./dev engines`;
 }
 
@@ -163,11 +165,12 @@ class LlamaServer extends EngineServer {
   healthPath = '/health';
 
   /**
-   * @param {{port: number, home: string, model: string | null, flags: string[], env: string[]}} server
+   * @param {{port: number, home: string, model: string | null, flags: string[], env: string[],
+   *   program?: string}} server
    * @returns {string[]} the arguments of env(1) that run it; without a model it is a router
    */
-  static command({ port, home, model, flags, env }) {
-    return [`HOME=${home}`, ...ONE_THREAD, ...env, fs.realpathSync(programOf('llamacpp')),
+  static command({ port, home, model, flags, env, program = programOf('llamacpp') }) {
+    return [`HOME=${home}`, ...ONE_THREAD, ...env, program,
       ...(model ? ['--model', model, '--alias', MODEL] : []), '--host', '127.0.0.1',
       '--port', String(port), '--threads', '1', '--ctx-size', '8192', '--offline', '--cache-ram', '0',
       '--n-gpu-layers', '0', ...flags];
@@ -180,7 +183,7 @@ class LlamaServer extends EngineServer {
   /** @returns {Promise<string>} */
   async version() {
     // conda-forge builds without the history from which llama.cpp counts its build number.
-    const packages = path.join(fs.realpathSync(programOf('llamacpp')), '../../conda-meta');
+    const packages = path.join(programOf('llamacpp'), '../../conda-meta');
     const files = fs.existsSync(packages) ? fs.readdirSync(packages) : [];
     const build = files.map((file) => /^llama\.cpp-(\d+)-/.exec(file)).find(Boolean);
     return `llama.cpp ${build ? `b${build[1]}` : JSON.parse((await this.ask('/props')).body).build_info}`;
@@ -217,13 +220,13 @@ class OllamaServer extends EngineServer {
   healthPath = '/api/version';
 
   /**
-   * @param {{port: number, home: string, env: string[]}} server
+   * @param {{port: number, home: string, env: string[], program?: string}} server
    * @param {string[]} words
    * @returns {string[]} the arguments of env(1) that run `ollama WORDS…` for this server
    */
-  static command({ port, home, env }, words = ['serve']) {
+  static command({ port, home, env, program = programOf('ollama') }, words = ['serve']) {
     return [`HOME=${home}`, `OLLAMA_MODELS=${home}/models`, `OLLAMA_HOST=127.0.0.1:${port}`,
-      'OLLAMA_NO_CLOUD=1', ...ONE_THREAD, ...env, fs.realpathSync(programOf('ollama')), ...words];
+      'OLLAMA_NO_CLOUD=1', ...ONE_THREAD, ...env, program, ...words];
   }
 
   /** @type {(model: string, template?: string) => string} */

@@ -45,8 +45,11 @@ function addStopThread(tree) {
 }
 
 class SystemdHost {
-  /** `prepare(tree)` puts into `tree` what the host has beyond the machine's own files. */
-  static async boot(scene, prepare) {
+  /**
+   * `prepare(tree)` puts into `tree` what the host has beyond the machine's own files. `shared`: a
+   * folder that is too large to copy; the host can read it at /opt/shared.
+   */
+  static async boot(scene, prepare, shared = '') {
     const host = new SystemdHost();
     booted += 1;
     const name = `host-${process.pid}-${booted}`;
@@ -57,7 +60,7 @@ class SystemdHost {
       await scene.processes.kill(name).exit;
       await runToEnd(SCRIPT, ['clear', host.folder], END_MS);
     });
-    scene.processes.start(name, SCRIPT, ['run', host.folder, tree]);
+    scene.processes.start(name, SCRIPT, ['run', host.folder, tree, shared]);
     await runToEnd(SCRIPT, ['wait', host.folder], BOOT_MS);
     host.pid = fs.readFileSync(path.join(host.folder, 'init.pid'), 'utf8').trim();
     return host;

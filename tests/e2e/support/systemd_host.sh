@@ -9,6 +9,7 @@
 #   systemd_host.sh exec FOLDER COMMAND…   runs a command in it
 #   systemd_host.sh clear FOLDER           after its end: its last process, its cgroups, its files
 #
+# `run FOLDER TREE SHARED` also mounts the folder SHARED read-only at /opt/shared.
 # FOLDER belongs to the host. Where the machine gives its cgroup
 # controllers to v1, the host's tree has none: limits of memory and processor are accepted there and
 # do nothing; tracking, killing, watchdog, sandbox and journal are real.
@@ -96,7 +97,7 @@ settings() {
 
 # Inside the namespaces, as the process that becomes systemd.
 boot() {
-  local place=$1 tree=$2 name=$3 root
+  local place=$1 tree=$2 name=$3 shared=$4 root
   mount --make-rprivate /
   mount -t tmpfs -o mode=755 tmpfs "$place"
   mkdir "$place/upper" "$place/work" "$place/root"
@@ -105,6 +106,10 @@ boot() {
   root=$place/root
   cp -a "$tree/." "$root/"
   mount_root "$root"
+  if [ -n "$shared" ]; then
+    mkdir -p "$root/opt/shared"
+    mount --bind -o ro "$shared" "$root/opt/shared"
+  fi
   quiet_services "$root"
   settings "$root" "$name"
   mkdir "$root/.old"
@@ -139,14 +144,14 @@ inside() {
 
 # --kill-child: the kernel ends PID 1, and with it everything inside, when unshare is gone.
 run() {
-  local folder=$1 tree=$2 cgroup
+  local folder=$1 tree=$2 shared=${3:-} cgroup
   cgroup=$(cgroup_of "$folder")
   mkdir -p "$folder/place"
   mkdir "$cgroup"
   echo $$ >"$cgroup/cgroup.procs"
   echo $$ >"$folder/unshare.pid"
   exec unshare --mount --pid --fork --kill-child --uts --ipc --cgroup --net \
-    "$0" boot "$folder/place" "$tree" "$(basename "$folder")"
+    "$0" boot "$folder/place" "$tree" "$(basename "$folder")" "$shared"
 }
 
 wait_up() {

@@ -83,7 +83,7 @@ class EngineUsers {
       .then((response) => {
         one.server = response.headers['x-server'] ?? '';
         one.ok = response.status === 200 && expected.test(response.body);
-        if (!one.ok) one.said = `${response.status} ${response.body.slice(-200).trim()}`;
+        if (!one.ok) one.said = `${response.status} ${response.body.slice(-200).replace(/\s+/g, ' ').trim()}`;
       })
       .catch((error) => (one.said = error.message))
       .finally(() => {
