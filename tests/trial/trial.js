@@ -157,6 +157,7 @@ function report(trial, result, options) {
 
 async function main() {
   const options = readOptions();
+  process.env.PATH += ':/usr/sbin'; // HAProxy is there, and Debian leaves it out of a user's PATH
   const began = performance.now();
   const timeline = new Timeline(options.output === 'json' ? process.stderr : process.stdout);
   const binFolder = path.resolve(options.bin);
