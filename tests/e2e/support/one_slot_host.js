@@ -32,6 +32,8 @@ const GGUF = `${SITE}/${MODEL}.gguf`;
 const READY_MS = 180000;
 const QUIET_MS = 3000;
 const POLL_MS = 1000;
+// While the engine's counters move, a canary that times out is shown as `full` or `crawls`.
+const TIMED_OUT = ['timeout', 'full', 'crawls'];
 const CORE_SHARE = 0.01;
 const SAMPLE_TOKENS = 100;
 const TICKS_PER_SECOND = 100;
@@ -248,7 +250,7 @@ function brokenDemands({ fault, seconds }, { long, failed, canaries, serves, res
   if (broken.length > 0) return broken;
   // Without these two, the case would prove nothing.
   if (long.seconds < seconds) broken.push(`the long response took only ${long.seconds} s`);
-  if (!canaries.includes('timeout')) broken.push(`no canary timed out behind it: ${canaries}`);
+  if (!canaries.some((one) => TIMED_OUT.includes(one))) broken.push(`no canary timed out behind it: ${canaries}`);
   return broken;
 }
 
