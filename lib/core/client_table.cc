@@ -70,7 +70,8 @@ std::uint64_t ClientTable::digest_of(const Command& command) {
         if constexpr (requires { one.by.clear(); }) one.by.clear();
       },
       asked);
-  return stable_hash(encode(asked).erase(0, FETTLE_MUTANT(core_key_misses_first_byte) ? 1 : 0));
+  std::string bytes = encode(asked, 1);  // the same at every level: a key outlasts a raise
+  return stable_hash(bytes.erase(0, FETTLE_MUTANT(core_key_misses_first_byte) ? 1 : 0));
 }
 
 std::optional<ClientAnswer> ClientTable::answered(const State& state, const std::string& text,

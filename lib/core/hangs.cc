@@ -28,11 +28,10 @@ bool a_canary_waits(const NodeState& node) {
   });
 }
 
-/// A restart would cut no response that can still come.
-bool is_beyond_hope(const State& state, const ServiceSpec& service, const std::string& name) {
+/// No response can still come, however many requests wait there.
+bool is_hung(const State& state, const ServiceSpec& service, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
-  const Pending pending = pending_at(state, name);
-  return pending == Pending::None || pending == Pending::Hung || node.hung_at <= state.now ||
+  return pending_at(state, name) == Pending::Hung || node.hung_at <= state.now ||
          quorum_finds(state, service, node, kProgress, &Findings::frozen);
 }
 
@@ -50,14 +49,15 @@ Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string
   NodeState& node = state.nodes.at(name);
   const bool down = worst.verdict == Verdict::Down;
   const bool silent = down && worst.cause == Outcome::Timeout;
-  if (!silent || pending_at(state, name) == Pending::Running) {
+  const Pending pending = pending_at(state, name);
+  if (!silent || pending == Pending::Running) {
     node.hung_at = kNever;
   } else if (node.hung_at == kNever) {
     node.hung_at = state.now + hang_after_of(service);
   }
   const bool queued = down && worst.cause == Outcome::Crawls && a_canary_waits(node);
   const bool stalled = is_canary(question) && (silent || queued) && node.verdict != Verdict::Down &&
-                       !is_beyond_hope(state, service, name);
+                       pending != Pending::None && !is_hung(state, service, name);
   if (!stalled) node.stalled_at = Time{};
   if (stalled && !is_stalled(node)) node.stalled_at = state.now;
   if (stalled) worst.verdict = Verdict::Degraded;
@@ -103,10 +103,13 @@ std::optional<Hold> drain_hold(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   const ServiceSpec* service = find_service(state.spec, node.service);
   if (state.level < kGateProofOfHang || service == nullptr) return std::nullopt;
-  if (is_gone(node) || node.halted || is_beyond_hope(state, *service, name)) return std::nullopt;
-  const bool known = pending_at(state, name) != Pending::Unknown;
-  if (!known && work_can_begin(state, name)) return std::nullopt;
-  if (node.cause == Outcome::Timeout && node.admin == Admin::InService) {
+  if (is_gone(node) || node.halted || is_hung(state, *service, name)) return std::nullopt;
+  const Pending pending = pending_at(state, name);
+  const bool in_traffic = node.admin == Admin::InService;
+  // A request may have come just before it left traffic, so only a view since then counts.
+  const bool drained = pending != Pending::Running && work_can_begin(state, name);
+  if (in_traffic ? pending == Pending::None : drained) return std::nullopt;
+  if (node.cause == Outcome::Timeout && in_traffic) {
     return Hold{Rule::LastAnswers,
                 name + " may be writing a long response: it is restarted once nothing has moved " +
                     "there for `hang_after`",

@@ -50,6 +50,11 @@ class Canary : public ::testing::Test {
   }
   Verdict verdict(const std::string& node) { return story.node(node).verdict; }
 
+  /// A node whose canary is silent beside users' requests is only stalled, and leaves traffic too.
+  Verdict for_traffic(const std::string& node) {
+    return is_unfit(story.node(node)) ? Verdict::Down : verdict(node);
+  }
+
   EngineStory story;
 };
 
@@ -158,6 +163,7 @@ TEST_F(Canary, OneObserverWhoseCanaryAlwaysFailsKeepsNoOtherNodeInTraffic) {
 }
 
 TEST_F(Canary, IfNoUserIsServedEitherItIsAnOutage) {
+  story.no_request_runs();
   for (const char* node : {"a", "b", "c"}) canaries(node, Verdict::Down, Outcome::Timeout);
   for (const char* node : {"a", "b", "c"}) EXPECT_EQ(verdict(node), Verdict::Down) << node;
   for (const char* node : {"a", "b", "c"}) users(node, Verdict::Degraded, Outcome::BadStatus);
@@ -168,11 +174,11 @@ TEST_F(Canary, IfNoUserIsServedEitherItIsAnOutage) {
 TEST_F(Canary, WhileUsersAreServedASilentOneOnlyDegrades) {
   users("a", Verdict::Healthy, Outcome::Pass);
   canaries("a", Verdict::Down, Outcome::Timeout);
-  EXPECT_EQ(verdict("a"), Verdict::Degraded);
+  EXPECT_EQ(for_traffic("a"), Verdict::Degraded);
   story.says(
       "m1", "a",
       {.question = kUsers, .grade = Verdict::Healthy, .outcome = Outcome::Pass, .calls = true});
-  EXPECT_EQ(verdict("a"), Verdict::Down) << "it answers nobody any more";
+  EXPECT_EQ(for_traffic("a"), Verdict::Down) << "it answers nobody any more";
 }
 
 TEST_F(Canary, WhatUsersSaidBeforeTheyLeftIsNoPraise) {
@@ -187,7 +193,7 @@ TEST_F(Canary, ADirectorThatHearsNothingAnyMoreIsNoPraiseEither) {
   const ClassOpinion served{.question = kUsers, .grade = Verdict::Healthy, .blind = true};
   story.says("m1", "a", served);
   canaries("a", Verdict::Down, Outcome::Timeout);
-  EXPECT_EQ(verdict("a"), Verdict::Down) << "what it heard before says nothing of now";
+  EXPECT_EQ(for_traffic("a"), Verdict::Down) << "what it heard before says nothing of now";
 }
 
 TEST_F(Canary, ASilentOneOutweighsServedUsersAfterAMinute) {
@@ -200,11 +206,11 @@ TEST_F(Canary, ASilentOneOutweighsServedUsersAfterAMinute) {
     }
     canaries("a", Verdict::Down, Outcome::Timeout);
     story.pass(std::chrono::seconds(59));
-    EXPECT_EQ(verdict("a"), Verdict::Degraded);
+    EXPECT_EQ(for_traffic("a"), Verdict::Degraded);
     story.pass(std::chrono::seconds(1));
-    EXPECT_EQ(verdict("a"), Verdict::Down) << "something in front of its engine answers them";
+    EXPECT_EQ(for_traffic("a"), Verdict::Down) << "something in front of its engine answers them";
     canaries("a", Verdict::Healthy, Outcome::Pass);
-    EXPECT_EQ(verdict("a"), Verdict::Healthy);
+    EXPECT_EQ(for_traffic("a"), Verdict::Healthy);
   }
 }
 
@@ -215,16 +221,16 @@ TEST_F(Canary, ASilentOneOutweighsNobodyWhileItsPeersAreBusy) {
   story.all_say("b", Verdict::Degraded, Outcome::Slow);
   story.all_say("b", Verdict::Healthy);
   story.pass(std::chrono::seconds(59));
-  EXPECT_EQ(verdict("a"), Verdict::Degraded);
+  EXPECT_EQ(for_traffic("a"), Verdict::Degraded);
   story.pass(std::chrono::seconds(1));
-  EXPECT_EQ(verdict("a"), Verdict::Down);
+  EXPECT_EQ(for_traffic("a"), Verdict::Down);
 }
 
 TEST_F(Canary, BesideSilentPeersItsUsersSpeakForItHoweverLong) {
   for (const char* node : {"a", "b", "c"}) users(node, Verdict::Healthy, Outcome::Pass);
   for (const char* node : {"a", "b", "c"}) canaries(node, Verdict::Down, Outcome::Timeout);
   story.pass(std::chrono::hours(1));
-  EXPECT_EQ(verdict("a"), Verdict::Degraded);
+  EXPECT_EQ(for_traffic("a"), Verdict::Degraded);
 }
 
 TEST_F(Canary, TwoNodesThatFailTogetherDoNotExcuseEachOther) {

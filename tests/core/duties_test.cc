@@ -104,7 +104,7 @@ TEST_F(Leader, AHashThatComesBeforeItLeadsSurelyIsKept) {
 }
 
 TEST_F(Leader, ALevelThatWasRefusedIsRaisedOnceTheVoterIsNewAgain) {
-  constexpr std::uint32_t kNewer = EngineStory::level + 1;
+  const std::uint32_t kNewer = EngineStory::level + 1;
   story = EngineStory(spec(), {"m1", "m2", "m3"}, kNewer);
   const auto m3_supports = [&](std::uint32_t level) {
     MemberFacts facts = story.engine.state().members.at("m3");

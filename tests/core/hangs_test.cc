@@ -52,7 +52,8 @@ class NewFleet : public ::testing::Test {
   void passes(const std::string& node) { say(node, kCanary, Verdict::Healthy, Outcome::Pass); }
   void times_out(const std::string& node) { say(node, kCanary, Verdict::Down, Outcome::Timeout); }
   void requests_at(const std::string& node, Pending pending) {
-    story.shows("m1", {{node, ServerView{.pending = pending}}});
+    const bool idle = pending == Pending::None && is_out(node);
+    story.shows("m1", {{node, ServerView{.idle = idle, .pending = pending}}});
     story.live(Duration{0});
   }
   [[nodiscard]] Verdict verdict(const std::string& node) const { return story.node(node).verdict; }

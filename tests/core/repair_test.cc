@@ -66,6 +66,7 @@ TEST(Repair, OfANodeThatRecoveredMeanwhileIsLeftOut) {
 
 TEST(Repair, OfTheLastNodeIsDoneWhereItIs) {
   EngineStory story = units_healthy(unit_spec({"a"}));
+  story.no_request_runs();
   story.all_say("a", Verdict::Down, Outcome::Timeout);
   EXPECT_EQ(story.acted_on(kIsolate), Names{});
   story.answers(TaskState::Done);

@@ -67,6 +67,7 @@ TEST(Standby, ServesWhileTheSickNodeIsRepairedOutOfTraffic) {
   EXPECT_EQ(units_of(story, kEvidence), Names{}) << "it still answers something";
   is_done(story, kRestore, "s");
   is_done(story, kIsolate, "a");
+  story.no_request_runs();
   EXPECT_EQ(units_of(story, kEvidence), Names{"a.service"});
 }
 

@@ -20,8 +20,11 @@ namespace fettle::core::recording {
 
 struct Hashes {
   std::uint64_t log = 0;
-  std::uint64_t states = 0;  // that it went through
-  friend bool operator==(const Hashes&, const Hashes&) = default;
+  std::uint64_t states = 0;    // that it went through
+  bool invents_level = false;  // the one after its own, which a later version may really have
+  friend bool operator==(const Hashes& a, const Hashes& b) {
+    return a.log == b.log && a.states == b.states;
+  }
 };
 using Stories = std::map<std::string, Hashes>;
 
@@ -30,6 +33,7 @@ void record_into(Stories& stories) {
     const testing::TestInfo& test = *testing::UnitTest::GetInstance()->current_test_info();
     Hashes& hashes = stories[std::string(test.test_suite_name()) + "." + test.name()];
     hashes.log = stable_hash(std::to_string(hashes.log) + encode_entry(entry));
+    hashes.invents_level = hashes.invents_level || engine.state().level > EngineStory::level;
     // Stories that fill a list to its bound have thousands of entries, and a large state.
     constexpr std::uint64_t kEachUpTo = 100;
     const std::uint64_t index = engine.state().applied.value % kWritesSkipped;
@@ -59,6 +63,10 @@ bool are_as_recorded(const Stories& stories, const std::string& path) {
   std::ifstream file(path);
   for (std::string name; file >> name;)
     file >> std::hex >> recorded[name].log >> recorded[name].states;
+  for (const auto& [name, one] : stories) {
+    const bool released = EngineStory::level < kEngineLevel;
+    if (released && one.invents_level) recorded[name].states = one.states;
+  }
   if (stories == recorded && !stories.empty()) return true;
   for (const auto& [name, one] : recorded) {
     if (!stories.contains(name)) std::cout << name << ": it is not told any more\n";

@@ -179,9 +179,12 @@ class EngineStory {
     tell(command::ReportDirectors{host, {{"chat", std::move(view)}}});
   }
   /// No user's request runs at any node, so a restart would cut nothing. Level 1 does not ask that.
-  void no_request_runs(std::map<std::string, ServerView> servers = {}) {
+  void no_request_runs() {
     if (level < kGateProofOfHang) return;
-    for (const auto& [name, node] : engine.state().nodes) servers[name].pending = Pending::None;
+    std::map<std::string, ServerView> servers;
+    for (const auto& [name, node] : engine.state().nodes) {
+      servers[name] = {.idle = node.admin != Admin::InService, .pending = Pending::None};
+    }
     shows("m1", servers);
   }
   void requests_fail(const std::string& node) {
