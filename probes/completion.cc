@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "probes/engine_json.h"
 
 namespace fettle::probes {
 namespace {
@@ -15,6 +16,7 @@ namespace {
 using nlohmann::json;
 
 constexpr int kTooMany = 429;
+constexpr int kUnsupported = 501;
 constexpr int kUnavailable = 503;
 constexpr int kOverloaded = 529;
 constexpr int kFailedDependency = 424;  // TGI's, for an engine that broke
@@ -50,9 +52,11 @@ std::string text_of(const json& one) {
                                          {"choices", "text"},
                                          {"choices", "message", "content"},
                                          {"choices", "message", "reasoning_content"},
+                                         {"choices", "message", "reasoning"},
                                          {"token", "text"},
                                          {"response"},
                                          {"message", "content"},
+                                         {"message", "thinking"},
                                          {"thinking"},
                                          {"text_output"},
                                          {"generated_text"},
@@ -67,15 +71,6 @@ bool is_blank(std::string_view text) {
   return text.find_first_not_of(" \t\r\n") == std::string_view::npos;
 }
 
-/// A few bytes, again and again: what an engine writes whose numbers are broken.
-bool repeats_itself(std::string_view text) {
-  constexpr std::size_t kUnitMax = 3, kTimes = 7;
-  for (std::size_t unit = 1; unit <= kUnitMax && unit * kTimes <= text.size(); ++unit) {
-    if (text.substr(unit) == text.substr(0, text.size() - unit)) return true;
-  }
-  return false;
-}
-
 /// Of numbers, or of rows of them.
 bool has_no_number(const json& data) {
   const auto is_none = [](const json& one) { return one.is_null(); };
@@ -86,7 +81,8 @@ bool has_no_number(const json& data) {
 
 /// A line of an event stream, or of JSON; else the whole answer is one JSON text.
 bool is_streamed(std::string_view line) {
-  constexpr std::array<std::string_view, 5> kFields{"data:", ":", "event:", "id:", "retry:"};
+  constexpr std::array<std::string_view, 6> kFields{"data:",  "error:", ":",
+                                                    "event:", "id:",    "retry:"};
   return is_blank(line) || json::accept(line) ||
          std::ranges::any_of(kFields, [&](auto field) { return line.starts_with(field); });
 }
@@ -99,7 +95,17 @@ core::Outcome outcome_of_status(int status) {
     return core::Outcome::Full;
   }
   if (status == kFailedDependency) return core::Outcome::BadStatus;
+  if (status == kUnsupported) return core::Outcome::CannotProbe;
   return status >= 400 && status < 500 ? core::Outcome::CannotProbe : core::Outcome::BadStatus;
+}
+
+std::string status_with_advice(int status, const std::string& message) {
+  constexpr int kUnauthorized = 401, kDenied = 403;
+  const std::string said =
+      "status " + std::to_string(status) + (message.empty() ? "" : ": " + printable(message));
+  if (status != kUnauthorized && status != kDenied) return said;
+  return "the server wants an API key: set `auth` at the service, or check its secret (" + said +
+         ")";
 }
 
 bool Completion::take(std::string_view bytes, core::Duration since) {
@@ -125,6 +131,8 @@ bool Completion::take(std::string_view bytes, core::Duration since) {
 
 void Completion::line(std::string_view text, core::Duration since) {
   constexpr std::string_view kData = "data:";
+  constexpr std::string_view kError = "error:";  // older releases of llama.cpp
+  if (text.starts_with(kError)) return failed(parse_json(text.substr(kError.size())));
   if (text.starts_with(kData)) text.remove_prefix(kData.size());
   while (text.starts_with(' ')) text.remove_prefix(1);
   while (text.ends_with('\r') || text.ends_with(' ')) text.remove_suffix(1);
@@ -136,12 +144,15 @@ void Completion::line(std::string_view text, core::Duration since) {
 }
 
 void Completion::piece(std::string_view text, core::Duration since) {
-  const json one = json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const json one = parse_json(text);
   const bool listed = one.is_array() && !one.empty() && one.front().is_object();  // TGI's
   if (!one.is_object() && !listed) return;
   const json* error = at(one, {"error"});
   if (text_at(one, {"object"}) == "error") error = &one;
-  if (error != nullptr) return failed(*error);
+  if (error != nullptr && *error != false && *error != "") return failed(*error);
+  if (const json* took = at(one, {"load_duration"}); took != nullptr && took->is_number_integer()) {
+    load_duration_ = std::chrono::nanoseconds(took->get<std::int64_t>());
+  }
   constexpr std::array kSigns{"choices", "response",    "message", "token",
                               "outputs", "text_output", "content", "generated_text"};
   any_ = any_ ||
@@ -153,7 +164,9 @@ void Completion::piece(std::string_view text, core::Duration since) {
   if (std::string why = text_at(one, {"choices", "finish_reason"}); !why.empty()) finish_ = why;
   finished_ = finished_ || !finish_.empty() || (done != nullptr && *done == true);
   chosen_ = chosen_ || at(one, {"choices"}) != nullptr;
-  raw_ = raw_ || text_at(one, {"object"}) == "text_completion";
+  // Ollama's /v1/completions leaves out what a model thinks.
+  raw_ = raw_ || (text_at(one, {"object"}) == "text_completion" &&
+                  text_at(one, {"system_fingerprint"}) != "fp_ollama");
   if (const json* data = at(one, {"outputs", "data"}); data != nullptr && data->is_array()) {
     no_number_ = no_number_ || has_no_number(*data);
     finished_ = labels_ = true;
@@ -175,8 +188,9 @@ void Completion::failed(const json& error) {
   if (error_.empty()) error_ = "no reason given";
   const json* code = at(error, {"code"});
   if (code != nullptr && code->is_number_integer()) error_code_ = code->get<int>();
-  const bool says_full = error_.find("overloaded") != std::string::npos;
-  if (error_code_ == 0 && says_full) error_code_ = kOverloaded;  // TGI has no code for it
+  const bool says_full = error_.find("overloaded") != std::string::npos ||
+                         error_.find("server busy") != std::string::npos;
+  if (error_code_ == 0 && says_full) error_code_ = kOverloaded;  // TGI and Ollama have no code
   any_ = true;
 }
 
@@ -189,22 +203,28 @@ void Completion::wrote(const std::string& text, core::Duration since) {
   text_ = beginning(text_ + text, kTextMax);
 }
 
+std::optional<Completion::Result> Completion::error(int status) const {
+  using core::Outcome;
+  const Outcome by_status = outcome_of_status(status);
+  if (by_status != Outcome::Pass) return Result{by_status, status_with_advice(status, error_)};
+  if (error_.empty()) return std::nullopt;
+  const bool full = outcome_of_status(error_code_) == Outcome::Full;
+  return Result{full ? Outcome::Full : Outcome::BadBody,
+                "an error in its answer: " + printable(error_)};
+}
+
 Completion::Result Completion::judge(int status, const std::string& question) {
   using core::Outcome;
   if (!kept_.empty()) line(std::exchange(kept_, {}), last_);
-  const Outcome by_status = outcome_of_status(status);
-  if (by_status != Outcome::Pass) {
-    return {by_status,
-            "status " + std::to_string(status) + (error_.empty() ? "" : ": " + printable(error_))};
+  if (auto told = error(status)) return *std::move(told);
+  if (bytes_ == 0 || (!any_ && finished_)) return {Outcome::BadBody, "the response is empty"};
+  if (!any_) {
+    return {Outcome::BadBody, "the answer is no completion: is `request.path` right?", true};
   }
-  if (!error_.empty()) {
-    const Outcome by_code = error_code_ == 0 ? Outcome::BadBody : outcome_of_status(error_code_);
-    return {by_code == Outcome::Pass ? Outcome::BadBody : by_code,
-            "an error in its answer: " + printable(error_)};
-  }
-  if (!any_) return {Outcome::BadBody, "the answer is no completion: is `request.path` right?"};
   if (!finished_ && (chosen_ || tokens_ == 0)) return {Outcome::BadBody, "its answer broke off"};
-  if (finish_ == "abort") return {Outcome::BadBody, "the engine aborted its answer"};
+  if (finish_ == "abort" || finish_ == "error") {
+    return {Outcome::BadBody, "the engine aborted its answer"};
+  }
   return judge_text(question);
 }
 
@@ -212,9 +232,6 @@ Completion::Result Completion::judge_text(const std::string& question) {
   using core::Outcome;
   if (!question.empty() && text_.starts_with(question)) text_.erase(0, question.size());
   if (no_number_) return {Outcome::Nonsense, "the answer has a null where a number belongs"};
-  if (!labels_ && !is_blank(text_) && repeats_itself(text_)) {
-    return {Outcome::Nonsense, "it repeats itself: " + printable(text_)};
-  }
   if (raw_ && text_.empty() && tokens_ > 1) {
     return {Outcome::Nonsense, "it wrote " + std::to_string(tokens_) + " tokens and no text"};
   }

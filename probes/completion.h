@@ -25,6 +25,8 @@ class Completion {
 
   /// The next bytes of the answer, so long after the question. False: it is too large.
   bool take(std::string_view bytes, core::Duration since);
+  /// The same for an answer that is one JSON text and no completion, for error().
+  void take_whole(std::string_view body) { piece(body, {}); }
 
   /// So many words of it are here.
   std::size_t tokens() const { return tokens_; }
@@ -32,9 +34,21 @@ class Completion {
   struct Result {
     core::Outcome outcome = core::Outcome::Pass;
     std::string detail;
+    bool of_another_form = false;  // something came, but no completion
   };
-  /// Once the answer is whole. Some engines repeat the question before it.
+  /// Once the answer is whole. Some engines repeat the question before it. Whether its text
+  /// loops is for probes/repetition.h to say.
   Result judge(int status, const std::string& question);
+  /// The failure that the status or an error in the answer tells, if any.
+  std::optional<Result> error(int status) const;
+  /// Of an error in the answer; 0: none.
+  int error_code() const { return error_code_; }
+  /// Its first kTextMax bytes.
+  const std::string& text() const { return text_; }
+  /// False for a classifier's labels, which may be alike.
+  bool is_prose() const { return !labels_; }
+  /// How long Ollama took to get the model ready.
+  std::optional<core::Duration> load_duration() const { return load_duration_; }
   /// ttft, gap, tokens, text, model.
   core::Values readings() const;
 
@@ -57,6 +71,7 @@ class Completion {
   int error_code_ = 0;
   std::size_t tokens_ = 0;
   std::optional<core::Duration> first_;  // of its tokens
+  std::optional<core::Duration> load_duration_;
   core::Duration last_token_{0};
   core::Duration gap_{0};   // the longest between two
   std::string finish_;      // why it ended
@@ -70,5 +85,7 @@ class Completion {
 
 /// What a status other than 2xx says of the node, or of our question.
 core::Outcome outcome_of_status(int status);
+/// `status 400: message`; of a status that asks for credentials, also what to do.
+std::string status_with_advice(int status, const std::string& message);
 
 }  // namespace fettle::probes

@@ -1,35 +1,32 @@
 // A canary: a short question like a user's.
-// Happy path: GET the list of models, or whether the path's own is ready (KServe) → GET the model's
-// revision, if the service declares one → POST the question, as a stream and then whole → read each
-// answer to its end → Pass, with how long the first word took, the longest pause, the words and the
-// model as readings.
+// Happy path: choose a model that can be asked without harm → GET its revision, if the service
+// declares one → POST the question, for text as a stream and then whole → read each answer to its
+// end → Pass, with how long the first word took, the longest pause, the words and the model as
+// readings. Where the kind of request is not known, one is tried after the other.
 // Failures: another model or revision than the service declares; an error, also within an answer
 // that began well; nonsense; an answer that breaks off or never ends; 429, 503 and 529 say that it
-// is full; other 4xx are about our question. One that stands still after its first word crawls.
+// is full; other 4xx and 501 are about our question. One that stands still after its first word
+// crawls.
 #include <algorithm>
-#include <array>
-#include <nlohmann/json.hpp>
+#include <optional>
 #include <utility>
 
 #include "base/text.h"
 #include "core/recent_looks.h"
 #include "io/timer.h"
-#include "probes/asker.h"
 #include "probes/completion.h"
+#include "probes/engine_json.h"
 #include "probes/json_place.h"
+#include "probes/kind_search.h"
+#include "probes/model_chooser.h"
+#include "probes/repetition.h"
+#include "probes/vectors.h"
 
 namespace fettle::probes {
 namespace {
 
-using nlohmann::json;
-
-struct Question {
-  std::string path;
-  std::string prompt;
-  std::string input;  // KServe's name of it
-  std::int64_t max_tokens = 0;
-  double temperature = 0;
-};
+using core::Outcome;
+using core::RequestKind;
 
 /// Which revision of its model a node is to serve, and where it tells that.
 struct Revision {
@@ -38,73 +35,6 @@ struct Revision {
   std::string place;  // in the JSON there
 };
 
-/// How a question is written for a path that ends like this.
-struct Form {
-  const char* ending;
-  bool names_model;  // else its path does
-  json (*body)(const Question& q, const std::string& prompt, bool stream);
-};
-
-json ollama_options(const Question& q) {
-  return {{"num_predict", q.max_tokens}, {"temperature", q.temperature}};
-}
-json one_message(const std::string& prompt) {
-  return json::array({{{"role", "user"}, {"content", prompt}}});
-}
-
-/// The last one is for every other path.
-const std::array<Form, 8> kForms{{
-    {"/chat/completions", true,
-     [](const Question& q, const std::string& prompt, bool stream) -> json {
-       return {{"messages", one_message(prompt)},
-               {"max_tokens", q.max_tokens},
-               {"temperature", q.temperature},
-               {"stream", stream}};
-     }},
-    {"/api/generate", true,
-     [](const Question& q, const std::string& prompt, bool stream) -> json {
-       return {{"prompt", prompt}, {"stream", stream}, {"options", ollama_options(q)}};
-     }},
-    {"/api/chat", true,
-     [](const Question& q, const std::string& prompt, bool stream) -> json {
-       return {
-           {"messages", one_message(prompt)}, {"stream", stream}, {"options", ollama_options(q)}};
-     }},
-    {"/infer", false,
-     [](const Question& q, const std::string& prompt, bool) -> json {
-       return {
-           {"inputs",
-            json::array(
-                {{{"name", q.input}, {"datatype", "BYTES"}, {"shape", {1}}, {"data", {prompt}}}})}};
-     }},
-    {"/generate_stream", false,
-     [](const Question& q, const std::string& prompt, bool stream) -> json {
-       return {{"text_input", prompt},
-               {"max_tokens", q.max_tokens},
-               {"temperature", q.temperature},
-               {"stream", stream}};
-     }},
-    {"/generate", false,
-     [](const Question& q, const std::string& prompt, bool) -> json {
-       return {
-           {"text_input", prompt}, {"max_tokens", q.max_tokens}, {"temperature", q.temperature}};
-     }},
-    {"/completion", true,
-     [](const Question& q, const std::string& prompt, bool stream) -> json {
-       return {{"prompt", prompt},
-               {"n_predict", q.max_tokens},
-               {"temperature", q.temperature},
-               {"stream", stream}};
-     }},
-    {"", true,
-     [](const Question& q, const std::string& prompt, bool stream) -> json {
-       return {{"prompt", prompt},
-               {"max_tokens", q.max_tokens},
-               {"temperature", q.temperature},
-               {"stream", stream}};
-     }},
-}};
-
 /// `path` with the model's name where it says `{model}`.
 std::string with_model(std::string path, const std::string& model) {
   constexpr std::string_view kPlace = "{model}";
@@ -112,179 +42,301 @@ std::string with_model(std::string path, const std::string& model) {
   return at == std::string::npos ? path : path.replace(at, kPlace.size(), model);
 }
 
-/// The ids of `GET /v1/models`.
-std::vector<std::string> models_in(const std::string& body) {
-  std::vector<std::string> ids;
-  const json list = json::parse(body, nullptr, /*allow_exceptions=*/false);
-  const auto data = list.is_object() ? list.find("data") : list.end();
-  if (data == list.end() || !data->is_array()) return ids;
-  for (const json& one : *data) {
-    const auto id = one.is_object() ? one.find("id") : one.end();
-    if (id != one.end() && id->is_string()) ids.push_back(id->get<std::string>());
+std::string option_or(const core::ProbeSpec& spec, const char* name, const char* otherwise) {
+  const std::string set = core::text_option(spec.options, name);
+  return set.empty() ? otherwise : set;
+}
+
+/// As far as the spec says it; the kind and the path may be open.
+Question question_of(const core::ProbeSpec& spec, const Target& target) {
+  Question question{
+      .kind = request_kind_named(option_or(spec, "request.kind", "")),
+      .path = with_model(option_or(spec, "request.path", ""), target.model.id),
+      .prompt = option_or(spec, "request.prompt", "Repeat exactly: 7 4 1"),
+      .input = option_or(spec, "request.input", "text"),
+      .max_tokens = core::integer_option(spec.options, "request.max_tokens", 8),
+      .temperature = double(core::integer_option(spec.options, "request.temperature", 0)) / 1000};
+  if (question.kind == RequestKind::Unknown && !question.path.empty()) {
+    question.kind = core::request_kind_of(question.path.substr(0, question.path.find('?')));
+    if (question.kind == RequestKind::Unknown) question.kind = RequestKind::Completions;
   }
-  return ids;
+  return question;
+}
+
+Revision revision_of(const core::ProbeSpec& spec, const Target& target) {
+  Revision revision{.path = core::text_option(spec.options, "revision.path"),
+                    .place = core::text_option(spec.options, "revision.json")};
+  if (!revision.path.empty() && !revision.place.empty()) revision.declared = target.model.revision;
+  return revision;
 }
 
 class InferenceProbe final : public Probe {
  public:
-  InferenceProbe(Question question, std::vector<bool> ways, Revision revision, const Target& target,
-                 ProbeContext& context)
-      : question_(std::move(question)),
-        ways_(std::move(ways)),
-        revision_(std::move(revision)),
-        node_(target.node),
-        model_(target.model.id),
+  InferenceProbe(const core::ProbeSpec& spec, const Target& target, ProbeContext& context)
+      : spec_(question_of(spec, target)),
+        root_(api_root_of(spec_.path)),
+        revision_(revision_of(spec, target)),
+        node_(target, context),
         stall_(context.loop),
-        asker_(target, context) {
-    const std::size_t version = question_.path.find("/v1/");
-    if (version != std::string::npos) models_ = question_.path.substr(0, version) + "/v1/models";
-    if (question_.path.find("/v2/models/") != std::string::npos) {
-      models_ = question_.path.substr(0, question_.path.rfind('/')).append(kReady);
-    }
+        client_(target, context),
+        chooser_(spec, target.model.id, root_, client_, node_) {
+    const std::string stream = option_or(spec, "request.stream", "both");
+    ways_ = stream == "both" ? std::vector{true, false} : std::vector{stream == "true"};
   }
 
   void look(core::Duration timeout, Done done) override {
-    stall_.stop();
-    standstill_ = timeout / 2;
-    way_ = 0;
     readings_.clear();
     served_.clear();
-    asker_.begin(timeout, std::move(done),
-                 [this] { models_.empty() ? recognized(model_) : identify(); });
+    search_.reset();
+    suspected_after_.reset();
+    const auto ended = [this, done = std::move(done)](Look look) {
+      done(concluded(std::move(look)));
+    };
+    client_.begin(timeout, ended, [this] { begin(); });
   }
 
  private:
-  void fetch(const std::string& path, Asker::Answered answered) {
-    page_.clear();
-    asker_.set_on_body([this](std::string_view bytes, core::Duration) {
-      page_ += bytes;
-      return page_.size() <= Completion::kBytesMax;
-    });
-    asker_.ask({.path = path}, std::move(answered));
-  }
-
-  void identify() {
-    fetch(models_, [this](const io::HttpAnswer& answer) { identified(answer.status); });
-  }
-
-  void identified(int status) {
-    constexpr int kNotReady = 400, kUnknown = 404;
-    if (models_.ends_with(kReady) && (status == kNotReady || status == kUnknown)) {
-      return asker_.look().answer(core::Outcome::WrongModel, "the model is not ready there");
+  void begin() {
+    const core::CanaryHints hints = node_.hints();
+    if (hints.stopped) {
+      return client_.finish(Outcome::CannotProbe,
+                            "nodes died after this canary, so it stays off until the spec changes: "
+                            "set `request.kind` to what the server takes");
     }
-    const std::vector<std::string> ids = models_in(page_);
-    if (status != 200 || ids.empty()) return recognized(model_);  // it has no such list
-    if (model_.empty()) return recognized(ids.front());
-    const bool there = std::ranges::any_of(
-        ids, [&](const std::string& id) { return id == model_ || id == model_ + ":latest"; });
-    if (there) return recognized(model_);
-    asker_.look().answer(core::Outcome::WrongModel, "it serves " + printable(joined(ids)),
-                         {{"model", ids.front()}});
+    const RequestKind wanted = spec_.kind != RequestKind::Unknown ? spec_.kind : hints.kind;
+    chooser_.choose(wanted, [this](ModelChoice choice) {
+      choice_ = std::move(choice);
+      check_revision();
+    });
   }
 
   /// It serves this model; is it the right revision? One that it does not tell is no fault.
-  void recognized(const std::string& model) {
-    if (revision_.declared.empty()) return pose(model);
-    fetch(revision_.path, [this, model](const io::HttpAnswer& answer) {
-      const json page = json::parse(page_, nullptr, /*allow_exceptions=*/false);
-      const auto told = answer.status == 200 ? value_at(page, revision_.place) : std::nullopt;
+  void check_revision() {
+    if (revision_.declared.empty()) return begin_search();
+    client_.fetch(revision_.path, [this](const io::HttpAnswer& answer) {
+      const auto told =
+          answer.status == 200 ? value_at(parse_json(answer.body), revision_.place) : std::nullopt;
       served_ = told ? core::to_string(*told) : "";
-      if (!told || served_ == revision_.declared) return pose(model);
-      asker_.look().answer(core::Outcome::WrongModel, "it serves revision " + printable(served_),
-                           {{"revision", served_}});
+      if (!told || served_ == revision_.declared) return begin_search();
+      client_.finish(Outcome::WrongModel, "it serves revision " + printable(served_),
+                     {{"revision", served_}});
     });
+  }
+
+  void begin_search() {
+    KindSearch::Known known{.spec = spec_.kind,
+                            .users = node_.hints().kind,
+                            .serves = choice_.serves,
+                            .try_first = choice_.try_first,
+                            .model = choice_.model,
+                            .passed_here = record().passed,
+                            .crashed_on = node_.record().crashed_on};
+    for (const ServiceMemory::Peer& peer : node_.peers()) {
+      known.crashed_on.insert(peer.record->crashed_on.begin(), peer.record->crashed_on.end());
+      const auto there = peer.record->models.find(choice_.model);
+      if (there == peer.record->models.end()) continue;
+      known.passed_at_peers.insert(there->second.passed.begin(), there->second.passed.end());
+    }
+    search_.emplace(std::move(known));
+    way_ = 0;
+    pose(spec_.prompt, spec_.max_tokens);
+  }
+
+  std::string path_for(RequestKind kind) const {
+    const bool native = spec_.path.starts_with(root_.prefix + "/api/");
+    if (choice_.server == Server::Ollama && !native) return root_.prefix + ollama_path(kind);
+    std::string path = spec_.path.empty() ? openai_path(kind) : spec_.path;
+    // The model may have been evicted since the router listed it.
+    if (choice_.server == Server::LlamaRouter && !choice_.loads) {
+      path += path.find('?') == std::string::npos ? "?autoload=false" : "&autoload=false";
+    }
+    return path;
   }
 
   /// Each question begins in its own way: an engine must not answer it from its memory.
-  void pose(const std::string& model) {
-    const Form& form = *std::ranges::find_if(
-        kForms, [&](const Form& one) { return question_.path.ends_with(one.ending); });
+  void pose(const std::string& prompt, std::int64_t max_tokens) {
     const std::string number = std::to_string(io::Loop::wall_now().ms) + std::to_string(way_);
-    prompt_ = "(" + number + " " + node_ + ") " + question_.prompt;
-    json body = form.body(question_, prompt_, ways_[way_]);
-    if (form.names_model && !model.empty()) body["model"] = model;
+    asked_ = spec_;
+    asked_.kind = search_->kind();
+    asked_.path = path_for(asked_.kind);
+    asked_.model = choice_.model;
+    asked_.prompt = "(" + number + " " + node_.name() + ") " + prompt;
+    asked_.max_tokens = max_tokens;
+    asked_.stream = ways_[way_];
+    asked_.load_options = choice_.load_options;
     answer_ = {};
-    asker_.set_on_body([this](std::string_view bytes, core::Duration since) {
-      const std::size_t before = answer_.tokens();
-      if (!answer_.take(bytes, since)) return false;
-      if (answer_.tokens() > before) stall_.start(standstill_, [this] { stands_still(); });
-      return true;
-    });
-    asker_.ask(
-        {.method = "POST",
-         .path = question_.path,
-         .headers = {{"content-type", "application/json"}},
-         .body = body.dump()},
-        [this, model](const io::HttpAnswer& answer) { answered(answer.status, model); },
-        /*open=*/false);
+    body_.clear();
+    node_.record().canary_in_doubt = true;
+    using Patience = CanaryClient::Patience;
+    const Patience patience = choice_.loads                      ? Patience::Load
+                              : choice_.server == Server::Ollama ? Patience::Linger
+                                                                 : Patience::Timeout;
+    client_.ask(
+        asked_.path, request_body(asked_), patience,
+        [this](std::string_view bytes, core::Duration since) { return take(bytes, since); },
+        [this](int status) { answered(status); });
   }
 
-  void answered(int status, const std::string& model) {
-    stall_.stop();
-    const Completion::Result result = answer_.judge(status, prompt_);
-    const bool passed = outcome_of_status(status) == core::Outcome::Pass;
-    if (passed && readings_.empty()) {
-      readings_ = answer_.readings();
-      if (!served_.empty()) readings_["revision"] = served_;
+  bool take(std::string_view bytes, core::Duration since) {
+    if (!is_text(asked_.kind)) {
+      body_ += bytes;
+      return body_.size() <= Completion::kBytesMax;
     }
-    const bool well = result.outcome == core::Outcome::Pass;
-    if (well && ++way_ < ways_.size()) return pose(model);
-    asker_.look().answer(result.outcome, well ? untold() : result.detail, readings_);
+    const std::size_t before = answer_.tokens();
+    if (!answer_.take(bytes, since)) return false;
+    if (answer_.tokens() > before) {
+      stall_.start(client_.timeout() / 2, [this] {
+        client_.finish(Outcome::Crawls, "its answer stands still after the first word");
+      });
+    }
+    return true;
   }
 
-  /// What the node was to tell beside its answer, and did not.
-  std::string untold() const {
-    if (revision_.declared.empty() || !served_.empty()) return "";
-    return core::kNotThere + ("a revision at " + revision_.path);
+  void answered(int status) {
+    stall_.stop();
+    Reply reply = is_text(asked_.kind) ? text_reply(status) : numbers_reply(status);
+    if (reply.outcome != Outcome::Pass) return failed(std::move(reply));
+    record().passed.insert(asked_.kind);
+    const auto load = answer_.load_duration();
+    const bool first = way_ == 0 && !suspected_after_;
+    const bool reloaded =
+        first && choice_.server == Server::Ollama && load && chooser_.ollama().caused_reload(*load);
+    if (std::exchange(choice_.loads, false) || reloaded) client_.restart_latency();
+    if (!is_text(asked_.kind)) return pass();
+    if (suspected_after_) {
+      if (!is_looping(answer_.text(), answer_.tokens(), asked_.prompt)) return pass();
+      return client_.finish(Outcome::Nonsense, "it repeats itself: " + printable(answer_.text()),
+                            readings_);
+    }
+    if (reloaded) return pass();
+    if (answer_.is_prose() && may_be_looping(answer_.text(), answer_.tokens(), asked_.prompt)) {
+      suspected_after_ = client_.latency();
+      return pose("Describe a town by the sea.",
+                  std::max(spec_.max_tokens, std::int64_t{kConfirmationTokens}));
+    }
+    ++way_ < ways_.size() ? pose(spec_.prompt, spec_.max_tokens) : pass();
   }
 
-  void stands_still() {
-    asker_.look().answer(core::Outcome::Crawls, "its answer stands still after the first word");
+  Reply text_reply(int status) {
+    const Completion::Result result = answer_.judge(status, asked_.prompt);
+    if (outcome_of_status(status) == Outcome::Pass && readings_.empty()) {
+      keep_readings(answer_.readings());
+    }
+    return {result.outcome, result.detail, status, answer_.error_code(), result.of_another_form};
   }
 
-  static constexpr std::string_view kReady = "/ready";
+  Reply numbers_reply(int status) {
+    const std::string body = std::exchange(body_, {});
+    answer_.take_whole(body);
+    if (const auto error = answer_.error(status)) {
+      return {error->outcome, error->detail, status, answer_.error_code()};
+    }
+    const bool embeds = asked_.kind == RequestKind::Embeddings;
+    const Numbers numbers = embeds ? judge_embedding(body) : judge_ranking(body);
+    if (numbers.outcome != Outcome::Pass) {
+      return {numbers.outcome, numbers.detail, status, 0,
+              numbers.outcome == Outcome::BadBody && !body.empty()};
+    }
+    core::Values readings;
+    if (!numbers.model.empty()) readings["model"] = numbers.model;
+    if (embeds) readings["dimensions"] = double(numbers.length);
+    keep_readings(std::move(readings));
+    return embeds ? judge_length(numbers.length) : Reply{};
+  }
 
-  Question question_;
-  std::vector<bool> ways_;  // of asking, one after the other: word by word, or whole
+  /// A new length is right once all peers have it too: the model was replaced under its name.
+  Reply judge_length(std::size_t length) {
+    ModelRecord& own = record();
+    own.latest_embedding_length = length;
+    const std::vector<ServiceMemory::Peer> peers = node_.peers();
+    const auto has_it_too = [&](const ServiceMemory::Peer& peer) {
+      const auto there = peer.record->models.find(choice_.model);
+      return there != peer.record->models.end() && there->second.latest_embedding_length == length;
+    };
+    if (own.embedding_length == 0 || (!peers.empty() && std::ranges::all_of(peers, has_it_too))) {
+      own.embedding_length = length;
+    }
+    if (length == own.embedding_length) return {};
+    return {Outcome::Nonsense, "the embedding has " + std::to_string(length) +
+                                   " numbers, and had " + std::to_string(own.embedding_length)};
+  }
+
+  void failed(Reply reply) {
+    const bool on_demand = choice_.server == Server::LlamaRouter && !choice_.loads;
+    if (on_demand && reply.detail.ends_with("model is not loaded")) {
+      return client_.rest("the model was unloaded just now");
+    }
+    const bool first = way_ == 0 && !suspected_after_;
+    const std::optional<Reply> result = first ? search_->failed(reply) : std::move(reply);
+    if (!result) {
+      readings_.clear();
+      return pose(spec_.prompt, spec_.max_tokens);
+    }
+    if (choice_.none_listed && result->outcome == Outcome::CannotProbe) {
+      return client_.finish(Outcome::CannotProbe, "it lists no model: give the server one");
+    }
+    client_.finish(result->outcome, result->detail, readings_);
+  }
+
+  void pass() {
+    const bool untold = !revision_.declared.empty() && served_.empty();
+    client_.finish(Outcome::Pass,
+                   untold ? core::kNotThere + ("a revision at " + revision_.path) : "", readings_);
+  }
+
+  /// However the probe ended, also by its deadline or its connection.
+  Look concluded(Look look) {
+    stall_.stop();
+    if (suspected_after_) {
+      // The second question is longer than the timeout was set for, and no measure of speed.
+      const bool too_slow = look.outcome == Outcome::Timeout && answer_.tokens() > 0;
+      if (too_slow) look = {Outcome::Pass, "", readings_};
+      if (look.outcome == Outcome::Pass) look.latency = *suspected_after_;
+    }
+    const bool lost = look.outcome == Outcome::Reset || look.outcome == Outcome::Refused;
+    if (lost && search_ && !record().passed.contains(asked_.kind)) {
+      node_.record().crashed_on.insert(asked_.kind);
+    }
+    node_.record().canary_in_doubt = search_ && look.outcome != Outcome::Pass &&
+                                     look.outcome != Outcome::Nothing &&
+                                     look.outcome != Outcome::CannotProbe;
+    return look;
+  }
+
+  void keep_readings(core::Values readings) {
+    readings_ = std::move(readings);
+    if (!served_.empty()) readings_["revision"] = served_;
+  }
+
+  ModelRecord& record() { return node_.record().model(choice_.model); }
+
+  Question spec_;
+  ApiRoot root_;
   Revision revision_;
-  std::string node_;
-  std::string model_;   // that it is to serve; empty: any
-  std::string models_;  // the path of their list, or of its model's readiness; empty: none
-  std::string page_;    // its answer to a GET
-  std::string served_;  // the revision that it tells
-  std::string prompt_;
-  Completion answer_;
-  core::Values readings_;  // of the first way
+  std::vector<bool> ways_;  // of asking, one after the other: word by word, or whole
+  ProbedNode node_;
+
+  // Of the present probe.
+  ModelChoice choice_;
+  std::optional<KindSearch> search_;  // set once a question is sent
+  Question asked_;
   std::size_t way_ = 0;
-  core::Duration standstill_{0};
+  std::optional<core::Duration> suspected_after_;  // set: the second question is under way
+  std::string served_;                             // the revision that it tells
+  Completion answer_;
+  std::string body_;       // of a response with numbers
+  core::Values readings_;  // of the first way
+
   io::Timer stall_;
-  Asker asker_;
+  CanaryClient client_;
+  ModelChooser chooser_;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<Probe>> make_inference(const core::ProbeSpec& spec, const Target& target,
                                               ProbeContext& context) {
-  const auto text = [&](const char* name, const char* otherwise) {
-    const std::string set = core::text_option(spec.options, name);
-    return set.empty() ? otherwise : set;
-  };
-  const std::string stream = text("request.stream", "both");
-  const std::vector<bool> ways =
-      stream == "both" ? std::vector{true, false} : std::vector{stream == "true"};
-  Question question{
-      .path = with_model(text("request.path", "/v1/completions"), target.model.id),
-      .prompt = text("request.prompt", "Repeat exactly: 7 4 1"),
-      .input = text("request.input", "text"),
-      .max_tokens = core::integer_option(spec.options, "request.max_tokens", 8),
-      .temperature = double(core::integer_option(spec.options, "request.temperature", 0)) / 1000};
-  Revision revision{.path = core::text_option(spec.options, "revision.path"),
-                    .place = core::text_option(spec.options, "revision.json")};
-  if (!revision.path.empty() && !revision.place.empty()) {
-    revision.declared = target.model.revision;
-  }
-  return std::make_unique<InferenceProbe>(std::move(question), ways, std::move(revision), target,
-                                          context);
+  return std::make_unique<InferenceProbe>(spec, target, context);
 }
 
 }  // namespace fettle::probes

@@ -67,6 +67,11 @@ void OneLook::asks(const io::SockAddress& at, core::Duration timeout, const Ask&
   asking_ = false;
 }
 
+void OneLook::set_deadline(core::Duration left) {
+  if (answered_) return;
+  io::start_deadline(timer_, left, [this] { answer(core::Outcome::Timeout, "no answer in time"); });
+}
+
 void OneLook::answer(core::Outcome outcome, const std::string& detail, core::Values readings) {
   if (done_ == nullptr || answered_) return;
   answered_ = true;

@@ -28,6 +28,8 @@ class OneLook {
   void begin(core::Duration timeout, Probe::Done done, Ask ask);
   /// Ends the look with this answer; only the first one counts. It may be called within `ask`.
   void answer(core::Outcome outcome, const std::string& detail, core::Values readings = {});
+  /// Moves the end of the present look to `left` from now. Only after its `ask` was called.
+  void set_deadline(core::Duration left);
 
   const core::Address& address() const { return address_; }
   io::Loop& loop() const { return context_.loop; }

@@ -18,6 +18,7 @@
 #include "io/resolver.h"
 #include "io/stream.h"
 #include "io/tls_files.h"
+#include "probes/service_memory.h"
 
 namespace fettle::probes {
 
@@ -40,7 +41,8 @@ class Probe {
   using Done = std::function<void(Look)>;
 
   virtual ~Probe() = default;
-  /// One look at a time; answered within `timeout` (and a little, when the loop is busy).
+  /// One look at a time; answered within `timeout` (and a little, when the loop is busy). A
+  /// canary that loads a model has `Target::start_period` for that.
   virtual void look(core::Duration timeout, Done done) = 0;
   /// Called when a kept idle connection is closed by the node's side: a reason to look, no verdict.
   void set_on_alarm(std::function<void()> fn) { on_alarm_ = std::move(fn); }
@@ -73,6 +75,8 @@ struct ProbeContext {
   std::shared_ptr<io::TlsFiles> tls = std::make_shared<io::TlsFiles>(loop);
   /// May change from one probe to the next. Not set: nothing is known.
   std::function<core::CanaryHints(const std::string& node)> hints{};
+  /// Shared by all probes of a member.
+  std::shared_ptr<ServiceMemory> memory = std::make_shared<ServiceMemory>();
 };
 
 /// What the end of a connection says of the node, or of ourselves.

@@ -1,6 +1,5 @@
 # Text Generation Inference. Its port is closed until the model is loaded. Its /health asks the
-# model only after a failure. The canary chats, for which a model needs a template; else ask
-# /v1/completions.
+# model only after a failure.
 version: 1
 engines:
   - name: tgi
@@ -22,5 +21,4 @@ engines:
         timeout: 10s
         fall: 2
         rise: 1
-        request: {path: /v1/chat/completions}
         revision: {path: /info, json: /model_sha}

@@ -25,6 +25,12 @@ void become(core::ProbeSpec& probe, const core::KindSpec& kind) {
   probe.options.clear();
   probe.pass.clear();
   probe.warn.clear();
+  if (!core::is_canary(probe.question())) return;
+  // A language model is slower than a health path, and each question costs it more.
+  probe.interval = std::chrono::seconds(30);
+  probe.timeout = std::chrono::minutes(1);
+  probe.fall = 2;
+  probe.rise = 1;
 }
 
 /// What a probe is told to read has a name of its own.

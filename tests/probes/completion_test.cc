@@ -115,14 +115,14 @@ TEST(Completion, AnErrorWithinAnAnswerThatBeganWellIsAFailure) {
       "data: {\"error\":{\"message\":\"EngineCore "
       "died\",\"type\":\"InternalServerError\",\"code\":500}}\n\n"
       "data: [DONE]\n\n");
-  EXPECT_EQ(all.result.outcome, Outcome::BadStatus);
+  EXPECT_EQ(all.result.outcome, Outcome::BadBody);
   EXPECT_EQ(all.result.detail, "an error in its answer: EngineCore died");
 }
 
 TEST(Completion, FullIsNotFaultyAndOurMistakesAreOurs) {
   for (const int status : {429, 503, 529})
     EXPECT_EQ(read("{}", status).result.outcome, Outcome::Full);
-  for (const int status : {400, 401, 404, 422}) {
+  for (const int status : {400, 401, 404, 422, 501}) {
     EXPECT_EQ(read("{}", status).result.outcome, Outcome::CannotProbe) << status;
   }
   const Read unknown = read(
@@ -138,18 +138,11 @@ TEST(Completion, NonsenseIsWhatAModelWithBrokenNumbersWrites) {
     return read("{\"choices\":[{\"text\":\"" + text + "\",\"finish_reason\":\"length\"}]}")
         .result.outcome;
   };
-  EXPECT_EQ(says("!!!!!!!!"), Outcome::Nonsense);
-  EXPECT_EQ(says("\\ufffd\\ufffd\\ufffd\\ufffd\\ufffd\\ufffd\\ufffd\\ufffd"), Outcome::Nonsense);
-  EXPECT_EQ(says(" 7 4 1 7 4 1 7 4 1 7 4 1 7 4 1 7 4 1"), Outcome::Pass) << "as it was asked to";
   EXPECT_EQ(read("{\"object\":\"text_completion\",\"choices\":[{\"text\":\"\",\"finish_reason\":"
                  "\"length\"}],"
                  "\"usage\":{\"completion_tokens\":8}}")
                 .result.outcome,
             Outcome::Nonsense);
-  EXPECT_EQ(
-      read("{\"outputs\":[{\"data\":[\"O\",\"O\",\"O\",\"O\",\"O\",\"O\",\"O\"]}]}").result.outcome,
-      Outcome::Pass)
-      << "labels of words";
   EXPECT_EQ(says("\\n\\n\\n\\n\\n\\n\\n\\n"), Outcome::Pass) << "blank, as some models begin";
   EXPECT_EQ(says(""), Outcome::Pass) << "it said that it was done";
   EXPECT_EQ(read("{\"outputs\":[{\"data\":[0.5,null]}]}").result.outcome, Outcome::Nonsense);
@@ -172,9 +165,8 @@ TEST(Completion, WhatIsNoAnswerIsAFailure) {
 
 TEST(Completion, TheQuestionBeforeTheAnswerIsNoPartOfIt) {
   const std::string answer = "{\"text_output\":\"Say 7 4 1!!!!!!!!\"}";
-  EXPECT_EQ(read(answer, 200, 1, "Say 7 4 1").result.outcome, Outcome::Nonsense);
-  EXPECT_EQ(read("{\"text_output\":\"Say 7 4 1 7 4 1\"}", 200, 1, "Say 7 4 1").result.outcome,
-            Outcome::Pass);
+  EXPECT_EQ(read(answer, 200, 1, "Say 7 4 1").readings.at("text"),
+            core::Value(std::string("!!!!!!!!")));
 }
 
 TEST(Completion, TakesAMebibyteAndNoMore) {

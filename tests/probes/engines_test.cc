@@ -3,13 +3,10 @@
 // written down after the engines' public sources, each with the file and version that it follows.
 // Another engine is a folder and a line of kEngines.
 #include <gtest/gtest.h>
-#include <unistd.h>
 
-#include <fstream>
-
-#include "io/listener.h"
 #include "probes/registry.h"
 #include "spec/parse.h"
+#include "tests/probes/fake_engine.h"
 #include "tests/support/heard_once.h"
 
 namespace fettle::probes {
@@ -24,7 +21,6 @@ struct Engine {
   core::Values counters;   // that `progress` reads of a ready server; empty: it has none
   std::map<std::string, Outcome> health;  // by state: what `live` sees
   bool turns_away = true;                 // it refuses requests when it is full
-  std::string more;                       // what docs/detection.md tells to add to such a service
   std::string text = " 7 4 1";            // that the canary gets
 };
 
@@ -54,96 +50,7 @@ const std::vector<Engine> kEngines{
      .turns_away = false,
      .text = kTinyModelsText},
     {.name = "triton", .model = "ensemble", .counters = {{"heartbeat", 1766300812.0}}},
-    {.name = "ollama",
-     .model = "tiny",
-     .more = ", probes: [{name: canary, kind: inference}]",
-     .text = kTinyModelsText},
-};
-
-/// What a server says to a request. Status 0: it says nothing.
-struct Answer {
-  int status = 404;
-  std::string body;
-};
-/// By request: `GET /health`, or `POST /v1/completions stream` if the answer is to come as one.
-using Answers = std::map<std::string, Answer>;
-
-/// Adds what the file tells: `>>> REQUEST`, a line with the status, the body. Of one that is there
-/// already, the newer answer counts.
-void read_answers(const std::string& engine, const std::string& state, Answers& answers) {
-  std::ifstream in(FETTLE_SOURCE_DIR "/tests/probes/engines/" + engine + "/" + state + ".http");
-  EXPECT_TRUE(in) << engine << " has no file for " << state;
-  constexpr std::string_view kRequest = ">>> ";
-  Answer* answer = nullptr;
-  for (std::string line; std::getline(in, line);) {
-    if (line.starts_with(kRequest)) {
-      answer = &answers[line.substr(kRequest.size())];
-      std::getline(in, line);
-      *answer = {std::stoi(line), ""};
-    } else if (answer != nullptr) {
-      answer->body += line + "\n";
-    }
-  }
-}
-
-/// An engine's HTTP server that says what it is given.
-class Server {
- public:
-  Server(io::Loop& loop, Answers answers) : loop_(loop), answers_(std::move(answers)) {
-    constexpr std::uint16_t kFirst = 20000, kPorts = 12000;  // below the kernel's own
-    for (std::uint16_t i = 0; i < kPorts && listener_ == nullptr; ++i) {
-      port_ = static_cast<std::uint16_t>(kFirst + (getpid() + i) % kPorts);
-      auto listener = std::make_unique<io::Listener>(loop);
-      const auto greet = [this](uv_stream_t* from, bool local) { greet_one(from, local); };
-      if (listener->listen_tcp(*io::parse_numeric("127.0.0.1", port_), greet))
-        listener_ = std::move(listener);
-    }
-  }
-  std::uint16_t port() const { return port_; }
-
- private:
-  struct Guest {
-    explicit Guest(io::Loop& loop) : stream(loop) {}
-    std::string heard;
-    io::Stream stream;
-  };
-
-  void greet_one(uv_stream_t* from, bool local) {
-    Guest* guest = guests_.emplace_back(std::make_unique<Guest>(loop_)).get();
-    guest->stream.accept(from, local,
-                         {.on_open = [] {},
-                          .on_data =
-                              [this, guest](std::string_view bytes) {
-                                guest->heard += bytes;
-                                answer(*guest);
-                              },
-                          .on_end = [](io::End, const std::string&) {},
-                          .on_client_hello = {}});
-  }
-
-  /// Once the request is whole.
-  void answer(Guest& guest) {
-    constexpr std::string_view kLength = "Content-Length: ", kEnd = "\r\n\r\n";
-    const std::size_t head = guest.heard.find(kEnd);
-    if (head == std::string::npos) return;
-    const std::size_t length = guest.heard.find(kLength);
-    const std::size_t body =
-        length < head ? std::stoul(guest.heard.substr(length + kLength.size())) : 0;
-    if (guest.heard.size() < head + kEnd.size() + body) return;
-    std::string request = guest.heard.substr(0, guest.heard.find(" HTTP/"));
-    if (guest.heard.find("\"stream\":true") != std::string::npos) request += " stream";
-    guest.heard.clear();
-    const Answer& said = answers_[request];
-    if (said.status == 0) return;
-    guest.stream.write("HTTP/1.1 " + std::to_string(said.status) + " As It Is\r\nContent-Length: " +
-                       std::to_string(said.body.size()) + "\r\n\r\n" + said.body);
-  }
-
-  io::Loop& loop_;
-  Answers answers_;
-  std::unique_ptr<io::Listener> listener_;
-  std::uint16_t port_ = 0;
-  std::vector<std::unique_ptr<Guest>> guests_;
+    {.name = "ollama", .model = "tiny", .text = kTinyModelsText},
 };
 
 class Engines : public ::testing::Test {
@@ -151,10 +58,9 @@ class Engines : public ::testing::Test {
   /// One look of the service's probe at a server in this state.
   Look look(const Engine& engine, const std::string& probe, const std::string& state = "ready",
             const std::string& model = "", const std::string& stream = "") {
-    Answers answers;
-    read_answers(engine.name, "ready", answers);
-    if (state != "ready") read_answers(engine.name, state, answers);
-    Server server(loop_, std::move(answers));
+    FakeEngine server(loop_);
+    server.replay(engine.name, "ready");
+    if (state != "ready") server.replay(engine.name, state);
     return look_at(server.port(), engine, probe, model, stream);
   }
 
@@ -182,7 +88,7 @@ class Engines : public ::testing::Test {
     const std::string named = model.empty() ? "" : ", model: {id: '" + model + "'" + revision + "}";
     const spec::Parsed parsed = spec::parse(
         {{"a.yaml", "version: 1\nservices: [{name: chat, engine: " + engine.name + named +
-                        engine.more + ", nodes: [{name: chat-a, address: '127.0.0.1:1'}]}]\n"}},
+                        ", nodes: [{name: chat-a, address: '127.0.0.1:1'}]}]\n"}},
         spec::Strictness::Apply);
     for (const auto& wrong : parsed.diagnostics) ADD_FAILURE() << to_string(wrong);
     return parsed.spec ? parsed.spec->services.front() : core::ServiceSpec{};
@@ -266,8 +172,7 @@ TEST_F(Engines, AnErrorInTheMiddleOfAnAnswerIsAFailure) {
     if (engine.model.empty()) continue;
     SCOPED_TRACE(engine.name);
     const Look seen = look(engine, "canary", "breaks");
-    EXPECT_TRUE(seen.outcome == Outcome::BadStatus || seen.outcome == Outcome::BadBody)
-        << to_string(seen.outcome) << ": " << seen.detail;
+    EXPECT_EQ(seen.outcome, Outcome::BadBody) << seen.detail;
   }
 }
 
@@ -295,6 +200,22 @@ TEST_F(Engines, LlamaCppCountsTheRequestsThatRunAndThoseThatWait) {
   const Look seen = look(*llamacpp, "progress", "busy");
   EXPECT_EQ(seen.readings.at("running"), core::Value(3.0));
   EXPECT_EQ(seen.readings.at("waiting"), core::Value(2.0));
+}
+
+TEST_F(Engines, ACanaryAddedByHandHasTheTimingsOfALanguageModel) {
+  const auto canary = [](const std::string& keys) {
+    const spec::Parsed parsed = spec::parse(
+        {{"a.yaml",
+          "version: 1\nservices: [{name: chat, engine: generic, probes: [{name: canary, "
+          "kind: inference" +
+              keys + "}], nodes: [{name: a, address: '127.0.0.1:1'}]}]\n"}},
+        spec::Strictness::Apply);
+    const core::ProbeSpec probe = parsed.spec.value().services.front().probes.back();
+    return std::tuple(probe.interval, probe.timeout, probe.fall, probe.rise);
+  };
+  using std::chrono::seconds;
+  EXPECT_EQ(canary(""), std::tuple(seconds(30), seconds(60), 2U, 1U));
+  EXPECT_EQ(canary(", timeout: 3s, fall: 4"), std::tuple(seconds(30), seconds(3), 4U, 1U));
 }
 
 TEST_F(Engines, MemoryUnderTwoNamesCountsOnce) {

@@ -1,0 +1,105 @@
+// Happy path: GET /props → at a router GET /v1/models → a model that is loaded and awake → open.
+// Otherwise there is nothing to see.
+#include "probes/metrics_gate.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "core/signals.h"
+#include "probes/completion.h"
+#include "probes/engine_json.h"
+#include "probes/model_list.h"
+
+namespace fettle::probes {
+
+MetricsGate::MetricsGate(const Target& target, ProbeContext& context)
+    : declared_(target.model.id), node_(target, context), asker_(target, context) {
+  asker_.connection().set_keep(false);  // each open connection holds a thread of llama.cpp
+  asker_.set_on_body([this](std::string_view bytes, core::Duration) {
+    page_ += bytes;
+    return page_.size() <= Completion::kBytesMax;
+  });
+}
+
+void MetricsGate::pass(core::Duration timeout, Probe::Done done, Open open) {
+  const auto ended = [this, done = std::move(done), open = std::move(open)](Look look) {
+    if (look.outcome == core::Outcome::Pass) {
+      return open(model_.empty() ? "" : "model=" + url_part(model_) + "&autoload=false");
+    }
+    if (look.outcome != core::Outcome::CannotProbe) look.outcome = core::Outcome::Nothing;
+    done(std::move(look));
+  };
+  const auto told = [this](const std::string& body) {
+    const nlohmann::json props = parse_json(body);
+    can_sleep_ = props.contains("is_sleeping");
+    if (text_field(props, "role") == "router") {
+      return get("/v1/models", [this](const std::string& list) { at_router(list); });
+    }
+    model_.clear();
+    if (field(props, "is_sleeping") != true) return open_unless_idle();
+    node_.record().sleeps = true;
+    idle_readings_ = 0;  // whoever wakes it has work for it
+    asker_.look().answer(core::Outcome::Nothing, kRestingPrefix + std::string("the server sleeps"));
+  };
+  asker_.begin(timeout, ended, [this, told] { get("/props", told); });
+}
+
+void MetricsGate::get(const std::string& path, std::function<void(const std::string&)> then) {
+  page_.clear();
+  asker_.ask({.path = path}, [this, then = std::move(then)](const io::HttpAnswer&) {
+    then(std::exchange(page_, {}));
+  });
+}
+
+void MetricsGate::at_router(const std::string& list) {
+  const ModelList listed = parse_model_list(list).value_or(ModelList{});
+  const ListedModel* declared = listed.find(declared_);
+  const auto best = std::ranges::max_element(listed.models, {}, [&](const ListedModel& model) {
+    return std::tuple(model.state == ListedModel::State::Loaded, &model == declared,
+                      model.id == model_);
+  });
+  if (best == listed.models.end() || best->state != ListedModel::State::Loaded) {
+    idle_readings_ = 0;
+    return asker_.look().answer(core::Outcome::Nothing,
+                                kRestingPrefix + std::string("no model is loaded and awake"));
+  }
+  if (std::exchange(model_, best->id) != best->id) idle_readings_ = 0;
+  if (best->may_sleep) node_.record().sleeps = true;
+  open_unless_idle();
+}
+
+/// A single server does not tell whether it is set to sleep. So it is left alone once, for a time
+/// that holds a whole pause between two canaries.
+void MetricsGate::open_unless_idle() {
+  constexpr int kIdleReadingsBeforeTrial = 3;
+  constexpr core::Duration kTrial = std::chrono::minutes(1);
+  const bool needed = node_.has_users() || node_.is_suspect();
+  if (needed) idle_readings_ = 0;
+  if (can_sleep_ && !trial_ends_ && idle_readings_ >= kIdleReadingsBeforeTrial) {
+    trial_ends_ = io::Loop::now() + kTrial;
+  }
+  const bool on_trial = trial_ends_ && io::Loop::now() < *trial_ends_;
+  if (idle_readings_ == 0 || !(node_.record().sleeps || on_trial)) {
+    return asker_.look().answer(core::Outcome::Pass, "");
+  }
+  asker_.look().answer(
+      core::Outcome::Nothing,
+      kRestingPrefix +
+          std::string("the server is idle, and reading its metrics would keep it awake"));
+}
+
+void MetricsGate::read(const core::Values& readings) {
+  constexpr int kCountedMax = 1000;
+  const auto value = [&](const char* name) {
+    const auto found = readings.find(name);
+    return found == readings.end() ? std::nullopt : std::optional(found->second);
+  };
+  const core::Value none = 0.0;
+  const bool still = heartbeat_ == value(core::kHeartbeat);
+  heartbeat_ = value(core::kHeartbeat);
+  const bool idle = still && value(core::kRunning) == none && value(core::kWaiting) == none;
+  idle_readings_ = idle ? std::min(idle_readings_ + 1, kCountedMax) : 0;
+}
+
+}  // namespace fettle::probes

@@ -1,0 +1,43 @@
+// MetricsGate: decides whether and where the `engine` probe may read llama.cpp's metrics. The
+// thread that computes answers /metrics, so a request there wakes a sleeping server and restarts
+// its idle time; at a router it loads the model that it names.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "probes/asker.h"
+#include "probes/probed_node.h"
+
+namespace fettle::probes {
+
+class MetricsGate {
+ public:
+  /// `query` is to be added to the path of the metrics, and may be empty.
+  using Open = std::function<void(const std::string& query)>;
+
+  MetricsGate(const Target& target, ProbeContext& context);
+
+  /// Calls `open` or, with nothing to see, `done`; never from within.
+  void pass(core::Duration timeout, Probe::Done done, Open open);
+  /// Takes what the probe has read.
+  void read(const core::Values& readings);
+
+ private:
+  void get(const std::string& path, std::function<void(const std::string& body)> then);
+  void at_router(const std::string& list);
+  void open_unless_idle();
+
+  std::string declared_;
+  ProbedNode node_;
+  std::string page_;
+  std::string model_;  // of a router
+  std::optional<core::Value> heartbeat_;
+  int idle_readings_ = 0;  // in a row
+  bool can_sleep_ = false;
+  std::optional<core::Time> trial_ends_;
+  Asker asker_;
+};
+
+}  // namespace fettle::probes

@@ -1,0 +1,39 @@
+#include "probes/service_memory.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace fettle::probes {
+
+ModelRecord& NodeRecord::model(const std::string& name) {
+  if (models.size() >= kModelsMax && !models.contains(name)) models.clear();
+  return models[name];
+}
+
+std::shared_ptr<NodeRecord> ServiceMemory::join(const std::string& service,
+                                                const std::string& node) {
+  if (nodes_.size() >= sweep_at_) {
+    std::erase_if(nodes_, [](const auto& entry) { return entry.second.expired(); });
+    sweep_at_ = std::max(kPeersMax, nodes_.size() * 2);
+  }
+  std::weak_ptr<NodeRecord>& entry = nodes_[{service, node}];
+  std::shared_ptr<NodeRecord> record = entry.lock();
+  if (record == nullptr) entry = record = std::make_shared<NodeRecord>();
+  return record;
+}
+
+std::vector<ServiceMemory::Peer> ServiceMemory::peers(const std::string& service,
+                                                      const std::string& node) const {
+  std::vector<Peer> found;
+  if (service.empty()) return found;
+  for (auto at = nodes_.lower_bound({service, ""});
+       at != nodes_.end() && at->first.first == service && found.size() < kPeersMax; ++at) {
+    std::shared_ptr<const NodeRecord> record = at->second.lock();
+    if (record != nullptr && at->first.second != node) {
+      found.push_back({at->first.second, std::move(record)});
+    }
+  }
+  return found;
+}
+
+}  // namespace fettle::probes

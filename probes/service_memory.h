@@ -1,0 +1,59 @@
+// ServiceMemory: what the probes of one member have learned of the nodes of one service. A node's
+// entry lives as long as one of its probes, so a change of the spec starts afresh. Used on the
+// loop only; nothing here is replicated or stored.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/request_kind.h"
+
+namespace fettle::probes {
+
+/// Of one model at one node.
+struct ModelRecord {
+  std::set<core::RequestKind> passed;
+  std::size_t embedding_length = 0;         // that is expected; 0: none was seen
+  std::size_t latest_embedding_length = 0;  // that was seen last
+};
+
+struct NodeRecord {
+  /// Bounds `models` and `served`.
+  static constexpr std::size_t kModelsMax = 64;
+
+  /// Makes the record if there is none; a full table is emptied first.
+  ModelRecord& model(const std::string& name);
+
+  std::map<std::string, ModelRecord> models;
+  std::set<std::string> served;  // the models that were loaded at the latest canary
+  /// The connection was lost during a request of this kind, which had never passed.
+  std::set<core::RequestKind> crashed_on;
+  bool sleeps = false;  // it unloads its model when idle
+  /// A canary is waiting for its response, or the latest one failed.
+  bool canary_in_doubt = false;
+};
+
+class ServiceMemory {
+ public:
+  /// The node's record, shared by its probes.
+  std::shared_ptr<NodeRecord> join(const std::string& service, const std::string& node);
+
+  struct Peer {
+    std::string name;
+    std::shared_ptr<const NodeRecord> record;
+  };
+  /// The other nodes of the service, at most kPeersMax. None if `service` is empty.
+  std::vector<Peer> peers(const std::string& service, const std::string& node) const;
+
+  static constexpr std::size_t kPeersMax = 64;
+
+ private:
+  std::map<std::pair<std::string, std::string>, std::weak_ptr<NodeRecord>> nodes_;
+  std::size_t sweep_at_ = kPeersMax;  // entries
+};
+
+}  // namespace fettle::probes

@@ -1,0 +1,181 @@
+// Faults behind status 200, a missing model, and responses that only look like faults.
+#include "probes/vectors.h"
+#include "tests/probes/canary_fixture.h"
+
+namespace fettle::probes {
+namespace canary_faults_test {
+
+using core::Outcome;
+using CanaryFaults = CanaryTest;
+
+FakeEngine::Response embedding(const std::string& numbers) {
+  return {200, R"({"data":[{"embedding":)" + numbers + "}]}"};
+}
+
+FakeEngine::Response only_model(const std::string& id) {
+  return {200, R"({"data":[{"id":")" + id + R"(","owned_by":"vllm"}]})"};
+}
+
+TEST_F(CanaryFaults, AnErrorOrNothingUnderStatus200IsABadBody) {
+  for (const char* body : {"", "data: [DONE]\n\n", R"({"error":{"message":"dead","code":500}})",
+                           "data: {\"error\":\"dead\"}\n\ndata: [DONE]\n\n",
+                           "error: {\"code\":500,\"message\":\"dead\"}\n\n"}) {
+    Node& vllm = node("vllm", "ready");
+    vllm.on(kChatRoute, {200, body});
+    EXPECT_TRUE(ends(vllm, Outcome::BadBody)) << body;
+  }
+}
+
+TEST_F(CanaryFaults, AnErrorUnderStatus200BlamesNoQuestionThatHasPassed) {
+  Node& vllm = node("vllm", "ready");
+  EXPECT_TRUE(ends(vllm, Outcome::Pass));
+  vllm.on(kChatRoute, {200, R"(data: {"error":{"message":"engine dead","code":400}})"});
+  EXPECT_TRUE(ends(vllm, Outcome::BadBody, "engine dead"));
+}
+
+TEST_F(CanaryFaults, ALoopInTwoResponsesIsNonsense) {
+  Node& vllm = node("vllm", "ready");
+  vllm.on(kChatRoute, chat_response(" Sure!!!!!!!"));
+  EXPECT_TRUE(ends(vllm, Outcome::Nonsense, "it repeats itself"));
+  EXPECT_EQ(vllm.last_body()["max_tokens"], 32);
+  Node& llamacpp = node("llamacpp", "ready");
+  llamacpp.replay("llamacpp", "nan");
+  EXPECT_TRUE(ends(llamacpp, Outcome::Nonsense));
+}
+
+TEST_F(CanaryFaults, ALoopThatTheSecondQuestionDoesNotConfirmPasses) {
+  Node& vllm = node("vllm", "ready");
+  vllm.on(kChatRoute, [](const FakeEngine::Request& request) {
+    const bool first = request.body.find("7 4 1") != std::string::npos;
+    return chat_response(first ? "1 1 1 1 1 1 1 1" : "White houses stand above the harbour.");
+  });
+  EXPECT_TRUE(ends(vllm, Outcome::Pass));
+}
+
+TEST_F(CanaryFaults, AClassifiersLabelsMayBeAlike) {
+  options_["request.path"] = std::string("/infer");
+  Node& server = node("generic", "ready");
+  server.on("POST /infer", {200, R"({"outputs":[{"data":["O","O","O","O","O","O","O"]}]})"});
+  EXPECT_TRUE(ends(server, Outcome::Pass));
+}
+
+TEST_F(CanaryFaults, AModelThatThinksWritesText) {
+  Node& llamacpp = node("llamacpp", "ready");
+  llamacpp.replay("llamacpp", "reasoning");
+  EXPECT_NE(probe(llamacpp).readings.at("text"), core::Value(std::string()));
+  Node& ollama = node("ollama", "reasoning");
+  EXPECT_NE(probe(ollama).readings.at("text"), core::Value(std::string()));
+  options_["request.path"] = std::string("/v1/completions");
+  Node& behind_a_proxy = node("ollama", "reasoning");
+  behind_a_proxy.on("GET /api/ps", {404});
+  EXPECT_TRUE(ends(behind_a_proxy, Outcome::Pass));
+}
+
+TEST_F(CanaryFaults, AnEmbeddingOfBrokenWeightsIsNonsense) {
+  EXPECT_TRUE(ends(node("llamacpp", "embeddings_nan"), Outcome::Nonsense));
+}
+
+TEST(Vectors, AnEmbeddingNeedsNumbersThatAreNotAllZero) {
+  for (const char* numbers :
+       {"[]", "null", "[0.1,null]", "[0,0.0,-0.0]", "[NaN,1]", "[-Infinity]", "[\"NaN\"]"}) {
+    EXPECT_EQ(judge_embedding(embedding(numbers).body).outcome, Outcome::Nonsense) << numbers;
+  }
+  for (const char* body : {R"({"embeddings":[[0,1]]})", R"({"embedding":[0,1]})", "[[0,1]]",
+                           R"([{"index":0,"embedding":[[0,1]]}])"}) {
+    EXPECT_EQ(judge_embedding(body).length, 2U) << body;
+  }
+  for (const char* body : {"", "{}", "<html>", R"({"data":7})"}) {
+    EXPECT_EQ(judge_embedding(body).outcome, Outcome::BadBody) << body;
+  }
+}
+
+TEST(Vectors, ARankingNeedsScoresThatAreNotAllZero) {
+  for (const char* results : {"[]", R"([{"relevance_score":null}])", R"([{"index":0}])",
+                              R"([{"score":0},{"score":0}])", R"([{"score":NaN}])"}) {
+    const std::string body = std::string(R"({"results":)") + results + "}";
+    EXPECT_EQ(judge_ranking(body).outcome, Outcome::Nonsense) << results;
+  }
+  EXPECT_EQ(judge_ranking(R"([{"score":-7.5},{"score":0}])").outcome, Outcome::Pass);
+}
+
+TEST_F(CanaryFaults, AnEmbeddingOfANewLengthIsNonsenseUntilThePeersHaveItToo) {
+  Node& one = node("llamacpp", "embeddings");
+  Node& other = node("llamacpp", "embeddings");
+  EXPECT_TRUE(ends(one, Outcome::Pass));
+  EXPECT_TRUE(ends(other, Outcome::Pass));
+  one.on("POST /v1/embeddings", embedding("[0.1,0.2]"));
+  EXPECT_TRUE(ends(one, Outcome::Nonsense, "has 2 numbers, and had 256"));
+  other.on("POST /v1/embeddings", embedding("[0.1,0.2]"));
+  EXPECT_TRUE(ends(other, Outcome::Pass));
+  EXPECT_TRUE(ends(one, Outcome::Pass));
+}
+
+TEST_F(CanaryFaults, AnEmptyListIsAMissingModelWhereThereShouldBeOne) {
+  Node& empty = node("ollama", "empty");
+  EXPECT_TRUE(ends(empty, Outcome::CannotProbe, "it lists no model"));
+  Node& peer = node("ollama", "ready");
+  EXPECT_TRUE(ends(peer, Outcome::Pass));
+  EXPECT_TRUE(ends(empty, Outcome::WrongModel));
+  peer.replay("ollama", "empty");
+  EXPECT_TRUE(ends(peer, Outcome::WrongModel)) << "it had one";
+  declared_ = "tiny";
+  EXPECT_TRUE(ends(node("ollama", "empty"), Outcome::WrongModel));
+}
+
+TEST_F(CanaryFaults, AnOllamaWithoutTheModelThatAllPeersHaveLoadedLacksIt) {
+  Node& lacking = node("ollama", "idle");
+  lacking.on("GET /v1/models", {200, R"({"data":[{"id":"other:latest","owned_by":"library"}]})"});
+  EXPECT_TRUE(ends(node("ollama", "ready"), Outcome::Pass));
+  EXPECT_TRUE(rests(lacking)) << "one peer proves nothing";
+  EXPECT_TRUE(ends(node("ollama", "ready"), Outcome::Pass));
+  EXPECT_TRUE(ends(lacking, Outcome::WrongModel, "it lacks tiny:latest"));
+}
+
+TEST_F(CanaryFaults, AnotherModelThanThePeersIsAFaultOnlyIfUsersAreNotServed) {
+  Node& updated = node("vllm", "ready");
+  updated.on("GET /v1/models", only_model("newer"));
+  Node& peer = node("vllm", "ready");
+  EXPECT_TRUE(ends(peer, Outcome::Pass));
+  EXPECT_TRUE(ends(node("vllm", "ready"), Outcome::Pass));
+  users_ = {{peer.name, {Outcome::Pass}}, {updated.name, {Outcome::Pass}}};
+  EXPECT_TRUE(ends(updated, Outcome::Pass));
+  users_[updated.name] = {Outcome::Nothing};
+  EXPECT_TRUE(ends(updated, Outcome::WrongModel));
+  hints_.must_prove = true;
+  EXPECT_TRUE(ends(updated, Outcome::WrongModel)) << "also once it is out of traffic";
+}
+
+TEST_F(CanaryFaults, AnyResponseAtAnyStepGivesOneOutcome) {
+  std::string huge = R"({"data":[{"embedding":[1)";
+  while (huge.size() < std::size_t{2} << 20U) huge += ",0.123456789";
+  const Lines bodies{
+      std::string(500'000, '[') + std::string(500'000, ']'),
+      huge,
+      "\xff\xfe",
+      "null",
+      "[7]",
+      R"({"data":[7,{"id":[]},{"id":"tiny","aliases":7,"parent":{},"status":{"value":"loaded","args":[{}]}}]})",
+      R"({"models":[7,{"name":"tiny","expires_at":"99999-99-99T","context_length":1e300}],"version":7})",
+      R"({"capabilities":[[]],"model_info":7,"is_sleeping":"yes","load_duration":18446744073709551615,"message":7})"};
+  const std::vector<std::tuple<const char*, const char*, const char*>> steps{
+      {"llamacpp", "router", "GET /v1/models"},
+      {"llamacpp", "ready", "GET /props"},
+      {"llamacpp", "embeddings", "POST /v1/embeddings"},
+      {"llamacpp", "rerank", "POST /v1/rerank"},
+      {"ollama", "ready", "GET /api/ps"},
+      {"ollama", "ready", "POST /api/show"},
+      {"ollama", "ready", "POST /api/chat"},
+      {"ollama", "embeddings", "GET /api/version"}};
+  for (const auto& [engine, state, line] : steps) {
+    for (const std::string& body : bodies) {
+      SCOPED_TRACE(std::string(line) + ": " + body.substr(0, 40));
+      nodes_.clear();
+      Node& server = node(engine, state);
+      server.on(line, {200, body});
+      EXPECT_NE(probe(server).outcome, Outcome::Timeout);
+    }
+  }
+}
+
+}  // namespace canary_faults_test
+}  // namespace fettle::probes

@@ -1,0 +1,217 @@
+// No probe evicts, wakes or reloads a model, cancels a load, or extends a model's expiry.
+#include "probes/ollama_status.h"
+#include "tests/probes/canary_fixture.h"
+
+namespace fettle::probes {
+namespace canary_loading_test {
+
+using core::Outcome;
+using std::chrono::milliseconds;
+
+class CanaryLoading : public CanaryTest {
+ protected:
+  /// The `engine` probe of the profile llamacpp.
+  Node& counters(const std::string& state) {
+    options_ = {{"heartbeat", Lines{"llamacpp:n_decode_total"}},
+                {"running", Lines{"llamacpp:requests_processing"}},
+                {"waiting", Lines{"llamacpp:requests_deferred"}}};
+    return node("llamacpp", state, "engine");
+  }
+};
+
+const std::string kInFiveMinutes = "2100-01-01T00:05:00.1Z";
+const std::string kNever = "2319-04-07T16:49:51.264687171Z";
+
+FakeEngine::Response running(const std::string& expires_at, int context = 2048) {
+  return {200, R"({"models":[{"name":"tiny:latest","expires_at":")" + expires_at +
+                   R"(","context_length":)" + std::to_string(context) + "}]}"};
+}
+
+FakeEngine::Response ollama_chat(int load_ms, core::Duration after = {}) {
+  return {200,
+          R"({"message":{"content":"7 4 1"},"done":true,"load_duration":)" +
+              std::to_string(load_ms) + "000000}",
+          after};
+}
+
+TEST_F(CanaryLoading, ARouterIsAskedForItsLoadedModelWhateverIsDeclared) {
+  for (const char* declared : {"", "tiny", "other"}) {
+    declared_ = declared;
+    Node& router = node("llamacpp", "router");
+    EXPECT_TRUE(ends(router, Outcome::Pass));
+    EXPECT_EQ(router.last_body()["model"], "tiny");
+    EXPECT_EQ(router.take_questions().back(), "POST /v1/chat/completions?autoload=false");
+  }
+}
+
+TEST_F(CanaryLoading, ARouterWithNothingLoadedLoadsItsLastModelOnlyToProveItself) {
+  Node& router = node("llamacpp", "router");
+  EXPECT_TRUE(ends(router, Outcome::Pass));
+  router.replay("llamacpp", "router_idle");
+  EXPECT_TRUE(rests(router));
+  hints_.must_prove = true;
+  router.on(kChatRoute, chat_response("7 4 1"));
+  EXPECT_TRUE(ends(router, Outcome::Pass));
+  EXPECT_EQ(router.last_body()["model"], "tiny");
+  EXPECT_EQ(router.take_questions().front(), kChatStreamRoute);
+}
+
+TEST_F(CanaryLoading, AModelThatWasEvictedJustNowIsNoFailure) {
+  Node& router = node("llamacpp", "router");
+  router.on(kChatRoute, {400, R"({"error":{"code":400,"message":"model is not loaded"}})"});
+  EXPECT_TRUE(ends(router, Outcome::Nothing, "resting"));
+}
+
+TEST_F(CanaryLoading, WithoutAKnownModelANodeCannotProveItself) {
+  hints_.must_prove = true;
+  EXPECT_TRUE(ends(node("llamacpp", "router_idle"), Outcome::CannotProbe, "`model: {id}`"));
+  EXPECT_TRUE(ends(node("ollama", "idle"), Outcome::CannotProbe, "`model: {id}`"));
+}
+
+TEST_F(CanaryLoading, AnAliasIsTheDeclaredModel) {
+  Node& first = node("llamacpp", "aliases");
+  const auto listed = parse_json(first.response_to({"GET /v1/models", ""}).body)["data"][0];
+  ASSERT_GT(listed["aliases"].size(), 1U);
+  for (const auto& alias : listed["aliases"]) {
+    declared_ = alias.get<std::string>();
+    EXPECT_TRUE(ends(node("llamacpp", "aliases"), Outcome::Pass)) << declared_;
+  }
+}
+
+TEST_F(CanaryLoading, ASleepingServerIsWokenOnlyToProveItself) {
+  Node& server = node("llamacpp", "ready");
+  server.replay("llamacpp", "sleeping");
+  EXPECT_TRUE(rests(server));
+  hints_.must_prove = true;
+  EXPECT_TRUE(ends(server, Outcome::Pass));
+}
+
+TEST_F(CanaryLoading, AServerThatHasSleptIsAskedOnlyWhileItHasUsers) {
+  Node& server = node("llamacpp", "sleeping");
+  EXPECT_TRUE(rests(server));
+  server.replay("llamacpp", "ready");
+  users_[server.name] = {Outcome::Pass};
+  EXPECT_TRUE(ends(server, Outcome::Pass));
+  users_[server.name] = {Outcome::Nothing};
+  EXPECT_TRUE(rests(server));
+}
+
+TEST_F(CanaryLoading, WithoutARequestLogAServerThatSleepsGetsPauses) {
+  options_["sleeps"] = true;
+  Node& server = node("llamacpp", "ready");
+  EXPECT_TRUE(ends(server, Outcome::Pass));
+  EXPECT_TRUE(rests(server));
+}
+
+TEST_F(CanaryLoading, TheMetricsOfASleepingServerOrAnIdleRouterAreNotRead) {
+  EXPECT_TRUE(rests(counters("sleeping")));
+  EXPECT_TRUE(rests(counters("router_idle")));
+}
+
+TEST_F(CanaryLoading, ARouterTellsTheMetricsOfItsLoadedModel) {
+  Node& router = counters("router");
+  EXPECT_TRUE(probe(router).readings.contains("heartbeat"));
+  EXPECT_EQ(router.take_questions(), Lines{"GET /metrics?model=tiny&autoload=false"});
+}
+
+TEST_F(CanaryLoading, AnIdleServerGetsAChanceToSleepUntilUsersCome) {
+  Node& server = counters("ready");
+  for (int i = 0; i < 4; ++i) EXPECT_TRUE(ends(server, Outcome::Pass));
+  EXPECT_TRUE(rests(server));
+  users_[server.name] = {Outcome::Pass};
+  EXPECT_TRUE(ends(server, Outcome::Pass));
+}
+
+TEST_F(CanaryLoading, MetricsThatAreOffNameTheFlag) {
+  EXPECT_TRUE(ends(counters("uncounted"), Outcome::Nothing, "start it with --metrics"));
+}
+
+TEST_F(CanaryLoading, OllamaIsAskedWithTheContextThatItLoaded) {
+  options_["request.path"] = std::string("/v1/completions");  // which takes no options
+  Node& ollama = node("ollama", "ready");
+  ollama.replay("ollama", "num_ctx");
+  EXPECT_TRUE(ends(ollama, Outcome::Pass));
+  EXPECT_EQ(ollama.last_body()["model"], "tiny:latest");
+  EXPECT_EQ(ollama.last_body()["options"]["num_ctx"], 2048);
+  EXPECT_FALSE(ollama.last_body().contains("keep_alive"));
+  EXPECT_EQ(ollama.take_questions().back(), "POST /api/generate");
+}
+
+TEST_F(CanaryLoading, OllamaIsNotAskedIfItsContextMayBeAnyLargerOne) {
+  Node& ollama = node("ollama", "embeddings");
+  EXPECT_TRUE(rests(ollama));
+  ollama.on("GET /api/version", {200, R"({"version":"0.30.1"})"});
+  EXPECT_TRUE(ends(ollama, Outcome::Pass));
+}
+
+TEST_F(CanaryLoading, TheSpecTellsTheOptionsThatOllamaDoesNot) {
+  options_ = {{"ollama.num_ctx", std::int64_t{8192}}, {"ollama.num_batch", std::int64_t{64}}};
+  Node& ollama = node("ollama", "embeddings");
+  EXPECT_TRUE(ends(ollama, Outcome::Pass));
+  EXPECT_EQ(ollama.last_body()["options"].dump(), R"({"num_batch":64,"num_ctx":8192})");
+}
+
+TEST_F(CanaryLoading, OllamasModelIsAskedOnlyWhileItIsInUse) {
+  EXPECT_TRUE(rests(node("ollama", "idle")));
+  Node& ollama = node("ollama", "ready");
+  ollama.on("GET /api/ps", running(kInFiveMinutes));
+  EXPECT_TRUE(rests(ollama));
+  int polls = 0;
+  ollama.on("GET /api/ps", [&](const auto&) {
+    return running(++polls < 3 ? kInFiveMinutes : "2100-01-01T00:05:00.2Z");
+  });
+  EXPECT_TRUE(ends(ollama, Outcome::Pass));
+}
+
+TEST_F(CanaryLoading, OllamaIsAskedWhileUsersWaitInVain) {
+  Node& ollama = node("ollama", "ready");
+  ollama.on("GET /api/ps", running(kInFiveMinutes));
+  users_[ollama.name] = {.outcome = Outcome::NoProgress, .unanswered = 2};
+  EXPECT_TRUE(ends(ollama, Outcome::Pass));
+}
+
+TEST_F(CanaryLoading, AReloadThatTheCanaryCausedIsNotRepeated) {
+  Node& ollama = node("ollama", "ready");
+  ollama.on("GET /api/ps", running(kNever));
+  ollama.on("POST /api/chat", ollama_chat(5000));
+  EXPECT_TRUE(ends(ollama, Outcome::Pass));
+  EXPECT_EQ(ollama.take_questions().size(), 1U);
+  EXPECT_TRUE(rests(ollama));
+}
+
+TEST_F(CanaryLoading, ALoadHasTheStartPeriodAndTheLastOptions) {
+  Node& ollama = node("ollama", "ready");
+  ollama.on("GET /api/ps", running(kNever, 1000));
+  EXPECT_TRUE(ends(ollama, Outcome::Pass));
+  ollama.on("GET /api/ps", {200, R"({"models":[]})"});
+  ollama.on("POST /api/chat", [](const FakeEngine::Request& request) {
+    return ollama_chat(1, milliseconds(request.line.ends_with("stream") ? 900 : 0));
+  });
+  hints_.must_prove = true;
+  EXPECT_EQ(probe(ollama, milliseconds(500)).outcome, Outcome::Pass);
+  EXPECT_EQ(ollama.last_body()["model"], "tiny:latest");
+  EXPECT_EQ(ollama.last_body()["options"]["num_ctx"], 1000);
+}
+
+TEST_F(CanaryLoading, ATimeoutDoesNotHangUpOnWhatMayBeALoad) {
+  Node& ollama = node("ollama", "ready");
+  ollama.on("POST /api/chat", {FakeEngine::kSilence});
+  EXPECT_EQ(probe(ollama, milliseconds(300)).outcome, Outcome::Timeout);
+  EXPECT_EQ(ollama.left_early, 0);
+  EXPECT_EQ(probe(ollama, milliseconds(300)).outcome, Outcome::Timeout);
+  EXPECT_EQ(ollama.left_early, 1) << "only one request stays open";
+  ollama.on("POST /api/chat", ollama_chat(1));
+  EXPECT_TRUE(ends(ollama, Outcome::Pass));
+}
+
+TEST(OllamaTimes, AZoneIsTakenIntoAccount) {
+  const auto noon = parse_http_date("Sat, 26 Dec 2026 12:00:00 GMT");
+  ASSERT_TRUE(noon.has_value());
+  EXPECT_EQ(parse_rfc3339("2026-12-26T12:00:00.5Z"), noon);
+  EXPECT_EQ(parse_rfc3339("2026-12-26T20:00:00+08:00"), noon);
+  EXPECT_EQ(parse_rfc3339("2026-12-26T06:30:00.123456789-05:30"), noon);
+  EXPECT_EQ(parse_rfc3339("2026-12-26T12:00:00"), std::nullopt);
+}
+
+}  // namespace canary_loading_test
+}  // namespace fettle::probes
