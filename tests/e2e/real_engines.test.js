@@ -99,6 +99,7 @@ describe('Ollama', () => {
   test('users who set num_ctx never see a reload', needs('ollama'), () =>
     withFleet({
       engine: 'ollama',
+      everyMs: 150, // the canary asks only if it sees a user within a third of its interval
       question: {
         path: '/api/chat',
         body: { model: MODEL, messages: [{ role: 'user', content: 'hi' }], options: { num_ctx: 2048, num_predict: 8 } },

@@ -23,13 +23,17 @@ class EngineTrial extends Trial {
    * @param {string} options.engine
    * @param {boolean} [options.shippedTimings] the spec leaves the canary as the profile has it
    * @param {import('./engine_users.js').Question} [options.question] what users ask
+   * @param {number} [options.everyMs] how often
    * @param {(folder: string) => object} [options.serverOptions] as for tests/engines/servers.js
    */
-  constructor({ engine, shippedTimings = false, question = chatQuestion(8), serverOptions, ...rest }) {
+  constructor({
+    engine, shippedTimings = false, question = chatQuestion(8), everyMs = REQUEST_EVERY_MS, serverOptions, ...rest
+  }) {
     super({ ...rest, serverNames: ['a', 'b', 'c'] });
     this.engine = engine;
     this.shippedTimings = shippedTimings;
     this.question = question;
+    this.everyMs = everyMs;
     this.serverOptions = serverOptions?.(this.folder);
     this.requestLog = path.join(this.folder, 'haproxy-requests.sock');
   }
@@ -50,7 +54,7 @@ class EngineTrial extends Trial {
   }
 
   makeLoad() {
-    return new EngineUsers(this.bus, this.haproxy.port, this.question, REQUEST_EVERY_MS);
+    return new EngineUsers(this.bus, this.haproxy.port, this.question, this.everyMs);
   }
 
   /**
