@@ -117,7 +117,9 @@ void OllamaChooser::watch(const io::HttpAnswer& running) {
   const auto used =
       std::ranges::find_if(models, [&](const auto& model) { return is_in_use(model, now); });
   if (used != models.end()) return describe(*used, /*loads=*/false);
-  if (suspect) return describe(models.front(), /*loads=*/false);
+  // A user's open request holds the only model anyway, and its expiry shows that only afterwards.
+  const bool held = models.size() == 1 && node_.users().running > 0;
+  if (suspect || held) return describe(models.front(), /*loads=*/false);
   if (io::Loop::now() >= watch_ends_) {
     return client_.rest("nobody uses the loaded model now, and a canary would keep it loaded");
   }

@@ -34,11 +34,13 @@ class ProbedNode {
     return context_.users ? context_.users(node) : core::UsersSay{};
   }
   /// A canary waits or has failed there, or users wait in vain.
-  bool is_suspect() const { return record_->canary_in_doubt || users().unanswered > 0; }
+  bool is_suspect() const {
+    return record_->canary_in_doubt || hints().in_doubt || users().unanswered > 0;
+  }
   /// The request log shows requests there, open or recent.
   bool has_users() const {
     const core::UsersSay said = users();
-    return said.unanswered > 0 ||
+    return said.unanswered > 0 || said.running > 0 ||
            (said.outcome != core::Outcome::Nothing && said.outcome != core::Outcome::CannotProbe);
   }
 

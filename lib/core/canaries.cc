@@ -142,6 +142,7 @@ bool stand_canary(Applying& ap, const ServiceSpec& service, const std::string& n
   Canaries& all = ap.state.canaries[service.name];
   const Canaries before = essence(all, service.nodes.size());
   const bool did_fail = any_canary_fails(ap.state, service.name);
+  if (is_in_doubt(now) != is_in_doubt(node.canary)) ap.watches_changed = true;
   count(all, std::exchange(node.canary, now), kLess);
   count(all, now, 1);
   if (any_canary_fails(ap.state, service.name) != did_fail) ap.watches_changed = true;
@@ -222,9 +223,11 @@ Answer beside_others(const State& state, const ServiceSpec& service, const std::
   const bool hidden = !can_tell || has_bad_response(state, service, node);  // behind status 200
   const bool served = !hidden && users.verdict == Verdict::Healthy && users.votes > 0 &&
                       !(silent && (node.mute || users_wait(node)));
-  const bool unlike_peers =
-      state.level >= kGateFindings && hidden && passes_somewhere(state, service);
-  const bool never_passed = !node.canary_passed && node.admin == Admin::InService && !unlike_peers;
+  // The question may be wrong, unless the peers or the users show that the node is.
+  const bool users_stand = silent && (users_wait(node) || witness_of(state, name).waits);
+  const bool shown = (hidden && passes_somewhere(state, service)) || users_stand;
+  const bool never_passed = !node.canary_passed && node.admin == Admin::InService &&
+                            !(state.level >= kGateFindings && shown);
   return never_passed || served ? degraded : beside_peers(state, service, node, canary);
 }
 

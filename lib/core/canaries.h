@@ -24,6 +24,10 @@ constexpr bool users_can_tell(Outcome fault) {
   return fault != Outcome::Nonsense && fault != Outcome::WrongModel && fault != Outcome::Asleep;
 }
 
+/// It has failed at some observer.
+constexpr bool is_in_doubt(const CanaryStand& canary) {
+  return canary.how > CanaryStand::How::Passes;
+}
 /// The canary has passed at a node of the service since it is as the spec has it.
 bool canary_ever_passed(const State& state, const ServiceSpec& service);
 /// The node answers its canary with an error, no node has ever passed it, and users do not fail:

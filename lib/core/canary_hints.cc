@@ -49,7 +49,8 @@ CanaryHints hints_for(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   return {.kind = usual_kind(state, node.service),
           .must_prove = must_prove(state, name, node),
-          .stopped = is_canary_stopped(state, node.service)};
+          .stopped = is_canary_stopped(state, node.service),
+          .in_doubt = is_in_doubt(node.canary)};
 }
 
 bool is_canary_stopped(const State& state, const std::string& service) {

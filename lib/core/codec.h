@@ -198,7 +198,7 @@ void fields(Archive& ar, AgentLinks& v) {
 }
 template <typename Archive>
 void fields(Archive& ar, CanaryHints& v) {
-  ar(v.kind, v.must_prove, v.stopped);
+  ar(v.kind, v.must_prove, v.stopped, v.in_doubt);
 }
 template <typename Archive>
 void fields(Archive& ar, Watch& v) {

@@ -161,7 +161,7 @@ UsersSay GrayJudge::say(const std::string& name, Time at) const {
   const auto worse = suspicion(name, at);
   const bool quiet = is_quiet(name, at);
   const auto as = [&](Outcome outcome, const char* why) {
-    return UsersSay{outcome, why, unanswered};
+    return UsersSay{outcome, why, unanswered, held(name)};
   };
   if (worse == Worse::Crawls) {
     return as(Outcome::Crawls, "requests take ten times as long as at its peers");

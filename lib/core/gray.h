@@ -49,6 +49,7 @@ struct UsersSay {
   std::string why{};
   /// Requests that the director has there now, if the node answers none, and its peers do.
   std::uint64_t unanswered = 0;
+  std::uint64_t running = 0;  // all that it has there now
 };
 
 class GrayJudge {

@@ -30,9 +30,7 @@ bool a_canary_waits(const NodeState& node) {
 
 /// No response can still come, however many requests wait there.
 bool is_hung(const State& state, const ServiceSpec& service, const std::string& name) {
-  const NodeState& node = state.nodes.at(name);
-  return pending_at(state, name) == Pending::Hung || node.hung_at <= state.now ||
-         quorum_finds(state, service, node, kProgress, &Findings::frozen);
+  return !proof_of_hang(state, service, name).empty();
 }
 
 /// Nothing listens at its port any more. A canary's connection can be reset beside others that go
@@ -42,6 +40,15 @@ bool is_gone(const NodeState& node) {
 }
 
 }  // namespace
+
+std::string proof_of_hang(const State& state, const ServiceSpec& service, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  if (quorum_finds(state, service, node, kProgress, &Findings::frozen)) {
+    return "its heartbeat stands still while it has work";
+  }
+  const bool waited = pending_at(state, name) == Pending::Hung || node.hung_at <= state.now;
+  return waited ? "nothing has moved there for `hang_after`" : "";
+}
 
 Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string& name,
                      const Question& question, Answer worst) {

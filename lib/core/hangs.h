@@ -25,6 +25,9 @@ bool hangs_for_users(const State& state, const std::string& name);
 Answer weigh_ranks(const State& state, const ServiceSpec& service, const std::string& name,
                    Answer progress);
 
+/// What proves that the node hangs, for people; empty: nothing does.
+std::string proof_of_hang(const State& state, const ServiceSpec& service, const std::string& name);
+
 /// The fault for which directors are to tell ServerView::pending; nothing: there is none.
 std::optional<Outcome> pending_matters(const NodeState& node);
 /// When a timer of these rules ends for the node.

@@ -32,6 +32,8 @@ struct CanaryHints {
   bool must_prove = false;
   /// Nodes died after this canary, and it has never passed: it must not be sent.
   bool stopped = false;
+  /// The canary of an observer has failed there, so the others must ask too.
+  bool in_doubt = false;
   friend bool operator==(const CanaryHints&, const CanaryHints&) = default;
 };
 

@@ -130,7 +130,9 @@ UsersSay UserRequests::say(const std::string& node, Time at) const {
   UsersSay users = gray_.say(server->second, at);
   // While the log is silent, the counters can still show that the node is worse than its peers.
   const bool speaks_for = users.outcome == Outcome::Pass || users.outcome == Outcome::Nothing;
-  if (speaks_for && !unheard_.empty()) return {.why = unheard_, .unanswered = users.unanswered};
+  if (speaks_for && !unheard_.empty()) {
+    return {.why = unheard_, .unanswered = users.unanswered, .running = users.running};
+  }
   return users;
 }
 

@@ -43,6 +43,10 @@ std::string reason_of(const Applying& ap, const std::string& name, const NodeSta
     return (answers ? "never well since " : "never answered since ") + since + " UTC: " + text;
   }
   if (is_stalled(node)) return "stalled: " + text + "; it hangs, or writes a long response";
+  if (worst.verdict == Verdict::Down && is_slowness(worst.cause)) {
+    const std::string proof = proof_of_hang(ap.state, *ap.service(node.service), name);
+    if (!proof.empty()) return text + "; " + proof;
+  }
   return node.busy ? "busy: " + text + ", but it answers requests" : text;
 }
 

@@ -161,6 +161,7 @@ TEST_F(WaitingAlone, IsRestartedOnceNothingHasMovedForHangAfter) {
   EXPECT_FALSE(is_out("a"));
   EXPECT_EQ(restarted(), Names{});
   requests_at("a", Pending::Hung);
+  EXPECT_TRUE(story.node("a").reason.ends_with("nothing has moved there for `hang_after`"));
   EXPECT_EQ(restarted(), Names{"a.service"});
 }
 
@@ -246,6 +247,15 @@ TEST_F(NewFleet, ANodeWithoutTheModelLeavesOnceAPeerShowsThatTheSpecIsRight) {
   EXPECT_TRUE(is_out("a"));
 }
 
+TEST_F(NewFleet, ASilentCanaryThatHasNeverPassedCountsWhereUsersWaitToo) {
+  passes("b");
+  times_out("a");
+  EXPECT_FALSE(is_out("a"));
+  story.shows("m1", {{"a", ServerView{.evidence = Evidence::Waits, .pending = Pending::Running}}});
+  story.live(seconds(1));
+  EXPECT_TRUE(is_out("a"));
+}
+
 TEST_F(NewFleet, AQuestionThatNoNodeHasEverTakenGivesNoVerdict) {
   for (const char* node : {"a", "b", "c"}) say(node, kCanary, Verdict::Down, Outcome::BadStatus);
   story.live(minutes(4));
@@ -293,6 +303,14 @@ TEST_F(Hints, EveryObserverLearnsWhatUsersAskFor) {
   EXPECT_EQ(story.effects_of<effect::WatchesChanged>().size(), 1U);
   story.tell(report(RequestKind::Unknown));
   EXPECT_EQ(hints().kind, RequestKind::Embeddings) << "the director's host was only restarted";
+}
+
+TEST_F(Hints, OneObserversFailedCanaryMakesTheOthersAsk) {
+  EXPECT_FALSE(hints().in_doubt);
+  story.says("m1", "a", {.question = kCanary, .grade = Verdict::Healthy, .calls = true});
+  EXPECT_TRUE(hints().in_doubt);
+  passes("a");
+  EXPECT_FALSE(hints().in_doubt);
 }
 
 TEST_F(Hints, OnlyANodeThatIsDownOrWhoseUsersFailMayHaveAModelLoaded) {

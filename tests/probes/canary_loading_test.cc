@@ -170,6 +170,17 @@ TEST_F(CanaryLoading, OllamaIsAskedWhileUsersWaitInVain) {
   EXPECT_TRUE(ends(ollama, Outcome::Pass));
 }
 
+TEST_F(CanaryLoading, OllamaIsAskedWhileAUsersRequestIsOpenOrAnotherObserverDoubts) {
+  Node& ollama = node("ollama", "ready");
+  ollama.on("GET /api/ps", running(kInFiveMinutes));
+  users_[ollama.name] = {.outcome = Outcome::Nothing, .running = 1};
+  EXPECT_TRUE(ends(ollama, Outcome::Pass));
+  users_.clear();
+  EXPECT_TRUE(rests(ollama));
+  hints_.in_doubt = true;
+  EXPECT_TRUE(ends(ollama, Outcome::Pass));
+}
+
 TEST_F(CanaryLoading, AReloadThatTheCanaryCausedIsNotRepeated) {
   Node& ollama = node("ollama", "ready");
   ollama.on("GET /api/ps", running(kNever));
