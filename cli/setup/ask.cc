@@ -4,6 +4,7 @@
 
 #include <list>
 
+#include "cli/setup/tls_client.h"
 #include "io/http_client.h"
 #include "io/resolver.h"
 
@@ -17,44 +18,107 @@ constexpr std::size_t kAtOnceMax = 32;
 /// The questions to one server, one after the other.
 class Interview {
  public:
-  Interview(io::Loop& loop, core::Address address, std::function<void(Reached)> done)
-      : address_(std::move(address)), connection_(loop), done_(std::move(done)) {
+  Interview(io::Loop& loop, TlsClient& client, const Servers::value_type& server,
+            std::function<void(Reached)> done)
+      : address_(server.first),
+        options_(server.second),
+        client_(client),
+        connection_(loop),
+        done_(std::move(done)) {
     connection_.set_keep(false);
     connection_.set_body_max(kAnswerBytesMax);
+    if (options_.tls) tls_ = Tls{.ca = options_.ca_file, .server_name = options_.server_name};
   }
 
   void begin(io::Resolver& resolver) {
     resolver.resolve(address_.host, address_.port, [this](const Result<io::SockAddress>& at) {
-      if (!at) return done_({});
+      if (!at) return done_({.identity = {.tls = tls_}});
       at_ = *at;
-      ask(0);
+      options_.tls ? verify() : ask(0);
     });
   }
 
  private:
+  /// Each is tried at most once, in this order.
+  enum class Way : std::uint8_t { Plain, Verified, Unverified };
+
+  const std::string& server_name() const {
+    return options_.server_name.empty() ? address_.host : options_.server_name;
+  }
+  std::string ca() const { return options_.ca_file.empty() ? kSystemCa : options_.ca_file; }
+
+  void verify() {
+    const auto context = client_.verifying(ca(), server_name());
+    context ? use(Way::Verified, *context) : skip_verifying(context.error().what);
+  }
+
+  void skip_verifying(const std::string& problem) {
+    problem_ = problem;
+    const auto context = TlsClient::unverified(server_name());
+    context ? use(Way::Unverified, *context) : finish();
+  }
+
+  void use(Way way, std::shared_ptr<io::TlsContext> context) {
+    way_ = way;
+    context_ = std::move(context);
+    ask(0);
+  }
+
   void ask(std::size_t question) {
+    while (question < kQuestions.size() && !is_asked(kQuestions[question], answers_)) ++question;
     if (question == kQuestions.size()) return finish();
-    connection_.request({.tcp = at_}, {.path = kQuestions[question], .host = to_string(address_)},
-                        kAnswerWithin,
+    connection_.request({.tcp = at_, .tls = context_},
+                        {.path = kQuestions[question], .host = to_string(address_)}, kAnswerWithin,
                         [this, question](io::HttpResult result) { take(question, result); });
   }
 
   void take(std::size_t question, io::HttpResult& result) {
-    if (auto* answer = std::get_if<io::HttpAnswer>(&result)) {
-      answers_[kQuestions[question]] = {answer->status, std::move(answer->body)};
-    } else if (answers_.empty() || std::get<io::HttpFailure>(result).timeout) {
+    if (auto* got = std::get_if<io::HttpAnswer>(&result)) {
+      Answer answer{got->status, std::move(got->body)};
+      if (question == 0 && way_ == Way::Plain && asks_for_tls(answer)) return verify();
+      if (question == 0 && way_ != Way::Plain) speaks_tls();
+      answers_[kQuestions[question]] = std::move(answer);
+    } else if (answers_.empty()) {
+      return try_next_way(std::get<io::HttpFailure>(result));
+    } else if (std::get<io::HttpFailure>(result).timeout) {
       return finish();
     }
     ask(question + 1);
   }
 
+  /// A TLS server hangs up on plain HTTP, or sends an alert.
+  void try_next_way(const io::HttpFailure& failure) {
+    const bool hung_up = failure.garbage || failure.end == io::End::Reset;
+    if (way_ == Way::Plain && hung_up) return verify();
+    const bool untrusted = failure.end == io::End::Untrusted;
+    if (untrusted && way_ == Way::Verified) return skip_verifying(failure.text);
+    if (untrusted) {
+      speaks_tls();
+      tls_->needs_client_cert = true;
+    }
+    finish();
+  }
+
+  void speaks_tls() {
+    tls_ = Tls{.ca = way_ == Way::Verified ? ca() : options_.ca_file,
+               .server_name = options_.server_name,
+               .problem = problem_};
+  }
+
   void finish() {
-    done_({identify(std::exchange(answers_, {})),
-           core::parse_address(io::to_string(at_)).value_or(core::Address{})});
+    Identity identity = identify(std::exchange(answers_, {}));
+    identity.tls = tls_;
+    done_({std::move(identity), core::parse_address(io::to_string(at_)).value_or(core::Address{})});
   }
 
   core::Address address_;
+  ServerOptions options_;
+  TlsClient& client_;
   io::SockAddress at_;
+  Way way_ = Way::Plain;
+  std::shared_ptr<io::TlsContext> context_;
+  std::string problem_;  // of the attempt to verify
+  std::optional<Tls> tls_;
   io::HttpConnection connection_;
   Answers answers_;
   std::function<void(Reached)> done_;
@@ -96,17 +160,18 @@ Result<std::string> ask_haproxy(const std::string& socket, const std::string& co
   return answer;
 }
 
-std::map<core::Address, Reached> ask_servers(const std::set<core::Address>& servers) {
+std::map<core::Address, Reached> ask_servers(const Servers& servers) {
   std::map<core::Address, Reached> reached;
   if (servers.empty()) return reached;
   io::Loop loop;
   io::Resolver resolver(loop);
+  TlsClient tls;
   std::list<Interview> interviews;
   auto next = servers.begin();
   std::function<void()> begin_next = [&] {
     if (next == servers.end()) return;
-    const core::Address address = *next++;
-    interviews.emplace_back(loop, address, [&, address](Reached one) {
+    const Servers::value_type& server = *next++;
+    interviews.emplace_back(loop, tls, server, [&, address = server.first](Reached one) {
       reached[address] = std::move(one);
       if (reached.size() == servers.size()) loop.stop();
       begin_next();

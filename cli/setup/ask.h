@@ -2,7 +2,7 @@
 // each answer is bounded in time and size.
 #pragma once
 
-#include <set>
+#include <map>
 
 #include "base/result.h"
 #include "cli/setup/found.h"
@@ -17,7 +17,11 @@ struct Reached {
   core::Address numeric;  // port 0: the name has no address
 };
 
-/// Asks each server kQuestions, many servers at a time.
-std::map<core::Address, Reached> ask_servers(const std::set<core::Address>& servers);
+/// With the options of each one's `server` line at HAProxy, if it has one.
+using Servers = std::map<core::Address, ServerOptions>;
+
+/// Asks each server kQuestions, many servers at a time. It uses TLS where the options say so, or
+/// where the server does not take plain HTTP.
+std::map<core::Address, Reached> ask_servers(const Servers& servers);
 
 }  // namespace fettle::cli::setup

@@ -2,6 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/text.h"
+#include "cli/setup/model_list.h"
 #include "cli/setup/words.h"
 
 namespace fettle::cli::setup {
@@ -10,7 +12,7 @@ namespace {
 using nlohmann::json;
 
 constexpr int kOk = 200, kUnauthorized = 401, kForbidden = 403, kNotFound = 404;
-constexpr std::size_t kModelBytesMax = 200;
+constexpr int kBadRequest = 400, kNotImplemented = 501;
 
 int status_of(const Answers& answers, const std::string& path) {
   return answers.contains(path) ? answers.at(path).status : 0;
@@ -27,6 +29,29 @@ std::string text_in(const Answers& answers, const std::string& path, const char*
   return body.contains(at) && body[at].is_string() ? body[at].get<std::string>() : "";
 }
 
+bool is_refused(const Answers& answers, const std::string& path) {
+  const int status = status_of(answers, path);
+  return status == kUnauthorized || status == kForbidden;
+}
+
+/// A switch in llama.cpp's /props. Absent: the server does not tell it.
+std::optional<bool> property(const Answers& answers, const char* name) {
+  const json props = json::parse(body_of(answers, "/props"), nullptr, false);
+  if (!props.contains(name) || !props[name].is_boolean()) return std::nullopt;
+  return props[name].get<bool>();
+}
+
+bool is_router(const Answers& answers) { return text_in(answers, "/props", "/role") == "router"; }
+
+/// By /props, which also tells it where the list of models is empty, or a key or a load hides it.
+bool is_llamacpp(const Answers& answers) {
+  if (!answers.contains("/props")) return false;
+  const std::string& body = answers.at("/props").body;
+  return (body.contains("\"default_generation_settings\"") && body.contains("\"model_path\"")) ||
+         (body.contains("\"Invalid API Key\"") && body.contains("\"authentication_error\"")) ||
+         (body.contains("\"Loading model\"") && body.contains("\"unavailable_error\""));
+}
+
 /// The engine and the evidence. Triton comes first: it may show the counters of a vLLM inside it.
 std::pair<std::string, std::string> engine_of(const Answers& answers) {
   static constexpr std::array<std::pair<const char*, const char*>, 5> kCounters{
@@ -41,6 +66,7 @@ std::pair<std::string, std::string> engine_of(const Answers& answers) {
   }
   const std::string owner = text_in(answers, "/v1/models", "/data/0/owned_by");
   if (has({"vllm", "sglang", "llamacpp"}, owner)) return {owner, "/v1/models names this engine"};
+  if (is_llamacpp(answers)) return {"llamacpp", "/props answers as llama.cpp does"};
   if (text_in(answers, "/info", "/router") == "text-generation-router") {
     return {"tgi", "/info names this engine"};
   }
@@ -56,18 +82,70 @@ std::pair<std::string, std::string> engine_of(const Answers& answers) {
   return {};
 }
 
+/// The first request that was refused. At a server that is no known engine only /v1/models counts.
+std::string refusal_in(const Answers& answers, bool known) {
+  for (const char* path : kQuestions) {
+    if (is_refused(answers, path)) {
+      return "status " + std::to_string(status_of(answers, path)) + " at " + path;
+    }
+    if (!known) break;
+  }
+  return "";
+}
+
+/// Engines keep /health open, and refuse with `{"error": …}`. Most web applications do not.
+bool refuses_as_engine(const Answers& answers) {
+  if (!is_refused(answers, "/v1/models") || status_of(answers, "/health") != kOk) return false;
+  const json body = json::parse(answers.at("/v1/models").body, nullptr, false);
+  return body.contains("error") && body.size() == 1;
+}
+
+bool lacks_metrics(const Answers& answers, const std::string& engine) {
+  if (const auto on = property(answers, "endpoint_metrics")) return !*on;
+  const int status = status_of(answers, "/metrics");
+  if (engine == "vllm" && status == kOk) return !body_of(answers, "/metrics").contains("vllm:");
+  const bool off = status == kNotFound || status == kNotImplemented;
+  return off && has({"llamacpp", "sglang", "vllm"}, engine);
+}
+
+/// llama.cpp's /metrics wakes a model that sleeps, and hangs while the server does.
+bool may_ask_metrics(const Answers& answers) {
+  if (property(answers, "is_sleeping").value_or(false) || is_router(answers)) return false;
+  if (property(answers, "endpoint_metrics").has_value()) return false;
+  const bool untold = !answers.contains("/props") || is_refused(answers, "/props");
+  return !untold || engine_of(answers).first != "llamacpp";
+}
+
 }  // namespace
+
+bool is_asked(const std::string& path, const Answers& answers) {
+  if (path == "/metrics") return may_ask_metrics(answers);
+  // SGLang's /health generates a token.
+  if (path == "/health") return has({"", "generic"}, engine_of(answers).first);
+  // A key may guard the inference paths alone. A GET there computes nothing.
+  if (path == "/v1/chat/completions") return has({"tgi", "generic"}, engine_of(answers).first);
+  return true;
+}
+
+bool asks_for_tls(const Answer& answer) {
+  const std::string body = lower_case(answer.body);
+  return answer.status == kBadRequest &&
+         (body.contains("https") || body.contains("ssl") || body.contains("tls"));
+}
 
 Identity identify(const Answers& answers) {
   Identity identity{.answers = !answers.empty()};
   std::tie(identity.engine, identity.evidence) = engine_of(answers);
-  const std::string model = text_in(answers, "/v1/models", "/data/0/id");
-  const bool fixed = !has({"", "generic", "ollama"}, identity.engine);
-  const bool fits_path = model.find_first_of("?#%") == std::string::npos && !model.contains("..");
-  if (fixed && fits_path && model.size() <= kModelBytesMax && ascii(model) == model)
-    identity.model = model;
+  const ModelList models = read_model_list(body_of(answers, "/v1/models"));
+  identity.several_models = models.several || is_router(answers) || identity.engine == "ollama";
+  if (!identity.several_models && !has({"", "generic"}, identity.engine)) {
+    identity.model = models.only;
+  }
+  identity.refusal = refusal_in(answers, !identity.engine.empty());
+  identity.needs_key = !identity.refusal.empty();
+  identity.hidden_by_key = identity.engine.empty() && refuses_as_engine(answers);
+  identity.lacks_metrics = models.lacks_metrics || lacks_metrics(answers, identity.engine);
   const int listed = status_of(answers, "/v1/models");
-  identity.needs_key = listed == kUnauthorized || listed == kForbidden;
   identity.lacks_health = listed == kOk && status_of(answers, "/health") == kNotFound;
   return identity;
 }

@@ -3,13 +3,15 @@
 
 #include <array>
 #include <map>
+#include <optional>
 #include <string>
 
 namespace fettle::cli::setup {
 
-/// Each server gets a GET for these paths. None of them loads a model.
-inline constexpr std::array kQuestions{"/v1/models", "/metrics",        "/api/version",
-                                       "/info",      "/v2/health/live", "/health"};
+/// A server gets a GET for these paths, in this order, as far as `is_asked` allows.
+inline constexpr std::array kQuestions{
+    "/v1/models", "/props",          "/metrics", "/api/version",
+    "/info",      "/v2/health/live", "/health",  "/v1/chat/completions"};
 
 struct Answer {
   int status = 0;
@@ -17,14 +19,34 @@ struct Answer {
 };
 using Answers = std::map<std::string, Answer>;  // by path
 
+/// How to reach a server that speaks TLS.
+struct Tls {
+  std::string ca;           // HAProxy's `ca-file`, or a file that verified it; empty: none is known
+  std::string server_name;  // empty: the host of its address
+  std::string problem;      // why its certificate was not verified; empty: there is none
+  bool needs_client_cert = false;
+};
+
 struct Identity {
   bool answers = false;  // it speaks HTTP
   std::string engine;    // a profile of etc/engines; empty: not a model server that we know
   std::string evidence;  // for the engine, as a clause: "/metrics has its counters"
   std::string model;     // empty: not known, or the engine has no fixed one
   bool needs_key = false;
-  bool lacks_health = false;  // it lists models, and has no /health
+  bool lacks_health = false;   // it lists models, and has no /health
+  std::string refusal;         // why it needs a key: "status 401 at /props"
+  bool hidden_by_key = false;  // it refuses requests as engines do, and does not tell which it is
+  bool lacks_metrics = false;  // its engine's metrics are turned off
+  bool several_models = false;
+  std::optional<Tls> tls;  // absent: plain HTTP
 };
+
+/// False if, by the responses so far, the request could wake a model or make it compute, or would
+/// tell nothing new.
+bool is_asked(const std::string& path, const Answers& answers);
+
+/// True if the response says that plain HTTP was sent to a TLS port, as those of nginx and Go do.
+bool asks_for_tls(const Answer& answer);
 
 Identity identify(const Answers& answers);
 

@@ -71,6 +71,16 @@ void read_global(Haproxy& haproxy, const Words& words) {
   if (is_literal_path(place) || core::parse_address(place)) haproxy.admin_sockets.push_back(place);
 }
 
+/// The name in the server's certificate after this option. An `sni` that is computed tells none.
+std::string name_in(const std::string& option, std::string value, const ServerOptions& before) {
+  if (option == "sni") {
+    if (!value.starts_with("str(") || !value.ends_with(')')) return before.server_name;
+    value = value.substr(value.find('(') + 1);
+    value.pop_back();
+  }
+  return core::is_host(value, false) ? value : before.server_name;
+}
+
 ServerOptions with_options(ServerOptions options, const Words& words, std::size_t from) {
   for (std::size_t i = from; i < words.size(); ++i) {
     const bool on = !words[i].starts_with("no-");
@@ -79,6 +89,9 @@ ServerOptions with_options(ServerOptions options, const Words& words, std::size_
     if (word == "ssl") options.tls = on;
     if (word == "backup") options.backup = on;
     if (word == "shutdown-sessions") options.cuts_sessions = on;
+    const std::string value = word_at(words, i + 1);
+    if (word == "ca-file") options.ca_file = is_literal_path(value) ? value : "";
+    if (word == "verifyhost" || word == "sni") options.server_name = name_in(word, value, options);
   }
   return options;
 }

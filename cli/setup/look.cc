@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <set>
 
 #include "cli/setup/ask.h"
 #include "cli/setup/listeners.h"
@@ -155,7 +156,7 @@ bool is_here(const core::Address& numeric) {
 }
 
 /// Asks the servers, and adds the ports of those on this host to `ports`.
-void visit(const std::set<core::Address>& servers, const std::vector<Listener>& listeners,
+void visit(const Servers& servers, const std::vector<Listener>& listeners,
            std::set<std::uint16_t>& ports, Found& found) {
   for (const auto& [address, reached] : ask_servers(servers)) {
     Asked& asked = found.servers[address];
@@ -169,16 +170,16 @@ void visit(const std::set<core::Address>& servers, const std::vector<Listener>& 
 }
 
 Status look_at_servers(const Options& options, Found& found) {
-  std::set<core::Address> servers;
+  Servers servers;
   for (const Proxy& backend : found.haproxy.proxies) {
     if (!is_candidate(backend, options)) continue;
     for (const Server& server : backend.servers) {
-      if (server.address && !server.options.tls) servers.insert(*server.address);
+      if (server.address) servers.emplace(*server.address, server.options);
     }
   }
   for (const std::string& node : options.nodes) {
     const auto address = core::parse_address(node);
-    if (address && servers.insert(*address).second) found.loose.push_back(*address);
+    if (address && servers.try_emplace(*address).second) found.loose.push_back(*address);
   }
   if (servers.size() >= kAskedMax) {
     return fail(Code::Invalid, "Setup takes fewer than " + std::to_string(kAskedMax) +
@@ -201,7 +202,7 @@ Status look_at_servers(const Options& options, Found& found) {
     if (at.host == "0.0.0.0" || at.host == "::") {
       at.host = options.address.empty() ? "127.0.0.1" : options.address;
     }
-    servers.insert(at);
+    servers.try_emplace(at);
     found.loose.push_back(at);
   }
   visit(servers, listeners, ports, found);

@@ -50,7 +50,8 @@ void print_deaths(const std::vector<Death>& deaths) {
   if (!skipped.empty()) std::printf("\nNot simulated, to save time: %s\n", few(skipped).c_str());
 }
 
-ordered_json nodes_document(const Plan& plan) {
+/// `needs`: also what the table has no column for.
+ordered_json nodes_document(const Plan& plan, bool needs) {
   ordered_json nodes = ordered_json::array();
   for (const Service& service : plan.services) {
     for (const Node& node : service.nodes) {
@@ -60,6 +61,11 @@ ordered_json nodes_document(const Plan& plan) {
                        {"engine", node.asked.identity.engine},
                        {"model", node.asked.identity.model},
                        {"unit", node.asked.unit}});
+      if (!needs) continue;
+      const Identity& is = node.asked.identity;
+      nodes.back().update(ordered_json{{"needs_key", is.needs_key},
+                                       {"tls", is.tls.has_value()},
+                                       {"lacks_metrics", is.lacks_metrics}});
     }
   }
   return nodes;
@@ -77,7 +83,7 @@ void print_found(const Found& found, const Plan& plan) {
   if (plan.services.empty()) return line("Servers", "");
   std::printf("\n");
   Table table({"SERVICE", "NODE", "ADDRESS", "ENGINE", "MODEL", "UNIT"});
-  for (const ordered_json& node : nodes_document(plan)) {
+  for (const ordered_json& node : nodes_document(plan, false)) {
     Words cells;
     for (const ordered_json& value : node) cells.push_back(cell(value));
     table.row(cells);
@@ -133,7 +139,7 @@ ordered_json document_of(const Found& found, const Plan& plan, const std::vector
           {"haproxy",
            {{"files", found.haproxy_files}, {"socket", found.socket}, {"advice", plan.advice}}},
           {"gpus", found.gpus},
-          {"nodes", nodes_document(plan)},
+          {"nodes", nodes_document(plan, true)},
           {"files", files},
           {"deaths", played},
           {"notes", plan.notes},

@@ -3,6 +3,9 @@
 #include <set>
 
 #include "base/text.h"
+#include "cli/setup/access_advice.h"
+#include "cli/setup/model_list.h"
+#include "core/metrics_flag.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -11,7 +14,15 @@ Asked asked_at(const Found& found, const core::Address& address) {
   return found.servers.contains(address) ? found.servers.at(address) : Asked{};
 }
 
+bool answers_plain_http(const Found& found, const Server& server) {
+  if (!server.address) return false;
+  const Identity identity = asked_at(found, *server.address).identity;
+  return identity.answers && !identity.tls;
+}
+
 std::vector<Node> nodes_of(const Found& found, const Proxy& backend, Words& notes) {
+  const bool plain = std::ranges::any_of(
+      backend.servers, [&](const Server& one) { return answers_plain_http(found, one); });
   std::vector<Node> nodes;
   std::set<core::Address> addresses;
   std::set<std::string> names;
@@ -19,8 +30,8 @@ std::vector<Node> nodes_of(const Found& found, const Proxy& backend, Words& note
   for (const Server& server : backend.servers) {
     if (!server.address) {
       left_out["HAProxy names no fixed host and port."].push_back(server.name);
-    } else if (server.options.tls) {
-      left_out["Setup does not speak TLS. Write this service by hand, with `tls` (docs/spec.md)."]
+    } else if (plain && asked_at(found, *server.address).identity.tls) {
+      left_out["They speak TLS and the others do not, but `tls` holds for a whole service."]
           .push_back(server.name);
     } else if (!addresses.insert(*server.address).second || !names.insert(server.name).second) {
       left_out["Another server has the same address or name."].push_back(server.name);
@@ -37,12 +48,25 @@ std::vector<Node> nodes_of(const Found& found, const Proxy& backend, Words& note
   return nodes;
 }
 
+/// Adds what one node needs to what its service needs. Of TLS it keeps what a server has shown,
+/// and of that a problem.
+void add_needs(Identity& common, const Identity& one) {
+  common.needs_key |= one.needs_key;
+  common.hidden_by_key |= one.hidden_by_key;
+  common.lacks_health |= one.lacks_health;
+  common.several_models |= one.several_models;
+  if (common.refusal.empty()) common.refusal = one.refusal;
+  if (one.tls) {
+    const bool shown = one.answers || one.tls->needs_client_cert;
+    if (!common.tls || (shown && common.tls->problem.empty())) common.tls = one.tls;
+  }
+}
+
 Identity common_identity(const std::vector<Node>& nodes) {
   Identity common;
   for (const Node& node : nodes) {
     const Identity& one = node.asked.identity;
-    common.needs_key |= one.needs_key;
-    common.lacks_health |= one.lacks_health;
+    add_needs(common, one);
     if (one.engine.empty()) continue;
     if (common.engine.empty()) {
       common.engine = one.engine;
@@ -55,13 +79,40 @@ Identity common_identity(const std::vector<Node>& nodes) {
     }
     if (one.model != common.model || common.engine == "generic") common.model.clear();
   }
+  const auto names_it = [&](const Node& node) { return node.asked.identity.model == common.model; };
+  if (is_file_path(common.model) && !std::ranges::all_of(nodes, names_it)) common.model.clear();
   if (!common.engine.empty()) return common;
   common.engine = "generic";
-  common.evidence = "no server answered as a known engine";
+  common.evidence = common.hidden_by_key ? "the servers do not name their engine without a key"
+                                         : "no server answered as a known engine";
   return common;
 }
 
-bool is_engine(const Node& node) { return !node.asked.identity.engine.empty(); }
+bool is_engine(const Node& node) {
+  return !node.asked.identity.engine.empty() || node.asked.identity.hidden_by_key;
+}
+
+/// For servers that are left out: says so if a key or TLS may hide an engine. False: neither does.
+bool note_access(const std::string& what, const std::string& service, const std::string& option,
+                 const std::vector<Node>& nodes, Words& notes) {
+  const Identity is = common_identity(nodes);
+  const bool answers =
+      std::ranges::any_of(nodes, [](const Node& node) { return node.asked.identity.answers; });
+  if (!is.needs_key && (!is.tls || answers)) return false;
+  std::string text = what + " is left out: setup cannot tell whether it serves a model. ";
+  Words lines;
+  if (is.needs_key) {
+    text += key_advice(service, is) + " ";
+    lines.push_back(auth_line(service));
+  }
+  if (is.tls) {
+    text += tls_advice(service, *is.tls) + (answers ? " " : " None of them answered. ");
+    lines.push_back(tls_line(service, *is.tls));
+  }
+  notes.push_back(text + "To watch it, pass " + option + ". Its service needs `" +
+                  joined(lines, "` and `") + "`.");
+  return true;
+}
 
 std::map<std::string, core::Address> servers_of(const std::vector<Node>& nodes) {
   std::map<std::string, core::Address> servers;
@@ -88,7 +139,10 @@ std::vector<Service> from_backends(const Found& found, const Options& options, W
     const std::vector<Node> nodes = asked ? nodes_of(found, backend, notes) : std::vector<Node>{};
     if (asked && nodes.empty()) continue;
     if (!named && std::ranges::none_of(nodes, is_engine)) {
-      others.push_back(backend.name);
+      const std::string name = name_from(service_name(backend.name));
+      if (!note_access(backend.name, name, "--backend " + backend.name, nodes, notes)) {
+        others.push_back(backend.name);
+      }
       continue;
     }
     const auto [at, fresh] = by_servers.emplace(servers_of(nodes), services.size());
@@ -111,15 +165,21 @@ std::vector<Service> from_backends(const Found& found, const Options& options, W
 }
 
 /// Servers without HAProxy: those with the same engine and model are one service.
-void add_loose(const Found& found, const Options& options, std::vector<Service>& services) {
-  std::map<std::pair<std::string, std::string>, std::vector<Node>> groups;
+void add_loose(const Found& found, const Options& options, std::vector<Service>& services,
+               Words& notes) {
+  std::map<std::tuple<std::string, std::string, bool>, std::vector<Node>> groups;
   for (const core::Address& address : found.loose) {
     const Node node{.address = address, .asked = asked_at(found, address)};
-    if (!is_engine(node) && !has(options.nodes, to_string(address))) continue;
-    groups[{node.asked.identity.engine, node.asked.identity.model}].push_back(node);
+    const std::string where = to_string(address);
+    if (!is_engine(node) && !has(options.nodes, where)) {
+      note_access(where, name_from(""), "--node " + where, {node}, notes);
+      continue;
+    }
+    const Identity& is = node.asked.identity;
+    groups[{is.engine, is.model, is.tls.has_value()}].push_back(node);
   }
   for (const auto& [kind, nodes] : groups) {
-    const auto& [engine, model] = kind;
+    const auto& [engine, model, tls] = kind;
     const std::string name = model.empty() ? engine : model.substr(model.rfind('/') + 1);
     services.push_back({.name = lower_case(name), .nodes = nodes});
   }
@@ -165,6 +225,34 @@ void choose_drill(Service& service, const std::multiset<std::string>& units) {
   }
 }
 
+void add_access_notes(const Service& service, Words& notes) {
+  const Identity& is = service.identity;
+  if (is.needs_key) {
+    notes.push_back(service.name + ": " + key_advice(service.name, is) + " Then uncomment `" +
+                    auth_line(service.name) + "` in " + kSpecPath +
+                    ", and run `systemctl reload fettled`.");
+  }
+  if (is.tls) {
+    notes.push_back(service.name + ": " + tls_advice(service.name, *is.tls) + " The spec has `" +
+                    tls_line(service.name, *is.tls) + "`.");
+  }
+}
+
+void add_metrics_note(const Service& service, Words& notes) {
+  std::map<std::string, Words> without;  // nodes, by engine
+  for (const Node& node : service.nodes) {
+    if (node.asked.identity.lacks_metrics) without[node.asked.identity.engine].push_back(node.name);
+  }
+  for (const auto& [engine, nodes] : without) {
+    notes.push_back("No metrics at " + few(nodes) + ". " + core::metrics_advice(engine));
+  }
+  if (without.empty() && service.identity.engine == "llamacpp" && service.identity.needs_key) {
+    notes.push_back(service.name +
+                    ": The key hides whether llama-server runs with `--metrics`. `fettle doctor` "
+                    "tells once the key is in place.");
+  }
+}
+
 void add_notes(const Service& service, Words& notes) {
   Words silent;
   for (const Node& node : service.nodes) {
@@ -176,9 +264,8 @@ void add_notes(const Service& service, Words& notes) {
                     " gets no canary, so a hang behind a good /health may be missed. Set `engine` "
                     "if you know it.");
   }
-  if (service.identity.needs_key) {
-    notes.push_back(service.name + " asks for an API key. See the comment at `auth` in the spec.");
-  }
+  add_access_notes(service, notes);
+  add_metrics_note(service, notes);
   if (service.socket.empty()) {
     notes.push_back("Fettle cannot take the nodes of " + service.name + " out of traffic.");
   }
@@ -192,7 +279,7 @@ bool is_candidate(const Proxy& backend, const Options& options) {
 
 std::vector<Service> choose_services(const Found& found, const Options& options, Words& notes) {
   std::vector<Service> services = from_backends(found, options, notes);
-  add_loose(found, options, services);
+  add_loose(found, options, services, notes);
   give_names(services);
   std::multiset<std::string> units;
   for (const Service& service : services) {

@@ -1,6 +1,7 @@
 #include "cli/setup/yaml.h"
 
 #include "base/text.h"
+#include "cli/setup/access_advice.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -53,9 +54,11 @@ std::string engine_yaml(const Service& service) {
   const Identity& is = service.identity;
   std::string text =
       choice(4, "Selects the probes. Chosen because " + is.evidence + ".", "engine: " + is.engine);
-  if (is.engine == "generic" || is.engine == "ollama") {
+  if (is.engine == "generic") {
     text +=
         choice(4, "This profile asks the model nothing. To see hangs, add an `inference` probe.");
+  } else if (is.several_models) {
+    text += choice(4, "No `model`: the servers offer several models, or load them on demand.");
   } else if (is.model.empty()) {
     text += choice(4, "The servers named no common model. To check it, add `model: {id: NAME}`.");
   } else {
@@ -66,12 +69,10 @@ std::string engine_yaml(const Service& service) {
     text += choice(4, "A server has no /health.",
                    "probes: [{name: live, kind: http, path: /v1/models}]");
   }
+  if (is.tls) text += choice(4, tls_advice(service.name, *is.tls), tls_line(service.name, *is.tls));
   if (!is.needs_key) return text;
-  const std::string secret = service.name + "_key";
-  return text + choice(4,
-                       "The servers ask for a key. Put it in /etc/fettle/secrets/" + secret +
-                           " (mode 600), then uncomment the next line.",
-                       "# auth: {type: bearer, secret: " + secret + "}");
+  return text + choice(4, key_advice(service.name, is) + " Then uncomment the next line.",
+                       "# " + auth_line(service.name));
 }
 
 std::string traffic_yaml(const Service& service) {

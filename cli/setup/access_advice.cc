@@ -1,0 +1,46 @@
+#include "cli/setup/access_advice.h"
+
+#include "cli/setup/words.h"
+
+namespace fettle::cli::setup {
+namespace {
+
+std::string ca_file(const std::string& service, const Tls& tls) {
+  return tls.ca.empty() ? "/etc/fettle/" + service + "-ca.pem" : tls.ca;
+}
+
+}  // namespace
+
+std::string auth_line(const std::string& service) {
+  return "auth: {type: bearer, secret: " + scalar(service + "_key") + "}";
+}
+
+std::string key_advice(const std::string& service, const Identity& identity) {
+  const std::string why = identity.refusal.empty() ? "" : " (" + identity.refusal + ")";
+  return "The servers ask for an API key" + why + ". Put it in /etc/fettle/secrets/" + service +
+         "_key (mode 600).";
+}
+
+std::string tls_line(const std::string& service, const Tls& tls) {
+  const std::string name =
+      tls.server_name.empty() ? "" : ", server_name: " + scalar(tls.server_name);
+  return "tls: {ca: " + scalar(ca_file(service, tls)) + name + "}";
+}
+
+std::string tls_advice(const std::string& service, const Tls& tls) {
+  std::string text = "The servers speak TLS.";
+  if (!tls.problem.empty()) text += " Setup could not verify them (" + ascii(tls.problem) + ").";
+  if (tls.ca.empty()) {
+    text += " Copy the certificate of their CA, or their self-signed certificates, to " +
+            ca_file(service, tls) + ".";
+  }
+  if (!tls.problem.empty()) {
+    text += " If their certificates name another host than their address, set `tls.server_name`.";
+  }
+  if (tls.needs_client_cert) {
+    text += " They ask for a client certificate: set `tls.client_cert` and `tls.client_key`.";
+  }
+  return text;
+}
+
+}  // namespace fettle::cli::setup
