@@ -1,6 +1,9 @@
 // `fettle doctor`: what the member has checked, and one request to see whether the director's log
 // gets here.
+#include <unistd.h>
+
 #include <algorithm>
+#include <cstdio>
 #include <random>
 #include <thread>
 
@@ -17,7 +20,11 @@ constexpr const char* kPath = "/v1/doctor";
 /// Sends a GET there, and waits until the member has heard of this very one.
 ordered_json send_through(Client& client, const std::string& url) {
   const auto check = [](bool well, const std::string& text) -> ordered_json {
-    return {{"about", "fettle"}, {"well", well}, {"text", text}};
+    return {{"about", "fettle"},
+            {"well", well},
+            {"text", text},
+            {"warning", false},
+            {"pending", false}};
   };
   const std::size_t host = url.find("//") + 2;
   const std::size_t path = std::min(url.find('/', host), url.size());
@@ -47,6 +54,24 @@ ordered_json send_through(Client& client, const std::string& url) {
                           "`log` line for `requests`, and is its director on this host?");
 }
 
+/// After a start or a new spec, probes have no result for a moment. Waits for them, so that the
+/// exit code tells of the nodes and not of the moment.
+Result<ordered_json> settled_checks(Client& client) {
+  constexpr auto kFirstResultsWithin = std::chrono::seconds(20);
+  constexpr auto kAskEvery = std::chrono::milliseconds(500);
+  const auto latest = std::chrono::steady_clock::now() + kFirstResultsWithin;
+  const auto is_pending = [](const ordered_json& one) { return one.value("pending", false); };
+  for (bool first = true;; first = false) {
+    auto answer = client.get(kPath);
+    const bool pending = answer && std::ranges::any_of((*answer)["checks"], is_pending);
+    if (!pending || std::chrono::steady_clock::now() >= latest) return answer;
+    if (first && isatty(STDERR_FILENO) == 1) {
+      std::fputs("Waiting for the probes' first results...\n", stderr);
+    }
+    std::this_thread::sleep_for(kAskEvery);
+  }
+}
+
 }  // namespace
 
 int doctor(const Common& common, const std::string& through) {
@@ -54,7 +79,7 @@ int doctor(const Common& common, const std::string& through) {
     return say({Code::Invalid, "--through: '" + through + "' is not a valid http:// address"});
   }
   Client client(common);
-  auto answer = client.get(kPath);
+  auto answer = settled_checks(client);
   if (!answer) return say(answer.error());
   if (!through.empty()) {
     const ordered_json check = send_through(client, through);

@@ -346,6 +346,7 @@ void print_checks(const ordered_json& answer) {
   for (const ordered_json& check : answer["checks"]) {
     if (cell(check["about"]) != about) line(bold(about = cell(check["about"])));
     const char* mark = check["well"].is_null() ? "note" : check["well"] == true ? "ok  " : "BAD ";
+    if (check.value("warning", false)) mark = "warn";
     line("  " + std::string(mark) + "  " + cell(check["text"]));
   }
 }

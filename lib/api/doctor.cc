@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <vector>
 
-#include "api/node_details.h"
+#include "api/probe_findings.h"
 #include "base/text.h"
 #include "core/director_hosts.h"
 #include "core/runs.h"
@@ -47,22 +48,28 @@ class Doctor {
   void add(std::optional<bool> well, std::string text) {
     checks_.push_back({{"about", about_},
                        {"well", well ? ordered_json(*well) : ordered_json(nullptr)},
-                       {"text", std::move(text)}});
+                       {"text", std::move(text)},
+                       {"warning", false},
+                       {"pending", false}});
+  }
+
+  void add_problem(bool fails, std::string text) {
+    add(fails ? std::optional(false) : std::nullopt, std::move(text));
+    checks_.back()["warning"] = !fails;
   }
 
   /// Do its probes see something?
   void sight(const core::ServiceSpec& service) {
-    std::map<std::string, std::vector<std::string>> blind;  // nodes, by what cannot look there
-    for (const core::NodeSpec& node : service.nodes) {
-      for (const std::string& probe : blind_probes(state_, state_.nodes.at(node.name))) {
-        blind[probe].push_back(node.name);
-      }
+    const std::vector<ProbeFinding> findings = probe_findings(state_, service, looks_);
+    for (const ProbeFinding& one : findings) {
+      add_problem(one.fails, one.text);
+      checks_.back().update(ordered_json{{"pending", one.pending},
+                                         {"probe", one.probe},
+                                         {"cause", one.cause},
+                                         {"nodes", one.nodes}});
+      if (one.fails) failing_.insert(one.nodes.begin(), one.nodes.end());
     }
-    for (const auto& [probe, nodes] : blind) {
-      add(false, "the probe " + probe + " cannot look at " + few(nodes) + ". Why: fettle nodes " +
-                     nodes.front());
-    }
-    if (blind.empty()) add(true, "all its probes can look at its nodes");
+    if (findings.empty()) add(true, "all its probes can look at its nodes");
   }
 
   /// Numbers that a probe is told to read, and does not find. Some engines have them only once
@@ -82,7 +89,8 @@ class Doctor {
   }
 
   void engine(const core::ServiceSpec& service) {
-    if (service.engine != "generic") {
+    const bool met = service.engine == "llamacpp" || service.engine == "ollama";
+    if (service.engine != "generic" && !met) {
       add(std::nullopt, "the profile " + service.engine +
                             " was written after the engine's public sources, and has not met a "
                             "real one yet. Compare: fettle nodes " +
@@ -135,7 +143,10 @@ class Doctor {
     add(routed, routed ? "people are told by " + state_.spec.route.receiver +
                              ". To try it: fettle alert test " + state_.spec.route.receiver
                        : "nobody is told of faults: the spec has no `route`");
-    for (const auto& [about, id] : state_.troubles) add(false, state_.incidents.at(id).reason);
+    for (const auto& [about, id] : state_.troubles) {
+      const bool excused = about.trouble == core::Trouble::Blind && !failing_.contains(about.node);
+      add_problem(!excused, state_.incidents.at(id).reason);
+    }
   }
 
   const core::State& state_;
@@ -143,6 +154,7 @@ class Doctor {
   const std::map<std::string, RequestsHeard>& heard_;
   const LooksAt& looks_;
   std::string about_;
+  std::set<std::string> failing_;  // nodes at which a probe fails the check
   ordered_json checks_ = ordered_json::array();
 };
 

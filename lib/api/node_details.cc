@@ -72,17 +72,4 @@ void add_details(ordered_json& view, const Snapshot& snapshot, const std::string
   view["seen_from"] = snapshot.group.self;
 }
 
-std::vector<std::string> blind_probes(const core::State& state, const core::NodeState& node) {
-  std::vector<std::string> blind;
-  for (const auto& [question, names] : probes_of(state, node)) {
-    const auto& lookers = core::lookers_from(node, question.from);
-    const auto cannot = std::ranges::count_if(lookers, [&](const std::string& member) {
-      const core::ClassOpinion* said = core::said_by(node, member, question);
-      return said != nullptr && said->blind;
-    });
-    if (2 * std::size_t(cannot) > lookers.size()) blind.push_back(joined(names));
-  }
-  return blind;
-}
-
 }  // namespace fettle::api

@@ -15,7 +15,4 @@ nlohmann::ordered_json looks_view(const std::vector<core::ProbeLooks>& probes);
 /// Adds `says` and `seen_from` to the view of the node.
 void add_details(nlohmann::ordered_json& view, const Snapshot& snapshot, const std::string& node);
 
-/// The probes that most of those who ask them could not look with, as `canary`.
-std::vector<std::string> blind_probes(const core::State& state, const core::NodeState& node);
-
 }  // namespace fettle::api

@@ -5,6 +5,7 @@
 #include "api/access_views.h"
 #include "api/discovery.h"
 #include "api/doctor.h"
+#include "api/doctor_results.h"
 #include "api/drill_routes.h"
 #include "api/foreseen_view.h"
 #include "api/node_details.h"
@@ -140,10 +141,8 @@ Result<ordered_json> view_of(const Question& question, const Reading& reading) {
   if (is_discovery(question.path)) return discovered(state, question);
   if (is_slo(question.path)) return slo_view(state, question);
   if (question.path == kDoctor) {
-    return doctor_view(reading.snapshot, question.heard, [&](const std::string& node) {
-      const auto found = question.misses.find(node);
-      return found == question.misses.end() ? std::vector<core::ProbeLooks>() : found->second;
-    });
+    return doctor_view(reading.snapshot, question.heard,
+                       [&](const std::string& node) { return unpack_results(question, node); });
   }
   const auto [kind, id, verb] = target_of(question.path);
   if (!id) return all_things(reading, kind);
@@ -179,12 +178,7 @@ Question question_of(const Request& request, const Backend& backend) {
       request.visitor.role >= core::ApiRole::Operator && target.kind == "incidents" && target.id;
   if (request.path != kDoctor) return question;
   question.heard = backend.requests_heard();
-  for (const std::string& node : backend.watched()) {
-    for (core::ProbeLooks& probe : backend.looks(node)) {
-      if (!probe.detail.starts_with(core::kNotThere)) continue;
-      question.misses[node].push_back(std::move(probe));
-    }
-  }
+  question.misses = pack_results(backend);
   return question;
 }
 

@@ -12,7 +12,10 @@ using nlohmann::ordered_json;
 
 class Doctor : public testing::Test {
  protected:
-  Doctor() { state.nodes.at("chat-b").observers = state.nodes.at("chat-a").observers = {"gpu1"}; }
+  Doctor() {
+    state.nodes.at("chat-b").observers = state.nodes.at("chat-a").observers = {"gpu1"};
+    state.nodes.at("chat-b").proven = state.nodes.at("chat-a").proven = true;
+  }
 
   /// The first check of this state that says this.
   ordered_json finds(const std::string& text) {
