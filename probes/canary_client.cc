@@ -19,6 +19,7 @@ CanaryClient::CanaryClient(Target target, ProbeContext& context)
 void CanaryClient::begin(core::Duration timeout, Probe::Done done, std::function<void()> first) {
   done_ = std::move(done);
   timeout_ = timeout;
+  reached_ = false;
   deadline_ = io::Loop::now() + timeout;
   restart_latency();
   const auto ended = [this, channel = channel_.get()](Look look) {
@@ -41,6 +42,7 @@ void CanaryClient::fetch(const std::string& path, Fetched fetched, const std::st
   }
   channel_->asker.ask(std::move(request),
                       [this, fetched = std::move(fetched)](const io::HttpAnswer& answer) {
+                        reached_ = true;
                         fetched({answer.status, answer.headers, std::exchange(page_, {})});
                       });
 }
@@ -103,6 +105,11 @@ void CanaryClient::tell(Look look) {
   pause_.stop();
   overdue_.stop();
   look.latency = latency();
+  // A request whose kept connection ends is sent again, and finds nobody if it killed the server.
+  if (reached_ && look.outcome == core::Outcome::Refused) {
+    look.outcome = core::Outcome::Reset;
+    look.detail = "the server died during the canary";
+  }
   std::exchange(done_, nullptr)(std::move(look));
 }
 

@@ -64,6 +64,7 @@ class CanaryClient {
   std::unique_ptr<Channel> lingering_;
   Probe::Done done_;
   std::string page_;
+  bool reached_ = false;  // the node has responded to a request of this probe
   core::Duration timeout_{0};
   core::Time deadline_;
   core::Time measured_from_;

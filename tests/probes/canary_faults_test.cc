@@ -33,6 +33,16 @@ TEST_F(CanaryFaults, AnErrorUnderStatus200BlamesNoQuestionThatHasPassed) {
   EXPECT_TRUE(ends(vllm, Outcome::BadBody, "engine dead"));
 }
 
+TEST_F(CanaryFaults, AServerThatDiesOfTheQuestionIsToldFromOneThatWasDead) {
+  Node& vllm = node("vllm", "ready");
+  vllm.on(kChatRoute, [&](const FakeEngine::Request&) {
+    vllm.stop_listening();
+    return FakeEngine::Response{FakeEngine::kHangUp};
+  });
+  EXPECT_TRUE(ends(vllm, Outcome::Reset));
+  EXPECT_TRUE(ends(vllm, Outcome::Refused));
+}
+
 TEST_F(CanaryFaults, ALoopInTwoResponsesIsNonsense) {
   Node& vllm = node("vllm", "ready");
   vllm.on(kChatRoute, chat_response(" Sure!!!!!!!"));

@@ -45,6 +45,7 @@ class FakeEngine {
     }
   }
   std::uint16_t port() const { return port_; }
+  void stop_listening() { listener_.reset(); }
 
   /// Adds engines/ENGINE/STATE.http: `>>> REQUEST`, a line with the status, the body. Of two
   /// responses to one request the newer counts.
