@@ -20,8 +20,8 @@ enum class ProbeStatus : std::uint8_t { Pending, NeverPassed, CannotProbe, Fails
 struct ProbeProblem {
   ProbeStatus status = ProbeStatus::Pending;
   const core::ProbeSpec* probe = nullptr;
-  std::string detail{};
-  Cause cause{};
+  std::string detail;
+  Cause cause;
 };
 
 bool is_required(const core::ProbeSpec& probe) {
@@ -63,7 +63,9 @@ class NodeProbes {
   std::optional<ProbeProblem> problem(const core::ProbeSpec& probe) const {
     const std::optional<ProbeResult> result = failing_result(probe);
     if (!result)
-      return awaits_result(probe) ? std::optional(ProbeProblem{.probe = &probe}) : std::nullopt;
+      return awaits_result(probe)
+                 ? std::optional(ProbeProblem{ProbeStatus::Pending, &probe, "", {}})
+                 : std::nullopt;
     const Cause cause = cause_of(service_, probe, *result);
     const std::optional<ProbeStatus> status = status_of(probe, *result, cause);
     if (!status) return std::nullopt;
