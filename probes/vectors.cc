@@ -14,7 +14,7 @@ Numbers judge_numbers(const nlohmann::json& list, const std::string& what, Numbe
   if (list.empty()) return {core::Outcome::Nonsense, what + " is empty"};
   bool zeros = true;
   for (const nlohmann::json& entry : list) {
-    const nlohmann::json& number = number_of(entry);
+    const nlohmann::json& number = *number_of(entry);
     if (!number.is_number()) {
       return {core::Outcome::Nonsense,
               what + " has a value of type " + number.type_name() + " where a number belongs"};
@@ -61,7 +61,7 @@ Numbers judge_embedding(std::string_view body) {
     }
   }
   if (!vector->is_array()) return unreadable_numbers(body, !page.is_discarded(), "embedding");
-  const auto itself = [](const nlohmann::json& one) -> const nlohmann::json& { return one; };
+  const auto itself = [](const nlohmann::json& one) { return &one; };
   return with_model_of(page, judge_numbers(*vector, "the embedding", itself));
 }
 
@@ -69,8 +69,8 @@ Numbers judge_ranking(std::string_view body) {
   const nlohmann::json page = parse_json(body);
   const nlohmann::json& results = page.is_array() ? page : field(page, "results");
   if (!results.is_array()) return unreadable_numbers(body, !page.is_discarded(), "ranking");
-  const auto score = [](const nlohmann::json& one) -> const nlohmann::json& {
-    return field(one, one.contains("relevance_score") ? "relevance_score" : "score");
+  const auto score = [](const nlohmann::json& one) {
+    return &field(one, one.contains("relevance_score") ? "relevance_score" : "score");
   };
   return with_model_of(page, judge_numbers(results, "the ranking", score));
 }
