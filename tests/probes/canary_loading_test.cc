@@ -172,6 +172,7 @@ TEST_F(CanaryLoading, OllamaIsAskedWhileUsersWaitInVain) {
 
 TEST_F(CanaryLoading, OllamaIsAskedWhileAUsersRequestIsOpenOrAnotherObserverDoubts) {
   Node& ollama = node("ollama", "ready");
+  ollama.on("POST /api/chat", ollama_chat(1));  // the recorded response includes a load
   ollama.on("GET /api/ps", running(kInFiveMinutes));
   users_[ollama.name] = {.outcome = Outcome::Nothing, .running = 1};
   EXPECT_TRUE(ends(ollama, Outcome::Pass));
