@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/director_hosts.h"
+#include "core/liveness.h"
 #include "core/maintenance.h"
 #include "core/signals.h"
 #include "core/standing.h"
@@ -56,7 +58,7 @@ Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string
   NodeState& node = state.nodes.at(name);
   const bool down = worst.verdict == Verdict::Down;
   const bool silent = down && worst.cause == Outcome::Timeout;
-  const Pending pending = pending_at(state, name);
+  const Pending pending = down ? pending_at(state, name) : Pending::Unknown;
   if (!silent || pending == Pending::Running) {
     node.hung_at = kNever;
   } else if (node.hung_at == kNever) {
@@ -114,7 +116,9 @@ std::optional<Hold> drain_hold(const State& state, const std::string& name) {
   const Pending pending = pending_at(state, name);
   const bool in_traffic = node.admin == Admin::InService;
   // A request may have come just before it left traffic, so only a view since then counts.
-  const bool drained = pending != Pending::Running && work_can_begin(state, name);
+  const bool all_live = std::ranges::all_of(director_hosts(state, *service),
+                                            [&](const auto& host) { return is_live(state, host); });
+  const bool drained = all_live && pending != Pending::Running && work_can_begin(state, name);
   if (in_traffic ? pending == Pending::None : drained) return std::nullopt;
   if (node.cause == Outcome::Timeout && in_traffic) {
     return Hold{Rule::LastAnswers,
@@ -128,9 +132,12 @@ std::optional<Hold> drain_hold(const State& state, const std::string& name) {
               name + " is restarted once its requests have ended, or after `drain_timeout`", until};
 }
 
-bool is_only_unavailable(const State& state, const NodeState& node) {
+bool may_be_loading(const State& state, const NodeState& node) {
   const ServiceSpec* service = find_service(state.spec, node.service);
-  return service != nullptr && node.cause == Outcome::BadStatus &&
+  if (state.level < kGateProofOfHang || service == nullptr) return false;
+  const auto fault = node.answers.find(node.cause_of);
+  if (fault != node.answers.end() && fault->second.verdict == Verdict::Healthy) return true;
+  return node.cause == Outcome::BadStatus &&
          quorum_finds(state, *service, node, node.cause_of, &Findings::unavailable);
 }
 

@@ -37,7 +37,8 @@ Time quiet_until(const NodeState& node, const Incident& incident);
 
 /// Why a node that is down may not be stopped yet.
 std::optional<Hold> drain_hold(const State& state, const std::string& name);
-/// It is down only because its health path says 503: it may be loading.
-bool is_only_unavailable(const State& state, const NodeState& node);
+/// It is down, and may only be loading: its health path says 503, or its fault is over and it waits
+/// for its canary.
+bool may_be_loading(const State& state, const NodeState& node);
 
 }  // namespace fettle::core

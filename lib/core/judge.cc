@@ -115,6 +115,8 @@ bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& samp
   const auto status = sample.readings.find("status");
   now.unavailable = outcome == Outcome::BadStatus && status != sample.readings.end() &&
                     status->second == Value(kUnavailable);
+  // Its grade stays bad until `rise` probes have passed.
+  if (outcome == Outcome::Pass && is_bad(probe.grade)) now.unavailable = probe.findings.unavailable;
   now.bad_response = canary && outcome == Outcome::BadBody && sample.outcome == outcome;
   now.queued = canary && sample.outcome == Outcome::Timeout &&
                (outcome == Outcome::Full || outcome == Outcome::Crawls);

@@ -20,10 +20,11 @@ void PendingRequests::probed(const Sample& sample, Outcome counted) {
   const auto found = nodes_.find(sample.node);
   if (found == nodes_.end() || is_on_site(sample.from)) return;
   Node& node = found->second;
-  node.observed = true;
+  const Time ended = sample.at + sample.latency;
+  node.probed = ended;
   if (is_slowness(counted)) node.failed[counted] = sample.at;
   if (counted == Outcome::Timeout) {
-    node.silent.try_emplace(sample.probe, sample.at + sample.latency);
+    node.silent.try_emplace(sample.probe, Silence{ended, ended}).first->second.newest = ended;
   } else {
     node.silent.erase(sample.probe);
   }
@@ -41,15 +42,17 @@ Duration PendingRequests::hang_after() const {
 }
 
 /// Its verdict does not rest on probes that waited behind a user's request.
-bool PendingRequests::is_confirmed(const Node& node) {
-  if (!node.cause || !is_slowness(*node.cause) || !node.observed || !node.ran) return true;
+bool PendingRequests::is_confirmed(const Node& node, Time at) {
+  if (!node.cause || !is_slowness(*node.cause) || !node.ran) return true;
+  const bool observes = node.probed && at - *node.probed < kProbeGoneAfter;
+  if (!observes) return at - *node.ran >= kOthersAskWithin;
   const auto failed = node.failed.find(*node.cause);
   return failed != node.failed.end() && failed->second > *node.ran;
 }
 
 Time PendingRequests::silent_since(const Node& node) {
   Time since = node.cause_since;
-  for (const auto& [probe, at] : node.silent) since = std::min(since, at);
+  for (const auto& [probe, silence] : node.silent) since = std::min(since, silence.since);
   return since;
 }
 
@@ -57,10 +60,15 @@ Pending PendingRequests::take(const std::string& name, bool runs, std::optional<
                               Time at) {
   Node& node = nodes_[name];
   if (runs) node.ran = at;
+  std::erase_if(node.silent,
+                [at](const auto& probe) { return at - probe.second.newest >= kProbeGoneAfter; });
   if (!node.cause) return Pending::Unknown;
-  if (!runs && is_confirmed(node)) return Pending::None;
+  if (!runs && is_confirmed(node, at)) return Pending::None;
+  const auto lately = [at](std::optional<Time> when) { return when && at - *when < kUnseenFor; };
+  if (lately(missed_) && !lately(moved)) return Pending::Unknown;
   const bool waits = node.cause == Outcome::Timeout || node.cause == Outcome::NoProgress;
-  const Time still = std::max({silent_since(node), moved.value_or(Time{}), seen_since_});
+  const Time still =
+      std::max({silent_since(node), moved.value_or(Time{}), missed_.value_or(Time{})});
   return waits && at - still >= hang_after() ? Pending::Hung : Pending::Running;
 }
 

@@ -3,7 +3,8 @@
 //
 // A node that was slow or silent may only have been busy, so it is not enough that its last request
 // has ended. One of this host's own probes must have begun after that, and have failed in the same
-// way. A host that is no observer of the node has no such probes, and leaves that to one that is.
+// way. A host that is no observer of the node has no such probes. It waits kOthersAskWithin, by
+// when a canary has passed at a node that was only busy.
 #pragma once
 
 #include <map>
@@ -19,6 +20,12 @@ namespace fettle::core {
 
 class PendingRequests {
  public:
+  static constexpr Duration kOthersAskWithin = std::chrono::minutes(2);
+  /// A probe that has had no result for so long is not sent from here any more.
+  static constexpr Duration kProbeGoneAfter = std::chrono::minutes(5);
+  /// For so long after a look that missed requests, nothing is known of those that do not move.
+  static constexpr Duration kUnseenFor = std::chrono::seconds(10);
+
   void watch(const DirectorWatch& watch, Time at);
   /// What a probe of this host's observer counted as.
   void probed(const Sample& sample, Outcome counted);
@@ -28,26 +35,30 @@ class PendingRequests {
   /// response there last moved.
   Pending take(const std::string& name, bool runs, std::optional<Time> moved, Time at);
   /// The director did not show all requests: responses may have moved unseen.
-  void missed(Time at) { seen_since_ = at; }
+  void missed(Time at) { missed_ = at; }
 
  private:
+  struct Silence {
+    Time since;
+    Time newest;
+  };
   struct Node {
-    bool observed = false;               // this host probes it
-    std::optional<Time> ran;             // the newest look that found a request there
-    std::map<Outcome, Time> failed;      // when the newest probe with that outcome began
-    std::map<std::string, Time> silent;  // probes that time out: since when
-    std::optional<Outcome> cause;        // of its verdict, if it is unfit
+    std::optional<Time> probed;             // the end of this host's newest probe of it
+    std::optional<Time> ran;                // the newest look that found a request there
+    std::map<Outcome, Time> failed;         // when the newest probe with that outcome began
+    std::map<std::string, Silence> silent;  // probes that time out
+    std::optional<Outcome> cause;           // of its verdict, if it is unfit
     Time cause_since;
   };
 
   Duration hang_after() const;
-  static bool is_confirmed(const Node& node);
+  static bool is_confirmed(const Node& node, Time at);
   static Time silent_since(const Node& node);
 
   std::map<std::string, Node> nodes_;
   Duration declared_{0};  // `hang_after`
   Duration timeout_{0};   // of the director; zero: not known
-  Time seen_since_;
+  std::optional<Time> missed_;
 };
 
 }  // namespace fettle::core

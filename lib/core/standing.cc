@@ -62,7 +62,16 @@ Witness witness_of(const State& state, const std::string& node) {
 
 Pending pending_at(const State& state, const std::string& node) {
   std::set<Pending> said;
-  each_view(state, node, [&said](const ServerView& server) { said.insert(server.pending); });
+  std::size_t views = 0;
+  each_view(state, node, [&](const ServerView& server) {
+    said.insert(server.pending);
+    ++views;
+  });
+  // Requests go on through a director whose host is lost, or that cannot be asked.
+  const ServiceSpec* service = find_service(state.spec, state.nodes.at(node).service);
+  if (service == nullptr || views < director_hosts(state, *service).size()) {
+    said.insert(Pending::Unknown);
+  }
   for (const Pending first : {Pending::Running, Pending::Unknown, Pending::Hung, Pending::None}) {
     if (said.contains(first)) return first;
   }

@@ -346,7 +346,7 @@ std::optional<Intent> restart_intent(const Weighed& at) {
   const auto& [state, name, node, census] = at;
   const bool wanted = node.verdict == Verdict::Down && node.incident && node.proven &&
                       mended_by_restart(node.cause) && !is_starting(state, node);
-  if (!wanted || !can_restart(state, name) || is_only_unavailable(state, node)) return std::nullopt;
+  if (!wanted || !can_restart(state, name) || may_be_loading(state, node)) return std::nullopt;
   const bool tried = state.incidents.at(*node.incident).restarts > 0 && !node.halted;
   if (tried && !FETTLE_MUTANT(core_restarts_for_ever)) return std::nullopt;
   Intent intent{repair_playbook(state.spec), name + " is down: " + node.reason};

@@ -17,7 +17,7 @@ class Finds : public ::testing::Test {
                        .from = question.from,
                        .fault_class = question.fault_class,
                        .fall = 1,
-                       .rise = 1,
+                       .rise = question == kHealth ? 2U : 1U,
                        .options = {{"longest_prefill", Duration(seconds(30))}}};
     };
     judge_.watch({{.node = "a",
@@ -77,6 +77,13 @@ TEST_F(Finds, Status503ApartFromOtherErrors) {
     sees({.probe = "live", .outcome = Outcome::BadStatus, .readings = {{"status", status}}});
     EXPECT_EQ(of(kHealth).findings.unavailable, status == 503.0);
   }
+}
+
+TEST_F(Finds, Status503UntilTheNodeCountsAsHealthyAgain) {
+  sees({.probe = "live", .outcome = Outcome::BadStatus, .readings = {{"status", 503.0}}});
+  sees({.probe = "live", .outcome = Outcome::Pass});
+  EXPECT_EQ(of(kHealth).grade, Verdict::Down);
+  EXPECT_TRUE(of(kHealth).findings.unavailable);
 }
 
 TEST_F(Finds, AnErrorInsideAResponse) {

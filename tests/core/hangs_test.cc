@@ -230,6 +230,30 @@ TEST_F(Draining, Status503AloneBringsNoRestart) {
   EXPECT_EQ(restarted(), Names{"a.service"});
 }
 
+TEST_F(Draining, ANodeThatHasLoadedIsNotRestartedWhileItAwaitsItsCanary) {
+  const Question health{FaultClass::Reachability, From::Each};
+  say("a", health, Verdict::Down, Outcome::BadStatus, {.unavailable = true});
+  say("a", kCanary, Verdict::Unknown, Outcome::CannotProbe);
+  requests_at("a", Pending::None);
+  say("a", health, Verdict::Healthy, Outcome::Pass);
+  story.live(minutes(1));
+  EXPECT_EQ(verdict("a"), Verdict::Down);
+  EXPECT_EQ(restarted(), Names{});
+}
+
+TEST_F(Waiting, ALoadBalancerThatCannotBeAskedMayHaveARequestThere) {
+  Spec spec = story.engine.state().spec;
+  spec.services.front().traffic.hosts = {"m1", "m3"};
+  story.tell(command::ApplySpec{.spec = spec, .by = "test"});
+  times_out("a");
+  story.shows("m3", {{"a", ServerView{.pending = Pending::Running}}});
+  requests_at("a", Pending::None);
+  story.loses("m3");
+  story.live(minutes(9));
+  EXPECT_EQ(verdict("a"), Verdict::Degraded);
+  EXPECT_EQ(restarted(), Names{});
+}
+
 class Status200 : public Waiting {};
 
 TEST_F(Status200, IsNoProofOfAGoodResponse) {

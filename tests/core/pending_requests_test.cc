@@ -43,6 +43,21 @@ TEST(PendingRequests, ACanaryThatWaitedBehindAResponseProvesNothingOnceThatHasEn
   EXPECT_EQ(node.look(false), Pending::None);
 }
 
+TEST(PendingRequests, AHostThatIsNoObserverLeavesTheOthersTimeToAskAgain) {
+  Sick node(Outcome::Timeout);
+  EXPECT_EQ(node.look(true), Pending::Running);
+  EXPECT_EQ(node.look(false, seconds(119)), Pending::Running);
+  EXPECT_EQ(node.look(false), Pending::None);
+}
+
+TEST(PendingRequests, AreNotKnownWhileTheDirectorShowsOnlyAPartOfThem) {
+  Sick node(Outcome::Timeout);
+  node.requests.missed(node.now);
+  EXPECT_EQ(node.look(true), Pending::Unknown);
+  node.moved = node.now;
+  EXPECT_EQ(node.look(true), Pending::Running);
+}
+
 TEST(PendingRequests, ANodeWithErrorsOnlyHasToEndItsRequests) {
   Sick node(Outcome::BadStatus);
   node.probe(Outcome::BadStatus, seconds(1));
