@@ -138,6 +138,7 @@ class InferenceProbe final : public Probe {
       known.passed_at_peers.insert(there->second.passed.begin(), there->second.passed.end());
     }
     search_.emplace(std::move(known));
+    record().asked = io::Loop::now();
     way_ = 0;
     pose(spec_.prompt, spec_.max_tokens);
   }
@@ -203,18 +204,36 @@ class InferenceProbe final : public Probe {
         first && choice_.server == Server::Ollama && load && chooser_.ollama().caused_reload(*load);
     if (std::exchange(choice_.loads, false) || reloaded) client_.restart_latency();
     if (!is_text(asked_.kind)) return pass();
+    const bool mute = has_fallen_silent();
     if (suspected_after_) {
+      if (mute) return client_.finish(Outcome::BadBody, "its responses have no text", readings_);
       if (!is_looping(answer_.text(), answer_.tokens(), asked_.prompt)) return pass();
       return client_.finish(Outcome::Nonsense, "it repeats itself: " + printable(answer_.text()),
                             readings_);
     }
     if (reloaded) return pass();
-    if (answer_.is_prose() && may_be_looping(answer_.text(), answer_.tokens(), asked_.prompt)) {
+    if (mute ||
+        (answer_.is_prose() && may_be_looping(answer_.text(), answer_.tokens(), asked_.prompt))) {
       suspected_after_ = client_.latency();
       return pose("Describe a town by the sea.",
                   std::max(spec_.max_tokens, std::int64_t{kConfirmationTokens}));
     }
     ++way_ < ways_.size() ? pose(spec_.prompt, spec_.max_tokens) : pass();
+  }
+
+  /// A server may hide a model's reasoning, so no text is a fault only of a model that usually has
+  /// some, here or at a peer.
+  bool has_fallen_silent() {
+    ModelRecord& own = record();
+    if (!answer_.text().empty()) {
+      own.texts = std::min(own.texts + 1, ModelRecord::kUsualTexts);
+      return false;
+    }
+    const auto writes = [&](const ServiceMemory::Peer& peer) {
+      const auto there = peer.record->models.find(choice_.model);
+      return there != peer.record->models.end() && there->second.texts == ModelRecord::kUsualTexts;
+    };
+    return own.texts == ModelRecord::kUsualTexts || std::ranges::any_of(node_.peers(), writes);
   }
 
   Reply text_reply(int status) {
@@ -300,6 +319,7 @@ class InferenceProbe final : public Probe {
     node_.record().canary_in_doubt = search_ && look.outcome != Outcome::Pass &&
                                      look.outcome != Outcome::Nothing &&
                                      look.outcome != Outcome::CannotProbe;
+    if (search_) record().failed = node_.record().canary_in_doubt;
     return look;
   }
 

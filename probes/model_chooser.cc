@@ -168,9 +168,12 @@ void ModelChooser::at_llamacpp(const std::string& model) {
 
 void ModelChooser::at_router(const ModelList& list) {
   const ListedModel* declared = list.find(declared_);
+  // A request moves its model up in the router's order of eviction, so turns are only for doubts.
+  const bool in_turn = node_.is_suspect();
   const auto rank = [&](const ListedModel& model) {
-    return std::tuple(model.state == ListedModel::State::Loaded, &model == declared,
-                      serves_kind(model, kind_), model.id == last_);
+    const auto [failed, turn] = node_.turn_of(model.id);
+    return std::tuple(model.state == ListedModel::State::Loaded, failed, in_turn ? turn : 0,
+                      &model == declared, serves_kind(model, kind_), model.id == last_);
   };
   const ListedModel& best = *std::ranges::max_element(list.models, {}, rank);
   if (best.state != ListedModel::State::Loaded) return load_at_router(list);

@@ -5,6 +5,7 @@
 #include "probes/ollama_chooser.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "base/text.h"
@@ -45,12 +46,14 @@ OllamaChooser::OllamaChooser(const core::ProbeSpec& spec, std::string declared, 
       client_(client),
       node_(node) {}
 
-/// The loaded models that are still on the disk; the declared one first.
+/// The loaded models that are still on the disk, in the order of their turns.
 std::vector<RunningModel> OllamaChooser::candidates(const io::HttpAnswer& running) const {
   auto models = parse_running_models(running.body).value_or(std::vector<RunningModel>{});
   std::erase_if(models, [&](const auto& model) { return on_disk_.find(model.name) == nullptr; });
   std::ranges::stable_partition(
       models, [&](const auto& model) { return is_same_ollama_model(model.name, declared_); });
+  std::ranges::stable_sort(models, std::greater{},
+                           [&](const auto& model) { return node_.turn_of(model.name); });
   return models;
 }
 
@@ -114,12 +117,14 @@ void OllamaChooser::watch(const io::HttpAnswer& running) {
   const bool suspect = node_.is_suspect();
   if (!suspect) std::erase_if(models, [&](const auto& model) { return new_.contains(model.name); });
   if (models.empty()) return client_.rest("the model is new there, and may still be loading");
+  // A model that hangs does not look used: its expiry stands still.
+  if (suspect) return describe(models.front(), /*loads=*/false);
   const auto used =
       std::ranges::find_if(models, [&](const auto& model) { return is_in_use(model, now); });
   if (used != models.end()) return describe(*used, /*loads=*/false);
   // A user's open request holds the only model anyway, and its expiry shows that only afterwards.
   const bool held = models.size() == 1 && node_.users().running > 0;
-  if (suspect || held) return describe(models.front(), /*loads=*/false);
+  if (held) return describe(models.front(), /*loads=*/false);
   if (io::Loop::now() >= watch_ends_) {
     return client_.rest("nobody uses the loaded model now, and a canary would keep it loaded");
   }
@@ -140,6 +145,7 @@ void OllamaChooser::load() {
 }
 
 void OllamaChooser::describe(RunningModel model, bool loads) {
+  node_.record().model(model.name).asked = io::Loop::now();  // also if it cannot be asked
   choice_ = {
       .model = model.name, .server = Server::Ollama, .loads = loads, .load_options = spec_options_};
   const bool as_before = loads && is_same_ollama_model(model.name, last_.model);
@@ -185,7 +191,7 @@ void OllamaChooser::ask_loaded(const RunningModel& model, const ModelFacts& fact
 void OllamaChooser::ask_at_trained_context(const RunningModel& model) {
   const bool embeds = choice_.serves == core::RequestKind::Embeddings;
   // No embedding takes long, so requests without a response are failing ones.
-  const bool users_fail = embeds && node_.users().unanswered > 0;
+  const bool users_fail = embeds && node_.is_suspect();
   if (!node_.hints().must_prove && !users_fail) {
     return client_.rest("Ollama tells only that `num_ctx` is " +
                         std::to_string(model.context_length) +

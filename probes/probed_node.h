@@ -2,8 +2,10 @@
 // log, and what this member's probes have learned of the node and its peers.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "probes/probe.h"
@@ -35,7 +37,15 @@ class ProbedNode {
   }
   /// A canary waits or has failed there, or users wait in vain.
   bool is_suspect() const {
-    return record_->canary_in_doubt || hints().in_doubt || users().unanswered > 0;
+    return record_->canary_in_doubt || hints().in_doubt || users().unanswered > 0 ||
+           users().outcome == core::Outcome::Crawls;
+  }
+  /// Of several models, the greatest is asked next: one that failed until it passes, else each in
+  /// turn. One model can hang or be broken beside others that work.
+  std::pair<bool, std::int64_t> turn_of(const std::string& model) const {
+    const auto known = record_->models.find(model);
+    if (known == record_->models.end()) return {false, 0};
+    return {known->second.failed, -known->second.asked.ns};
   }
   /// The request log shows requests there, open or recent.
   bool has_users() const {

@@ -92,7 +92,8 @@ bool may_be_looping(std::string_view text, std::size_t tokens, std::string_view 
   if (loop.times == 0 || echoes_prompt(loop.run, prompt)) return false;
   const bool phrase_twice =
       loop.unit.size() >= kPhraseBytesMin && loop.run.size() * 4 >= written.size() * 3;
-  return phrase_twice || repeats_often(loop, written);
+  const bool word_twice = loop.unit.size() > 2 && loop.unit.starts_with(' ');
+  return phrase_twice || word_twice || repeats_often(loop, written);
 }
 
 bool is_looping(std::string_view text, std::size_t tokens, std::string_view prompt) {

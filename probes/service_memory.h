@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/request_kind.h"
+#include "core/time.h"
 
 namespace fettle::probes {
 
@@ -19,6 +20,10 @@ struct ModelRecord {
   std::set<core::RequestKind> passed;
   std::size_t embedding_length = 0;         // that is expected; 0: none was seen
   std::size_t latest_embedding_length = 0;  // that was seen last
+  core::Time asked;                         // when a canary chose it last
+  bool failed = false;                      // that canary
+  int texts = 0;                            // responses that had any text; up to kUsualTexts
+  static constexpr int kUsualTexts = 3;
 };
 
 struct NodeRecord {

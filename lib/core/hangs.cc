@@ -65,8 +65,12 @@ Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string
     node.hung_at = state.now + hang_after_of(service);
   }
   const bool queued = down && worst.cause == Outcome::Crawls && a_canary_waits(node);
+  // Counters that move show a request that passed by the load balancer.
+  const auto progress = node.answers.find(kProgress);
+  const bool works = progress != node.answers.end() && progress->second.verdict == Verdict::Healthy;
+  const bool idle = pending == Pending::None && !(silent && works);
   const bool stalled = is_canary(question) && (silent || queued) && node.verdict != Verdict::Down &&
-                       pending != Pending::None && !is_hung(state, service, name);
+                       !idle && !is_hung(state, service, name);
   if (!stalled) node.stalled_at = Time{};
   if (stalled && !is_stalled(node)) node.stalled_at = state.now;
   if (stalled) worst.verdict = Verdict::Degraded;

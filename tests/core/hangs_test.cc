@@ -135,6 +135,16 @@ TEST_F(Waiting, WithoutAUsersRequestIsAHang) {
   EXPECT_EQ(restarted(), Names{"a.service"});
 }
 
+TEST_F(Waiting, WhileItsCountersMoveIsBehindARequestThatPassedByTheLoadBalancer) {
+  say("a", kProgress, Verdict::Healthy, Outcome::Pass);
+  times_out("a");
+  requests_at("a", Pending::None);
+  story.live(minutes(9));
+  EXPECT_EQ(restarted(), Names{});
+  say("a", kProgress, Verdict::Unknown, Outcome::Nothing);
+  EXPECT_EQ(restarted(), Names{"a.service"});
+}
+
 TEST_F(Waiting, WithAFrozenHeartbeatIsAHang) {
   times_out("a");
   requests_at("a", Pending::Running);

@@ -105,11 +105,17 @@ TEST_F(Reads, ACopyGivesTheSameViewAsTheWholeState) {
   }
 }
 
-TEST_F(Reads, NoFieldOfTheStateIsOverlooked) {
+struct FieldCounter {
+  std::uint32_t level = 0;
   std::size_t count = 0;
-  auto counter = [&count](const auto&... field) { count += sizeof...(field); };
+  void operator()(const auto&... field) { count += sizeof...(field); }
+};
+
+TEST_F(Reads, NoFieldOfTheStateIsOverlooked) {
+  FieldCounter counter;
+  state.level = core::kEngineLevel;
   fields(counter, state);
-  EXPECT_EQ(count, 54U) << "If a view reads the new field, add it to api/state_parts.cc.";
+  EXPECT_EQ(counter.count, 55U) << "If a view reads the new field, add it to api/state_parts.cc.";
 }
 
 TEST_F(Reads, OneNodeIsRenderedAtOnceAndAllNodesOffTheLoop) {

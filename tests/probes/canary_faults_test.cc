@@ -43,6 +43,25 @@ TEST_F(CanaryFaults, AServerThatDiesOfTheQuestionIsToldFromOneThatWasDead) {
   EXPECT_TRUE(ends(vllm, Outcome::Refused));
 }
 
+TEST_F(CanaryFaults, NoTextIsAFaultOnlyOfAModelThatUsuallyWritesSome) {
+  Node& vllm = node("vllm", "ready");
+  vllm.on(kChatRoute, chat_response(""));
+  EXPECT_TRUE(ends(vllm, Outcome::Pass)) << "the server may hide its reasoning";
+  vllm.on(kChatRoute, chat_response("7 4 1"));
+  for (int i = 0; i < 2; ++i) EXPECT_TRUE(ends(vllm, Outcome::Pass));
+  vllm.on(kChatRoute, chat_response(""));
+  EXPECT_TRUE(ends(vllm, Outcome::BadBody, "no text"));
+}
+
+TEST_F(CanaryFaults, ALoopThatBeginsAtTheEndOfTheResponseIsFound) {
+  Node& vllm = node("vllm", "ready");
+  vllm.on(kChatRoute, [](const FakeEngine::Request& request) {
+    const bool first = request.body.find("7 4 1") != std::string::npos;
+    return chat_response("Sure, here is the list of of" + std::string(first ? "" : " of of of of"));
+  });
+  EXPECT_TRUE(ends(vllm, Outcome::Nonsense));
+}
+
 TEST_F(CanaryFaults, ALoopInTwoResponsesIsNonsense) {
   Node& vllm = node("vllm", "ready");
   vllm.on(kChatRoute, chat_response(" Sure!!!!!!!"));

@@ -44,6 +44,26 @@ TEST_F(CanaryLoading, ARouterIsAskedForItsLoadedModelWhateverIsDeclared) {
   }
 }
 
+TEST_F(CanaryLoading, WhileUsersPileUpEachLoadedModelIsAskedAndOneThatFailsUntilItPasses) {
+  Node& router = node("llamacpp", "router");
+  const auto loaded = [](const std::string& id) {
+    return R"({"id":")" + id + R"(","owned_by":"llamacpp","status":{"value":"loaded"}})";
+  };
+  router.on("GET /v1/models", {200, R"({"data":[)" + loaded("a") + "," + loaded("b") + "]}"});
+  bool broken = true;
+  router.on(kChatRoute, [&](const FakeEngine::Request& request) {
+    const bool fails = broken && parse_json(request.body)["model"] == "b";
+    return fails ? chat_response("!!!!!!!!") : chat_response("7 4 1");
+  });
+  for (int i = 0; i < 2; ++i) EXPECT_TRUE(ends(router, Outcome::Pass));
+  users_[router.name] = {.outcome = Outcome::Crawls};
+  EXPECT_TRUE(ends(router, Outcome::Nonsense));
+  users_.clear();
+  EXPECT_TRUE(ends(router, Outcome::Nonsense));
+  broken = false;
+  EXPECT_TRUE(ends(router, Outcome::Pass));
+}
+
 TEST_F(CanaryLoading, ARouterWithNothingLoadedLoadsItsLastModelOnlyToProveItself) {
   Node& router = node("llamacpp", "router");
   EXPECT_TRUE(ends(router, Outcome::Pass));
