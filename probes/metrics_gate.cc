@@ -56,8 +56,8 @@ void MetricsGate::at_router(const std::string& list) {
   const ModelList listed = parse_model_list(list).value_or(ModelList{});
   const ListedModel* declared = listed.find(declared_);
   const auto best = std::ranges::max_element(listed.models, {}, [&](const ListedModel& model) {
-    return std::tuple(model.state == ListedModel::State::Loaded, &model == declared,
-                      model.id == model_);
+    return std::tuple(model.state == ListedModel::State::Loaded, node_.turn_of(model.id).first,
+                      &model == declared, model.id == model_);
   });
   if (best == listed.models.end() || best->state != ListedModel::State::Loaded) {
     idle_readings_ = 0;

@@ -274,8 +274,10 @@ class OllamaServer extends EngineServer {
     process.kill(runner, 'SIGSTOP');
     return {
       how: `SIGSTOP of Ollama's runner (pid ${runner})`,
+      // After SIGCONT a runner sometimes stays wedged on the requests that were cancelled meanwhile.
       release: async () => {
-        if (this.runners().includes(runner)) process.kill(runner, 'SIGCONT');
+        await this.kill();
+        await this.start();
       },
     };
   }
