@@ -78,7 +78,7 @@ void add_default(ordered_json& schema, const OptionSpec& key, const core::Option
   if (const auto* text = std::get_if<std::string>(&option); text != nullptr && !text->empty()) {
     schema["default"] = word(*text);
   } else if (const auto* span = std::get_if<core::Duration>(&option)) {
-    schema["default"] = core::to_string(*span);
+    if (span->count() >= key.min) schema["default"] = core::to_string(*span);
   } else if (const auto* number = std::get_if<std::int64_t>(&option)) {
     if (key.type == OptionType::Factor) {
       schema["default"] = static_cast<double>(*number) / 1000;

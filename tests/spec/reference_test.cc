@@ -109,7 +109,9 @@ std::string takes(const OptionSpec& key) {
 std::string shown(const OptionSpec& key, const core::Option& option) {
   if (const auto* text = std::get_if<std::string>(&option)) return *text;
   if (const auto* flag = std::get_if<bool>(&option)) return *flag ? "true" : "";
-  if (const auto* span = std::get_if<core::Duration>(&option)) return core::to_string(*span);
+  if (const auto* span = std::get_if<core::Duration>(&option)) {
+    return span->count() < key.min ? "" : core::to_string(*span);
+  }
   if (const auto* number = std::get_if<std::int64_t>(&option)) {
     if (*number < key.min) return "";
     if (key.type == OptionType::Share) return std::to_string(*number) + "%";
