@@ -218,7 +218,8 @@ namespace {
 void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& name) {
   NodeState& node = ap.state.nodes.at(name);
   ap.news.nodes.insert(name);
-  const auto hints = has_canary(service) ? std::optional(hints_for(ap.state, name)) : std::nullopt;
+  const bool asked = has_canary(service);
+  const CanaryHints hints = asked ? hints_for(ap.state, name) : CanaryHints{};
   const bool was_stalled = is_stalled(node);
   watch_silence(ap.state, service, node);
   Witness witness = witness_of(ap.state, name);
@@ -253,7 +254,7 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   record(ap, name, node, worst.verdict,
          nobody_left ? node.reason : reason_of(ap, name, node, worst));
   count_canary_death(ap, service, name);
-  if (hints && hints_for(ap.state, name) != hints) ap.watches_changed = true;
+  if (asked && hints_for(ap.state, name) != hints) ap.watches_changed = true;
   take_turns(ap, service, name);
 }
 
