@@ -11,10 +11,10 @@ namespace fettle::probes {
 
 struct Question {
   core::RequestKind kind = core::RequestKind::Chat;
-  std::string path{};
-  std::string model{};  // empty: none is named
-  std::string prompt{};
-  std::string input{};  // KServe's name of it
+  std::string path;
+  std::string model;  // empty: none is named
+  std::string prompt;
+  std::string input;  // KServe's name of it
   std::int64_t max_tokens = 0;
   double temperature = 0;
   bool stream = false;
@@ -44,7 +44,7 @@ struct ApiRoot {
   enum class Tells : std::uint8_t { Nothing, List, Readiness };
   Tells tells = Tells::Nothing;
   /// What stands before `/v1/models`, or before KServe's `/ready`.
-  std::string prefix{};
+  std::string prefix;
 };
 /// `path` is `request.path`, and may be empty.
 ApiRoot api_root_of(const std::string& path);

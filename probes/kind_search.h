@@ -15,7 +15,7 @@ namespace fettle::probes {
 /// How a node responded to one question.
 struct Reply {
   core::Outcome outcome = core::Outcome::Pass;
-  std::string detail{};
+  std::string detail;
   int status = 200;
   int error_code = 0;            // of an error in the body; 0: none
   bool of_another_form = false;  // a whole response, but not of the kind that was asked for
@@ -28,10 +28,10 @@ class KindSearch {
     core::RequestKind users = core::RequestKind::Unknown;
     core::RequestKind serves = core::RequestKind::Unknown;  // as ModelChoice has these two
     core::RequestKind try_first = core::RequestKind::Unknown;
-    std::string model{};
-    std::set<core::RequestKind> passed_here{};
-    std::set<core::RequestKind> passed_at_peers{};
-    std::set<core::RequestKind> crashed_on{};
+    std::string model;
+    std::set<core::RequestKind> passed_here;
+    std::set<core::RequestKind> passed_at_peers;
+    std::set<core::RequestKind> crashed_on;
   };
 
   explicit KindSearch(Known known);

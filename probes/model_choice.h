@@ -11,7 +11,7 @@
 namespace fettle::probes {
 
 struct ModelChoice {
-  std::string model{};  // empty: none is named
+  std::string model;  // empty: none is named
   Server server = Server::Plain;
   /// What the engine says that the model does; Chat stands for both kinds of text.
   core::RequestKind serves = core::RequestKind::Unknown;

@@ -27,7 +27,7 @@ struct ListedModel {
   enum class State : std::uint8_t { Loaded, Loading, Sleeping, Unloaded };
 
   std::string id;
-  std::vector<std::string> aliases{};
+  std::vector<std::string> aliases;
   State state = State::Loaded;
   bool adapter = false;    // a LoRA adapter of another model
   bool may_sleep = false;  // a router starts it with --sleep-idle-seconds

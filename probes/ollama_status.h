@@ -15,7 +15,7 @@ namespace fettle::probes {
 /// An entry of `/api/ps`.
 struct RunningModel {
   std::string name;
-  std::string expires_at{};         // as Ollama wrote it; empty: not told
+  std::string expires_at;           // as Ollama wrote it; empty: not told
   std::int64_t context_length = 0;  // 0: not told
 };
 

@@ -13,9 +13,9 @@ namespace fettle::probes {
 struct Numbers {
   /// Pass; Nonsense for none, null, NaN or all zeros; BadBody if the response has another form.
   core::Outcome outcome = core::Outcome::Pass;
-  std::string detail{};
+  std::string detail;
   std::size_t length = 0;
-  std::string model{};  // as the response names it
+  std::string model;  // as the response names it
 };
 
 Numbers judge_embedding(std::string_view body);

@@ -24,7 +24,7 @@ class FakeEngine {
 
   struct Response {
     int status = 404;  // or kSilence, or kHangUp
-    std::string body{};
+    std::string body;
     core::Duration after{0};
   };
   struct Request {
