@@ -177,15 +177,17 @@ TEST_F(CanaryFaults, AnotherModelThanThePeersIsAFaultOnlyIfUsersAreNotServed) {
 TEST_F(CanaryFaults, AnyResponseAtAnyStepGivesOneOutcome) {
   std::string huge = R"({"data":[{"embedding":[1)";
   while (huge.size() < std::size_t{2} << 20U) huge += ",0.123456789";
-  const Lines bodies{
-      std::string(500'000, '[') + std::string(500'000, ']'),
-      huge,
-      "\xff\xfe",
-      "null",
-      "[7]",
-      R"({"data":[7,{"id":[]},{"id":"tiny","aliases":7,"parent":{},"status":{"value":"loaded","args":[{}]}}]})",
-      R"({"models":[7,{"name":"tiny","expires_at":"99999-99-99T","context_length":1e300}],"version":7})",
-      R"({"capabilities":[[]],"model_info":7,"is_sleeping":"yes","load_duration":18446744073709551615,"message":7})"};
+  const Lines bodies{std::string(500'000, '[') + std::string(500'000, ']'),
+                     huge,
+                     "\xff\xfe",
+                     "null",
+                     "[7]",
+                     R"({"data":[7,{"id":[]},{"id":"tiny","aliases":7,"parent":{},)"
+                     R"("status":{"value":"loaded","args":[{}]}}]})",
+                     R"({"models":[7,{"name":"tiny","expires_at":"99999-99-99T",)"
+                     R"("context_length":1e300}],"version":7})",
+                     R"({"capabilities":[[]],"model_info":7,"is_sleeping":"yes",)"
+                     R"("load_duration":18446744073709551615,"message":7})"};
   const std::vector<std::tuple<const char*, const char*, const char*>> steps{
       {"llamacpp", "router", "GET /v1/models"},
       {"llamacpp", "ready", "GET /props"},
