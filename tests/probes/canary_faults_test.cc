@@ -177,6 +177,7 @@ TEST_F(CanaryFaults, AnotherModelThanThePeersIsAFaultOnlyIfUsersAreNotServed) {
 TEST_F(CanaryFaults, AnyResponseAtAnyStepGivesOneOutcome) {
   std::string huge = R"({"data":[{"embedding":[1)";
   while (huge.size() < std::size_t{2} << 20U) huge += ",0.123456789";
+  // NOLINTBEGIN(bugprone-suspicious-missing-comma): long texts take two lines
   const Lines bodies{std::string(500'000, '[') + std::string(500'000, ']'),
                      huge,
                      "\xff\xfe",
@@ -188,6 +189,7 @@ TEST_F(CanaryFaults, AnyResponseAtAnyStepGivesOneOutcome) {
                      R"("context_length":1e300}],"version":7})",
                      R"({"capabilities":[[]],"model_info":7,"is_sleeping":"yes",)"
                      R"("load_duration":18446744073709551615,"message":7})"};
+  // NOLINTEND(bugprone-suspicious-missing-comma)
   const std::vector<std::tuple<const char*, const char*, const char*>> steps{
       {"llamacpp", "router", "GET /v1/models"},
       {"llamacpp", "ready", "GET /props"},
