@@ -28,6 +28,8 @@ for (const [name, engine] of Object.entries(ENGINES)) {
       CASES[`${name}_${fault}_${nodes}`] = { ...engine, fault, nodes, seconds: LONG_SECONDS, ...USERS };
     }
   }
+  // Ollama replaces a stopped runner by itself after 130 s, before two canaries have timed out.
+  if (name === 'ollama') continue;
   CASES[`${name}_hang`] = { ...engine, ...HANG, keys: ['hang_after: 2m'] };
 }
 CASES.llamacpp_hang_timeout_server = { ...ENGINES.llamacpp, ...HANG, timeoutServer: '2m' };
