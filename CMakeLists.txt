@@ -58,7 +58,7 @@ elseif(FETTLE_GOLD)
   add_link_options(-fuse-ld=gold)
 endif()
 
-# Every library we use, each from a Debian 12 package (docs/dependencies.md says why).
+# Every library we use, each from a Debian 12 package (docs/dev/dependencies.md says why).
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)

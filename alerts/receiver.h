@@ -23,7 +23,7 @@ struct Delivery {
   core::AlertStatus status = core::AlertStatus::Firing;
   core::Severity severity = core::Severity::Critical;
   std::string text;     // for people
-  std::string json;     // all of it (docs/api.md, "The webhook")
+  std::string json;     // all of it (docs/reference/api.md, "The webhook")
   std::string cluster;  // the name of the group
   std::string service;  // where the fault began; empty: it is about none
   bool lasts = false;   // a `resolved` of the same cause will follow

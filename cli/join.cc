@@ -61,7 +61,7 @@ Status check_can_join(const Common& common, const JoinOptions& options) {
     return fail(Code::Conflict, path +
                                     " exists, so this host is set up already. If an earlier join "
                                     "was cut short: systemctl enable --now fettled. To see where "
-                                    "it stands: fettle members. To join anew: docs/access.md");
+                                    "it stands: fettle members. To join anew: docs/guide/access.md");
   }
   const auto address = core::parse_address(with_port(options.address, core::kClusterPort));
   if (!options.address.empty() && !(address && io::is_own(address->host))) {

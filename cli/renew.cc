@@ -28,7 +28,7 @@ Result<std::string> signed_by_voter(const spec::MemberFile& file, const std::str
   for (const spec::MemberAddress& voter : file.members) hosts.push_back(voter.address.host);
   if (!named.empty()) hosts = {named};
   Error error{Code::Unreachable,
-              "no voter gave a certificate (docs/access.md has the way by hand):"};
+              "no voter gave a certificate (docs/guide/access.md has the way by hand):"};
   for (const std::string& host : hosts) {
     const auto answer = Client({.server = "https://" + with_port(host, core::kApiPort), .tls = tls})
                             .post("/v1/certificates/renew", ordered_json::object());

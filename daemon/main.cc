@@ -96,7 +96,7 @@ fettle::manual::About about() {
           .files = {{"/etc/fettle/fettled.yaml", "the member file; it names the spec files"},
                     {"/var/lib/fettle", "the data directory"},
                     {"/run/fettle/fettle.sock", "the socket for fettle(1)"}},
-          .see_also = "fettle(1), /usr/share/doc/fettle/docs/operations.md"};
+          .see_also = "fettle(1), /usr/share/doc/fettle/docs/operate/service.md"};
 }
 
 }  // namespace

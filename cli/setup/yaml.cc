@@ -9,7 +9,7 @@ namespace {
 constexpr const char* kHeading =
     "# Written by `fettle setup`. You may edit this file; then run `systemctl reload fettled`.\n"
     "# With several voters, the spec changes only by `fettle apply -f /etc/fettle/conf.d`.\n"
-    "# All keys: /usr/share/doc/fettle/docs/spec.md\n";
+    "# All keys: /usr/share/doc/fettle/docs/reference/spec.md\n";
 
 /// A comment, and the line that it explains, if there is one.
 std::string choice(std::size_t indent, const std::string& why, const std::string& line = "") {

@@ -1,4 +1,4 @@
-// Gate: who a request is from, and whether it may pass. Pure; docs/access.md has the rules.
+// Gate: who a request is from, and whether it may pass. Pure; docs/guide/access.md has the rules.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,6 @@
 // Metrics: what a member tells a Prometheus server: plain numbers → text. Each loop counts its own
 // part and hands a copy over; nothing of the engine's state is copied for a scrape. Pure.
-// docs/metrics.md explains every family; a test holds the two together.
+// docs/reference/metrics.md explains every family; a test holds the two together.
 #pragma once
 
 #include <array>

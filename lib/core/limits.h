@@ -1,6 +1,6 @@
 // Limits: what no playbook, and no person without force, may pass. They protect capacity: a node
 // that serves nobody leaves traffic beyond them, where real requests show it too. They count
-// decided effects, also unfinished or in doubt, in the entry that decides. docs/rules.md explains
+// decided effects, also unfinished or in doubt, in the entry that decides. docs/explain/rules.md explains
 // each; a Hold names the rule. Pure.
 #pragma once
 
@@ -32,7 +32,7 @@ inline constexpr Duration kVerdictsWithin = std::chrono::seconds(20);
 /// No director could be asked for this long: nobody knows who gets traffic.
 inline constexpr Duration kDirectorsAway = std::chrono::seconds(10);
 
-/// What holds an act back; docs/rules.md explains each by its word.
+/// What holds an act back; docs/explain/rules.md explains each by its word.
 enum class Rule : std::uint8_t {
   Approval,
   Breaker,

@@ -48,7 +48,7 @@ class Statement {
 };
 
 /// Which acknowledgements the superblock protects against power loss *and* damage of the last
-/// transaction at the same moment (docs/decisions/0008-superblock.md).
+/// transaction at the same moment (docs/dev/decisions/0008-superblock.md).
 enum class SlotSync : std::uint8_t {
   BeforeAcknowledged,  // all; a second sync for each transaction
   Later,               // those before the last checkpoint or settle(); no further sync

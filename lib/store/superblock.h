@@ -7,7 +7,7 @@
 // never the one written to, so a torn write costs at most what was not durable yet; and after
 // settle() both say the same, so either may be damaged at rest.
 //
-// When it is written (docs/decisions/0008-superblock.md): after the transaction is durable and
+// When it is written (docs/dev/decisions/0008-superblock.md): after the transaction is durable and
 // before the acknowledgement leaves. A slot can therefore never promise more than the database
 // holds, whatever a power loss keeps. Blocks; the disk worker's thread.
 #pragma once

@@ -106,7 +106,7 @@ std::vector<std::string> quoted_in(const std::string& text) {
 }
 
 std::map<std::string, Family> families_of_the_documentation() {
-  std::ifstream in(std::string(FETTLE_SOURCE_DIR) + "/docs/metrics.md");
+  std::ifstream in(std::string(FETTLE_SOURCE_DIR) + "/docs/reference/metrics.md");
   std::map<std::string, Family> families;
   for (std::string line; std::getline(in, line);) {
     if (!line.starts_with("| `")) continue;
@@ -124,7 +124,7 @@ TEST(Metrics, TheDocumentationTellsOfEveryFamilyWithItsTypeAndLabelsAndOfNoOther
   const auto documented = families_of_the_documentation();
   ASSERT_FALSE(documented.empty());
   for (const auto& [name, family] : told) {
-    ASSERT_TRUE(documented.contains(name)) << name << " is not in docs/metrics.md";
+    ASSERT_TRUE(documented.contains(name)) << name << " is not in docs/reference/metrics.md";
     EXPECT_EQ(documented.at(name).type, family.type) << name;
     EXPECT_EQ(documented.at(name).labels, family.labels) << name;
   }

@@ -1,5 +1,5 @@
 // The bench 'detect': which faults does Fettle see, after how long, by what, and whom does it wrong?
-// docs/detection.md explains it.
+// docs/explain/detection.md explains it.
 'use strict';
 
 const { Scene } = require('../e2e/support/scene.js');

@@ -1,5 +1,5 @@
 // `fettle drill`: a node is broken on purpose, and Fettle is measured by what it does. Stories of
-// docs/drills.md; they run against planted defects too (tests/mutants).
+// docs/guide/drills.md; they run against planted defects too (tests/mutants).
 #include "core/drill_score.h"
 #include "core/drills.h"
 #include "core/incidents.h"

@@ -1,4 +1,4 @@
-// A node on several machines: its parts share one fate. Stories of docs/rules.md; they run against
+// A node on several machines: its parts share one fate. Stories of docs/explain/rules.md; they run against
 // planted defects too (tests/mutants).
 #include "core/parts.h"
 

@@ -1,4 +1,4 @@
-// Planned work, and what is known before the night it counts: stories of docs/rules.md. They run
+// Planned work, and what is known before the night it counts: stories of docs/explain/rules.md. They run
 // against planted defects too (tests/mutants).
 #include <gtest/gtest.h>
 

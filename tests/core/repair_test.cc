@@ -1,5 +1,5 @@
 // The built-in restart: which dead node is restarted by itself, when, and how often. Stories of
-// docs/rules.md; they run against planted defects too (tests/mutants).
+// docs/explain/rules.md; they run against planted defects too (tests/mutants).
 #include <gtest/gtest.h>
 
 #include "tests/support/unit_story.h"

@@ -1,5 +1,5 @@
 // `fettle restart`: a planned restart loses no answer, keeps to the limits and pages nobody.
-// Stories of docs/rules.md; they run against planted defects too (tests/mutants).
+// Stories of docs/explain/rules.md; they run against planted defects too (tests/mutants).
 #include <gtest/gtest.h>
 
 #include "core/maintenance.h"

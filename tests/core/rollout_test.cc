@@ -1,5 +1,5 @@
 // `fettle rollout`: a new version comes to every node without a lost answer, or is taken back.
-// Stories of docs/rollouts.md; they run against planted defects too (tests/mutants).
+// Stories of docs/guide/rollouts.md; they run against planted defects too (tests/mutants).
 #include "tests/support/rollout_story.h"
 
 namespace fettle::core {

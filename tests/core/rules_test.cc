@@ -1,4 +1,4 @@
-// The rules of docs/rules.md about taking traffic away and giving it back, a story each. The same
+// The rules of docs/explain/rules.md about taking traffic away and giving it back, a story each. The same
 // stories run against planted defects (tests/mutants): each defect must make one of them fail.
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // How often playbooks are tried, in which order, and which ask a person first. Stories of
-// docs/rules.md; they run against planted defects too (tests/mutants).
+// docs/explain/rules.md; they run against planted defects too (tests/mutants).
 #include <gtest/gtest.h>
 
 #include "base/bytes.h"

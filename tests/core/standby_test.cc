@@ -1,4 +1,4 @@
-// A warm standby takes the place of a node that fails. Stories of docs/rules.md; they run against
+// A warm standby takes the place of a node that fails. Stories of docs/explain/rules.md; they run against
 // planted defects too (tests/mutants).
 #include "core/standby.h"
 

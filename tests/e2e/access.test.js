@@ -139,7 +139,7 @@ async function peopleUseTokens({ m1, m2, a1, laptop }) {
   await assert.rejects(anna('status'), /revoked/);
 }
 
-/** The example's job as it is shipped, and an agent as docs/metrics.md tells. */
+/** The example's job as it is shipped, and an agent as docs/reference/metrics.md tells. */
 async function membersAreScraped({ m1, m2, a1, laptop }) {
   const { scene } = laptop;
   const example = (name) => fs.readFileSync(path.join(ROOT, 'etc/prometheus', name), 'utf8');

@@ -69,9 +69,9 @@ test('bash completes the nodes of a running member', { timeout: 120000 }, () =>
   }));
 
 test('the guides use only verbs and options that exist', () => {
-  const sections = page('commands.md').matchAll(/^##+ (.*)\n((?:(?!#).*\n)*)/gm);
+  const sections = page('reference/commands.md').matchAll(/^##+ (.*)\n((?:(?!#).*\n)*)/gm);
   const known = new Map([...sections].map(([, name, text]) => [name, text]));
-  const lines = (page('how-to.md') + page('operations.md')).match(/^fettled? [^#|>\n]*/gm);
+  const lines = (page('guide/daily-tasks.md') + page('operate/service.md')).match(/^fettled? [^#|>\n]*/gm);
   assert.ok(lines.length > 20);
   for (const line of lines) {
     const words = line.trim().split(/ +/);
@@ -84,7 +84,7 @@ test('the guides use only verbs and options that exist', () => {
 });
 
 test('the index names every page', () => {
-  const pages = fs.readdirSync(path.join(ROOT, 'docs')).filter((name) => name.endsWith('.md'));
+  const pages = fs.readdirSync(path.join(ROOT, 'docs'), { recursive: true }).filter((name) => name.endsWith('.md'));
   const missing = pages.filter((name) => !page('README.md').includes(`](${name})`));
-  assert.deepStrictEqual(missing, ['README.md']);
+  assert.deepStrictEqual(missing.filter((name) => !name.startsWith('dev/decisions/')), ['README.md']);
 });

@@ -30,8 +30,8 @@ for (const example of examples()) {
   );
 }
 
-test('every command has its row in docs/cli.md', { timeout: 60000 }, async () => {
-  const rows = fs.readFileSync(path.join(ROOT, 'docs/cli.md'), 'utf8');
+test('every command has its row in docs/reference/cli.md', { timeout: 60000 }, async () => {
+  const rows = fs.readFileSync(path.join(ROOT, 'docs/reference/cli.md'), 'utf8');
   const [, listed] = (await runToEnd(FETTLE, ['--help'])).split('\nSubcommands:\n');
   const commands = [...listed.matchAll(/^ {2}([a-z]+) /gm)].map(([, name]) => name);
   assert.ok(commands.includes('status'));

@@ -63,7 +63,7 @@ test('it installs under DESTDIR and a prefix, and leaves /etc alone', { timeout:
       'share/man/man1/fettle.1.gz',
       'share/man/man8/fettled.8.gz',
       'share/doc/fettle/README.md',
-      'share/doc/fettle/docs/operations.md',
+      'share/doc/fettle/docs/operate/service.md',
       'share/doc/fettle/examples/fettled.yaml',
       'share/doc/fettle/examples/conf.d/chat.yaml',
     ]) {

@@ -1,5 +1,5 @@
 // docs/tutorial.md, command by command, on a booted systemd with Debian's HAProxy and two model
-// servers. Then, on the same host, the other promises of `fettle setup` (docs/setup.md).
+// servers. Then, on the same host, the other promises of `fettle setup` (docs/guide/install.md).
 'use strict';
 
 const assert = require('node:assert');

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `./dev engines`: gets the real llama.cpp and Ollama, and makes a tiny model for them. The programs
-# are linked into build/engines/bin, where the trial and the tests look. docs/engines.md explains it.
+# are linked into build/engines/bin, where the trial and the tests look. docs/guide/engines.md explains it.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -9,7 +9,7 @@ readonly install_seconds=900
 
 declare -A program=([llamacpp]=llama-server [ollama]=ollama)
 declare -A package=([llamacpp]=llama.cpp [ollama]=ollama)
-declare -A version=([llamacpp]=9222 [ollama]=0.24.0) # as in docs/engines.md
+declare -A version=([llamacpp]=9222 [ollama]=0.24.0) # as in docs/guide/engines.md
 
 usage() {
   cat >&2 <<'TEXT'

@@ -1,4 +1,4 @@
-// A history as JSON lines, one operation a line; docs/nemesis.md has the format. Pure: text in,
+// A history as JSON lines, one operation a line; docs/dev/nemesis.md has the format. Pure: text in,
 // operations out.
 #pragma once
 

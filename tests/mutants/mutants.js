@@ -1,4 +1,4 @@
-// The planted defects (docs/simulator.md): switches each on, by name, in the simulator's build, and
+// The planted defects (docs/dev/simulator.md): switches each on, by name, in the simulator's build, and
 // counts as found the one that every profile or story named for it in table.json finds. Also
 // compares the table with the sources: a switch without a line, or a line without a switch, is an
 // error. Owns nothing; ./dev mutants and the tests drive it.

@@ -1,5 +1,5 @@
 // Candidates: each wants to be the leader of its own kind, by a lease that one holder at a time has
-// (docs/api.md, "Elections"). Two who believe at the same time that they lead are a violation, and so is a
+// (docs/reference/api.md, "Elections"). Two who believe at the same time that they lead are a violation, and so is a
 // token that does not grow from one leader to the next. Each counts its time from before it asked.
 'use strict';
 

@@ -23,7 +23,7 @@ const WRITE = 15;
 const DELETE = 8;
 const STALE_CAS = 7;
 const NEVER_SENT = ['ECONNREFUSED', 'ENOENT', 'EAGAIN'];
-/** Said before anything was proposed: docs/api.md. */
+/** Said before anything was proposed: docs/reference/api.md. */
 const PROPOSED_NOTHING = ['not_leader', 'busy'];
 
 const told = (output) => ({ outcome: 'ok', output });

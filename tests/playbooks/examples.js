@@ -22,7 +22,7 @@ const RECEIVERS = 'receivers: [{name: oncall, kind: webhook, url: "http://127.0.
 
 /** [{at, text}] of README.md and docs/. */
 function examples() {
-  const pages = ['README.md', ...fs.readdirSync(path.join(ROOT, 'docs')).map((name) => `docs/${name}`)];
+  const pages = ['README.md', ...fs.readdirSync(path.join(ROOT, 'docs'), { recursive: true }).map((name) => `docs/${name}`)];
   return pages.filter((page) => page.endsWith('.md')).flatMap((page) => {
     const text = fs.readFileSync(path.join(ROOT, page), 'utf8');
     return [...text.matchAll(/^```yaml\n(.*?)^```$/gms)].map((found) => ({

@@ -1,4 +1,4 @@
-// docs/spec.md has a table for each part of the language. They are made here of what the parser
+// docs/reference/spec.md has a table for each part of the language. They are made here of what the parser
 // goes by, so they cannot drift: `./dev reference` writes them anew.
 #include <gtest/gtest.h>
 
@@ -17,7 +17,7 @@ namespace {
 using core::OptionSpec;
 using core::OptionType;
 
-std::string kPage = FETTLE_SOURCE_DIR "/docs/spec.md";  // NOLINT: tests may write another one
+std::string kPage = FETTLE_SOURCE_DIR "/docs/reference/spec.md";  // NOLINT: tests may write another one
 
 std::string quoted(const std::string& text) { return text.empty() ? "" : "`" + text + "`"; }
 
@@ -271,7 +271,7 @@ std::string written(std::string page) {
     const std::size_t from = page.find(begin);
     const std::size_t to = page.find("\n\n", from);
     if (from == std::string::npos || to == std::string::npos) {
-      ADD_FAILURE() << "docs/spec.md has no place for the table of " << name;
+      ADD_FAILURE() << "docs/reference/spec.md has no place for the table of " << name;
       continue;
     }
     page.replace(from, to + 1 - from, begin + table);

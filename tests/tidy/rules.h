@@ -20,7 +20,7 @@ using Findings = std::vector<std::string>;
 /// says.
 using Arrows = std::map<std::string, std::set<std::string>>;
 
-/// Reads the table of folders out of docs/architecture.md.
+/// Reads the table of folders out of docs/dev/architecture.md.
 Arrows arrows_of(const std::string& architecture);
 
 Findings check_includes(const File& file, const Arrows& arrows);

@@ -43,7 +43,7 @@ std::vector<File> sources() { return files({".h", ".cc", ".inc"}); }
 
 bool is_test(const File& file) { return file.path.starts_with("tests/"); }
 
-Arrows arrows() { return arrows_of(read(fs::path(FETTLE_SOURCE_DIR) / "docs/architecture.md")); }
+Arrows arrows() { return arrows_of(read(fs::path(FETTLE_SOURCE_DIR) / "docs/dev/architecture.md")); }
 
 void expect_none(const Findings& found) {
   for (const std::string& one : found) ADD_FAILURE() << one;
@@ -113,7 +113,7 @@ TEST(Tidy, TheProjectSpeaksOfItselfAlone) {
 
 TEST(Tidy, TheMapNamesFilesThatExist) {
   const fs::path root = FETTLE_SOURCE_DIR;
-  const std::string map = read(root / "docs/architecture.md");
+  const std::string map = read(root / "docs/dev/architecture.md");
   std::size_t named = 0;
   for (std::size_t open = map.find('`'); open != std::string::npos;) {
     const std::size_t close = map.find('`', open + 1);

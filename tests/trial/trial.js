@@ -1,4 +1,4 @@
-// The trial: a model server dies, the traffic moves, someone is told. docs/trial.md explains it.
+// The trial: a model server dies, the traffic moves, someone is told. docs/dev/trial.md explains it.
 // Usage: node trial.js [--engine NAME [--shipped-timings]] [--once] [--output text|json] [--keep] [--bin FOLDER]
 'use strict';
 

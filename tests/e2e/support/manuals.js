@@ -17,7 +17,7 @@ const said = (program, ...args) =>
 
 /** [[file, text]]. */
 const manuals = () => Object.entries({
-  'docs/commands.md':
+  'docs/reference/commands.md':
     HEAD + said('fettle', '--manual', 'markdown') + said('fettled', '--manual', 'markdown'),
   'package/fettle.1': said('fettle', '--manual', 'man'),
   'package/fettled.8': said('fettled', '--manual', 'man'),
