@@ -9,14 +9,14 @@
 
 #include "actions/door.h"
 #include "base/result.h"
-#include "core/allow.h"
-#include "core/executor.h"
-#include "core/kind.h"
-#include "core/task.h"
+#include "core/act/executor.h"
+#include "core/model/allow.h"
+#include "core/model/kind.h"
+#include "core/model/task.h"
 #include "directors/held.h"
 #include "directors/shared.h"
-#include "io/loop.h"
-#include "io/resolver.h"
+#include "io/loop/loop.h"
+#include "io/net/resolver.h"
 
 namespace fettle::actions {
 

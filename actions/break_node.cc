@@ -6,8 +6,8 @@
 
 #include "actions/unit_visits.h"
 #include "base/text.h"
-#include "io/address.h"
-#include "io/one_answer.h"
+#include "io/loop/one_answer.h"
+#include "io/net/address.h"
 
 namespace fettle::actions {
 namespace {

@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "actions/unit_visits.h"
-#include "core/confidences.h"
-#include "io/files.h"
-#include "io/one_answer.h"
+#include "core/act/confidences.h"
+#include "io/loop/files.h"
+#include "io/loop/one_answer.h"
 
 namespace fettle::actions {
 namespace {

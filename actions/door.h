@@ -9,14 +9,14 @@
 #include <variant>
 #include <vector>
 
-#include "core/allow.h"
-#include "core/faults.h"
-#include "core/task.h"
-#include "core/time.h"
-#include "core/unit_work.h"
-#include "io/loop.h"
-#include "io/process.h"
-#include "io/worker.h"
+#include "core/act/unit_work.h"
+#include "core/model/allow.h"
+#include "core/model/faults.h"
+#include "core/model/task.h"
+#include "core/model/time.h"
+#include "io/host/process.h"
+#include "io/loop/loop.h"
+#include "io/loop/worker.h"
 
 namespace fettle::actions {
 

@@ -2,7 +2,7 @@
 // path: the host's door runs one program after the other. A drill that a restart of this member
 // interrupts is in doubt: the engine then ends it.
 #include "actions/action.h"
-#include "core/spec_keys.h"
+#include "core/model/spec_keys.h"
 
 namespace fettle::actions {
 namespace {

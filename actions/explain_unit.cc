@@ -11,15 +11,15 @@
 
 #include "actions/unit_visits.h"
 #include "base/text.h"
-#include "core/confidences.h"
-#include "core/model.h"
-#include "core/usable.h"
-#include "io/files.h"
-#include "io/http_client.h"
-#include "io/journal.h"
-#include "io/one_answer.h"
-#include "io/process.h"
-#include "io/unit_processes.h"
+#include "core/act/confidences.h"
+#include "core/engine/usable.h"
+#include "core/model/model.h"
+#include "io/clients/http_client.h"
+#include "io/host/journal.h"
+#include "io/host/process.h"
+#include "io/host/unit_processes.h"
+#include "io/loop/files.h"
+#include "io/loop/one_answer.h"
 
 namespace fettle::actions {
 namespace {

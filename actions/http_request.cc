@@ -5,11 +5,11 @@
 #include <array>
 
 #include "actions/action.h"
-#include "core/ip_range.h"
-#include "core/urls.h"
-#include "io/http_client.h"
-#include "io/one_answer.h"
-#include "io/tls.h"
+#include "core/model/ip_range.h"
+#include "core/model/urls.h"
+#include "io/clients/http_client.h"
+#include "io/loop/one_answer.h"
+#include "io/net/tls.h"
 
 namespace fettle::actions {
 namespace {

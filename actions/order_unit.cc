@@ -6,13 +6,13 @@
 
 #include "actions/unit_visits.h"
 #include "base/text.h"
-#include "core/confidences.h"
-#include "core/model.h"
-#include "io/journal.h"
-#include "io/knock.h"
-#include "io/one_answer.h"
-#include "io/unit.h"
-#include "io/unit_processes.h"
+#include "core/act/confidences.h"
+#include "core/model/model.h"
+#include "io/host/journal.h"
+#include "io/host/unit.h"
+#include "io/host/unit_processes.h"
+#include "io/loop/one_answer.h"
+#include "io/net/knock.h"
 
 namespace fettle::actions {
 namespace {

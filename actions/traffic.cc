@@ -10,9 +10,9 @@
 #include <utility>
 
 #include "actions/action.h"
-#include "core/declared.h"
+#include "core/model/declared.h"
 #include "directors/director.h"
-#include "io/one_answer.h"
+#include "io/loop/one_answer.h"
 
 namespace fettle::actions {
 namespace {

@@ -1,14 +1,14 @@
 // unit.start, unit.stop, unit.restart and evidence.collect: acts on a unit of this host's systemd,
 // through the host's door (actions/door.h). core/unit_work.h has the rules. After a restart of this
 // member the unit's newest start tells whether the act was done.
-#include "io/unit.h"
+#include "io/host/unit.h"
 
 #include <optional>
 #include <utility>
 
 #include "actions/action.h"
-#include "core/spec_keys.h"
-#include "io/timer.h"
+#include "core/model/spec_keys.h"
+#include "io/loop/timer.h"
 
 namespace fettle::actions {
 namespace {

@@ -3,7 +3,7 @@
 #include "alerts/answer_code.h"
 #include "alerts/message.h"
 #include "base/text.h"
-#include "io/base64.h"
+#include "io/loop/base64.h"
 
 namespace fettle::alerts {
 namespace {

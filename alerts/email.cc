@@ -6,7 +6,7 @@
 
 #include "alerts/message.h"
 #include "base/text.h"
-#include "io/base64.h"
+#include "io/loop/base64.h"
 
 namespace fettle::alerts {
 namespace {

@@ -2,7 +2,7 @@
 // secret the body tells the time in seconds and signs it.
 #include "alerts/answer_code.h"
 #include "alerts/message.h"
-#include "io/base64.h"
+#include "io/loop/base64.h"
 
 namespace fettle::alerts {
 namespace {

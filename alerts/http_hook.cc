@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "core/urls.h"
+#include "core/model/urls.h"
 
 namespace fettle::alerts {
 namespace {

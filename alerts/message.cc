@@ -5,7 +5,7 @@
 #include <array>
 
 #include "base/text.h"
-#include "core/template.h"
+#include "core/model/template.h"
 
 namespace fettle::alerts {
 

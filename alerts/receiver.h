@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "base/result.h"
-#include "core/kind.h"
-#include "core/model.h"
-#include "core/words.h"
-#include "io/http_post.h"
-#include "io/mail_post.h"
+#include "core/model/kind.h"
+#include "core/model/model.h"
+#include "core/model/words.h"
+#include "io/clients/http_post.h"
+#include "io/clients/mail_post.h"
 
 namespace fettle::alerts {
 

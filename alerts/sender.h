@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "alerts/receiver.h"
-#include "io/loop.h"
+#include "io/loop/loop.h"
 
 namespace fettle::alerts {
 

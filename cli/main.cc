@@ -1,7 +1,7 @@
 // fettle: the operator's command.
 #include <map>
 
-#include "cli/verbs.h"
+#include "cli/verbs/verbs.h"
 
 namespace {
 

@@ -2,13 +2,13 @@
 
 #include <set>
 
-#include "core/director_hosts.h"
-#include "core/engine.h"
-#include "core/preflight.h"
-#include "core/runs.h"
-#include "daemon/at_hand.h"
-#include "daemon/director_watcher.h"
-#include "daemon/group_side.h"
+#include "core/engine/engine.h"
+#include "core/health/director_hosts.h"
+#include "core/repair/preflight.h"
+#include "core/repair/runs.h"
+#include "daemon/common/group_side.h"
+#include "daemon/work/at_hand.h"
+#include "daemon/work/director_watcher.h"
 
 namespace fettle::daemon {
 namespace {

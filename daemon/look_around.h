@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/member_files.h"
+#include "daemon/common/member_files.h"
 
 namespace fettle::daemon {
 

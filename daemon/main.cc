@@ -7,11 +7,11 @@
 #include <csignal>
 #include <cstdio>
 
-#include "daemon/log.h"
+#include "daemon/common/log.h"
 #include "daemon/look_around.h"
 #include "daemon/member.h"
 #include "daemon/recovery.h"
-#include "io/service.h"
+#include "io/loop/service.h"
 #include "manual/describe.h"
 
 namespace {

@@ -6,11 +6,11 @@
 #include <filesystem>
 
 #include "base/text.h"
-#include "daemon/log.h"
+#include "daemon/common/log.h"
 #include "group/loaded_log.h"
-#include "io/files.h"
-#include "io/secrets.h"
-#include "io/service.h"
+#include "io/loop/files.h"
+#include "io/loop/secrets.h"
+#include "io/loop/service.h"
 #include "spec/founding.h"
 
 namespace fettle::daemon {

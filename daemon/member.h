@@ -7,11 +7,11 @@
 #include <string>
 #include <thread>
 
-#include "daemon/agent.h"
-#include "daemon/group.h"
-#include "daemon/member_files.h"
-#include "daemon/watchdog.h"
-#include "daemon/work.h"
+#include "daemon/agent/agent.h"
+#include "daemon/common/member_files.h"
+#include "daemon/common/watchdog.h"
+#include "daemon/voter/group.h"
+#include "daemon/work/work.h"
 
 namespace fettle::daemon {
 

@@ -3,12 +3,12 @@
 #include <filesystem>
 
 #include "base/bytes.h"
-#include "core/codec.h"
-#include "core/engine.h"
-#include "core/recovery.h"
-#include "core/snapshot_file.h"
+#include "core/engine/engine.h"
+#include "core/engine/recovery.h"
+#include "core/state/codec.h"
+#include "core/state/snapshot_file.h"
 #include "group/loaded_log.h"
-#include "io/files.h"
+#include "io/loop/files.h"
 #include "store/group_store.h"
 #include "store/host_store.h"
 

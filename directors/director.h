@@ -11,14 +11,14 @@
 #include <vector>
 
 #include "base/result.h"
-#include "core/director_look.h"
-#include "core/ended_request.h"
-#include "core/kind.h"
-#include "core/model.h"
-#include "core/time.h"
-#include "io/loop.h"
-#include "io/resolver.h"
-#include "io/worker.h"
+#include "core/detect/director_look.h"
+#include "core/detect/ended_request.h"
+#include "core/model/kind.h"
+#include "core/model/model.h"
+#include "core/model/time.h"
+#include "io/loop/loop.h"
+#include "io/loop/worker.h"
+#include "io/net/resolver.h"
 
 namespace fettle::directors {
 

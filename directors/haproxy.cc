@@ -15,9 +15,9 @@
 #include "directors/director.h"
 #include "directors/haproxy_answers.h"
 #include "directors/haproxy_log.h"
-#include "io/deadline.h"
-#include "io/stream.h"
-#include "io/timer.h"
+#include "io/loop/deadline.h"
+#include "io/loop/timer.h"
+#include "io/net/stream.h"
 
 namespace fettle::directors {
 namespace {

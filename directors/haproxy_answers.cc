@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "core/model.h"
+#include "core/model/model.h"
 
 namespace fettle::directors::haproxy {
 namespace {

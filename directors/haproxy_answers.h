@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "core/director_look.h"
+#include "core/detect/director_look.h"
 
 namespace fettle::directors::haproxy {
 

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string_view>
 
-#include "core/ended_request.h"
+#include "core/detect/ended_request.h"
 
 namespace fettle::directors::haproxy {
 

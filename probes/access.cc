@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "io/base64.h"
+#include "io/loop/base64.h"
 
 namespace fettle::probes {
 

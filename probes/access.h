@@ -6,7 +6,7 @@
 #include <functional>
 #include <string>
 
-#include "io/http_client.h"
+#include "io/clients/http_client.h"
 #include "probes/one_look.h"
 
 namespace fettle::probes {

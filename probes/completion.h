@@ -10,9 +10,9 @@
 #include <string>
 #include <string_view>
 
-#include "core/time.h"
-#include "core/value.h"
-#include "core/words.h"
+#include "core/model/time.h"
+#include "core/model/value.h"
+#include "core/model/words.h"
 
 namespace fettle::probes {
 

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "core/metric.h"
-#include "core/value.h"
+#include "core/model/metric.h"
+#include "core/model/value.h"
 
 namespace fettle::probes {
 

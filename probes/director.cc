@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/text.h"
-#include "core/gray.h"
-#include "io/one_answer.h"
+#include "core/detect/gray.h"
+#include "io/loop/one_answer.h"
 #include "probes/probe.h"
 
 namespace fettle::probes {

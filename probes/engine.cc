@@ -6,8 +6,8 @@
 #include <optional>
 #include <utility>
 
-#include "core/recent_looks.h"
-#include "core/signals.h"
+#include "core/detect/recent_looks.h"
+#include "core/detect/signals.h"
 #include "probes/metrics_gate.h"
 #include "probes/metrics_page.h"
 

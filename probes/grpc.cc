@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "io/grpc_client.h"
+#include "io/clients/grpc_client.h"
 #include "probes/access.h"
 #include "probes/grpc_health.h"
 

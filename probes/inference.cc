@@ -12,15 +12,15 @@
 #include <utility>
 
 #include "base/text.h"
-#include "core/recent_looks.h"
-#include "io/timer.h"
+#include "core/detect/recent_looks.h"
+#include "io/loop/timer.h"
+#include "probes/canary/kind_search.h"
+#include "probes/canary/model_chooser.h"
+#include "probes/canary/repetition.h"
+#include "probes/canary/vectors.h"
 #include "probes/completion.h"
 #include "probes/engine_json.h"
 #include "probes/json_place.h"
-#include "probes/kind_search.h"
-#include "probes/model_chooser.h"
-#include "probes/repetition.h"
-#include "probes/vectors.h"
 
 namespace fettle::probes {
 namespace {

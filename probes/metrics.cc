@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "core/recent_looks.h"
+#include "core/detect/recent_looks.h"
 #include "probes/metrics_page.h"
 
 namespace fettle::probes {

@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "base/text.h"
-#include "core/signals.h"
+#include "core/detect/signals.h"
+#include "probes/canary/model_list.h"
 #include "probes/completion.h"
 #include "probes/engine_json.h"
-#include "probes/model_list.h"
 
 namespace fettle::probes {
 

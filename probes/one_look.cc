@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "io/deadline.h"
+#include "io/loop/deadline.h"
 
 namespace fettle::probes {
 namespace {

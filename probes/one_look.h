@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "io/deadline.h"
+#include "io/loop/deadline.h"
 #include "probes/probe.h"
 
 namespace fettle::probes {

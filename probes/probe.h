@@ -8,16 +8,16 @@
 #include <string>
 
 #include "base/result.h"
-#include "core/gray.h"
-#include "core/model.h"
-#include "core/request_kind.h"
-#include "core/time.h"
-#include "core/value.h"
-#include "core/words.h"
-#include "io/loop.h"
-#include "io/resolver.h"
-#include "io/stream.h"
-#include "io/tls_files.h"
+#include "core/detect/gray.h"
+#include "core/model/model.h"
+#include "core/model/request_kind.h"
+#include "core/model/time.h"
+#include "core/model/value.h"
+#include "core/model/words.h"
+#include "io/loop/loop.h"
+#include "io/net/resolver.h"
+#include "io/net/stream.h"
+#include "io/net/tls_files.h"
 #include "probes/service_memory.h"
 
 namespace fettle::probes {

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "core/kind.h"
+#include "core/model/kind.h"
 #include "probes/probe.h"
 
 namespace fettle::probes {

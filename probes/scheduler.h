@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
-#include "core/counts.h"
-#include "core/judge.h"
-#include "core/look_times.h"
-#include "core/sample.h"
-#include "io/timer.h"
+#include "core/detect/judge.h"
+#include "core/detect/look_times.h"
+#include "core/driver/counts.h"
+#include "core/model/sample.h"
+#include "io/loop/timer.h"
 #include "probes/probe.h"
 
 namespace fettle::probes {

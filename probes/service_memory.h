@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "core/request_kind.h"
-#include "core/time.h"
+#include "core/model/request_kind.h"
+#include "core/model/time.h"
 
 namespace fettle::probes {
 

@@ -3,7 +3,7 @@
 // is "could not look".
 #include <utility>
 
-#include "io/knock.h"
+#include "io/net/knock.h"
 #include "probes/one_look.h"
 
 namespace fettle::probes {

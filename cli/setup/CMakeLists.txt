@@ -7,4 +7,3 @@ fettle_library(setup SOURCES ask.cc look.cc report.cc setup.cc tls_client.cc wri
   LINKS fettle_proposal fettle_cli)
 fettle_together(fettle_proposal)
 fettle_together(fettle_setup)
-target_sources(fettle_cli PRIVATE service.cc) # other verbs start the service too

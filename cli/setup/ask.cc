@@ -5,8 +5,8 @@
 #include <list>
 
 #include "cli/setup/tls_client.h"
-#include "io/http_client.h"
-#include "io/resolver.h"
+#include "io/clients/http_client.h"
+#include "io/net/resolver.h"
 
 namespace fettle::cli::setup {
 namespace {

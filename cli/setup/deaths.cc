@@ -1,6 +1,6 @@
 #include "cli/setup/deaths.h"
 
-#include "core/rehearsal.h"
+#include "core/driver/rehearsal.h"
 
 namespace fettle::cli::setup {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "cli/setup/engines.h"
 #include "cli/setup/haproxy.h"
-#include "core/ports.h"
+#include "core/model/ports.h"
 
 namespace fettle::cli::setup {
 

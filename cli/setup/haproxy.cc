@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "core/allow.h"
+#include "core/model/allow.h"
 #include "spec/reader.h"
 
 namespace fettle::cli::setup {

@@ -6,7 +6,7 @@
 #include <charconv>
 
 #include "base/text.h"
-#include "core/allow.h"
+#include "core/model/allow.h"
 
 namespace fettle::cli::setup {
 namespace {

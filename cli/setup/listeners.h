@@ -5,7 +5,7 @@
 #include <map>
 
 #include "cli/setup/words.h"
-#include "core/model.h"
+#include "core/model/model.h"
 
 namespace fettle::cli::setup {
 

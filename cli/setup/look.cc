@@ -6,14 +6,14 @@
 #include <filesystem>
 #include <set>
 
+#include "cli/commands/service.h"
 #include "cli/setup/ask.h"
 #include "cli/setup/listeners.h"
 #include "cli/setup/plan.h"
-#include "cli/setup/service.h"
-#include "core/ip_range.h"
-#include "io/descriptor.h"
-#include "io/files.h"
-#include "io/service.h"
+#include "core/model/ip_range.h"
+#include "io/loop/descriptor.h"
+#include "io/loop/files.h"
+#include "io/loop/service.h"
 #include "spec/document.h"
 
 namespace fettle::cli::setup {

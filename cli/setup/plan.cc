@@ -2,7 +2,7 @@
 
 #include "base/text.h"
 #include "cli/setup/yaml.h"
-#include "core/ip_range.h"
+#include "core/model/ip_range.h"
 #include "spec/document.h"
 #include "spec/parse.h"
 

@@ -1,7 +1,7 @@
 // Report: shows what setup found and proposes, to a person or to a program. Secrets are left out.
 #pragma once
 
-#include "cli/output.h"
+#include "cli/client/output.h"
 #include "cli/setup/deaths.h"
 
 namespace fettle::cli::setup {

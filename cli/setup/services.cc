@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "cli/setup/access_advice.h"
 #include "cli/setup/model_list.h"
-#include "core/metrics_flag.h"
+#include "core/model/metrics_flag.h"
 
 namespace fettle::cli::setup {
 namespace {

@@ -6,9 +6,9 @@
 #include <cstdio>
 #include <thread>
 
+#include "cli/commands/service.h"
 #include "cli/setup/look.h"
 #include "cli/setup/report.h"
-#include "cli/setup/service.h"
 #include "cli/setup/write.h"
 
 namespace fettle::cli::setup {

@@ -2,7 +2,7 @@
 // (report.h), and after a yes writes them (write.h) and starts the daemon (service.h).
 #pragma once
 
-#include "cli/commands.h"
+#include "cli/commands/commands.h"
 #include "cli/setup/found.h"
 
 namespace fettle::cli::setup {

@@ -4,7 +4,7 @@
 #include <map>
 
 #include "cli/setup/engines.h"
-#include "io/tls.h"
+#include "io/net/tls.h"
 
 namespace fettle::cli::setup {
 

@@ -4,11 +4,11 @@
 
 #include <filesystem>
 
+#include "cli/commands/service.h"
 #include "cli/setup/look.h"
-#include "cli/setup/service.h"
-#include "io/certificates.h"
-#include "io/descriptor.h"
-#include "io/files.h"
+#include "io/loop/descriptor.h"
+#include "io/loop/files.h"
+#include "io/net/certificates.h"
 #include "spec/founding.h"
 
 namespace fettle::cli::setup {

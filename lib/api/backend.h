@@ -12,11 +12,11 @@
 
 #include "api/metrics.h"
 #include "base/result.h"
-#include "core/command.h"
-#include "core/member_change.h"
-#include "core/recent_looks.h"
-#include "core/state.h"
-#include "io/certificates.h"
+#include "core/detect/recent_looks.h"
+#include "core/model/member_change.h"
+#include "core/state/command.h"
+#include "core/state/state.h"
+#include "io/net/certificates.h"
 
 namespace fettle::api {
 

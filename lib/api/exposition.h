@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "core/counts.h"
+#include "core/driver/counts.h"
 
 namespace fettle::api {
 

@@ -10,11 +10,11 @@
 #include <string>
 #include <vector>
 
-#include "core/counts.h"
-#include "core/slo.h"
-#include "core/state.h"
-#include "io/loop.h"
-#include "io/process_usage.h"
+#include "core/driver/counts.h"
+#include "core/health/slo.h"
+#include "core/state/state.h"
+#include "io/host/process_usage.h"
+#include "io/loop/loop.h"
 
 namespace fettle::api {
 

@@ -1,7 +1,7 @@
 #include "api/questions.h"
 
 #include "base/bytes.h"
-#include "core/codec.h"
+#include "core/state/codec.h"
 
 namespace fettle::core {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "api/backend.h"
-#include "core/at_hand.h"
+#include "core/repair/at_hand.h"
 
 namespace fettle::api {
 

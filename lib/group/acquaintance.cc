@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "core/member_keys.h"
-#include "core/usable.h"
+#include "core/cluster/member_keys.h"
+#include "core/engine/usable.h"
 #include "group/changes.h"
 
 namespace fettle::group {

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "core/host_clock.h"
-#include "core/orders_in.h"
-#include "core/way_up.h"
+#include "core/act/host_clock.h"
+#include "core/act/orders_in.h"
+#include "core/driver/way_up.h"
 #include "group/wire.h"
 
 namespace fettle::group {

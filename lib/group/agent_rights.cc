@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "core/usable.h"
+#include "core/engine/usable.h"
 
 namespace fettle::group {
 namespace {

@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "core/command.h"
+#include "core/state/command.h"
 #include "group/wire.h"
 
 namespace fettle::group {

@@ -2,7 +2,7 @@
 // agents' clients itself; what agents observe and answer it passes on to the leader, under the name
 // of their certificates, and brings them the leader's orders. What an agent watches every voter
 // knows by itself, from the state. The leader keeps a table of who reaches whom (core/reach.h).
-#include "core/member_keys.h"
+#include "core/cluster/member_keys.h"
 #include "group/voter.h"
 
 namespace fettle::group {

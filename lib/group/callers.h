@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "core/state.h"
+#include "core/state/state.h"
 #include "raft/step.h"
 
 namespace fettle::group {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/model.h"
+#include "core/model/model.h"
 
 namespace fettle::group {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "core/member_change.h"
+#include "core/model/member_change.h"
 #include "raft/step.h"
 
 namespace fettle::group {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "core/contact.h"
+#include "core/driver/contact.h"
 #include "group/agent_rights.h"
 #include "group/network.h"
 #include "raft/step.h"

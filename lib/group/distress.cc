@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/outbox.h"
+#include "core/paging/outbox.h"
 
 namespace fettle::group {
 

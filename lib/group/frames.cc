@@ -1,5 +1,5 @@
 // A voter handles the frames of its peers: one function for each kind.
-#include "core/usable.h"
+#include "core/engine/usable.h"
 #include "group/voter.h"
 
 namespace fettle::group {

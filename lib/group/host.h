@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "core/effect.h"
-#include "core/host_clock.h"
-#include "core/orders_in.h"
+#include "core/act/host_clock.h"
+#include "core/act/orders_in.h"
+#include "core/state/effect.h"
 #include "group/wire.h"
 #include "raft/step.h"
 

@@ -2,7 +2,7 @@
 // that reaches their host. And what a limping leader owes the group: to hand over.
 #include <algorithm>
 
-#include "core/level.h"
+#include "core/cluster/level.h"
 #include "group/voter.h"
 
 namespace fettle::group {

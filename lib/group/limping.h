@@ -4,7 +4,7 @@
 
 #include <optional>
 
-#include "core/time.h"
+#include "core/model/time.h"
 
 namespace fettle::group {
 

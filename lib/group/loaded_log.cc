@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/codec.h"
+#include "core/state/codec.h"
 #include "raft/configuration.h"
 
 namespace fettle::group {

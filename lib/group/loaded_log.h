@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 #include "raft/log.h"
 #include "raft/step.h"
 

@@ -2,8 +2,8 @@
 // are the spec: applied at the start and whenever they were read again. In a group `fettle apply`
 // decides, and the status tells whose files differ.
 #include "base/bytes.h"
-#include "core/level.h"
-#include "core/spec_files.h"
+#include "core/cluster/level.h"
+#include "core/repair/spec_files.h"
 #include "group/voter.h"
 
 namespace fettle::group {

@@ -2,7 +2,7 @@
 // to people fared, and what its state hashes to.
 #include <algorithm>
 
-#include "core/state_hashes.h"
+#include "core/cluster/state_hashes.h"
 #include "group/loaded_log.h"
 #include "group/voter.h"
 

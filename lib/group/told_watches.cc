@@ -3,11 +3,11 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "core/assignment.h"
-#include "core/canary_hints.h"
-#include "core/codec.h"
-#include "core/director_hosts.h"
-#include "core/drift.h"
+#include "core/health/assignment.h"
+#include "core/health/canary_hints.h"
+#include "core/health/director_hosts.h"
+#include "core/repair/drift.h"
+#include "core/state/codec.h"
 
 namespace fettle::group {
 namespace {

@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "core/state.h"
+#include "core/state/state.h"
 
 namespace fettle::group {
 

@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "core/duties.h"
-#include "core/engine.h"
-#include "core/engine_clock.h"
-#include "core/relay.h"
+#include "core/driver/duties.h"
+#include "core/driver/engine_clock.h"
+#include "core/driver/relay.h"
+#include "core/engine/engine.h"
 #include "group/acquaintance.h"
 #include "group/callers.h"
 #include "group/distress.h"

@@ -9,13 +9,13 @@
 #include <variant>
 
 #include "base/bytes.h"
-#include "core/codec.h"
-#include "core/command.h"
-#include "core/member_change.h"
-#include "core/reach.h"
-#include "core/state.h"
-#include "core/task.h"
-#include "core/way_up.h"
+#include "core/driver/reach.h"
+#include "core/driver/way_up.h"
+#include "core/model/member_change.h"
+#include "core/model/task.h"
+#include "core/state/codec.h"
+#include "core/state/command.h"
+#include "core/state/state.h"
 #include "raft/messages.h"
 
 namespace fettle::wire {

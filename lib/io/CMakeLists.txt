@@ -1,4 +1,4 @@
-file(GLOB io_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
+file(GLOB_RECURSE io_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 fettle_library(io
   SOURCES ${io_sources}
   LINKS fettle_core fettle_base PkgConfig::uv OpenSSL::SSL OpenSSL::Crypto CURL::libcurl llhttp

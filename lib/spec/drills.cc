@@ -1,6 +1,6 @@
 // drills: what is broken on purpose, when, and what is expected of Fettle.
-#include "core/calendar.h"
-#include "core/faults.h"
+#include "core/model/calendar.h"
+#include "core/model/faults.h"
 #include "spec/keys.h"
 #include "spec/text.h"
 

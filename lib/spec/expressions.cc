@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/expression.h"
-#include "core/template.h"
+#include "core/model/expression.h"
+#include "core/model/template.h"
 #include "spec/text.h"
 
 namespace fettle::spec {

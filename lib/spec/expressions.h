@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "core/value.h"
+#include "core/model/value.h"
 #include "spec/reader.h"
 
 namespace fettle::spec {

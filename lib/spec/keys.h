@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "core/drill_keys.h"
-#include "core/rollout_keys.h"
-#include "core/spec_keys.h"
+#include "core/model/drill_keys.h"
+#include "core/model/rollout_keys.h"
+#include "core/model/spec_keys.h"
 #include "spec/expressions.h"
 #include "spec/sections.h"
 

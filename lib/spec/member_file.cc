@@ -6,8 +6,8 @@
 #include <set>
 #include <string_view>
 
-#include "core/allow.h"
-#include "core/ip_range.h"
+#include "core/model/allow.h"
+#include "core/model/ip_range.h"
 #include "spec/parse.h"
 #include "spec/text.h"
 

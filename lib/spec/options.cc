@@ -5,8 +5,8 @@
 #include <map>
 
 #include "base/text.h"
-#include "core/allow.h"
-#include "core/metric.h"
+#include "core/model/allow.h"
+#include "core/model/metric.h"
 #include "spec/reader.h"
 #include "spec/text.h"
 

@@ -4,8 +4,8 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "core/declared.h"
-#include "core/state.h"
+#include "core/model/declared.h"
+#include "core/state/state.h"
 #include "spec/sections.h"
 #include "spec/text.h"
 

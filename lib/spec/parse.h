@@ -5,9 +5,9 @@
 #include <optional>
 #include <vector>
 
-#include "core/kind.h"
-#include "core/model.h"
-#include "core/rehearsal.h"
+#include "core/driver/rehearsal.h"
+#include "core/model/kind.h"
+#include "core/model/model.h"
 #include "spec/diagnostic.h"
 #include "spec/reader.h"
 

@@ -2,11 +2,11 @@
 #include <set>
 
 #include "base/bytes.h"
-#include "core/declared.h"
-#include "core/message_values.h"
-#include "core/own_playbooks.h"
-#include "core/playbook_values.h"
-#include "core/usable.h"
+#include "core/engine/usable.h"
+#include "core/model/declared.h"
+#include "core/model/message_values.h"
+#include "core/repair/own_playbooks.h"
+#include "core/repair/playbook_values.h"
 #include "spec/keys.h"
 #include "spec/text.h"
 

@@ -3,9 +3,9 @@
 #include <map>
 #include <set>
 
-#include "core/declared.h"
-#include "core/look_rules.h"
-#include "core/signals.h"
+#include "core/detect/signals.h"
+#include "core/model/declared.h"
+#include "core/model/look_rules.h"
 #include "spec/engines.h"
 #include "spec/keys.h"
 #include "spec/text.h"

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "core/kind.h"
-#include "core/model.h"
+#include "core/model/kind.h"
+#include "core/model/model.h"
 #include "spec/document.h"
 
 namespace fettle::spec {

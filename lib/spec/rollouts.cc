@@ -1,8 +1,8 @@
 // rollouts: new versions, and how each comes to the nodes of its service.
 #include <algorithm>
 
-#include "core/playbook_values.h"
-#include "core/state.h"
+#include "core/repair/playbook_values.h"
+#include "core/state/state.h"
 #include "spec/keys.h"
 #include "spec/text.h"
 

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/text.h"
-#include "core/declared.h"
-#include "core/slo.h"
-#include "core/usable.h"
+#include "core/engine/usable.h"
+#include "core/health/slo.h"
+#include "core/model/declared.h"
 #include "spec/keys.h"
 #include "spec/text.h"
 

@@ -5,9 +5,9 @@
 #include <set>
 
 #include "base/text.h"
-#include "core/expression.h"
-#include "core/state.h"
-#include "core/waits.h"
+#include "core/model/expression.h"
+#include "core/repair/waits.h"
+#include "core/state/state.h"
 #include "spec/sections.h"
 
 namespace fettle::spec {

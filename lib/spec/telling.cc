@@ -1,6 +1,6 @@
 // telling: the parts of a spec that say whom Fettle tells, beside the receivers: how often a page
 // is repeated, the heartbeat, and the maintenance windows in which nobody is paged.
-#include "core/calendar.h"
+#include "core/model/calendar.h"
 #include "spec/keys.h"
 #include "spec/text.h"
 

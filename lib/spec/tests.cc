@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "core/virtual_group.h"
+#include "core/driver/virtual_group.h"
 #include "spec/sections.h"
 #include "spec/text.h"
 

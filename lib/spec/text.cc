@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/urls.h"
+#include "core/model/urls.h"
 
 namespace fettle::spec {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
-#include "core/executor.h"
+#include "core/act/executor.h"
 #include "store/database.h"
 
 namespace fettle::store {

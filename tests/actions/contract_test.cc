@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "actions/action.h"
-#include "core/declared.h"
+#include "core/model/declared.h"
 #include "directors/director.h"
 #include "tests/probes/bad_server.h"
 #include "tests/support/heard_once.h"

@@ -1,6 +1,6 @@
 // Stories of a program that this host runs, told by real ones: how it ends, what it may say, what
 // it gets, and that nothing of it outlives its end, its kill or the process that started it.
-#include "io/process.h"
+#include "io/host/process.h"
 
 #include <gtest/gtest.h>
 #include <sys/wait.h>

@@ -15,8 +15,8 @@
 #include <sstream>
 #include <string>
 
-#include "io/loop.h"
-#include "io/timer.h"
+#include "io/loop/loop.h"
+#include "io/loop/timer.h"
 
 namespace fettle {
 

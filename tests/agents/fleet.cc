@@ -9,10 +9,10 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "daemon/agent.h"
-#include "daemon/log.h"
-#include "daemon/observer.h"
-#include "io/service.h"
+#include "daemon/agent/agent.h"
+#include "daemon/common/log.h"
+#include "daemon/work/observer.h"
+#include "io/loop/service.h"
 #include "spec/reader.h"
 
 namespace {

@@ -3,7 +3,7 @@
 #include <map>
 
 #include "base/text.h"
-#include "io/base64.h"
+#include "io/loop/base64.h"
 #include "tests/alerts/telling.h"
 
 namespace fettle::alerts {

@@ -1,5 +1,5 @@
 // Where the API listens: at the address of its file, which the kernel confirms, and nowhere else.
-#include "io/address.h"
+#include "io/net/address.h"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>

@@ -1,10 +1,10 @@
 // Programs ask where the nodes of a service are; Prometheus in its own form. And which specs there
 // were.
-#include "api/discovery.h"
+#include "api/views/discovery.h"
 
 #include <gtest/gtest.h>
 
-#include "api/spec_routes.h"
+#include "api/routes/spec_routes.h"
 #include "base/bytes.h"
 #include "tests/api/example_state.h"
 #include "tests/api/fake_backend.h"

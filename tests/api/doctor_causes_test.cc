@@ -1,9 +1,9 @@
 // `fettle doctor` names why a probe does not pass, and fails only for nodes in use.
 #include <gtest/gtest.h>
 
-#include "api/doctor.h"
-#include "api/probe_causes.h"
-#include "core/signals.h"
+#include "api/views/doctor.h"
+#include "api/views/probe_causes.h"
+#include "core/detect/signals.h"
 #include "tests/api/example_state.h"
 
 namespace fettle::api::doctor_causes_test {

@@ -1,5 +1,5 @@
 // Stories of `fettle doctor`: what somebody should know before relying on Fettle.
-#include "api/doctor.h"
+#include "api/views/doctor.h"
 
 #include <gtest/gtest.h>
 

@@ -8,8 +8,8 @@
 #include <filesystem>
 #include <fstream>
 
-#include "api/server.h"
-#include "io/descriptor.h"
+#include "api/server/server.h"
+#include "io/loop/descriptor.h"
 #include "tests/api/fake_backend.h"
 
 namespace fettle::api {

@@ -1,5 +1,5 @@
 // Stories of the event ring: where a stream goes on, and when it must be told of a gap.
-#include "api/events.h"
+#include "api/server/events.h"
 
 #include <gtest/gtest.h>
 

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "api/backend.h"
-#include "core/state.h"
+#include "core/state/state.h"
 
 namespace fettle::api {
 

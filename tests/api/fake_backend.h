@@ -14,11 +14,11 @@
 
 #include "api/backend.h"
 #include "api/questions.h"
-#include "api/reads.h"
-#include "api/server.h"
+#include "api/routes/reads.h"
+#include "api/server/server.h"
 #include "base/check.h"
-#include "io/loop.h"
-#include "io/service.h"
+#include "io/loop/loop.h"
+#include "io/loop/service.h"
 
 namespace fettle::api {
 

@@ -1,9 +1,9 @@
 // Who gets in: the rules alone, and over real sockets.
 #include <gtest/gtest.h>
 
-#include "api/arrivals.h"
+#include "api/server/arrivals.h"
 #include "base/rng.h"
-#include "io/secrets.h"
+#include "io/loop/secrets.h"
 #include "tests/api/example_state.h"
 #include "tests/api/fake_backend.h"
 #include "tests/api/raw_client.h"

@@ -1,12 +1,12 @@
 // Stories of /v1/kv over real sockets: what a value may be, conditions, what is refused; and of the
 // watch: from now on, from a revision, and when that revision is no longer kept.
-#include "core/kv.h"
+#include "core/cluster/kv.h"
 
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
 
-#include "api/kv_changes.h"
+#include "api/server/kv_changes.h"
 #include "tests/api/fake_backend.h"
 #include "tests/api/raw_client.h"
 

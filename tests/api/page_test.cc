@@ -3,9 +3,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "api/overview.h"
-#include "api/page_routes.h"
-#include "api/trends.h"
+#include "api/routes/page_routes.h"
+#include "api/routes/trends.h"
+#include "api/views/overview.h"
 #include "tests/api/example_state.h"
 #include "tests/api/fake_backend.h"
 #include "tests/api/raw_client.h"

@@ -1,5 +1,5 @@
 // Stories of the API over real sockets: what each route answers, what it refuses, what it bounds.
-#include "api/server.h"
+#include "api/server/server.h"
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>

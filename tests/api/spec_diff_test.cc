@@ -1,5 +1,5 @@
 // Stories of the difference that `apply` shows.
-#include "api/spec_diff.h"
+#include "api/views/spec_diff.h"
 
 #include <gtest/gtest.h>
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "api/events.h"
+#include "api/server/events.h"
 #include "tests/api/example_state.h"
 #include "tests/api/fake_backend.h"
 #include "tests/api/raw_client.h"

@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "api/server.h"
+#include "api/server/server.h"
 #include "tests/api/example_state.h"
 #include "tests/api/fake_backend.h"
 #include "tests/api/raw_client.h"

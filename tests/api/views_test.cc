@@ -1,5 +1,5 @@
 // Stories of views: what the API shows is what the contract says, key for key.
-#include "api/views.h"
+#include "api/views/views.h"
 
 #include <gtest/gtest.h>
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/check.h"
+#include "io/net/stream.h"
 #include "tests/bench/member.h"
-#include "io/stream.h"
 
 namespace fettle::bench {
 namespace {

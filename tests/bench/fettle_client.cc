@@ -4,8 +4,8 @@
 #include <map>
 #include <vector>
 
+#include "io/net/stream.h"
 #include "tests/bench/member.h"
-#include "io/stream.h"
 
 namespace fettle::bench {
 namespace {

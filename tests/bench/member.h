@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "io/loop.h"
+#include "io/loop/loop.h"
 
 namespace fettle::bench {
 

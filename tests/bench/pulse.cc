@@ -7,8 +7,8 @@
 #include <deque>
 #include <map>
 
+#include "io/loop/timer.h"
 #include "tests/bench/measure.h"
-#include "io/timer.h"
 
 namespace fettle::bench {
 namespace {

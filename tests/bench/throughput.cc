@@ -6,8 +6,8 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
+#include "io/loop/timer.h"
 #include "tests/bench/measure.h"
-#include "io/timer.h"
 
 namespace fettle::bench {
 namespace {

@@ -11,7 +11,7 @@ fettle_test(executor_test SOURCES executor_test.cc LINKS fettle_core)
 
 # The random test proves that it finds planted defects, so it compiles its own executor.
 fettle_test(executor_random_test
-  SOURCES executor_random_test.cc ${CMAKE_SOURCE_DIR}/lib/core/executor.cc LINKS fettle_base)
+  SOURCES executor_random_test.cc ${CMAKE_SOURCE_DIR}/lib/core/act/executor.cc LINKS fettle_base)
 target_compile_definitions(executor_random_test PRIVATE FETTLE_MUTANTS)
 fettle_test(engine_test SOURCES contract_test.cc drift_test.cc engine_test.cc news_test.cc orders_test.cc LINKS fettle_core)
 fettle_test(exec_run_story_test SOURCES exec_run_story_test.cc LINKS fettle_core)

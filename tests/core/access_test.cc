@@ -1,11 +1,11 @@
 // Stories of tokens, invitations, revoked keys and the audit.
 #include <gtest/gtest.h>
 
-#include "core/audit.h"
-#include "core/history.h"
-#include "core/member_keys.h"
-#include "core/tokens.h"
-#include "core/usable.h"
+#include "core/cluster/audit.h"
+#include "core/cluster/member_keys.h"
+#include "core/cluster/tokens.h"
+#include "core/engine/usable.h"
+#include "core/health/history.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

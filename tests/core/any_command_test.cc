@@ -3,8 +3,8 @@
 // again at every start, so one command that ends a voter would end the group for good.
 #include <gtest/gtest.h>
 
-#include "core/codec.h"
-#include "core/usable.h"
+#include "core/engine/usable.h"
+#include "core/state/codec.h"
 #include "tests/support/by_chance.h"
 #include "tests/support/engine_story.h"
 

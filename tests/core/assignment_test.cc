@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "core/ring.h"
+#include "core/state/ring.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

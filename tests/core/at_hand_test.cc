@@ -1,5 +1,5 @@
 // A missing receiver, secret or program is one incident, however many members report it.
-#include "core/at_hand.h"
+#include "core/repair/at_hand.h"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
 // A member that comes too late to its looks says so, and no longer once it has caught up.
-#include "core/behind.h"
+#include "core/detect/behind.h"
 
 #include <gtest/gtest.h>
 
-#include "core/at_hand.h"
+#include "core/repair/at_hand.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

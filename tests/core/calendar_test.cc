@@ -1,5 +1,5 @@
 // Maintenance windows by the clocks of their places, also when these are set forward or back.
-#include "core/calendar.h"
+#include "core/model/calendar.h"
 
 #include <gtest/gtest.h>
 

@@ -3,9 +3,9 @@
 #include <gtest/gtest.h>
 
 #include "base/rng.h"
-#include "core/assignment.h"
-#include "core/canaries.h"
-#include "core/signals.h"
+#include "core/detect/signals.h"
+#include "core/health/assignment.h"
+#include "core/health/canaries.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

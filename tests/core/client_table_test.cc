@@ -1,5 +1,5 @@
 // Stories of writes that are asked again: the kept answer, or a refusal; never a second act.
-#include "core/client_table.h"
+#include "core/cluster/client_table.h"
 
 #include <gtest/gtest.h>
 

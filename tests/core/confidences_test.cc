@@ -1,5 +1,5 @@
 // Keys, passwords and prompts in an engine's log do not leave its host.
-#include "core/confidences.h"
+#include "core/act/confidences.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // What a leader commits of the members it reaches and does not, link by link.
-#include "core/contact.h"
+#include "core/driver/contact.h"
 
 #include <gtest/gtest.h>
 

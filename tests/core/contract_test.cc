@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "core/failures.h"
+#include "core/repair/failures.h"
 #include "tests/support/told_story.h"
 
 namespace fettle::core {

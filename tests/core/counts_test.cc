@@ -1,5 +1,5 @@
 // Stories of what a member counts of the log: each event once, under the words it came with.
-#include "core/counts.h"
+#include "core/driver/counts.h"
 
 #include <gtest/gtest.h>
 

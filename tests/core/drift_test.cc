@@ -1,12 +1,12 @@
 // What directors hold beside what the log wants: a person's change is adopted, a restart and a
 // director that was out of reach are brought to the wanted state.
-#include "core/drift.h"
+#include "core/repair/drift.h"
 
 #include <gtest/gtest.h>
 
-#include "core/at_directors.h"
-#include "core/census.h"
-#include "core/page_needs.h"
+#include "core/health/at_directors.h"
+#include "core/paging/page_needs.h"
+#include "core/repair/census.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

@@ -1,8 +1,8 @@
 // `fettle drill`: a node is broken on purpose, and Fettle is measured by what it does. Stories of
 // docs/guide/drills.md; they run against planted defects too (tests/mutants).
-#include "core/drill_score.h"
-#include "core/drills.h"
-#include "core/incidents.h"
+#include "core/health/incidents.h"
+#include "core/planned/drill_score.h"
+#include "core/planned/drills.h"
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {

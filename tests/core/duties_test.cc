@@ -1,9 +1,9 @@
 // A leader's duties, told as what it hears and what leaves it.
-#include "core/duties.h"
+#include "core/driver/duties.h"
 
 #include <gtest/gtest.h>
 
-#include "core/usable.h"
+#include "core/engine/usable.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

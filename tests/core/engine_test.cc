@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "core/codec.h"
+#include "core/state/codec.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

@@ -2,8 +2,8 @@
 // person cancels, a host is busy or lost. Stories of docs/explain/rules.md.
 #include <gtest/gtest.h>
 
-#include "core/maintenance.h"
-#include "core/parts.h"
+#include "core/repair/maintenance.h"
+#include "core/repair/parts.h"
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {

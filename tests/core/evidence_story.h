@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <string>
 
-#include "core/evidence.h"
+#include "core/detect/evidence.h"
 
 namespace fettle::core {
 

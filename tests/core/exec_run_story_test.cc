@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "core/codec.h"
+#include "core/state/codec.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

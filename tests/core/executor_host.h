@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/executor.h"
+#include "core/act/executor.h"
 
 namespace fettle::core {
 

@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "base/rng.h"
-#include "core/executor.h"
+#include "core/act/executor.h"
 
 namespace fettle::core {
 namespace {

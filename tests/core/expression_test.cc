@@ -1,11 +1,11 @@
 // Expressions: their results, their errors with the places, and that no text can do harm.
-#include "core/expression.h"
+#include "core/model/expression.h"
 
 #include <gtest/gtest.h>
 
 #include "base/rng.h"
-#include "core/look_rules.h"
-#include "core/playbook_values.h"
+#include "core/model/look_rules.h"
+#include "core/repair/playbook_values.h"
 
 namespace fettle::core {
 namespace expression_test {

@@ -1,6 +1,6 @@
 // What a drill may break at a host, whoever leads the group: each fault has an end of its own
 // there.
-#include "core/faults.h"
+#include "core/model/faults.h"
 
 #include <gtest/gtest.h>
 

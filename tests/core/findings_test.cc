@@ -1,7 +1,7 @@
 // What an observer reports beside the outcome of a failing probe.
 #include <gtest/gtest.h>
 
-#include "core/judge.h"
+#include "core/detect/judge.h"
 
 namespace fettle::core::findings_test {
 

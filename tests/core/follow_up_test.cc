@@ -1,12 +1,12 @@
 // What becomes of a page that was sent: a person acknowledges it, or it is sent again, and others
 // are told. And the heartbeat, by which somebody else notices that nobody tells anything any more.
-#include "core/follow_up.h"
+#include "core/paging/follow_up.h"
 
 #include <gtest/gtest.h>
 
 #include <set>
 
-#include "core/heartbeat.h"
+#include "core/paging/heartbeat.h"
 #include "tests/support/told_story.h"
 
 namespace fettle::core {

@@ -1,8 +1,8 @@
 // What a run would do now: told before anything is done, by the code that does it.
-#include "core/foresight.h"
+#include "core/driver/foresight.h"
 
 #include "base/bytes.h"
-#include "core/codec.h"
+#include "core/state/codec.h"
 #include "tests/support/rule_story.h"
 
 namespace fettle::core {

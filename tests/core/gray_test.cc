@@ -1,5 +1,5 @@
 // A node that serves worse than its peers: stories of a service whose requests come one by one.
-#include "core/gray.h"
+#include "core/detect/gray.h"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 // be restarted, and when the canary itself is at fault.
 #include <gtest/gtest.h>
 
-#include "core/signals.h"
+#include "core/detect/signals.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"
 

@@ -1,5 +1,5 @@
 // What members tell their leader, until an entry carries it.
-#include "core/hearing.h"
+#include "core/driver/hearing.h"
 
 #include <gtest/gtest.h>
 

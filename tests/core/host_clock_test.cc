@@ -1,11 +1,11 @@
 // How late it is for the group, as a host knows it that is to act.
-#include "core/host_clock.h"
+#include "core/act/host_clock.h"
 
 #include <gtest/gtest.h>
 
 #include <limits>
 
-#include "core/engine_clock.h"
+#include "core/driver/engine_clock.h"
 
 namespace fettle::core {
 namespace host_clock_test {

@@ -2,9 +2,9 @@
 // of a voter's time agents get.
 #include <gtest/gtest.h>
 
-#include "core/orders_in.h"
-#include "core/time_share.h"
-#include "core/way_up.h"
+#include "core/act/orders_in.h"
+#include "core/driver/way_up.h"
+#include "core/model/time_share.h"
 
 namespace fettle::core {
 namespace host_side_test {

@@ -1,4 +1,4 @@
-#include "core/ip_range.h"
+#include "core/model/ip_range.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "core/judge.h"
+#include "core/detect/judge.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // The key-value store: revisions, conditions, bounds, and what watchers are told.
-#include "core/kv.h"
+#include "core/cluster/kv.h"
 
 #include <gtest/gtest.h>
 

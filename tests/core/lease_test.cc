@@ -1,5 +1,5 @@
 // Leases: who holds what, for how long, and that two never do, whatever clocks and leaders do.
-#include "core/lease.h"
+#include "core/cluster/lease.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <deque>
 
 #include "base/rng.h"
-#include "core/engine_clock.h"
+#include "core/driver/engine_clock.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

@@ -1,5 +1,5 @@
 // The report of an incident says what would have helped: a `unit`, a standby, an armed playbook.
-#include "core/lessons.h"
+#include "core/driver/lessons.h"
 
 #include <gtest/gtest.h>
 

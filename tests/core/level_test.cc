@@ -1,7 +1,7 @@
 // Engine levels: a newer version keeps to what every voter knows; and what it did with a log once,
 // it does for ever. `level_test --rewrite` records the log and its hashes anew for the newest
 // level, which no release has yet.
-#include "core/level.h"
+#include "core/cluster/level.h"
 
 #include <gtest/gtest.h>
 
@@ -10,7 +10,7 @@
 #include <sstream>
 #include <string_view>
 
-#include "core/codec.h"
+#include "core/state/codec.h"
 #include "tests/support/whole_story.h"
 
 namespace fettle::core {

@@ -1,13 +1,13 @@
 // Members that are lost and come back: who observes then, whose word counts, what is done on a dead
 // host, and who is told.
-#include "core/liveness.h"
+#include "core/health/liveness.h"
 
 #include <gtest/gtest.h>
 
-#include "core/attempts.h"
-#include "core/limits.h"
-#include "core/runs.h"
-#include "core/verdicts.h"
+#include "core/health/verdicts.h"
+#include "core/repair/attempts.h"
+#include "core/repair/limits.h"
+#include "core/repair/runs.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

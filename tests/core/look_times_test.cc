@@ -1,5 +1,5 @@
 // Stories of a member whose director has very many nodes behind it.
-#include "core/look_times.h"
+#include "core/detect/look_times.h"
 
 #include <gtest/gtest.h>
 

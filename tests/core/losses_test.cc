@@ -1,10 +1,10 @@
 // Stories of losses: each goes from a request that ends badly to the incident of its node.
-#include "core/losses.h"
+#include "core/model/losses.h"
 
 #include <gtest/gtest.h>
 
-#include "core/counted_requests.h"
-#include "core/gray.h"
+#include "core/detect/counted_requests.h"
+#include "core/detect/gray.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

@@ -1,11 +1,11 @@
 // Members come and go with the group's configuration, and one goes on alone when all others are
 // lost for good.
-#include "core/members.h"
+#include "core/engine/members.h"
 
 #include <gtest/gtest.h>
 
-#include "core/lease.h"
-#include "core/liveness.h"
+#include "core/cluster/lease.h"
+#include "core/health/liveness.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

@@ -1,6 +1,6 @@
 // A page says who mends the fault. While Fettle does, people read "nothing to do now"; when it is
 // their turn, they are paged once more. Planned work is no fault.
-#include "core/menders.h"
+#include "core/repair/menders.h"
 
 #include <gtest/gtest.h>
 

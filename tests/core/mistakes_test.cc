@@ -1,10 +1,11 @@
-// Mistakes of operators, as docs/explain/safety.md lists them: the files as a person writes them, the real
-// looks and the real engine under virtual time. Nothing that a mistake starts may hurt users.
+// Mistakes of operators, as docs/explain/safety.md lists them: the files as a person writes them,
+// the real looks and the real engine under virtual time. Nothing that a mistake starts may hurt
+// users.
 #include <gtest/gtest.h>
 
 #include <set>
 
-#include "core/rehearsal.h"
+#include "core/driver/rehearsal.h"
 #include "tests/spec/spec_files.h"
 #include "tests/support/unit_story.h"
 

@@ -1,8 +1,8 @@
 // What a leader proposes of the tables that observers tell it: differences only.
 #include <gtest/gtest.h>
 
-#include "core/drift.h"
-#include "core/verdicts.h"
+#include "core/health/verdicts.h"
+#include "core/repair/drift.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

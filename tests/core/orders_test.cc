@@ -1,7 +1,7 @@
 // What a person orders of runs, and what does not wait for other runs.
 #include <gtest/gtest.h>
 
-#include "core/troubles.h"
+#include "core/health/troubles.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

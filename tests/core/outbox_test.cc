@@ -1,5 +1,5 @@
 // The way of a message: at least once, and not forty-five times.
-#include "core/outbox.h"
+#include "core/paging/outbox.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // Faults that change after they began: people hear of them in time, and not too often.
 #include <gtest/gtest.h>
 
-#include "core/pages.h"
+#include "core/paging/pages.h"
 #include "tests/support/told_story.h"
 
 namespace fettle::core {

@@ -1,9 +1,9 @@
 // Who is told of what, and when: a story for each rule.
-#include "core/pages.h"
+#include "core/paging/pages.h"
 
 #include <gtest/gtest.h>
 
-#include "core/incidents.h"
+#include "core/health/incidents.h"
 #include "tests/support/told_story.h"
 
 namespace fettle::core {

@@ -1,6 +1,6 @@
-// A node on several machines: its parts share one fate. Stories of docs/explain/rules.md; they run against
-// planted defects too (tests/mutants).
-#include "core/parts.h"
+// A node on several machines: its parts share one fate. Stories of docs/explain/rules.md; they run
+// against planted defects too (tests/mutants).
+#include "core/repair/parts.h"
 
 #include <gtest/gtest.h>
 

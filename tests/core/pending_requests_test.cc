@@ -1,10 +1,10 @@
 // What a director's host makes of its requests and probes for the proof of a hang, and of the
 // kinds of request in its log.
-#include "core/pending_requests.h"
+#include "core/detect/pending_requests.h"
 
 #include <gtest/gtest.h>
 
-#include "core/usual_kind.h"
+#include "core/detect/usual_kind.h"
 
 namespace fettle::core::pending_requests_test {
 

@@ -1,11 +1,11 @@
-// Planned work, and what is known before the night it counts: stories of docs/explain/rules.md. They run
-// against planted defects too (tests/mutants).
+// Planned work, and what is known before the night it counts: stories of docs/explain/rules.md.
+// They run against planted defects too (tests/mutants).
 #include <gtest/gtest.h>
 
-#include "core/director_hosts.h"
-#include "core/maintenance.h"
-#include "core/preflight.h"
-#include "core/runs.h"
+#include "core/health/director_hosts.h"
+#include "core/repair/maintenance.h"
+#include "core/repair/preflight.h"
+#include "core/repair/runs.h"
 #include "tests/support/rule_story.h"
 
 namespace fettle::core {

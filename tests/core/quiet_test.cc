@@ -1,5 +1,5 @@
 // Silences and maintenance windows: who is not paged, until when, and that Fettle goes on to act.
-#include "core/quiet.h"
+#include "core/health/quiet.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // The leader's table of who reaches which agent, as voters tell it.
-#include "core/reach.h"
+#include "core/driver/reach.h"
 
 #include <gtest/gtest.h>
 

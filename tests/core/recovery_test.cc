@@ -1,11 +1,11 @@
 // Stories of a group that is recovered from yesterday's copy: it does not repeat yesterday.
-#include "core/recovery.h"
+#include "core/engine/recovery.h"
 
 #include <gtest/gtest.h>
 
-#include "core/drills.h"
-#include "core/history.h"
-#include "core/troubles.h"
+#include "core/health/history.h"
+#include "core/health/troubles.h"
+#include "core/planned/drills.h"
 #include "tests/support/rollout_story.h"
 #include "tests/support/told_story.h"
 

@@ -1,5 +1,5 @@
 // What a voter tells the leader of its agents, and when agents are to say all again.
-#include "core/relay.h"
+#include "core/driver/relay.h"
 
 #include <gtest/gtest.h>
 

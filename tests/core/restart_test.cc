@@ -2,8 +2,8 @@
 // Stories of docs/explain/rules.md; they run against planted defects too (tests/mutants).
 #include <gtest/gtest.h>
 
-#include "core/maintenance.h"
-#include "core/troubles.h"
+#include "core/health/troubles.h"
+#include "core/repair/maintenance.h"
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {

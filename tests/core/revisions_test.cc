@@ -1,5 +1,5 @@
 // The specs that were applied before, and the way back to one.
-#include "core/revisions.h"
+#include "core/engine/revisions.h"
 
 #include "tests/support/rule_story.h"
 

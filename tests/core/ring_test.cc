@@ -1,4 +1,4 @@
-#include "core/ring.h"
+#include "core/state/ring.h"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 // of others.
 #include <gtest/gtest.h>
 
-#include "core/pages.h"
+#include "core/paging/pages.h"
 #include "tests/support/told_story.h"
 
 namespace fettle::core {

@@ -1,11 +1,12 @@
-// The rules of docs/explain/rules.md about taking traffic away and giving it back, a story each. The same
-// stories run against planted defects (tests/mutants): each defect must make one of them fail.
+// The rules of docs/explain/rules.md about taking traffic away and giving it back, a story each.
+// The same stories run against planted defects (tests/mutants): each defect must make one of them
+// fail.
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
-#include "core/failures.h"
-#include "core/panic.h"
+#include "core/health/panic.h"
+#include "core/repair/failures.h"
 #include "tests/support/rule_story.h"
 
 namespace fettle::core {

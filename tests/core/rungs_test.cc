@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "base/bytes.h"
-#include "core/codec.h"
-#include "core/failures.h"
+#include "core/repair/failures.h"
+#include "core/state/codec.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"
 

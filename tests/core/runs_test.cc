@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "core/failures.h"
+#include "core/repair/failures.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

@@ -1,6 +1,6 @@
 // Stories of a service of which more nodes ask for a decision than one entry may weigh: each has
 // its turn, and then the group is quiet again.
-#include "core/settle.h"
+#include "core/engine/settle.h"
 
 #include <gtest/gtest.h>
 

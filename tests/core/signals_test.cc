@@ -1,5 +1,5 @@
 // Stories of one observer whose looks are read beside each other.
-#include "core/signals.h"
+#include "core/detect/signals.h"
 
 #include <gtest/gtest.h>
 

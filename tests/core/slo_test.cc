@@ -1,6 +1,6 @@
 // How available a service was: the figures of a history with known outages, beside the same by
 // hand.
-#include "core/slo.h"
+#include "core/health/slo.h"
 
 #include <gtest/gtest.h>
 

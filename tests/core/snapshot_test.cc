@@ -4,7 +4,7 @@
 
 #include <set>
 
-#include "core/codec.h"
+#include "core/state/codec.h"
 #include "tests/support/whole_story.h"
 
 namespace fettle::core {

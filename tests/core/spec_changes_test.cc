@@ -1,7 +1,7 @@
 // Specs that change while runs are open: what is decided from then on keeps to the new one.
 #include <gtest/gtest.h>
 
-#include "core/apply_spec.h"
+#include "core/engine/apply_spec.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

@@ -1,11 +1,11 @@
 // Files that are the spec: what they no longer name leaves, except what Fettle holds out; and the
 // incident of a member whose files are wrong.
-#include "core/spec_files.h"
+#include "core/repair/spec_files.h"
 
 #include <gtest/gtest.h>
 
-#include "core/codec.h"
-#include "core/troubles.h"
+#include "core/health/troubles.h"
+#include "core/state/codec.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

@@ -1,6 +1,6 @@
 // Every key that the language describes must come into the log: another value gives other bytes.
 // Else it would be read from the file and lost on its way.
-#include "core/spec_keys.h"
+#include "core/model/spec_keys.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
-// A warm standby takes the place of a node that fails. Stories of docs/explain/rules.md; they run against
-// planted defects too (tests/mutants).
-#include "core/standby.h"
+// A warm standby takes the place of a node that fails. Stories of docs/explain/rules.md; they run
+// against planted defects too (tests/mutants).
+#include "core/repair/standby.h"
 
 #include <gtest/gtest.h>
 

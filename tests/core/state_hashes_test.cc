@@ -1,6 +1,6 @@
 // Stories of a member whose state is not the others': a flipped bit, or a build that decides
 // otherwise. The odd one stops, whoever leads; without a majority against it nobody does.
-#include "core/state_hashes.h"
+#include "core/cluster/state_hashes.h"
 
 #include <gtest/gtest.h>
 

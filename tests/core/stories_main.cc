@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "core/skipped.h"
+#include "core/state/skipped.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core::recording {

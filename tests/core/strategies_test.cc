@@ -1,7 +1,7 @@
 // A new version for the standbys, which then take the place of the others, and one that gets a
-// growing share of the requests. Stories of docs/guide/rollouts.md; they run against planted defects too
-// (tests/mutants).
-#include "core/strategies.h"
+// growing share of the requests. Stories of docs/guide/rollouts.md; they run against planted
+// defects too (tests/mutants).
+#include "core/planned/strategies.h"
 
 #include "tests/support/rollout_story.h"
 

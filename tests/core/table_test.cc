@@ -1,5 +1,5 @@
 // A table is a map whose rows always tell the truth about its values.
-#include "core/table.h"
+#include "core/state/table.h"
 
 #include <gtest/gtest.h>
 

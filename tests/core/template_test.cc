@@ -1,4 +1,4 @@
-#include "core/template.h"
+#include "core/model/template.h"
 
 #include <gtest/gtest.h>
 

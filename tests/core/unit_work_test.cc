@@ -1,5 +1,5 @@
 // Stories of one unit of systemd: what is asked of it, and when it counts as started.
-#include "core/unit_work.h"
+#include "core/act/unit_work.h"
 
 #include <gtest/gtest.h>
 

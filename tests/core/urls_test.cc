@@ -1,5 +1,5 @@
 // How a URL is shown: nothing of it that may be a secret is left, and the text around it stays.
-#include "core/urls.h"
+#include "core/model/urls.h"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
 // What apply() refuses because it could not work with it, whoever proposed it.
-#include "core/usable.h"
+#include "core/engine/usable.h"
 
 #include <gtest/gtest.h>
 
-#include "core/codec.h"
+#include "core/state/codec.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

@@ -1,5 +1,5 @@
 // Stories of a director's looks and of its log, which tell how the users of a service fare.
-#include "core/user_requests.h"
+#include "core/detect/user_requests.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // VersionJudge: a new version beside the old one, by the requests of users.
-#include "core/versions.h"
+#include "core/detect/versions.h"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
 // Stories in which the engine must notice a change that no event about the node itself tells of.
 #include <gtest/gtest.h>
 
-#include "core/census.h"
-#include "core/drift.h"
-#include "core/history.h"
-#include "core/troubles.h"
+#include "core/health/history.h"
+#include "core/health/troubles.h"
+#include "core/repair/census.h"
+#include "core/repair/drift.h"
 #include "tests/support/rollout_story.h"
 #include "tests/support/told_story.h"
 

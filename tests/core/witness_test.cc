@@ -2,8 +2,8 @@
 // the host's alone, the directors'.
 #include <gtest/gtest.h>
 
-#include "core/assignment.h"
-#include "core/verdicts.h"
+#include "core/health/assignment.h"
+#include "core/health/verdicts.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

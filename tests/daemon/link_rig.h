@@ -10,9 +10,9 @@
 #include <memory>
 #include <string>
 
-#include "daemon/links.h"
-#include "io/certificates.h"
-#include "io/listener.h"
+#include "daemon/voter/links.h"
+#include "io/net/certificates.h"
+#include "io/net/listener.h"
 #include "tests/store/temp_folder.h"
 
 namespace fettle::daemon {

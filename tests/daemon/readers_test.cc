@@ -1,12 +1,12 @@
 // Reads on a voter, by its own clients and by agents. The agent lb1 may write, gpu9 may only look.
-#include "daemon/readers.h"
+#include "daemon/voter/readers.h"
 
 #include <gtest/gtest.h>
 
 #include <thread>
 
 #include "api/questions.h"
-#include "daemon/last_read.h"
+#include "daemon/agent/last_read.h"
 #include "tests/api/example_state.h"
 
 namespace fettle::daemon {

@@ -1,4 +1,4 @@
-#include "daemon/watchdog.h"
+#include "daemon/common/watchdog.h"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>
@@ -13,7 +13,7 @@
 #include <optional>
 #include <thread>
 
-#include "io/service.h"
+#include "io/loop/service.h"
 
 namespace fettle::daemon {
 namespace {

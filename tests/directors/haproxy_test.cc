@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "actions/action.h"
-#include "core/evidence.h"
+#include "core/detect/evidence.h"
 #include "directors/director.h"
 #include "directors/shared.h"
 #include "tests/actions/programs.h"

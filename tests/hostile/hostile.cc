@@ -7,12 +7,12 @@
 #include <nlohmann/json.hpp>
 
 #include "api/questions.h"
-#include "daemon/log.h"
+#include "daemon/common/log.h"
 #include "group/wire.h"
-#include "io/frame.h"
-#include "io/loop.h"
-#include "io/stream.h"
-#include "io/timer.h"
+#include "io/loop/loop.h"
+#include "io/loop/timer.h"
+#include "io/net/frame.h"
+#include "io/net/stream.h"
 #include "spec/reader.h"
 #include "tests/support/by_chance.h"
 

@@ -1,5 +1,5 @@
 // A socket that others write to: who may, what it replaces, and what it never touches.
-#include "io/datagrams.h"
+#include "io/net/datagrams.h"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>
@@ -10,7 +10,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "io/timer.h"
+#include "io/loop/timer.h"
 
 namespace fettle::io {
 namespace {

@@ -1,5 +1,5 @@
 // A knock tells whether somebody listens, and whoever does is not woken by it.
-#include "io/knock.h"
+#include "io/net/knock.h"
 
 #include <gtest/gtest.h>
 

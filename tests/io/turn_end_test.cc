@@ -5,9 +5,9 @@
 #include <filesystem>
 #include <fstream>
 
-#include "io/certificates.h"
-#include "io/listener.h"
-#include "io/stream.h"
+#include "io/net/certificates.h"
+#include "io/net/listener.h"
+#include "io/net/stream.h"
 
 namespace fettle::io {
 namespace {

@@ -1,6 +1,6 @@
 // Fettle removes the shared memory that a stopped engine has left in /dev/shm. It never removes the
 // files that people put there, such as a model.
-#include "io/unit_processes.h"
+#include "io/host/unit_processes.h"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>

@@ -20,7 +20,7 @@ const table = () => JSON.parse(fs.readFileSync(path.join(__dirname, 'table.json'
 function switches() {
   const names = new Set();
   for (const folder of ['core', 'raft', 'group']) {
-    for (const file of fs.readdirSync(path.join(ROOT, 'lib', folder))) {
+    for (const file of fs.readdirSync(path.join(ROOT, 'lib', folder), { recursive: true })) {
       if (!/\.(cc|h)$/.test(file)) continue;
       const text = fs.readFileSync(path.join(ROOT, 'lib', folder, file), 'utf8');
       for (const [, name] of text.matchAll(/FETTLE_MUTANT\((\w+)\)/g)) names.add(name);

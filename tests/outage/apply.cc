@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "core/drift.h"
-#include "core/hearing.h"
-#include "core/settle.h"
+#include "core/driver/hearing.h"
+#include "core/engine/settle.h"
+#include "core/repair/drift.h"
 #include "tests/support/engine_story.h"
 
 namespace {

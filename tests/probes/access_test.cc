@@ -6,7 +6,7 @@
 #include <fstream>
 #include <mutex>
 
-#include "io/certificates.h"
+#include "io/net/certificates.h"
 #include "tests/probes/asking.h"
 #include "tests/store/temp_folder.h"
 

@@ -1,5 +1,5 @@
 // Faults behind status 200, a missing model, and responses that only look like faults.
-#include "probes/vectors.h"
+#include "probes/canary/vectors.h"
 #include "tests/probes/canary_fixture.h"
 
 namespace fettle::probes {

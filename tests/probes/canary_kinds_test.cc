@@ -1,5 +1,5 @@
 // The canary asks what users ask, and finds that out by itself where nobody tells it.
-#include "probes/canary_request.h"
+#include "probes/canary/canary_request.h"
 #include "tests/probes/canary_fixture.h"
 
 namespace fettle::probes {

@@ -1,5 +1,5 @@
 // No probe evicts, wakes or reloads a model, cancels a load, or extends a model's expiry.
-#include "probes/ollama_status.h"
+#include "probes/canary/ollama_status.h"
 #include "tests/probes/canary_fixture.h"
 
 namespace fettle::probes {

@@ -2,7 +2,7 @@
 // must be silent once it is destroyed, and each option that it declares must be documented.
 #include <gtest/gtest.h>
 
-#include "core/declared.h"
+#include "core/model/declared.h"
 #include "probes/registry.h"
 #include "tests/probes/bad_server.h"
 #include "tests/support/heard_once.h"

@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "io/listener.h"
-#include "io/timer.h"
+#include "io/loop/timer.h"
+#include "io/net/listener.h"
 #include "probes/engine_json.h"
 
 namespace fettle::probes {

@@ -1,6 +1,6 @@
 // Stories of the probes `http` and `metrics`: they read an answer, and judge the node by it.
 #include "base/rng.h"
-#include "core/look_rules.h"
+#include "core/model/look_rules.h"
 #include "probes/json_place.h"
 #include "tests/probes/asking.h"
 

@@ -1,4 +1,4 @@
-#include "probes/repetition.h"
+#include "probes/canary/repetition.h"
 
 #include <gtest/gtest.h>
 

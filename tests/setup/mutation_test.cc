@@ -3,7 +3,7 @@
 
 #include "base/rng.h"
 #include "cli/setup/listeners.h"
-#include "core/allow.h"
+#include "core/model/allow.h"
 #include "site.h"
 
 namespace fettle::cli::setup::mutation_test {

@@ -1,6 +1,6 @@
 # fettle-sim: the pure parts once more, with planted defects that can be switched on by name, and
 # optimised under every preset so that a thousand seeds are quick.
-file(GLOB core_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/lib/core/*.cc)
+file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/lib/core/*.cc)
 file(GLOB raft_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/lib/raft/*.cc)
 file(GLOB group_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/lib/group/*.cc)
 file(GLOB store_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/lib/store/*.cc)

@@ -10,8 +10,8 @@
 #include <string>
 #include <utility>
 
-#include "core/engine.h"
-#include "core/executor.h"
+#include "core/act/executor.h"
+#include "core/engine/engine.h"
 #include "tests/sim/counts.h"
 #include "tests/sim/decisions.h"
 

@@ -55,8 +55,8 @@ class Clockwork {
 };
 
 /// Writes in order, several in one transaction; a crash loses what was not durable, and the
-/// transaction under way may or may not have made it, as a whole (docs/explain/durability.md). While it is
-/// full each write fails, which ends the process.
+/// transaction under way may or may not have made it, as a whole (docs/explain/durability.md).
+/// While it is full each write fails, which ends the process.
 class Disk {
  public:
   /// What a member with real files does in the disk's place.

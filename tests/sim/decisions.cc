@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "core/codec.h"
-#include "core/director_hosts.h"
-#include "core/runs.h"
-#include "core/standing.h"
+#include "core/health/director_hosts.h"
+#include "core/health/standing.h"
+#include "core/repair/runs.h"
+#include "core/state/codec.h"
 
 namespace fettle::sim {
 namespace {

@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
-#include "core/executor.h"
-#include "core/host_clock.h"
-#include "core/judge.h"
-#include "core/orders_in.h"
+#include "core/act/executor.h"
+#include "core/act/host_clock.h"
+#include "core/act/orders_in.h"
+#include "core/detect/judge.h"
 #include "tests/sim/clockwork.h"
 #include "tests/sim/links.h"
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "core/engine.h"
+#include "core/engine/engine.h"
 #include "tests/sim/member.h"
 #include "tests/support/linearizability.h"
 

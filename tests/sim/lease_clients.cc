@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "core/lease.h"
+#include "core/cluster/lease.h"
 #include "tests/sim/world.h"
 
 namespace fettle::sim {

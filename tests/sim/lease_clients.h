@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "core/engine.h"
+#include "core/engine/engine.h"
 #include "tests/sim/clockwork.h"
 
 namespace fettle::sim {

@@ -4,8 +4,8 @@
 #include <tuple>
 #include <utility>
 
-#include "core/codec.h"
-#include "core/lease.h"
+#include "core/cluster/lease.h"
+#include "core/state/codec.h"
 #include "group/loaded_log.h"
 #include "tests/sim/stored_log.h"
 #include "tests/sim/world.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "core/bounds.h"
+#include "core/state/bounds.h"
 #include "tests/sim/clockwork.h"
 
 namespace fettle::sim {

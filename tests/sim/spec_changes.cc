@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/declared.h"
+#include "core/model/declared.h"
 #include "tests/sim/world.h"
 
 namespace fettle::sim {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "core/executor.h"
+#include "core/act/executor.h"
 #include "tests/sim/checks.h"
 #include "tests/sim/clockwork.h"
 

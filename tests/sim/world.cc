@@ -4,10 +4,10 @@
 #include <cstdio>
 
 #include "base/bytes.h"
-#include "core/codec.h"
-#include "core/declared.h"
-#include "core/level.h"
-#include "core/limits.h"
+#include "core/cluster/level.h"
+#include "core/model/declared.h"
+#include "core/repair/limits.h"
+#include "core/state/codec.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::sim {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "core/kind.h"
+#include "core/model/kind.h"
 #include "tests/sim/agent.h"
 #include "tests/sim/checks.h"
 #include "tests/sim/clockwork.h"

@@ -4,7 +4,7 @@
 
 #include <filesystem>
 
-#include "core/rehearsal.h"
+#include "core/driver/rehearsal.h"
 #include "tests/spec/spec_files.h"
 
 namespace fettle::spec {

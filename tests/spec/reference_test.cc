@@ -1,5 +1,5 @@
-// docs/reference/spec.md has a table for each part of the language. They are made here of what the parser
-// goes by, so they cannot drift: `./dev reference` writes them anew.
+// docs/reference/spec.md has a table for each part of the language. They are made here of what the
+// parser goes by, so they cannot drift: `./dev reference` writes them anew.
 #include <gtest/gtest.h>
 
 #include <fstream>
@@ -17,7 +17,8 @@ namespace {
 using core::OptionSpec;
 using core::OptionType;
 
-std::string kPage = FETTLE_SOURCE_DIR "/docs/reference/spec.md";  // NOLINT: tests may write another one
+// NOLINTNEXTLINE: tests may write another one
+std::string kPage = FETTLE_SOURCE_DIR "/docs/reference/spec.md";
 
 std::string quoted(const std::string& text) { return text.empty() ? "" : "`" + text + "`"; }
 

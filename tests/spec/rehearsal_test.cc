@@ -1,6 +1,6 @@
 // Files of `fettle test`, from their text to what came of it: a spec, its tests, the real engine
 // under virtual time.
-#include "core/rehearsal.h"
+#include "core/driver/rehearsal.h"
 
 #include <gtest/gtest.h>
 

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "core/declared.h"
-#include "core/engine.h"
-#include "core/weigh.h"
+#include "core/engine/engine.h"
+#include "core/model/declared.h"
+#include "core/repair/weigh.h"
 #include "tests/support/story_words.h"
 
 namespace fettle::core {

@@ -8,7 +8,7 @@
 #include <optional>
 #include <utility>
 
-#include "io/timer.h"
+#include "io/loop/timer.h"
 
 namespace fettle {
 

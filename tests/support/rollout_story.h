@@ -1,8 +1,8 @@
 // Helpers for the stories of rollouts: three units behind a director, and a new version for them.
 #pragma once
 
-#include "core/new_version.h"
-#include "core/rollouts.h"
+#include "core/planned/new_version.h"
+#include "core/planned/rollouts.h"
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {

@@ -1,4 +1,5 @@
-// Helpers for the tests of docs/explain/rules.md: a service with healthy nodes, and a node that dies.
+// Helpers for the tests of docs/explain/rules.md: a service with healthy nodes, and a node that
+// dies.
 #pragma once
 
 #include <gtest/gtest.h>

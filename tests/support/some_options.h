@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "core/kind.h"
-#include "core/model.h"
+#include "core/model/kind.h"
+#include "core/model/model.h"
 
 namespace fettle::core {
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "core/kind.h"
-#include "core/own_playbooks.h"
+#include "core/model/kind.h"
+#include "core/repair/own_playbooks.h"
 
 namespace fettle::core {
 

@@ -6,8 +6,8 @@
 #include <ostream>
 #include <stdexcept>
 
-#include "core/outbox.h"
-#include "core/traffic.h"
+#include "core/paging/outbox.h"
+#include "core/repair/traffic.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

@@ -43,7 +43,9 @@ std::vector<File> sources() { return files({".h", ".cc", ".inc"}); }
 
 bool is_test(const File& file) { return file.path.starts_with("tests/"); }
 
-Arrows arrows() { return arrows_of(read(fs::path(FETTLE_SOURCE_DIR) / "docs/dev/architecture.md")); }
+Arrows arrows() {
+  return arrows_of(read(fs::path(FETTLE_SOURCE_DIR) / "docs/dev/architecture.md"));
+}
 
 void expect_none(const Findings& found) {
   for (const std::string& one : found) ADD_FAILURE() << one;

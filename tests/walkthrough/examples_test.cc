@@ -7,8 +7,8 @@
 #include "actions/action.h"
 #include "alerts/receiver.h"
 #include "directors/director.h"
-#include "io/files.h"
-#include "io/timer.h"
+#include "io/loop/files.h"
+#include "io/loop/timer.h"
 #include "tests/probes/bad_server.h"
 
 namespace fettle {

@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "core/drift.h"
+#include "core/repair/drift.h"
 #include "directors/haproxy_log.h"
 #include "spec/parse.h"
 

@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "core/engine.h"
-#include "core/user_requests.h"
+#include "core/detect/user_requests.h"
+#include "core/engine/engine.h"
 #include "tests/sim/counts.h"
 #include "tests/sim/noise/observer.h"
 #include "tests/sim/noise/users.h"

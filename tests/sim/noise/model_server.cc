@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "core/signals.h"
+#include "core/detect/signals.h"
 
 namespace fettle::sim::noise {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "core/value.h"
+#include "core/model/value.h"
 #include "tests/sim/clockwork.h"
 #include "tests/sim/noise/recorded.h"
 

@@ -6,7 +6,7 @@
 #include <cmath>
 
 #include "base/check.h"
-#include "core/gray.h"
+#include "core/detect/gray.h"
 #include "tests/sim/noise/fleet.h"
 
 namespace fettle::sim::noise {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "core/judge.h"
-#include "core/look_times.h"
+#include "core/detect/judge.h"
+#include "core/detect/look_times.h"
 #include "tests/sim/noise/model_server.h"
 
 namespace fettle::sim::noise {

@@ -10,7 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "core/director_look.h"
+#include "core/detect/director_look.h"
 #include "tests/sim/noise/model_server.h"
 
 namespace fettle::sim::noise {

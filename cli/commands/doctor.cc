@@ -1,0 +1,97 @@
+// `fettle doctor`: what the member has checked, and one request to see whether the director's log
+// gets here.
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <random>
+#include <thread>
+
+#include "cli/client/tables.h"
+#include "cli/commands/commands.h"
+#include "core/model/doctors_mark.h"
+#include "spec/reader.h"
+
+namespace fettle::cli {
+namespace {
+
+constexpr const char* kPath = "/v1/doctor";
+
+/// Sends a GET there, and waits until the member has heard of this very one.
+ordered_json send_through(Client& client, const std::string& url) {
+  const auto check = [](bool well, const std::string& text) -> ordered_json {
+    return {{"about", "fettle"},
+            {"well", well},
+            {"text", text},
+            {"warning", false},
+            {"pending", false}};
+  };
+  const std::size_t host = url.find("//") + 2;
+  const std::size_t path = std::min(url.find('/', host), url.size());
+  const std::size_t name = url[host] == '[' ? url.find(']', host) : host;  // IPv6 has colons too
+  const bool has_port = url.find(':', name) < path;
+  Client director({.server = url.substr(0, path) + (has_port ? "" : ":80")});
+  const std::string mark = std::to_string(std::random_device{}());
+  std::string question = path == url.size() ? "/" : url.substr(path);
+  question += question.contains('?') ? "&" : "?";
+  question += std::string(core::kDoctorsMark) + mark;
+  const auto said = director.get_text(question);
+  if (!said && said.error().code == Code::Unreachable) {
+    return check(false, "no answer comes from " + url);
+  }
+  constexpr auto kEvery = std::chrono::milliseconds(100);
+  constexpr int kLooksMax = 50;
+  for (int look = 0; look < kLooksMax; ++look) {
+    const auto now = client.get(kPath);
+    const ordered_json heard = now ? now->value("marks", ordered_json::array()) : ordered_json{};
+    const bool here =
+        std::ranges::any_of(heard, [&](const ordered_json& one) { return one == mark; });
+    if (here) return check(true, "a request to " + url + " was heard");
+    std::this_thread::sleep_for(kEvery);
+  }
+  return check(false, "a request to " + url +
+                          " was answered, and not heard within 5 s. Does haproxy.cfg have the "
+                          "`log` line for `requests`, and is its director on this host?");
+}
+
+/// After a start or a new spec, probes have no result for a moment. Waits for them, so that the
+/// exit code tells of the nodes and not of the moment.
+Result<ordered_json> settled_checks(Client& client) {
+  constexpr auto kFirstResultsWithin = std::chrono::seconds(20);
+  constexpr auto kAskEvery = std::chrono::milliseconds(500);
+  const auto latest = std::chrono::steady_clock::now() + kFirstResultsWithin;
+  const auto is_pending = [](const ordered_json& one) { return one.value("pending", false); };
+  for (bool first = true;; first = false) {
+    auto answer = client.get(kPath);
+    const bool pending = answer && std::ranges::any_of((*answer)["checks"], is_pending);
+    if (!pending || std::chrono::steady_clock::now() >= latest) return answer;
+    if (first && isatty(STDERR_FILENO) == 1) {
+      std::fputs("Waiting for the probes' first results...\n", stderr);
+    }
+    std::this_thread::sleep_for(kAskEvery);
+  }
+}
+
+}  // namespace
+
+int doctor(const Common& common, const std::string& through) {
+  if (!through.empty() && !(through.starts_with("http://") && spec::is_url(through))) {
+    return say({Code::Invalid, "--through: '" + through + "' is not a valid http:// address"});
+  }
+  Client client(common);
+  auto answer = settled_checks(client);
+  if (!answer) return say(answer.error());
+  if (!through.empty()) {
+    const ordered_json check = send_through(client, through);
+    (*answer)["well"] = (*answer)["well"] == true && check["well"] == true;
+    (*answer)["checks"].push_back(check);
+  }
+  if (common.format == Format::Table) {
+    print_checks(*answer);
+  } else {
+    print_document(common.format, *answer);
+  }
+  return (*answer)["well"] == true ? 0 : 1;
+}
+
+}  // namespace fettle::cli

@@ -1,0 +1,208 @@
+// fettle incidents ID --output markdown: the report that people write after an incident, with all
+// that Fettle knows of it. The pictures are SVG within the text.
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdio>
+#include <sstream>
+
+#include "base/text.h"
+#include "cli/commands/commands.h"
+
+namespace fettle::cli {
+namespace {
+
+void print_line(const std::string& text = "") { std::printf("%s\n", text.c_str()); }
+
+/// Words of others: nothing in them is a mark of Markdown's, or HTML.
+std::string plain(const ordered_json& value) {
+  std::string text;
+  for (const char c : printable(cell(value))) {
+    if (std::string_view("\\`*_[]<>|#&~").find(c) != std::string_view::npos) text += '\\';
+    text += c;
+  }
+  return text;
+}
+
+/// Milliseconds since 1970 of a time such as `2026-01-01T00:00:00.000Z`.
+std::int64_t ms_of(const ordered_json& time) {
+  const std::string text = time.is_string() ? time.get<std::string>() : "";
+  std::array<int, 7> part{};
+  constexpr std::array<std::pair<std::size_t, std::size_t>, 7> kPlaces{
+      {{0, 4}, {5, 2}, {8, 2}, {11, 2}, {14, 2}, {17, 2}, {20, 3}}};
+  for (std::size_t i = 0; i < part.size(); ++i) {
+    const auto [at, size] = kPlaces[i];
+    if (text.size() < at + size) return 0;
+    std::from_chars(text.data() + at, text.data() + at + size, part[i]);
+  }
+  using std::chrono::day;
+  using std::chrono::month;
+  using std::chrono::year;
+  const std::chrono::sys_days date =
+      year(part[0]) / month(unsigned(part[1])) / day(unsigned(part[2]));
+  const std::int64_t of_day = part[3] * 3600 + part[4] * 60 + part[5];
+  return (date.time_since_epoch().count() * 86'400 + of_day) * 1000 + part[6];
+}
+
+std::string clock_of(const ordered_json& time) {
+  const std::string text = cell(time);
+  return text.size() < 23 ? text : text.substr(11, 12);
+}
+
+/// `after 0.4 s`
+std::string after(const ordered_json& from, const ordered_json& time) {
+  if (time.is_null()) return "-";
+  return clock_of(time) + ", after " + rough_time(double(ms_of(time) - ms_of(from)));
+}
+
+/// What happened when, on one line.
+void draw_phases(const ordered_json& incident) {
+  struct Phase {
+    const char* name;
+    const char* colour;
+    std::int64_t from, to;
+  };
+  const auto at = [&](const char* key) { return ms_of(incident[key]); };
+  const std::int64_t begin = at("fault_at");
+  const std::int64_t seen = at("detected_at");
+  const std::int64_t out = incident["isolated_at"].is_null() ? seen : at("isolated_at");
+  const std::int64_t end = at("resolved_at");
+  if (end <= begin) return;
+  const std::array<Phase, 3> phases{
+      {{"not seen", "#c0392b", begin, seen},
+       {"seen, in traffic", "#e67e22", seen, std::max(seen, out)},
+       {"out of traffic, until it was well", "#2980b9", std::max(seen, out), end}}};
+  constexpr double kWidth = 700;
+  const auto x = [&](std::int64_t ms) { return double(ms - begin) * kWidth / double(end - begin); };
+  std::ostringstream svg;
+  svg << "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"700\" height=\"60\" role=\"img\" "
+         "aria-label=\"phases of the incident\">";
+  for (std::size_t i = 0; i < phases.size(); ++i) {
+    const Phase& phase = phases[i];
+    const double width = std::max(1.0, x(phase.to) - x(phase.from));
+    svg << "<rect x=\"" << x(phase.from) << "\" y=\"4\" width=\"" << width
+        << "\" height=\"20\" fill=\"" << phase.colour << "\"/><text x=\"" << 230 * i
+        << "\" y=\"48\" font-size=\"12\" fill=\"" << phase.colour << "\">" << phase.name
+        << "</text>";
+  }
+  print_line(svg.str() + "</svg>");
+  print_line();
+}
+
+/// How many requests came, and in red how many were lost.
+void draw_users(const ordered_json& users) {
+  std::uint64_t most = 0;
+  for (const ordered_json& one : users) most = std::max(most, one["requests"].get<std::uint64_t>());
+  if (most == 0) return;
+  constexpr double kHeight = 100;
+  const double width = 700.0 / double(users.size());
+  std::ostringstream svg;
+  svg << "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"700\" height=\"120\" role=\"img\" "
+         "aria-label=\"requests, and in red those that were lost\">";
+  const auto bar = [&](std::size_t i, std::uint64_t count, const char* colour) {
+    const double height = double(count) * kHeight / double(most);
+    svg << "<rect x=\"" << double(i) * width << "\" y=\"" << kHeight - height << "\" width=\""
+        << width * 0.9 << "\" height=\"" << height << "\" fill=\"" << colour << "\"/>";
+  };
+  for (std::size_t i = 0; i < users.size(); ++i) {
+    bar(i, users[i]["requests"].get<std::uint64_t>(), "#bdc3c7");
+    bar(i, users[i]["lost"].get<std::uint64_t>(), "#c0392b");
+  }
+  svg << "<text x=\"0\" y=\"116\" font-size=\"12\">" << clock_of(users.front()["at"]).substr(0, 5)
+      << "</text><text x=\"660\" y=\"116\" font-size=\"12\">"
+      << clock_of(users.back()["at"]).substr(0, 5) << "</text></svg>";
+  print_line("Requests of its service's users, and in red those that were lost:");
+  print_line();
+  print_line(svg.str());
+  print_line();
+}
+
+void tell_figures(const ordered_json& one) {
+  const ordered_json &fault = one["fault_at"], &lost = one["lost"];
+  print_line("| | |");
+  print_line("|---|---|");
+  print_line("| it began | " + cell(fault) + " |");
+  print_line("| it was seen | " + after(fault, one["detected_at"]) + " |");
+  print_line("| it left traffic | " + after(fault, one["isolated_at"]) + " |");
+  const ordered_json& person = one["acknowledged"];
+  if (!person.is_null()) {
+    print_line("| somebody was at it | " + after(fault, person["at"]) + ": " + plain(person["by"]) +
+               " |");
+  }
+  print_line("| it was over | " +
+             (one["resolved_at"].is_null() ? "not yet" : after(fault, one["resolved_at"])) + " |");
+  print_line("| users lost | " + cell(lost["failed"]) + " requests that failed, " +
+             cell(lost["cut"]) + " answers that broke off, " + cell(lost["late"]) +
+             " that came late |");
+  print_line();
+}
+
+void tell_run(Client& client, const ordered_json& id) {
+  const auto run = client.get("/v1/runs/" + cell(id));
+  if (!run) return;  // it is kept no longer
+  print_line("**Run " + cell(id) + ", " + plain((*run)["playbook"]) + "** " +
+             plain((*run)["state"]) + ": " + plain((*run)["reason"]));
+  print_line();
+  for (const ordered_json& step : (*run)["steps"]) {
+    print_line("- " + clock_of(step["started_at"]) + " " + plain(step["action"]) + " on " +
+               plain(step["node"]) + ": " + plain(step["state"]) +
+               (cell(step["reason"]).empty() ? "" : ", " + plain(step["reason"])));
+  }
+  print_line();
+}
+
+/// Its text may hold fences of its own.
+void tell_evidence(const std::string& name, const std::string& text) {
+  std::string fence = "```";
+  while (text.find(fence) != std::string::npos) fence += '`';
+  print_line("### " + plain(name));
+  print_line();
+  print_line(fence + "text");
+  std::istringstream lines(text);
+  for (std::string one; std::getline(lines, one);) print_line(printable(one));
+  print_line(fence);
+  print_line();
+}
+
+}  // namespace
+
+int post_mortem(const Common& common, const std::string& id) {
+  Client client(common);
+  const auto answer = client.get("/v1/incidents/" + url_part(id));
+  if (!answer) return say(answer.error());
+  const ordered_json& one = *answer;
+  const std::string whose = cell(one["node"]).empty()
+                                ? plain(one["service"])
+                                : plain(one["node"]) + " of " + plain(one["service"]);
+  print_line("# Incident " + cell(one["id"]) + ": " + whose + " was " + plain(one["verdict"]));
+  print_line();
+  print_line(plain(one["reason"]));
+  print_line();
+  tell_figures(one);
+  draw_phases(one);
+  draw_users(one.value("users", ordered_json::array()));
+  const ordered_json lessons = one.value("lessons", ordered_json::array());
+  if (!lessons.empty()) print_line("## What would have helped\n");
+  for (const ordered_json& lesson : lessons) print_line("- " + plain(lesson));
+  if (!lessons.empty()) print_line();
+  print_line("## What happened\n");
+  for (const ordered_json& entry : one["timeline"]) {
+    print_line("- " + clock_of(entry["at"]) + " **" + plain(entry["what"]) + "** " +
+               plain(entry["reason"]));
+  }
+  print_line();
+  if (!one["votes"].empty()) print_line("## Who saw it\n");
+  for (const ordered_json& vote : one["votes"]) {
+    print_line("- " + plain(vote["observer"]) + ": " + plain(vote["opinion"]) + " (" +
+               plain(vote["outcome"]) + ")");
+  }
+  if (!one["votes"].empty()) print_line();
+  if (!one["runs"].empty()) print_line("## What Fettle did\n");
+  for (const ordered_json& run : one["runs"]) tell_run(client, run);
+  const ordered_json evidence = one.value("evidence", ordered_json::object());
+  if (!evidence.empty()) print_line("## Evidence\n");
+  for (const auto& [name, text] : evidence.items()) tell_evidence(name, text.get<std::string>());
+  return 0;
+}
+
+}  // namespace fettle::cli

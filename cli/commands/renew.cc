@@ -1,0 +1,68 @@
+// cert renew: a new certificate for the key that this host has. One file changes, and the daemon
+// takes it by itself.
+#include "cli/commands/access.h"
+#include "io/loop/files.h"
+#include "io/loop/service.h"
+#include "io/net/certificates.h"
+#include "spec/document.h"
+#include "spec/member_file.h"
+
+namespace fettle::cli {
+namespace {
+
+/// This works after the old certificate has ended, too.
+Result<std::string> signed_here(const spec::MemberFile& file, const io::PeerNames& own) {
+  const auto holder = io::holder_of(own);
+  if (!holder) return fail(Code::Invalid, file.tls_cert + " is not a member's certificate");
+  io::KeyAndCertificate ca;
+  FETTLE_TRY(ca.key_pem, io::read_file(file.tls_ca_key, io::kPemBytesMax));
+  FETTLE_TRY(ca.cert_pem, io::read_file(file.tls_ca, io::kPemBytesMax));
+  return io::certify(ca, *holder, own.public_pem);
+}
+
+Result<std::string> signed_by_voter(const spec::MemberFile& file, const std::string& pin,
+                                    const std::string& named) {
+  FETTLE_TRY(const auto tls,
+             io::TlsContext::towards_voter(pin, {file.tls_ca, file.tls_cert, file.tls_key}));
+  std::vector<std::string> hosts;
+  for (const spec::MemberAddress& voter : file.members) hosts.push_back(voter.address.host);
+  if (!named.empty()) hosts = {named};
+  Error error{Code::Unreachable,
+              "no voter gave a certificate (docs/guide/access.md has the way by hand):"};
+  for (const std::string& host : hosts) {
+    const auto answer = Client({.server = "https://" + with_port(host, core::kApiPort), .tls = tls})
+                            .post("/v1/certificates/renew", ordered_json::object());
+    if (answer) return answer->value("certificate", "");
+    error = {answer.error().code, error.what + "\n  " + host + ": " + answer.error().what};
+  }
+  return std::unexpected(error);
+}
+
+Result<ordered_json> renewed(const CertOptions& options) {
+  FETTLE_TRY(std::string text, io::read_file(options.config, spec::kFileBytesMax));
+  const auto parsed = spec::parse_member({options.config, std::move(text)}, io::host_name());
+  if (!parsed.member) return fail(Code::Invalid, to_string(parsed.diagnostics.front()));
+  const spec::MemberFile& file = *parsed.member;
+  if (file.tls_ca.empty())
+    return fail(Code::Invalid, options.config + " has no `tls`: there is nothing to renew");
+  FETTLE_TRY(const auto now, io::TlsContext::load(file.tls_ca, file.tls_cert, file.tls_key));
+  const bool signs = !file.tls_ca_key.empty() && options.host.empty();
+  FETTLE_TRY(const std::string pem, signs ? signed_here(file, now->own())
+                                          : signed_by_voter(file, now->ca().key, options.host));
+  FETTLE_TRY(const io::PeerNames names, io::names_in(pem));
+  if (names.key != now->own().key)
+    return fail(Code::Corrupt, "the new certificate is for another key");
+  FETTLE_CHECK(io::write_file_atomic(file.tls_cert, pem, 0644));
+  const std::string until = core::to_string(names.until);
+  return ordered_json{{"message", file.tls_cert + " is valid until " + until +
+                                      ". fettled takes it within 5 seconds"},
+                      {"until", until}};
+}
+
+}  // namespace
+
+int cert_renew(const Common& common, const CertOptions& options) {
+  return tell(common, renewed(options));
+}
+
+}  // namespace fettle::cli

@@ -1,0 +1,109 @@
+// fettle restart: follows a planned restart step by step. Ctrl-C ends only this command: the group
+// goes on with the restart.
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <string_view>
+#include <thread>
+
+#include "cli/client/tables.h"
+#include "cli/commands/commands.h"
+
+namespace fettle::cli {
+namespace {
+
+/// What the steps of Fettle's own playbook do, by the end of their ids.
+std::string progress_of(const std::string& id, const std::string& node) {
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kWords{
+      {{"out", "leaves traffic"},
+       {"idle", "out of traffic; its last answers are ending"},
+       {"restart", "restarts"},
+       {"healthy", "is up; Fettle looks whether it is healthy"},
+       {"return", "healthy; it gets its traffic back"}}};
+  const std::string step = id.substr(std::min(node.size() + 1, id.size()));
+  const auto found = std::ranges::find(kWords, step, &decltype(kWords)::value_type::first);
+  return found == kWords.end() ? step : std::string(found->second);
+}
+
+/// Tells each change of the present step once, on stderr.
+class Progress {
+ public:
+  void show(const ordered_json& run) {
+    for (const ordered_json& step : run["steps"]) {
+      if (step["id"] != run["step"]) continue;
+      const std::string node = cell(step["node"]);
+      const bool waits = step["state"] == "waiting" && step["id"] != waiting_for_health(node);
+      std::string text = node + ": " + progress_of(cell(step["id"]), node);
+      if (waits) text += " (" + cell(step["reason"]) + ")";
+      if (text != told_) std::fprintf(stderr, "%s\n", text.c_str());
+      told_ = text;
+    }
+  }
+
+ private:
+  static std::string waiting_for_health(const std::string& node) { return node + "-healthy"; }
+  std::string told_;
+};
+
+/// The run has paused, and a person at the terminal decides. True: it is told, so go on looking.
+bool decide(Client& client, const ordered_json& run) {
+  const std::string number = cell(run["id"]);
+  const std::string why = cell(run["reason"]);
+  if (isatty(STDIN_FILENO) == 0) {
+    std::fprintf(stderr,
+                 "%s.\nTo restart it all the same, which cuts them: fettle resume %s\n"
+                 "To give its traffic back and stop here: fettle cancel %s\n",
+                 why.c_str(), number.c_str(), number.c_str());
+    return false;
+  }
+  std::fprintf(stderr,
+               "%s.\nIt is out of traffic, and gets that back if nobody answers within an hour.\n"
+               "Restart it all the same, and cut them? [y/N] ",
+               why.c_str());
+  const int answer = std::getchar();
+  for (int rest = answer; rest != '\n' && rest != EOF;) rest = std::getchar();
+  const bool yes = answer == 'y' || answer == 'Y';
+  const auto told =
+      client.post("/v1/runs/" + number + (yes ? "/resume" : "/cancel"), ordered_json::object());
+  if (!told) say(told.error());
+  return told.has_value();
+}
+
+}  // namespace
+
+int restart(const Common& common, const RestartOptions& options) {
+  constexpr auto kEvery = std::chrono::milliseconds(200);
+  Client client(common);
+  ordered_json body{{"names", options.names}};
+  if (!options.reason.empty()) body["reason"] = options.reason;
+  if (options.force) body["force"] = true;
+  const auto answer = client.post("/v1/restart", body);
+  if (!answer || options.no_wait) return tell(common, answer);
+  const std::string number = cell(answer->at("run"));
+  std::fprintf(stderr, "Ctrl-C ends only this command. To stop the restart: fettle cancel %s\n",
+               number.c_str());
+  Progress progress;
+  for (;;) {
+    const auto run = client.get("/v1/runs/" + number);
+    if (!run) return say(run.error());
+    const std::string state = run->value("state", "");
+    if (state != "running" && state != "waiting") {
+      if (common.format != Format::Table) print_document(common.format, *run);
+      if (state == "succeeded") {
+        if (common.format == Format::Table)
+          std::printf("done: each was restarted and is healthy\n");
+        return 0;
+      }
+      std::fprintf(stderr, "%s: %s\nMore: fettle runs %s\n", state.c_str(),
+                   cell((*run)["reason"]).c_str(), number.c_str());
+      return 1;
+    }
+    if ((*run)["awaits"] == "resume" && !decide(client, *run)) return 1;
+    progress.show(*run);
+    std::this_thread::sleep_for(kEvery);
+  }
+}
+
+}  // namespace fettle::cli

@@ -1,0 +1,273 @@
+// schema: the language as a JSON Schema, for editors; made of the same descriptions that the parser
+// goes by (core/spec_keys.h and the kinds' entries).
+#include <cstdio>
+
+#include "cli/commands/commands.h"
+#include "core/model/drill_keys.h"
+#include "core/model/rollout_keys.h"
+#include "spec/parse.h"
+
+namespace fettle::cli {
+namespace {
+
+using core::OptionSpec;
+using core::OptionType;
+using nlohmann::ordered_json;
+
+const std::vector<core::KindSpec>& kinds_of(core::KindTable table) {
+  switch (table) {
+    case core::KindTable::Probe:
+      return spec::probe_kinds();
+    case core::KindTable::Action:
+      return spec::step_kinds();
+    case core::KindTable::Director:
+      return spec::director_kinds();
+    case core::KindTable::Receiver:
+      break;
+  }
+  return spec::receiver_kinds();
+}
+
+/// YAML reads some words as something else than a text.
+ordered_json word(const std::string& text) {
+  const bool flag = text == "true" || text == "false";
+  return flag ? ordered_json(text == "true") : ordered_json(text);
+}
+
+ordered_json of_one(const OptionSpec& key) {
+  const bool bounded = key.min != key.max;
+  ordered_json schema;
+  switch (key.type) {
+    case OptionType::Integer:
+      schema = {{"type", "integer"}};
+      if (bounded) schema.update({{"minimum", key.min}, {"maximum", key.max}});
+      return schema;
+    case OptionType::Factor:
+      return {{"type", "number"},
+              {"minimum", static_cast<double>(key.min) / 1000},
+              {"maximum", static_cast<double>(key.max) / 1000}};
+    case OptionType::Share:
+      return {{"type", "string"}, {"pattern", "^[0-9]+%$"}};
+    case OptionType::Boolean:
+      return {{"type", "boolean"}};
+    case OptionType::Span:
+      return {{"type", "string"}, {"pattern", "^[0-9]+(ms|s|m|h|d)$"}};
+    case OptionType::Argv:
+      return {{"type", "array"}, {"items", {{"type", "string"}}}, {"minItems", 1}};
+    default:
+      break;
+  }
+  if (key.words.empty()) return {{"type", "string"}};
+  schema["enum"] = ordered_json::array();
+  for (const std::string& text : key.words) schema["enum"].push_back(word(text));
+  return schema;
+}
+
+ordered_json of_key(const OptionSpec& key) {
+  ordered_json schema = of_one(key);
+  if (key.map_of != core::MapOf::Nothing) {
+    schema = {{"type", "object"}, {"additionalProperties", schema}};
+  }
+  if (key.list) schema = {{"anyOf", {schema, {{"type", "array"}, {"items", schema}}}}};
+  if (!key.doc.empty()) schema["description"] = key.doc;
+  return schema;
+}
+
+/// What a member says that nobody set: the key's default.
+void add_default(ordered_json& schema, const OptionSpec& key, const core::Option& option) {
+  if (const auto* text = std::get_if<std::string>(&option); text != nullptr && !text->empty()) {
+    schema["default"] = word(*text);
+  } else if (const auto* span = std::get_if<core::Duration>(&option)) {
+    if (span->count() >= key.min) schema["default"] = core::to_string(*span);
+  } else if (const auto* number = std::get_if<std::int64_t>(&option)) {
+    if (key.type == OptionType::Factor) {
+      schema["default"] = static_cast<double>(*number) / 1000;
+    } else if (*number >= key.min) {
+      schema["default"] = *number;
+    }
+  }
+}
+
+template <typename T>
+ordered_json object_of(T member, const char* name = nullptr);
+
+/// Gathers the keys of one map.
+class Writer {
+ public:
+  template <typename T>
+  void key(OptionSpec spec, const T& member) {
+    spec = core::typed(std::move(spec), member);
+    ordered_json schema = of_key(spec);
+    if (!spec.required && !spec.list) add_default(schema, spec, core::option_of(member));
+    properties[spec.name] = std::move(schema);
+    if (spec.required) required.push_back(spec.name);
+  }
+  template <typename T>
+  void part(const std::string& name, const char* doc, const T& member, bool needed) {
+    if (needed) required.push_back(name);
+    properties[name] = object_of(member);
+    properties[name]["description"] = doc;
+  }
+  template <typename T>
+  void list(const std::string& name, const char* doc, const std::vector<T>&, bool needed) {
+    if (needed) required.push_back(name);
+    const char* names = std::is_same_v<T, core::PartSpec>   ? nullptr
+                        : std::is_same_v<T, core::StepSpec> ? "id"
+                                                            : "name";
+    properties[name] = {{"type", "array"}, {"items", object_of(T{}, names)}, {"description", doc}};
+  }
+  void kind(const std::string& name, core::KindTable of, const std::string&, const core::Options&) {
+    kind_key = name;
+    table = of;
+  }
+  void later(const std::vector<std::string>&) {}
+
+  ordered_json properties = ordered_json::object();
+  ordered_json required = ordered_json::array();
+  std::string kind_key;  // empty: it is of no kind
+  core::KindTable table = core::KindTable::Probe;
+};
+
+ordered_json closed(ordered_json properties, ordered_json required) {
+  return {{"type", "object"},
+          {"properties", std::move(properties)},
+          {"required", std::move(required)},
+          {"additionalProperties", false}};
+}
+
+/// Adds the options of a kind to these properties; `request.path` is the `path` of a map `request`.
+void add_options(const core::KindSpec& kind, ordered_json& properties, ordered_json& required) {
+  for (const OptionSpec& option : kind.options) {
+    const std::size_t dot = option.name.find('.');
+    const std::string name = option.name.substr(dot + 1);  // npos + 1 is 0
+    ordered_json* among = &properties;
+    if (dot != std::string::npos) {
+      ordered_json& part = properties[option.name.substr(0, dot)];
+      if (part.is_null()) part = closed(ordered_json::object(), ordered_json::array());
+      among = &part["properties"];
+    }
+    (*among)[name] = of_key(option);
+    if (!option.default_text.empty()) (*among)[name]["default"] = option.default_text;
+    if (option.required && dot == std::string::npos) required.push_back(name);
+  }
+}
+
+/// The map as it is for one kind.
+ordered_json variant_of(const Writer& keys, const core::KindSpec& kind) {
+  ordered_json properties = keys.properties;
+  ordered_json required = keys.required;
+  properties[keys.kind_key] = {{"const", kind.name}, {"description", kind.doc}};
+  required.push_back(keys.kind_key);
+  if (keys.table == core::KindTable::Probe) {
+    properties["class"]["default"] = to_string(kind.fault_class);
+    properties["affects"]["default"] = to_string(kind.affects);
+  }
+  if (!by_member(kind.means.does)) properties.erase("on");
+  ordered_json options = ordered_json::object();
+  ordered_json needed = ordered_json::array();
+  add_options(kind, options, needed);
+  if (keys.table == core::KindTable::Action) {
+    if (!needed.empty()) required.push_back("input");
+    properties["input"] = closed(std::move(options), std::move(needed));
+  } else {
+    properties.update(options);
+    for (const ordered_json& name : needed) required.push_back(name);
+  }
+  return closed(std::move(properties), std::move(required));
+}
+
+/// A probe that only changes one of its engine's need not say of which kind that is.
+ordered_json change_of(const Writer& keys) {
+  ordered_json properties = keys.properties;
+  ordered_json needed = ordered_json::array();  // by none: the engine's probe has them
+  for (const core::KindSpec& kind : kinds_of(keys.table)) add_options(kind, properties, needed);
+  return closed(std::move(properties), keys.required);
+}
+
+template <typename T>
+ordered_json object_of(T member, const char* name) {
+  Writer keys;
+  if (name != nullptr) {
+    keys.properties[name] = {{"type", "string"}, {"pattern", "^[A-Za-z0-9._-]{1,63}$"}};
+    keys.required.push_back(name);
+  }
+  describe(keys, member);
+  if (keys.kind_key.empty()) return closed(keys.properties, keys.required);
+  ordered_json variants = ordered_json::array();
+  for (const core::KindSpec& kind : kinds_of(keys.table)) {
+    variants.push_back(variant_of(keys, kind));
+  }
+  if (keys.table == core::KindTable::Probe) variants.push_back(change_of(keys));
+  return {{"anyOf", std::move(variants)}};
+}
+
+template <typename T>
+ordered_json list_of(const char* doc) {
+  return {{"type", "array"}, {"items", object_of(T{}, "name")}, {"description", doc}};
+}
+
+ordered_json map_of(const ordered_json& values, const char* doc) {
+  return {{"type", "object"}, {"additionalProperties", values}, {"description", doc}};
+}
+
+/// `tests`, which lib/spec/tests.cc reads.
+ordered_json of_tests() {
+  const ordered_json text = {{"type", "string"}};
+  const ordered_json span = {{"type", "string"}, {"pattern", "^[0-9]+(ms|s|m|h|d)$"}};
+  ordered_json action = text;
+  for (const core::KindSpec& kind : spec::step_kinds()) action["enum"].push_back(kind.name);
+  const ordered_json fault = {{"type", "string"}, {"enum", spec::seen_words()}};
+  ordered_json whole = fault;
+  whole["enum"].push_back(spec::kBusy);
+  const ordered_json seen = {{"anyOf", {std::move(whole), map_of(fault, "by probe")}}};
+  const ordered_json nodes = {
+      {"anyOf", {text, {{"type", "array"}, {"items", text}, {"minItems", 1}}}}};
+  const ordered_json by_playbook = map_of(nodes, "by playbook: a node, or several");
+  ordered_json comes = closed(
+      {{"within", span}, {"action", action}, {"node", text}, {"step", text}}, {"within", "action"});
+  ordered_json never = closed({{"never", action}, {"node", text}, {"step", text}}, {"never"});
+  ordered_json expect = {{"type", "array"},
+                         {"items", {{"anyOf", {std::move(comes), std::move(never)}}}},
+                         {"minItems", 1},
+                         {"description", "what is to follow"}};
+  ordered_json test = closed(
+      {{"name", text},
+       {"service", text},
+       {"sees", map_of(map_of(seen, "by node"), "how looks see the nodes from this time on")},
+       {"starts", map_of(by_playbook, "playbooks that a person starts at this time")},
+       {"approves", map_of(by_playbook, "playbooks that a person approves at this time")},
+       {"fails", map_of(text, "by step or action: why each such act fails")},
+       {"expect", std::move(expect)}},
+      {"name", "expect"});
+  return {{"type", "array"},
+          {"items", std::move(test)},
+          {"description", "what the playbooks are to do; for `fettle test`"}};
+}
+
+}  // namespace
+
+int print_schema() {
+  const ordered_json probes = {{"type", "array"}, {"items", object_of(core::ProbeSpec{}, "name")}};
+  const ordered_json engine =
+      closed({{"name", {{"type", "string"}}}, {"probes", probes}}, {"name", "probes"});
+  ordered_json schema =
+      closed({{"version", {{"const", 1}}},
+              {"services", list_of<core::ServiceSpec>("what is watched and healed")},
+              {"playbooks", list_of<core::PlaybookSpec>("what is done when a node is not well")},
+              {"receivers", list_of<core::ReceiverSpec>("how people are told")},
+              {"route", object_of(core::RouteSpec{})},
+              {"deadman", object_of(core::DeadmanSpec{})},
+              {"rollouts", list_of<core::RolloutSpec>("new versions of services")},
+              {"drills", list_of<core::DrillSpec>("what is broken on purpose, and when")},
+              {"maintenance", list_of<core::WindowSpec>("when nobody is paged for some nodes")},
+              {"engines", {{"type", "array"}, {"items", engine}}},
+              {"tests", of_tests()}},
+             ordered_json::array());
+  schema["anyOf"] = {{{"required", {"version"}}}, {{"required", {"tests"}}}};
+  schema["$schema"] = "http://json-schema.org/draft-07/schema#";
+  schema["title"] = "A spec of Fettle";
+  std::printf("%s\n", schema.dump(2).c_str());
+  return 0;
+}
+
+}  // namespace fettle::cli

@@ -1,0 +1,20 @@
+// Service: starts fettled through systemd, for the verbs that configure a host. All calls block.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "cli/commands/commands.h"
+
+namespace fettle::cli {
+
+/// Enables fettled and starts it. A running one is restarted, so it reads its files again. Returns
+/// once /readyz at `common.socket` says that a leader is known, or with Timeout after 90 s.
+Status start_service(const Common& common);
+
+/// Runs a program of the system's folders, such as {"systemctl", "stop", "fettled"}, for at most
+/// two minutes. Returns its output. An exit code other than 0 is an error.
+Result<std::string> run_system_program(std::vector<std::string> argv);
+
+}  // namespace fettle::cli

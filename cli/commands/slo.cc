@@ -1,0 +1,64 @@
+// fettle slo: how available each service was, beside what it promises.
+#include <array>
+#include <cmath>
+#include <cstdio>
+
+#include "cli/commands/commands.h"
+
+namespace fettle::cli {
+namespace {
+
+template <typename... Args>
+std::string text(const char* form, Args... args) {
+  std::array<char, 64> bytes{};
+  std::snprintf(bytes.data(), bytes.size(), form, args...);
+  return bytes.data();
+}
+
+/// `99.98%`, rounded down: 100% is all.
+std::string percent(const ordered_json& share) {
+  if (share.is_null()) return "-";
+  constexpr double kParts = 1e6, kPartsOfPercent = 1e4;
+  std::string digits = text("%.4f", std::floor(share.get<double>() * kParts) / kPartsOfPercent);
+  digits.erase(digits.find_last_not_of('0') + 1);
+  if (digits.ends_with('.')) digits.pop_back();
+  return digits + "%";
+}
+
+std::string about(const ordered_json& ms) {
+  return ms.is_null() ? "-" : rough_time(ms.get<double>());
+}
+
+void print_slo(const ordered_json& answer) {
+  Table services({"SERVICE", "IN", "PROMISED", "BY REQUESTS", "LOST", "BY TIME", "DOWN", "MTBF",
+                  "MTTR", "BUDGET SPENT", "NOW BURNS"});
+  Table nodes({"FAULTS OF NODES", "COUNT", "MTTD", "MTTA", "MTTR"});
+  for (const ordered_json& one : answer["services"]) {
+    const ordered_json &requests = one["by_requests"], &time = one["by_time"];
+    const ordered_json &budget = one["budget"], &faults = one["faults"];
+    services.row(
+        {cell(one["service"]), cell(one["window"]), cell(one["promised"]),
+         percent(requests["availability"]),
+         cell(requests["lost"]) + " of " + cell(requests["requests"]),
+         percent(time["availability"]), about(time["down_ms"]), about(time["mtbf_ms"]),
+         about(time["mttr_ms"]),
+         budget.is_null() ? "-" : text("%.0f%%", std::floor(budget["spent"].get<double>() * 100)),
+         budget.is_null() ? "-" : text("%.1fx", budget["burn_rate_1h"].get<double>())});
+    nodes.row({cell(one["service"]), cell(faults["count"]), about(faults["mttd_ms"]),
+               about(faults["mtta_ms"]), about(faults["mttr_ms"])});
+  }
+  services.print();
+  std::printf("\n");
+  nodes.print();
+}
+
+}  // namespace
+
+int show_slo(const Common& common, const SloOptions& options) {
+  std::string path = "/v1/slo";
+  if (!options.service.empty()) path += "/" + url_part(options.service);
+  if (!options.window.empty()) path += "?window=" + url_part(options.window);
+  return show(common, path, print_slo);
+}
+
+}  // namespace fettle::cli

@@ -1,0 +1,21 @@
+// SpecFiles: the YAML files that a command names, and what is wrong in them.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "cli/client/output.h"
+#include "core/model/model.h"
+#include "spec/diagnostic.h"
+
+namespace fettle::cli {
+
+/// Each path is a file, or a folder whose *.yaml and *.yml are taken by name.
+Result<std::vector<core::SourceFile>> read_spec_files(const std::vector<std::string>& paths);
+
+/// Says what is wrong in the files: a line each on stderr, or one document, which says so too if
+/// nothing is. The exit code.
+int tell_diagnostics(Format format, const std::vector<spec::Diagnostic>& diagnostics);
+
+}  // namespace fettle::cli

@@ -1,0 +1,77 @@
+// Verbs: the definition of the command line. The parser, `--help`, the completion, the man page and
+// the reference are all made from it. The files `verbs_*.cc` are compiled together with main.cc,
+// because CLI11 is slow to compile. A verb only notes its act; cli/commands.h has the acts.
+#pragma once
+
+#include <CLI/CLI.hpp>
+#include <functional>
+#include <string>
+
+#include "cli/commands/access.h"
+#include "cli/commands/commands.h"
+#include "cli/commands/release.h"
+
+namespace fettle::cli {
+
+/// The chosen verb and its options. They live as long as the program.
+struct Chosen {
+  Common common;
+  std::function<int()> act;
+  std::string id;
+  bool check = false;
+  SpecOptions spec;
+  TestOptions test;
+  NodeOptions node;
+  RunOptions run;
+  RestartOptions restart;
+  PlaybookOptions playbook;
+  RolloutOptions rollout;
+  DrillOptions drill;
+  SloOptions slo;
+  FreezeOptions freeze;
+  IncidentOptions incident;
+  SilenceOptions silence;
+  EventOptions events;
+  KvOptions kv;
+  MemberOptions member;
+  TokenOptions token;
+  CertOptions cert;
+  JoinOptions join;
+  SnapshotOptions snapshot;
+  ReleaseOptions release;
+  LockOptions lock;
+  TlsOptions tls;
+};
+
+// verbs_setup.cc
+void add_setup(CLI::App& app, Chosen& chosen);
+
+// verbs_views.cc
+void add_views(CLI::App& app, Chosen& chosen);
+void add_spec(CLI::App& app, Chosen& chosen);
+void add_slo(CLI::App& app, Chosen& chosen);
+
+// verbs_access.cc
+void add_access(CLI::App& app, Chosen& chosen);
+
+// verbs_acts.cc
+void add_acts(CLI::App& app, Chosen& chosen);
+void add_repairs(CLI::App& app, Chosen& chosen);
+void add_rollouts(CLI::App& app, Chosen& chosen);
+void add_drills(CLI::App& app, Chosen& chosen);
+void add_incidents(CLI::App& app, Chosen& chosen);
+void add_silences(CLI::App& app, Chosen& chosen);
+void add_alerts(CLI::App& app, Chosen& chosen);
+
+// verbs_host.cc
+void add_release(CLI::App& app, Chosen& chosen);
+void add_manuals(CLI::App& app, Chosen& chosen);
+
+// verbs_group.cc
+void add_members(CLI::App& app, Chosen& chosen);
+void add_snapshots(CLI::App& app, Chosen& chosen);
+void add_kv(CLI::App& app, Chosen& chosen);
+void add_lock(CLI::App& app, Chosen& chosen);
+void add_init(CLI::App& app, Chosen& chosen);
+
+}  // namespace fettle::cli

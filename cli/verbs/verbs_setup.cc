@@ -1,0 +1,37 @@
+// The verb `fettle setup`.
+#include <memory>
+
+#include "cli/setup/plan.h"
+#include "cli/setup/setup.h"
+#include "cli/verbs/verbs.h"
+
+namespace fettle::cli {
+
+void add_setup(CLI::App& app, Chosen& chosen) {
+  const auto options = std::make_shared<setup::Options>();  // shared by the parser and the act
+  auto* verb = app.add_subcommand(
+      "setup", "find this host's HAProxy and model servers, propose the files, and start fettled");
+  verb->add_flag("-y,--yes", options->yes, "accept the proposal without a question");
+  verb->add_flag("--dry-run", options->dry_run, "show the proposal and change nothing");
+  verb->add_flag("--replace", options->replace, "replace files that differ; keeps a copy of each");
+  const auto add = [verb](const char* name, const char* type, auto& into, const char* help) {
+    return verb->add_option(name, into, help)->type_name(type);
+  };
+  add("--receiver", "URL", options->receiver, "where alerts go")->envname("FETTLE_RECEIVER");
+  add("--receiver-kind", "KIND", options->receiver_kind,
+      (setup::choice_of_receiver_kinds() + "; default: by the URL").c_str());
+  add("--name", "NAME", options->name, "this member's name; default: the host name");
+  add("--cluster", "NAME", options->cluster, "make this host the first voter of a new group");
+  add("--address", "IP", options->address, "with --cluster: where other hosts reach this one");
+  add("--haproxy-config", "FILE", options->haproxy_configs,
+      "HAProxy's files or folders; default: those that it runs with");
+  add("--haproxy-socket", "SOCKET", options->haproxy_socket,
+      "HAProxy's admin socket; default: from its configuration");
+  add("--backend", "NAME", options->backends, "take these backends, and no others");
+  add("--node", "HOST:PORT", options->nodes, "also watch these servers, which are in no backend");
+  verb->callback([&chosen, options] {
+    chosen.act = [&chosen, options] { return setup::run(chosen.common, *options); };
+  });
+}
+
+}  // namespace fettle::cli

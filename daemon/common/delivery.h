@@ -1,0 +1,30 @@
+// An alert as its receiver gets it.
+#pragma once
+
+#include <functional>
+
+#include "alerts/receiver.h"
+#include "api/views/views.h"
+#include "io/loop/loop.h"
+
+namespace fettle::daemon {
+
+/// `term_at`: the term of a log entry, if that is known here.
+inline alerts::Delivery delivery_of(const core::State& state, const core::Alert& alert,
+                                    const std::function<Term(Index)>& term_at = nullptr) {
+  alerts::Delivery delivery{.key = alert.key,
+                            .status = alert.status,
+                            .severity = alert.severity,
+                            .text = api::text_of(alert),
+                            .json = api::webhook_body(state, alert, io::Loop::wall_now(), term_at),
+                            .cluster = state.cluster,
+                            .service = "",
+                            .lasts = alert.page.has_value(),
+                            .alarm = alert.alarm};
+  const auto first = alert.page || alert.incidents.empty() ? alert.page : alert.incidents.front();
+  const auto found = first ? state.incidents.find(*first) : state.incidents.end();
+  if (found != state.incidents.end()) delivery.service = found->second.service;
+  return delivery;
+}
+
+}  // namespace fettle::daemon

@@ -1,0 +1,97 @@
+// DirectorWatcher: looks at the directors that this host owns and tells the group what they hold
+// and how their requests fare; the engine decides what it means. It looks once a second; closely
+// while a node is suspected, held out or not yet as the log wants it; and at once when a suspicion
+// begins. A restart of a director shows at the next look: none of them tells of it by itself. A
+// look begins once it is known which log index this member has applied, so that it can be told from
+// one before an act. Work loop only.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "api/backend.h"
+#include "core/detect/user_requests.h"
+#include "core/model/sample.h"
+#include "core/state/command.h"
+#include "daemon/work/request_logs.h"
+#include "directors/director.h"
+#include "directors/held.h"
+#include "io/loop/timer.h"
+
+namespace fettle::daemon {
+
+class DirectorWatcher {
+ public:
+  static constexpr core::Duration kEvery = std::chrono::seconds(1);
+  static constexpr core::Duration kCloselyEvery = std::chrono::milliseconds(200);
+  static constexpr core::Duration kLookTimeout = std::chrono::seconds(2);
+  /// After a look a director is left alone this many times as long as that took, but for kEvery at
+  /// most; with its running requests for all of that: to list thousands of them is work for it.
+  static constexpr std::int64_t kRest = 9;
+
+  /// Answers the log index that this member has applied, and what it is to look at, on the work
+  /// loop.
+  using Watches = std::function<void(std::function<void(Index, std::vector<core::DirectorWatch>)>)>;
+  using Report = std::function<void(std::map<std::string, core::DirectorView>)>;
+  using Looked = std::function<void(const directors::DirectorKey&, const directors::Survey&,
+                                    core::Time began)>;
+
+  /// `resolver` outlives it.
+  DirectorWatcher(directors::DirectorContext context, Watches watches, Report report);
+  ~DirectorWatcher();
+  DirectorWatcher(const DirectorWatcher&) = delete;
+  DirectorWatcher& operator=(const DirectorWatcher&) = delete;
+
+  /// For a check: makes no socket for the log, and tells only of a path that HAProxy could not use.
+  void only_look() { hears_ = false; }
+  /// `listener` gets each look that succeeded.
+  void on_look(Looked listener) { looked_ = std::move(listener); }
+  /// Looks at all directors now, and from the first call on again and again by itself.
+  void look();
+  /// What a probe of this host saw of a node; `counted`: core::Judgement::counted.
+  void probed(const core::Sample& sample, core::Outcome counted);
+  /// By service.
+  std::map<std::string, api::RequestsHeard> requests_heard() const;
+  /// How a node serves its users, if a director of its service is here.
+  core::UsersSay users_say(const std::string& node) const;
+
+ private:
+  struct Watched {
+    core::Time next() const { return std::max(due, rested); }
+
+    core::DirectorWatch watch;
+    std::unique_ptr<directors::Director> director;
+    core::UserRequests requests;
+    std::string log;   // the path of its requests' log
+    std::string mark;  // of the newest question that `fettle doctor` sent through it
+    bool looking = false;
+    core::Time due;           // of the next look
+    core::Time rested;        // no look before
+    core::Time requests_due;  // of the next one with the running requests
+  };
+
+  void ask();
+  void arm();
+  void watch(std::vector<core::DirectorWatch> watches);
+  void look_at(const std::string& service, Watched& watched, Index applied);
+  void seen(const std::string& service, Index applied, core::Time began,
+            const Result<directors::Survey>& survey);
+  core::UserRequests::Log read_log(Watched& watched, const std::string& process);
+  void heard(const std::string& log, std::string_view line);
+
+  directors::DirectorContext context_;
+  Watches watches_;
+  Report report_;
+  Looked looked_;
+  RequestLogs logs_;
+  io::Timer timer_;
+  bool hears_ = true;
+  bool asking_ = false;                     // for the watches
+  std::map<std::string, Watched> watched_;  // by service
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace fettle::daemon

@@ -1,0 +1,39 @@
+// HeldFile: keeps this host's directors::Held in the data directory, for `fettle release`. No act
+// waits for the file, and no decision of the daemon depends on it. A write that fails is logged,
+// and tried again after the next look at a director. Work loop only.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "directors/held.h"
+#include "io/loop/worker.h"
+
+namespace fettle::daemon {
+
+class HeldFile {
+ public:
+  /// Reads the file, and blocks: call it before the loop runs.
+  HeldFile(io::Loop& loop, const std::string& data_dir);
+  /// Waits until the last change is written.
+  ~HeldFile();
+  HeldFile(const HeldFile&) = delete;
+  HeldFile& operator=(const HeldFile&) = delete;
+
+  void changed(const directors::DirectorKey& key, const directors::ServerChange& change);
+  void looked(const directors::DirectorKey& key, const directors::Survey& look, core::Time began);
+
+ private:
+  void save();
+
+  io::Loop& loop_;
+  std::string path_;
+  directors::Held held_;
+  std::string written_;  // the bytes of the newest write; empty: that write failed
+  bool writing_ = false;
+  bool failing_ = false;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  io::Worker writer_{"fettle-held"};  // the log must not wait for this file's fsync
+};
+
+}  // namespace fettle::daemon

@@ -1,0 +1,57 @@
+#include "daemon/work/observer.h"
+
+#include "daemon/common/log.h"
+
+namespace fettle::daemon {
+namespace {
+
+constexpr unsigned kSequenceBits = 40;  // of the opinions of one start; the starts stand above
+
+}  // namespace
+
+Observer::Observer(io::Loop& loop, std::uint64_t starts, Report report, Probed probed, Asks asks)
+    : loop_(loop),
+      first_sequence_(starts << kSequenceBits),
+      report_(std::move(report)),
+      probed_(std::move(probed)),
+      resolver_(loop),
+      scheduler_({loop, resolver_, std::move(asks.users), std::move(asks.secrets)},
+                 [this](const core::Sample& sample) { return take(sample); }),
+      teller_(loop) {
+  loop.measure_lag();
+  teller_.start_repeating(kTellAllEvery, [this] { tell_all(); });
+}
+
+void Observer::watch(const std::vector<core::Watch>& watches) {
+  judge_.watch(watches);
+  std::set<core::RecentLooks::Key> probes;
+  watched_.clear();
+  for (const core::Watch& watch : watches) {
+    watched_.push_back(watch.node);
+    for (const core::ProbeSpec& probe : watch.probes) probes.emplace(watch.node, probe.name);
+  }
+  recent_.keep(probes);
+  for (const std::string& problem : scheduler_.watch(watches))
+    log::error("probe.refused: " + problem);
+}
+
+void Observer::tell_all() {
+  std::vector<core::Opinion> all = judge_.table(io::Loop::now());
+  for (core::Opinion& opinion : all) opinion = numbered(std::move(opinion));
+  if (!all.empty()) report_(std::move(all));
+}
+
+core::Judgement Observer::take(const core::Sample& sample) {
+  core::Judgement judgement = judge_.observe(sample, loop_.lag());
+  probed_(sample, judgement.counted);
+  recent_.took(sample, judgement.seen, judgement.why);
+  if (judgement.opinion) report_({numbered(*judgement.opinion)});
+  return judgement;
+}
+
+core::Opinion Observer::numbered(core::Opinion opinion) const {
+  opinion.sequence += first_sequence_;
+  return opinion;
+}
+
+}  // namespace fettle::daemon

@@ -1,0 +1,59 @@
+// Observer: the looking side of this host: probes on the scheduler, samples into the judge, changed
+// opinions out. Work loop only.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "core/detect/judge.h"
+#include "core/detect/recent_looks.h"
+#include "io/loop/timer.h"
+#include "io/net/resolver.h"
+#include "probes/scheduler.h"
+
+namespace fettle::daemon {
+
+class Observer {
+ public:
+  /// The whole table goes out this often: what was lost on its way arrives with the next one.
+  static constexpr core::Duration kTellAllEvery = std::chrono::seconds(5);
+  using Report = std::function<void(std::vector<core::Opinion>)>;
+  /// Every look, with what it counts as (core::Judgement::counted).
+  using Probed = std::function<void(const core::Sample&, core::Outcome counted)>;
+
+  /// What probes ask of this member (probes::ProbeContext).
+  struct Asks {
+    std::function<core::UsersSay(const std::string& node)> users;
+    probes::Secrets secrets;
+  };
+
+  /// `starts` grows with each start of this member, so that its sequences never go back.
+  Observer(io::Loop& loop, std::uint64_t starts, Report report, Probed probed, Asks asks);
+  Observer(const Observer&) = delete;
+  Observer& operator=(const Observer&) = delete;
+
+  void watch(const std::vector<core::Watch>& watches);
+  /// For a new leader.
+  void tell_all();
+  const core::LookCounts& counts() const { return scheduler_.counts(); }
+  const std::vector<std::string>& watched() const { return watched_; }
+  /// Its newest looks at the node, for people.
+  std::vector<core::ProbeLooks> looks(const std::string& node) const { return recent_.at(node); }
+
+ private:
+  core::Judgement take(const core::Sample& sample);
+  core::Opinion numbered(core::Opinion opinion) const;
+
+  io::Loop& loop_;
+  std::uint64_t first_sequence_;
+  Report report_;
+  Probed probed_;
+  core::Judge judge_;
+  std::vector<std::string> watched_;  // nodes
+  core::RecentLooks recent_;
+  io::Resolver resolver_;
+  probes::Scheduler scheduler_;
+  io::Timer teller_;
+};
+
+}  // namespace fettle::daemon

@@ -1,0 +1,295 @@
+#include "daemon/work/work.h"
+
+#include <algorithm>
+
+#include "api/questions.h"
+#include "api/views/views.h"
+#include "base/check.h"
+#include "core/cluster/member_keys.h"
+#include "core/repair/at_hand.h"
+#include "core/repair/spec_files.h"
+#include "daemon/common/delivery.h"
+#include "daemon/common/log.h"
+#include "io/loop/service.h"
+#include "spec/parse.h"
+
+namespace fettle::daemon {
+
+Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStore& store,
+           WorkConfig config)
+    : loop_(loop),
+      parser_(parser),
+      config_(std::move(config)),
+      poster_(loop),
+      mail_(loop),
+      sender_(loop,
+              {poster_, mail_, [this](const std::string& name) { return config_.secrets(name); }}),
+      resolver_(loop),
+      held_(loop, config_.data_dir),
+      performer_(
+          loop, resolver_, disk, parser, store, config_.loaded, config_.allow,
+          [this](core::TaskKey key, core::TaskResult result) {
+            group_->answer(std::move(key), std::move(result));
+          },
+          [this](const std::string& name) { return config_.secrets(name); }),
+      observer_(
+          loop, config_.starts,
+          [this](std::vector<core::Opinion> opinions) { group_->report(std::move(opinions)); },
+          [this](const core::Sample& sample, core::Outcome counted) {
+            directors_.probed(sample, counted);
+          },
+          {[this](const std::string& node) { return directors_.users_say(node); },
+           [this](const std::string& name) { return config_.secrets(name); }}),
+      directors_(
+          {loop, resolver_, parser},
+          [this](GroupSide::DirectorWatches done) { group_->directors(std::move(done)); },
+          [this](std::map<std::string, core::DirectorView> views) {
+            group_->report_directors(std::move(views));
+          }),
+      at_hand_(
+          loop, parser, sender_,
+          [this](std::function<void(const core::NeededThings&)> done) {
+            group_->read({.wants = api::Question::Wants::Needs}, false,
+                         [done = std::move(done)](const Result<api::Rendered>& read) {
+                           if (const auto needs = api::needs_in(read)) done(*needs);
+                         });
+          },
+          [this](AtHand::Lacks lacks) {
+            lacks_ = std::move(lacks);
+            tell_lacks();
+          }),
+      counting_(loop),
+      readying_(loop),
+      telling_time_(loop) {
+  performer_.on_change(std::bind_front(&HeldFile::changed, &held_));
+  directors_.on_look(std::bind_front(&HeldFile::looked, &held_));
+}
+
+GroupEvents Work::events() {
+  return {
+      .parse =
+          [this](std::vector<core::SourceFile> files, std::function<void(api::ParseOutcome)> done) {
+            parse(std::move(files), std::move(done));
+          },
+      .watches =
+          [this](const std::vector<core::Watch>& watches) {
+            observer_.watch(watches);
+            directors_.look();
+          },
+      .leader_changed = [this](const std::string& leader, std::uint64_t generation,
+                               Term term) { leader_changed(leader, generation, term); },
+      .perform = [this](core::OrdersIn::Order order,
+                        core::HostClock clock) { performer_.perform(std::move(order), clock); },
+      .cancel =
+          [this](core::TaskKey key, core::Fence fence, std::string reason) {
+            performer_.cancel(std::move(key), fence, std::move(reason));
+          },
+      .happened =
+          [this](const std::vector<core::Event>& events) {
+            if (server_ != nullptr) server_->publish(events);
+            const bool applied = std::ranges::any_of(
+                events, [](const core::Event& one) { return one.kind == "spec.applied"; });
+            if (applied) look_at_hand();
+          },
+      .kv_changed =
+          [this](const std::vector<core::effect::KvChanged>& changes) {
+            if (server_ != nullptr) server_->publish(changes);
+          },
+      .kv_restored =
+          [this](std::uint64_t revision) {
+            if (server_ != nullptr) server_->skip_changes_to(revision);
+          },
+      .deliver =
+          [this](const core::ReceiverSpec& receiver, std::uint32_t attempt,
+                 const alerts::Delivery& delivery) {
+            sender_.send(
+                receiver, delivery,
+                [this, key = delivery.key, attempt](const alerts::Receipt& receipt) {
+                  group_->alert_finished({key, "", attempt, receipt.result, receipt.reason});
+                });
+          },
+      .rights =
+          [this](core::Rights rights) {
+            if (server_ != nullptr) server_->use(std::move(rights));
+          }};
+}
+
+Status Work::start(GroupSide& group, const api::ServerConfig& api) {
+  group_ = &group;
+  FETTLE_TRY(server_, api::Server::start(loop_, *this, api));
+  directors_.look();
+  counting_.start_repeating(core::Behind::kWindow, [this] {
+    behind_.take(observer_.counts(), io::thread_worked());
+    tell_lacks();
+  });
+  telling_time_.start_repeating(kLogTimeEvery, [this] {
+    group_->applied([this](Index, core::Time now) { log_time_ = now; });
+  });
+  return {};
+}
+
+void Work::use(core::AllowList allow, alerts::Secrets secrets) {
+  config_.allow = std::move(allow);
+  config_.secrets = std::move(secrets);
+  look_at_hand();
+}
+
+void Work::use(Certificates certificates) {
+  config_.certificates = std::move(certificates);
+  if (server_ != nullptr) server_->use(config_.certificates.tls);
+  tell_lacks();
+}
+
+std::string Work::ca_pin() const {
+  return config_.certificates.tls == nullptr ? "" : config_.certificates.tls->ca().key;
+}
+
+Result<io::KeyAndCertificate> Work::authority() const {
+  const auto& ca = config_.certificates.authority;
+  if (ca && config_.votes && !config_.api_address.empty()) return *ca;
+  if (!config_.certificates.cannot_sign.empty())
+    return fail(Code::Refused, config_.certificates.cannot_sign);
+  return fail(Code::Refused,
+              config_.self +
+                  " signs no certificates. Ask the voter whose file has `tls.ca_key` and a "
+                  "`listen.api` beyond loopback. To make a stand-alone member that voter: fettle "
+                  "setup --cluster NAME --address IP");
+}
+
+/// An agent's receivers are the voters' matter.
+void Work::look_at_hand() {
+  if (config_.votes) at_hand_.look(config_.allow, config_.secrets);
+}
+
+void Work::tell_lacks() {
+  AtHand::Lacks lacks = lacks_;
+  const std::string why = behind_.why(config_.self);
+  if (!why.empty()) lacks[core::behind_key(config_.self)] = why;
+  if (const auto& tls = config_.certificates.tls; tls != nullptr && !tls->ca().key.empty()) {
+    const std::string ends =
+        core::why_renew(config_.self, tls->own().until, tls->ca().until, io::Loop::wall_now());
+    if (!ends.empty()) lacks[core::certificate_key(config_.self)] = ends;
+  }
+  group_->change_facts([lacks](core::MemberFacts& facts) { facts.lacks = lacks; });
+}
+
+void Work::close() {
+  counting_.stop();
+  telling_time_.stop();
+  server_.reset();
+}
+
+void Work::leader_changed(const std::string& leader, std::uint64_t generation, Term term) {
+  performer_.saw_fence(generation, term);
+  led_ = !leader.empty();
+  ready_ = ready_ && led_;
+  if (!led_) return readying_.stop();
+  observer_.tell_all();
+  if (!ready_) get_ready();
+}
+
+/// Ready once a read of the leader's newest state was answered from ours.
+void Work::get_ready() {
+  static constexpr core::Duration kAgainAfter = std::chrono::milliseconds(100);
+  group_->catch_up([this](bool caught_up) {
+    if (!led_ || ready_) return;
+    ready_ = caught_up;
+    if (!ready_) return readying_.start(kAgainAfter, [this] { get_ready(); });
+    was_ready_ = true;
+    look_at_hand();
+  });
+}
+
+void Work::read(api::Question question, bool linearizable, api::ReadDone done) {
+  group_->read(std::move(question), linearizable, std::move(done));
+}
+
+void Work::read_kv(api::KvQuery query, bool linearizable,
+                   std::function<void(Result<api::KvRead>)> done) {
+  group_->read_kv(std::move(query), linearizable, std::move(done));
+}
+
+void Work::write(core::Command command, std::string key, core::Caller caller,
+                 std::function<void(Result<core::ClientAnswer>)> done) {
+  caller.member = config_.self;
+  const auto* apply = std::get_if<core::command::ApplySpec>(&command);
+  if (apply == nullptr || !config_.before_apply) {
+    return group_->write(std::move(command), std::move(key), std::move(caller), std::move(done));
+  }
+  const std::uint64_t digest = core::digest_of(apply->spec.sources);
+  config_.before_apply(digest,
+                       [this, command = std::move(command), key = std::move(key), caller,
+                        done = std::move(done)] { group_->write(command, key, caller, done); });
+}
+
+void Work::change_members(api::MemberChange change, std::function<void(Result<std::string>)> done) {
+  group_->change_members(std::move(change), std::move(done));
+}
+
+void Work::transfer(std::string to, std::function<void(Result<std::string>)> done) {
+  group_->transfer(std::move(to), std::move(done));
+}
+
+void Work::test_receiver(std::string receiver, std::string who,
+                         std::function<void(Result<std::string>)> done) {
+  auto send = [this, receiver = std::move(receiver), who = std::move(who),
+               done = std::move(done)](const Result<api::Rendered>& read) {
+    const auto applied = api::spec_in(read);
+    if (!applied) return done(std::unexpected(applied.error()));
+    const core::State state{.cluster = applied->cluster};
+    const auto& receivers = applied->spec.receivers;
+    const auto spec = std::ranges::find(receivers, receiver, &core::ReceiverSpec::name);
+    if (spec == receivers.end()) {
+      return done(fail(Code::NotFound, "the spec has no receiver named " + receiver));
+    }
+    const core::Time began = io::Loop::now();
+    const core::WallTime at = io::Loop::wall_now();
+    core::Alert alert{.receiver = receiver, .severity = core::Severity::Info};
+    alert.key = state.cluster + "/test-" + config_.self + "-" + std::to_string(at.ms) + "/firing/1";
+    alert.text = "A test by " + who + ": Fettle on " + config_.self +
+                 " reaches you here. Nothing is wrong. To do: nothing.";
+    sender_.send(
+        *spec, delivery_of(state, alert), [receiver, began, done](const alerts::Receipt& receipt) {
+          const auto took =
+              std::to_string((io::Loop::now() - began) / std::chrono::milliseconds(1)) + " ms";
+          if (receipt.result == core::DeliveryResult::Delivered) {
+            return done(receiver + " took the test message after " + took);
+          }
+          done(fail(Code::Io, receiver + " did not take it: " + receipt.reason));
+        });
+  };
+  group_->read({.wants = api::Question::Wants::Spec}, false, std::move(send));
+}
+
+void Work::snapshot_file(std::function<void(Result<std::string>)> done) {
+  group_->snapshot_file(std::move(done));
+}
+
+void Work::metrics(std::function<void(Result<api::Metrics>)> done) {
+  group_->metrics([this, done = std::move(done)](Result<api::GroupMetrics> group) {
+    if (!group) return done(std::unexpected(group.error()));
+    const auto& tls = config_.certificates.tls;
+    const auto until = tls == nullptr ? std::nullopt : std::optional(tls->own().until);
+    done(api::Metrics{.version = FETTLE_VERSION,
+                      .group = std::move(*group),
+                      .work = {ready_, observer_.counts(), api::loop_metrics(loop_), until},
+                      .process = io::process_usage()});
+  });
+}
+
+void Work::parse(std::vector<core::SourceFile> files, std::function<void(api::ParseOutcome)> done) {
+  auto outcome = std::make_shared<api::ParseOutcome>();
+  const bool queued = parser_.submit(
+      loop_,
+      [outcome, files = std::move(files)] {
+        spec::Parsed parsed = spec::parse(files, spec::Strictness::Apply);
+        outcome->spec = std::move(parsed.spec);
+        for (const spec::Diagnostic& one : parsed.diagnostics) {
+          outcome->errors.push_back(to_string(one));
+        }
+      },
+      [outcome, done] { done(std::move(*outcome)); });
+  if (!queued) loop_.post([done] { done({{}, {"this member is overloaded"}}); });
+}
+
+}  // namespace fettle::daemon

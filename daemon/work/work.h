@@ -1,0 +1,116 @@
+// Work: what runs on the work loop: looking, acting, telling people, the API. Takes the group's
+// messages and gives it opinions, answers and what people ask for.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "alerts/sender.h"
+#include "api/server/server.h"
+#include "core/detect/behind.h"
+#include "daemon/common/group_side.h"
+#include "daemon/common/member_files.h"
+#include "daemon/work/at_hand.h"
+#include "daemon/work/director_watcher.h"
+#include "daemon/work/held_file.h"
+#include "daemon/work/observer.h"
+#include "daemon/work/performer.h"
+#include "io/clients/http_post.h"
+
+namespace fettle::daemon {
+
+struct WorkConfig {
+  std::string self;
+  std::string data_dir;
+  core::AllowList allow;
+  std::uint64_t starts = 1;  // HostStore::count_start
+  store::LoadedHost loaded;
+  alerts::Secrets secrets;
+  bool votes = true;  // false: an agent
+  Certificates certificates;
+  std::string api_address;  // for other hosts; empty: it listens on loopback
+  /// Called before a person's spec is committed, with the digest of its files; `then` goes on.
+  /// Empty: this member's own files are not the spec.
+  std::function<void(std::uint64_t digest, std::function<void()> then)> before_apply;
+};
+
+class Work final : public api::Backend {
+ public:
+  Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStore& store,
+       WorkConfig config);
+  Work(const Work&) = delete;
+  Work& operator=(const Work&) = delete;
+
+  /// What the group is to call.
+  GroupEvents events();
+  /// Before the loop runs; `group` outlives every later call.
+  Status start(GroupSide& group, const api::ServerConfig& api);
+  /// From now on; acts under way end as they began.
+  void use(core::AllowList allow, alerts::Secrets secrets);
+  void use(Certificates certificates);
+  /// After both loops stopped; turns the work loop.
+  void close();
+
+  void read(api::Question question, bool linearizable, api::ReadDone done) override;
+  void read_kv(api::KvQuery query, bool linearizable,
+               std::function<void(Result<api::KvRead>)> done) override;
+  void write(core::Command command, std::string key, core::Caller caller,
+             std::function<void(Result<core::ClientAnswer>)> done) override;
+  void parse(std::vector<core::SourceFile> files,
+             std::function<void(api::ParseOutcome)> done) override;
+  void change_members(api::MemberChange change,
+                      std::function<void(Result<std::string>)> done) override;
+  void transfer(std::string to, std::function<void(Result<std::string>)> done) override;
+  void test_receiver(std::string receiver, std::string who,
+                     std::function<void(Result<std::string>)> done) override;
+  void snapshot_file(std::function<void(Result<std::string>)> done) override;
+  void metrics(std::function<void(Result<api::Metrics>)> done) override;
+  std::vector<std::string> watched() const override { return observer_.watched(); }
+  std::vector<core::ProbeLooks> looks(const std::string& node) const override {
+    return observer_.looks(node);
+  }
+  std::map<std::string, api::RequestsHeard> requests_heard() const override {
+    return directors_.requests_heard();
+  }
+  std::string ca_pin() const override;
+  std::string api_address() const override { return config_.api_address; }
+  Result<io::KeyAndCertificate> authority() const override;
+  core::Time log_time() const override { return log_time_; }
+  bool ready() override { return ready_; }
+  bool was_ready() const override { return was_ready_; }
+
+ private:
+  static constexpr core::Duration kLogTimeEvery = std::chrono::seconds(1);
+
+  void leader_changed(const std::string& leader, std::uint64_t generation, Term term);
+  void get_ready();
+  void look_at_hand();
+  void tell_lacks();
+
+  io::Loop& loop_;
+  io::Worker& parser_;
+  WorkConfig config_;
+  GroupSide* group_ = nullptr;
+  io::HttpPoster poster_;
+  io::MailPoster mail_;
+  alerts::Sender sender_;
+  io::Resolver resolver_;  // of directors: the looks at them keep their names fresh for the acts
+  HeldFile held_;
+  Performer performer_;
+  Observer observer_;
+  DirectorWatcher directors_;
+  AtHand at_hand_;
+  AtHand::Lacks lacks_;  // as at_hand_ found them
+  core::Behind behind_;
+  io::Timer counting_;
+  io::Timer readying_;
+  io::Timer telling_time_;
+  core::Time log_time_;  // as of kLogTimeEvery ago at most
+  bool led_ = false;     // a leader is known
+  bool ready_ = false;
+  bool was_ready_ = false;
+  std::unique_ptr<api::Server> server_;
+};
+
+}  // namespace fettle::daemon

@@ -1,0 +1,179 @@
+// A certificate is signed only after the group has committed that its holder may have one.
+#include "api/routes/access_routes.h"
+
+#include <nlohmann/json.hpp>
+
+#include "core/model/ports.h"
+#include "io/loop/secrets.h"
+
+namespace fettle::api {
+
+using nlohmann::json;
+using nlohmann::ordered_json;
+
+namespace {
+
+constexpr std::string_view kOneToken = "/v1/tokens/";
+constexpr core::Duration kInvitationLasts = std::chrono::hours(1);
+
+Result<core::command::CreateToken> wanted_token(const Request& request, const Backend& backend) {
+  FETTLE_TRY(const json body, body_of(request, {"name", "role", "for"}));
+  core::command::CreateToken token{.by = request.visitor.name};
+  FETTLE_TRY(token.name, text_in(body, "name"));
+  FETTLE_TRY(token.length, length_in(body));
+  FETTLE_TRY(const std::string role, text_in(body, "role"));
+  if (request.path == "/v1/tokens") {
+    using enum core::ApiRole;
+    for (const core::ApiRole one : {Viewer, Operator, Admin}) {
+      token.role = one;
+      if (role == to_string(one)) return token;
+    }
+    return fail(Code::Invalid, "'" + role + "' is not a valid role. Use viewer, operator or admin");
+  }
+  if (role != "agent" && role != "voter")
+    return fail(Code::Invalid, "'" + role + "' is not a valid role. Use agent or voter");
+  FETTLE_CHECK(backend.authority());
+  token.joins = role == "agent" ? core::MemberRole::Agent : core::MemberRole::Voter;
+  if (token.length.count() == 0) token.length = kInvitationLasts;
+  return token;
+}
+
+/// The secret is in this one answer and nowhere else, so no kept answer can stand for it.
+Status give_token(const Request& request, Backend& backend, const Done& done) {
+  FETTLE_TRY(auto command, wanted_token(request, backend));
+  const std::string token = io::make_token(backend.ca_pin());
+  command.hash = io::sha256_hex(token);
+  ordered_json body{{"message", ""}, {"name", command.name}, {"token", token}};
+  if (command.joins) body["server"] = backend.api_address();
+  Request once = request;
+  once.idempotency_key.clear();
+  write(once, backend, std::move(command), done, [body](const core::ClientAnswer& answer) mutable {
+    body["message"] = answer.text;
+    return ok(body);
+  });
+  return {};
+}
+
+struct Joining {
+  io::KeyAndCertificate ca;
+  io::Holder holder;
+  std::string public_pem;
+  std::string address;  // of a voter
+};
+
+Result<Joining> joining_in(const Request& request, const Backend& backend) {
+  const auto role = request.visitor.invited_as;
+  if (!role)
+    return fail(Code::Refused, "the token is not an invitation. See: fettle member invite");
+  FETTLE_TRY(const json body, body_of(request, {"public_key", "address"}));
+  const auto key = body.find("public_key");
+  if (key == body.end() || !key->is_string())
+    return fail(Code::Invalid, "public_key is a text (PEM)");
+  Joining joining{.holder = {.member = request.visitor.name, .role = *role},
+                  .public_pem = key->get<std::string>()};
+  FETTLE_TRY(joining.ca, backend.authority());
+  FETTLE_TRY(joining.holder.cluster, io::cluster_of_ca(joining.ca.cert_pem));
+  // An agent gets no address into its certificate: it could name that of a voter.
+  if (*role == core::MemberRole::Agent) return joining;
+  FETTLE_TRY(joining.address, text_in(body, "address"));
+  if (joining.address.empty())
+    joining.address = to_string(core::Address{request.shown.from, core::kClusterPort});
+  const auto address = core::parse_address(joining.address);
+  if (!address)
+    return fail(Code::Invalid, "'" + joining.address + "' is not a valid address. Use IP:PORT");
+  joining.holder.ip = address->host;
+  return joining;
+}
+
+Result<ordered_json> welcome(const Joining& joining, const Result<Rendered>& members) {
+  if (!members) return std::unexpected(members.error());
+  const io::Holder& holder = joining.holder;
+  FETTLE_TRY(const std::string cert, io::certify(joining.ca, holder, joining.public_pem));
+  ordered_json group = ordered_json::parse(members->bytes, nullptr, false);
+  ordered_json voters = ordered_json::array();
+  for (ordered_json& one : group["members"]) {
+    if (one["role"] != "voter" || one["name"] == holder.member) continue;
+    voters.push_back({{"name", one["name"]}, {"address", one["address"]}});
+  }
+  return ordered_json{
+      {"cluster", holder.cluster},  {"name", holder.member}, {"role", to_string(holder.role)},
+      {"address", joining.address}, {"voters", voters},      {"ca", joining.ca.cert_pem},
+      {"certificate", cert}};
+}
+
+Status let_join(const Request& request, Backend& backend, const Done& done) {
+  FETTLE_TRY(const Joining joining, joining_in(request, backend));
+  FETTLE_TRY(const std::string key, io::hash_of_public_key(joining.public_pem));
+  const auto answer = [=, &backend](const Result<std::string>& added) {
+    if (!added) return done(write_error(added.error(), request));
+    backend.read({.path = "/v1/members"}, true, [=](const Result<Rendered>& members) {
+      const auto body = welcome(joining, members);
+      done(body ? ok(*body) : error(body.error(), request.path));
+    });
+  };
+  write_then(request, backend, core::command::Join{request.shown.token, key}, done, [=, &backend] {
+    if (joining.holder.role == core::MemberRole::Agent) return answer("");
+    backend.change_members({.name = joining.holder.member, .address = joining.address}, answer);
+  });
+  return {};
+}
+
+Status renew_certificate(const Request& request, Backend& backend, const Done& done) {
+  const io::PeerNames shown = request.shown.certificate;
+  const auto holder = io::holder_of(shown);
+  if (!holder)
+    return fail(Code::Refused,
+                "this needs a member's certificate. Run `fettle cert renew` on its host");
+  FETTLE_TRY(const io::KeyAndCertificate ca, backend.authority());
+  write_then(request, backend, core::command::RenewCertificate{holder->member, shown.key}, done,
+             [=, path = request.path] {
+               const auto cert = io::certify(ca, *holder, shown.public_pem);
+               done(cert ? ok({{"certificate", *cert}}) : error(cert.error(), path));
+             });
+  return {};
+}
+
+Status revoke_certificates(const Request& request, Backend& backend, const Done& done) {
+  FETTLE_TRY(const json body, body_of(request, {"member", "former", "key", "reason"}));
+  core::command::RevokeKeys command;
+  FETTLE_TRY(command.member, text_in(body, "member"));
+  FETTLE_TRY(command.former, flag_in(body, "former"));
+  FETTLE_TRY(command.key, text_in(body, "key"));
+  FETTLE_TRY(command.reason, text_in(body, "reason"));
+  constexpr std::size_t kHashDigits = 64;
+  const bool is_hash = command.key.size() == kHashDigits &&
+                       command.key.find_first_not_of("0123456789abcdef") == std::string::npos;
+  if ((command.former || !command.key.empty()) && !is_hash)
+    return fail(Code::Invalid, "key is a hash as `fettle cert list` shows it");
+  write(request, backend, std::move(command), done, message_view);
+  return {};
+}
+
+/// On an error `done` is not called.
+Status begin_access(const Request& request, Backend& backend, const Done& done) {
+  const std::string asked = request.method + " " + request.path;
+  if (asked == "POST /v1/tokens" || asked == "POST /v1/invitations")
+    return give_token(request, backend, done);
+  if (asked == "POST /v1/join") return let_join(request, backend, done);
+  if (asked == "POST /v1/certificates/renew") return renew_certificate(request, backend, done);
+  if (asked == "POST /v1/certificates/revoke") return revoke_certificates(request, backend, done);
+  if (request.method != "DELETE" || !request.path.starts_with(kOneToken))
+    return fail(Code::NotFound, "no such path");
+  write(request, backend, core::command::RevokeToken{request.path.substr(kOneToken.size())}, done,
+        message_view);
+  return {};
+}
+
+}  // namespace
+
+bool is_access(std::string_view path) {
+  return path.starts_with("/v1/tokens") || path.starts_with("/v1/certificates/") ||
+         path == "/v1/invitations" || path == "/v1/join";
+}
+
+void write_access(const Request& request, Backend& backend, Done done) {
+  const Status begun = begin_access(request, backend, done);
+  if (!begun) done(error(begun.error(), request.path));
+}
+
+}  // namespace fettle::api

@@ -1,0 +1,175 @@
+#include "api/views/doctor.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "api/views/probe_findings.h"
+#include "base/text.h"
+#include "core/detect/signals.h"
+#include "core/health/director_hosts.h"
+#include "core/health/troubles.h"
+#include "core/repair/runs.h"
+
+namespace fettle::api {
+
+using nlohmann::ordered_json;
+
+namespace {
+
+class Doctor {
+ public:
+  Doctor(const Snapshot& snapshot, const std::map<std::string, RequestsHeard>& heard,
+         const LooksAt& looks)
+      : state_(*snapshot.state), self_(snapshot.group.self), heard_(heard), looks_(looks) {}
+
+  ordered_json checks() {
+    for (const core::ServiceSpec& service : state_.spec.services) {
+      about_ = service.name;
+      sight(service);
+      readings(service);
+      engine(service);
+      if (service.traffic.kind.empty()) {
+        add(std::nullopt,
+            "it has no `traffic` in the spec: Fettle tells of a fault, and takes "
+            "nothing out");
+      } else {
+        reach(service);
+        requests(service);
+      }
+    }
+    about_ = core::kOwnService;
+    telling();
+    return std::move(checks_);
+  }
+
+ private:
+  void add(std::optional<bool> well, std::string text) {
+    checks_.push_back({{"about", about_},
+                       {"well", well ? ordered_json(*well) : ordered_json(nullptr)},
+                       {"text", std::move(text)},
+                       {"warning", false},
+                       {"pending", false}});
+  }
+
+  void add_problem(bool fails, std::string text) {
+    add(fails ? std::optional(false) : std::nullopt, std::move(text));
+    checks_.back()["warning"] = !fails;
+  }
+
+  /// Do its probes see something?
+  void sight(const core::ServiceSpec& service) {
+    const std::vector<ProbeFinding> findings = probe_findings(state_, service, looks_);
+    for (const ProbeFinding& one : findings) {
+      add_problem(one.fails, one.text);
+      checks_.back().update(ordered_json{{"pending", one.pending},
+                                         {"probe", one.probe},
+                                         {"cause", one.cause},
+                                         {"nodes", one.nodes}});
+      if (one.fails) failing_.insert(one.nodes.begin(), one.nodes.end());
+    }
+    if (findings.empty()) add(true, "all its probes can look at its nodes");
+  }
+
+  /// Numbers that a probe is told to read, and does not find. Some engines have them only once
+  /// somebody has asked them something.
+  void readings(const core::ServiceSpec& service) {
+    std::map<std::string, std::vector<std::string>> missing;  // nodes, by what is not found
+    for (const core::NodeSpec& node : service.nodes) {
+      for (const core::ProbeLooks& probe : looks_(node.name)) {
+        if (!probe.detail.starts_with(core::kNotThere)) continue;
+        missing[probe.probe + " misses what it is to read (" + probe.detail + ")"].push_back(
+            node.name);
+      }
+    }
+    for (const auto& [what, nodes] : missing) {
+      add(std::nullopt, "the probe " + what + ", at " + few(nodes) + ". Is the name right?");
+    }
+  }
+
+  void engine(const core::ServiceSpec& service) {
+    const bool met = service.engine == "llamacpp" || service.engine == "ollama";
+    if (service.engine != "generic" && !met) {
+      add(std::nullopt, "the profile " + service.engine +
+                            " was written after the engine's public sources, and has not met a "
+                            "real one yet. Compare: fettle nodes " +
+                            service.nodes.front().name);
+    }
+    const bool asked = std::ranges::any_of(service.probes, [](const core::ProbeSpec& probe) {
+      return core::is_canary(probe.question());
+    });
+    if (!asked) {
+      add(std::nullopt,
+          "nobody asks its nodes a question, so only users would notice a hang behind a green "
+          "health path. Name its `engine`, or add a probe of kind inference");
+    } else if (service.model.id.empty()) {
+      add(std::nullopt, "without `model: {id: NAME}` another model there is no fault");
+    }
+  }
+
+  /// Could its nodes be taken out now? If not, a trouble of `fettle` says why.
+  void reach(const core::ServiceSpec& service) {
+    const bool could =
+        !state_.troubles.contains({.trouble = core::Trouble::Steer, .service = service.name});
+    if (could) add(true, "its nodes could be taken out of traffic now");
+  }
+
+  void requests(const core::ServiceSpec& service) {
+    if (core::text_option(service.traffic.options, "requests").empty()) {
+      return add(std::nullopt,
+                 "its users' requests are only counted: with `requests` at `traffic` "
+                 "Fettle hears of each, and of slow ones too");
+    }
+    const auto here = heard_.find(service.name);
+    if (here == heard_.end()) {
+      return add(std::nullopt,
+                 "whether its users' requests are heard is known at its director: "
+                 "run `fettle doctor` on " +
+                     joined(core::director_hosts(state_, service)));
+    }
+    const RequestsHeard& heard = here->second;
+    if (!heard.problem.empty()) return add(false, "no request is heard: " + heard.problem);
+    if (heard.count == 0) {
+      return add(std::nullopt, "no request has come since " + self_ +
+                                   " started. To send one: fettle doctor --through URL");
+    }
+    add(true, "its users' requests are heard (" + std::to_string(heard.count) + " so far)");
+  }
+
+  /// Does anybody hear of it?
+  void telling() {
+    const bool routed = !state_.spec.route.receiver.empty();
+    add(routed, routed ? "people are told by " + state_.spec.route.receiver +
+                             ". To try it: fettle alert test " + state_.spec.route.receiver
+                       : "nobody is told of faults: the spec has no `route`");
+    for (const auto& [about, id] : state_.troubles) {
+      const bool excused = about.trouble == core::Trouble::Blind && !failing_.contains(about.node);
+      add_problem(!excused, state_.incidents.at(id).reason);
+    }
+  }
+
+  const core::State& state_;
+  std::string self_;
+  const std::map<std::string, RequestsHeard>& heard_;
+  const LooksAt& looks_;
+  std::string about_;
+  std::set<std::string> failing_;  // nodes at which a probe fails the check
+  ordered_json checks_ = ordered_json::array();
+};
+
+}  // namespace
+
+ordered_json doctor_view(const Snapshot& snapshot,
+                         const std::map<std::string, RequestsHeard>& heard, const LooksAt& looks) {
+  ordered_json checks = Doctor(snapshot, heard, looks).checks();
+  const bool well = std::ranges::none_of(
+      checks, [](const ordered_json& check) { return check["well"] == false; });
+  ordered_json marks = ordered_json::array();
+  for (const auto& [service, requests] : heard) {
+    if (!requests.mark.empty()) marks.push_back(requests.mark);
+  }
+  return {{"well", well}, {"marks", std::move(marks)}, {"checks", std::move(checks)}};
+}
+
+}  // namespace fettle::api

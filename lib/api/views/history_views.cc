@@ -1,0 +1,130 @@
+// Incidents and runs as JSON: the views of what happened, and of what Fettle did.
+#include <nlohmann/json.hpp>
+
+#include "api/views/or_null.h"
+#include "api/views/views.h"
+
+namespace fettle::api {
+
+using nlohmann::ordered_json;
+
+namespace {
+
+ordered_json ids(const std::vector<RunId>& earlier, const std::vector<RunId>& runs) {
+  ordered_json list = ordered_json::array();
+  for (const RunId id : earlier) list.push_back(id.value);
+  for (const RunId id : runs) list.push_back(id.value);
+  return list;
+}
+
+}  // namespace
+
+ordered_json incident_view(const core::Incident& incident) {
+  ordered_json votes = ordered_json::array();
+  for (const core::Vote& vote : incident.votes) {
+    votes.push_back({{"observer", vote.observer},
+                     {"opinion", to_string(vote.opinion)},
+                     {"outcome", to_string(vote.outcome)},
+                     {"age_ms", vote.age_ms}});
+  }
+  ordered_json timeline = ordered_json::array();
+  for (const core::TimelineEntry& entry : incident.timeline) {
+    timeline.push_back({{"at", to_string(entry.at)},
+                        {"index", entry.index.value},
+                        {"what", entry.what},
+                        {"reason", entry.reason}});
+  }
+  ordered_json acknowledged(nullptr);
+  const auto& person = incident.resolved_at ? incident.answered : incident.acknowledged;
+  if (person) acknowledged = {{"by", person->by}, {"at", to_string(person->at)}};
+  return {{"id", incident.id.value},
+          {"service", incident.service},
+          {"node", incident.node},
+          {"class", to_string(incident.fault_class)},
+          {"verdict", to_string(incident.verdict)},
+          {"reason", incident.reason},
+          {"blocked_by", incident.blocked_by},
+          {"votes", std::move(votes)},
+          {"fault_at", to_string(incident.fault_at)},
+          {"detected_at", to_string(incident.detected_at)},
+          {"isolated_at", or_null(incident.isolated_at)},
+          {"acknowledged", std::move(acknowledged)},
+          {"resolved_at", or_null(incident.resolved_at)},
+          {"mttd_ms", incident.mttd_ms},
+          {"mttr_ms", incident.mttr_ms ? ordered_json(*incident.mttr_ms) : ordered_json(nullptr)},
+          {"runs", ids(incident.earlier_runs, incident.runs)},
+          {"timeline", std::move(timeline)},
+          {"lost",
+           {{"failed", incident.lost.failed},
+            {"cut", incident.lost.cut},
+            {"late", incident.lost.late}}}};
+}
+
+ordered_json incidents_view(const core::State& state) {
+  ordered_json list = ordered_json::array();
+  for (auto at = state.incidents.rbegin(); at != state.incidents.rend(); ++at) {
+    list.push_back(incident_view(at->second));
+  }
+  return list;
+}
+
+namespace {
+
+/// A run whose step waits, for health, a limit or its next attempt, is shown as waiting.
+core::RunState shown_state(const core::Run& run) {
+  const bool waits = !core::is_over(run.state) && run.step < run.steps.size() &&
+                     run.steps[run.step].state == core::StepState::Waiting;
+  const bool asks = !core::is_over(run.state) && run.awaits != core::Awaits::Nothing;
+  return waits || asks ? core::RunState::Waiting : run.state;
+}
+
+}  // namespace
+
+ordered_json run_view(const core::Run& run) {
+  ordered_json steps = ordered_json::array();
+  for (const core::StepProgress& step : run.steps) {
+    ordered_json tasks = ordered_json::array();
+    for (const core::TaskProgress& task : step.tasks) {
+      tasks.push_back(
+          {{"host", task.host}, {"state", to_string(task.state)}, {"result", task.result}});
+    }
+    steps.push_back({{"id", step.id},
+                     {"node", step.node},
+                     {"action", step.action},
+                     {"state", to_string(step.state)},
+                     {"attempt", step.attempt},
+                     {"tasks", std::move(tasks)},
+                     {"started_at", or_null(step.started_at)},
+                     {"finished_at", or_null(step.finished_at)},
+                     {"reason", step.reason}});
+  }
+  const bool at_step = run.step < run.steps.size();
+  return {{"id", run.id.value},
+          {"playbook", run.playbook},
+          {"incident", run.incident ? ordered_json(run.incident->value) : ordered_json(nullptr)},
+          {"mode", to_string(run.mode)},
+          {"state", to_string(shown_state(run))},
+          {"awaits", run.awaits == core::Awaits::Nothing ? ordered_json(nullptr)
+                                                         : ordered_json(to_string(run.awaits))},
+          {"step", at_step ? ordered_json(run.steps[run.step].id) : ordered_json(nullptr)},
+          {"fence",
+           {{"generation", run.fence.generation},
+            {"term", run.fence.term.value},
+            {"index", run.fence.index.value}}},
+          {"steps", std::move(steps)},
+          {"service", run.service},
+          {"node", run.node},
+          {"reason", run.reason},
+          {"started_at", to_string(run.started_at)},
+          {"finished_at", or_null(run.finished_at)}};
+}
+
+ordered_json runs_view(const core::State& state) {
+  ordered_json list = ordered_json::array();
+  for (auto at = state.runs.rbegin(); at != state.runs.rend(); ++at) {
+    list.push_back(run_view(at->second));
+  }
+  return list;
+}
+
+}  // namespace fettle::api

@@ -1,0 +1,75 @@
+#include "api/views/node_details.h"
+
+#include <algorithm>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "base/text.h"
+#include "core/health/assignment.h"
+#include "core/health/votes.h"
+
+namespace fettle::api {
+
+using nlohmann::ordered_json;
+
+namespace {
+
+/// By question the names of the probes that ask it.
+std::map<core::Question, std::vector<std::string>> probes_of(const core::State& state,
+                                                             const core::NodeState& node) {
+  std::map<core::Question, std::vector<std::string>> probes;
+  for (const core::ProbeSpec& probe : core::find_service(state.spec, node.service)->probes) {
+    if (probe.affects != core::Affects::None) probes[probe.question()].push_back(probe.name);
+  }
+  return probes;
+}
+
+/// `canary: no answer in time (2 of 3)`, by whether it speaks for the node, against it, or neither.
+ordered_json says_view(const core::State& state, const core::NodeState& node) {
+  ordered_json says = {{"for", ordered_json::array()},
+                       {"against", ordered_json::array()},
+                       {"unknown", ordered_json::array()}};
+  for (const auto& [question, names] : probes_of(state, node)) {
+    const auto& lookers = core::lookers_from(node, question.from);
+    std::map<std::pair<std::string, std::string>, std::size_t> words;
+    for (const std::string& member : lookers) {
+      const core::ClassOpinion* said = core::said_by(node, member, question);
+      const bool bad = said != nullptr && core::is_bad(said->grade);
+      const bool well = said != nullptr && said->grade == core::Verdict::Healthy;
+      const bool nothing = said != nullptr && said->outcome == core::Outcome::Nothing;
+      const std::string word = bad       ? std::string(in_plain_words(said->outcome))
+                               : well    ? "well"
+                               : nothing ? "nothing to see"
+                               : said != nullptr && said->blind ? "could not look"
+                                                                : "not decided yet";
+      ++words[{bad ? "against" : well ? "for" : "unknown", word}];
+    }
+    for (const auto& [word, count] : words) {
+      says[word.first].push_back(joined(names) + ": " + word.second + " (" + std::to_string(count) +
+                                 " of " + std::to_string(lookers.size()) + ")");
+    }
+  }
+  return says;
+}
+
+}  // namespace
+
+ordered_json looks_view(const std::vector<core::ProbeLooks>& probes) {
+  ordered_json all = ordered_json::array();
+  for (const core::ProbeLooks& probe : probes) {
+    ordered_json looks = ordered_json::array();
+    for (const auto& one : probe.looks) {
+      looks.push_back({{"outcome", to_string(one.outcome)}, {"took_ms", one.took_ms}});
+    }
+    all.push_back({{"probe", probe.probe}, {"detail", probe.detail}, {"looks", std::move(looks)}});
+  }
+  return all;
+}
+
+void add_details(ordered_json& view, const Snapshot& snapshot, const std::string& node) {
+  view["says"] = says_view(*snapshot.state, snapshot.state->nodes.at(node));
+  view["seen_from"] = snapshot.group.self;
+}
+
+}  // namespace fettle::api

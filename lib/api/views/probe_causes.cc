@@ -1,0 +1,140 @@
+#include "api/views/probe_causes.h"
+
+#include <optional>
+
+#include "core/detect/signals.h"
+#include "core/model/metrics_flag.h"
+
+namespace fettle::api {
+namespace {
+
+using core::Outcome;
+
+bool has_status(const ProbeResult& result, const char* status) {
+  return result.detail.contains(std::string("status ") + status);
+}
+
+std::optional<Cause> key_cause(const core::ServiceSpec& service, const ProbeResult& result) {
+  const core::AuthSpec& auth = service.access.auth;
+  const bool refused = has_status(result, "401") || has_status(result, "403");
+  const bool unreadable = result.outcome == Outcome::CannotProbe &&
+                          !result.detail.starts_with("status ") &&
+                          auth.type != core::AuthType::None && result.detail.contains("secret") &&
+                          result.detail.contains(auth.secret);
+  if (!refused && !unreadable) return std::nullopt;
+  const std::string secret = auth.secret.empty() ? service.name + "_key" : auth.secret;
+  const std::string file = "the file " + secret +
+                           " (mode 600) in each member's folder of secrets, by default "
+                           "/etc/fettle/secrets";
+  if (auth.type == core::AuthType::None) {
+    return Cause{"auth", "The server asks for an API key. Add `auth: {type: bearer, secret: " +
+                             secret + "}` to the service, and put the key in " + file + "."};
+  }
+  if (unreadable) return Cause{"auth", "Put the API key of `auth` in " + file + "."};
+  return Cause{
+      "auth",
+      "The server got no API key that it accepts. Check the `type` of `auth`, and " + file + "."};
+}
+
+/// For a service with `tls`. The details are those of io::Stream and OpenSSL.
+std::optional<Cause> handshake_cause(const core::TlsSpec& tls, const ProbeResult& result) {
+  const std::string& detail = result.detail;
+  const auto names = [&](const std::string& file) {
+    return !file.empty() && detail.contains(file);
+  };
+  if (names(tls.ca) || names(tls.client_cert) || names(tls.client_key)) {
+    return Cause{"tls", "Put the files that `tls` names on each member, readable for fettled."};
+  }
+  if (detail.contains("other side's certificate")) {
+    if (detail.contains("mismatch")) {
+      return Cause{"tls", "Set `tls.server_name` to the name in the server's TLS certificate."};
+    }
+    if (detail.contains("expired")) {
+      return Cause{"tls", "Renew the server's TLS certificate, or the CA in `tls.ca`."};
+    }
+    return Cause{"tls", "The server's TLS certificate is not trusted. Set `tls.ca` to its CA."};
+  }
+  if (detail.contains("certificate")) {
+    return Cause{"tls",
+                 "The server wants a valid TLS client certificate. Set `tls.client_cert` and "
+                 "`tls.client_key`."};
+  }
+  if (result.outcome != Outcome::Reset && result.outcome != Outcome::Timeout) return std::nullopt;
+  return Cause{"tls",
+               "If the server speaks plain HTTP and not TLS, remove `tls` from the service."};
+}
+
+std::optional<Cause> tls_cause(const core::ServiceSpec& service, const ProbeResult& result) {
+  if (!service.access.tls.ca.empty()) return handshake_cause(service.access.tls, result);
+  const bool hung_up = result.outcome == Outcome::Reset || result.detail.starts_with("not HTTP");
+  if (!hung_up && !has_status(result, "400")) return std::nullopt;
+  return Cause{"tls",
+               "A server that speaks TLS reacts to plain HTTP like this. If this one does, add "
+               "`tls: {ca: FILE}` to the service."};
+}
+
+/// Of a probe that every observer runs: the port, or the health path.
+std::optional<Cause> health_cause(const core::ServiceSpec& service, const core::ProbeSpec& probe,
+                                  const ProbeResult& result) {
+  if (result.outcome == Outcome::Refused) {
+    return Cause{"",
+                 "Nothing listens there. Check the node's `address`, and that the server runs. "
+                 "Some engines open their port only when the model is loaded."};
+  }
+  if (has_status(result, "503")) {
+    return Cause{"loading",
+                 "The server may still load its model. Run `fettle doctor` again later."};
+  }
+  if (has_status(result, "404")) {
+    return Cause{"", "The server has no such path. Check `engine`, or the probe's `path`."};
+  }
+  return probe.kind == "tcp" ? std::nullopt : tls_cause(service, result);
+}
+
+std::optional<Cause> canary_cause(const ProbeResult& result) {
+  if (result.outcome == Outcome::WrongModel) {
+    return Cause{"model", "Correct `model` in the spec, or start the server with that model."};
+  }
+  if (result.outcome == Outcome::Full) {
+    return Cause{"", "The server is full. Run `fettle doctor` again later."};
+  }
+  const std::string& detail = result.detail;
+  const bool cannot = result.outcome == Outcome::CannotProbe;
+  // These details say themselves what to do.
+  if (cannot && detail.contains("no model")) return Cause{"model", ""};
+  const bool refused = cannot && (detail.contains("status ") || detail.contains("`request.") ||
+                                  detail.contains(" text"));
+  const bool errs = result.outcome == Outcome::BadStatus || result.outcome == Outcome::BadBody;
+  if (!refused && (!errs || detail.empty())) return std::nullopt;
+  return Cause{"request",
+               "The server does not take the canary's request. If it writes no text, as a server "
+               "for embeddings or reranking, set `request.kind` or `request.path` at the canary. "
+               "Otherwise see the server's log."};
+}
+
+std::optional<Cause> metrics_cause(const core::ServiceSpec& service, const ProbeResult& result) {
+  const bool off = has_status(result, "404") || has_status(result, "501") ||
+                   result.detail.contains("metrics") || result.detail.contains("counters") ||
+                   result.detail.contains("refused") || result.detail.empty();
+  if (result.outcome != Outcome::Nothing || !off) return std::nullopt;
+  return Cause{"metrics", core::metrics_advice(service.engine)};
+}
+
+}  // namespace
+
+Cause cause_of(const core::ServiceSpec& service, const core::ProbeSpec& probe,
+               const ProbeResult& result) {
+  const bool canary = core::is_canary(probe.question());
+  const bool nothing = result.outcome == Outcome::Nothing;
+  const bool rests = result.detail.starts_with("resting") || (canary && result.detail.empty());
+  if ((nothing && rests) || result.outcome == Outcome::Asleep) {
+    return {"resting", "Fettle does not load or wake a model for a probe."};
+  }
+  std::optional<Cause> cause = key_cause(service, result);
+  if (!cause && probe.from == core::From::Each) cause = health_cause(service, probe, result);
+  if (!cause && canary) cause = canary_cause(result);
+  if (!cause && core::is_progress(probe.question())) cause = metrics_cause(service, result);
+  return cause.value_or(Cause{});
+}
+
+}  // namespace fettle::api

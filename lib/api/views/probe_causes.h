@@ -1,0 +1,27 @@
+// ProbeCauses: the likely cause of a probe that does not pass, and the operator's next step. It
+// goes by the outcome and the detail of the probe's newest result. Only `fettle doctor` uses it: no
+// verdict depends on it. Pure.
+#pragma once
+
+#include <string>
+
+#include "core/model/model.h"
+#include "core/model/words.h"
+
+namespace fettle::api {
+
+struct ProbeResult {
+  core::Outcome outcome = core::Outcome::Nothing;
+  std::string detail;  // empty: the result is another member's, which tells only the outcome
+};
+
+struct Cause {
+  /// `auth`, `tls`, `metrics`, `request`, `model`, `loading` or `resting`; empty: not known.
+  std::string name;
+  std::string advice;  // whole sentences
+};
+
+Cause cause_of(const core::ServiceSpec& service, const core::ProbeSpec& probe,
+               const ProbeResult& result);
+
+}  // namespace fettle::api

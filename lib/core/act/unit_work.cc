@@ -1,0 +1,169 @@
+#include "core/act/unit_work.h"
+
+namespace fettle::core {
+namespace {
+
+UnitWork::Next answer(TaskState state, std::string text) {
+  return {.answer = TaskResult{state, std::move(text), {}}};
+}
+
+std::string seconds_text(Duration length) {
+  return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(length).count()) + " s";
+}
+
+}  // namespace
+
+bool is_up(const UnitFacts& facts) {
+  const bool runs = facts.active == "active" || facts.active == "reloading";
+  return runs || (facts.active == "activating" && facts.pid != 0);
+}
+
+UnitWork::Next UnitWork::heard(Time now, const UnitFacts& facts) {
+  facts_ = facts;
+  if (!looked_) asked_ = now;
+  looked_ = true;
+  switch (phase_) {
+    case Phase::Looking:
+      return begin(now);
+    case Phase::Stopping:
+      return watch_stop(now);
+    case Phase::Starting:
+      break;
+  }
+  return watch_start(now);
+}
+
+UnitWork::Next UnitWork::tick(Time now) {
+  if (phase_ == Phase::Looking) return {};
+  return phase_ == Phase::Stopping ? kill_if_late(now) : watch_start(now);
+}
+
+UnitWork::Next UnitWork::begin(Time now) {
+  const std::string& unit = order_.unit;
+  began_ = now;
+  invocation_ = facts_.invocation;
+  if (facts_.load == "not-found") {
+    return answer(TaskState::Failed, "there is no unit " + unit + " on this host");
+  }
+  if (facts_.load != "loaded") {
+    return answer(TaskState::Failed, unit + " is " + facts_.load + ": systemctl status " + unit);
+  }
+  const bool loads = facts_.active == "activating" && facts_.pid != 0;  // somebody started it
+  if (!order_.by_person && !loads && (facts_.job || facts_.active == "deactivating")) {
+    return {};  // somebody else's order is under way: what it leads to decides
+  }
+  const bool fettles = order_.by_person || order_.again;
+  if (!fettles && gone() && facts_.told_to_stop) {
+    return answer(
+        TaskState::Refused,
+        "somebody stopped " + unit + ", so it stays stopped. To start it: systemctl start " + unit);
+  }
+  if (order_.what == UnitOrder::What::Stop) {
+    if (gone() && !facts_.job) return answer(TaskState::Done, unit + " was stopped already");
+    return ordered(now, Ask::Stop);
+  }
+  if (!order_.by_person && facts_.result == "start-limit-hit") {
+    return answer(TaskState::Failed,
+                  "systemd has given up on " + unit + ", which ended at each start: " + facts_.end);
+  }
+  const Duration fault = order_.fault_age + (now - asked_) + kLooksApart;
+  const bool new_since =
+      !order_.by_person && order_.fault_age.count() > 0 && (loads || facts_.age < fault);
+  if (order_.what == UnitOrder::What::Check) {
+    const bool fresh = new_since && is_up(facts_);
+    const char* text = fresh ? " was restarted by systemd already" : " may be restarted";
+    return {.answer = TaskResult{TaskState::Done, unit + text, {{"fresh", fresh}}}};
+  }
+  if (is_up(facts_) && (order_.what == UnitOrder::What::Start || new_since)) {
+    by_systemd_ = true;
+    phase_ = Phase::Starting;
+    started_ = now;
+    return watch_start(now);
+  }
+  return ordered(now, order_.what == UnitOrder::What::Start ? Ask::Start : Ask::Restart);
+}
+
+UnitWork::Next UnitWork::ordered(Time now, Ask ask) {
+  phase_ = Phase::Stopping;
+  return {.ask = ask, .again = order_.kill_after.count() > 0 ? now + order_.kill_after : kNever};
+}
+
+/// Only what still runs is killed, and only if nothing of the unit's own is stopping it.
+UnitWork::Next UnitWork::kill_if_late(Time now) {
+  const Time patience = began_ + order_.kill_after;
+  if (killed_ || order_.kill_after.count() <= 0) return {};
+  if (now < patience) return {.again = patience};
+  if (facts_.active != "deactivating" || facts_.stop_command) return {};
+  killed_ = true;
+  return {.ask = Ask::Kill};
+}
+
+UnitWork::Next UnitWork::watch_stop(Time now) {
+  const bool stops = order_.what == UnitOrder::What::Stop;
+  if (!stops && is_up(facts_) && facts_.invocation != invocation_) {
+    phase_ = Phase::Starting;
+    invocation_ = facts_.invocation;
+    started_ = now;
+    return watch_start(now);
+  }
+  if (gone() && !facts_.job) {
+    if (stops) return done(now, "stopped");
+    return answer(TaskState::Failed, "systemd did not start " + order_.unit + ": " +
+                                         (facts_.end.empty() ? facts_.result : facts_.end));
+  }
+  return kill_if_late(now);
+}
+
+UnitWork::Next UnitWork::watch_start(Time now) {
+  const bool another = is_up(facts_) && facts_.invocation != invocation_;
+  if (another) {
+    invocation_ = facts_.invocation;
+    started_ = now;
+    ++ends_;
+  }
+  const bool over = gone() && !facts_.job;
+  if (over || ends_ >= kEndsMax) {
+    const std::string times = ends_ < 2 ? "" : std::to_string(ends_) + " times ";
+    return answer(TaskState::Failed,
+                  order_.unit + " ended " + times + "while it started: " + facts_.end);
+  }
+  if (order_.serves || !is_up(facts_)) return {};
+  if (now >= started_ + kSteady) return done(now, by_systemd_ ? "running" : "started");
+  return {.again = started_ + kSteady};
+}
+
+UnitWork::Next UnitWork::accepts(Time now) {
+  if (!awaits_port() || !is_up(facts_)) return {};
+  return done(now, by_systemd_ ? "running" : "started");
+}
+
+UnitWork::Next UnitWork::done(Time now, const std::string& what) const {
+  std::string text = by_systemd_
+                         ? order_.unit + " was running again already"
+                         : order_.unit + " " + what + " within " + seconds_text(now - began_);
+  if (killed_) {
+    text += "; it did not stop within " + seconds_text(order_.kill_after) +
+            ", so all of its processes were killed";
+  }
+  return answer(TaskState::Done, std::move(text));
+}
+
+TaskResult UnitWork::late() const {
+  switch (phase_) {
+    case Phase::Looking:
+      return not_now(facts_.job
+                         ? "somebody else's order for " + order_.unit + " was not over in time"
+                         : "systemd did not answer in time");
+    case Phase::Stopping:
+      return {TaskState::InDoubt,
+              order_.unit + " is " + facts_.active + ": the order was not carried out in time",
+              {}};
+    case Phase::Starting:
+      break;
+  }
+  return {TaskState::Failed,
+          order_.unit + " was restarted and still runs, but accepts no connection yet",
+          {}};
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,77 @@
+#include "core/detect/counted_requests.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace fettle::core {
+namespace {
+
+/// How many ended in which way.
+struct Part {
+  Ending ending;
+  std::uint64_t count = 0;
+  std::uint64_t told = 0;
+};
+using Parts = std::array<Part, 4>;
+
+std::uint64_t more(std::uint64_t before, std::uint64_t now) {
+  return std::max(before, now) - before;
+}
+
+Parts between(const ServerCounts& before, const ServerCounts& now, bool logged) {
+  const std::uint64_t repeated =
+      more(before.repeated, now.repeated) + more(before.moved, now.moved);
+  if (logged) return {{{Ending::Repeated, repeated}}};
+  const std::uint64_t cut = more(before.broken_off, now.broken_off);
+  // The director counts an answer that broke off as not answered too.
+  const std::uint64_t failed = more(before.not_connected, now.not_connected) +
+                               more(cut, more(before.not_answered, now.not_answered));
+  return {{{Ending::Repeated, repeated},
+           {Ending::Cut, cut},
+           {Ending::Failed, failed},
+           {Ending::Whole, more(cut, more(before.answers, now.answers))}}};
+}
+
+/// The ending that is furthest behind its part of all, so that they come evenly mixed.
+Ending next_of(Parts& parts, std::uint64_t number, std::uint64_t all) {
+  const auto behind = [&](const Part& part) {
+    return double(part.count) * double(number) / double(all) - double(part.told);
+  };
+  Part& part = *std::ranges::max_element(parts, {}, behind);
+  ++part.told;
+  return part.ending;
+}
+
+}  // namespace
+
+CountedRequests::Requests CountedRequests::take(const DirectorLook& look, bool logged) {
+  const std::map<std::string, ServerCounts> before = std::exchange(before_, {});
+  const bool goes_on = std::exchange(process_, look.process) == look.process;
+  struct Server {
+    std::string name;
+    Parts parts;
+    std::uint64_t all = 0;
+  };
+  std::vector<Server> servers;
+  std::uint64_t most = 0;
+  for (const auto& [name, server] : look.servers) {
+    before_.emplace(name, server.counts);
+    const auto then = before.find(name);
+    if (!goes_on || then == before.end()) continue;
+    Server& one = servers.emplace_back(name, between(then->second, server.counts, logged));
+    for (const Part& part : one.parts) one.all += part.count;
+    most = std::max(most, std::min(one.all, kAtOnce));
+  }
+  Requests requests;
+  for (std::uint64_t number = 1; number <= most; ++number) {
+    for (Server& server : servers) {
+      if (number > server.all) continue;
+      const Ending ending = next_of(server.parts, number, server.all);
+      requests.push_back({server.name, {.client = ++clients_, .ending = ending, .speaks = logged}});
+    }
+  }
+  return requests;
+}
+
+}  // namespace fettle::core

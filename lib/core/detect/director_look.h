@@ -1,0 +1,70 @@
+// DirectorLook: what one look at a director shows, as one host read it: each server with what the
+// director counted of it, and the requests that run there. What that means of a node is decided in
+// core/evidence.h.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/model/server_view.h"
+#include "core/model/time.h"
+
+namespace fettle::core {
+
+/// What a director counted of one server since its process began.
+struct ServerCounts {
+  std::uint64_t not_connected = 0;  // requests of which every try to connect failed
+  std::uint64_t not_answered = 0;   // no answer in time, an invalid one, or one that broke off
+  std::uint64_t repeated = 0;       // failed tries that were repeated at the same server
+  std::uint64_t moved = 0;          // failed tries that were repeated at another server
+  std::uint64_t broken_off = 0;     // answers that the server broke off
+  std::uint64_t given_up = 0;       // requests that the client gave up
+  std::uint64_t answers = 0;        // answers that began with a status below 400
+  std::uint64_t refusals = 0;       // answers that began with a status of 400 or above
+  friend bool operator==(const ServerCounts&, const ServerCounts&) = default;
+};
+
+struct ServerLook {
+  ServerView view;            // without evidence
+  bool check_fails = false;   // the director's own check of it failed the last time
+  std::uint32_t weight = 0;   // now; view.weight is that of its file
+  std::uint64_t running = 0;  // requests that it has now
+  ServerCounts counts;
+
+  /// It gets so much of its usual share of requests, in percent. 0: any will do.
+  bool has_share(std::uint32_t percent) const {
+    return percent == 0 || view.weight == 0 || weight == view.weight * percent / 100;
+  }
+};
+
+/// One request that a director has given to a server and that has not ended.
+struct RequestLook {
+  std::uint64_t id = 0;  // of no other request of the same process
+  std::string server;
+  std::uint64_t answered = 0;  // bytes of its answer so far
+  /// Its answer speaks for the engine: it is one to a POST and not an error, an upgraded
+  /// connection, or a plain TCP stream. A GET is answered beside an engine that hangs.
+  bool speaks = false;
+  /// How long the director lets it wait for a response in all; zero: not known, or for ever.
+  Duration timeout{0};
+};
+
+struct RequestsLook {
+  std::vector<RequestLook> running;
+  bool whole = true;  // false: there were more than a look takes; what is missing may still run
+};
+
+struct DirectorLook {
+  std::string process;  // another one is a restart
+  /// A process from before a reload still finishes its answers, of whichever server.
+  bool older_runs = false;
+  std::map<std::string, ServerLook> servers;  // by server; one that a backend lacks is left out
+  std::uint64_t asked = 0;                    // requests of users that ended, of all servers
+  std::uint64_t unanswered = 0;               // of them: with an error, or cut off
+  std::optional<RequestsLook> requests;       // if they were asked for; read after the counts
+};
+
+}  // namespace fettle::core

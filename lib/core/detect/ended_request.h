@@ -1,0 +1,37 @@
+// EndedRequest: one request of a user, as the director's own log tells its end. What many of them
+// say of a node is decided in core/gray.h.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "core/model/request_kind.h"
+#include "core/model/time.h"
+
+namespace fettle::core {
+
+enum class Ending : std::uint8_t {
+  Whole,    // answered to the end
+  Failed,   // no answer, or one of the server's own errors
+  Cut,      // the answer began and broke off at the server
+  Left,     // the client gave up: it would have taken longer still
+  Refused,  // by the server: the client's mistake, or it is full
+  NoWord,   // a redirect, or an end that we or HAProxy made
+  Repeated  // a try that failed, and was repeated: its client may not have noticed
+};
+
+/// Of the address and the path only salted hashes are kept.
+struct EndedRequest {
+  std::string backend;
+  std::string server;
+  std::uint64_t client = 0;  // who asked
+  std::uint64_t kind = 0;    // what was asked for: its method and path
+  Ending ending = Ending::NoWord;
+  bool speaks = false;      // for the engine: a GET is answered beside one that hangs
+  Duration took{0};         // from when the server had it to the last byte; zero: not known
+  std::uint64_t bytes = 0;  // of the answer
+  RequestKind asks = RequestKind::Unknown;  // by its path, before that is hashed
+};
+
+}  // namespace fettle::core

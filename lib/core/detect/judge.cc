@@ -1,0 +1,299 @@
+#include "core/detect/judge.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "base/check.h"
+
+namespace fettle::core {
+namespace {
+
+bool is_failure(Outcome outcome) {
+  return outcome != Outcome::Pass && outcome != Outcome::CannotProbe &&
+         outcome != Outcome::Nothing && outcome != Outcome::Full;
+}
+
+bool only_degrades(Outcome outcome) {
+  return outcome == Outcome::Slow || outcome == Outcome::Warned || outcome == Outcome::Crawls ||
+         outcome == Outcome::Full || outcome == Outcome::Asleep;
+}
+
+void bump(std::uint32_t& count) {
+  if (count != std::numeric_limits<std::uint32_t>::max()) ++count;
+}
+
+Time ended(const Sample& sample) { return sample.at + sample.latency; }
+
+}  // namespace
+
+void Judge::watch(const std::vector<Watch>& watches) {
+  std::unordered_map<std::string, NodeState> kept;
+  for (const Watch& watch : watches) {
+    const auto old = nodes_.find(watch.node);
+    if (old != nodes_.end() && old->second.revision == watch.revision) {
+      kept.insert_or_assign(watch.node, std::move(old->second));
+      nodes_.erase(old);
+      continue;
+    }
+    NodeState node;
+    node.service = watch.service;
+    node.host = watch.address.host;
+    node.revision = watch.revision;
+    for (const ProbeSpec& spec : watch.probes) {
+      node.probes.emplace_back(spec, LookRules(spec));
+      if (spec.affects != Affects::None) node.questions.insert(spec.question());
+    }
+    kept.insert_or_assign(watch.node, std::move(node));
+  }
+  nodes_ = std::move(kept);
+  std::set<std::string> names;
+  for (const auto& [name, node] : nodes_) names.insert(name);
+  signals_.keep(names);
+  std::erase_if(turns_, [this](const Turned& turn) { return !nodes_.contains(turn.node); });
+}
+
+/// Its newest look timed out, and its grade does not say so yet.
+bool Judge::is_late(const ProbeState& probe) {
+  return probe.failures > 0 && probe.latest == Outcome::Timeout && !is_bad(probe.grade);
+}
+
+/// Looks fail in this member's turn, and the others have not had the time to see that, too.
+bool Judge::calls(const ProbeState& probe) {
+  if (probe.doubts) return true;
+  const bool blind = probe.blind >= probe.spec.fall;
+  if (probe.spec.from != From::Turn || probe.failures == 0 || blind) return false;
+  return !is_bad(probe.grade) || probe.looked - probe.streak_began < kCallsFor;
+}
+
+Judgement Judge::observe(const Sample& sample, Duration loop_lag) {
+  const auto found = nodes_.find(sample.node);
+  if (found == nodes_.end()) return {};
+  NodeState& node = found->second;
+  const auto probe = std::ranges::find_if(
+      node.probes, [&](const ProbeState& p) { return p.spec.name == sample.probe; });
+  if (probe == node.probes.end()) return {};
+  const Outcome ruled = probe->rules.outcome(sample);
+  const std::string why = probe->rules.why(sample, ruled);
+  if (probe->spec.affects == Affects::None) return {.seen = ruled, .why = why};
+  const Outcome seen = signals_.outcome(node.service, probe->spec.question(), sample, ruled);
+  // A node that says itself that it sleeps leaves no doubt.
+  const bool doubtful =
+      is_failure(seen) && seen != Outcome::Asleep &&
+      (loop_lag > kLoopLagMax || doubts_itself(found->first, node, *probe, sample));
+  const Outcome outcome = doubtful ? Outcome::CannotProbe : seen;
+  const bool counted = count(*probe, sample, seen, outcome);
+  const bool found_more = note_findings(node, *probe, sample, outcome);
+  const bool changed = forget_canaries(node, *probe) || counted || found_more;
+  Judgement judgement{.counted = outcome, .seen = seen, .why = why};
+  const bool undecided = probe->failures < probe->spec.fall || may_pass_by(*probe, sample);
+  judgement.confirm = is_failure(outcome) && !probe->doubts && undecided;
+  if (!changed) return judgement;
+  std::vector<ClassOpinion> reported = grade(node, Time{});
+  for (ClassOpinion& c : reported) c.age = Duration{0};
+  if (reported == node.reported) return judgement;
+  node.reported = std::move(reported);
+  node.sequence = ++sequence_;
+  judgement.opinion =
+      Opinion{sample.node, node.revision, node.sequence, grade(node, ended(sample))};
+  return judgement;
+}
+
+/// True: they have changed.
+bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& sample,
+                          Outcome outcome) {
+  constexpr double kUnavailable = 503;
+  const bool canary = is_canary(probe.spec.question());
+  if (canary) {
+    node.canary_passed = node.canary_passed || sample.outcome == Outcome::Pass;
+    const bool sent = sample.outcome != Outcome::Refused && sample.outcome != Outcome::Nothing;
+    if (sent) node.canary_at = ended(sample);
+  }
+  if (outcome == Outcome::CannotProbe) return false;
+  Findings now;
+  if (outcome == Outcome::NoProgress) now = signals_.frozen(sample.node, probe.spec.options);
+  const auto status = sample.readings.find("status");
+  now.unavailable = outcome == Outcome::BadStatus && status != sample.readings.end() &&
+                    status->second == Value(kUnavailable);
+  // Its grade stays bad until `rise` probes have passed.
+  if (outcome == Outcome::Pass && is_bad(probe.grade)) now.unavailable = probe.findings.unavailable;
+  now.bad_response = canary && outcome == Outcome::BadBody && sample.outcome == outcome;
+  now.queued = canary && sample.outcome == Outcome::Timeout &&
+               (outcome == Outcome::Full || outcome == Outcome::Crawls);
+  const bool dead = !canary && (outcome == Outcome::Refused || outcome == Outcome::Reset);
+  now.after_canary = dead && !node.canary_passed && node.canary_at &&
+                     probe.streak_began - *node.canary_at <= kDiesWithin;
+  return std::exchange(probe.findings, now) != now;
+}
+
+/// What a canary found before the health path failed says nothing of what comes after: another
+/// process, perhaps with another model. True: there was one.
+bool Judge::forget_canaries(NodeState& node, const ProbeState& health) {
+  const bool gone = health.grade == Verdict::Down && health.spec.from == From::Each;
+  bool some = false;
+  for (ProbeState& probe : node.probes) {
+    const bool found = probe.passes + probe.failures > 0 || probe.grade != Verdict::Unknown;
+    if (!gone || !is_canary(probe.spec.question()) || !found) continue;
+    probe = ProbeState{.spec = probe.spec, .rules = probe.rules, .blind = probe.blind};
+    some = true;
+  }
+  return some;
+}
+
+bool Judge::doubts_itself(const std::string& name, const NodeState& node, ProbeState& probe,
+                          const Sample& sample) {
+  const Time now = ended(sample);
+  while (!turns_.empty() && turns_.front().at + kMassWindow < now) turns_.pop_front();
+  const bool turned = probe.ever_passed && !probe.looks_bad;
+  probe.looks_bad = true;
+  if (turned && std::ranges::find(turns_, name, &Turned::node) == turns_.end()) {
+    turns_.push_back({now, name, node.host});
+  }
+  if (nodes_.size() < kMassNodesMin || turns_.size() * 2 <= nodes_.size()) return false;
+  return std::ranges::any_of(turns_,
+                             [&](const Turned& t) { return t.host != turns_.front().host; });
+}
+
+/// True if the probe's part in an opinion may have changed. `seen`: before any doubt of ourselves.
+bool Judge::count(ProbeState& probe, const Sample& sample, Outcome seen, Outcome outcome) {
+  if (outcome == Outcome::CannotProbe) {
+    if (seen != Outcome::CannotProbe) return false;  // doubt of ourselves: no blindness
+    bump(probe.blind);
+    if (probe.blind != probe.spec.fall) return false;
+    probe.doubts = false;
+    return true;
+  }
+  const bool doubts = outcome == Outcome::NoProgress && probe.spec.from == From::Director;
+  if (std::exchange(probe.doubts, doubts) != doubts) return true;
+  if (doubts) return false;
+  const bool full = outcome == Outcome::Full;
+  if (full && !probe.full_since) probe.full_since = sample.at;
+  if (!full) probe.full_since.reset();
+  const bool briefly = full && sample.at - *probe.full_since < kFullMax;
+  if (briefly && probe.grade != Verdict::Unknown) return false;
+  const bool nothing = outcome == Outcome::Nothing || briefly;
+  const bool was_blind = probe.blind >= probe.spec.fall;
+  const bool was_late = is_late(probe);
+  const bool called = calls(probe);
+  probe.looked = sample.at;
+  probe.blind = 0;
+  const bool changed = nothing                    ? count_nothing(probe)
+                       : outcome == Outcome::Pass ? count_pass(probe, sample)
+                                                  : count_failure(probe, sample, outcome);
+  return changed || was_blind || is_late(probe) != was_late || calls(probe) != called;
+}
+
+bool Judge::count_nothing(ProbeState& probe) {
+  probe.passes = probe.failures = probe.hard_failures = probe.same = 0;
+  probe.looks_bad = false;
+  probe.grade = Verdict::Unknown;
+  return std::exchange(probe.outcome, Outcome::Nothing) != Outcome::Nothing;
+}
+
+bool Judge::count_pass(ProbeState& probe, const Sample& sample) {
+  if (probe.passes == 0) probe.streak_began = sample.at;
+  bump(probe.passes);
+  probe.failures = probe.hard_failures = probe.same = 0;
+  probe.looks_bad = false;
+  const bool first = !probe.ever_passed;
+  probe.ever_passed = true;
+  if (probe.grade == Verdict::Healthy || probe.passes < probe.spec.rise) return first;
+  probe.grade = Verdict::Healthy;
+  probe.outcome = Outcome::Pass;
+  probe.grade_began = probe.streak_began;
+  return true;
+}
+
+/// A canary finds that the node crawls, not for long yet.
+bool Judge::may_pass_by(const ProbeState& probe, const Sample& sample) {
+  return probe.latest == Outcome::Crawls && is_canary(probe.spec.question()) &&
+         !is_bad(probe.grade) && ended(sample) - probe.streak_began < kCrawlsFor;
+}
+
+bool Judge::count_failure(ProbeState& probe, const Sample& sample, Outcome outcome) {
+  if (probe.failures == 0) probe.streak_began = sample.at;
+  bump(probe.failures);
+  if (!only_degrades(outcome)) bump(probe.hard_failures);
+  probe.passes = 0;
+  probe.same = outcome == probe.latest ? probe.same : 0;
+  bump(probe.same);
+  probe.latest = outcome;
+
+  const std::uint32_t fall = FETTLE_MUTANT(judge_one_failure_is_down) ? 1 : probe.spec.fall;
+  if (probe.failures < fall || may_pass_by(probe, sample)) return false;
+  const bool down = probe.spec.affects == Affects::Down && probe.hard_failures >= fall;
+  const Verdict grade = down || probe.grade == Verdict::Down ? Verdict::Down : Verdict::Degraded;
+  if (grade == probe.grade) {
+    if (probe.outcome == outcome || probe.same < fall) return false;
+    probe.outcome = outcome;
+    return true;
+  }
+  if (!is_bad(probe.grade)) probe.grade_began = probe.streak_began;
+  probe.grade = grade;
+  probe.outcome = outcome;
+  return true;
+}
+
+/// The worst of its probes; nothing if there is nothing to say about it.
+std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question& question,
+                                          Time now) {
+  ClassOpinion opinion{.question = question, .grade = Verdict::Healthy};
+  Time began;
+  bool graded = false;
+  bool ungraded = false;
+  bool nothing = false;
+  for (const ProbeState& probe : node.probes) {
+    if (probe.spec.question() != question || probe.spec.affects == Affects::None) continue;
+    if (probe.spec.start_period > Duration{0} && probe.ever_passed) opinion.ends_start = true;
+    opinion.blind = opinion.blind || probe.blind >= probe.spec.fall;
+    opinion.late = opinion.late || is_late(probe);
+    opinion.calls = opinion.calls || calls(probe);
+    if (probe.grade == Verdict::Unknown) {
+      (probe.outcome == Outcome::Nothing ? nothing : ungraded) = true;
+      continue;
+    }
+    const bool worse = !graded || probe.grade > opinion.grade;
+    const bool equal = graded && probe.grade == opinion.grade;
+    if (worse) {
+      opinion.grade = probe.grade;
+      opinion.outcome = probe.outcome;
+      opinion.probe = is_bad(probe.grade) ? probe.spec.name : "";
+      opinion.findings =
+          is_bad(probe.grade) ? probe.findings : Findings{.queued = probe.findings.queued};
+      began = probe.grade_began;
+    } else if (equal) {
+      // Bad since the first bad probe, healthy only since the last one became so.
+      began = is_bad(probe.grade) ? std::min(began, probe.grade_began)
+                                  : std::max(began, probe.grade_began);
+    }
+    graded = true;
+  }
+  if (graded && (is_bad(opinion.grade) || !ungraded)) {
+    opinion.age = std::max(now - began, Duration{0});
+    return opinion;
+  }
+  if (!opinion.blind && !opinion.calls && (!nothing || ungraded)) return std::nullopt;
+  opinion.grade = Verdict::Unknown;
+  opinion.outcome = nothing && !opinion.blind ? Outcome::Nothing : Outcome::CannotProbe;
+  return opinion;
+}
+
+std::vector<ClassOpinion> Judge::grade(const NodeState& node, Time now) {
+  std::vector<ClassOpinion> classes;
+  for (const Question& question : node.questions) {
+    if (auto opinion = answer(node, question, now)) classes.push_back(*opinion);
+  }
+  return classes;
+}
+
+std::vector<Opinion> Judge::table(Time now) const {
+  std::vector<Opinion> opinions;
+  for (const auto& [name, node] : nodes_) {
+    if (node.sequence == 0) continue;
+    opinions.push_back({name, node.revision, node.sequence, grade(node, now)});
+  }
+  std::ranges::sort(opinions, {}, &Opinion::node);
+  return opinions;
+}
+
+}  // namespace fettle::core

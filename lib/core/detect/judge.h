@@ -1,0 +1,150 @@
+// Judge: one observer's samples of its watched nodes → opinions after rise and fall.
+// Owns the counters of every watched (node, probe). Never looks, sends or waits; the scheduler of
+// the work loop feeds it and follows its wish to look again soon. Nearly every sample ends here.
+//
+// A probe: `rise` passes in a row make it Healthy. `fall` failures in a row make it bad: Down or
+// Degraded as the probe affects; Slow, Warned, Crawls, Full and Asleep never count towards Down.
+// CannotProbe counts neither way and ends no streak. A probe that affects nothing (Affects::None)
+// has no part in any opinion. What a look means beside others of the same node is for
+// core/signals.h.
+//
+// Nothing takes back the grade: there is nothing to say. Full counts neither way, until the node
+// has given nothing else for kFullMax: then it is a failure, which degrades. That a director sees
+// no progress at a node is no failure, for its requests may just be long: it calls the others, who
+// ask the node themselves. What canaries found is forgotten once a probe that each observer sends
+// finds the node down.
+//
+// A question (a class of fault, seen from one place): the worst of its probes, Unknown while none
+// is bad and one has no grade yet. An opinion holds the questions that have a grade, and as Unknown
+// those of which a probe could not look `fall` times in a row (`blind`, said beside a grade too),
+// or found nothing to see (its outcome). A missing question is one that nothing is known about.
+//
+// The outcome behind a bad grade is the latest when it was reached; a different one replaces it
+// once seen `fall` times in a row, so alternating outcomes cost no message each. start_period hides
+// nothing here: the engine does that.
+//
+// Self-doubt: these failures count as CannotProbe, for it may be the observer that is ill:
+// - one seen while the observer's own loop lagged more than kLoopLagMax;
+// - mass failure: of at least kMassNodesMin watched nodes more than half, on at least two address
+//   hosts, turned from passing to failing within the last kMassWindow of sample time. A node turns
+//   once until it passes again, so a true mass failure is only delayed: its failures count again
+//   kMassWindow after the nodes turned.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <set>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "core/detect/signals.h"
+#include "core/model/look_rules.h"
+#include "core/model/model.h"
+#include "core/model/sample.h"
+#include "core/model/time.h"
+
+namespace fettle::core {
+
+/// What one sample led to.
+struct Judgement {
+  /// The node's whole opinion, if anything in it but its age changed.
+  std::optional<Opinion> opinion;
+  /// Look again after confirm_gap, ahead of the slot: this sample failed, and the grade is not
+  /// decided yet. Of a node that crawls that takes kCrawlsFor.
+  bool confirm = false;
+  /// What the sample counts as: CannotProbe if the observer doubts itself, or the probe affects
+  /// nothing.
+  Outcome counted = Outcome::CannotProbe;
+  /// What it is by the probe's own rules, for people.
+  Outcome seen = Outcome::CannotProbe;
+  /// Why the probe's `pass` or `warn` decided against the node, for people (LookRules::why).
+  std::string why{};
+};
+
+class Judge {
+ public:
+  /// A late loop makes late looks: above this lag a failed look counts as "could not look".
+  static constexpr Duration kLoopLagMax = std::chrono::milliseconds(250);
+  static constexpr Duration kMassWindow = std::chrono::seconds(2);
+  static constexpr std::size_t kMassNodesMin = 4;
+  static constexpr Duration kFullMax = std::chrono::seconds(60);
+  /// A node that crawls must do so for this long: a batch of long requests looks the same.
+  static constexpr Duration kCrawlsFor = std::chrono::seconds(30);
+  /// One whose canaries fail calls the others for so long; what they see by then stands beside it.
+  static constexpr Duration kCallsFor = std::chrono::seconds(60);
+  /// A node that dies so soon after a canary may have died of it.
+  static constexpr Duration kDiesWithin = std::chrono::seconds(5);
+
+  /// Replaces what is watched. The counters of a (node, revision) that stays are kept.
+  void watch(const std::vector<Watch>& watches);
+
+  /// Counts one sample; samples come in the order in which the looks ended. `loop_lag` is the
+  /// observer's own recent lag (self-doubt). What is not watched is ignored.
+  Judgement observe(const Sample& sample, Duration loop_lag);
+
+  /// Every opinion as it stands, with the sequence it was returned under, ages taken at `now`; for
+  /// a new leader or a new link; by node. Nodes that nothing was returned about are left out.
+  std::vector<Opinion> table(Time now) const;
+
+ private:
+  struct ProbeState {
+    ProbeSpec spec;
+    LookRules rules;
+    std::uint32_t passes = 0;         // in a row
+    std::uint32_t failures = 0;       // in a row
+    std::uint32_t hard_failures = 0;  // those of the row that do more than degrade
+    std::uint32_t blind = 0;          // CannotProbe in a row
+    std::uint32_t same = 0;           // failures in a row with `latest`
+    Outcome latest = Outcome::Pass;
+    Verdict grade = Verdict::Unknown;
+    Outcome outcome = Outcome::CannotProbe;
+    std::optional<Time> full_since;  // and nothing else since then
+    Time looked;                     // its newest look
+    Time streak_began;               // first sample of the current streak of passes or failures
+    Time grade_began;                // first sample of the streak that led to the grade
+    bool ever_passed = false;
+    bool doubts = false;     // a director saw no progress: canaries are to tell
+    bool looks_bad = false;  // the last look that could look failed, doubted or not
+    Findings findings{};     // of its newest failure
+  };
+  struct NodeState {
+    std::string service;
+    std::string host;
+    std::uint64_t revision = 0;
+    std::uint64_t sequence = 0;
+    std::vector<ProbeState> probes;
+    std::set<Question> questions;        // of the probes that affect something
+    std::vector<ClassOpinion> reported;  // ages left at zero
+    std::optional<Time> canary_at;       // when the newest canary ended
+    bool canary_passed = false;
+  };
+  struct Turned {  // from passing to failing
+    Time at;
+    std::string node;
+    std::string host;
+  };
+
+  bool doubts_itself(const std::string& name, const NodeState& node, ProbeState& probe,
+                     const Sample& sample);
+  bool note_findings(NodeState& node, ProbeState& probe, const Sample& sample, Outcome outcome);
+  static bool forget_canaries(NodeState& node, const ProbeState& health);
+  static bool count(ProbeState& probe, const Sample& sample, Outcome seen, Outcome outcome);
+  static bool count_nothing(ProbeState& probe);
+  static bool count_pass(ProbeState& probe, const Sample& sample);
+  static bool count_failure(ProbeState& probe, const Sample& sample, Outcome outcome);
+  static bool is_late(const ProbeState& probe);
+  static bool calls(const ProbeState& probe);
+  static bool may_pass_by(const ProbeState& probe, const Sample& sample);
+  static std::vector<ClassOpinion> grade(const NodeState& node, Time now);
+  static std::optional<ClassOpinion> answer(const NodeState& node, const Question& question,
+                                            Time now);
+
+  std::unordered_map<std::string, NodeState> nodes_;  // found at every sample
+  Signals signals_;
+  std::deque<Turned> turns_;  // the last kMassWindow's, one a node at most
+  std::uint64_t sequence_ = 0;
+};
+
+}  // namespace fettle::core

@@ -1,0 +1,181 @@
+#include "core/detect/signals.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+#include <vector>
+
+namespace fettle::core {
+namespace {
+
+std::optional<double> number(const Values& readings, const char* name) {
+  const auto found = readings.find(name);
+  const auto* held = found == readings.end() ? nullptr : std::get_if<double>(&found->second);
+  return held == nullptr ? std::nullopt : std::optional(*held);
+}
+
+/// Since when it is so, look after look.
+void follow(std::optional<Time>& since, bool is_so, Time at) {
+  if (!is_so) {
+    since.reset();
+  } else if (!since) {
+    since = at;
+  }
+}
+
+}  // namespace
+
+void Signals::keep(const std::set<std::string>& nodes) {
+  std::erase_if(engines_, [&](const auto& engine) { return !nodes.contains(engine.first); });
+  std::erase_if(canaries_, [&](const auto& canary) { return !nodes.contains(canary.first); });
+}
+
+Outcome Signals::outcome(const std::string& service, const Question& question, const Sample& sample,
+                         Outcome seen) {
+  if (is_progress(question) && seen == Outcome::Pass) return progress(sample);
+  if (is_progress(question)) engines_[sample.node].asleep = false;  // it is not known any more
+  if (!is_canary(question)) return seen;
+  canaries_[sample.node].in_vain = seen == Outcome::Timeout;
+  if (seen == Outcome::Pass) return crawls(service, sample) ? Outcome::Crawls : seen;
+  if (seen != Outcome::CannotProbe && sleeps(sample.node)) return Outcome::Nothing;
+  if (seen != Outcome::Timeout || !moves(sample)) return seen;
+  return is_slow(service, sample) ? Outcome::Crawls : Outcome::Full;
+}
+
+Outcome Signals::progress(const Sample& sample) {
+  const double running = number(sample.readings, kRunning).value_or(0);
+  const double waiting = number(sample.readings, kWaiting).value_or(0);
+  const double given = number(sample.readings, kGiven).value_or(0);
+  const auto memory = number(sample.readings, kMemory);
+  const auto heartbeat = number(sample.readings, kHeartbeat);
+  const auto [found, fresh] = engines_.try_emplace(sample.node);
+  Engine& engine = found->second;
+
+  follow(engine.stuck_since, waiting > 0 && running == 0 && memory == 0.0, sample.at);
+  bool rests = false;
+  if (heartbeat) {
+    const bool grows = std::exchange(engine.memory, memory) != memory;
+    const bool still = !fresh && *heartbeat == engine.heartbeat && !grows;
+    const bool moved = !fresh && !still && *heartbeat >= engine.heartbeat;
+    if (moved) {
+      engine.moves_since = engine.looked;
+    } else {
+      engine.moves_since.reset();
+    }
+    const bool has_work = running > 0 || waiting > 0 || given > 0;
+    if (!still) engine.still_since.reset();
+    follow(engine.still_since, has_work, sample.at);
+    rests = still && !has_work;
+    engine.heartbeat = *heartbeat;
+  } else {
+    engine.still_since.reset();
+    engine.moves_since.reset();
+  }
+  engine.looked = sample.at;
+  follow_ranks(engine, sample);
+  engine.asleep = number(sample.readings, kAsleep).value_or(0) > 0;
+  if (engine.asleep) {
+    engine.still_since.reset();
+    engine.stuck_since.reset();
+    engine.ranks.clear();
+    return Outcome::Asleep;
+  }
+  const auto lasts = [&](const std::optional<Time>& since, Duration length) {
+    return since && sample.at - *since >= length;
+  };
+  if (lasts(engine.still_since, kStill) || lasts(engine.stuck_since, kStuck) ||
+      a_rank_stands(engine, kStill)) {
+    return Outcome::NoProgress;
+  }
+  return rests && asked_in_vain(sample.node) ? Outcome::Nothing : Outcome::Pass;
+}
+
+void Signals::follow_ranks(Engine& engine, const Sample& sample) {
+  std::map<std::string, Rank> ranks;
+  for (const auto& [name, readings] : sample.ranks) {
+    const auto heartbeat = number(readings, kHeartbeat);
+    if (!heartbeat) continue;
+    const auto before = engine.ranks.find(name);
+    Rank rank{.heartbeat = *heartbeat, .memory = number(readings, kMemory)};
+    if (before != engine.ranks.end()) {
+      const Rank& was = before->second;
+      const bool still = was.heartbeat == rank.heartbeat && was.memory == rank.memory;
+      rank.moved = still ? was.moved : sample.at;
+      if (still) rank.still_since = was.still_since;
+    }
+    const bool has_work = number(readings, kRunning) > 0.0 || number(readings, kWaiting) > 0.0;
+    follow(rank.still_since, has_work, sample.at);
+    ranks.emplace(name, rank);
+  }
+  engine.ranks = std::move(ranks);
+}
+
+/// One rank has stood still with work for so long, and another one has moved meanwhile.
+bool Signals::a_rank_stands(const Engine& engine, Duration length) {
+  std::optional<Time> moved;
+  for (const auto& [name, rank] : engine.ranks) moved = std::max(moved, rank.moved);
+  return std::ranges::any_of(engine.ranks, [&](const auto& rank) {
+    const std::optional<Time>& since = rank.second.still_since;
+    return since && engine.looked - *since >= length && moved > since;
+  });
+}
+
+Findings Signals::frozen(const std::string& node, const Options& options) const {
+  const auto found = engines_.find(node);
+  if (found == engines_.end()) return {};
+  const Engine& engine = found->second;
+  const auto option = options.find("longest_prefill");
+  const auto* declared = option == options.end() ? nullptr : std::get_if<Duration>(&option->second);
+  const Duration prefill = declared == nullptr ? kLongestPrefill : *declared;
+  return {.frozen = engine.still_since && engine.looked - *engine.still_since >= prefill,
+          .rank_frozen = a_rank_stands(engine, prefill)};
+}
+
+bool Signals::asked_in_vain(const std::string& node) const {
+  const auto canary = canaries_.find(node);
+  return canary != canaries_.end() && canary->second.in_vain;
+}
+
+bool Signals::sleeps(const std::string& node) const {
+  const auto engine = engines_.find(node);
+  return engine != engines_.end() && engine->second.asleep;
+}
+
+/// The newest two looks at its counters came after the canary had been sent, and it moved between.
+bool Signals::moves(const Sample& canary) const {
+  const auto engine = engines_.find(canary.node);
+  return engine != engines_.end() && engine->second.moves_since &&
+         *engine->second.moves_since >= canary.at;
+}
+
+bool Signals::is_slow(const std::string& service, const Sample& canary) const {
+  const auto usual = expected(service, canary.node);
+  return usual && canary.latency >= kSlowMin &&
+         log2_of(canary.latency) - *usual > std::log2(kCrawls);
+}
+
+bool Signals::crawls(const std::string& service, const Sample& sample) {
+  const bool slow = is_slow(service, sample);
+  Canary& canary = canaries_[sample.node];
+  if (canary.service != service) canary = {.service = service, .pace = {}, .in_vain = false};
+  constexpr std::size_t kNewest = 3, kOldest = 100;
+  canary.pace.follow(log2_of(sample.latency), slow, kNewest, kOldest);
+  return slow;
+}
+
+std::optional<double> Signals::expected(const std::string& service, const std::string& node) const {
+  constexpr std::size_t kKnown = 2;
+  std::vector<double> peers;
+  const Pace* own = nullptr;
+  for (const auto& [name, canary] : canaries_) {
+    if (canary.service != service || canary.pace.count < kKnown) continue;
+    if (name == node) {
+      own = &canary.pace;
+    } else {
+      peers.push_back(canary.pace.now);
+    }
+  }
+  return usual_pace(std::move(peers), own);
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,109 @@
+// Signals: what one observer's looks at its nodes mean beside each other, before they are counted.
+// Two things are asked in turn, told apart by what they ask about: an engine's own counters
+// (progress), and a canary, which is a question like a user's (quality).
+//
+// - No progress: the engine's heartbeat did not move for kStill, and each look in that time found
+//   work: requests that run or wait there, or requests at this host's director of which the node
+//   answers none. While it reads a long prompt the memory that it uses grows, and the heartbeat may
+//   rest. Or, for kStuck: requests wait, none runs, and none uses memory.
+//
+// - Frozen: no progress for the probe's `longest_prefill`. Where an engine counts each rank apart,
+//   one rank that stands still beside others that move is no progress too.
+//
+// - Full: a canary was not answered in time, but the heartbeat moved meanwhile. That says nothing
+//   against the node, unless its peers answer a canary at once: then it crawls. It takes two looks
+//   at the counters within one canary.
+//
+// - Crawls: a canary took kCrawls times as long as at the peers of its service, and kSlowMin at
+//   least.
+//
+// - Nothing to see: the engine has no work, and the node's canary got no answer. The engine may be
+//   well, and what is in front of it may hang: it does not speak for the node, as one that works
+//   does.
+//
+// - Asleep: its engine says that it rests, as it was told to. Then a canary that fails is no news.
+//
+// A counter that is missing, or that a restart set back, says nothing. Pure; it has no clock.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "core/detect/pace.h"
+#include "core/model/sample.h"
+#include "core/model/time.h"
+
+namespace fettle::core {
+
+/// Readings of an engine's counters.
+inline constexpr const char* kHeartbeat = "heartbeat";
+inline constexpr const char* kRunning = "running";
+inline constexpr const char* kWaiting = "waiting";
+inline constexpr const char* kMemory = "kv";
+inline constexpr const char* kAsleep = "asleep";
+/// Requests that the director on this host has there, if the node answers none of them.
+inline constexpr const char* kGiven = "given";
+
+inline constexpr Question kCanary{FaultClass::Quality, From::Turn};
+/// How requests of its users end.
+inline constexpr Question kUsers{FaultClass::Quality, From::Director};
+constexpr bool is_canary(const Question& question) { return question == kCanary; }
+inline constexpr Question kProgress{FaultClass::Progress, From::Turn};
+constexpr bool is_progress(const Question& question) { return question == kProgress; }
+
+class Signals {
+ public:
+  static constexpr Duration kStill = std::chrono::seconds(10);
+  static constexpr Duration kStuck = std::chrono::seconds(30);
+  static constexpr Duration kLongestPrefill = std::chrono::minutes(1);  // unless the probe says
+  static constexpr Duration kSlowMin = std::chrono::milliseconds(500);
+
+  /// Forgets all other nodes.
+  void keep(const std::set<std::string>& nodes);
+  /// What the look counts as; `seen`: what it is by itself.
+  Outcome outcome(const std::string& service, const Question& question, const Sample& sample,
+                  Outcome seen);
+  /// What the newest counters of the node prove, for a probe with these options.
+  Findings frozen(const std::string& node, const Options& options) const;
+
+ private:
+  struct Rank {
+    double heartbeat = 0;
+    std::optional<double> memory;
+    std::optional<Time> moved;
+    std::optional<Time> still_since;  // with work
+  };
+  struct Engine {
+    double heartbeat = 0;
+    std::optional<double> memory;
+    Time looked;
+    std::optional<Time> moves_since;  // the look before the one that found it moved
+    std::optional<Time> still_since;  // with work
+    std::optional<Time> stuck_since;
+    bool asleep = false;
+    std::map<std::string, Rank> ranks;
+  };
+  struct Canary {
+    std::string service;
+    Pace pace;
+    bool in_vain = false;  // the newest one got no answer in time
+  };
+
+  Outcome progress(const Sample& sample);
+  static void follow_ranks(Engine& engine, const Sample& sample);
+  static bool a_rank_stands(const Engine& engine, Duration length);
+  bool asked_in_vain(const std::string& node) const;
+  bool sleeps(const std::string& node) const;
+  bool moves(const Sample& canary) const;
+  bool is_slow(const std::string& service, const Sample& canary) const;
+  bool crawls(const std::string& service, const Sample& canary);
+  std::optional<double> expected(const std::string& service, const std::string& node) const;
+
+  std::map<std::string, Engine> engines_;   // by node
+  std::map<std::string, Canary> canaries_;  // by node
+};
+
+}  // namespace fettle::core

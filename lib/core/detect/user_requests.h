@@ -1,0 +1,84 @@
+// UserRequests: how the requests of a service's users fare at one director of it. Its looks and the
+// lines of its log go in; what the group is told comes out, and a word on each node for the probe
+// `traffic`. EvidenceJudge tells a busy node from a hung one, GrayJudge a sick one from its peers,
+// LossCount counts what a fault costs. Pure; it has no clock.
+//
+// Without a log, or while few requests are written there, the director's counters must do.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "core/detect/counted_requests.h"
+#include "core/detect/evidence.h"
+#include "core/detect/gray.h"
+#include "core/detect/log_hearing.h"
+#include "core/detect/pending_requests.h"
+#include "core/detect/usual_kind.h"
+#include "core/detect/versions.h"
+#include "core/model/losses.h"
+#include "core/model/sample.h"
+#include "core/state/state.h"
+
+namespace fettle::core {
+
+class UserRequests {
+ public:
+  /// Losses are told so often: each change is an entry in the group's log.
+  static constexpr Duration kTellsEvery = std::chrono::seconds(1);
+  /// How the director's log of requests is read.
+  struct Log {
+    std::string path;     // empty: the spec names none, or its place is not allowed
+    std::string problem;  // why it can't be read
+  };
+
+  /// Takes over what is to be looked at; nodes that stay keep their past.
+  void watch(const DirectorWatch& watch, Time at);
+  /// What a probe of this host's observer counted as. True: a look is due at once.
+  bool probed(const Sample& sample, Outcome counted);
+  /// See EvidenceJudge.
+  bool suspects() const { return evidence_.suspects(); }
+  bool needs_requests() const { return evidence_.needs_requests(); }
+
+  /// A look that began at `began` and is here at `now`. `log`: how the log is read now.
+  DirectorView take(const DirectorLook& look, const Log& log, Time began, Time now);
+  /// A look that failed.
+  DirectorView failed(const std::string& why, Time now);
+  /// A line of the log told of a request.
+  void heard(const EndedRequest& request, Time at);
+
+  UsersSay say(const std::string& node, Time at) const;
+  std::uint64_t heard() const { return heard_; }
+  /// Why no request is heard though the spec names a log; empty: they are, or it names none.
+  const std::string& unheard() const { return unheard_; }
+  /// The log can be read, but requests are answered of which it does not tell.
+  bool is_deaf() const { return deaf_; }
+
+ private:
+  void begin_anew();
+  void count(const DirectorLook& look, bool logged, Time now);
+  void ended(const std::string& server, const EndedRequest& request, Time at);
+  std::map<std::string, Losses> losses(Time now);
+
+  std::map<std::string, std::string> servers_;  // by node
+  std::optional<Outlier> outlier_;
+  EvidenceJudge evidence_;
+  PendingRequests pending_;
+  UsualKind kind_;
+  GrayJudge gray_;
+  VersionJudge versions_;
+  CountedRequests counted_;
+  std::uint64_t source_ = 0;  // names what is looked at
+  LogHearing hearing_;
+  std::map<std::string, LossCount> losses_;  // by server
+  std::map<std::string, Losses> told_;       // by node
+  Time told_at_;
+  std::uint64_t heard_ = 0;
+  bool logged_ = false;  // each request is heard of
+  bool deaf_ = false;
+  std::string unheard_ = "the director was not looked at yet";
+};
+
+}  // namespace fettle::core

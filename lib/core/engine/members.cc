@@ -1,0 +1,174 @@
+#include "core/engine/members.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "core/cluster/lease.h"
+#include "core/cluster/member_keys.h"
+#include "core/cluster/state_hashes.h"
+#include "core/cluster/tokens.h"
+#include "core/engine/apply_spec.h"
+#include "core/engine/recovery.h"
+#include "core/health/assignment.h"
+#include "core/health/liveness.h"
+#include "core/repair/at_hand.h"
+#include "core/repair/spec_files.h"
+#include "core/state/skipped.h"
+
+namespace fettle::core {
+namespace {
+
+std::size_t agent_count(const State& state) {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      state.members, [](const auto& member) { return member.second.role == MemberRole::Agent; }));
+}
+
+bool may_take(const State& state, const MemberFacts& facts) {
+  const auto known = state.members.find(facts.name);
+  if (known == state.members.end()) {
+    return facts.role == MemberRole::Agent && agent_count(state) < kAgentsMax;
+  }
+  const std::string& before = known->second.incarnation;
+  return known->second.role == facts.role && (before.empty() || before == facts.incarnation);
+}
+
+/// True: something changed.
+bool keep_facts(State& state, const MemberFacts& facts) {
+  MemberFacts& kept = state.members[facts.name];
+  if (kept == facts) return false;
+  if (kept.key != facts.key) {
+    std::erase_if(state.former_keys, [&](const KnownKey& one) { return one.key == facts.key; });
+    remember_key(state, facts.name, kept.key);
+  }
+  kept = facts;
+  return true;
+}
+
+/// Nothing stays of hosts that are none any more, and the others watch.
+void members_changed(Applying& ap) {
+  renew_all(ap);
+  forget_what_left(ap);
+  update_file_troubles(ap);
+  tell_lacks(ap);
+  reassign(ap);
+}
+
+void remove_member(Applying& ap, const std::string& name) {
+  tell_liveness(ap, take_liveness(ap.state, {}, {name}));  // closes the incident of its loss
+  forget_hashes(ap, name);
+  remember_key(ap.state, name, ap.state.members.at(name).key);
+  end_invitations(ap, name);
+  ap.state.members.erase(name);
+  ap.state.directors.erase(name);
+  ap.happened({.kind = "member.removed",
+               .value = name,
+               .reason = "member " + name + " was removed from the group"});
+}
+
+void add_member(Applying& ap, const std::string& name) {
+  MemberFacts facts;
+  facts.name = name;
+  ap.state.members.emplace(name, std::move(facts));
+  ap.happened({.kind = "member.added",
+               .value = name,
+               .reason = "member " + name + " was added to the group"});
+}
+
+}  // namespace
+
+void configure_members(Applying& ap, const std::vector<std::string>& servers) {
+  if (servers.size() > 1) ap.state.had_peers = true;
+  std::vector<std::string> gone;
+  for (const auto& [name, facts] : ap.state.members) {
+    const bool holds_log = facts.role == MemberRole::Voter;
+    if (holds_log && std::ranges::find(servers, name) == servers.end()) gone.push_back(name);
+  }
+  bool changed = !gone.empty();
+  for (const std::string& name : gone) remove_member(ap, name);
+  for (const std::string& name : servers) {
+    if (ap.state.members.contains(name)) continue;
+    add_member(ap, name);
+    changed = true;
+  }
+  if (changed) members_changed(ap);
+}
+
+ClientAnswer remove_agent(Applying& ap, const command::RemoveAgent& command) {
+  const auto found = ap.state.members.find(command.name);
+  if (found == ap.state.members.end() || found->second.role != MemberRole::Agent) {
+    return {.ok = false,
+            .code = Code::NotFound,
+            .text = command.name + " is not an agent of this group"};
+  }
+  remove_member(ap, command.name);
+  members_changed(ap);
+  return {.text = command.name + " is removed: stop its daemon, or it joins again"};
+}
+
+void update_members(Applying& ap, const command::UpdateMembers& command) {
+  std::vector<std::string> said;
+  for (const MemberFacts& facts : command.facts) {
+    if (may_take(ap.state, facts) && keep_facts(ap.state, facts)) said.push_back(facts.name);
+  }
+  const LivenessNews news = take_liveness(ap.state, command.lost, command.back);
+  if (said.empty() && news.empty()) return;
+  if (said.empty()) {
+    reassign(ap);
+  } else {
+    members_changed(ap);
+  }
+  for (const std::string& name : said) {
+    ap.happened({.kind = "member.changed", .value = name, .reason = name + " said who it is"});
+  }
+  tell_liveness(ap, news);
+  if (!news.lost.empty()) recount_hashes(ap);
+}
+
+std::uint64_t generations_ahead(const State& state, const Survival& said) {
+  return std::max(state.generation, said.generation_seen) + 1 - state.generation;
+}
+
+void keep_only(Applying& ap, const Survival& said) {
+  State& state = ap.state;
+  const std::string& survivor = said.survivor;
+  const std::uint64_t ahead = generations_ahead(state, said);
+  state.generation += ahead;
+  const std::uint64_t skipped = FETTLE_MUTANT(core_numbers_repeat) ? 0 : kNumbersSkipped * ahead;
+  const bool kept = !state.revisions.empty() && state.revisions.back().number == state.revision;
+  for (std::uint64_t* number : {&state.next_run, &state.next_incident, &state.revision}) {
+    *number += skipped;
+  }
+  if (kept) state.revisions.back().number = state.revision;  // it is in force
+  state.kv.revision += skipped == 0 ? 0 : kWritesSkipped * ahead;
+  forget_leases(state, said.no_holders);
+  catch_up_with(state, said.wall);
+  if (said.from_copy) end_work_of_copy(ap);
+  state.learners.clear();
+  MemberFacts facts;
+  facts.name = survivor;
+  std::vector<std::string> lost;
+  for (const auto& [name, since] : state.lost) lost.push_back(name);
+  tell_liveness(ap, take_liveness(state, {}, lost));
+  for (const auto& [name, given_up] : state.members) {
+    forget_hashes(ap, name);
+    remember_key(state, name, given_up.key);
+  }
+  state.members = {{survivor, std::move(facts)}};
+  std::erase_if(state.directors, [&](const auto& host) { return host.first != survivor; });
+  // An attempt under way keeps its key: the host that has done it says so and does nothing again.
+  for (auto& [id, run] : state.runs.to_change()) {
+    for (StepProgress& step : run.steps) {
+      for (TaskProgress& task : step.tasks) task.task.fence.generation = state.generation;
+    }
+  }
+  members_changed(ap);
+  // The first entries of the new group weigh every node.
+  for (const auto& [name, node] : state.nodes) state.queues[node.service].told.insert(name);
+  state.overdue = true;
+  ap.happened({.kind = "member.alone",
+               .value = survivor,
+               .reason = survivor + " goes on alone, as generation " +
+                         std::to_string(state.generation) + ": all others are given up"});
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,83 @@
+#include "core/health/canary_hints.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/detect/signals.h"
+#include "core/health/canaries.h"
+#include "core/health/troubles.h"
+#include "core/health/votes.h"
+
+namespace fettle::core {
+namespace {
+
+Concern about_canary(const std::string& service) {
+  return {.trouble = Trouble::Canary, .service = service};
+}
+
+RequestKind usual_kind(const State& state, const std::string& service) {
+  for (const auto& [host, views] : state.directors) {
+    const auto view = views.find(service);
+    if (view != views.end() && view->second.kind != RequestKind::Unknown) return view->second.kind;
+  }
+  return RequestKind::Unknown;
+}
+
+HeldAnswer answer_to(const NodeState& node, const Question& question) {
+  const auto held = node.answers.find(question);
+  return held == node.answers.end() ? HeldAnswer{} : held->second;
+}
+
+bool must_prove(const State& state, const std::string& name, const NodeState& node) {
+  const HeldAnswer users = answer_to(node, kUsers);
+  const bool awaited = std::ranges::any_of(runs_at(state, name), [&](const Run& run) {
+    const StepProgress* step = step_of(run);
+    return step != nullptr && step->node == name && step->means.does == Does::AwaitPasses;
+  });
+  return awaited || node.verdict == Verdict::Down || is_bad(answer_to(node, kCanary).verdict) ||
+         (is_bad(users.verdict) && users.cause == Outcome::BadStatus);
+}
+
+}  // namespace
+
+bool has_canary(const ServiceSpec& service) {
+  return std::ranges::any_of(service.probes,
+                             [](const ProbeSpec& probe) { return is_canary(probe.question()); });
+}
+
+CanaryHints hints_for(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  return {.kind = usual_kind(state, node.service),
+          .must_prove = must_prove(state, name, node),
+          .stopped = is_canary_stopped(state, node.service),
+          .in_doubt = is_in_doubt(node.canary)};
+}
+
+bool is_canary_stopped(const State& state, const std::string& service) {
+  const auto deaths = state.canary_deaths.find(service);
+  return deaths != state.canary_deaths.end() && deaths->second >= kCanaryDeathsMax;
+}
+
+void count_canary_death(Applying& ap, const ServiceSpec& service, const std::string& name) {
+  if (ap.state.level < kGateCanaryHints) return;
+  NodeState& node = ap.state.nodes.at(name);
+  if (node.verdict != Verdict::Down) node.death_counted = false;
+  if (node.verdict != Verdict::Down || node.death_counted) return;
+  if (count_finding(node, node.cause_of, &Findings::after_canary) == 0) return;
+  if (is_canary_stopped(ap.state, service.name) || canary_ever_passed(ap.state, service)) return;
+  node.death_counted = true;
+  if (++ap.state.canary_deaths[service.name] < kCanaryDeathsMax) return;
+  ap.watches_changed = true;
+  open_trouble(ap, about_canary(service.name),
+               "nodes of " + service.name + " died twice right after its canary, which has never " +
+                   "passed there. It is not sent again until the spec changes: set its " +
+                   "`request.kind` to what these servers take");
+}
+
+void forget_canary_deaths(Applying& ap) {
+  for (const auto& [service, deaths] : std::exchange(ap.state.canary_deaths, {})) {
+    close_trouble(ap, about_canary(service), "the canary of " + service + " is sent again");
+  }
+}
+
+}  // namespace fettle::core

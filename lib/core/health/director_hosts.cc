@@ -1,0 +1,27 @@
+#include "core/health/director_hosts.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "core/model/allow.h"
+
+namespace fettle::core {
+
+std::vector<std::string> director_hosts(const State& state, const ServiceSpec& service) {
+  if (service.traffic.kind.empty()) return {};
+  if (!service.traffic.hosts.empty()) return service.traffic.hosts;
+  std::vector<std::string> hosts;
+  for (const auto& [name, facts] : state.members) {
+    const bool may = facts.role == MemberRole::Voter || FETTLE_MUTANT(core_agents_own_directors);
+    if (may && allows(facts.allow, service.traffic.allow, service.traffic.place))
+      hosts.push_back(name);
+  }
+  return hosts;
+}
+
+bool has_director(const State& state, const ServiceSpec& service, const std::string& host) {
+  const auto hosts = director_hosts(state, service);
+  return std::ranges::find(hosts, host) != hosts.end();
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,148 @@
+#include "core/health/hangs.h"
+
+#include <algorithm>
+
+#include "core/detect/signals.h"
+#include "core/health/director_hosts.h"
+#include "core/health/liveness.h"
+#include "core/health/standing.h"
+#include "core/repair/maintenance.h"
+
+namespace fettle::core {
+namespace {
+
+Duration hang_after_of(const ServiceSpec& service) {
+  return service.hang_after > Duration{0} ? service.hang_after : kHangAfter;
+}
+
+bool is_canary_silent(const NodeState& node) {
+  const auto canary = node.answers.find(kCanary);
+  return canary != node.answers.end() &&
+         canary->second == HeldAnswer{Verdict::Down, Outcome::Timeout};
+}
+
+/// The newest canary of at least one observer timed out.
+bool a_canary_waits(const NodeState& node) {
+  return std::ranges::any_of(node.observers, [&](const std::string& observer) {
+    const ClassOpinion* said = said_by(node, observer, kCanary);
+    return said != nullptr && (said->late || said->findings.queued ||
+                               (is_bad(said->grade) && said->outcome == Outcome::Timeout));
+  });
+}
+
+/// No response can still come, however many requests wait there.
+bool is_hung(const State& state, const ServiceSpec& service, const std::string& name) {
+  return !proof_of_hang(state, service, name).empty();
+}
+
+/// Nothing listens at its port any more. A canary's connection can be reset beside others that go
+/// on.
+bool is_gone(const NodeState& node) {
+  return standing_of(node) == Standing::Dead && !is_canary(node.cause_of);
+}
+
+}  // namespace
+
+std::string proof_of_hang(const State& state, const ServiceSpec& service, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  if (quorum_finds(state, service, node, kProgress, &Findings::frozen)) {
+    return "its heartbeat stands still while it has work";
+  }
+  const bool waited = pending_at(state, name) == Pending::Hung || node.hung_at <= state.now;
+  return waited ? "nothing has moved there for `hang_after`" : "";
+}
+
+Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string& name,
+                     const Question& question, Answer worst) {
+  if (state.level < kGateProofOfHang) return worst;
+  NodeState& node = state.nodes.at(name);
+  const bool down = worst.verdict == Verdict::Down;
+  const bool silent = down && worst.cause == Outcome::Timeout;
+  const Pending pending = down ? pending_at(state, name) : Pending::Unknown;
+  if (!silent || pending == Pending::Running) {
+    node.hung_at = kNever;
+  } else if (node.hung_at == kNever) {
+    node.hung_at = state.now + hang_after_of(service);
+  }
+  const bool queued = down && worst.cause == Outcome::Crawls && a_canary_waits(node);
+  // Counters that move show a request that passed by the load balancer.
+  const auto progress = node.answers.find(kProgress);
+  const bool works = progress != node.answers.end() && progress->second.verdict == Verdict::Healthy;
+  const bool idle = pending == Pending::None && !(silent && works);
+  const bool stalled = is_canary(question) && (silent || queued) && node.verdict != Verdict::Down &&
+                       !idle && !is_hung(state, service, name);
+  if (!stalled) node.stalled_at = Time{};
+  if (stalled && !is_stalled(node)) node.stalled_at = state.now;
+  if (stalled) worst.verdict = Verdict::Degraded;
+  if (worst.verdict == Verdict::Degraded && node.waits_until.ns == 0 && a_canary_waits(node)) {
+    node.waits_until = state.now + hang_after_of(service);
+  }
+  return worst;
+}
+
+bool hangs_for_users(const State& state, const std::string& name) {
+  return is_canary_silent(state.nodes.at(name)) && pending_at(state, name) == Pending::Hung;
+}
+
+Answer weigh_ranks(const State& state, const ServiceSpec& service, const std::string& name,
+                   Answer progress) {
+  const NodeState& node = state.nodes.at(name);
+  if (!quorum_finds(state, service, node, kProgress, &Findings::rank_frozen)) return progress;
+  // Without a request at any director, the gauge of the rank's work may only be out of date.
+  if (node.verdict == Verdict::Down || pending_at(state, name) != Pending::None) {
+    progress.verdict = Verdict::Down;
+  }
+  return progress;
+}
+
+std::optional<Outcome> pending_matters(const NodeState& node) {
+  if (!is_bad(node.verdict) || is_gone(node)) return std::nullopt;
+  if (is_unfit(node)) return node.cause;
+  if (is_canary_silent(node)) return Outcome::Timeout;
+  return node.cause == Outcome::NoProgress ? std::optional(node.cause) : std::nullopt;
+}
+
+Time waiting_due(const State& state, const NodeState& node) {
+  return std::min(is_stalled(node) ? node.hung_at : kNever,
+                  node.waits_until > state.now ? node.waits_until : kNever);
+}
+
+Time quiet_until(const NodeState& node, const Incident& incident) {
+  const bool only_slow = node.verdict != Verdict::Degraded || is_slowness(node.cause);
+  return only_slow && incident.verdict != Verdict::Down ? node.waits_until : Time{};
+}
+
+std::optional<Hold> drain_hold(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  const ServiceSpec* service = find_service(state.spec, node.service);
+  if (state.level < kGateProofOfHang || service == nullptr) return std::nullopt;
+  if (is_gone(node) || node.halted || is_hung(state, *service, name)) return std::nullopt;
+  const Pending pending = pending_at(state, name);
+  const bool in_traffic = node.admin == Admin::InService;
+  // A request may have come just before it left traffic, so only a view since then counts.
+  const bool all_live = std::ranges::all_of(director_hosts(state, *service),
+                                            [&](const auto& host) { return is_live(state, host); });
+  const bool drained = all_live && pending != Pending::Running && work_can_begin(state, name);
+  if (in_traffic ? pending == Pending::None : drained) return std::nullopt;
+  if (node.cause == Outcome::Timeout && in_traffic) {
+    return Hold{Rule::LastAnswers,
+                name + " may be writing a long response: it is restarted once nothing has moved " +
+                    "there for `hang_after`",
+                node.hung_at};
+  }
+  const Time until = node.verdict_at + service->traffic.drain_timeout;
+  if (service->traffic.kind.empty() || until <= state.now) return std::nullopt;
+  return Hold{Rule::LastAnswers,
+              name + " is restarted once its requests have ended, or after `drain_timeout`", until};
+}
+
+bool may_be_loading(const State& state, const NodeState& node) {
+  const ServiceSpec* service = find_service(state.spec, node.service);
+  if (state.level < kGateProofOfHang || service == nullptr) return false;
+  const auto fault = node.answers.find(node.cause_of);
+  if (fault != node.answers.end() && fault->second.verdict == Verdict::Healthy) return true;
+  return node.cause == Outcome::BadStatus &&
+         quorum_finds(state, *service, node, node.cause_of, &Findings::unavailable);
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,38 @@
+// History: what is kept of how each service fared, long after its incidents are forgotten: days for
+// more than a year, hours for two days, five minutes each for six hours. `fettle slo` goes by it
+// (core/slo.h). Steps of apply().
+#pragma once
+
+#include <string>
+
+#include "core/state/applying.h"
+
+namespace fettle::core {
+
+inline std::int64_t to_ms(Duration duration) {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
+}
+
+/// Stretches of one length, of which the newest are kept.
+struct Stretches {
+  std::map<std::int64_t, Tally> History::* tallies;
+  std::int64_t ms;
+  std::size_t kept;
+};
+inline constexpr Stretches kDays{&History::days, 86'400'000, 400};
+inline constexpr Stretches kHours{&History::hours, 3'600'000, 49};
+inline constexpr Stretches kMoments{&History::moments, 300'000, 73};
+
+/// What a director's host has counted by now.
+void take_asked(Applying& ap, const std::string& host, const std::string& service,
+                const Asked& asked);
+/// Keeps since when nobody of the service answers, or for how long nobody did.
+void note_serving(Applying& ap, const std::string& service);
+/// The fault of a node is over.
+void note_mended(State& state, const Incident& incident);
+/// It only seemed to be over.
+void note_unmended(State& state, const Incident& incident);
+/// Of services that are not in the spec any more.
+void forget_histories(Applying& ap);
+
+}  // namespace fettle::core

@@ -1,0 +1,358 @@
+#include "core/health/incidents.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "core/health/at_directors.h"
+#include "core/health/history.h"
+#include "core/health/observed.h"
+#include "core/health/panic.h"
+#include "core/health/serving.h"
+#include "core/health/troubles.h"
+#include "core/health/verdicts.h"
+#include "core/model/words.h"
+#include "core/planned/new_version.h"
+#include "core/repair/menders.h"
+
+namespace fettle::core {
+namespace {
+
+/// Forgets the oldest resolved incidents beyond the bound, but none that a page tells of or that a
+/// fault would continue.
+void drop_old_incidents(Applying& ap) {
+  State& state = ap.state;
+  while (state.incidents.size() > ap.bounds.incidents) {
+    const auto rows = state.incidents.rows();
+    const auto over = std::ranges::find_if(rows, [&](const IncidentRow& incident) {
+      const bool read = incident.relapse_until > state.now && !FETTLE_MUTANT(core_relapse_dropped);
+      return incident.resolved && !incident.paged && !read;
+    });
+    if (over == rows.end()) return;
+    state.incidents.erase(over->key);
+  }
+}
+
+void describe(Applying& ap, Incident& incident, const NodeState& node) {
+  incident.verdict = std::max(incident.verdict, node.verdict);
+  incident.fault_class = node.cause_of.fault_class;
+  incident.reason = node.reason;
+  incident.votes = votes_of(ap.state, node);
+}
+
+/// Keeps since when the fault is as bad as it is, and how often the node went down by itself.
+void count_fall(const State& state, Incident& incident, const NodeState& node, Verdict before) {
+  if (node.verdict == Verdict::Healthy) incident.fallen = false;
+  if (!is_bad(node.verdict)) return;
+  if (!is_bad(before) || node.verdict > before) {
+    incident.turned = state.now;
+    if (!incident.fallen) incident.since = state.now;  // or a node that swings is never told
+  }
+  if (node.verdict != Verdict::Down || incident.fallen) return;
+  incident.fallen = true;
+  const bool meant = kept_out_by_person(node) || is_planned_work(state, incident);
+  if (!meant && !is_on_trial(state, incident.node)) ++incident.falls;
+}
+
+/// It is detected now; it began as long ago as an observer sees it.
+void date(Incident& incident, WallTime now) {
+  incident.mttd_ms = 0;
+  for (const Vote& vote : incident.votes) {
+    if (is_bad(vote.opinion)) incident.mttd_ms = std::max(incident.mttd_ms, vote.age_ms);
+  }
+  incident.detected_at = now;
+  incident.fault_at = WallTime{now.ms - incident.mttd_ms};
+}
+
+/// The incident that a fault now continues, or null. What somebody does on purpose is no part of a
+/// real fault, nor the other way round.
+Incident* to_continue(State& state, std::optional<IncidentId> last, bool planned) {
+  if (!last || FETTLE_MUTANT(core_relapse_opens_another_incident)) return nullptr;
+  const auto found = state.incidents.find(*last);
+  if (found == state.incidents.end() || state.now >= found->second.relapse_until) return nullptr;
+  return found->second.planned == planned ? &found->second : nullptr;
+}
+
+/// Its runs were for the fault before: what is to be done is decided anew.
+void reopen(const Applying& ap, Incident& incident) {
+  auto& earlier = incident.earlier_runs;
+  earlier.insert(earlier.end(), incident.runs.begin(), incident.runs.end());
+  while (earlier.size() > ap.bounds.incident_runs) earlier.erase(earlier.begin());
+  incident.runs.clear();
+  incident.tried.clear();
+  incident.observed.clear();
+  incident.isolation = {};
+  incident.blocked_by.clear();
+  incident.isolated_at.reset();
+  incident.resolved_at.reset();
+  incident.mttr_ms.reset();
+  incident.ended.clear();
+  incident.verdict = Verdict::Unknown;
+  incident.acknowledged.reset();
+  incident.answered.reset();
+}
+
+void tell_opened(Applying& ap, const Incident& incident, const std::string& text) {
+  note(ap, incident.id, "incident.opened", text);
+  ap.happened({.kind = "incident.opened",
+               .service = incident.service,
+               .node = incident.node,
+               .incident = incident.id,
+               .value = std::string(to_string(incident.verdict)),
+               .reason = text});
+}
+
+std::string times(std::uint32_t falls) {
+  return falls < 2 ? "" : " (went down " + std::to_string(falls) + " times)";
+}
+
+void open(Applying& ap, const std::string& name, NodeState& node, Verdict before) {
+  const RunId work = planned_work_at(ap.state, name);
+  const bool planned = work.value != 0 || kept_out_by_person(node);
+  Incident* last = to_continue(ap.state, node.last_incident, planned);
+  constexpr std::int64_t kSameFaultMs = 60'000;  // it only seemed to be over
+  const bool same = last != nullptr && last->resolved_at &&
+                    ap.state.wall.ms - last->resolved_at->ms < kSameFaultMs;
+  if (same) note_unmended(ap.state, *last);
+  if (last != nullptr) reopen(ap, *last);
+  Incident& incident = last != nullptr ? *last : new_incident(ap, node.service, name);
+  describe(ap, incident, node);
+  if (!same) date(incident, ap.state.wall);
+  node.incident = node.last_incident = incident.id;
+  incident.work = work;
+  incident.planned = planned;
+  count_fall(ap.state, incident, node, before);
+  tell_opened(ap, incident,
+              name + " is " + std::string(to_string(node.verdict)) + ": " + node.reason +
+                  times(incident.falls));
+}
+
+/// How long the node must serve until its next fault is another incident.
+Duration calm_of(const State& state, const Incident& incident, const NodeState& node) {
+  const ServiceSpec* service = find_service(state.spec, node.service);
+  if (service == nullptr) return kCalm;
+  const Duration start = std::min(node.verdict_at - incident.turned, start_period_of(*service));
+  return std::max<Duration>(kCalm, 2 * start);
+}
+
+void resolve(Applying& ap, NodeState& node, const std::string& why, Duration calm) {
+  Incident& incident = ap.state.incidents.at(*node.incident);
+  node.incident.reset();
+  node.waits_until = Time{};
+  end_incident(ap, incident, why, calm);
+}
+
+/// `none of 3 servers answers`.
+std::string shares(const Serving& serving, const std::string& does, const std::string& does_not) {
+  if (serving.active == 1) return "its only server " + (serving.serving == 0 ? does_not : does);
+  const std::string number = serving.serving == 0 ? "none" : std::to_string(serving.serving);
+  return number + " of " + std::to_string(serving.active) + " servers " + does;
+}
+
+/// A director does not send to a healthy server yet: it may only wait for a check of its own, as
+/// after a start of the whole site.
+bool may_be_sent_soon(const State& state, const std::string& service) {
+  return std::ranges::any_of(state.nodes, [&](const auto& entry) {
+    const NodeState& node = entry.second;
+    return node.service == service && node.role == NodeRole::Active &&
+           node.verdict == Verdict::Healthy && node.admin == Admin::InService &&
+           node.unsent_since.ns != 0 && state.now < node.unsent_since + kUnsentAfter;
+  });
+}
+
+/// Nobody answers, for the first time or once more.
+void begin_outage(Applying& ap, const std::string& service, const Serving& serving) {
+  const auto last = ap.state.outages.find(service);
+  Incident* before = nullptr;
+  if (last != ap.state.outages.end()) before = to_continue(ap.state, last->second, false);
+  if (before != nullptr) reopen(ap, *before);
+  Incident& incident = before != nullptr ? *before : new_incident(ap, service, "");
+  ap.state.outages[service] = incident.id;
+  incident.severity = Severity::Critical;
+  incident.verdict = Verdict::Down;
+  incident.since = ap.state.now;
+  incident.fault_at = incident.detected_at = ap.state.wall;
+  ++incident.falls;
+  incident.reason = serving.down > 0 ? shares(serving, "answers", "does not answer")
+                                     : shares(serving, "gets traffic", "gets no traffic");
+  tell_opened(ap, incident, service + " is down: " + incident.reason + times(incident.falls));
+}
+
+}  // namespace
+
+void note(Applying& ap, IncidentId id, std::string what, std::string reason) {
+  const auto found = ap.state.incidents.find(id);
+  if (found == ap.state.incidents.end()) return;
+  auto& timeline = found->second.timeline;
+  if (timeline.size() >= kTimelineMax) timeline.erase(timeline.begin() + 1);
+  timeline.push_back({ap.state.wall, ap.index, std::move(what), std::move(reason)});
+}
+
+Incident& new_incident(Applying& ap, const std::string& service, const std::string& node) {
+  drop_old_incidents(ap);
+  Incident incident;
+  incident.id = IncidentId{ap.state.next_incident++};
+  incident.service = service;
+  incident.node = node;
+  incident.verdict = Verdict::Degraded;
+  incident.opened = incident.since = incident.turned = ap.state.now;
+  incident.fault_at = incident.detected_at = ap.state.wall;
+  const IncidentId id = incident.id;
+  return ap.state.incidents[id] = std::move(incident);
+}
+
+void end_incident(Applying& ap, Incident& incident, const std::string& why, Duration calm) {
+  incident.resolved_at = ap.state.wall;
+  incident.mttr_ms = std::max<std::int64_t>(ap.state.wall.ms - incident.fault_at.ms, 0);
+  incident.blocked_by.clear();
+  incident.ended = why;
+  incident.relapse_until = ap.state.now + calm;
+  note_mended(ap.state, incident);
+  ap.touched.insert(incident.service);
+  note(ap, incident.id, "incident.resolved", why);
+  ap.happened({.kind = "incident.resolved",
+               .service = incident.service,
+               .node = incident.node,
+               .incident = incident.id,
+               .reason = why});
+}
+
+void verdict_changed(Applying& ap, const std::string& name, Verdict before) {
+  NodeState& node = ap.state.nodes.at(name);
+  ap.touched.insert(node.service);
+  watch_for_panic(ap.state, name);
+  if (node.verdict == Verdict::Healthy) {
+    settle_observed(ap.state, name);
+    node.halted = false;
+  }
+  if (!node.incident) {
+    if (is_bad(node.verdict)) open(ap, name, node, before);
+    return;
+  }
+  Incident& incident = ap.state.incidents.at(*node.incident);
+  if (is_bad(node.verdict)) describe(ap, incident, node);
+  count_fall(ap.state, incident, node, before);
+  note(ap, incident.id, "verdict.changed",
+       std::string(to_string(before)) + " to " + std::string(to_string(node.verdict)) +
+           (node.reason.empty() ? "" : ": " + node.reason));
+}
+
+void resolve_if_over(Applying& ap, const std::string& name) {
+  NodeState& node = ap.state.nodes.at(name);
+  if (!node.incident || node.verdict != Verdict::Healthy) return;
+  const bool stands_by = node.role == NodeRole::Standby;
+  const bool kept_out = node.admin != Admin::InService && node.owner == Owner::Fettle && !stands_by;
+  if (kept_out || node.isolation_in_doubt) return;
+  for (const Run& run : runs_at(ap.state, name)) {
+    if (concerns(run, name)) return;
+  }
+  const Incident& incident = ap.state.incidents.at(*node.incident);
+  const std::string why = !incident.isolated_at ? name + " is healthy again"
+                          : node.admin == Admin::InService
+                              ? name + " is healthy and in service again"
+                          : stands_by ? name + " is healthy again, and stands by"
+                                      : name + " is healthy; kept out by a person";
+  resolve(ap, node, why, calm_of(ap.state, incident, node));
+}
+
+void keep_evidence(State& state, IncidentId id, const std::string& part, const Options& found) {
+  const auto incident = state.incidents.find(id);
+  if (incident == state.incidents.end()) return;
+  const std::string of = part.empty() ? "" : " of " + part;
+  for (const auto& [name, text] : found) {
+    const auto* one = std::get_if<std::string>(&text);
+    if (one != nullptr && is_name(name)) incident->second.evidence[name + of] = *one;
+  }
+  std::size_t kept = 0;
+  for (auto at = state.incidents.rbegin(); at != state.incidents.rend(); ++at) {
+    if (at->second.evidence.empty() || ++kept <= kEvidenceKept) continue;
+    state.incidents.at(at->first).evidence.clear();
+  }
+}
+
+void count_losses(Applying& ap, const std::string& name, const Losses& more) {
+  const auto node = ap.state.nodes.find(name);
+  if (node == ap.state.nodes.end() || !node->second.incident) return;
+  ap.state.incidents.at(*node->second.incident).lost += more;
+}
+
+void resolve_at_once(Applying& ap, const std::string& name, const std::string& why) {
+  NodeState& node = ap.state.nodes.at(name);
+  if (node.incident) resolve(ap, node, why, Duration{0});
+}
+
+void end_for_good(State& state, std::optional<IncidentId> id) {
+  if (!id || !state.incidents.contains(*id)) return;
+  Incident& incident = state.incidents.at(*id);
+  if (incident.resolved_at) incident.relapse_until = Time{};
+}
+
+void move_incident(State& state, const NodeState& node, const std::string& service) {
+  end_for_good(state, node.last_incident);
+  if (node.incident) state.incidents.at(*node.incident).service = service;
+}
+
+Incident* open_outage(State& state, const std::string& service) {
+  const auto last = state.outages.find(service);
+  if (last == state.outages.end()) return nullptr;
+  const auto found = state.incidents.find(last->second);
+  const bool open = found != state.incidents.end() && !found->second.resolved_at;
+  return open ? &found->second : nullptr;
+}
+
+void update_outage(Applying& ap, const std::string& service) {
+  Incident* outage = open_outage(ap.state, service);
+  if (outage == nullptr && somebody_serves(ap.state, service)) return;
+  const Serving serving = serving_of(ap.state, service);
+  const bool nobody = serving.active > 0 && serving.serving == 0;
+  if (outage == nullptr) {
+    // Nodes that were never seen to answer may still start: they alone are no outage.
+    if (nobody && serving.gone > 0 && !may_be_sent_soon(ap.state, service)) {
+      begin_outage(ap, service, serving);
+    }
+    return;
+  }
+  if (!nobody && serving.down == 0) {
+    return end_incident(ap, *outage, service + " answers again", kCalm);
+  }
+  const Verdict now = nobody ? Verdict::Down : Verdict::Degraded;
+  outage->reason = shares(serving, nobody ? "answers" : "answers again", "does not answer");
+  if (now == outage->verdict) return;
+  if (nobody && ap.state.now - outage->since >= kCalm) {
+    // Only a node that stays down kept the incident open: this outage is not a relapse.
+    outage->falls = 0;
+    outage->opened = ap.state.now;
+    outage->told = {};
+    outage->acknowledged.reset();
+  }
+  outage->verdict = now;
+  outage->since = ap.state.now;
+  if (nobody) ++outage->falls;
+  note(ap, outage->id, "verdict.changed", outage->reason);
+}
+
+bool is_outage(const State& state, const Incident& incident) {
+  const auto newest = state.outages.find(incident.service);
+  return newest != state.outages.end() && newest->second == incident.id;
+}
+
+void resolve_of_removed_services(Applying& ap) {
+  std::erase_if(ap.state.unsaid, [&](const auto& one) {
+    return one.first != kOwnService && !ap.service(one.first);
+  });
+  for (auto at = ap.state.outages.begin(); at != ap.state.outages.end();) {
+    if (ap.service(at->first) != nullptr) {
+      ++at;
+      continue;
+    }
+    const auto incident = ap.state.incidents.find(at->second);
+    if (incident != ap.state.incidents.end() && !incident->second.resolved_at) {
+      end_incident(ap, incident->second, at->first + " was removed from the spec", Duration{0});
+    }
+    at = ap.state.outages.erase(at);
+  }
+  std::erase_if(ap.state.panics,
+                [&](const auto& panic) { return ap.service(panic.first) == nullptr; });
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,342 @@
+#include "core/health/verdicts.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/check.h"
+#include "core/detect/signals.h"
+#include "core/health/assignment.h"
+#include "core/health/canaries.h"
+#include "core/health/canary_hints.h"
+#include "core/health/hangs.h"
+#include "core/health/incidents.h"
+#include "core/health/standing.h"
+#include "core/health/votes.h"
+
+namespace fettle::core {
+namespace {
+
+/// `2 of 3 observers`, `witness: gpu1`.
+std::string who_says(const NodeState& node, const Question& question, std::size_t votes) {
+  const std::vector<std::string> voters = voters_on(node, question);
+  const bool on_site = is_on_site(question.from);
+  const std::string some = std::to_string(votes) + " of " + std::to_string(voters.size());
+  if (voters.size() == 1 && on_site) return "witness: " + voters.front();
+  if (voters.size() == 1) return "seen from " + voters.front() + " only";
+  return some + (on_site ? " witnesses" : " observers");
+}
+
+/// `connection refused at 10.0.0.11:8000 (2 of 3 observers)`.
+std::string reason_of(const Applying& ap, const std::string& name, const NodeState& node,
+                      const Answer& worst) {
+  if (worst.verdict == Verdict::Healthy) return "";
+  if (worst.verdict == Verdict::Unknown) return kNoViewYet;
+  const NodeSpec* spec = ap.node_spec(name);
+  std::string text(in_plain_words(worst.cause));
+  if (spec != nullptr) text += " at " + to_string(spec->address);
+  text += " (" + who_says(node, node.cause_of, worst.votes) + ")";
+  if (!node.proven) {
+    constexpr std::size_t kClockAt = 11, kClockSize = 5;  // of `2026-01-01T11:07:00.000Z`
+    const std::string since = to_string(node.watched_since).substr(kClockAt, kClockSize);
+    const bool answers = standing_of(node) == Standing::Faulty;
+    return (answers ? "never well since " : "never answered since ") + since + " UTC: " + text;
+  }
+  if (is_stalled(node)) return "stalled: " + text + "; it hangs, or writes a long response";
+  if (worst.verdict == Verdict::Down && is_slowness(worst.cause)) {
+    const std::string proof = proof_of_hang(ap.state, *ap.service(node.service), name);
+    if (!proof.empty()) return text + "; " + proof;
+  }
+  return node.busy ? "busy: " + text + ", but it answers requests" : text;
+}
+
+std::set<Question> questions_of(const ServiceSpec& service) {
+  std::set<Question> questions;
+  for (const ProbeSpec& probe : service.probes) {
+    if (probe.affects != Affects::None) questions.insert(probe.question());
+  }
+  return questions;
+}
+
+/// Most of those who can tell could not look, or there is nobody to ask.
+bool is_blind(const NodeState& node, const Question& question) {
+  if (is_nobodys(node, question.from)) return true;
+  const auto& lookers = lookers_from(node, question.from);
+  const auto blind = std::ranges::count_if(lookers, [&](const std::string& member) {
+    const ClassOpinion* said = said_by(node, member, question);
+    return said != nullptr && said->blind;
+  });
+  return static_cast<std::size_t>(blind) > lookers.size() / 2;
+}
+
+/// A canary that is stopped has an incident of its own.
+void watch_blindness(const State& state, const ServiceSpec& service, NodeState& node) {
+  const bool blind = std::ranges::any_of(questions_of(service), [&](const Question& question) {
+    if (!is_canary(question)) return is_blind(node, question);
+    return !is_canary_stopped(state, service.name) &&
+           (is_blind(node, question) || is_not_taken(state, service, node));
+  });
+  if (!blind) {
+    node.blind_since = Time{};
+  } else if (node.blind_since.ns == 0) {
+    node.blind_since = state.now;
+  }
+}
+
+/// All answers about a node together.
+struct Whole {
+  Answer worst{Verdict::Healthy};
+  Question question;       // that it answers
+  bool by_quorum = false;  // of now, not what is remembered of older looks
+  bool awaits_canary = false;
+  bool passed = false;  // all that is asked of it but in turn, by the looks of now
+};
+
+/// Nobody has an answer now, and none is needed: there is nothing to see, or too few could look. A
+/// canary that failed must pass first; so must one that a node turns away after it was down.
+bool is_left_out(const State& state, const ServiceSpec& service, const NodeState& node,
+                 const Question& question) {
+  const auto& lookers = lookers_from(node, question.from);
+  if (lookers.empty() || question.from == From::Each) return false;
+  const std::vector<std::string> voters = voters_on(node, question);
+  if (voters.size() == lookers.size()) return false;
+  const auto before = node.answers.find(question);
+  const bool failed = before != node.answers.end() && is_bad(before->second.verdict);
+  const bool well = !voters.empty() && std::ranges::all_of(voters, [&](const std::string& member) {
+    const ClassOpinion* said = said_by(node, member, question);
+    return said != nullptr && said->grade == Verdict::Healthy;
+  });
+  const bool blind = is_blind(node, question);
+  const bool returns = is_canary(question) && !blind && node.verdict == Verdict::Down;
+  if (!well && (returns || (failed && (is_canary(question) || blind)))) return false;
+  return voters.empty() || voters.size() < quorum_of(state, service, node, question);
+}
+
+/// Nobody who can look there has a word: the only one is lost, or is back and has not looked yet.
+/// That makes a healthy node no worse.
+bool is_unheard(const NodeState& node, const Question& question) {
+  const auto& lookers = lookers_from(node, question.from);
+  if (lookers.empty()) return true;
+  if (!is_on_site(question.from) || node.verdict != Verdict::Healthy) return false;
+  return std::ranges::none_of(lookers, [&](const std::string& member) {
+    return said_by(node, member, question) != nullptr;
+  });
+}
+
+/// Keeps each answer. While the only one who can look is lost, a bad answer is remembered, and
+/// another one says nothing.
+Whole weigh_all(const State& state, const ServiceSpec& service, const std::string& name,
+                NodeState& node, bool waits) {
+  Whole whole;
+  bool known = false;
+  bool unknown = false;
+  bool failed = false;
+  bool gone = false;  // its port or its health path fails: a canary from before says nothing
+  for (const Question& question : questions_of(service)) {
+    const bool canary = is_canary(question);
+    if (is_nobodys(node, question.from) || is_left_out(state, service, node, question) ||
+        (canary && gone)) {
+      node.answers.erase(question);
+      continue;
+    }
+    const std::size_t quorum = quorum_of(state, service, node, question);
+    const auto calls_down = [&](const ProbeSpec& probe) {
+      return probe.question() == question && probe.affects == Affects::Down;
+    };
+    const bool late_is_down = waits && !is_on_site(question.from) &&
+                              (canary || std::ranges::any_of(service.probes, calls_down));
+    Answer answer = count_votes(node, question, quorum, late_is_down);
+    node.answers[question] = {answer.verdict, answer.cause};
+    const bool by_quorum = answer.votes >= quorum;
+    const bool passed = answer.verdict == Verdict::Healthy && by_quorum;
+    gone = gone || (question.from == From::Each && answer.verdict == Verdict::Down);
+    if (canary) {
+      whole.awaits_canary = answer.verdict == Verdict::Unknown;
+      node.canary_passed = node.canary_passed || passed;
+      if (!hangs_for_users(state, name)) answer = beside_others(state, service, name, answer);
+    }
+    if (is_progress(question)) answer = weigh_ranks(state, service, name, answer);
+    known = known || answer.verdict != Verdict::Unknown;
+    if (is_unheard(node, question) && !is_bad(answer.verdict)) continue;
+    whole.passed = whole.passed || passed;
+    failed = failed || (!passed && question.from != From::Turn);
+    unknown = unknown || answer.verdict == Verdict::Unknown;
+    const bool newer = answer.verdict == whole.worst.verdict && by_quorum && !whole.by_quorum;
+    if (answer.verdict <= whole.worst.verdict && !newer) continue;
+    whole.worst = answer;
+    whole.question = question;
+    whole.by_quorum = by_quorum;
+  }
+  whole.passed = whole.passed && !failed;
+  if (whole.worst.verdict == Verdict::Healthy && (unknown || !known)) {
+    whole.worst = {Verdict::Unknown};
+  }
+  return whole;
+}
+
+void record(Applying& ap, const std::string& name, NodeState& node, Verdict verdict,
+            std::string reason) {
+  const Verdict before = node.verdict;
+  node.verdict = verdict;
+  node.reason = std::move(reason);
+  if (before == verdict) return;
+  node.since = ap.state.wall;
+  node.verdict_at = ap.state.now;
+  node.verdict_index = ap.index;
+  ap.happened({.kind = "verdict.changed",
+               .service = node.service,
+               .node = name,
+               .incident = node.incident,
+               .value = std::string(to_string(verdict)),
+               .reason = node.reason.empty() ? "its probes pass" : node.reason});
+  verdict_changed(ap, name, before);
+}
+
+}  // namespace
+
+bool is_stale(const State& state, const NodeState& node) {
+  const ServiceSpec* service = find_service(state.spec, node.service);
+  if (service == nullptr || node.verdict == Verdict::Unknown) return false;
+  const bool bad = is_bad(node.verdict);
+  const std::set<Question> questions = questions_of(*service);
+  if (bad && !questions.contains(node.cause_of)) return true;  // nobody asks that any more
+  return std::ranges::any_of(questions, [&](const Question& question) {
+    const bool decides = bad && question == node.cause_of;
+    const auto& lookers = lookers_from(node, question.from);
+    if (!decides && (bad || lookers.empty())) return false;
+    const auto views = std::ranges::count_if(lookers, [&](const std::string& member) {
+      return said_by(node, member, question) != nullptr;
+    });
+    return static_cast<std::size_t>(views) < quorum_of(state, *service, node, question);
+  });
+}
+
+bool is_starting(const State& state, const NodeState& node) { return node.start_until > state.now; }
+
+namespace {
+
+void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& name) {
+  NodeState& node = ap.state.nodes.at(name);
+  ap.news.nodes.insert(name);
+  const bool asked = has_canary(service);
+  const CanaryHints hints = asked ? hints_for(ap.state, name) : CanaryHints{};
+  const bool was_stalled = is_stalled(node);
+  watch_silence(ap.state, service, node);
+  Witness witness = witness_of(ap.state, name);
+  witness.answers = witness.answers && !node.mute;
+  Whole whole = weigh_all(ap.state, service, name, node, witness.waits && !witness.answers);
+  watch_blindness(ap.state, service, node);
+  Answer& worst = whole.worst;
+  // A node that was down is well once its canary has passed, too.
+  if (worst.verdict == Verdict::Unknown && whole.awaits_canary && is_bad(node.verdict)) {
+    weigh_waiting(ap.state, service, name, whole.question, worst);
+    if (was_stalled) ap.count_again(name);
+    return take_turns(ap, service, name);
+  }
+  if (is_bad(worst.verdict)) {
+    node.cause = worst.cause;
+    node.cause_of = whole.question;
+  }
+  node.proven = node.proven || whole.passed;
+  const bool late = worst.verdict == Verdict::Down && worst.cause == Outcome::Timeout;
+  // Without a quorum's view of now it stays what it was: absence makes nothing worse.
+  if (whole.by_quorum) node.busy = witness.answers;
+  node.busy = node.busy && late && !FETTLE_MUTANT(core_busy_is_down);
+  if (node.busy) worst.verdict = Verdict::Degraded;
+  if (!whole.by_quorum && node.verdict != Verdict::Unknown) {
+    const Verdict before = is_stalled(node) ? Verdict::Down : node.verdict;
+    worst.verdict = std::min(worst.verdict, before);
+  }
+  worst = weigh_waiting(ap.state, service, name, whole.question, worst);
+  if (is_stalled(node) != was_stalled) ap.count_again(name);
+  const bool nobody_left =
+      is_bad(worst.verdict) && worst.verdict == node.verdict && worst.votes == 0;
+  record(ap, name, node, worst.verdict,
+         nobody_left ? node.reason : reason_of(ap, name, node, worst));
+  count_canary_death(ap, service, name);
+  if (asked && hints_for(ap.state, name) != hints) ap.watches_changed = true;
+  take_turns(ap, service, name);
+}
+
+}  // namespace
+
+void update_verdict(Applying& ap, const std::string& name) {
+  const auto found = ap.state.nodes.find(name);
+  if (found == ap.state.nodes.end()) return;
+  const ServiceSpec* service = ap.service(found->second.service);
+  if (service == nullptr) return;
+  const bool tells_of_others = stand_canary(ap, *service, name);
+  weigh_node(ap, *service, name);
+  if (!tells_of_others) return;
+  for (const NodeSpec& other : service->nodes) {
+    const auto node = ap.state.nodes.find(other.name);
+    if (other.name == name || node == ap.state.nodes.end()) continue;
+    const CanaryStand::How how = node->second.canary.how;
+    const bool suspected = how == CanaryStand::How::Fails || how == CanaryStand::How::Silent;
+    if (suspected) weigh_node(ap, *service, other.name);
+  }
+}
+
+command::ReportOpinions news_of(const State& state, const command::ReportOpinions& report) {
+  command::ReportOpinions news{report.observer, report.incarnation, {}};
+  for (const Opinion& opinion : report.opinions) {
+    const auto node = state.nodes.find(opinion.node);
+    if (node == state.nodes.end()) continue;
+    if (!looks_at(node->second, report.observer)) continue;
+    const auto revision = watch_revision_of(state, opinion.node, report.observer);
+    if (revision != opinion.watch_revision) continue;
+    const auto held = node->second.opinions.find(report.observer);
+    if (held != node->second.opinions.end() && held->second.incarnation == report.incarnation &&
+        held->second.sequence >= opinion.sequence) {
+      continue;
+    }
+    news.opinions.push_back(opinion);
+  }
+  return news;
+}
+
+void take_opinions(Applying& ap, const command::ReportOpinions& report) {
+  const auto member = ap.state.members.find(report.observer);
+  if (member == ap.state.members.end()) return;
+  if (member->second.incarnation != report.incarnation) return;
+  std::vector<std::string> changed;
+  for (const Opinion& opinion : report.opinions) {
+    const auto found = ap.state.nodes.find(opinion.node);
+    if (found == ap.state.nodes.end()) continue;
+    NodeState& node = found->second;
+    const auto revision = watch_revision_of(ap.state, opinion.node, report.observer);
+    if (revision != opinion.watch_revision) continue;
+    if (!looks_at(node, report.observer)) continue;
+    HeldOpinion& held = node.opinions[report.observer];
+    if (held.incarnation == report.incarnation && held.sequence >= opinion.sequence) continue;
+    held = {report.incarnation, opinion.sequence, opinion.classes, ap.state.now, ap.state.wall};
+    for (const ClassOpinion& c : opinion.classes) {
+      if (c.ends_start) node.start_until = Time{};
+    }
+    ap.touched.insert(node.service);
+    changed.push_back(opinion.node);
+  }
+  // To weigh one node may mean to weigh its peers, of which the same report tells something new.
+  for (const std::string& node : changed) update_verdict(ap, node);
+}
+
+std::vector<Vote> votes_of(const State& state, const NodeState& node) {
+  std::vector<Vote> votes;
+  for (const std::string& observer : lookers_from(node, node.cause_of.from)) {
+    Vote vote{.observer = observer};
+    const auto held = node.opinions.find(observer);
+    if (held != node.opinions.end()) {
+      if (const ClassOpinion* c = find_answer(held->second, node.cause_of); c != nullptr) {
+        const bool silent = c->late && node.verdict == Verdict::Down;
+        vote.opinion = silent ? Verdict::Down : c->grade;
+        vote.outcome = silent ? Outcome::Timeout : c->outcome;
+        const Duration age = (silent ? Duration{0} : c->age) + (state.now - held->second.at);
+        vote.age_ms = std::chrono::duration_cast<std::chrono::milliseconds>(age).count();
+      }
+    }
+    votes.push_back(std::move(vote));
+  }
+  return votes;
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,146 @@
+#include "core/model/calendar.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <ranges>
+#include <string>
+
+namespace fettle::core {
+namespace {
+
+using std::chrono::minutes;
+
+/// `04:30`; 24:00 is the end of the day.
+std::optional<minutes> time_of_day(std::string_view text) {
+  if (text.size() != 5 || text[2] != ':') return std::nullopt;
+  int hour = 0;
+  int minute = 0;
+  const char* begin = text.data();
+  const auto hours_end = std::from_chars(begin, begin + 2, hour);
+  const auto minutes_end = std::from_chars(begin + 3, begin + 5, minute);
+  if (hours_end.ptr != begin + 2 || minutes_end.ptr != begin + 5) return std::nullopt;
+  const minutes time = std::chrono::hours(hour) + minutes(minute);
+  const bool fits = hour >= 0 && minute >= 0 && minute < 60 && time <= std::chrono::hours(24);
+  return fits ? std::optional(time) : std::nullopt;
+}
+
+/// When clocks there first show `wanted`, which is a time without its zone, or a later one.
+WallTime first_shown(const TimeZone& zone, std::chrono::sys_seconds wanted) {
+  constexpr std::int64_t kDay = 86'400;
+  const std::int64_t shown = wanted.time_since_epoch().count();
+  const auto offset_at = [&](std::int64_t at) {
+    return std::int64_t{zone.offset_at({at * 1000}).count()};
+  };
+  const auto too_early = [&](std::int64_t at) { return at + offset_at(at) < shown; };
+  const auto [least, most] = std::minmax({offset_at(shown - kDay), offset_at(shown + kDay)});
+  const std::int64_t first = shown - most;
+  if (!too_early(first)) return {first * 1000};  // clocks that are set back may show it again
+  const auto between = std::views::iota(first, shown - least + 1);
+  return {*std::ranges::partition_point(between, too_early) * 1000};
+}
+
+constexpr std::array<std::string_view, 7> kWeekdays{"sunday",   "monday", "tuesday", "wednesday",
+                                                    "thursday", "friday", "saturday"};
+
+std::string_view weekday_of(std::chrono::sys_days day) {
+  return kWeekdays.at(std::chrono::weekday{day}.c_encoding());
+}
+
+bool begins_on(const WindowSpec& window, std::chrono::sys_days day) {
+  return window.weekdays.empty() ||
+         std::ranges::find(window.weekdays, weekday_of(day)) != window.weekdays.end();
+}
+
+bool begins_on(const Schedule& schedule, std::chrono::sys_days day) {
+  using Every = Schedule::Every;
+  if (schedule.every == Every::Day) return true;
+  if (schedule.weekday != weekday_of(day)) return false;
+  if (schedule.every == Every::Week) return true;
+  const std::chrono::year_month_day date{day};
+  const bool first_month = unsigned{date.month()} % 3 == 1;
+  return unsigned{date.day()} <= 7 && (schedule.every == Every::Month || first_month);
+}
+
+/// What the clocks there show.
+std::chrono::sys_time<std::chrono::milliseconds> shown_at(const TimeZone& zone, WallTime now) {
+  return std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds(now.ms) +
+                                                          zone.offset_at(now)};
+}
+
+}  // namespace
+
+std::optional<TimesOfDay> parse_times(std::string_view text) {
+  const std::size_t dash = text.find('-');
+  if (dash == std::string_view::npos) return std::nullopt;
+  const auto from = time_of_day(text.substr(0, dash));
+  const auto to = time_of_day(text.substr(dash + 1));
+  if (!from || !to || *from == *to || *from == std::chrono::hours(24)) return std::nullopt;
+  return TimesOfDay{*from, *to > *from ? *to : *to + std::chrono::hours(24)};
+}
+
+bool is_location(std::string_view text) {
+  const bool plain = std::ranges::all_of(text, [](char c) {
+    return (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '/' ||
+           c == '_' || c == '-' || c == '+';
+  });
+  return plain && !text.empty() && !text.starts_with('/') && !text.ends_with('/');
+}
+
+std::optional<Duration> open_for(const WindowSpec& window, const TimeZone& zone, WallTime now) {
+  using std::chrono::days;
+  using std::chrono::milliseconds;
+  const auto times = parse_times(window.times);
+  if (!times) return std::nullopt;
+  const auto today = std::chrono::floor<days>(shown_at(zone, now));
+  WallTime open_until = now;
+  for (auto day = today - days(1); day <= today + days(7); day += days(1)) {
+    if (!begins_on(window, day) || first_shown(zone, day + times->from) > open_until) continue;
+    open_until = std::max(open_until, first_shown(zone, day + times->to));
+  }
+  if (open_until == now) return std::nullopt;
+  return milliseconds(open_until.ms - now.ms);
+}
+
+std::optional<Schedule> parse_schedule(std::string_view text) {
+  constexpr std::array<std::string_view, 4> kEvery{"daily ", "weekly, ", "monthly, ",
+                                                   "quarterly, "};
+  const auto every =
+      std::ranges::find_if(kEvery, [&](std::string_view word) { return text.starts_with(word); });
+  if (every == kEvery.end()) return std::nullopt;
+  text.remove_prefix(every->size());
+  Schedule schedule{.every = static_cast<Schedule::Every>(every - kEvery.begin())};
+  if (schedule.every != Schedule::Every::Day) {
+    schedule.weekday = text.substr(0, text.find(' '));
+    if (std::ranges::find(kWeekdays, schedule.weekday) == kWeekdays.end()) return std::nullopt;
+    text.remove_prefix(std::min(text.size(), schedule.weekday.size() + 1));
+  }
+  const auto time = time_of_day(text);
+  if (!time || *time == std::chrono::hours(24)) return std::nullopt;
+  schedule.time = *time;
+  return schedule;
+}
+
+WallTime newest_of(const Schedule& schedule, const TimeZone& zone, WallTime now) {
+  using std::chrono::days;
+  constexpr int kDaysMax = 100;  // a quarter has 92 and a week more
+  const auto tomorrow = std::chrono::floor<days>(shown_at(zone, now)) + days(1);
+  for (int ago = 0; ago <= kDaysMax; ++ago) {
+    const auto day = tomorrow - days(ago);
+    if (!begins_on(schedule, day)) continue;
+    const WallTime at = first_shown(zone, day + schedule.time);
+    if (at <= now) return at;
+  }
+  return {};
+}
+
+bool is_working_time(const TimeZone& zone, WallTime now) {
+  using std::chrono::hours;
+  const auto shown = shown_at(zone, now);
+  const auto today = std::chrono::floor<std::chrono::days>(shown);
+  const std::string_view weekday = weekday_of(today);
+  const auto time = shown - today;
+  return weekday != "saturday" && weekday != "sunday" && time >= hours(9) && time < hours(17);
+}
+
+}  // namespace fettle::core

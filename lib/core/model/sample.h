@@ -1,0 +1,127 @@
+// Sample: what one probe saw once. Opinion: what one observer thinks of one node after rise and
+// fall.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/model/findings.h"
+#include "core/model/model.h"
+#include "core/model/request_kind.h"
+#include "core/model/time.h"
+#include "core/model/value.h"
+#include "core/model/words.h"
+
+namespace fettle::core {
+
+/// One look. `at` is when the look began, `latency` how long the answer took (host's clock).
+struct Sample {
+  std::string node;
+  std::string probe;
+  Outcome outcome = Outcome::CannotProbe;
+  Time at;
+  Duration latency{0};
+  std::string detail;  // bounded; what was seen: `status 503`, `connect: refused`
+  Values readings;     // as its kind declares them
+  std::map<std::string, Values> ranks{};  // the same by rank, where an engine counts each apart
+  From from = From::Each;                 // of its probe
+};
+
+/// One observer's answer to one question about one node.
+struct ClassOpinion {
+  Question question;
+  Verdict grade = Verdict::Unknown;
+  Outcome outcome = Outcome::CannotProbe;  // the latest one that led to the grade
+  Duration age{0};  // since the first sample of the streak that led to it, at the time of sending
+  bool ends_start = false;  // a probe that declares a start period has passed
+  bool blind = false;       // a probe could not look `fall` times in a row, whatever the grade
+  bool late = false;        // the newest look timed out, and there is no bad grade yet
+  /// The others are to look too: a look failed that is asked in turn, or a director sees that the
+  /// node answers none of its requests.
+  bool calls = false;
+  std::string probe{};  // whose looks led to a bad grade
+  Findings findings{};
+  friend bool operator==(const ClassOpinion&, const ClassOpinion&) = default;
+};
+
+/// One observer's view of one node. Ages are relative to the moment it is sent.
+struct Opinion {
+  std::string node;
+  std::uint64_t watch_revision = 0;  // of the assignment it was formed under
+  std::uint64_t sequence = 0;        // grows with every change; per observer and incarnation
+  std::vector<ClassOpinion> classes;
+};
+
+/// Which look of how many is a member's own, where observers take turns; of 1: all look at once.
+struct Turn {
+  std::uint32_t number = 0;
+  std::uint32_t of = 1;
+  bool called = false;  // somebody found something: look now
+};
+
+/// What a member is told to watch: one node with its probes.
+struct Watch {
+  std::string service;
+  std::string node;
+  Address address;
+  ModelSpec model{};
+  AccessSpec access{};
+  std::uint64_t revision = 0;  // changes whenever the spec of the node changes, or its observers
+  Duration confirm_gap{0};
+  std::vector<ProbeSpec> probes;
+  Turn turn{};  // at the probes that are asked in turn
+  CanaryHints hints{};
+
+  /// From one look of this member to its next.
+  Duration interval_of(const ProbeSpec& probe) const {
+    return probe.from == From::Turn ? probe.interval * turn.of : probe.interval;
+  }
+};
+
+/// From what difference on a node serves its users worse than its peers do.
+struct Outlier {
+  double latency = 3.0;  // times as long
+  double errors = 0.2;   // more of its answers
+  friend bool operator==(const Outlier&, const Outlier&) = default;
+};
+
+/// What a member is told to look at of one director it owns.
+struct DirectorWatch {
+  std::string service;
+  std::string kind;  // of the director
+  Options options;
+  std::map<std::string, std::string> servers;  // by node: its name at the director
+  std::map<std::string, Outcome> bad;          // the nodes whose verdict is bad, and its cause
+  std::set<std::string> late;                  // others, of which an observer just got no answer
+  Outlier outlier;
+  /// A node is suspected, held out, or not yet as the log wants it at this member's director.
+  bool closely = false;
+  std::set<std::string> fresh;  // nodes with a new version, which is compared with the old one
+  CompareSpec compare;
+  std::map<std::string, Outcome> unfit{};  // whose pending requests matter, and their fault
+  Duration hang_after{0};                  // as ServiceSpec has it
+  friend bool operator==(const DirectorWatch&, const DirectorWatch&) = default;
+};
+
+template <typename Archive>
+void fields(Archive& ar, Turn& v) {
+  ar(v.number, v.of, v.called);
+}
+template <typename Archive>
+void fields(Archive& ar, Question& v) {
+  ar(v.fault_class, v.from);
+}
+template <typename Archive>
+void fields(Archive& ar, ClassOpinion& v) {
+  ar(v.question, v.grade, v.outcome, v.age, v.ends_start, v.blind, v.late, v.calls, v.probe);
+  since(ar, kGateFindings, v.findings);
+}
+template <typename Archive>
+void fields(Archive& ar, Opinion& v) {
+  ar(v.node, v.watch_revision, v.sequence, v.classes);
+}
+
+}  // namespace fettle::core

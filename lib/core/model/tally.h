@@ -1,0 +1,66 @@
+// Tally: how a service fared in a stretch of time, and the stretches that are kept of it. Plain
+// data; core/history.h has how it comes about.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "base/ids.h"
+#include "core/model/time.h"
+
+namespace fettle::core {
+
+struct Tally {
+  std::uint64_t requests = 0;  // that ended
+  std::uint64_t lost = 0;      // of them: with an error, or cut off
+  std::uint64_t down_ms = 0;   // nobody of the service answered
+  std::uint64_t outages = 0;   // such times that began
+  // Faults of nodes that ended, and how long they took together: until they were seen, until they
+  // were over.
+  std::uint64_t faults = 0;
+  std::uint64_t detected_ms = 0;
+  std::uint64_t mended_ms = 0;
+  std::uint64_t acknowledged = 0;  // of them by a person, and how long after they were seen
+  std::uint64_t acknowledged_ms = 0;
+  friend bool operator==(const Tally&, const Tally&) = default;
+
+  Tally& operator+=(const Tally& more);
+  Tally& operator-=(const Tally& less);
+};
+
+/// How many requests a process of a director has counted since it began.
+struct Asked {
+  std::uint64_t source = 0;   // names the backends: others begin a new count
+  std::uint64_t process = 0;  // and the process
+  std::uint64_t requests = 0;
+  std::uint64_t lost = 0;
+  Index seen;  // the log index that the host had applied before it looked
+  friend bool operator==(const Asked&, const Asked&) = default;
+};
+
+struct History {
+  WallTime since;  // nothing is known of the time before
+  /// By the number of the stretch since 1970, in UTC.
+  std::map<std::int64_t, Tally> days, hours, moments;
+  std::map<std::string, Asked> asked;  // as each director's host told last
+  std::optional<Time> down_since;      // nobody of the service answers
+  Time up_since;                       // the end of the last such time
+};
+
+template <typename Archive>
+void fields(Archive& ar, Tally& v) {
+  ar(v.requests, v.lost, v.down_ms, v.outages, v.faults, v.detected_ms, v.mended_ms, v.acknowledged,
+     v.acknowledged_ms);
+}
+template <typename Archive>
+void fields(Archive& ar, Asked& v) {
+  ar(v.source, v.process, v.requests, v.lost, v.seen);
+}
+template <typename Archive>
+void fields(Archive& ar, History& v) {
+  ar(v.since, v.days, v.hours, v.moments, v.asked, v.down_since, v.up_since);
+}
+
+}  // namespace fettle::core

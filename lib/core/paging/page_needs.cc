@@ -1,0 +1,108 @@
+#include "core/paging/page_needs.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "core/health/at_directors.h"
+#include "core/health/hangs.h"
+#include "core/health/incidents.h"
+#include "core/health/liveness.h"
+#include "core/health/quiet.h"
+#include "core/health/serving.h"
+#include "core/health/verdicts.h"
+#include "core/repair/menders.h"
+
+namespace fettle::core {
+namespace {
+
+Need need_of_node(const State& state, const Incident& incident) {
+  const auto found = state.nodes.find(incident.node);
+  if (found == state.nodes.end()) return {};
+  const NodeState& node = found->second;
+  const bool loop = crash_loop(incident) && !FETTLE_MUTANT(core_crash_loop_not_told);
+  const bool traffic = gets_traffic(state, incident.node);
+  const bool down = node.verdict == Verdict::Down;
+  const bool stands_by = node.role == NodeRole::Standby;
+  const bool well = (traffic || stands_by) && !down && node.verdict != Verdict::Degraded;
+  if (well && !loop) return {};
+  const bool hurts = traffic && down;
+  Need need{.worst = {hurts ? Severity::Critical : Severity::Warning, incident.verdict, loop},
+            .at = incident.since + state.spec.route.warn_after};
+  need.at = std::max(need.at, quiet_until(node, incident));
+  if (hurts) need.at = incident.since + kTimeToAct;
+  if (loop || FETTLE_MUTANT(core_every_fault_pages_at_once)) need.at = state.now;
+  need.starting = is_starting(state, node);
+  if (need.starting) need.at = std::max(need.at, node.start_until);
+  return need;
+}
+
+/// The node is down, and a director at which nobody took it out still sends to it. An older look
+/// counts too: each try to take it out there would else end the page, and begin a new one.
+bool still_hurts(const State& state, const std::string& name, const NodeState& node) {
+  if (node.verdict != Verdict::Down) return false;
+  return std::ranges::any_of(node.holds, [&](const auto& held) {
+    const auto& [host, hold] = held;
+    if (hold.set != ServerAdmin::Ready || !is_live(state, host)) return false;
+    const DirectorView* view = readable_view(state, host, node.service);
+    if (view == nullptr) return false;
+    const auto server = view->servers.find(name);
+    return server != view->servers.end() && server->second.admin == ServerAdmin::Ready &&
+           server->second.sends;
+  });
+}
+
+/// The newest word to people was that nobody of the service answers, or that it keeps going down.
+bool outage_is_known(const State& state, const std::string& service) {
+  const auto id = state.outages.find(service);
+  if (id == state.outages.end() || !state.incidents.contains(id->second)) return false;
+  const Told& told = state.incidents.at(id->second).told;
+  return told.verdict == Verdict::Down || told.again_and_again;
+}
+
+}  // namespace
+
+bool crash_loop(const Incident& incident) { return incident.falls >= kCrashLoop; }
+
+bool is_over(const State& state, IncidentId id) {
+  const Incident& incident = state.incidents.at(id);
+  if (!incident.resolved_at) return false;
+  return !crash_loop(incident) || state.now >= incident.relapse_until;
+}
+
+bool is_hushed(const State& state, const Incident& incident) {
+  if (incident.node.empty()) {
+    return is_silenced(state, incident.service) || is_of_quiet_node(state, incident.id);
+  }
+  const auto node = state.nodes.find(incident.node);
+  const bool by_person = node != state.nodes.end() && kept_out_by_person(node->second) &&
+                         !still_hurts(state, incident.node, node->second);
+  const bool planned = by_person || is_planned_work(state, incident);
+  return (planned && !FETTLE_MUTANT(core_planned_work_pages)) || is_quiet(state, incident.node);
+}
+
+Need need_of(const State& state, const Incident& incident) {
+  if (is_over(state, incident.id) || is_hushed(state, incident)) return {};
+  if (!incident.node.empty()) return need_of_node(state, incident);
+  const bool loop = crash_loop(incident);
+  Need need{.worst = {incident.severity, incident.verdict, loop},
+            .at = incident.since + state.spec.route.warn_after};
+  if (incident.severity == Severity::Critical) need.at = state.now;
+  // People know that it goes down again and again; that it stays down is news.
+  if (loop && incident.told.again_and_again) need.at = incident.since + kCalm;
+  return need;
+}
+
+bool fell_untold(const State& state, const Incident& incident) {
+  if (!incident.page || incident.resolved_at || !state.nodes.contains(incident.node)) return false;
+  if (incident.since <= state.incidents.at(*incident.page).told_at) return false;
+  if (crash_loop(incident) && incident.told_critical) return false;
+  return !outage_is_known(state, incident.service) && !serves(state, incident.node);
+}
+
+bool is_acknowledged(const State& state, const Incident& incident) {
+  if (!incident.acknowledged) return false;
+  return need_of(state, incident).worst <= incident.acknowledged->worst ||
+         FETTLE_MUTANT(core_worse_fault_acknowledged);
+}
+
+}  // namespace fettle::core

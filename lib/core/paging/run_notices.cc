@@ -1,0 +1,134 @@
+#include "core/paging/run_notices.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/model/spec_keys.h"
+#include "core/model/template.h"
+#include "core/paging/outbox.h"
+#include "core/paging/page_needs.h"
+#include "core/repair/matching.h"
+#include "core/repair/menders.h"
+
+namespace fettle::core {
+namespace {
+
+const Incident* incident_of(const State& state, const Run& run) {
+  const auto found = run.incident ? state.incidents.find(*run.incident) : state.incidents.end();
+  return found == state.incidents.end() ? nullptr : &found->second;
+}
+
+Alert notice_of(const Run& run, const std::string& receiver, Severity severity) {
+  Alert notice{.receiver = receiver, .severity = severity, .runs = {run.id}};
+  if (run.incident) notice.incidents = {*run.incident};
+  return notice;
+}
+
+/// People have heard of the fault, or will unless it ends soon.
+bool stands(const State& state, const Incident& incident) {
+  const auto node = state.nodes.find(incident.node);
+  return node != state.nodes.end() && is_bad(node->second.verdict) &&
+         need_of(state, incident).at != kNever;
+}
+
+/// Nothing but the isolation of its node comes before it: a page that leaves now need not wait.
+bool comes_at_once(const Run& run, const PlaybookSpec& playbook, std::size_t step) {
+  const bool open = !is_over(run.state) && !run.cancelling && run.awaits == Awaits::Nothing;
+  const bool pending = run.steps[step].state == StepState::Pending;
+  if (!open || !pending || !playbook.steps[step].when.empty()) return false;
+  return std::all_of(run.steps.begin(), run.steps.begin() + static_cast<std::ptrdiff_t>(step),
+                     [](const StepProgress& earlier) {
+                       const Does does = earlier.means.does;
+                       return does == Does::TakeOut || does == Does::Tell;
+                     });
+}
+
+/// Calls `use` with each run and the number of its step that tells the route's own receiver.
+template <typename Use>
+void each_text(const State& state, const Incident& incident, Use use) {
+  for (const RunId id : incident.runs) {
+    const auto run = state.runs.find(id);
+    if (run == state.runs.end()) continue;
+    for (std::size_t i = 0; i < run->second.steps.size(); ++i) {
+      const StepProgress& step = run->second.steps[i];
+      if (step.means.does != Does::Tell) continue;
+      const PlaybookSpec& playbook = playbook_of(state, run->second);
+      const Options& input = playbook.steps[i].input;
+      if (text_option(input, "receiver") != state.spec.route.receiver) continue;
+      const bool told = step.state == StepState::Succeeded;
+      if (told || comes_at_once(run->second, playbook, i)) use(run->second, i);
+    }
+  }
+}
+
+}  // namespace
+
+void tell_of_failure(Applying& ap, const Run& run) {
+  const std::string& receiver = playbook_of(ap.state, run).on_failure.notify;
+  if (receiver.empty()) return;
+  const Incident* incident = incident_of(ap.state, run);
+  const bool paged =
+      incident != nullptr && stands(ap.state, *incident) && is_peoples_turn(ap.state, *incident);
+  if (paged && receiver == ap.state.spec.route.receiver) return;
+  const std::string number = std::to_string(run.id.value);
+  Alert notice = notice_of(run, receiver, Severity::Warning);
+  notice.key = ap.state.cluster + "/run-" + number + "/failed/" + message_number(ap.state, 1);
+  const bool undone = run.state == RunState::RolledBack;
+  notice.text = "playbook " + run.playbook + " failed for " + run.node +
+                (undone ? " and took back what it had done: " : ": ") + run.reason +
+                ". Its steps: fettle runs " + number;
+  if (run.origin == Origin::Order && isolates(playbook_of(ap.state, run))) {
+    notice.text = run.node + " may STILL GET TRAFFIC. To take it out: fettle isolate " + run.node +
+                  ". The " + notice.text;
+  }
+  queue_alert(ap, std::move(notice));
+}
+
+Result<std::string> send_notice(Applying& ap, Run& run) {
+  const StepSpec& step = playbook_of(ap.state, run).steps[run.step];
+  const std::string receiver = text_option(step.input, "receiver");
+  const Incident* incident = incident_of(ap.state, run);
+  const bool of_page = receiver == ap.state.spec.route.receiver;
+  if (of_page &&
+      (run.steps[run.step].told || (incident != nullptr && stands(ap.state, *incident)))) {
+    return "it stands on the page of the fault";
+  }
+  FETTLE_TRY(std::string text, fill(text_option(step.input, "text"), lookup_in(run.bound)));
+  Severity severity = Severity::Critical;
+  take_option(text_option(step.input, "severity"), severity);
+  Alert notice = notice_of(run, receiver, severity);
+  const std::string about = incident == nullptr ? "run-" + std::to_string(run.id.value)
+                                                : std::to_string(incident->id.value);
+  notice.key = ap.state.cluster + "/" + about + "/notice-" + std::to_string(run.id.value) + "-" +
+               step.id + "/" + message_number(ap.state, 1);
+  notice.text = std::move(text);
+  queue_alert(ap, std::move(notice));
+  run.steps[run.step].told = true;
+  return "queued for " + receiver;
+}
+
+std::vector<std::string> texts_for_page(const State& state, const Incident& incident) {
+  std::vector<std::string> texts;
+  each_text(state, incident, [&](const Run& run, std::size_t step) {
+    const Options& input = playbook_of(state, run).steps[step].input;
+    auto text = fill(text_option(input, "text"), lookup_in(run.bound));
+    if (text) texts.push_back(*std::move(text));
+  });
+  return texts;
+}
+
+bool has_new_text(const State& state, const Incident& incident) {
+  bool found = false;
+  each_text(state, incident, [&](const Run& run, std::size_t step) {
+    found = found || (!run.steps[step].told && run.steps[step].state == StepState::Succeeded);
+  });
+  return found;
+}
+
+void note_texts_told(State& state, const Incident& incident) {
+  each_text(state, incident, [&](const Run& run, std::size_t step) {
+    state.runs.at(run.id).steps[step].told = true;
+  });
+}
+
+}  // namespace fettle::core

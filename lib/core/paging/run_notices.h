@@ -1,0 +1,27 @@
+// RunNotices: what playbooks tell people: messages of a run's own, and the texts that stand on the
+// page of the fault instead. Steps of apply().
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "core/state/applying.h"
+
+namespace fettle::core {
+
+/// Tells whom the playbook names of a run that failed (`on_failure: {notify: RECEIVER}`), unless
+/// the page of the fault tells them.
+void tell_of_failure(Applying& ap, const Run& run);
+
+/// Does the run's step `notify.send`, and says what became of its message. One to the route's own
+/// receiver stands on the page of the fault, as long as there is one.
+Result<std::string> send_notice(Applying& ap, Run& run);
+
+/// The texts of playbooks that stand on the page of the incident.
+std::vector<std::string> texts_for_page(const State& state, const Incident& incident);
+/// One of them was not there when the page was sent.
+bool has_new_text(const State& state, const Incident& incident);
+/// The page is sent with them.
+void note_texts_told(State& state, const Incident& incident);
+
+}  // namespace fettle::core

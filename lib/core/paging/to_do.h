@@ -1,0 +1,15 @@
+// ToDo: the end of a page: what a person is to do, or what is being done without them. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "core/state/state.h"
+
+namespace fettle::core {
+
+/// `nodes`: those that the page tells of. ` To do: start chat-a again.`, or ` Nothing to do now:
+/// the playbook `hang` restarts chat-a. You are paged again if that fails.`
+std::string what_to_do(const State& state, const std::vector<std::string>& nodes);
+
+}  // namespace fettle::core

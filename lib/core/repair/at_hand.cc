@@ -1,0 +1,146 @@
+#include "core/repair/at_hand.h"
+
+#include <algorithm>
+#include <set>
+
+#include "core/cluster/member_keys.h"
+#include "core/health/assignment.h"
+#include "core/health/troubles.h"
+#include "core/model/allow.h"
+#include "core/repair/parts.h"
+#include "core/repair/restarts.h"
+
+namespace fettle::core {
+namespace {
+
+bool has_node_on(const State& state, const std::string& host) {
+  return std::ranges::any_of(state.spec.services, [&](const ServiceSpec& service) {
+    return std::ranges::any_of(service.nodes,
+                               [&](const NodeSpec& node) { return runs_on(node, host); });
+  });
+}
+
+/// The member may be asked to do the step; `has_node`: on its own host.
+bool may_come_to(const State& state, const StepSpec& step, const std::string& member,
+                 bool has_node) {
+  if (!step.on.empty()) return step.on == member;
+  if (step.node.empty()) return has_node;
+  const NodeSpec* node = spec_of(state, step.node);
+  return node != nullptr && runs_on(*node, member);
+}
+
+/// As MemberFacts::lacks names them.
+std::set<std::string> things_of(const NeededThings& needed) {
+  std::set<std::string> things;
+  for (const ReceiverSpec& receiver : needed.receivers) things.insert("receiver/" + receiver.name);
+  for (const std::string& program : needed.programs) things.insert("program" + program);
+  for (const std::string& secret : needed.secrets) things.insert("secret/" + secret);
+  for (const std::string& file : needed.files) things.insert("file" + file);
+  for (const std::string& zone : needed.zones) things.insert("zone/" + zone);
+  return things;
+}
+
+/// What the member needs to ask nodes something, beside these secrets.
+void add_access(const State& state, const std::string& member, std::set<std::string> secrets,
+                NeededThings& needed) {
+  std::set<std::string> files;
+  for (const ServiceSpec& service : state.spec.services) {
+    const bool looks = std::ranges::any_of(service.nodes, [&](const NodeSpec& node) {
+      return looks_at(state.nodes.at(node.name), member);
+    });
+    if (!looks) continue;
+    const AccessSpec& access = service.access;
+    if (!access.auth.secret.empty()) secrets.insert(access.auth.secret);
+    for (const std::string& file : {access.tls.ca, access.tls.client_cert, access.tls.client_key}) {
+      if (!file.empty()) files.insert(file);
+    }
+  }
+  needed.secrets.assign(secrets.begin(), secrets.end());
+  needed.files.assign(files.begin(), files.end());
+}
+
+using Lacks = std::map<Concern, std::vector<std::string>>;  // by what is missing: the words for it
+
+/// Nodes that name a unit are restarted when they die, if their host allows it.
+void add_forbidden_units(const State& state, Lacks& lacks) {
+  for (const ServiceSpec& service : state.spec.services) {
+    for (const NodeSpec& node : service.nodes) {
+      const bool heard = std::ranges::all_of(parts_of(node), [&](const PartSpec& part) {
+        const auto host = state.members.find(part.host);
+        return host != state.members.end() && !host->second.incarnation.empty();
+      });
+      if (service.builtin != BuiltIn::Restart || node.unit.empty() || !heard) continue;
+      const auto why = why_no_restart(state, node.name);
+      if (!why || why->code != Code::Refused) continue;
+      lacks[{.trouble = Trouble::Lacks, .thing = "unit/" + node.name}].push_back(
+          "could not restart " + node.name + " if it died now: " + why->what);
+    }
+  }
+}
+
+}  // namespace
+
+NeededThings needed_at(const State& state, const std::string& member) {
+  NeededThings needed{.receivers = state.spec.receivers, .programs = {}};
+  const bool has_node = has_node_on(state, member);
+  std::set<std::string> programs, secrets;
+  const auto add = [&](const Declared& act, const Options& input) {
+    if (act.what == Uses::Program && is_plain_path(act.uses)) programs.insert(act.uses);
+    const std::string secret = act.what == Uses::Url ? text_option(input, "secret") : "";
+    if (!secret.empty()) secrets.insert(secret);
+  };
+  for (const PlaybookSpec& playbook : state.spec.playbooks) {
+    for (const StepSpec& step : playbook.steps) {
+      if (!may_come_to(state, step, member, has_node)) continue;
+      add(step.declared, step.input);
+      add(step.compensate.declared, step.compensate.input);
+    }
+  }
+  for (const RolloutSpec& rollout : state.spec.rollouts) {
+    const StepSpec& step = rollout.change.step;
+    const ServiceSpec* service = find_service(state.spec, rollout.service);
+    const bool own = service != nullptr &&
+                     std::ranges::any_of(service->nodes,
+                                         [&](const auto& node) { return runs_on(node, member); });
+    if (!may_come_to(state, step, member, own)) continue;
+    add(step.declared, step.input);
+    add(step.compensate.declared, step.compensate.input);
+  }
+  needed.programs.assign(programs.begin(), programs.end());
+  add_access(state, member, std::move(secrets), needed);
+  const auto facts = state.members.find(member);
+  if (facts == state.members.end() || facts->second.role != MemberRole::Voter) return needed;
+  std::set<std::string> zones;
+  for (const WindowSpec& window : state.spec.maintenance) zones.insert(window.location);
+  for (const DrillSpec& drill : state.spec.drills) zones.insert(drill.location);
+  needed.zones.assign(zones.begin(), zones.end());
+  return needed;
+}
+
+void tell_lacks(Applying& ap) {
+  Lacks lacks;
+  add_forbidden_units(ap.state, lacks);
+  for (const auto& [name, facts] : ap.state.members) {
+    if (facts.lacks.empty()) continue;
+    const std::set<std::string> needed = things_of(needed_at(ap.state, name));
+    for (const auto& [thing, why] : facts.lacks) {
+      const bool matters =
+          needed.contains(thing) || thing == behind_key(name) || thing == certificate_key(name);
+      if (matters) lacks[{.trouble = Trouble::Lacks, .thing = thing}].push_back(why);
+    }
+  }
+  std::vector<Concern> over;
+  for (const auto& [about, id] : ap.state.troubles) {
+    if (about.trouble != Trouble::Lacks) continue;
+    const auto now = lacks.find(about);
+    const std::string& said = ap.state.incidents.at(id).reason;
+    const bool same =
+        now != lacks.end() && std::ranges::find(now->second, said) != now->second.end();
+    if (!same) over.push_back(about);
+  }
+  for (const Concern& about : over)
+    close_trouble(ap, about, "Solved: " + words_of(ap.state, about));
+  for (const auto& [about, said] : lacks) open_trouble(ap, about, said.front());
+}
+
+}  // namespace fettle::core

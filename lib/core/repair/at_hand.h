@@ -1,0 +1,33 @@
+// Tells people about missing things before a fault needs them: a receiver that cannot be reached, a
+// secret, a playbook's program, the time to look. Each member checks its own host
+// (daemon/at_hand.h, core/behind.h) and reports what is missing. The engine opens one incident of
+// the service `fettle` for each missing thing.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "core/state/applying.h"
+
+namespace fettle::core {
+
+struct NeededThings {
+  std::vector<ReceiverSpec> receivers;
+  std::vector<std::string> programs;  // that a playbook may start on the member
+  std::vector<std::string> secrets;   // that it shows the nodes at which it looks
+  std::vector<std::string> files;     // certificates and keys, for the same
+  std::vector<std::string> zones;     // locations of maintenance windows; for who may lead
+};
+/// The file that says how the clocks go there.
+inline std::string zone_file(const std::string& location) {
+  return "/usr/share/zoneinfo/" + location;
+}
+NeededThings needed_at(const State& state, const std::string& member);
+/// What a member lacks that is behind with its looks (core/behind.h).
+inline std::string behind_key(const std::string& member) { return "time/" + member; }
+
+/// Opens and closes the incidents by what the members lack now (MemberFacts::lacks), as far as the
+/// spec has them need it.
+void tell_lacks(Applying& ap);
+
+}  // namespace fettle::core

@@ -1,0 +1,165 @@
+#include "core/repair/maintenance.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "core/health/at_directors.h"
+#include "core/health/director_hosts.h"
+#include "core/health/liveness.h"
+#include "core/planned/rollouts.h"
+#include "core/repair/limits.h"
+#include "core/repair/own_playbooks.h"
+#include "core/repair/run_history.h"
+#include "core/repair/runs.h"
+#include "core/repair/traffic.h"
+
+namespace fettle::core {
+namespace {
+
+/// The order to take it out, as a person's: it waits for no playbook.
+void begin(Applying& ap, const std::string& name) {
+  PlannedWork& work = *ap.state.nodes.at(name).work;
+  cancel_runs_of(ap, name, work.reason);
+  PlaybookSpec playbook = own_playbook(ap.state.spec, Origin::Order, Does::TakeOut);
+  playbook.name = FETTLE_WORD("operator-maintain");
+  work.run = start_run(
+      ap,
+      {.playbook = std::move(playbook), .node = name, .by_person = true, .reason = work.reason});
+}
+
+/// It returns as soon as it is healthy, and people hear of it if not. If a person had taken it out
+/// before the work it is theirs again.
+void end(Applying& ap, const std::string& name, const std::string& why) {
+  NodeState& node = ap.state.nodes.at(name);
+  const std::string kept_out = node.work->kept_out;
+  node.work.reset();
+  if (!kept_out.empty()) return set_admin(ap, name, Admin::Isolated, Owner::Person, kept_out);
+  hand_to_fettle(ap, name, why);
+}
+
+/// The node is out of traffic. Runs that would repair it or put it back are stopped; a planned
+/// restart goes on, and leaves it out. A return that is under way ends first: if it succeeds, the
+/// node is taken out anew.
+void keep_for_work(Applying& ap, const std::string& name) {
+  NodeState& node = ap.state.nodes.at(name);
+  node.out_by = RunId{0};
+  for (const RunId id : open_runs_of(ap.state, name)) {
+    const Run& run = ap.state.runs.at(id);
+    const bool only_isolates = run.steps.size() == 1 && run.steps[0].means.does == Does::TakeOut;
+    if (!run.planned && !only_isolates) cancel_run(ap, id, node.work->reason);
+  }
+  if (!is_returning(ap.state, name)) {
+    node.work->left = true;
+    take_out_everywhere(node);
+    set_admin(ap, name, Admin::Maintenance, Owner::Person, node.work->reason);
+  } else if (node.work->until <= ap.state.now) {
+    end(ap, name, "the time for the planned work is over");
+  }
+}
+
+/// `fettle isolate --for`.
+void end_isolation(Applying& ap, const std::string& name) {
+  const NodeState& node = ap.state.nodes.at(name);
+  if (!kept_out_by_person(node) || node.out_until > ap.state.now) return;
+  hand_to_fettle(ap, name, "the time for which a person took it out is over");
+}
+
+}  // namespace
+
+ClientAnswer maintain(Applying& ap, const command::Maintain& command) {
+  NodeState& node = ap.state.nodes.at(command.node);
+  const std::string who = who_said(command.by);
+  PlannedWork work{
+      .by = who,
+      .reason = "planned work by " + who + (command.reason.empty() ? "" : ": " + command.reason)};
+  if (command.length.count() > 0) work.until = ap.state.now + command.length;
+  // A node on its way back has not left, and nobody keeps it out any more.
+  const bool returns = node.admin != Admin::InService && is_returning(ap.state, command.node);
+  if (node.work && !returns) {
+    work.left = node.work->left;
+    work.run = node.work->run;
+    work.kept_out = node.work->kept_out;
+  } else if (kept_out_by_person(node) && !returns) {
+    work.kept_out = "out by a person before the planned work of " + who;
+  }
+  node.out_by = RunId{0};
+  node.work = std::move(work);
+  is_peoples(ap.state, command.node);
+  ap.touched.insert(node.service);
+  const auto holds = why_not_order_isolation(ap.state, command.node);
+  if (node.admin == Admin::InService && !holds.empty()) {
+    return {.text = command.node +
+                    " leaves traffic as soon as the limits allow it. Now: " + holds.front().reason};
+  }
+  return {.text = command.node + " leaves traffic for planned work"};
+}
+
+void continue_maintenance(Applying& ap, const std::string& name) {
+  NodeState& node = ap.state.nodes.at(name);
+  if (!node.work) return end_isolation(ap, name);
+  PlannedWork& work = *node.work;
+  if (!work.left) {
+    const bool idle = open_runs_of(ap.state, name).empty();
+    if (node.admin != Admin::InService) return keep_for_work(ap, name);
+    // Without the work, its run would take the node out for good.
+    if (work.run && ap.state.open.contains(*work.run)) return;
+    if (work.until <= ap.state.now || (idle && work.run)) {
+      node.work.reset();  // its time is over, or it could not be taken out: the run tells why
+    } else if (idle && why_not_order_isolation(ap.state, name).empty()) {
+      begin(ap, name);
+    }
+    return;
+  }
+  if (node.admin == Admin::InService) return node.work.reset();  // a person put it back
+  if (node.verdict == Verdict::Down) work.was_down = true;
+  if (node.verdict != Verdict::Healthy) {
+    work.well_since = Time{};
+  } else if (work.well_since.ns == 0) {
+    work.well_since = ap.state.now;
+  }
+  const bool well = work.well_since.ns != 0 && ap.state.now >= work.well_since + kWellFor;
+  if (well && (work.was_down || FETTLE_MUTANT(core_work_ends_before_it_begins))) {
+    end(ap, name, "the planned work is done: " + name + " answers again");
+  } else if (work.until <= ap.state.now) {
+    end(ap, name, "the time for the planned work is over");
+  }
+}
+
+Time maintenance_due(const NodeState& node) {
+  if (!node.work) return kept_out_by_person(node) ? node.out_until : kNever;
+  if (node.work->run && !node.work->left) return kNever;  // the end of that run takes it on
+  Time due = node.work->until;
+  if (node.work->was_down && node.work->well_since.ns != 0) {
+    due = std::min(due, node.work->well_since + kWellFor);
+  }
+  return due;
+}
+
+std::optional<std::string> lost_director(const State& state, const std::string& node) {
+  const ServiceSpec* service = find_service(state.spec, state.nodes.at(node).service);
+  if (service == nullptr) return std::nullopt;
+  const auto hosts = director_hosts(state, *service);
+  const auto lost =
+      std::ranges::find_if(hosts, [&](const std::string& host) { return !is_live(state, host); });
+  return lost == hosts.end() ? std::nullopt : std::optional(*lost);
+}
+
+bool work_can_begin(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  const ServiceSpec* service = find_service(state.spec, node.service);
+  if (node.admin == Admin::InService || service == nullptr) return false;
+  const auto still_acts = [&](const Run& run) { return run.cancelling && concerns(run, name); };
+  if (node.work && (!node.work->left || std::ranges::any_of(runs_at(state, name), still_acts))) {
+    return false;
+  }
+  return std::ranges::all_of(director_hosts(state, *service), [&](const std::string& host) {
+    if (!is_live(state, host)) return true;  // the person is told of it as of every lost member
+    const DirectorView* view = fresh_view(state, host, node);
+    if (view == nullptr) return false;
+    const auto server = view->servers.find(name);
+    return server == view->servers.end() || server->second.idle ||
+           FETTLE_MUTANT(core_work_begins_with_requests);
+  });
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,91 @@
+#include "core/repair/matching.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "core/health/votes.h"
+#include "core/model/expression.h"
+#include "core/planned/drills.h"
+#include "core/repair/playbook_values.h"
+
+namespace fettle::core {
+namespace {
+
+/// `list` has the word, or takes any.
+bool lists(const std::vector<std::string>& list, std::string_view word) {
+  return list.empty() || std::ranges::find(list, word) != list.end();
+}
+
+/// Most of those who find the node's fault found it with one of these probes, if any are named.
+bool found_by(const std::vector<std::string>& probes, const NodeState& node) {
+  if (probes.empty()) return true;
+  std::size_t bad = 0;
+  std::size_t alike = 0;
+  for (const std::string& member : voters_on(node, node.cause_of)) {
+    const ClassOpinion* said = said_by(node, member, node.cause_of);
+    if (said == nullptr || !is_bad(said->grade)) continue;
+    ++bad;
+    if (lists(probes, said->probe)) ++alike;
+  }
+  return alike * 2 > bad;
+}
+
+}  // namespace
+
+bool takes(const PlaybookSpec& playbook, const NodeState& node) {
+  const TriggerSpec& trigger = playbook.trigger;
+  return to_string(trigger.verdict) == to_string(node.verdict) &&
+         lists(trigger.services, node.service) &&
+         lists(trigger.classes, to_string(node.cause_of.fault_class)) &&
+         lists(trigger.reasons, to_string(node.cause)) && found_by(trigger.probes, node);
+}
+
+bool isolates(const PlaybookSpec& playbook) {
+  return std::ranges::any_of(playbook.steps, [](const StepSpec& step) {
+    return step.declared.means.does == Does::TakeOut && step.node.empty();
+  });
+}
+
+Time stands_at(const PlaybookSpec& playbook, const NodeState& node) {
+  return node.verdict_at + playbook.trigger.lasts;
+}
+
+const std::string* unmet(const State& state, const std::string& name,
+                         const PlaybookSpec& playbook) {
+  const auto lacks = [&](const std::string& condition) {
+    return !holds(condition, look_up(state, name, nullptr));
+  };
+  const auto found = std::ranges::find_if(playbook.conditions, lacks);
+  return found == playbook.conditions.end() ? nullptr : &*found;
+}
+
+std::vector<const PlaybookSpec*> matching(const State& state, const std::string& name, bool acts) {
+  const NodeState& node = state.nodes.at(name);
+  std::vector<const PlaybookSpec*> found;
+  for (const PlaybookSpec& playbook : state.spec.playbooks) {
+    if ((playbook.mode != Mode::Observe) != acts || !takes(playbook, node)) continue;
+    if (stands_at(playbook, node) > state.now) continue;
+    if (unmet(state, name, playbook) == nullptr) found.push_back(&playbook);
+  }
+  std::ranges::stable_sort(found, [](const PlaybookSpec* a, const PlaybookSpec* b) {
+    const bool ranked = a->priority != b->priority && !FETTLE_MUTANT(core_priority_overlooked);
+    if (ranked) return a->priority > b->priority;
+    if (a->file != b->file) return a->file < b->file;
+    return a->position < b->position;
+  });
+  return found;
+}
+
+PlaybookSpec as_trusted(const State& state, const PlaybookSpec& playbook, const std::string& node) {
+  PlaybookSpec trusted = playbook;
+  const auto doubt = state.doubts.find(playbook.name);
+  if (doubt == state.doubts.end()) return trusted;
+  const Drill* drill = open_drill(state);  // in which it can show that it is mended
+  const bool proves =
+      drill != nullptr && drill->node == node && drill->spec.name == doubt->second.drill;
+  const bool asks = doubt->second.asks && !proves;
+  if (asks && playbook.mode == Mode::Enforce) trusted.mode = Mode::Approve;
+  return trusted;
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,16 @@
+// Refusals: a step of a playbook that its host refuses however often it is tried, until a person
+// corrects the spec or the host's allow-list. Pure.
+#pragma once
+
+#include <string>
+
+#include "core/state/state.h"
+
+namespace fettle::core {
+
+/// What a person does so that the playbook can do its steps for the node: `correct step `fix` of
+/// the playbook `heal`, or add /opt/fix to allow.exec on gpu1`. Empty: nothing is refused.
+std::string correction_of(const State& state, const std::string& node,
+                          const PlaybookSpec& playbook);
+
+}  // namespace fettle::core

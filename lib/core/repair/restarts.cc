@@ -1,0 +1,221 @@
+#include "core/repair/restarts.h"
+
+#include <algorithm>
+#include <functional>
+#include <set>
+#include <utility>
+
+#include "core/health/liveness.h"
+#include "core/model/allow.h"
+#include "core/planned/new_version.h"
+#include "core/repair/maintenance.h"
+#include "core/repair/own_playbooks.h"
+#include "core/repair/parts.h"
+#include "core/repair/runs.h"
+#include "core/repair/traffic.h"
+
+namespace fettle::core {
+namespace {
+
+/// The nodes that are named, and those of the services that are; each once.
+Result<std::vector<std::string>> nodes_of(const Applying& ap,
+                                          const std::vector<std::string>& names) {
+  std::vector<std::string> nodes;
+  const auto add = [&nodes](const std::string& node) {
+    if (std::ranges::find(nodes, node) == nodes.end()) nodes.push_back(node);
+  };
+  for (const std::string& name : names) {
+    const ServiceSpec* service = ap.service(name);
+    if (ap.state.nodes.contains(name)) {
+      add(name);
+    } else if (service == nullptr) {
+      return fail(Code::NotFound, "no node and no service named " + name);
+    } else {
+      for (const NodeSpec& node : service->nodes) {
+        if (node.role != NodeRole::Leaving) add(node.name);
+      }
+    }
+  }
+  if (nodes.empty()) return fail(Code::Invalid, "no node is named");
+  if (nodes.size() <= kRestartNodesMax) return nodes;
+  return fail(Code::Invalid, "more than " + std::to_string(kRestartNodesMax) +
+                                 " nodes: restart them in several parts");
+}
+
+/// `node` is restarted with the unit of `named`.
+std::optional<Error> why_not_now(const Applying& ap, const std::string& named,
+                                 const std::string& node, bool force) {
+  if (const Run* run = planned_run_at(ap.state, node); run != nullptr) {
+    const std::string number = std::to_string(run->id.value);
+    return Error{Code::Conflict, "run " + number + " restarts " + node +
+                                     " already. To stop it: fettle cancel " + number};
+  }
+  if (force || !cuts_answers(ap.state, node)) return std::nullopt;
+  const std::string shared =
+      node == named ? "" : named + " and " + node + " are the same unit on one host. ";
+  return Error{Code::Conflict, shared + "Fettle does not steer the traffic of " + node +
+                                   ", so a restart cuts its answers. To do it all the same: "
+                                   "--force"};
+}
+
+}  // namespace
+
+const Run* planned_run_at(const State& state, const std::string& node) {
+  for (const Run& run : runs_at(state, node)) {
+    if (!run.planned) continue;
+    if (std::ranges::find(run.steps, node, &StepProgress::node) != run.steps.end()) return &run;
+  }
+  return nullptr;
+}
+
+bool cuts_answers(const State& state, const std::string& node) {
+  const ServiceSpec* service = find_service(state.spec, state.nodes.at(node).service);
+  return service == nullptr || service->traffic.kind.empty();
+}
+
+std::vector<std::vector<std::string>> by_unit(const Spec& spec,
+                                              const std::vector<std::string>& nodes) {
+  std::vector<const NodeSpec*> all;  // in the order of the spec
+  std::map<std::string_view, std::size_t> places;
+  std::map<std::pair<std::string, std::string>, std::vector<std::size_t>> at_unit;  // by host, unit
+  for (const ServiceSpec& service : spec.services) {
+    for (const NodeSpec& node : service.nodes) {
+      places[node.name] = all.size();
+      for (const PartSpec& part : parts_of(node)) {
+        if (!part.unit.empty()) at_unit[{part.host, part.unit}].push_back(all.size());
+      }
+      all.push_back(&node);
+    }
+  }
+  std::vector<std::vector<std::string>> groups;
+  std::set<std::size_t> taken;
+  for (const std::string& name : nodes) {
+    const auto own = places.find(name);
+    if (own == places.end() || taken.contains(own->second)) continue;
+    std::set<std::size_t> together{own->second};
+    for (const PartSpec& part : parts_of(*all[own->second])) {
+      for (const std::size_t other : at_unit[{part.host, part.unit}]) together.insert(other);
+    }
+    auto& group = groups.emplace_back();
+    for (const std::size_t place : together) group.push_back(all[place]->name);
+    taken.merge(together);
+    // The restart is of the first one's units: of the one that has the most.
+    std::ranges::stable_sort(group, std::greater{}, [&](const std::string& member) {
+      return all[places.at(member)]->parts.size();
+    });
+  }
+  return groups;
+}
+
+std::optional<Error> why_no_restart(const State& state, const std::string& node) {
+  const NodeSpec* spec = spec_of(state, node);
+  const auto error = [](Code code, std::string what) { return Error{code, std::move(what)}; };
+  if (spec == nullptr) return error(Code::NotFound, node + " is not in the spec");
+  if (spec->unit.empty()) {
+    return error(Code::Conflict, node + " has no `unit` in the spec, so Fettle cannot restart it");
+  }
+  for (const PartSpec& part : parts_of(*spec)) {
+    const auto host = state.members.find(part.host);
+    if (host == state.members.end()) {
+      return error(Code::Conflict, part.host + ", the host of " + node + ", is not a member");
+    }
+    if (!allows(host->second.allow, "units", part.unit)) {
+      return error(Code::Refused, "the allow-list of " + part.host + " does not hold " + part.unit +
+                                      ": add it there, as allow: {units: [\"" + part.unit + "\"]}");
+    }
+    if (!is_live(state, part.host)) {
+      return error(Code::Unreachable, "host_dead: " + part.host + " is lost");
+    }
+  }
+  return std::nullopt;
+}
+
+bool can_restart(const State& state, const std::string& node) {
+  const ServiceSpec* service = find_service(state.spec, state.nodes.at(node).service);
+  return service != nullptr && service->builtin == BuiltIn::Restart && !why_no_restart(state, node);
+}
+
+ClientAnswer restart(Applying& ap, const command::Restart& command) {
+  const auto nodes = nodes_of(ap, command.names);
+  if (!nodes) return refused(nodes.error());
+  for (const std::string& node : *nodes) {
+    if (const auto why = why_no_restart(ap.state, node)) return refused(*why);
+  }
+  const auto groups = by_unit(ap.state.spec, *nodes);
+  for (const std::vector<std::string>& group : groups) {
+    for (const std::string& node : group) {
+      if (const auto why = why_not_now(ap, group.front(), node, command.force)) {
+        return refused(*why);
+      }
+    }
+  }
+  for (const std::string& node : *nodes) ap.touched.insert(ap.state.nodes.at(node).service);
+  const RunId run =
+      start_run(ap, {.playbook = restart_playbook(ap.state.spec, groups),
+                     .node = nodes->front(),
+                     .by_person = true,
+                     .planned = true,
+                     .force = command.force,
+                     .reason = "restarted by " + who_said(command.by, command.reason)});
+  return {.text = "run " + std::to_string(run.value), .number = run.value};
+}
+
+bool holds_out(const State& state, const Run& run) {
+  return std::ranges::any_of(state.nodes,
+                             [&](const auto& node) { return node.second.out_by == run.id; });
+}
+
+void let_go(Applying& ap, const Run& run) {
+  for (const StepProgress& step : run.steps) {
+    const auto node = ap.state.nodes.find(step.node);
+    if (node == ap.state.nodes.end() || node->second.out_by != run.id) continue;
+    hand_to_fettle(ap, step.node, "the planned restart has ended");
+  }
+}
+
+bool repairs_own(const Run& run) {
+  const StepProgress& step = run.steps[run.step];
+  return !run.by_person && step.means.does == Does::Restart && step.node == run.node;
+}
+
+bool has_only_checked(const State& state, const Run& run) {
+  const StepProgress& step = run.steps[run.step];
+  const auto node = state.nodes.find(step.node);
+  const bool untouched = node != state.nodes.end() && !node->second.halted;
+  return repairs_own(run) && step.attempt > 0 && !step.acts.empty() && untouched;
+}
+
+void count_restart(Applying& ap, const Run& run, bool begun) {
+  if (!run.incident || !ap.state.incidents.contains(*run.incident)) return;
+  std::uint32_t& restarts = ap.state.incidents.at(*run.incident).restarts;
+  restarts = begun ? restarts + 1 : std::max(restarts, 1U) - 1;
+}
+
+std::optional<Hold> just_restarted_hold(const State& state, const std::string& node) {
+  if (auto hold = unseen_version_hold(state, node)) return hold;
+  const NodeState& known = state.nodes.at(node);
+  const Time until = known.cut_short + kWellFor;
+  const bool just = known.cut_short.ns != 0 && until > state.now;
+  if (!just || known.verdict_index > known.cut_short_by) return std::nullopt;
+  return Hold{Rule::HoldDown, node + " was just restarted, and is looked at again first", until};
+}
+
+void note_cut_short(State& state, const Run& run) {
+  if (run.step >= run.steps.size()) return;
+  const StepProgress& step = run.steps[run.step];
+  const auto node = state.nodes.find(step.node);
+  if (step.means.does != Does::Restart || step.attempt == 0 || node == state.nodes.end()) return;
+  node->second.cut_short = state.now;
+  node->second.cut_short_by = step.index;
+}
+
+void let_start(Applying& ap, const std::string& name) {
+  const auto node = ap.state.nodes.find(name);
+  const ServiceSpec* service =
+      node == ap.state.nodes.end() ? nullptr : ap.service(node->second.service);
+  if (service == nullptr || node->second.verdict == Verdict::Healthy) return;
+  const Duration start = start_period_of(*service);
+  if (start.count() > 0) node->second.start_until = ap.state.now + start;
+}
+
+}  // namespace fettle::core

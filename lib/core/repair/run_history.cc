@@ -1,0 +1,191 @@
+#include "core/repair/run_history.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+
+#include "base/check.h"
+#include "core/planned/drills.h"
+#include "core/repair/menders.h"
+
+namespace fettle::core {
+namespace {
+
+/// A failed built-in run. These repeat until one succeeds, so they leave the history first.
+bool failed_reflex(const Run& run) {
+  return run.state == RunState::Failed && is_builtin(run.origin);
+}
+
+/// It was to take its node out of traffic.
+bool leaves(const Run& run) {
+  return std::ranges::any_of(run.steps, [&](const StepProgress& step) {
+    return step.means.does == Does::TakeOut && step.node == run.node;
+  });
+}
+
+/// It took its node out, or tried to.
+bool left(const Run& run) {
+  return std::ranges::any_of(run.steps, [&](const StepProgress& step) {
+    const bool tried = step.state == StepState::Succeeded || step.state == StepState::Failed;
+    return step.means.does == Does::TakeOut && step.node == run.node && tried;
+  });
+}
+
+/// Its last act may or may not have been done, and must not be done twice.
+bool is_in_doubt(const Run& run) {
+  return std::ranges::any_of(run.steps, [](const StepProgress& step) {
+    return std::ranges::any_of(step.tasks, [](const TaskProgress& part) {
+      const bool unknown = part.state == TaskState::InDoubt || part.state == TaskState::Expired;
+      return unknown && !part.task.idempotent;
+    });
+  });
+}
+
+/// Ended runs that something open still goes by: what people are told of an incident, a drill, a
+/// rollout, a message.
+std::set<RunId> needed_runs(const State& state) {
+  std::set<RunId> needed;
+  for (const auto& [id, incident] : state.incidents) {
+    if (incident.resolved_at) continue;
+    if (const Run* repair = newest_repair(state, incident)) needed.insert(repair->id);
+    if (incident.restarts == 0) continue;
+    for (const RunId one : incident.runs) {
+      if (state.runs.contains(one) && refused_restarts(state.runs.at(one)) > 0) needed.insert(one);
+    }
+  }
+  for (const auto& [key, alert] : state.outbox) {
+    if (!alert.page) needed.insert(alert.runs.begin(), alert.runs.end());
+  }
+  for (const auto& [service, rollout] : state.rollouts) {
+    needed.insert(rollout.runs.begin(), rollout.runs.end());
+  }
+  if (const Drill* drill = open_drill(state)) {
+    needed.insert(drill->run);
+    if (!drill->incident || !state.incidents.contains(*drill->incident)) return needed;
+    const Incident& its = state.incidents.at(*drill->incident);
+    for (const auto* ids : {&its.runs, &its.earlier_runs}) needed.insert(ids->begin(), ids->end());
+  }
+  return needed;
+}
+
+void forget_run(State& state, Table<RunId, Run>::const_iterator& at) {
+  const Run& run = at->second;
+  const bool listed = run.incident && state.incidents.contains(*run.incident);
+  if (FETTLE_MUTANT(core_open_history_dropped) && listed) {
+    state.incidents.at(*run.incident).tried.erase(run.playbook);
+  }
+  at = state.runs.erase(at);
+}
+
+}  // namespace
+
+std::size_t refused_restarts(const Run& run) {
+  return std::size_t(std::ranges::count_if(run.steps, [&](const StepProgress& step) {
+    return step.means.does == Does::Restart && step.node == run.node &&
+           std::ranges::count(step.tasks, TaskState::Refused, &TaskProgress::state) > 0;
+  }));
+}
+
+void enter_run(State& state, const Run& run) {
+  state.open.insert(run.id);
+  state.open_at[run.node].insert(run.id);
+  for (const StepProgress& step : run.steps) state.open_at[step.node].insert(run.id);
+}
+
+void leave_run(State& state, const Run& run) {
+  state.open.erase(run.id);
+  state.orphans.erase(run.id);
+  const auto leave = [&](const std::string& node) {
+    const auto found = state.open_at.find(node);
+    if (found == state.open_at.end()) return;
+    found->second.erase(run.id);
+    if (found->second.empty()) state.open_at.erase(found);
+  };
+  leave(run.node);
+  for (const StepProgress& step : run.steps) leave(step.node);
+}
+
+std::vector<RunId> open_runs_of(const State& state, const std::string& node) {
+  std::vector<RunId> open;
+  for (const Run& run : runs_at(state, node)) {
+    if (concerns(run, node)) open.push_back(run.id);
+  }
+  return open;
+}
+
+void drop_old_runs(Applying& ap) {
+  State& state = ap.state;
+  const std::size_t kept = ap.bounds.runs;
+  const std::uint64_t every = std::max<std::uint64_t>(1, kept / 10);  // each time is a long walk
+  if (state.runs.size() <= kept || state.next_run % every != 0) return;
+  std::optional<std::set<RunId>> needed;  // in a mass outage no run is old enough to ask for
+  for (const bool any : {false, true}) {
+    for (auto at = state.runs.begin(); at != state.runs.end() && state.runs.size() > kept;) {
+      const Run& run = at->second;
+      // No run is dropped by the entry that ended it: its events are still to be counted.
+      const bool just_ended = failed_reflex(run)
+                                  ? run.finished == state.now
+                                  : run.finished + ap.bounds.ended_run_kept > state.now;
+      const bool old = is_over(run.state) && !just_ended && (any || failed_reflex(run));
+      if (old && !needed) needed = needed_runs(state);
+      if (old && !needed->contains(run.id)) {
+        forget_run(state, at);
+      } else {
+        ++at;
+      }
+    }
+  }
+  if (!needed) return;
+  std::set<std::uint64_t> used;
+  for (const auto& [id, run] : state.runs) used.insert(run.steps_of);
+  std::erase_if(state.playbooks, [&](const auto& one) { return !used.contains(one.first); });
+}
+
+void list_run(Applying& ap, const Run& run) {
+  if (!run.incident) return;
+  const State& state = ap.state;
+  Incident& incident = ap.state.incidents.at(*run.incident);
+  if (incident.runs.size() >= ap.bounds.incident_runs) {
+    const auto dropped = std::ranges::find_if(incident.runs, [&](RunId earlier) {
+      const auto old = state.runs.find(earlier);
+      return old == state.runs.end() || failed_reflex(old->second);
+    });
+    if (dropped != incident.runs.end()) incident.runs.erase(dropped);
+  }
+  incident.runs.push_back(run.id);
+  keep_outcome(ap.state, run);
+}
+
+void keep_outcome(State& state, const Run& run) {
+  if (!run.incident || !state.incidents.contains(*run.incident)) return;
+  Incident& incident = state.incidents.at(*run.incident);
+  if (std::ranges::find(incident.runs, run.id) == incident.runs.end()) return;
+  if (run.mode == Mode::Observe) {  // nothing was tried
+    incident.observed.insert(run.playbook);
+    return;
+  }
+  const std::string stopped = run.cancelled_by_person ? run.cancel_reason : "";
+  Tried& tried = incident.tried[run.playbook];
+  if (FETTLE_MUTANT(core_end_of_newest_run_missed) ? run.id > tried.newest
+                                                   : run.id >= tried.newest) {
+    tried.newest = run.id;
+    tried.stopped = stopped;
+    tried.in_doubt = is_in_doubt(run);
+  }
+  if (run.state == RunState::Succeeded) {
+    tried.succeeded = true;
+    tried.left = left(run);
+  }
+  if (leaves(run) && run.id >= incident.isolation.newest) {
+    incident.isolation = {.newest = run.id, .stopped = stopped};
+  }
+}
+
+const Tried* tried_for(const State& state, const NodeState& node, const std::string& playbook) {
+  if (!node.incident) return nullptr;
+  const Incident& incident = state.incidents.at(*node.incident);
+  const auto tried = incident.tried.find(playbook);
+  return tried == incident.tried.end() ? nullptr : &tried->second;
+}
+
+}  // namespace fettle::core

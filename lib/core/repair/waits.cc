@@ -1,0 +1,337 @@
+#include "core/repair/waits.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "core/detect/signals.h"
+#include "core/health/panic.h"
+#include "core/health/serving.h"
+#include "core/health/standing.h"
+#include "core/health/votes.h"
+#include "core/planned/new_version.h"
+#include "core/repair/attempts.h"
+#include "core/repair/maintenance.h"
+#include "core/repair/restarts.h"
+#include "core/repair/run_steps.h"
+#include "core/repair/standby.h"
+
+namespace fettle::core {
+namespace {
+
+bool is_at_traffic(const Run& run, const std::string& node) {
+  const StepProgress* step = step_of(run);
+  const bool paused = run.awaits != Awaits::Nothing;
+  return step != nullptr && step->node == node && moves_traffic(step->means.does) && !paused;
+}
+
+/// A run that comes first at the node: an older one of it, unless only the newer has begun, or one
+/// with an act under way there. Of a step that only helps another node: every run of that one.
+bool others_come_first(const State& state, const Run& run, const std::string& node) {
+  return std::ranges::any_of(runs_at(state, node), [&](const Run& other) {
+    if (other.id == run.id || !concerns(other, node)) return false;
+    if (node != run.node || other.node != node) return true;
+    return std::pair(!has_begun(other), other.id) < std::pair(!has_begun(run), run.id);
+  });
+}
+
+/// An older run that is at the node's traffic: only one run at a time may be.
+bool older_run_at_traffic(const State& state, const Run& run, const std::string& node) {
+  return std::ranges::any_of(runs_at(state, node), [&](const Run& other) {
+    return other.id < run.id && is_at_traffic(other, node);
+  });
+}
+
+/// Another run has an act on the node's traffic open: one at a time.
+bool other_open_at_traffic(const State& state, const Run& run, const std::string& node) {
+  return std::ranges::any_of(runs_at(state, node), [&](const Run& other) {
+    return other.id != run.id && is_at_traffic(other, node) && !attempt_is_closed(other);
+  });
+}
+
+}  // namespace
+
+bool must_queue(const State& state, const Run& run) {
+  const StepProgress& step = run.steps[run.step];
+  const Does does = step.means.does;
+  if (moves_traffic(does) && other_open_at_traffic(state, run, step.node)) return true;
+  const bool only_looks = does == Does::AwaitHealth && step.node != run.node;
+  const bool free = does == Does::Tell || is_of_drill(does) || only_looks;
+  if (free || !others_come_first(state, run, step.node)) return false;
+  const auto node = state.nodes.find(step.node);
+  const bool down = node != state.nodes.end() && node->second.verdict == Verdict::Down;
+  const bool persons = run.by_person && !run.planned;
+  const bool at_once = (does == Does::TakeOut && (down || persons)) ||
+                       (moves_traffic(does) && is_builtin(run.origin));
+  return !at_once || older_run_at_traffic(state, run, step.node) ||
+         FETTLE_MUTANT(core_isolation_queues);
+}
+
+namespace {
+
+/// The run took the node out of traffic, and did not put it back.
+bool has_out(const Run& run, const std::string& node) {
+  bool out = false;
+  for (const StepProgress& step : run.steps) {
+    const bool moved = step.node == node && step.state == StepState::Succeeded;
+    if (moved && moves_traffic(step.means.does)) out = step.means.does == Does::TakeOut;
+  }
+  return out;
+}
+
+}  // namespace
+
+bool was_put_back(const State& state, const Run& run) {
+  const std::string& node = run.steps[run.step].node;
+  return node != run.node && has_out(run, node) && state.nodes.at(node).admin == Admin::InService;
+}
+
+bool keeps_out(const State& state, const std::string& node) {
+  const bool held = std::ranges::any_of(
+      runs_at(state, node), [&](const Run& run) { return run.node != node && has_out(run, node); });
+  if (!held || FETTLE_MUTANT(core_helper_returns_early)) return false;
+  const ServiceSpec* service = find_service(state.spec, state.nodes.at(node).service);
+  // With too few in service, what took it out would no longer be let.
+  return service == nullptr || serving_of(state, service->name).serving >= service->min_healthy;
+}
+
+namespace {
+
+bool is_of_rollout(const State& state, const Run& run) {
+  const Rollout* rollout = open_rollout(state, run.service);
+  return rollout != nullptr && std::ranges::find(rollout->runs, run.id) != rollout->runs.end();
+}
+
+/// Without the node so few would serve that it had to return before any work is done there.
+std::optional<Hold> needed_hold(const State& state, const std::string& name) {
+  const std::string& service = state.nodes.at(name).service;
+  Serving serving = serving_of(state, service);
+  if (!serves(state, name) || serving.serving == 0) return std::nullopt;
+  --serving.serving;
+  if (!serving.few()) return std::nullopt;
+  return Hold{Rule::MinHealthy,
+              "without " + name + " fewer than half of " + service + "'s active nodes would serve"};
+}
+
+}  // namespace
+
+std::optional<Hold> why_wait(const State& state, const Run& run, const TakeCensus& census) {
+  const StepProgress& step = run.steps[run.step];
+  const Does does = step.means.does;
+  if (run.by_person) {
+    if (run.planned && does == Does::PutBack) return why_not_restore(state, step.node);
+    if (!run.planned || run.force || does != Does::TakeOut) return std::nullopt;
+    if (is_of_rollout(state, run)) {
+      if (auto freeze = freeze_hold(state, run.service)) return freeze;
+    }
+    auto limits = why_not_order_isolation(state, step.node, census);
+    if (!limits.empty()) return std::move(limits.front());
+    // With a node of its unit out already it ends at once rather than to wait.
+    return holds_out(state, run) ? std::nullopt : needed_hold(state, step.node);
+  }
+  const std::string& service = state.nodes.at(step.node).service;
+  if (auto freeze = freeze_hold(state, service)) return freeze;
+  std::vector<Hold> holds;
+  if (does == Does::TakeOut) {
+    // A further attempt keeps to the limits of now: those of the first may have been wider.
+    holds = step.attempt > 0 ? why_not_order_isolation(state, step.node, census)
+                             : why_not_isolate(state, step.node, census);
+  } else if (step.means.lowers) {
+    holds = why_not_lower(state, run);
+  }
+  if (!holds.empty()) return std::move(holds.front());
+  if (auto answers = why_not_stop(state, run)) return answers;
+  if (does == Does::PutBack) return why_not_restore(state, step.node);
+  if (does == Does::TakeOut) return stale_hold(state, step.node);
+  return step.means.destructive ? panic_hold(state, service) : std::nullopt;
+}
+
+namespace {
+
+/// The run has stopped, started or restarted a unit of the node, or changed the node by a program,
+/// and no look since shows that: its verdict may be that of before.
+bool is_of_before(const State& state, const Run& run) {
+  const StepProgress& step = run.steps[run.step];
+  const StepProgress* newest = nullptr;
+  for (std::uint32_t i = 0; i < run.step; ++i) {
+    const StepProgress& one = run.steps[i];
+    const bool unit = playbook_of(state, run).steps[i].declared.what == Uses::Unit;
+    const bool changed = run.planned && one.means.destructive;
+    if ((unit || changed) && one.means.does != Does::Explain && one.node == step.node)
+      newest = &one;
+  }
+  if (newest == nullptr || newest->state != StepState::Succeeded) return false;
+  const bool seen = state.nodes.at(step.node).verdict_index > newest->index;
+  return !seen && state.now < step.began + kWellFor && !FETTLE_MUTANT(core_old_verdict_counts);
+}
+
+/// It answers, and what it says is wrong: no start that still goes on explains that.
+bool answers_badly(const NodeState& node) {
+  const bool wrong = node.cause == Outcome::BadBody || node.cause == Outcome::Nonsense ||
+                     node.cause == Outcome::WrongModel;
+  return node.verdict == Verdict::Degraded || (node.verdict == Verdict::Down && wrong);
+}
+
+}  // namespace
+
+Wait health_wait(const State& state, const Run& run) {
+  const StepProgress& step = run.steps[run.step];
+  const std::string& name = step.node;
+  const NodeState& node = state.nodes.at(name);
+  const bool in_vain = answers_badly(node) && is_of_rollout(state, run);
+  if (in_vain && !is_of_before(state, run)) {  // no time mends that once it is warm
+    const Time warm = node.verdict_at + open_rollout(state, run.service)->spec.verify.warm_up;
+    return {
+        .reason = "looks whether " + name + " does better once it is warm",
+        .late = name + " is " + std::string(to_string(node.verdict)) + " with it: " + node.reason,
+        .in_vain = warm <= state.now,
+        .again = warm};
+  }
+  if (node.verdict != Verdict::Healthy) {
+    return {.reason = "waits until " + name + " is healthy",
+            .late = name + " was not healthy within " + to_string(step.timeout) +
+                    (node.reason.empty() ? "" : ": " + node.reason)};
+  }
+  if (is_of_before(state, run)) {
+    return {.reason = "looks whether " + name + " is healthy after its restart",
+            .late = name + " was not seen to be healthy after its restart",
+            .again = step.began + kWellFor};
+  }
+  const auto hold = run.by_person ? std::nullopt : hold_down(state, name);
+  if (!hold) return {.over = true, .reason = name + " is healthy"};
+  return {.reason = hold->reason,
+          .late = hold->reason + "; " + to_string(step.timeout) + " was too short for that",
+          .again = hold->until};
+}
+
+Wait idle_wait(const State& state, const Run& run) {
+  const StepProgress& step = run.steps[run.step];
+  const std::string& name = step.node;
+  if (state.nodes.at(name).admin == Admin::InService) {
+    return {.over = true, .reason = name + " is in service: there is no last answer to wait for"};
+  }
+  const auto lost = run.planned ? lost_director(state, name) : std::nullopt;
+  if (lost && !FETTLE_MUTANT(core_lost_director_is_idle)) {
+    const std::string why = "the director on " + *lost + " cannot be asked";
+    return {.reason = why, .late = why + ", and may still send requests to " + name};
+  }
+  if (work_can_begin(state, name)) return {.over = true, .reason = name + " has no request left"};
+  return {.reason = "waits until the last answers of " + name + " have ended",
+          .late = name + " still answers requests after " + to_string(step.timeout)};
+}
+
+Wait standby_wait(const State& state, const Run& run) {
+  const std::string& name = run.steps[run.step].node;
+  const NodeState& node = state.nodes.at(name);
+  for (const auto& [other, standby] : state.nodes) {
+    if (standby.stands_for == name) return {.over = true, .reason = other + " stands in for it"};
+  }
+  if (node.role == NodeRole::Standby) return {.over = true, .reason = "another one took its place"};
+  if (const auto hold = crash_hold(state, node.service)) {
+    return {.late = to_string(*hold), .in_vain = true};
+  }
+  const auto standby = standby_for(state, name);
+  if (!standby) return {.late = "no_standby: none of its service is warm", .in_vain = true};
+  return {.reason = *standby + " takes over",
+          .late = *standby + " did not take over within " + to_string(run.steps[run.step].timeout)};
+}
+
+std::optional<std::string> why_planned_skips(const State& state, const Run& run) {
+  if (!run.planned) return std::nullopt;
+  const StepProgress& step = run.steps[run.step];
+  const NodeState& node = state.nodes.at(step.node);
+  if (step.means.does == Does::TakeOut && node.admin != Admin::InService) {
+    return step.node + " is out of traffic already, and stays so";
+  }
+  if (step.means.does == Does::PutBack && node.out_by != run.id) {
+    return step.node + " was not taken out by this restart: it stays as it is";
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> why_planned_stops(const State& state, const Run& run) {
+  if (!run.planned || run.force) return std::nullopt;
+  const StepProgress& step = run.steps[run.step];
+  const auto found = state.nodes.find(step.node);
+  if (found == state.nodes.end()) return step.node + " is not in the spec any more";
+  const NodeState& node = found->second;
+  if (step.means.destructive && !FETTLE_MUTANT(core_restarted_in_traffic)) {
+    for (const std::string& name : touched_by(state, run)) {
+      if (state.nodes.at(name).admin != Admin::InService) continue;
+      const bool restarts = step.means.does == Does::Restart;
+      return name + " is in traffic again, so it is not " + (restarts ? "restarted" : "changed");
+    }
+  }
+  const ServiceSpec* service = find_service(state.spec, node.service);
+  const bool drains = step.means.does == Does::AwaitIdle && node.out_by == run.id;
+  if (drains && service != nullptr && node.verdict == Verdict::Healthy &&
+      needs_every_node(state, *service)) {
+    return step.node + " is needed in traffic: too few others serve";
+  }
+  return std::nullopt;
+}
+
+Duration passes_take(const ProbeSpec& probe, std::int64_t count) {
+  // One that is asked in turn is told of at its first failure.
+  const std::int64_t seen_by = probe.from == From::Turn ? 1 : probe.fall;
+  return probe.interval * std::max(count, seen_by) + probe.timeout;
+}
+
+namespace {
+
+/// A quorum finds that the node passes, and nobody has doubts since its newest look.
+bool passes(const State& state, const std::string& name, const Question& question) {
+  const NodeState& node = state.nodes.at(name);
+  if (is_canary(question)) return node.canary.how == CanaryStand::How::Passes;
+  const auto answer = node.answers.find(question);
+  if (answer == node.answers.end() || answer->second.verdict != Verdict::Healthy) return false;
+  const std::vector<std::string> voters = voters_on(node, question);
+  return std::ranges::none_of(voters, [&](const std::string& member) {
+    const ClassOpinion* said = said_by(node, member, question);
+    return said != nullptr && (said->late || said->calls);
+  });
+}
+
+}  // namespace
+
+Wait passes_wait(const State& state, const Run& run) {
+  const StepProgress& step = run.steps[run.step];
+  const Options& input = playbook_of(state, run).steps[run.step].input;
+  const std::string name = text_option(input, "probe");
+  const std::int64_t count = integer_option(input, "count", 1);
+  const std::string what = step.node + " has not passed " + name + " " + std::to_string(count) +
+                           (count == 1 ? " time" : " times in a row");
+  Wait wait{.reason = "looks whether " + step.node + " passes " + name,
+            .late = what + " within " + to_string(step.timeout)};
+  const ServiceSpec* service = find_service(state.spec, state.nodes.at(step.node).service);
+  if (service == nullptr) return wait;
+  const auto probe = std::ranges::find(service->probes, name, &ProbeSpec::name);
+  if (probe == service->probes.end()) {
+    wait.late = service->name + " has no probe " + name;
+    return wait;
+  }
+  if (!passes(state, step.node, probe->question())) return wait;
+  const bool goes_on = step.state == StepState::Waiting && step.next_attempt != kNever;
+  wait.again = goes_on ? step.next_attempt : state.now + passes_take(*probe, count);
+  if (FETTLE_MUTANT(core_verified_at_once)) wait.again = state.now;
+  wait.over = wait.again <= state.now;
+  if (wait.over) wait.reason = step.node + " passes " + name;
+  return wait;
+}
+
+bool stays_as_last(const Run& run, const Hold& hold) {
+  const bool takes_out = run.steps[run.step].means.does == Does::TakeOut;
+  return hold.rule == Rule::LastNode && takes_out && run.steps.size() > 1 && !run.planned;
+}
+
+std::optional<std::string> why_not_put_back(const State& state, const Run& run,
+                                            const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  if (!run.by_person && kept_out_by_person(node)) return "a person keeps " + name + " out";
+  // A quorum may tell in a moment. A person who puts the node back is told at once why not.
+  const bool may_wait = (!run.by_person || run.planned) && !is_bad(node.verdict);
+  const auto why = may_wait ? std::nullopt : why_not_restore(state, name);
+  return why ? std::optional(why->reason) : std::nullopt;
+}
+
+}  // namespace fettle::core

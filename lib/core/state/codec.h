@@ -1,0 +1,411 @@
+// The bytes of commands and of the whole engine state: one fields() per struct (base/bytes.h).
+// A new field needs a gate (core/gates.h). A state and an entry are written at their own level.
+#pragma once
+
+#include "base/bytes.h"
+#include "core/driver/reach.h"
+#include "core/state/command.h"
+#include "core/state/state.h"
+
+namespace fettle::core {
+
+/// What a voter says that meets an entry of a level it lacks.
+std::string beyond_level(std::uint32_t level, std::uint32_t supported);
+
+template <typename Archive>
+void fields(Archive& ar, MemberFacts& v) {
+  ar(v.name, v.zone, v.incarnation, v.version, v.level, v.role, v.allow, v.files, v.files_in,
+     v.problem, v.edited, v.lacks, v.key, v.certified_until);
+}
+template <typename Archive>
+void fields(Archive& ar, HeldOpinion& v) {
+  ar(v.incarnation, v.sequence, v.classes, v.at, v.wall_at);
+}
+template <typename Archive>
+void fields(Archive& ar, Vote& v) {
+  ar(v.observer, v.opinion, v.outcome, v.age_ms);
+}
+template <typename Archive>
+void fields(Archive& ar, ServerHold& v) {
+  ar(v.process, v.found, v.set);
+}
+template <typename Archive>
+void fields(Archive& ar, GivenShare& v) {
+  ar(v.process, v.percent);
+}
+template <typename Archive>
+void fields(Archive& ar, Concern& v) {
+  ar(v.trouble, v.host, v.service, v.node, v.thing);
+}
+template <typename Archive>
+void fields(Archive& ar, DirectorView& v) {
+  ar(v.process, v.servers, v.problem, v.seen, v.since, v.at, v.backup, v.lost, v.compared, v.asked);
+  since(ar, kGateCanaryHints, v.kind);
+}
+template <typename Archive>
+void fields(Archive& ar, PlannedWork& v) {
+  ar(v.by, v.reason, v.until, v.run, v.kept_out, v.left, v.was_down, v.well_since);
+}
+template <typename Archive>
+void fields(Archive& ar, CanaryStand& v) {
+  ar(v.how, v.answers);
+}
+template <typename Archive>
+void fields(Archive& ar, Canaries& v) {
+  ar(v.passes, v.called, v.fails, v.silent, v.answers);
+}
+template <typename Archive>
+void fields(Archive& ar, HeldAnswer& v) {
+  ar(v.verdict, v.cause);
+}
+template <typename Archive>
+void fields(Archive& ar, NodeState& v) {
+  ar(v.service, v.place, v.role, v.stands_for, v.version, v.drilled, v.watch_revision, v.observers,
+     v.on_site, v.in_turn, v.opinions, v.answers, v.verdict, v.cause, v.cause_of, v.reason, v.since,
+     v.verdict_at, v.verdict_index, v.start_until, v.proven, v.canary, v.canary_passed, v.busy,
+     v.mute, v.mute_at, v.watched_since, v.admin, v.owner, v.admin_since, v.out_until, v.out_by,
+     v.halted, v.wanted_back, v.holds, v.shares, v.pending_hosts, v.traffic_index, v.incident,
+     v.last_incident, v.reminded, v.isolation_in_doubt, v.restoration_in_doubt, v.relapses,
+     v.isolated_time, v.cut_short, v.cut_short_by, v.blind_since, v.unsent_since, v.undone, v.work,
+     v.waits, v.weigh_at, v.from_copy);
+  since(ar, kGateProofOfHang, v.stalled_at, v.hung_at, v.waits_until);
+  since(ar, kGateCanaryHints, v.death_counted);
+}
+template <typename Archive>
+void fields(Archive& ar, TimelineEntry& v) {
+  ar(v.at, v.index, v.what, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, Told& v) {
+  ar(v.severity, v.verdict, v.again_and_again);
+}
+template <typename Archive>
+void fields(Archive& ar, Acknowledged& v) {
+  ar(v.by, v.at, v.worst);
+}
+template <typename Archive>
+void fields(Archive& ar, Tried& v) {
+  ar(v.newest, v.stopped, v.in_doubt, v.succeeded, v.left);
+}
+template <typename Archive>
+void fields(Archive& ar, Incident& v) {
+  ar(v.id, v.service, v.node, v.fault_class, v.verdict, v.reason, v.blocked_by, v.votes, v.fault_at,
+     v.detected_at, v.isolated_at, v.resolved_at, v.mttd_ms, v.mttr_ms, v.restarts, v.tried,
+     v.isolation, v.runs, v.earlier_runs, v.timeline, v.opened, v.since, v.ended, v.relapse_until,
+     v.falls, v.fallen, v.lost, v.work, v.planned, v.evidence, v.severity, v.page, v.told, v.mender,
+     v.firing, v.resolved, v.alarms, v.acknowledged, v.answered, v.told_at, v.calls_since,
+     v.escalated_at, v.told_critical, v.turned, v.observed);
+}
+template <typename Archive>
+void fields(Archive& ar, TaskProgress& v) {
+  ar(v.host, v.state, v.result, v.task);
+}
+template <typename Archive>
+void fields(Archive& ar, PartAct& v) {
+  ar(v.host, v.unit, v.gpus, v.round);
+}
+template <typename Archive>
+void fields(Archive& ar, StepProgress& v) {
+  ar(v.id, v.action, v.means, v.node, v.timeout, v.state, v.attempt, v.tasks, v.index, v.began,
+     v.deadline, v.next_attempt, v.queued_until, v.started_at, v.finished_at, v.reason, v.told,
+     v.acts, v.act, v.fresh, v.halted_until);
+}
+template <typename Archive>
+void fields(Archive& ar, Run& v) {
+  ar(v.id, v.playbook, v.origin, v.steps_of, v.revision, v.incident, v.service, v.node, v.mode,
+     v.by_person, v.planned, v.force, v.hosts, v.out_for, v.cancelled_by_person, v.state, v.awaits,
+     v.ends_by, v.step, v.cancelling, v.cancel_reason, v.reason, v.steps, v.fence, v.started_at,
+     v.finished_at, v.finished, v.bound, v.undo_from);
+}
+template <typename Archive>
+void fields(Archive& ar, Alert& v) {
+  ar(v.key, v.receiver, v.status, v.severity, v.page, v.incidents, v.text, v.runs, v.at, v.sender,
+     v.last_sender, v.due, v.attempt, v.not_sent, v.refused, v.unanswered, v.receivers, v.alarm,
+     v.purpose);
+}
+template <typename Archive>
+void fields(Archive& ar, DeafReceiver& v) {
+  ar(v.since, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, QuietTime& v) {
+  ar(v.until, v.wall_until, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, FreezeState& v) {
+  ar(v.service, v.until, v.wall_until, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, ClientAnswer& v) {
+  ar(v.ok, v.code, v.text, v.number, v.at, v.command);
+}
+template <typename Archive>
+void fields(Archive& ar, RunMark& v) {
+  ar(v.at, v.node);
+}
+template <typename Archive>
+void fields(Archive& ar, Queue& v) {
+  ar(v.told, v.last_told, v.left, v.last);
+}
+template <typename Archive>
+void fields(Archive& ar, Tale& v) {
+  ar(v.next, v.owed, v.looked, v.few, v.due);
+}
+template <typename Archive>
+void fields(Archive& ar, Observed& v) {
+  ar(v.since, v.times, v.in_vain, v.sick);
+}
+template <typename Archive>
+void fields(Archive& ar, PanicWatch& v) {
+  ar(v.downs, v.newest, v.on, v.careful, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, KvValue& v) {
+  ar(v.value, v.revision);
+}
+template <typename Archive>
+void fields(Archive& ar, KvStore& v) {
+  ar(v.revision, v.bytes, v.values);
+}
+template <typename Archive>
+void fields(Archive& ar, Lease& v) {
+  ar(v.holder, v.duration, v.renewed, v.token);
+}
+template <typename Archive>
+void fields(Archive& ar, LostMember& v) {
+  ar(v.since, v.at, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, State& v) {
+  ar(v.now, v.wall, v.applied, v.level);
+  ar.level = v.level;
+  ar(v.generation, v.cluster, v.next_run, v.next_incident, v.revision, v.spec, v.members, v.nodes,
+     v.incidents, v.runs, v.open, v.open_at, v.orphans, v.playbooks, v.outbox, v.freezes, v.clients,
+     v.failures, v.starts, v.panics, v.canaries, v.directors, v.troubles, v.outages, v.pages,
+     v.unsaid, v.deaf, v.kv, v.leases, v.leases_from, v.lost, v.joined, v.observed, v.silences,
+     v.windows, v.queues, v.tales, v.heartbeat, v.hashes, v.rollouts, v.histories, v.drills,
+     v.doubts, v.revisions, v.learners, v.overdue, v.rights, v.former_keys, v.audit, v.had_peers);
+  since(ar, kGateCanaryHints, v.canary_deaths);
+}
+template <typename Archive>
+void fields(Archive& ar, Event& v) {
+  ar(v.index, v.n, v.at, v.kind, v.service, v.node, v.incident, v.run, v.step, v.value, v.reason);
+}
+
+template <typename Archive>
+void fields(Archive& ar, AgentLinks& v) {
+  ar(v.term, v.whole, v.up, v.down);
+}
+template <typename Archive>
+void fields(Archive& ar, CanaryHints& v) {
+  ar(v.kind, v.must_prove, v.stopped, v.in_doubt);
+}
+template <typename Archive>
+void fields(Archive& ar, Watch& v) {
+  ar(v.service, v.node, v.address, v.model, v.access, v.revision, v.confirm_gap, v.probes, v.turn);
+  since(ar, kGateCanaryHints, v.hints);
+}
+template <typename Archive>
+void fields(Archive& ar, Outlier& v) {
+  ar(v.latency, v.errors);
+}
+template <typename Archive>
+void fields(Archive& ar, DirectorWatch& v) {
+  ar(v.service, v.kind, v.options, v.servers, v.bad, v.late, v.outlier, v.closely, v.fresh,
+     v.compare);
+  since(ar, kGateProofOfHang, v.unfit, v.hang_after);
+}
+
+namespace command {
+template <typename Archive>
+void fields(Archive& ar, Found& v) {
+  ar(v.cluster, v.voters);
+}
+template <typename Archive>
+void fields(Archive& ar, ApplySpec& v) {
+  ar(v.spec, v.base, v.any_base, v.removal, v.by);
+}
+template <typename Archive>
+void fields(Archive& ar, Rollback& v) {
+  ar(v.revision, v.base, v.removal, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, ReportOpinions& v) {
+  ar(v.observer, v.incarnation, v.opinions);
+}
+template <typename Archive>
+void fields(Archive& ar, TaskFinished& v) {
+  ar(v.key, v.result);
+}
+template <typename Archive>
+void fields(Archive& ar, Heard& v) {
+  ar(v.answers, v.directors, v.opinions);
+}
+template <typename Archive>
+void fields(Archive&, Wake&) {}
+template <typename Archive>
+void fields(Archive& ar, Isolate& v) {
+  ar(v.node, v.by, v.reason, v.force, v.length);
+}
+template <typename Archive>
+void fields(Archive& ar, Restore& v) {
+  ar(v.node, v.by, v.reason, v.force);
+}
+template <typename Archive>
+void fields(Archive& ar, Maintain& v) {
+  ar(v.node, v.length, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, Freeze& v) {
+  ar(v.service, v.length, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, Unfreeze& v) {
+  ar(v.service, v.by);
+}
+template <typename Archive>
+void fields(Archive& ar, AlertBegun& v) {
+  ar(v.key, v.by);
+}
+template <typename Archive>
+void fields(Archive& ar, AlertFinished& v) {
+  ar(v.key, v.by, v.attempt, v.result, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, ReportDirectors& v) {
+  ar(v.host, v.views, v.asked);
+}
+template <typename Archive>
+void fields(Archive& ar, Cancel& v) {
+  ar(v.run, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, Retry& v) {
+  ar(v.run, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, Proceed& v) {
+  ar(v.run, v.awaited, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, Restart& v) {
+  ar(v.names, v.force, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, RunPlaybook& v) {
+  ar(v.playbook, v.node, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, SteerRollout& v) {
+  ar(v.rollout, v.order, v.force, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, SteerDrill& v) {
+  ar(v.drill, v.stops, v.node, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, DrillDue& v) {
+  ar(v.drill, v.at, v.last);
+}
+template <typename Archive>
+void fields(Archive& ar, PlaybookAsks& v) {
+  ar(v.playbook);
+}
+template <typename Archive>
+void fields(Archive& ar, RaiseLevel& v) {
+  ar(v.level);
+}
+template <typename Archive>
+void fields(Archive& ar, KvPut& v) {
+  ar(v.key, v.value, v.expect);
+}
+template <typename Archive>
+void fields(Archive& ar, KvDelete& v) {
+  ar(v.key, v.expect);
+}
+template <typename Archive>
+void fields(Archive& ar, LeaseGrant& v) {
+  ar(v.name, v.holder, v.duration);
+}
+template <typename Archive>
+void fields(Archive& ar, LeaseRenew& v) {
+  ar(v.name, v.holder, v.token);
+}
+template <typename Archive>
+void fields(Archive& ar, LeaseRelease& v) {
+  ar(v.name, v.holder, v.token);
+}
+template <typename Archive>
+void fields(Archive& ar, MemberLost& v) {
+  ar(v.name, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, StateHash& v) {
+  ar(v.voter, v.index, v.hash);
+}
+template <typename Archive>
+void fields(Archive& ar, UpdateMembers& v) {
+  ar(v.facts, v.lost, v.back);
+}
+template <typename Archive>
+void fields(Archive& ar, RemoveAgent& v) {
+  ar(v.name);
+}
+template <typename Archive>
+void fields(Archive& ar, Acknowledge& v) {
+  ar(v.incident, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, Resolve& v) {
+  ar(v.incident, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, Silence& v) {
+  ar(v.name, v.length, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, EndSilence& v) {
+  ar(v.name, v.by);
+}
+template <typename Archive>
+void fields(Archive& ar, WindowOpened& v) {
+  ar(v.name, v.length);
+}
+template <typename Archive>
+void fields(Archive& ar, WindowClosed& v) {
+  ar(v.name);
+}
+template <typename Archive>
+void fields(Archive& ar, CreateToken& v) {
+  ar(v.name, v.hash, v.role, v.joins, v.length, v.by);
+}
+template <typename Archive>
+void fields(Archive& ar, RevokeToken& v) {
+  ar(v.name);
+}
+template <typename Archive>
+void fields(Archive& ar, Join& v) {
+  ar(v.invitation, v.key);
+}
+template <typename Archive>
+void fields(Archive& ar, RenewCertificate& v) {
+  ar(v.member, v.key);
+}
+template <typename Archive>
+void fields(Archive& ar, RevokeKeys& v) {
+  ar(v.member, v.former, v.key, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, Note& v) {
+  ar(v.what);
+}
+}  // namespace command
+
+template <typename Archive>
+void fields(Archive& ar, LogEntry& v) {
+  ar(v.level);
+  ar.level = v.level;
+  ar(v.stamp, v.wall, v.client, v.command, v.caller);
+}
+
+}  // namespace fettle::core

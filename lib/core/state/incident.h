@@ -1,0 +1,97 @@
+// Incident: a fault, from its first sign until the node serves again: what was seen, done and told.
+// Plain data; core/incidents.h opens and resolves them, core/pages.h tells people.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "core/model/losses.h"
+#include "core/model/model.h"
+#include "core/model/time.h"
+#include "core/model/value.h"
+#include "core/model/words.h"
+#include "core/state/telling.h"
+
+namespace fettle::core {
+
+struct Vote {
+  std::string observer;
+  Verdict opinion = Verdict::Unknown;
+  Outcome outcome = Outcome::CannotProbe;
+  std::int64_t age_ms = 0;  // of the fault, when the verdict was reached
+};
+
+struct TimelineEntry {
+  WallTime at;
+  Index index;
+  std::string what;
+  std::string reason;
+};
+
+/// What came of a playbook for an incident: what it may do next there follows from it, however few
+/// of its runs are still kept.
+struct Tried {
+  RunId newest;            // run of it
+  std::string stopped;     // a person cancelled that one, in these words; empty: nobody did
+  bool in_doubt = false;   // that one's last act may have been done, and must not be repeated
+  bool succeeded = false;  // one of them
+  bool left = false;       // and took the node out of traffic, or tried to
+};
+
+struct Incident {
+  IncidentId id;
+  std::string service;
+  std::string node;
+  FaultClass fault_class = FaultClass::Service;
+  Verdict verdict = Verdict::Down;
+  std::string reason;
+  std::vector<std::string> blocked_by;
+  std::vector<Vote> votes;
+  WallTime fault_at, detected_at;
+  std::optional<WallTime> isolated_at, resolved_at;
+  std::int64_t mttd_ms = 0;
+  std::optional<std::int64_t> mttr_ms;
+  std::uint32_t restarts = 0;           // that Fettle decided by itself
+  std::map<std::string, Tried> tried;   // by playbook
+  std::set<std::string> observed;       // playbooks that wrote down what they would do
+  Tried isolation;                      // by any run that was to take the node out: the newest
+  std::vector<RunId> runs;              // bounded (core/run_history.h)
+  std::vector<RunId> earlier_runs;      // of the faults before the present one; the newest
+  std::vector<TimelineEntry> timeline;  // bounded by kTimelineMax
+  Time opened;
+  Time since;               // the fault got worse last; not by a second fall with no health between
+  Time turned;              // the verdict of its node got worse last
+  std::string ended;        // why it was resolved
+  Time relapse_until;       // a fault before this continues the resolved incident
+  std::uint32_t falls = 0;  // times that the node went down, or that nobody of the service answered
+  bool fallen = false;      // and has not been healthy since
+  Losses lost;              // as far as the directors' hosts have told
+  RunId work{0};            // the planned work that had stopped its node when it opened; 0: none
+  bool planned = false;     // that, or a person had its node out of traffic
+  Texts evidence;           // by what it is: the log's end, processes, counters
+  Severity severity = Severity::Warning;  // of an incident without a node
+
+  // What people know of it (core/pages.h).
+  std::optional<IncidentId> page;  // the first incident of the page that tells of it
+  Told told;
+  bool told_critical = false;              // a critical message of that page has named it
+  Mender mender = Mender::Fettle;          // as the newest page has it
+  std::uint32_t firing = 0, resolved = 0;  // messages so far of the page that is named after it
+  std::uint32_t alarms = 0;                // how often that page brought news, not only a repeat
+  std::optional<Acknowledged> acknowledged;
+  std::optional<Acknowledged> answered;  // the first one, kept once it is over
+  // Of the page that is named after it; zero: not.
+  Time told_at;       // its newest message
+  Time calls_since;   // it is critical, and nobody has acknowledged it
+  Time escalated_at;  // others were told too
+};
+inline constexpr std::size_t kTimelineMax = 200;
+/// The newest incidents keep what explains them.
+inline constexpr std::size_t kEvidenceKept = 50;
+
+}  // namespace fettle::core

@@ -1,0 +1,34 @@
+// Unit: one unit of this host's systemd, over its D-Bus, on the loop. Happy path: connect → find
+// the unit → read it, and read it again after each order and each change. Failures: no systemd
+// here, systemd refuses an order, the connection ends. Each is told once, and nothing follows it.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "base/result.h"
+#include "core/act/unit_work.h"
+#include "io/loop/loop.h"
+
+namespace fettle::io {
+
+class Unit {
+ public:
+  /// Called on the loop, never from within; it may destroy the unit.
+  using Heard = std::function<void(Result<core::UnitFacts>)>;
+
+  Unit(Loop& loop, std::string name, Heard heard);
+  ~Unit();
+  Unit(const Unit&) = delete;
+  Unit& operator=(const Unit&) = delete;
+
+  /// What systemd tells from then on is of after the order.
+  void ask(core::UnitWork::Ask order);
+
+ private:
+  class Bus;
+  std::unique_ptr<Bus> bus_;
+};
+
+}  // namespace fettle::io

@@ -1,0 +1,116 @@
+// Happy path: begin → fetch, wait, ask … → finish. Failures: as the connection ends; the deadline.
+#include "probes/canary/canary_client.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "probes/completion.h"
+#include "probes/probed_node.h"
+
+namespace fettle::probes {
+
+CanaryClient::CanaryClient(Target target, ProbeContext& context)
+    : target_(std::move(target)),
+      context_(context),
+      channel_(std::make_unique<Channel>(target_, context)),
+      pause_(context.loop),
+      overdue_(context.loop) {}
+
+void CanaryClient::begin(core::Duration timeout, Probe::Done done, std::function<void()> first) {
+  done_ = std::move(done);
+  timeout_ = timeout;
+  reached_ = false;
+  deadline_ = io::Loop::now() + timeout;
+  restart_latency();
+  const auto ended = [this, channel = channel_.get()](Look look) {
+    channel->ended = channel->abandoned;
+    if (!channel->abandoned) tell(std::move(look));
+  };
+  channel_->asker.begin(timeout, ended, std::move(first));
+}
+
+void CanaryClient::fetch(const std::string& path, Fetched fetched, const std::string& body) {
+  page_.clear();
+  channel_->asker.set_on_body([this](std::string_view bytes, core::Duration) {
+    page_ += bytes;
+    return page_.size() <= Completion::kBytesMax;
+  });
+  io::HttpRequest request{.path = path, .body = body};
+  if (!body.empty()) {
+    request.method = "POST";
+    request.headers = {{"content-type", "application/json"}};
+  }
+  channel_->asker.ask(std::move(request),
+                      [this, fetched = std::move(fetched)](const io::HttpAnswer& answer) {
+                        reached_ = true;
+                        fetched({answer.status, answer.headers, std::exchange(page_, {})});
+                      });
+}
+
+void CanaryClient::ask(const std::string& path, const std::string& body, Patience patience,
+                       OnBody on_body, std::function<void(int status)> answered) {
+  Channel* channel = channel_.get();
+  set_deadline(patience);
+  // The first byte of a response ends a request that was left open: the model is loaded.
+  channel->asker.set_on_body(
+      [channel, on_body = std::move(on_body)](std::string_view bytes, core::Duration since) {
+        return !channel->abandoned && on_body(bytes, since);
+      });
+  const auto responded = [this, channel, patience,
+                          answered = std::move(answered)](const io::HttpAnswer& answer) {
+    if (channel->abandoned) return channel->asker.look().answer(core::Outcome::Nothing, "");
+    if (patience == Patience::Load) deadline_ = io::Loop::now() + timeout_;
+    if (patience != Patience::Timeout) {
+      overdue_.stop();
+      channel->asker.look().set_deadline(deadline_ - io::Loop::now());
+    }
+    answered(answer.status);
+  };
+  channel->asker.ask({.method = "POST",
+                      .path = path,
+                      .headers = {{"content-type", "application/json"}},
+                      .body = body},
+                     responded, /*open=*/false);
+}
+
+void CanaryClient::set_deadline(Patience patience) {
+  const bool one_lingers = lingering_ != nullptr && !lingering_->ended;
+  if (patience == Patience::Timeout || target_.start_period <= timeout_) return;
+  if (patience == Patience::Linger) {
+    if (one_lingers) return;
+    io::start_deadline(overdue_, deadline_ - io::Loop::now(), [this] { leave_open(); });
+  }
+  channel_->asker.look().set_deadline(target_.start_period);
+}
+
+void CanaryClient::leave_open() {
+  channel_->abandoned = true;
+  lingering_ = std::exchange(channel_, std::make_unique<Channel>(target_, context_));
+  tell({core::Outcome::Timeout, "no answer in time"});
+}
+
+void CanaryClient::wait(core::Duration time, std::function<void()> then) {
+  pause_.start(time, std::move(then));
+}
+
+void CanaryClient::finish(core::Outcome outcome, const std::string& detail, core::Values readings) {
+  channel_->asker.look().answer(outcome, detail, std::move(readings));
+}
+
+void CanaryClient::rest(const std::string& why) {
+  finish(core::Outcome::Nothing, kRestingPrefix + why);
+}
+
+void CanaryClient::tell(Look look) {
+  pause_.stop();
+  overdue_.stop();
+  look.latency = latency();
+  // A request whose kept connection ends is sent again, and finds nobody if it killed the server.
+  if (reached_ && look.outcome == core::Outcome::Refused) {
+    look.outcome = core::Outcome::Reset;
+    look.detail = "the server died during the canary";
+  }
+  std::exchange(done_, nullptr)(std::move(look));
+}
+
+}  // namespace fettle::probes

@@ -1,0 +1,27 @@
+// ModelChoice: the model that a canary may ask without harm, and how to ask it.
+#pragma once
+
+#include <functional>
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "core/model/request_kind.h"
+#include "probes/canary/model_list.h"
+
+namespace fettle::probes {
+
+struct ModelChoice {
+  std::string model;  // empty: none is named
+  Server server = Server::Plain;
+  /// What the engine says that the model does; Chat stands for both kinds of text.
+  core::RequestKind serves = core::RequestKind::Unknown;
+  /// What is best asked first where nobody knows the kind.
+  core::RequestKind try_first = core::RequestKind::Unknown;
+  bool loads = false;        // the request will load or wake it, or wait for that
+  bool none_listed = false;  // the server's list of models is empty
+  nlohmann::json load_options = nlohmann::json::object();
+};
+
+using Chosen = std::function<void(ModelChoice)>;
+
+}  // namespace fettle::probes

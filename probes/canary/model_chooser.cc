@@ -1,0 +1,222 @@
+// Happy path: GET the list of models, or whether the path's own is ready (KServe) → ask an engine
+// that unloads models what is loaded → a loaded model.
+// Failures: the node lacks its model. With nothing loaded the canary rests, unless the node must
+// prove itself.
+#include "probes/canary/model_chooser.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "probes/completion.h"
+#include "probes/engine_json.h"
+
+namespace fettle::probes {
+namespace {
+
+constexpr int kListed = 200, kModelNotReady = 400, kNoSuchPath = 404;
+
+/// The models that all of two or more peers have loaded.
+std::set<std::string> served_by_all(const std::vector<ServiceMemory::Peer>& peers) {
+  if (peers.size() < 2) return {};
+  std::set<std::string> common = peers.front().record->served;
+  for (const ServiceMemory::Peer& peer : peers) {
+    std::erase_if(common, [&](const auto& model) { return !peer.record->served.contains(model); });
+  }
+  return common;
+}
+
+bool serves_kind(const ListedModel& model, core::RequestKind kind) {
+  return model.serves == kind || (is_text(model.serves) && is_text(kind));
+}
+
+}  // namespace
+
+ModelChooser::ModelChooser(const core::ProbeSpec& spec, const std::string& declared, ApiRoot root,
+                           CanaryClient& client, const ProbedNode& node)
+    : declared_(declared),
+      root_(std::move(root)),
+      path_given_(!core::text_option(spec.options, "request.path").empty()),
+      told_to_sleep_(core::flag_option(spec.options, "sleeps")),
+      client_(client),
+      node_(node),
+      ollama_(spec, declared, root_.prefix, client, node) {
+  if (told_to_sleep_) node_.record().sleeps = true;
+}
+
+void ModelChooser::choose(core::RequestKind kind, Chosen chosen) {
+  kind_ = kind;
+  chosen_ = std::move(chosen);
+  if (root_.tells == ApiRoot::Tells::Nothing) return chosen_({.model = declared_});
+  if (root_.tells == ApiRoot::Tells::List) {
+    return client_.fetch(root_.prefix + "/v1/models", [this](const auto& list) { listed(list); });
+  }
+  client_.fetch(root_.prefix + "/ready", [this](const io::HttpAnswer& answer) {
+    if (answer.status != kModelNotReady && answer.status != kNoSuchPath) {
+      return chosen_({.model = declared_});
+    }
+    client_.finish(core::Outcome::WrongModel, "the model is not ready there");
+  });
+}
+
+void ModelChooser::listed(const io::HttpAnswer& answer) {
+  std::optional<ModelList> list;
+  if (answer.status == kListed) list = parse_model_list(answer.body);
+  if (!list) {
+    if (server_ == Server::Plain) return chosen_({.model = declared_});  // it has no such list
+    const core::Outcome outcome = outcome_of_status(answer.status);
+    return client_.finish(outcome == core::Outcome::Pass ? core::Outcome::BadBody : outcome,
+                          "no list of models: " + status_with_advice(answer.status, ""));
+  }
+  if (list->models.empty()) return none_listed();
+  server_ = list->server;
+  had_models_ = true;
+  if (const auto detail = missing_model(*list)) {
+    node_.record().served.clear();
+    return client_.finish(core::Outcome::WrongModel, *detail, {{"model", list->base().id}});
+  }
+  if (server_ == Server::Ollama) return at_ollama(*std::move(list));
+  std::set<std::string>& served = node_.record().served;
+  served.clear();
+  for (const ListedModel& model : list->models) {
+    const bool loaded = model.state == ListedModel::State::Loaded && !model.adapter;
+    if (loaded && served.size() < NodeRecord::kModelsMax) served.insert(model.id);
+  }
+  if (server_ == Server::LlamaRouter) return at_router(*list);
+  if (server_ == Server::LlamaCpp) return at_llamacpp(name_in(*list));
+  chosen_({.model = name_in(*list)});
+}
+
+std::string ModelChooser::name_in(const ModelList& list) const {
+  return declared_.empty() ? list.base().id : declared_;
+}
+
+void ModelChooser::none_listed() {
+  node_.record().served.clear();
+  const bool peers_have_one = std::ranges::any_of(
+      node_.peers(), [](const ServiceMemory::Peer& peer) { return !peer.record->served.empty(); });
+  if (declared_.empty() && !had_models_ && !peers_have_one) return chosen_({.none_listed = true});
+  client_.finish(core::Outcome::WrongModel, "it lists no model");
+}
+
+/// Without a declared model a difference is a fault only if users ask for what the node lacks: an
+/// operator may have updated one node.
+std::optional<std::string> ModelChooser::missing_model(const ModelList& list) {
+  const auto detail = [&] { return "it serves " + printable(few(list.ids())); };
+  if (!declared_.empty()) {
+    return list.find(declared_) == nullptr ? std::optional(detail()) : std::nullopt;
+  }
+  if (list.server == Server::LlamaCpp) return std::nullopt;  // it answers to any name
+  const std::vector<ServiceMemory::Peer> peers = node_.peers();
+  std::set<std::string> lacking = served_by_all(peers);
+  const bool has_some = std::erase_if(lacking, [&](const auto& one) { return list.find(one); }) > 0;
+  const bool known = lacking.contains(std::exchange(lacks_, ""));
+  const core::Outcome here = node_.users().outcome;
+  if (lacking.empty() || has_some || (!known && here == core::Outcome::Pass)) return std::nullopt;
+  // Where models are loaded on demand, a loaded model is one that users ask for.
+  if (list.server == Server::Plain && !known) {
+    const bool peers_serve = std::ranges::any_of(peers, [&](const ServiceMemory::Peer& peer) {
+      return node_.users_of(peer.name).outcome == core::Outcome::Pass;
+    });
+    const bool unserved = here == core::Outcome::BadStatus ||
+                          (here == core::Outcome::Nothing && !node_.hints().must_prove);
+    if (!peers_serve || !unserved) return std::nullopt;
+  }
+  lacks_ = *lacking.begin();
+  return "it lacks " + printable(lacks_) + ", which all its peers serve; " + detail();
+}
+
+/// Each request restarts llama.cpp's idle time. Without a request log the pauses between canaries
+/// double, until one is long enough for the server to fall asleep.
+bool ModelChooser::may_keep_awake() {
+  constexpr core::Duration kFirstPause = std::chrono::minutes(1), kPauseMax = std::chrono::hours(1);
+  const bool sleeps = node_.record().sleeps ||
+                      std::ranges::any_of(node_.peers(), [](const ServiceMemory::Peer& peer) {
+                        return peer.record->sleeps;
+                      });
+  if (!sleeps || node_.hints().must_prove || node_.is_suspect()) return true;
+  if (node_.has_users()) return true;
+  if (node_.users().outcome == core::Outcome::Nothing || io::Loop::now() < quiet_until_) {
+    return false;
+  }
+  quiet_for_ = std::clamp(quiet_for_ * 2, kFirstPause, kPauseMax);
+  quiet_until_ = io::Loop::now() + quiet_for_;
+  return true;
+}
+
+void ModelChooser::at_llamacpp(const std::string& model) {
+  client_.fetch(root_.prefix + "/props", [this, model](const io::HttpAnswer& answer) {
+    const nlohmann::json props = parse_json(answer.body);
+    const bool asleep = field(props, "is_sleeping") == true;
+    if (asleep) {
+      node_.record().sleeps = true;
+      quiet_for_ = {};
+      quiet_until_ = {};
+      if (!node_.hints().must_prove) return client_.rest("the server sleeps");
+    } else if (!may_keep_awake()) {
+      return client_.rest("the server is idle, and a canary would keep it from sleeping");
+    }
+    // llama.cpp does not tell what it serves. It refuses reranking and embeddings before it
+    // computes anything, while a reranker answers a request for embeddings with garbage.
+    const bool genuine = props.contains("total_slots");
+    chosen_({.model = model,
+             .server = Server::LlamaCpp,
+             .try_first = genuine ? core::RequestKind::Rerank : core::RequestKind::Embeddings,
+             .loads = asleep});
+  });
+}
+
+void ModelChooser::at_router(const ModelList& list) {
+  const ListedModel* declared = list.find(declared_);
+  // A request moves its model up in the router's order of eviction, so turns are only for doubts.
+  const bool in_turn = node_.is_suspect();
+  const auto rank = [&](const ListedModel& model) {
+    const auto [failed, turn] = node_.turn_of(model.id);
+    return std::tuple(model.state == ListedModel::State::Loaded, failed, in_turn ? turn : 0,
+                      &model == declared, serves_kind(model, kind_), model.id == last_);
+  };
+  const ListedModel& best = *std::ranges::max_element(list.models, {}, rank);
+  if (best.state != ListedModel::State::Loaded) return load_at_router(list);
+  last_ = best.id;
+  node_.record().sleeps = told_to_sleep_ || best.may_sleep;
+  if (!may_keep_awake()) {
+    return client_.rest("the model is idle, and a canary would keep it from sleeping");
+  }
+  chosen_({.model = best.id, .server = Server::LlamaRouter, .serves = best.serves});
+}
+
+void ModelChooser::load_at_router(const ModelList& list) {
+  quiet_for_ = {};
+  quiet_until_ = {};
+  const ListedModel* model = list.find(declared_.empty() ? last_ : declared_);
+  // One that loads or sleeps has its place; another one might evict it.
+  for (const auto state : {ListedModel::State::Sleeping, ListedModel::State::Loading}) {
+    const auto found = std::ranges::find(list.models, state, &ListedModel::state);
+    if (found != list.models.end() && (model == nullptr || model->state != state)) model = &*found;
+  }
+  if (!node_.hints().must_prove) return client_.rest("no model is loaded and awake");
+  if (model == nullptr) {
+    return client_.finish(core::Outcome::CannotProbe,
+                          "no model is loaded, and none is known to load: set `model: {id}`");
+  }
+  last_ = model->id;
+  chosen_({.model = last_, .server = Server::LlamaRouter, .serves = model->serves, .loads = true});
+}
+
+void ModelChooser::at_ollama(ModelList list) {
+  const auto told = [this, list = std::move(list)](const io::HttpAnswer& answer) {
+    if (answer.status == kListed && parse_running_models(answer.body)) {
+      return ollama_.choose(list, answer, chosen_);
+    }
+    // Another server with such names, or a proxy that hides Ollama's own API.
+    if (answer.status == kNoSuchPath && path_given_) return chosen_({.model = name_in(list)});
+    const core::Outcome outcome = outcome_of_status(answer.status);
+    client_.finish(outcome == core::Outcome::Pass ? core::Outcome::BadBody : outcome,
+                   "/api/ps does not tell what is loaded: " +
+                       (answer.status == kNoSuchPath ? "set `request.path` to ask all the same"
+                                                     : status_with_advice(answer.status, "")));
+  };
+  client_.fetch(root_.prefix + "/api/ps", told);
+}
+
+}  // namespace fettle::probes

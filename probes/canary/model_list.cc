@@ -1,0 +1,102 @@
+#include "probes/canary/model_list.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "probes/engine_json.h"
+
+namespace fettle::probes {
+namespace {
+
+ListedModel::State router_state(const std::string& word) {
+  if (word == "loaded") return ListedModel::State::Loaded;
+  if (word == "loading") return ListedModel::State::Loading;
+  if (word == "sleeping") return ListedModel::State::Sleeping;
+  return ListedModel::State::Unloaded;
+}
+
+void read_router_flags(const nlohmann::json& flags, ListedModel& model) {
+  const auto has = [&](const char* flag) {
+    return std::ranges::any_of(flags, [&](const nlohmann::json& one) { return one == flag; });
+  };
+  if (flags.empty()) return;
+  model.may_sleep = has("--sleep-idle-seconds");
+  model.serves = core::RequestKind::Chat;
+  if (has("--embeddings") || has("--embedding")) model.serves = core::RequestKind::Embeddings;
+  if (has("--reranking") || has("--rerank")) model.serves = core::RequestKind::Rerank;
+}
+
+Server server_of(const nlohmann::json& entry) {
+  if (!text_field(field(entry, "status"), "value").empty()) return Server::LlamaRouter;
+  const std::string owner = text_field(entry, "owned_by");
+  if (owner == "llamacpp") return Server::LlamaCpp;
+  if (owner.empty() || owner == "vllm" || owner == "sglang") return Server::Plain;
+  // Ollama's owner is the model's namespace, and each of its ids has a tag.
+  const bool tagged = text_field(entry, "id").find(':') != std::string::npos;
+  return owner == "library" || tagged ? Server::Ollama : Server::Plain;
+}
+
+}  // namespace
+
+bool is_same_ollama_model(const std::string& one, const std::string& other) {
+  const auto shortest = [](const std::string& name) {
+    constexpr std::string_view kLatest = ":latest";
+    std::string text = lower_case(name);
+    if (text.ends_with(kLatest)) text.resize(text.size() - kLatest.size());
+    for (const std::string_view implied : {"registry.ollama.ai/", "library/"}) {
+      if (text.starts_with(implied)) text.erase(0, implied.size());
+    }
+    return text;
+  };
+  return shortest(one) == shortest(other);
+}
+
+const ListedModel* ModelList::find(const std::string& name) const {
+  const auto found = std::ranges::find_if(models, [&](const ListedModel& model) {
+    if (server == Server::Ollama) return is_same_ollama_model(model.id, name);
+    return model.id == name || model.id == name + ":latest" ||
+           std::ranges::find(model.aliases, name) != model.aliases.end();
+  });
+  return found == models.end() ? nullptr : &*found;
+}
+
+const ListedModel& ModelList::base() const {
+  const auto found = std::ranges::find(models, false, &ListedModel::adapter);
+  return found == models.end() ? models.front() : *found;
+}
+
+std::vector<std::string> ModelList::ids() const {
+  std::vector<std::string> all;
+  all.reserve(models.size());
+  for (const ListedModel& model : models) all.push_back(model.id);
+  return all;
+}
+
+std::optional<ModelList> parse_model_list(std::string_view body) {
+  const nlohmann::json page = parse_json(body);
+  const nlohmann::json& data = field(page, "data");
+  // Ollama without models writes null for the list.
+  const bool none = page.contains("data") && data.is_null() && text_field(page, "object") == "list";
+  if (!data.is_array() && !none) return std::nullopt;
+  ModelList list;
+  for (const nlohmann::json& entry : data) {
+    ListedModel model{.id = text_field(entry, "id")};
+    if (model.id.empty() || model.id.size() > kModelNameBytesMax) continue;
+    if (list.server == Server::Plain) list.server = server_of(entry);
+    for (const nlohmann::json& alias : array_field(entry, "aliases")) {
+      if (alias.is_string()) model.aliases.push_back(alias.get<std::string>());
+    }
+    model.adapter = !text_field(entry, "parent").empty();
+    if (list.server == Server::LlamaRouter) {
+      const nlohmann::json& status = field(entry, "status");
+      model.state = router_state(text_field(status, "value"));
+      read_router_flags(array_field(status, "args"), model);
+    }
+    list.models.push_back(std::move(model));
+  }
+  if (list.models.empty() && !data.empty()) return std::nullopt;
+  return list;
+}
+
+}  // namespace fettle::probes

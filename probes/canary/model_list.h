@@ -1,0 +1,55 @@
+// ModelList: the response to `GET /v1/models`, with what it tells of the engine and of each model.
+// Pure; an engine may send anything.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/model/request_kind.h"
+
+namespace fettle::probes {
+
+/// Entries with a longer name are left out.
+inline constexpr std::size_t kModelNameBytesMax = 1024;
+
+enum class Server : std::uint8_t {
+  Plain,        // what it lists is loaded, always
+  LlamaCpp,     // one model, which may sleep
+  LlamaRouter,  // loads the model that is asked for, and evicts another one
+  Ollama,       // the same; it lists the models on its disk
+};
+
+struct ListedModel {
+  enum class State : std::uint8_t { Loaded, Loading, Sleeping, Unloaded };
+
+  std::string id;
+  std::vector<std::string> aliases;
+  State state = State::Loaded;
+  bool adapter = false;    // a LoRA adapter of another model
+  bool may_sleep = false;  // a router starts it with --sleep-idle-seconds
+  /// By the flags that a router starts it with; Chat stands for both kinds of text.
+  core::RequestKind serves = core::RequestKind::Unknown;
+};
+
+struct ModelList {
+  Server server = Server::Plain;
+  std::vector<ListedModel> models;
+
+  /// By its id or an alias; null if it is not listed. Points into `models`.
+  const ListedModel* find(const std::string& name) const;
+  /// Never an adapter, if there is another model. The list must not be empty.
+  const ListedModel& base() const;
+  std::vector<std::string> ids() const;
+};
+
+/// Nothing if `body` is no such list. `Server::Ollama` is a guess that `/api/ps` must confirm.
+std::optional<ModelList> parse_model_list(std::string_view body);
+
+/// Ollama ignores case, and takes `qwen3` for `qwen3:latest`.
+bool is_same_ollama_model(const std::string& one, const std::string& other);
+
+}  // namespace fettle::probes

@@ -1,0 +1,227 @@
+// Happy path: /api/ps, again each second until a model is seen in use → /api/show → ask it with
+// the context that it was loaded with.
+// Otherwise: nothing is loaded or in use, or its options cannot be known → rest. A node that must
+// prove itself is asked all the same, and loads a model if it has none.
+#include "probes/canary/ollama_chooser.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "base/text.h"
+#include "probes/completion.h"
+#include "probes/engine_json.h"
+
+namespace fettle::probes {
+namespace {
+
+constexpr core::Duration kUseWatchMax = std::chrono::seconds(10);
+constexpr int kUseWatchSamples = 10;
+constexpr core::Duration kRestAfterReload = std::chrono::hours(1);
+
+nlohmann::json load_options_of(const core::Options& options) {
+  nlohmann::json given = nlohmann::json::object();
+  for (const std::string name : {"num_ctx", "num_batch", "num_gpu", "num_thread"}) {
+    const std::string key = "ollama." + name;
+    if (options.contains(key)) given[name] = core::integer_option(options, key, 0);
+  }
+  return given;
+}
+
+/// By the server's own clock, if it tells that.
+std::int64_t server_seconds(const io::HttpAnswer& answer) {
+  const auto date = answer.headers.find("date");
+  const auto told = date == answer.headers.end() ? std::nullopt : parse_http_date(date->second);
+  return told.value_or(io::Loop::wall_now().ms / 1000);
+}
+
+}  // namespace
+
+OllamaChooser::OllamaChooser(const core::ProbeSpec& spec, std::string declared, std::string prefix,
+                             CanaryClient& client, const ProbedNode& node)
+    : declared_(std::move(declared)),
+      prefix_(std::move(prefix)),
+      spec_options_(load_options_of(spec.options)),
+      interval_(spec.interval),
+      client_(client),
+      node_(node) {}
+
+/// The loaded models that are still on the disk, in the order of their turns.
+std::vector<RunningModel> OllamaChooser::candidates(const io::HttpAnswer& running) const {
+  auto models = parse_running_models(running.body).value_or(std::vector<RunningModel>{});
+  std::erase_if(models, [&](const auto& model) { return on_disk_.find(model.name) == nullptr; });
+  std::ranges::stable_partition(
+      models, [&](const auto& model) { return is_same_ollama_model(model.name, declared_); });
+  std::ranges::stable_sort(models, std::greater{},
+                           [&](const auto& model) { return node_.turn_of(model.name); });
+  return models;
+}
+
+void OllamaChooser::choose(ModelList on_disk, const io::HttpAnswer& running, Chosen chosen) {
+  on_disk_ = std::move(on_disk);
+  chosen_ = std::move(chosen);
+  const std::vector<RunningModel> models = candidates(running);
+  std::set<std::string> loaded;
+  new_.clear();
+  expiry_.clear();
+  for (const RunningModel& model : models) {
+    loaded.insert(model.name);
+    expiry_[model.name] = model.expires_at;
+    if (loaded_before_ && !loaded_before_->contains(model.name)) new_.insert(model.name);
+  }
+  loaded_before_ = node_.record().served = loaded;
+  if (models.empty()) {
+    if (!node_.hints().must_prove) return client_.rest("no model is loaded");
+    const auto all = parse_running_models(running.body);
+    if (all && all->empty()) return load();
+    return client_.finish(core::Outcome::CannotProbe, "the loaded model was removed from its disk");
+  }
+  if (!loaded.contains(last_.model)) {
+    last_ = {.model = models.front().name, .load_options = spec_options_};
+    const std::int64_t context = models.front().context_length;
+    if (context > 0) last_.load_options.emplace("num_ctx", context);
+  }
+  // So short that the canaries of several observers cannot take each other for users.
+  watch_ends_ = io::Loop::now() + std::min({kUseWatchMax, interval_ / 3, client_.timeout() / 4});
+  watch(running);
+}
+
+bool OllamaChooser::is_in_use(const RunningModel& model, std::int64_t now_seconds) const {
+  constexpr std::int64_t kAboutNow = 2, kForEver = std::int64_t{365} * 24 * 3600;
+  const auto expires = parse_rfc3339(model.expires_at);
+  if (!expires) return model.expires_at.empty();
+  const std::int64_t left = *expires - now_seconds;
+  if (left > kForEver) return true;
+  if (left < -kAboutNow) return true;   // a request holds it past its expiry
+  if (left <= kAboutNow) return false;  // it may be gone when the canary arrives
+  const auto before = expiry_.find(model.name);
+  return before != expiry_.end() && before->second != model.expires_at;
+}
+
+bool OllamaChooser::rests_after_reload(const std::string& model) const {
+  const auto found = reloads_.find(model);
+  return found != reloads_.end() && io::Loop::now() < found->second.rests_until;
+}
+
+void OllamaChooser::watch(const io::HttpAnswer& running) {
+  std::vector<RunningModel> models = candidates(running);
+  if (models.empty()) return client_.rest("no model is loaded");
+  if (node_.hints().must_prove) return describe(models.front(), /*loads=*/false);
+  std::erase_if(models, [&](const RunningModel& model) { return rests_after_reload(model.name); });
+  if (models.empty()) {
+    return client_.rest(
+        "a canary made Ollama reload the model; give the canary the load options of your users, "
+        "such as `ollama: {num_batch: 256}`");
+  }
+  const std::int64_t now = server_seconds(running);
+  const bool suspect = node_.is_suspect();
+  if (!suspect) std::erase_if(models, [&](const auto& model) { return new_.contains(model.name); });
+  if (models.empty()) return client_.rest("the model is new there, and may still be loading");
+  // A model that hangs does not look used: its expiry stands still.
+  if (suspect) return describe(models.front(), /*loads=*/false);
+  const auto used =
+      std::ranges::find_if(models, [&](const auto& model) { return is_in_use(model, now); });
+  if (used != models.end()) return describe(*used, /*loads=*/false);
+  // A user's open request holds the only model anyway, and its expiry shows that only afterwards.
+  const bool held = models.size() == 1 && node_.users().running > 0;
+  if (held) return describe(models.front(), /*loads=*/false);
+  if (io::Loop::now() >= watch_ends_) {
+    return client_.rest("nobody uses the loaded model now, and a canary would keep it loaded");
+  }
+  const core::Duration step = std::min(kUseWatchMax, client_.timeout() / 4) / kUseWatchSamples;
+  client_.wait(step, [this] {
+    client_.restart_latency();
+    client_.fetch(prefix_ + "/api/ps", [this](const io::HttpAnswer& again) { watch(again); });
+  });
+}
+
+void OllamaChooser::load() {
+  std::string model = declared_.empty() ? last_.model : declared_;
+  if (on_disk_.find(model) == nullptr) {
+    return client_.finish(core::Outcome::CannotProbe,
+                          "no model is loaded, and none is known to load: set `model: {id}`");
+  }
+  describe({.name = on_disk_.find(model)->id}, /*loads=*/true);
+}
+
+void OllamaChooser::describe(RunningModel model, bool loads) {
+  node_.record().model(model.name).asked = io::Loop::now();  // also if it cannot be asked
+  choice_ = {
+      .model = model.name, .server = Server::Ollama, .loads = loads, .load_options = spec_options_};
+  const bool as_before = loads && is_same_ollama_model(model.name, last_.model);
+  if (as_before) choice_.load_options = last_.load_options;
+  const std::string body = dump_json({{"model", model.name}});
+  const auto described = [this, model = std::move(model),
+                          asked = io::Loop::now()](const io::HttpAnswer& answer) {
+    describing_took_ = io::Loop::now() - asked;
+    const ModelFacts facts = parse_model_facts(answer.body);
+    choice_.serves = facts.serves;
+    if (!facts.askable) {
+      return client_.finish(core::Outcome::CannotProbe,
+                            printable(model.name) + " neither writes text nor embeds");
+    }
+    if (!choice_.loads) return ask_loaded(model, facts);
+    // Users of an embedding model name no context, and Ollama's default is above the trained one.
+    if (facts.serves == core::RequestKind::Embeddings &&
+        field(choice_.load_options, "num_ctx") == facts.trained_context) {
+      choice_.load_options = spec_options_;
+    }
+    settle();
+  };
+  client_.fetch(prefix_ + "/api/show", described, body);
+}
+
+void OllamaChooser::ask_loaded(const RunningModel& model, const ModelFacts& facts) {
+  const std::int64_t given = spec_options_.value("num_ctx", std::int64_t{0});
+  if (model.context_length == 0) {
+    if (given > 0 || model.expires_at.empty() || node_.hints().must_prove) return settle();
+    return client_.rest(
+        "this Ollama does not tell the model's context; give the canary `ollama: {num_ctx}`");
+  }
+  const bool at_limit = model.context_length == facts.trained_context;
+  if (at_limit && given >= model.context_length) return settle();
+  choice_.load_options["num_ctx"] = model.context_length;
+  if (!at_limit) return settle();
+  client_.fetch(prefix_ + "/api/version", [this, model](const io::HttpAnswer& answer) {
+    compares_clamped_context(answer.body) ? settle() : ask_at_trained_context(model);
+  });
+}
+
+/// The model was loaded with this `num_ctx` or any larger one, and only that one avoids a reload.
+void OllamaChooser::ask_at_trained_context(const RunningModel& model) {
+  const bool embeds = choice_.serves == core::RequestKind::Embeddings;
+  // No embedding takes long, so requests without a response are failing ones.
+  const bool users_fail = embeds && node_.is_suspect();
+  if (!node_.hints().must_prove && !users_fail) {
+    return client_.rest("Ollama tells only that `num_ctx` is " +
+                        std::to_string(model.context_length) +
+                        " or more; give the canary `ollama: {num_ctx}` as your users or the "
+                        "server's default have it");
+  }
+  if (embeds) choice_.load_options.erase("num_ctx");
+  settle();
+}
+
+void OllamaChooser::settle() {
+  last_ = choice_;
+  chosen_(choice_);
+}
+
+bool OllamaChooser::caused_reload(core::Duration load_duration) {
+  // Ollama looks at a starting runner every 250 ms. For a loaded model `load_duration` is the time
+  // to read its metadata, which /api/show has just done too.
+  constexpr core::Duration kShortestLoad = std::chrono::milliseconds(250);
+  if (choice_.loads || new_.contains(choice_.model)) return false;
+  if (load_duration < kShortestLoad + 2 * describing_took_) {
+    reloads_.erase(choice_.model);
+    return false;
+  }
+  if (node_.hints().must_prove) return true;
+  if (reloads_.size() >= NodeRecord::kModelsMax) reloads_.erase(reloads_.begin());
+  // Once may be a slow moment of the server, or a load that a user began.
+  Reloads& reloads = reloads_[choice_.model];
+  reloads.rests_until = ++reloads.in_a_row > 1 ? core::kNever : io::Loop::now() + kRestAfterReload;
+  return true;
+}
+
+}  // namespace fettle::probes
