@@ -194,7 +194,7 @@ foreach(target fettle_core fettle_raft fettle_group fettle_spec fettle_io fettle
                fettle_group_mutants fettle_noise fettle-sim core_stories_mutants)
   fettle_together(${target})
 endforeach()
-# tests/walkthrough puts its own in the place of these.
+# tests/repo/walkthrough puts its own in the place of these.
 set_source_files_properties(lib/spec/kinds.cc probes/registry.cc actions/registry.cc
   DIRECTORY lib/spec probes actions PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 

@@ -1,4 +1,4 @@
-file(GLOB test_folders CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt)
+file(GLOB test_folders CONFIGURE_DEPENDS */CMakeLists.txt */*/CMakeLists.txt)
 foreach(file ${test_folders})
   get_filename_component(folder ${file} DIRECTORY)
   add_subdirectory(${folder})

@@ -47,7 +47,8 @@ Result<std::string> data_dir_of(const ReleaseOptions& options) {
 using Lock = std::unique_ptr<FILE, int (*)(FILE*)>;
 
 /// Takes the lock of the host's store, which a running daemon holds. No daemon starts meanwhile.
-/// The file is named in lib/store/database.cc; tests/e2e/release.test.js fails if the two differ.
+/// The file is named in lib/store/database.cc; tests/system/e2e/release.test.js fails if the two
+/// differ.
 Result<Lock> lock_out_daemon(const std::string& data_dir) {
   const std::string path = data_dir + "/host.db-superblock";
   Lock file(std::fopen(path.c_str(), "re"), std::fclose);

@@ -5,9 +5,9 @@
 const os = require('node:os');
 const { execFileSync } = require('node:child_process');
 const { parseArgs } = require('node:util');
-const { Scene } = require('../e2e/support/scene.js');
-const { runToEnd } = require('../trial/lib/processes.js');
-const { FETTLED } = require('../e2e/support/standalone.js');
+const { Scene } = require('../support/js/scene.js');
+const { runToEnd } = require('../support/js/processes.js');
+const { FETTLED } = require('../support/js/standalone.js');
 const { Etcd } = require('./lib/etcd.js');
 const { Fettle } = require('./lib/fettle.js');
 const { Network } = require('./lib/network.js');

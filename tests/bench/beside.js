@@ -3,7 +3,7 @@
 'use strict';
 
 const path = require('node:path');
-const { Scene } = require('../e2e/support/scene.js');
+const { Scene } = require('../support/js/scene.js');
 const { CASES, enginesOf, faultOf } = require('./beside/cases.js');
 const { Clients, REQUESTS_PER_S, scheduleOf } = require('./beside/clients.js');
 const { KINDS } = require('./beside/configs.js');

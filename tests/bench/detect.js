@@ -2,7 +2,7 @@
 // docs/explain/detection.md explains it.
 'use strict';
 
-const { Scene } = require('../e2e/support/scene.js');
+const { Scene } = require('../support/js/scene.js');
 const { FAULTS, SICK } = require('./detect/faults.js');
 const { Stage } = require('./detect/stage.js');
 const { median, round } = require('./lib/figures.js');

@@ -2,14 +2,14 @@
 // cost the members then, and does the leader stay? docs/explain/benchmarks.md explains it.
 'use strict';
 
-const { Scene } = require('../e2e/support/scene.js');
-const { SmallGroup } = require('../e2e/support/small_group.js');
-const { untilAnswers, request } = require('../trial/lib/http.js');
-const { freeBlock, freePort } = require('../trial/lib/ports.js');
-const { haproxyConfig, startHaproxy } = require('../trial/lib/haproxy.js');
+const { Scene } = require('../support/js/scene.js');
+const { SmallGroup } = require('../support/js/small_group.js');
+const { untilAnswers, request } = require('../support/js/http.js');
+const { freeBlock, freePort } = require('../support/js/ports.js');
+const { haproxyConfig, startHaproxy } = require('../support/js/haproxy.js');
 const { round } = require('./lib/figures.js');
 const { between, totalOf } = require('./lib/histogram.js');
-const { Receiver } = require('../trial/lib/receiver.js');
+const { Receiver } = require('../support/js/receiver.js');
 const { readOptions } = require('./lib/options.js');
 const { table } = require('./lib/tables.js');
 const path = require('node:path');

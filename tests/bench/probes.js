@@ -2,7 +2,7 @@
 // has more to look at than it can? docs/explain/benchmarks.md explains it.
 'use strict';
 
-const { Scene } = require('../e2e/support/scene.js');
+const { Scene } = require('../support/js/scene.js');
 const { median, round } = require('./lib/figures.js');
 const { readOptions } = require('./lib/options.js');
 const { table } = require('./lib/tables.js');

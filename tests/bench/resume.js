@@ -3,7 +3,7 @@
 'use strict';
 
 const path = require('node:path');
-const { playMoments, summary } = require('../e2e/support/kills.js');
+const { playMoments, summary } = require('../support/js/kills.js');
 const { randomOf } = require('./lib/figures.js');
 const { readOptions } = require('./lib/options.js');
 const { playScene } = require('./lib/scenes.js');

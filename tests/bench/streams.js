@@ -4,9 +4,9 @@
 
 const http = require('node:http');
 const path = require('node:path');
-const { Scene, BIN, READY_MS } = require('../e2e/support/scene.js');
-const { request, untilAnswers } = require('../trial/lib/http.js');
-const { freeBlock, freePort } = require('../trial/lib/ports.js');
+const { Scene, BIN, READY_MS } = require('../support/js/scene.js');
+const { request, untilAnswers } = require('../support/js/http.js');
+const { freeBlock, freePort } = require('../support/js/ports.js');
 const { round } = require('./lib/figures.js');
 const { between, totalOf } = require('./lib/histogram.js');
 const { readOptions } = require('./lib/options.js');

@@ -3,7 +3,7 @@
 // Usage: node record.js ENGINE[/STATE]…
 'use strict';
 
-const { Scene, freePort } = require('../e2e/support/scene.js');
+const { Scene, freePort } = require('../support/js/scene.js');
 const { Capture } = require('./capture.js');
 const { SERVERS } = require('./servers.js');
 

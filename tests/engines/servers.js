@@ -4,15 +4,15 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
-const { request, untilAnswers } = require('../trial/lib/http.js');
-const { runToEnd } = require('../trial/lib/processes.js');
+const { request, untilAnswers } = require('../support/js/http.js');
+const { runToEnd } = require('../support/js/processes.js');
 const { writeModel } = require('./tiny_model.js');
 
 /**
  * @typedef {object} Place a trial or a scene, which owns the servers
  * @property {string} folder
- * @property {import('../trial/lib/wait.js').Bus} bus
- * @property {import('../trial/lib/processes.js').Processes} processes
+ * @property {import('../support/js/wait.js').Bus} bus
+ * @property {import('../support/js/processes.js').Processes} processes
  */
 /**
  * @typedef {object} Options
@@ -198,7 +198,7 @@ class LlamaServer extends EngineServer {
     let tool = path.join(binFolder, 'fettle-stop-thread');
     if (!fs.existsSync(tool)) {
       tool = path.join(this.home, 'fettle-stop-thread');
-      await runToEnd('g++', ['-o', tool, path.join(ROOT, 'tests/e2e/support/stop_thread.cc')], READY_MS);
+      await runToEnd('g++', ['-o', tool, path.join(ROOT, 'tests/support/stop_thread.cc')], READY_MS);
     }
     const { processes } = this.place;
     const { pid } = this;

@@ -5,7 +5,7 @@
 const assert = require('node:assert');
 const fs = require('node:fs');
 const path = require('node:path');
-const { Scene } = require('../e2e/support/scene.js');
+const { Scene } = require('../support/js/scene.js');
 const { siteOf, startAndSettle } = require('./opened.js');
 const { Site, FOLDER } = require('./site.js');
 const survey = require('./survey.js');

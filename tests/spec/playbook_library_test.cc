@@ -1,5 +1,5 @@
 // The playbooks of etc/playbooks, which people copy: each does what its own tests say, and begins
-// by observing. tests/e2e/playbook_tests.test.js has them stand beside each other.
+// by observing. tests/system/e2e/playbook_tests.test.js has them stand beside each other.
 #include <gtest/gtest.h>
 
 #include <filesystem>

@@ -4,12 +4,12 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
-const { Receiver } = require('../../trial/lib/receiver.js');
-const { haproxyAnswers } = require('../../trial/lib/haproxy.js');
-const { untilAnswers } = require('../../trial/lib/http.js');
-const { runToEnd } = require('../../trial/lib/processes.js');
-const { READY_MS, freePort } = require('../../e2e/support/scene.js');
-const { FETTLE, FETTLED, allHealthy, ask, untilSays } = require('../../e2e/support/standalone.js');
+const { Receiver } = require('../../support/js/receiver.js');
+const { haproxyAnswers } = require('../../support/js/haproxy.js');
+const { untilAnswers } = require('../../support/js/http.js');
+const { runToEnd } = require('../../support/js/processes.js');
+const { READY_MS, freePort } = require('../../support/js/scene.js');
+const { FETTLE, FETTLED, allHealthy, ask, untilSays } = require('../../support/js/standalone.js');
 const { round } = require('../lib/figures.js');
 const { BACKEND, haproxyConfig, serviceFile, memberFile } = require('./configs.js');
 const { emptyStory } = require('./count.js');

@@ -6,13 +6,13 @@
 const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
-const { Events } = require('../../trial/lib/events.js');
-const { HaproxyWatch } = require('../../trial/lib/haproxy_watch.js');
-const { request, untilAnswers } = require('../../trial/lib/http.js');
-const { writeGroup, fettle } = require('../../trial/lib/members.js');
-const { runToEnd } = require('../../trial/lib/processes.js');
-const { BIN, READY_MS, freePort } = require('../../e2e/support/scene.js');
-const { FETTLE, FETTLED } = require('../../e2e/support/standalone.js');
+const { Events } = require('../../support/js/events.js');
+const { HaproxyWatch } = require('../../support/js/haproxy_watch.js');
+const { request, untilAnswers } = require('../../support/js/http.js');
+const { writeGroup, fettle } = require('../../support/js/members.js');
+const { runToEnd } = require('../../support/js/processes.js');
+const { BIN, READY_MS, freePort } = require('../../support/js/scene.js');
+const { FETTLE, FETTLED } = require('../../support/js/standalone.js');
 const { BACKEND, haproxyConfig } = require('../beside/configs.js');
 const { Clients, complete } = require('./clients.js');
 

@@ -2,8 +2,8 @@
 'use strict';
 
 const fs = require('node:fs');
-const { CLOCK_SHIM } = require('../../nemesis/cluster.js');
-const { NODES, PAGER, SITE, unitOf } = require('../../e2e/support/heal_host.js');
+const { CLOCK_SHIM } = require('../../system/nemesis/cluster.js');
+const { NODES, PAGER, SITE, unitOf } = require('../../support/js/heal_host.js');
 const { ServedHost, SOCKET, TRAFFIC } = require('../lib/served_host.js');
 
 const SICK = 'chat-b';

@@ -5,8 +5,8 @@
 // Usage: node observer.js PORT SOCKET BACKEND
 'use strict';
 
-const { Bus } = require('../../trial/lib/wait.js');
-const { HaproxyWatch } = require('../../trial/lib/haproxy_watch.js');
+const { Bus } = require('../../support/js/wait.js');
+const { HaproxyWatch } = require('../../support/js/haproxy_watch.js');
 const { Clients } = require('../detect/clients.js');
 
 const ANSWERED_MS = 60000; // clients give up before

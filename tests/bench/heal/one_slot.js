@@ -5,7 +5,7 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
-const { OneSlotHost } = require('../../e2e/support/one_slot_host.js');
+const { OneSlotHost } = require('../../support/js/one_slot_host.js');
 const { unavailable } = require('../../engines/servers.js');
 const { readOptions } = require('../lib/options.js');
 const { playScene } = require('../lib/scenes.js');
@@ -20,7 +20,7 @@ const USERS = { everyMs: 5000, beforeMs: 16000 };
 const LONG_SECONDS = 180;
 const HANG = { fault: 'hang', nodes: 1, seconds: 300, ...USERS };
 
-/** @type {Record<string, import('../../e2e/support/one_slot_host.js').Case>} */
+/** @type {Record<string, import('../../support/js/one_slot_host.js').Case>} */
 const CASES = {};
 for (const [name, engine] of Object.entries(ENGINES)) {
   for (const fault of ['stream', 'whole']) {

@@ -8,7 +8,7 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
-const { NODES, PAGER, SITE, unitOf } = require('../../e2e/support/heal_host.js');
+const { NODES, PAGER, SITE, unitOf } = require('../../support/js/heal_host.js');
 const { countLost, emptyStory } = require('../beside/count.js');
 const { ServedHost, TRAFFIC } = require('../lib/served_host.js');
 

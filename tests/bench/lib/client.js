@@ -5,8 +5,8 @@
 const { spawn } = require('node:child_process');
 const path = require('node:path');
 const readline = require('node:readline');
-const { runToEnd } = require('../../trial/lib/processes.js');
-const { BIN } = require('../../e2e/support/scene.js');
+const { runToEnd } = require('../../support/js/processes.js');
+const { BIN } = require('../../support/js/scene.js');
 
 const CLIENT = path.join(BIN, 'fettle-bench-client');
 const EVERY_MS = 2;

@@ -4,9 +4,9 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
-const { request, untilAnswers } = require('../../trial/lib/http.js');
-const { runToEnd } = require('../../trial/lib/processes.js');
-const { READY_MS } = require('../../e2e/support/scene.js');
+const { request, untilAnswers } = require('../../support/js/http.js');
+const { runToEnd } = require('../../support/js/processes.js');
+const { READY_MS } = require('../../support/js/scene.js');
 
 const NAMES = ['e1', 'e2', 'e3'];
 const PEER_PORT = 2380;

@@ -2,8 +2,8 @@
 'use strict';
 
 const fs = require('node:fs');
-const { SmallGroup, NAMES } = require('../../e2e/support/small_group.js');
-const { READY_MS } = require('../../e2e/support/scene.js');
+const { SmallGroup, NAMES } = require('../../support/js/small_group.js');
+const { READY_MS } = require('../../support/js/scene.js');
 
 const NO_SPEC = 'version: 1\n';
 
@@ -28,7 +28,7 @@ class Fettle {
   /** Starts a member again whose process is gone; whether it is back, `view` tells. */
   restart(name) {
     const { run, file } = this.group.member(name);
-    const [command, ...args] = [...run, require('../../e2e/support/standalone.js').FETTLED];
+    const [command, ...args] = [...run, require('../../support/js/standalone.js').FETTLED];
     this.group.scene.processes.start(name, command, [...args, '--config', file]);
   }
 

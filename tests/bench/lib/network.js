@@ -6,9 +6,9 @@
 
 const { spawn } = require('node:child_process');
 const path = require('node:path');
-const { runToEnd } = require('../../trial/lib/processes.js');
+const { runToEnd } = require('../../support/js/processes.js');
 
-const NETNS = path.join(__dirname, '../../e2e/support/netns.sh');
+const NETNS = path.join(__dirname, '../../support/netns.sh');
 const DISABLED = 0; // states of a bridge port (man bridge)
 const FORWARDING = 3;
 

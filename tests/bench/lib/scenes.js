@@ -2,7 +2,7 @@
 // other one begins.
 'use strict';
 
-const { Scene } = require('../../e2e/support/scene.js');
+const { Scene } = require('../../support/js/scene.js');
 
 const playing = new Set();
 const interruption = new Error('interrupted');

@@ -5,7 +5,7 @@
 const fs = require('node:fs');
 const path = require('node:path');
 const readline = require('node:readline');
-const { HealHost, NODES, FRONT, SITE } = require('../../e2e/support/heal_host.js');
+const { HealHost, NODES, FRONT, SITE } = require('../../support/js/heal_host.js');
 const { BACKEND, haproxyConfig } = require('../beside/configs.js');
 
 const SOCKET = '/run/chat/haproxy.sock';

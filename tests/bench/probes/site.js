@@ -4,10 +4,10 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
-const { request, untilAnswers } = require('../../trial/lib/http.js');
-const { runToEnd } = require('../../trial/lib/processes.js');
-const { BIN, READY_MS } = require('../../e2e/support/scene.js');
-const { FETTLED } = require('../../e2e/support/standalone.js');
+const { request, untilAnswers } = require('../../support/js/http.js');
+const { runToEnd } = require('../../support/js/processes.js');
+const { BIN, READY_MS } = require('../../support/js/scene.js');
+const { FETTLED } = require('../../support/js/standalone.js');
 
 const FIRST_PORT = 10000;
 const TICKS_PER_SECOND = 100; // USER_HZ, the unit of /proc/PID/stat, is 100 on Linux

@@ -3,7 +3,7 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
-const { NODES, PAGER, SITE, unitOf } = require('../../e2e/support/heal_host.js');
+const { NODES, PAGER, SITE, unitOf } = require('../../support/js/heal_host.js');
 const { ServedHost, SOCKET, TRAFFIC } = require('../lib/served_host.js');
 
 const PROGRAM = '/usr/local/lib/fettle/set-version';

@@ -7,7 +7,7 @@
 const http = require('node:http');
 const os = require('node:os');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { Scene, freePort } = require('../../e2e/support/scene.js');
+const { Scene, freePort } = require('../../support/js/scene.js');
 
 const AT_ONCE = [1, 2, 4, 8, 16, 32, 64, 96];
 const SHARES = [0, 0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.99, 1];

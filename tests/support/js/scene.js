@@ -1,0 +1,65 @@
+// A scene: a temporary folder, a bus and processes of one test; all of it gone when the test is over,
+// however it ends. A test that fails shows the ends of the logs.
+'use strict';
+
+const fs = require('fs');
+const os = require('os');
+const path = require('path');
+const { Bus } = require('./wait.js');
+const { Processes } = require('./processes.js');
+const { freePort } = require('./ports.js');
+const { untilAnswers } = require('./http.js');
+
+const ROOT = path.join(__dirname, '../../..');
+const BIN = process.env.FETTLE_BIN_DIR || path.join(ROOT, 'build/dev/bin');
+const MODEL_SERVER = path.join(ROOT, 'tests/system/trial/model_server.js');
+const READY_MS = 30000;
+const LOG_LINES = 20;
+
+class Scene {
+  constructor() {
+    this.bus = new Bus();
+    this.folder = fs.mkdtempSync(path.join(os.tmpdir(), 'fettle-test-'));
+    this.processes = new Processes(path.join(this.folder, 'logs'), this.bus);
+    this.closers = [];
+  }
+
+  /** Runs `body(scene)` and clears up. What failed first is what is thrown. */
+  static async play(body) {
+    const scene = new Scene();
+    try {
+      await body(scene);
+    } catch (error) {
+      for (const tail of scene.processes.tails(LOG_LINES)) console.error(tail);
+      await scene.clear().catch((next) => console.error('clearing up failed too:', next));
+      throw error;
+    }
+    await scene.clear();
+  }
+
+  async clear() {
+    for (const close of this.closers.reverse()) await close();
+    await this.processes.stopAll();
+    fs.rmSync(this.folder, { recursive: true, force: true });
+  }
+
+  /** `close` runs before the processes are ended, the last given first. */
+  atEnd(close) {
+    this.closers.push(close);
+  }
+
+  async startModelServer(name, port) {
+    const args = [MODEL_SERVER, '--name', name, '--port', String(port), '--faults'];
+    this.processes.start(`server-${name}`, process.execPath, args);
+    await untilAnswers(this.bus, `${name} answers`, READY_MS, { port, path: '/health' });
+  }
+
+  write(name, text) {
+    const file = path.join(this.folder, name);
+    fs.mkdirSync(path.dirname(file), { recursive: true });
+    fs.writeFileSync(file, text);
+    return file;
+  }
+}
+
+module.exports = { Scene, ROOT, BIN, READY_MS, freePort };

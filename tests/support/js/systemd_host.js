@@ -1,0 +1,163 @@
+// SystemdHost: a real systemd in namespaces of its own (systemd_host.sh), with the files that a test
+// adds. Ended with its scene.
+'use strict';
+
+const fs = require('fs');
+const path = require('path');
+const { spawn } = require('child_process');
+const { runToEnd } = require('./processes.js');
+const { BIN } = require('./scene.js');
+
+const SCRIPT = path.join(__dirname, '../systemd_host.sh');
+const BUILD = path.dirname(BIN);
+const BOOT_MS = 200000;
+const PACK_MS = 120000;
+const END_MS = 60000;
+const COMMAND_MS = 60000;
+const LOOK_EVERY_MS = 100;
+const TOOL = '/usr/local/bin/fettle-stop-thread';
+
+let booted = 0;
+
+/** Installs what was built, as a package would: `tree` is DESTDIR. */
+function install(tree, prefix) {
+  const args = [`DESTDIR=${tree}`, 'cmake', '--install', BUILD, '--prefix', prefix];
+  return runToEnd('env', args, COMMAND_MS);
+}
+
+/** Packs what is built, as `./dev package` does, and gives the file. `more`: for cpack. */
+async function pack(folder, ...more) {
+  const config = path.join(BUILD, 'CPackConfig.cmake');
+  await runToEnd('cpack', ['--config', config, '-B', folder, ...more], PACK_MS);
+  const made = fs.readdirSync(folder).filter((name) => name.endsWith('.deb'));
+  if (made.length !== 1) throw new Error(`cpack made: ${made}`);
+  return path.join(folder, made[0]);
+}
+
+/** The same as `version`, without the slow search for the libraries that it depends on. */
+const packQuickly = (folder, version) => pack(folder, '-R', version,
+  '-D', 'CPACK_DEBIAN_PACKAGE_SHLIBDEPS=OFF', '-D', 'CPACK_DEBIAN_COMPRESSION_TYPE=none');
+
+/** Adds the program that `stopThread` runs. */
+function addStopThread(tree) {
+  fs.mkdirSync(path.join(tree, path.dirname(TOOL)), { recursive: true });
+  fs.copyFileSync(path.join(BIN, 'fettle-stop-thread'), path.join(tree, TOOL));
+}
+
+class SystemdHost {
+  /**
+   * `prepare(tree)` puts into `tree` what the host has beyond the machine's own files. `shared`: a
+   * folder that is too large to copy; the host can read it at /opt/shared.
+   */
+  static async boot(scene, prepare, shared = '') {
+    const host = new SystemdHost();
+    booted += 1;
+    const name = `host-${process.pid}-${booted}`;
+    const tree = path.join(scene.folder, `tree-${booted}`);
+    host.folder = path.join(scene.folder, name);
+    await prepare(tree);
+    scene.atEnd(async () => {
+      await scene.processes.kill(name).exit;
+      await runToEnd(SCRIPT, ['clear', host.folder], END_MS);
+    });
+    scene.processes.start(name, SCRIPT, ['run', host.folder, tree, shared]);
+    await runToEnd(SCRIPT, ['wait', host.folder], BOOT_MS);
+    host.pid = fs.readFileSync(path.join(host.folder, 'init.pid'), 'utf8').trim();
+    return host;
+  }
+
+  /** Joins hosts by a switch in the first one. Each gets an `address`. */
+  static async connect(hosts) {
+    const [first] = hosts;
+    await first.run('ip', 'link', 'add', 'eth0', 'type', 'bridge');
+    for (const [i, host] of hosts.entries()) {
+      if (host !== first) {
+        await runToEnd('nsenter', ['-t', first.pid, '-n', 'ip', 'link', 'add', `port${i}`, 'up',
+          'master', 'eth0', 'type', 'veth', 'peer', 'name', 'eth0', 'netns', host.pid]);
+      }
+      host.address = `10.77.0.${i + 1}`;
+      await host.run('sh', '-ec', `ip address add ${host.address}/24 dev eth0; ip link set eth0 up`);
+    }
+  }
+
+  run(...command) {
+    return runToEnd(SCRIPT, ['exec', this.folder, ...command], COMMAND_MS);
+  }
+
+  /** Starts a command in it; its stdin and stdout are ours. */
+  spawn(...command) {
+    return spawn(SCRIPT, ['exec', this.folder, ...command], { stdio: ['pipe', 'pipe', 'inherit'] });
+  }
+
+  async put(file, text) {
+    await this.run('sh', '-c', 'printf %s "$2" > "$1"', 'put', file, text);
+  }
+
+  /** Properties of the unit as systemd shows them. */
+  async show(...names) {
+    const wanted = names.flatMap((one) => ['-p', one]);
+    const text = await this.run('systemctl', 'show', 'fettled', ...wanted);
+    return Object.fromEntries(
+      text
+        .trim()
+        .split('\n')
+        .map((line) => /^([^=]*)=(.*)$/.exec(line).slice(1)),
+    );
+  }
+
+  /** Looks until the unit's properties are as wanted, and gives them. */
+  async until(what, timeoutMs, names, wanted) {
+    const end = performance.now() + timeoutMs;
+    for (;;) {
+      const shown = await this.show(...names);
+      if (wanted(shown)) return shown;
+      if (performance.now() > end) {
+        const said = `${JSON.stringify(shown)}\n${await this.journal()}`;
+        throw new Error(`not within ${timeoutMs} ms: ${what}: ${said}`);
+      }
+      await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
+    }
+  }
+
+  journal() {
+    return this.run('journalctl', '-u', 'fettled', '--no-pager', '-o', 'cat');
+  }
+
+  /** The threads of a process: {tid, name}. */
+  async threads(pid) {
+    const text = await this.run('sh', '-c', 'cd "/proc/$1/task" && grep "" */comm', 'threads', pid);
+    return [...text.matchAll(/^(\d+)\/comm:(.*)$/gm)].map(([, tid, name]) => ({ tid, name }));
+  }
+
+  /** Holds a thread still; the answer's `gone` is kept when the thread was killed so. */
+  async stopThread(tid) {
+    const child = this.spawn(TOOL, tid);
+    let said = '';
+    const gone = new Promise((resolve, reject) => {
+      child.once('error', reject);
+      child.once('close', (code) => {
+        if (code === 0 && said === 'stopped\ngone\n') return resolve();
+        reject(new Error(`fettle-stop-thread: exit ${code}: ${said}`));
+      });
+    });
+    gone.catch(() => {});
+    await new Promise((resolve, reject) => {
+      child.stdout.on('data', (data) => {
+        said += data;
+        if (said.startsWith('stopped\n')) resolve();
+      });
+      gone.catch(reject);
+    });
+    return { gone };
+  }
+}
+
+/** Why the tests of this file are skipped, which is said aloud; false for root. */
+function skipWithoutRoot(file) {
+  if (process.getuid() === 0) return false;
+  const why = 'needs root for its namespaces; CI is root';
+  console.error(`${path.basename(file)}: SKIPPED: ${why}`);
+  return why;
+}
+
+module.exports = { SystemdHost, install, pack, packQuickly, addStopThread, skipWithoutRoot };

@@ -1,0 +1,38 @@
+# Real processes: the built daemon, a real HAProxy, real model servers. Node's own test runner.
+add_executable(fettle-stop-thread ${CMAKE_SOURCE_DIR}/tests/support/stop_thread.cc)
+target_link_libraries(fettle-stop-thread PRIVATE fettle_options)
+add_executable(fettle-delay-switch ${CMAKE_SOURCE_DIR}/tests/support/delay_switch.cc)
+target_link_libraries(fettle-delay-switch PRIVATE fettle_options)
+add_library(fettle-slow-sync SHARED ${CMAKE_SOURCE_DIR}/tests/support/slow_sync.cc)
+target_link_libraries(fettle-slow-sync PRIVATE fettle_options ${CMAKE_DL_LIBS})
+set_target_properties(fettle-slow-sync PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
+file(GLOB stories CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.test.js)
+
+# The files run in parallel; ports are claimed between processes (tests/support/js/ports.js). These run
+# alone, because other tests on the same cores would spoil what they measure.
+set(serial
+  agents           # counts handshakes: no link may time out
+  cut_off          # a node leaves traffic within 1 s
+  director_faults  # a step ends within 2 s of its timeouts
+  group_faults     # an alert arrives within 5 s, and a handover raises none
+  late_reply       # over 100 requests in a window of 300 ms
+  limping          # no election by timeout
+  receiver_faults  # an alert arrives within 5 s
+  restart          # no request is lost under load
+  rollout          # versions are compared by their requests
+  soak             # detection times under load
+  trial            # no request is lost under load
+  wan)             # round trips to within 15 ms
+foreach(story ${stories})
+  get_filename_component(name ${story} NAME_WE)
+  # A sanitizer keeps freed memory, which is what the soak measures, its runtime does not start in the
+  # service's sandbox, and it must come before anything preloaded.
+  if(FETTLE_SANITIZE AND name MATCHES "^(heal|one_slot|restart|rollout|soak|systemd|package|limping|sandbox|upgrade|tutorial)$")
+    continue()
+  endif()
+  set(alone "")
+  if(name IN_LIST serial)
+    set(alone SERIAL)
+  endif()
+  fettle_node_test(e2e_${name} ${story} ${alone})
+endforeach()

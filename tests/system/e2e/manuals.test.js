@@ -1,0 +1,90 @@
+// Man pages, completion and reference say what the programs accept, and the guides use only that.
+'use strict';
+
+const assert = require('node:assert');
+const { spawnSync } = require('node:child_process');
+const fs = require('node:fs');
+const path = require('node:path');
+const { test } = require('node:test');
+const { runToEnd } = require('../../support/js/processes.js');
+const { eventually } = require('../../support/js/eventually.js');
+const { memberFiles, serviceYaml, startLightMember, startNodes } = require('../../support/js/light.js');
+const { manuals } = require('../../support/js/manuals.js');
+const { ROOT, Scene } = require('../../support/js/scene.js');
+const { FETTLE } = require('../../support/js/standalone.js');
+
+const page = (name) => fs.readFileSync(path.join(ROOT, 'docs', name), 'utf8');
+
+/** The words that bash offers for Tab at the end of `fettle LINE`. */
+async function offers(line) {
+  const script = `set -u; source "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
+    _fettle "$1"; echo "\${COMPREPLY[*]}"`;
+  const file = path.join(ROOT, 'package/fettle.bash');
+  return (await runToEnd('bash', ['-c', script, file, FETTLE, ...line.split(' ')])).trim();
+}
+
+test('the generated files are up to date', () => {
+  for (const [file, text] of manuals()) {
+    assert.ok(fs.readFileSync(file, 'utf8') === text, `${file} is stale: run ./dev reference`);
+  }
+});
+
+test('groff formats the man pages without a warning', () => {
+  for (const [file, wanted] of [
+    ['fettle.1', /fettle rollout start NAME .*\[--force\]/],
+    ['fettled.8', /--recover-alone CLUSTER\n/],
+  ]) {
+    const args = ['-k', '-man', '-ww', '-Tutf8', '-P-cbou', path.join(ROOT, 'package', file)];
+    const { stdout, stderr } = spawnSync('groff', args, { encoding: 'utf8' });
+    assert.strictEqual(stderr, '');
+    assert.match(stdout, wanted);
+  }
+});
+
+test('bash completes verbs, options and their values', async () => {
+  for (const [line, wanted] of [
+    ['roll', 'rollback rollout'],
+    ['--output json rollout st', 'start status'],
+    ['isolate chat-a --fo', '--force --for'],
+    ['status --out', '--output'],
+    ['status --output j', 'json'],
+    ['status --output = y', 'yaml'],
+    ['apply --force ', 'restore abandon'],
+    ['--socket kv roll', 'rollback rollout'],
+    ['freeze --reason ', ''],
+    ['--socket /nowhere why ', ''],
+    ['$(kill${IFS}$$) -$(kill${IFS}$$) ] rollb', 'rollback'],
+  ]) {
+    assert.strictEqual(await offers(line), wanted, line);
+  }
+});
+
+test('bash completes the nodes of a running member', { timeout: 120000 }, () =>
+  Scene.play(async (scene) => {
+    const service = serviceYaml('chat', await startNodes(scene, ['chat-a', 'chat-b', 'other']));
+    const files = await memberFiles(scene, `version: 1\nservices:\n${service}`);
+    await startLightMember(scene, files);
+    await eventually(async () =>
+      assert.strictEqual(await offers(`--socket ${files.socket} why ch`), 'chat-a chat-b'));
+  }));
+
+test('the guides use only verbs and options that exist', () => {
+  const sections = page('reference/commands.md').matchAll(/^##+ (.*)\n((?:(?!#).*\n)*)/gm);
+  const known = new Map([...sections].map(([, name, text]) => [name, text]));
+  const lines = (page('guide/daily-tasks.md') + page('operate/service.md')).match(/^fettled? [^#|>\n]*/gm);
+  assert.ok(lines.length > 20);
+  for (const line of lines) {
+    const words = line.trim().split(/ +/);
+    const verb = words.reduce((so, word) => (known.has(`${so} ${word}`) ? `${so} ${word}` : so));
+    assert.doesNotMatch(known.get(verb), / COMMAND$/m, `${line}: no such verb`);
+    for (const option of words.filter((word) => word.startsWith('-'))) {
+      assert.match(known.get(verb) + known.get(words[0]), new RegExp(`[\` ]${option}[\` ,]`), line);
+    }
+  }
+});
+
+test('the index names every page', () => {
+  const pages = fs.readdirSync(path.join(ROOT, 'docs'), { recursive: true }).filter((name) => name.endsWith('.md'));
+  const missing = pages.filter((name) => !page('README.md').includes(`](${name})`));
+  assert.deepStrictEqual(missing.filter((name) => !name.startsWith('dev/decisions/')), ['README.md']);
+});

@@ -1,0 +1,92 @@
+// The files of etc/prometheus and etc/grafana, in a real Prometheus that scrapes a real group.
+'use strict';
+
+const assert = require('node:assert');
+const fs = require('node:fs');
+const path = require('node:path');
+const { test } = require('node:test');
+const { haproxyConfig, startHaproxy } = require('../../support/js/haproxy.js');
+const { request } = require('../../support/js/http.js');
+const { runToEnd } = require('../../support/js/processes.js');
+const { eventually } = require('../../support/js/eventually.js');
+const { serviceYaml, startNodes } = require('../../support/js/light.js');
+const { ROOT, Scene, freePort } = require('../../support/js/scene.js');
+const { SmallGroup } = require('../../support/js/small_group.js');
+
+const etc = (file) => path.join(ROOT, 'etc', file);
+const read = (file) => fs.readFileSync(etc(file), 'utf8');
+const VARIABLES = { $job: 'fettle', $service: '.*', $__rate_interval: '1m' };
+const SELECTOR = /\b(?:(?:fettle|process)_\w+|up\b)(?:\{[^}]*\})?/g;
+
+test('each alert rule has a test, and passes it', { timeout: 120000 }, async () => {
+  await runToEnd('promtool', ['check', 'config', '--syntax-only', etc('prometheus/prometheus.yml')]);
+  await runToEnd('promtool', ['test', 'rules', etc('prometheus/fettle.test.yml')]);
+  assert.deepStrictEqual(
+    read('prometheus/fettle.test.yml').match(/(?<=- alertname: )\w+/g),
+    read('prometheus/fettle.rules.yml').match(/(?<=- alert: )\w+/g),
+  );
+});
+
+/** Prometheus with the example's file, changed for members on loopback. Gives `api(path)`. */
+async function startPrometheus(scene, group) {
+  const targets = group.members.map((one) => `127.0.0.1:${one.apiPort}`);
+  const config = read('prometheus/prometheus.yml')
+    .replace(/^ *(scheme|tls_config):.*\n/gm, '')
+    .replace(/targets: .*/, `targets: ${JSON.stringify(targets)}`)
+    .replace('15s', '1s');
+  scene.write('fettle.rules.yml', read('prometheus/fettle.rules.yml'));
+  const port = await freePort();
+  scene.processes.start('prometheus', 'prometheus', [
+    `--config.file=${scene.write('prometheus.yml', config)}`,
+    `--storage.tsdb.path=${path.join(scene.folder, 'prometheus')}`,
+    `--web.listen-address=127.0.0.1:${port}`,
+  ]);
+  return async (where) => {
+    const { status, body } = await request({ port, path: `/api/v1/${where}`, timeoutMs: 30000 });
+    assert.strictEqual(status, 200, `${decodeURIComponent(where)}: ${body}`);
+    return JSON.parse(body).data;
+  };
+}
+
+/** [{expr, labels}]: the queries of panels and variables, and the labels that Grafana shows. */
+function dashboardQueries() {
+  const { panels, templating } = JSON.parse(read('grafana/fettle.json'));
+  const ofVariables = templating.list.filter((one) => one.type === 'query').map(({ query }) => {
+    const [, expr, label] = /^label_values\((.*), (\w+)\)$/.exec(query);
+    return { expr, labels: [label] };
+  });
+  const ofPanels = panels.flatMap((panel) => panel.targets ?? []).map(({ expr, legendFormat }) =>
+    ({ expr, labels: legendFormat.match(/(?<=\{\{)\w+/g) ?? [] }));
+  return [...ofVariables, ...ofPanels];
+}
+
+test('dashboard and rules find their data at a real group', { timeout: 200000 }, () =>
+  Scene.play(async (scene) => {
+    const nodes = await startNodes(scene, ['chat-a', 'chat-b']);
+    const haproxy = haproxyConfig(scene.folder, await freePort(), nodes);
+    await startHaproxy(scene.processes, haproxy);
+    const service = serviceYaml('chat', nodes, `    slo: {availability: 99%, window: 30d}
+    traffic: {kind: haproxy, socket: ${haproxy.socket}, backend: ${haproxy.backend}}\n`);
+    const spec = `version: 1\nservices:\n${service}`;
+    const group = await SmallGroup.make(scene, { spec, allow: { m1: [haproxy.socket] } });
+    const api = await startPrometheus(scene, group);
+    await group.start('m1', 'm2', 'm3');
+    await group.untilHealthy();
+    await nodes[0].stop();
+
+    const found = (expr) => eventually(async () => {
+      const filled = expr.replace(/\$\w+/g, (name) => VARIABLES[name]);
+      const { result } = await api(`query?query=${encodeURIComponent(filled)}`);
+      assert.ok(result.length > 0, `no data: ${filled}`);
+      return result;
+    });
+    for (const { expr, labels } of dashboardQueries()) {
+      const [{ metric }] = await found(expr);
+      for (const label of labels) assert.ok(metric[label], `no label ${label}: ${expr}`);
+    }
+    const rules = (await api('rules')).groups.flatMap((one) => one.rules);
+    for (const selector of rules.flatMap((rule) => rule.query.match(SELECTOR))) await found(selector);
+    const down = await found(rules.find((rule) => rule.name === 'FettleNodeDown').query);
+    assert.deepStrictEqual(down.map((one) => one.metric),
+      [{ job: 'fettle', service: 'chat', node: 'chat-a' }]);
+  }));

@@ -1,0 +1,199 @@
+// The web page in a real Chromium, served by real members. docs/guide/web-ui.md tells how to take pictures.
+'use strict';
+
+const assert = require('node:assert/strict');
+const { test } = require('node:test');
+const { request } = require('../../support/js/http.js');
+const {
+  openPage, assertAccessible, assertFits, picture, DESKTOP, PHONE, PICTURES,
+} = require('./browser.js');
+const light = require('../../support/js/light.js');
+const { startFleet, telling, PLAYBOOK } = require('../../support/js/page_fleet.js');
+const { Scene } = require('../../support/js/scene.js');
+
+const MARKUP = '<img src=x onerror=alert(1)>';
+
+const shows = (page, selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
+const press = (place, name) => place.getByRole('button', { name, exact: true }).click();
+const go = (page, hash) => page.evaluate((to) => (location.hash = to), hash);
+
+async function showsTheFleet({ page }) {
+  await shows(page, 'h1', 'All 500 nodes are healthy');
+  await shows(page, '#freshness', 'Live');
+  assert.equal(await page.locator('.tiles > .good, .named > .good').count(), 500);
+  await shows(page, 'td[data-title=Latency]', /\d\d ms/);
+  await shows(page, 'td[data-title=Votes]', '3 of 3');
+  await shows(page, '.budget', '100% error budget left');
+  if (PICTURES) await shows(page, 'td[data-title=Errors]', '0 of 30');
+  await picture(page, '500-nodes', true);
+}
+
+async function findsANodeByKeyboard({ page, group }) {
+  const keys = async (...names) => {
+    for (const name of names) await page.keyboard.press(name);
+  };
+  await keys('Tab', 'Tab', 'Tab', 'Enter');
+  await shows(page, 'nav', '1–25 of 500');
+  await shows(page, 'td', 'No data on m1');
+  await keys('Tab');
+  await page.keyboard.type('embed-2');
+  await group.fettle('m1', 'rollout', 'start', 'chat-v2', '--no-wait');
+  await page.waitForResponse('**/v1/overview'); // a refresh takes neither focus nor text
+  await page.keyboard.type('99');
+  assert.deepEqual(await page.locator('tbody th a').allTextContents(), ['embed-299']);
+  await keys('Tab', 'Tab', 'Tab', 'Tab', 'Enter');
+  await shows(page, 'h1', 'embed-299');
+}
+
+async function followsAnIncident({ page, chat }) {
+  await go(page, '#/');
+  await shows(page, '.item', /chat-v2.*New version on 1 of 8/);
+  if (PICTURES) await shows(page, '.item', 'Watching');
+  await chat[2].stop();
+  await shows(page, 'h1', 'chat-c is down');
+  await shows(page, 'tbody tr:first-child', /chat-c.*Down.*Isolated.*3 of 3/);
+  await shows(page, 'td[data-title=Errors] .bad', /^[1-9]/);
+  await shows(page, '.notice', /Needs approval.*fettle approve \d/);
+  await shows(page, '.timeline', 'replace-sick-node');
+  assert.match(await page.title(), /^chat-c is down/);
+  assert.equal(await page.locator('main button').count(), 0);
+  await picture(page, 'desktop', true);
+  await assertAccessible(page);
+  await page.emulateMedia({ colorScheme: 'dark' });
+  await picture(page, 'dark', true);
+  await assertAccessible(page);
+  await page.emulateMedia({ colorScheme: 'light' });
+  await page.setViewportSize(PHONE);
+  await picture(page, 'phone');
+  await assertAccessible(page);
+  await page.setViewportSize(DESKTOP);
+}
+
+async function everyViewIsAccessible({ page, group }) {
+  const { awaiting } = await group.get('m1', '/v1/status');
+  const views = {
+    'nodes?service=chat': /Down 1.*\d ms/, 'nodes/chat-c': /by Fettle.*sent by m1/,
+    incidents: /Down.*chat-c/, runs: /Needs approval.*Succeeded/,
+    [`runs/${awaiting[0].id}`]: 'wait.healthy', rollouts: 'chat-v2', drills: /cut-one.*Never run/,
+    budgets: '99.99% over 30d', members: /Follower/, 'runs/999': 'No run 999',
+  };
+  for (const [view, text] of Object.entries(views)) {
+    await go(page, `#/${view}`);
+    await shows(page, 'main', text);
+    await assertAccessible(page);
+    await page.setViewportSize(PHONE);
+    await assertFits(page);
+    await page.setViewportSize(DESKTOP);
+  }
+}
+
+async function theTimelineGrows({ page, group, chat }) {
+  const { incident } = await group.get('m1', '/v1/nodes/chat-c');
+  const { awaiting } = await group.get('m1', '/v1/status');
+  await go(page, `#/incidents/${incident}`);
+  await shows(page, '[aria-label=Timeline]', 'Traffic changed');
+  await group.fettle('m1', 'approve', String(awaiting[0].id), '--no-wait');
+  await shows(page, '[aria-label=Steps] li', /tell.*succeeded/);
+  assert.equal(await page.locator('.blocked', { hasText: 'approve' }).count(), 0);
+  await picture(page, 'incident', true);
+  await assertAccessible(page);
+  await group.fettle('m1', 'ack', String(incident), '--reason', MARKUP);
+  await shows(page, '[aria-label=Timeline]', MARKUP);
+  assert.equal(await page.locator('main img').count(), 0);
+  await chat[2].start();
+  await shows(page, '[aria-label=Timeline]', 'Incident resolved');
+}
+
+async function saysWhenItIsStale({ page, group, scene }) {
+  await go(page, '#/');
+  for (const name of ['m2', 'm3']) await scene.processes.kill(name).exit;
+  await page.reload(); // sooner than the next poll
+  await shows(page, '[role=alert]', 'No leader answers');
+  await shows(page, 'h1', 'Last known');
+  await scene.processes.kill('m1').exit;
+  await shows(page, '[role=alert]', /This page is stale.*m1 does not answer/);
+  assert.equal(await page.locator('.tiles > *, .named > *').count(), 500);
+  await assertAccessible(page);
+  await group.start('m1', 'm2');
+  await shows(page, '#freshness', 'Live');
+  assert.equal(await page.locator('#warning').textContent(), '');
+}
+
+test('the page follows 500 nodes through an incident and the loss of the group', () =>
+  Scene.play(async (scene) => {
+    const fleet = await startFleet(scene);
+    const { page, problems } = await openPage(scene, fleet.group.member('m1').apiPort);
+    for (const part of [showsTheFleet, findsANodeByKeyboard, followsAnIncident,
+      everyViewIsAccessible, theTimelineGrows, saysWhenItIsStale]) {
+      await part({ scene, page, ...fleet }).catch(async (error) => {
+        console.error(problems, await page.locator('body').innerText());
+        throw error;
+      });
+    }
+    assert.deepEqual(problems, []);
+    await assert.rejects(page.evaluate(() => (document.body.innerHTML = '<b>')), /TrustedHTML/);
+  }));
+
+/** A member alone. `ask(path, body)` goes over its local socket. */
+async function startAlone(scene) {
+  const nodes = await light.startNodes(scene, ['chat-a', 'chat-b']);
+  const { port } = await light.startReceiver(scene);
+  const files = await light.memberFiles(scene,
+    `version: 1\nservices:\n${light.serviceYaml('chat', nodes)}${PLAYBOOK}${telling(port)}`);
+  await light.startLightMember(scene, files);
+  const ask = async (path, body) => {
+    const answer = await request({ socketPath: files.socket, path, timeoutMs: 30000,
+      method: body ? 'POST' : 'GET', body: JSON.stringify(body) });
+    assert.ok(answer.status < 300, answer.body);
+    return JSON.parse(answer.body);
+  };
+  return { nodes, ask, port: files.api };
+}
+
+async function signIn(page, token) {
+  await page.getByLabel('Token').fill(token);
+  await press(page, 'Sign in');
+}
+
+test('a viewer signs in and reads; an operator approves, acknowledges and cancels', () =>
+  Scene.play(async (scene) => {
+    const { nodes, ask, port } = await startAlone(scene);
+    const viewer = await ask('/v1/tokens', { name: 'wall', role: 'viewer' });
+    const operator = await ask('/v1/tokens', { name: 'anna', role: 'operator' });
+    const { page, problems } = await openPage(scene, port);
+    await signIn(page, 'wrong');
+    await shows(page, '[role=alert]', 'The token was refused');
+    await assertAccessible(page);
+
+    await signIn(page, viewer.token);
+    await shows(page, 'header', /Live.*wall \(viewer\)/);
+    await shows(page, 'h1', 'All 2 nodes are healthy');
+    await nodes[0].stop();
+    await shows(page, '.notice', 'Needs approval');
+    assert.equal(await page.locator('main button').count(), 0);
+    await press(page, 'Sign out');
+    await shows(page, 'h1', 'Sign in');
+    assert.equal(await page.evaluate(() => sessionStorage.length + localStorage.length), 0);
+    assert.doesNotMatch(await page.content(), /chat-a/);
+
+    await signIn(page, operator.token);
+    await page.reload();
+    const [{ id }] = (await ask('/v1/status')).awaiting;
+    const order = async (verb) => {
+      await press(page.locator('main'), verb);
+      await page.getByLabel('Reason').fill('checked the logs');
+      if (verb === 'Approve') await assertAccessible(page);
+      await press(page.locator('dialog'), verb);
+      await page.locator('dialog').waitFor({ state: 'hidden' });
+    };
+    await order('Approve');
+    const { awaits, incident } = await ask(`/v1/runs/${id}`);
+    assert.equal(awaits, null);
+    await go(page, `#/incidents/${incident}`);
+    await order('Acknowledge');
+    assert.match((await ask(`/v1/incidents/${incident}`)).acknowledged.by, /anna/);
+    await shows(page, '[aria-label=Timeline]', 'checked the logs');
+    await order('Cancel run');
+    await shows(page, '.badge', 'Cancelled');
+    assert.deepEqual(problems, []);
+  }));

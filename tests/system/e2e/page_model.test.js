@@ -1,0 +1,102 @@
+// The decisions of the web page, without a browser.
+'use strict';
+
+const assert = require('node:assert/strict');
+const { test } = require('node:test');
+const { setImmediate: turn } = require('node:timers/promises');
+
+const load = (name) => import(`../../../lib/api/page/${name}.js`);
+
+function fleetOf(first = {}, serving = 1) {
+  const node = (name) => ({ name, verdict: 'healthy', gets_traffic: true });
+  const nodes = [{ ...node('a'), ...first }, node('b')];
+  return { member: 'm1', open_incidents: 0, critical: [], incidents: [],
+    services: [{ name: 'chat', total: 2, serving, nodes }] };
+}
+
+test('the headline says the worst thing, and is green only if all is well', async () => {
+  const { headline, nodesOf } = await load('model');
+  const said = (fleet) => headline(fleet, nodesOf(fleet)).join(': ');
+  assert.equal(said(fleetOf()), 'good: All 2 nodes are healthy');
+  assert.equal(said(fleetOf({ verdict: 'down' }, 0)), 'bad: No node serves chat');
+  assert.equal(said(fleetOf({ verdict: 'degraded' })), 'warn: a is degraded');
+  assert.equal(said(fleetOf({ stale: true })), 'idle: a is without a current verdict');
+  assert.equal(said(fleetOf({ gets_traffic: false })), 'busy: a is out of traffic');
+  assert.match(said(fleetOf({ gets_traffic: false, role: 'standby' })), /^good/);
+  assert.equal(said({ ...fleetOf(), open_incidents: 1, critical: ['x'] }), 'bad: 1 open incident');
+  assert.equal(said({ ...fleetOf(), services: [] }), 'idle: No services yet');
+});
+
+test('a node that is down and still gets traffic is named first', async () => {
+  const { impact } = await load('model');
+  const down = (name, gets) => ({ name, verdict: 'down', steered: true, gets_traffic: gets });
+  assert.equal(impact([down('a', false), down('b', true)]),
+    'Still in traffic: b. Out of traffic: a.');
+});
+
+test('old data is stale even while the stream is open', async () => {
+  const { freshness } = await load('model');
+  const state = { fleet: fleetOf(), readAt: 0, streaming: true };
+  assert.equal(freshness(state, 10000).word, 'Live');
+  assert.equal(freshness(state, 30000).word, 'Stale for 30 s');
+  assert.equal(freshness({ ...state, streaming: false }, 0).word, 'Polling');
+});
+
+test('a link cannot make the page read another path', async () => {
+  const { routeOf, detailPaths } = await load('model');
+  const paths = (hash) => detailPaths(fleetOf(), routeOf(hash));
+  assert.deepEqual(paths('#/runs/7'), ['runs/7']);
+  assert.deepEqual(['#/nodes/..', '#/runs/%2e%2e', '#/kv/key'].flatMap(paths), []);
+});
+
+test('long names are asked for in parts that the API reads', async () => {
+  const { trendPaths } = await load('model');
+  const paths = trendPaths(Array(25).fill({ name: 'n'.repeat(63) }));
+  assert.deepEqual(paths.map((path) => path.split(',').length), [14, 11]);
+});
+
+test('a small loss never reads as 100%', async () => {
+  const { percent } = await load('words');
+  assert.equal(percent(0.9999999, 3), '99.999%');
+  assert.equal(percent(0.29), '29%');
+});
+
+/** A Live whose timers fire only when the test says so, and whose stream the test writes. */
+async function liveByHand(t) {
+  const { Live } = await load('live');
+  const timers = new Set();
+  const rig = { reads: 0 };
+  const stream = new ReadableStream({ start(to) {
+    rig.send = (text) => to.enqueue(Buffer.from(text));
+  } });
+  Object.assign(globalThis, { document: {}, sessionStorage: { getItem: () => null } });
+  t.mock.method(performance, 'now', () => 0);
+  t.mock.method(globalThis, 'setTimeout', (fire, ms) => [...timers.add({ fire, ms })].at(-1));
+  t.mock.method(globalThis, 'clearTimeout', (timer) => timers.delete(timer));
+  t.mock.method(globalThis, 'fetch', async (path) => {
+    if (path === 'v1/overview') rig.reads += 1;
+    return { ok: true, body: stream, json: async () => fleetOf() };
+  });
+  rig.readsWithin = async (ms) => {
+    await turn();
+    rig.reads = 0;
+    for (const timer of [...timers]) if (timer.ms <= ms && timers.delete(timer)) timer.fire();
+    await turn();
+    return rig.reads;
+  };
+  new Live(() => ({ view: 'members' }), () => {}).wake();
+  return rig;
+}
+
+test('a thousand events cost one read, after a pause; those of leases cost none', async (t) => {
+  const { send, readsWithin } = await liveByHand(t);
+  assert.equal(await readsWithin(0), 1);
+  send(':\n\ndata: {"kind":"lea');
+  send('se.granted"}\n\n');
+  assert.equal(await readsWithin(9000), 0);
+  send('id: 1.0\ndata: {"kind":"verdict.changed"}\n\n'.repeat(1000));
+  assert.equal(await readsWithin(999), 0);
+  assert.equal(await readsWithin(1000), 1);
+  assert.equal(await readsWithin(9000), 0);
+  assert.equal(await readsWithin(10000), 1);
+});

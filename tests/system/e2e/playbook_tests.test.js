@@ -1,0 +1,72 @@
+// `fettle test` without a daemon: the playbooks that people copy do what their own tests say, the examples of the
+// documentation are right, and the exit code tells a failed test from a bad file.
+'use strict';
+
+const assert = require('node:assert');
+const fs = require('node:fs');
+const path = require('node:path');
+const { test } = require('node:test');
+const { runToEnd } = require('../../support/js/processes.js');
+const { Scene, ROOT } = require('../../support/js/scene.js');
+const { FETTLE } = require('../../support/js/standalone.js');
+const { examples, wrongWith } = require('../playbooks/examples.js');
+const { names, playTests } = require('../playbooks/library.js');
+
+function services(scene) {
+  return scene.write('services.yaml', fs.readFileSync(path.join(ROOT, 'etc/conf.d/chat.yaml'), 'utf8'));
+}
+
+test('the playbooks that people copy do what their tests say beside each other', { timeout: 120000 }, async () => {
+  const said = await playTests(FETTLE);
+  for (const name of names()) assert.match(said, new RegExp(`^note: ${name}`, 'm'));
+  assert.match(said, /^(\d+) of \1 tests passed$/m);
+});
+
+for (const example of examples()) {
+  test(`the example at ${example.at} is right`, { timeout: 60000 }, () =>
+    Scene.play(async (scene) => {
+      assert.strictEqual(await wrongWith(example, FETTLE, (text) => scene.write('example.yaml', text)), '');
+    }),
+  );
+}
+
+test('every command has its row in docs/reference/cli.md', { timeout: 60000 }, async () => {
+  const rows = fs.readFileSync(path.join(ROOT, 'docs/reference/cli.md'), 'utf8');
+  const [, listed] = (await runToEnd(FETTLE, ['--help'])).split('\nSubcommands:\n');
+  const commands = [...listed.matchAll(/^ {2}([a-z]+) /gm)].map(([, name]) => name);
+  assert.ok(commands.includes('status'));
+  assert.deepStrictEqual(commands.filter((name) => !new RegExp(`^\\| \`${name}[ \`]`, 'm').test(rows)), []);
+});
+
+test('validate counts the files, and says what checks the rest', { timeout: 60000 }, () =>
+  Scene.play(async (scene) => {
+    const member = scene.write('fettled.yaml', 'spec: [/etc/fettle/conf.d/*.yaml]\n');
+    const said = (...files) => runToEnd(FETTLE, ['validate', ...files.flatMap((file) => ['-f', file])]);
+    assert.match(await said(services(scene)), /^1 file is good\. .*: fettled --check\n$/);
+    const both = await said(services(scene), member);
+    assert.ok(/^2 files are good\. /.test(both) && both.endsWith(`: fettled --check --config ${member}\n`), both);
+  }),
+);
+
+test('a test that fails says what happened instead, and exits 1', { timeout: 60000 }, () =>
+  Scene.play(async (scene) => {
+    const tests = (action) =>
+      `tests: [{name: hang, sees: {0s: {chat-a: timeout}}, expect: [{within: 1m, action: ${action}}]}]\n`;
+    const run = (file, ...more) => runToEnd(FETTLE, ['test', services(scene), file, ...more]);
+
+    const late = scene.write('late.yaml', tests('traffic.restore'));
+    await assert.rejects(run(late), (error) => {
+      assert.match(error.message, /exit 1\n/);
+      assert.match(error.message, /FAILED +hang\n.*late\.yaml:1: traffic\.restore did not begin within 1m\n/);
+      assert.match(error.message, /\d s +traffic\.isolate of chat-a begins/);
+      return true;
+    });
+    const good = scene.write('good.yaml', tests('traffic.isolate'));
+    const { ok, tests: [one] } = JSON.parse(await run(good, '--output', 'json'));
+    assert.strictEqual(ok, true);
+    assert.ok(one.timeline.some((line) => line.what === 'act' && line.action === 'traffic.isolate'));
+
+    await assert.rejects(run(scene.write('bad.yaml', tests('traffic.isolat'))), /exit 2\n.*bad\.yaml:1:/);
+    await assert.rejects(run(scene.write('none.yaml', 'version: 1\n')), /exit 2\n.*there is no test in/);
+  }),
+);

@@ -1,0 +1,117 @@
+// The trial with three servers of a real engine. Their probes come from the engine's shipped profile.
+'use strict';
+
+const path = require('node:path');
+const { SERVERS } = require('../../../engines/servers.js');
+const { EngineUsers, chatQuestion } = require('../../../support/js/engine_users.js');
+const { haproxyConfig } = require('../../../support/js/haproxy.js');
+const { SECRET_NAME } = require('../../../support/js/members.js');
+const { Trial } = require('./trial.js');
+
+const REQUEST_EVERY_MS = 400;
+const SHORT_CANARY = 'interval: 2s, timeout: 5s';
+
+class EngineTrial extends Trial {
+  /** @type {Map<string, any>} by name */
+  engines = new Map();
+
+  /**
+   * @param {object} options
+   * @param {string} options.binFolder
+   * @param {boolean} options.keep
+   * @param {import('./timeline.js').Timeline} options.timeline
+   * @param {string} options.engine
+   * @param {boolean} [options.shippedTimings] the spec leaves the canary as the profile has it
+   * @param {import('../../../support/js/engine_users.js').Question} [options.question] what users ask
+   * @param {number} [options.everyMs] how often
+   * @param {(folder: string) => object} [options.serverOptions] as for tests/engines/servers.js
+   */
+  constructor({
+    engine, shippedTimings = false, question = chatQuestion(8), everyMs = REQUEST_EVERY_MS, serverOptions, ...rest
+  }) {
+    super({ ...rest, serverNames: ['a', 'b', 'c'] });
+    this.engine = engine;
+    this.shippedTimings = shippedTimings;
+    this.question = question;
+    this.everyMs = everyMs;
+    this.serverOptions = serverOptions?.(this.folder);
+    this.requestLog = path.join(this.folder, 'haproxy-requests.sock');
+  }
+
+  async start() {
+    const shortened = `, and to save you time gives its canary ${SHORT_CANARY}`;
+    this.timeline.say('spec', `says engine: ${this.engine}${this.shippedTimings ? '' : shortened}`);
+    await super.start();
+  }
+
+  healthPath() {
+    return this.engines.get('a').healthPath;
+  }
+
+  /** @param {number} port */
+  makeHaproxyConfig(port) {
+    return haproxyConfig(this.folder, port, this.servers, { requestLog: this.requestLog, timeoutServer: '10m' });
+  }
+
+  makeLoad() {
+    return new EngineUsers(this.bus, this.haproxy.port, this.question, this.everyMs);
+  }
+
+  /**
+   * At its first start a server gets one request of a user, which makes Ollama load the model.
+   * @param {string} name
+   */
+  async startServer(name) {
+    const { port } = this.servers.find((one) => one.name === name);
+    const isFirst = !this.engines.has(name);
+    if (isFirst) this.engines.set(name, new SERVERS[this.engine](this, { name, port, ...this.serverOptions }));
+    const server = this.engines.get(name);
+    await server.start();
+    if (isFirst) await server.ask(this.question.path, this.question.body);
+    this.version = await server.version();
+    this.timeline.say('server', `${name} is ${this.version} on 127.0.0.1:${port} (pid ${server.pid})`, 'cyan');
+  }
+
+  /**
+   * @param {string} name
+   * @returns {number} when
+   */
+  killServer(name) {
+    const server = this.engines.get(name);
+    const { pid } = server;
+    const at = performance.now();
+    server.kill();
+    this.timeline.kill(at);
+    this.timeline.say('trial', `kill -9 of server ${name} (pid ${pid})`, 'bold', at);
+    return at;
+  }
+
+  /**
+   * @param {{host: string, socket: string}} director
+   * @returns {string}
+   */
+  specText({ host, socket }) {
+    const nodes = this.servers.map(({ name, port }) => `      - {name: ${name}, address: "127.0.0.1:${port}"}\n`);
+    const probes = this.shippedTimings ? '' : `    probes: [{name: canary, kind: inference, ${SHORT_CANARY}}]\n`;
+    return `version: 1
+services:
+  - name: chat
+    engine: ${this.engine}
+${probes}    nodes:
+${nodes.join('')}    traffic:
+      kind: haproxy
+      hosts: [${host}]
+      socket: ${socket}
+      backend: ${this.haproxy.backend}
+      requests: ${this.requestLog}
+receivers:
+  - name: oncall
+    kind: webhook
+    url: "http://127.0.0.1:${this.receiverPort}/hook"
+    sign_secret: ${SECRET_NAME}
+route: {receiver: oncall}
+`;
+  }
+}
+
+module.exports = { EngineTrial };
