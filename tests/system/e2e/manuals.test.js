@@ -71,7 +71,9 @@ test('bash completes the nodes of a running member', { timeout: 120000 }, () =>
 test('the guides use only verbs and options that exist', () => {
   const sections = page('reference/commands.md').matchAll(/^##+ (.*)\n((?:(?!#).*\n)*)/gm);
   const known = new Map([...sections].map(([, name, text]) => [name, text]));
-  const lines = (page('guide/daily-tasks.md') + page('operate/service.md')).match(/^fettled? [^#|>\n]*/gm);
+  const operate = fs.readdirSync(path.join(ROOT, 'docs/operate')).map((name) => `operate/${name}`);
+  const lines = ['guide/daily-tasks.md', 'guide/install.md', ...operate].map(page).join('')
+    .match(/^fettled? [^#|>\n]*/gm);
   assert.ok(lines.length > 20);
   for (const line of lines) {
     const words = line.trim().split(/ +/);
@@ -85,6 +87,8 @@ test('the guides use only verbs and options that exist', () => {
 
 test('the index names every page', () => {
   const pages = fs.readdirSync(path.join(ROOT, 'docs'), { recursive: true }).filter((name) => name.endsWith('.md'));
-  const missing = pages.filter((name) => !page('README.md').includes(`](${name})`));
+  // The index is installed and docs/dev is not, so the index names those pages without a link.
+  const entry = (name) => (name.startsWith('dev/') ? `\`${name.slice(4)}\`` : `](${name})`);
+  const missing = pages.filter((name) => !page('README.md').includes(entry(name)));
   assert.deepStrictEqual(missing.filter((name) => !name.startsWith('dev/decisions/')), ['README.md']);
 });
