@@ -1,5 +1,5 @@
 // The bench: how long a client waits when the leader fails, and how fast the group commits, beside
-// etcd in the same run. docs/explain/benchmarks.md explains it.
+// etcd in the same run. tests/bench/README.md explains it.
 'use strict';
 
 const os = require('node:os');

@@ -1,5 +1,5 @@
 // The bench 'beside': is anybody with Fettle worse off than with HAProxy's own checks alone?
-// docs/explain/benchmarks.md explains it.
+// tests/bench/README.md explains it.
 'use strict';
 
 const path = require('node:path');

@@ -1,5 +1,5 @@
 // The bench 'detect': which faults does Fettle see, after how long, by what, and whom does it wrong?
-// docs/explain/detection.md explains it.
+// tests/bench/README.md explains it.
 'use strict';
 
 const { Scene } = require('../support/js/scene.js');

@@ -1,5 +1,5 @@
 // The bench 'drill': Fettle breaks a model server on purpose. Does it tell rightly what became of that,
-// does it stop when it must, and what follows if it failed? docs/explain/benchmarks.md explains it.
+// does it stop when it must, and what follows if it failed? tests/bench/README.md explains it.
 'use strict';
 
 const { CASES } = require('./drill/cases.js');

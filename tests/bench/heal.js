@@ -1,5 +1,5 @@
 // The bench 'heal': how long is a model server gone, and who mends it: Fettle, or HAProxy's checks
-// and systemd? docs/explain/benchmarks.md explains it.
+// and systemd? tests/bench/README.md explains it.
 'use strict';
 
 const path = require('node:path');

@@ -1,5 +1,5 @@
 // The bench 'outage': a third of a large service dies in one second. What does each entry of the log
-// cost the members then, and does the leader stay? docs/explain/benchmarks.md explains it.
+// cost the members then, and does the leader stay? tests/bench/README.md explains it.
 'use strict';
 
 const { Scene } = require('../support/js/scene.js');

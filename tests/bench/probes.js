@@ -1,5 +1,5 @@
 // The bench 'probes': what does a look cost beside a check of HAProxy's, and does Fettle know when it
-// has more to look at than it can? docs/explain/benchmarks.md explains it.
+// has more to look at than it can? tests/bench/README.md explains it.
 'use strict';
 
 const { Scene } = require('../support/js/scene.js');

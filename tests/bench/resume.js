@@ -1,5 +1,5 @@
 // The bench 'resume': a member is killed in the middle of a playbook. Does the run end, and is
-// nothing done or told twice? docs/explain/benchmarks.md explains it.
+// nothing done or told twice? tests/bench/README.md explains it.
 'use strict';
 
 const path = require('node:path');

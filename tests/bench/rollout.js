@@ -1,5 +1,5 @@
 // The bench 'rollout': a new version comes to three model servers under load. Is an answer lost, and
-// is a version that is worse taken back? docs/explain/benchmarks.md explains it.
+// is a version that is worse taken back? tests/bench/README.md explains it.
 'use strict';
 
 const { CASES } = require('./rollout/cases.js');

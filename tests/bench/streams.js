@@ -1,5 +1,5 @@
 // The bench 'streams': do the API's clients make a member probe later? Two members watch the same
-// nodes side by side, and only one of them has clients. docs/explain/benchmarks.md explains it.
+// nodes side by side, and only one of them has clients. tests/bench/README.md explains it.
 'use strict';
 
 const http = require('node:http');

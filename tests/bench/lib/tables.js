@@ -1,4 +1,4 @@
-// The figures as tables for people, in Markdown, as docs/explain/benchmarks.md has them.
+// The figures as tables for people, in Markdown.
 'use strict';
 
 function table(head, rows) {
