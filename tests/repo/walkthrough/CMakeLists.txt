@@ -1,4 +1,4 @@
-# CONTRIBUTING.md's worked examples, taken out of the page and built over the tree: what the new
+# extending.md's worked examples, taken out of the page and built over the tree: what the new
 # entries change (the tables of kinds) is compiled again, everything else is linked as it is.
 set(overlay ${CMAKE_CURRENT_BINARY_DIR}/examples)
 set(tables probes/kinds.inc actions/kinds.inc directors/kinds.inc alerts/kinds.inc)
@@ -11,7 +11,7 @@ add_custom_command(
   OUTPUT ${overlay_tables} ${overlay_code} ${overlay}/${test}
   COMMAND ${CMAKE_COMMAND} -DFROM=${CMAKE_SOURCE_DIR} -DTO=${overlay}
           "-DTABLES=${tables}" "-DCODE=${code};${test}" -P ${CMAKE_CURRENT_SOURCE_DIR}/extract.cmake
-  DEPENDS extract.cmake ${CMAKE_SOURCE_DIR}/CONTRIBUTING.md ${source_tables} VERBATIM)
+  DEPENDS extract.cmake ${CMAKE_SOURCE_DIR}/docs/dev/extending.md ${source_tables} VERBATIM)
 
 add_library(walkthrough OBJECT ${overlay_tables} ${overlay_code} ${CMAKE_SOURCE_DIR}/lib/spec/kinds.cc
   ${CMAKE_SOURCE_DIR}/probes/registry.cc ${CMAKE_SOURCE_DIR}/actions/registry.cc

@@ -1,14 +1,14 @@
-# Puts the code of CONTRIBUTING.md's worked examples where the page says it goes, in a folder that
+# Puts the code of extending.md's worked examples where the page says it goes, in a folder that
 # overlays the tree: cmake -DFROM=<source> -DTO=<overlay> "-DTABLES=…" "-DCODE=…" -P extract.cmake.
 # A block of code names its file behind the fence's language.
 
-file(READ ${FROM}/CONTRIBUTING.md page)
+file(READ ${FROM}/docs/dev/extending.md page)
 
 function(take_block path into)
   set(fence "\n```cpp ${path}\n")
   string(FIND "${page}" "${fence}" begin)
   if(begin EQUAL -1)
-    message(FATAL_ERROR "CONTRIBUTING.md has no block of code for ${path}")
+    message(FATAL_ERROR "docs/dev/extending.md has no block of code for ${path}")
   endif()
   string(LENGTH "${fence}" length)
   math(EXPR begin "${begin} + ${length}")
