@@ -80,6 +80,24 @@ test('a file that has passed is checked again when a header changes, and a failu
   assertFails(lint(), 'clang-tidy', /c\.cc:3:.*modernize-use-nullptr/);
 });
 
+const GOOD = { 'lib/a.cc': 'int one() { return 1; }\n', 'lib/b.cc': 'int two() { return 2; }\n' };
+
+test('a finding among files that are checked together is reported for its own file', (t) => {
+  const unused = 'namespace a {\nclass B;\n}\nusing a::B;\n'; // this check sees only the main file
+  assertFails(repository(t, { ...GOOD, 'lib/c.cc': unused }).lint(), 'clang-tidy', /c\.cc:4:.*misc-unused-using-decls/);
+  assertFails(repository(t, { ...GOOD, 'lib/c.h': BAD_HEADER }).lint(), 'clang-tidy', /c\.h:2:.*modernize-use-nullptr/);
+});
+
+test('files that do not compile together pass', (t) => {
+  assertPasses(repository(t, { ...GOOD, 'lib/c.cc': GOOD['lib/a.cc'] }).lint(), 3);
+});
+
+test('--separately finds a file that compiles only after another', (t) => {
+  const { lint } = repository(t, { ...GOOD, 'lib/c.cc': 'int three() { return one() + two(); }\n' });
+  assertPasses(lint(), 3);
+  assertFails(lint('--separately'), 'clang-tidy', /c\.cc:1:.*undeclared identifier/);
+});
+
 test('an old module is not type-checked through a new one', (t) => {
   const files = {
     'lib/api/page/a.js': UNTYPED_JS,
