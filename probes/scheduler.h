@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "core/detect/judge.h"
+#include "core/detect/look_counts.h"
 #include "core/detect/look_times.h"
-#include "core/driver/counts.h"
 #include "core/model/sample.h"
 #include "io/loop/timer.h"
 #include "probes/probe.h"

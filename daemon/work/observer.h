@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/detect/judge.h"
+#include "core/detect/look_counts.h"
 #include "core/detect/recent_looks.h"
 #include "io/loop/timer.h"
 #include "io/net/resolver.h"

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "core/detect/look_counts.h"
 #include "core/driver/counts.h"
 #include "core/health/slo.h"
 #include "core/state/state.h"

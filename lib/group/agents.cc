@@ -3,6 +3,7 @@
 // of their certificates, and brings them the leader's orders. What an agent watches every voter
 // knows by itself, from the state. The leader keeps a table of who reaches whom (core/reach.h).
 #include "core/cluster/member_keys.h"
+#include "core/driver/reach.h"
 #include "group/voter.h"
 
 namespace fettle::group {

@@ -12,6 +12,7 @@
 
 #include "core/driver/duties.h"
 #include "core/driver/engine_clock.h"
+#include "core/driver/reach.h"
 #include "core/driver/relay.h"
 #include "core/engine/engine.h"
 #include "group/acquaintance.h"

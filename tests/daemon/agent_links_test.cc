@@ -1,5 +1,6 @@
 // Agents and voters on real sockets with real certificates: who is let in, who waits its turn, and
 // which voters an agent has links to.
+#include "core/driver/reach.h"
 #include "daemon/agent/uplinks.h"
 #include "tests/daemon/link_rig.h"
 

@@ -6,6 +6,7 @@
 #include "core/health/standing.h"
 #include "core/repair/runs.h"
 #include "core/state/codec.h"
+#include "core/state/run_facts.h"
 
 namespace fettle::sim {
 namespace {

@@ -12,6 +12,7 @@
 #include "core/engine/engine.h"
 #include "core/model/declared.h"
 #include "core/repair/weigh.h"
+#include "core/state/hold.h"
 #include "tests/support/story_words.h"
 
 namespace fettle::core {

@@ -3,6 +3,7 @@
 
 #include "core/planned/new_version.h"
 #include "core/planned/rollouts.h"
+#include "core/state/planned_facts.h"
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {

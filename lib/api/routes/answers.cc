@@ -4,6 +4,7 @@
 #include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "api/request_text.h"
 #include "api/views/views.h"
 #include "base/text.h"
 
@@ -51,13 +52,6 @@ void write(const Request& request, Backend& backend, core::Command command, Done
         if (!answer->ok) return done(write_error({answer->code, answer->text}, request));
         done(view(*answer));
       });
-}
-
-std::optional<std::uint64_t> to_number(std::string_view text) {
-  std::uint64_t number = 0;
-  const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (failed != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
 }
 
 void write_or_refuse(const Request& request, Backend& backend, Result<core::Command> command,
@@ -115,21 +109,6 @@ Result<bool> flag_in(const json& body, const char* key) {
   if (found == body.end()) return false;
   if (!found->is_boolean()) return fail(Code::Invalid, std::string(key) + " is true or false");
   return found->get<bool>();
-}
-
-std::optional<core::Duration> to_duration(std::string_view text) {
-  const auto unit = std::min(text.find_first_not_of("0123456789"), text.size());
-  const auto count = to_number(text.substr(0, unit));
-  constexpr std::uint64_t kCountMax = 10'000'000;
-  if (!count || *count > kCountMax) return std::nullopt;
-  const auto n = static_cast<std::int64_t>(*count);
-  const std::string_view name = text.substr(unit);
-  if (name == "ms") return std::chrono::milliseconds(n);
-  if (name == "s") return std::chrono::seconds(n);
-  if (name == "m") return std::chrono::minutes(n);
-  if (name == "h" && n <= 10'000) return std::chrono::hours(n);
-  if (name == "d" && n <= 1'000) return std::chrono::hours(24 * n);
-  return std::nullopt;
 }
 
 std::vector<std::string> parts_of(const std::string& path) {

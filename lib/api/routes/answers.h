@@ -46,10 +46,6 @@ Result<std::string> text_in(const nlohmann::json& body, const char* key);
 Result<core::Duration> length_in(const nlohmann::json& body);
 /// True or false; false if there is none.
 Result<bool> flag_in(const nlohmann::json& body, const char* key);
-/// `250ms`, `1s`, `5m`, `2h`, `30d`.
-std::optional<core::Duration> to_duration(std::string_view text);
-/// A decimal number and nothing else.
-std::optional<std::uint64_t> to_number(std::string_view text);
 /// `/v1/nodes` has the parts `v1` and `nodes`.
 std::vector<std::string> parts_of(const std::string& path);
 /// True if `?consistency=stale` was asked for; Invalid: it is neither that nor `linearizable`.

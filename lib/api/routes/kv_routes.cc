@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "api/request_text.h"
 #include "api/views/views.h"
 #include "core/cluster/kv.h"
 

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "api/request_text.h"
 #include "core/cluster/kv.h"
 #include "core/cluster/lease.h"
 

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "api/questions.h"
+#include "api/request_text.h"
 #include "api/routes/drill_routes.h"
 #include "api/routes/rollout_routes.h"
 #include "api/routes/spec_routes.h"
@@ -10,9 +11,11 @@
 #include "api/views/discovery.h"
 #include "api/views/doctor.h"
 #include "api/views/doctor_results.h"
+#include "api/views/drill_views.h"
 #include "api/views/foreseen_view.h"
 #include "api/views/node_details.h"
 #include "api/views/overview.h"
+#include "api/views/rollout_views.h"
 #include "api/views/slo_views.h"
 #include "api/views/views.h"
 #include "core/driver/lessons.h"

@@ -2,18 +2,11 @@
 // /v1/rollouts/NAME/start|pause|resume|abort.
 #pragma once
 
-#include <nlohmann/json.hpp>
 #include <string_view>
 
 #include "api/routes/answers.h"
-#include "core/state/state.h"
 
 namespace fettle::api {
-
-/// Those of the spec, and how the newest of each service stands.
-nlohmann::ordered_json rollouts_view(const core::State& state);
-/// Those that go on.
-nlohmann::ordered_json open_rollouts_view(const core::State& state);
 
 /// A path under which only these are written.
 bool is_rollout(std::string_view path);

@@ -11,6 +11,7 @@
 #include <optional>
 
 #include "api/exposition.h"
+#include "api/request_text.h"
 #include "api/routes/access_routes.h"
 #include "api/routes/answers.h"
 #include "api/routes/drill_routes.h"

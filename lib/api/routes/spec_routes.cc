@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/questions.h"
+#include "api/request_text.h"
 #include "api/views/spec_diff.h"
 #include "api/views/views.h"
 #include "core/engine/revisions.h"

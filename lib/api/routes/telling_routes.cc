@@ -2,6 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "api/request_text.h"
+
 namespace fettle::api {
 
 using nlohmann::json;

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "api/request_text.h"
 #include "api/routes/answers.h"
 #include "api/server/http.h"
 #include "api/server/incoming.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "api/routes/answers.h"
+#include "api/backend.h"
 #include "core/state/state.h"
 
 namespace fettle::api {

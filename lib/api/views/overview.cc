@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "api/routes/drill_routes.h"
-#include "api/routes/rollout_routes.h"
+#include "api/views/drill_views.h"
+#include "api/views/rollout_views.h"
 #include "api/views/views.h"
 #include "core/health/assignment.h"
 #include "core/health/verdicts.h"

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "api/request_text.h"
 #include "api/views/or_null.h"
 #include "core/health/history.h"
 #include "core/health/slo.h"

@@ -4,7 +4,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <string_view>
 
-#include "api/routes/answers.h"
+#include "api/backend.h"
 #include "core/state/state.h"
 
 namespace fettle::api {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "api/routes/drill_routes.h"
-#include "api/routes/rollout_routes.h"
+#include "api/views/drill_views.h"
 #include "api/views/or_null.h"
+#include "api/views/rollout_views.h"
 #include "core/cluster/lease.h"
 #include "core/health/serving.h"
 #include "core/health/verdicts.h"
@@ -16,6 +16,8 @@
 #include "core/repair/maintenance.h"
 #include "core/repair/restarts.h"
 #include "core/repair/weigh.h"
+#include "core/state/hold.h"
+#include "core/state/planned_facts.h"
 
 namespace fettle::api {
 

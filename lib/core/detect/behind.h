@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "core/driver/counts.h"
+#include "core/detect/look_counts.h"
 #include "core/model/time.h"
 
 namespace fettle::core {

@@ -47,13 +47,6 @@ inline constexpr const char* kAsleep = "asleep";
 /// Requests that the director on this host has there, if the node answers none of them.
 inline constexpr const char* kGiven = "given";
 
-inline constexpr Question kCanary{FaultClass::Quality, From::Turn};
-/// How requests of its users end.
-inline constexpr Question kUsers{FaultClass::Quality, From::Director};
-constexpr bool is_canary(const Question& question) { return question == kCanary; }
-inline constexpr Question kProgress{FaultClass::Progress, From::Turn};
-constexpr bool is_progress(const Question& question) { return question == kProgress; }
-
 class Signals {
  public:
   static constexpr Duration kStill = std::chrono::seconds(10);

@@ -4,8 +4,6 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "core/repair/drift.h"
-#include "core/state/codec.h"
 
 namespace fettle::core {
 

@@ -18,9 +18,9 @@
 #include "core/detect/pending_requests.h"
 #include "core/detect/usual_kind.h"
 #include "core/detect/versions.h"
+#include "core/model/director_view.h"
 #include "core/model/losses.h"
 #include "core/model/sample.h"
-#include "core/state/state.h"
 
 namespace fettle::core {
 

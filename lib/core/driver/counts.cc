@@ -64,24 +64,6 @@ void count_step(EventCounts& counts, const Event& event) {
 
 }  // namespace
 
-Histogram::Histogram(std::span<const Duration> bounds)
-    : bounds_(bounds.begin(), bounds.end()), counts_(bounds.size() + 1) {}
-
-void Histogram::observe(Duration value) {
-  const auto bucket = std::ranges::lower_bound(bounds_, value) - bounds_.begin();
-  ++counts_[static_cast<std::size_t>(bucket)];
-  ++count_;
-  sum_ += value;
-}
-
-std::span<const Duration> latency_bounds() {
-  static constexpr std::array<Duration, 12> kBounds{
-      milliseconds(1),   milliseconds(2),    milliseconds(5),    milliseconds(10),
-      milliseconds(25),  milliseconds(50),   milliseconds(100),  milliseconds(250),
-      milliseconds(500), milliseconds(1000), milliseconds(2500), milliseconds(10000)};
-  return kBounds;
-}
-
 std::span<const Duration> work_bounds() {
   using std::chrono::microseconds;
   static constexpr std::array<Duration, 14> kBounds{
@@ -103,11 +85,6 @@ std::span<const Duration> recovery_bounds() {
       seconds(1), seconds(5),  seconds(10), seconds(30), minutes(1),
       minutes(5), minutes(15), hours(1),    hours(4),    hours(24)};
   return kBounds;
-}
-
-void KindLooks::count(Outcome outcome, Duration took) {
-  ++outcomes[at(outcome)];
-  if (outcome != Outcome::CannotProbe) latency.observe(took);
 }
 
 void EventCounts::count(const Event& event, const State& state) {

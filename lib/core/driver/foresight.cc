@@ -9,6 +9,8 @@
 #include "core/repair/orders.h"
 #include "core/repair/runs.h"
 #include "core/repair/weigh.h"
+#include "core/state/hold.h"
+#include "core/state/run_facts.h"
 
 namespace fettle::core {
 namespace {

@@ -55,4 +55,9 @@ class Reach {
   std::map<std::string, MemberFacts> facts_;             // by agent, of those in voters_
 };
 
+template <typename Archive>
+void fields(Archive& ar, AgentLinks& v) {
+  ar(v.term, v.whole, v.up, v.down);
+}
+
 }  // namespace fettle::core

@@ -6,7 +6,6 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "core/detect/signals.h"
 #include "core/engine/revisions.h"
 #include "core/health/assignment.h"
 #include "core/health/canary_hints.h"

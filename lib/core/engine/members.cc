@@ -12,11 +12,54 @@
 #include "core/health/assignment.h"
 #include "core/health/liveness.h"
 #include "core/repair/at_hand.h"
+#include "core/repair/drift.h"
 #include "core/repair/spec_files.h"
 #include "core/state/skipped.h"
 
 namespace fettle::core {
 namespace {
+
+/// What of it is new, by name.
+struct LivenessNews {
+  std::vector<std::string> lost;
+  std::vector<std::string> back;
+  bool empty() const { return lost.empty() && back.empty(); }
+};
+
+/// Marks who is lost and who is back, and nothing else: the caller has observers assigned anew
+/// (reassign()), then tells (tell_liveness()). The last live member is never marked as lost.
+LivenessNews take_liveness(State& state, const std::vector<command::MemberLost>& lost,
+                           const std::vector<std::string>& back) {
+  LivenessNews news;
+  for (const std::string& name : back) {
+    if (FETTLE_MUTANT(core_lost_member_stays_lost)) break;
+    if (state.lost.erase(name) > 0) news.back.push_back(name);
+  }
+  for (const command::MemberLost& one : lost) {
+    if (!is_live(state, one.name) || live_count(state) <= 1) continue;
+    state.lost.emplace(one.name, LostMember{state.now, state.wall, one.reason});
+    news.lost.push_back(one.name);
+  }
+  return news;
+}
+
+void tell_liveness(Applying& ap, const LivenessNews& news) {
+  if (!news.empty()) renew_all(ap);
+  for (const std::string& name : news.lost) {
+    const std::string reason = "member " + name + " is lost: " + ap.state.lost.at(name).reason;
+    ap.happened({.kind = "member.lost", .value = name, .reason = reason});
+    open_trouble(ap, about_member(name), reason);
+  }
+  for (const std::string& name : news.back) {
+    const std::string reason = "member " + name + " is back";
+    ap.happened({.kind = "member.back", .value = name, .reason = reason});
+    const auto lost = ap.state.troubles.find(about_member(name));
+    if (lost != ap.state.troubles.end()) {
+      directors_back(ap, name, ap.state.incidents.at(lost->second).opened);
+    }
+    close_trouble(ap, about_member(name), reason);
+  }
+}
 
 std::size_t agent_count(const State& state) {
   return static_cast<std::size_t>(std::ranges::count_if(

@@ -10,15 +10,10 @@
 #include "core/repair/attempts.h"
 #include "core/repair/runs.h"
 #include "core/repair/traffic.h"
+#include "core/state/run_facts.h"
 
 namespace fettle::core {
 namespace {
-
-constexpr const char* kRecovered = "the group was recovered from a copy";
-
-Concern about_isolation(const std::string& node) {
-  return {.trouble = Trouble::Restarted, .node = node, .thing = "recovery"};
-}
 
 /// The hosts may have dropped these tasks from their journals, so they cannot be asked.
 void close_in_doubt(Applying& ap, Run& run) {
@@ -87,17 +82,6 @@ void end_work_of_copy(Applying& ap) {
     });
   }
   state.directors.clear();
-}
-
-void ask_who_isolated(Applying& ap, const std::string& node) {
-  open_trouble(ap, about_isolation(node),
-               node + " is out of traffic, and Fettle does not know why: " + kRecovered +
-                   ". To let it return once it is healthy: fettle restore " + node +
-                   ". To keep it out: fettle isolate " + node);
-}
-
-void close_who_isolated(Applying& ap, const std::string& node) {
-  close_trouble(ap, about_isolation(node), "a person has decided on " + node);
 }
 
 }  // namespace fettle::core

@@ -20,9 +20,4 @@ bool may_be_behind(const State& state, const std::string& survivor);
 /// from the copy's verdicts before the nodes have been looked at again.
 void end_work_of_copy(Applying& ap);
 
-/// A director has the node out, and the copy does not say why. Asks people who took it out.
-void ask_who_isolated(Applying& ap, const std::string& node);
-/// A person has answered that question, by an order or at the director.
-void close_who_isolated(Applying& ap, const std::string& node);
-
 }  // namespace fettle::core

@@ -18,8 +18,6 @@ inline constexpr std::size_t kSaidBytesMax = 4096;
 inline constexpr std::size_t kReportedBytesMax = std::size_t{64} * 1024;
 /// Bounds one text of a spec.
 inline constexpr std::size_t kSpecTextBytesMax = std::size_t{1024} * 1024;
-/// Bounds a host's answer to an order, as bytes.
-inline constexpr std::size_t kAnswerBytesMax = std::size_t{16} * 1024;
 /// Bound what a member says of itself, as bytes: every voter keeps it, of thousands of agents.
 inline constexpr std::size_t kAgentFactsBytesMax = std::size_t{16} * 1024;
 inline constexpr std::size_t kVoterFactsBytesMax = std::size_t{1024} * 1024;

@@ -10,7 +10,6 @@
 #include "core/health/liveness.h"
 #include "core/health/verdicts.h"
 #include "core/health/votes.h"
-#include "core/repair/runs.h"
 #include "core/state/ring.h"
 
 namespace fettle::core {

@@ -8,7 +8,6 @@
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
 #include "core/health/troubles.h"
-#include "core/repair/runs.h"
 
 namespace fettle::core {
 namespace {

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "base/check.h"
-#include "core/detect/signals.h"
 #include "core/health/assignment.h"
 #include "core/health/standing.h"
 

@@ -19,11 +19,6 @@ void recount_canaries(State& state);
 /// A canary fails somewhere: the service's other nodes are asked at once.
 bool any_canary_fails(const State& state, const std::string& service);
 
-/// False: requests of its users go well all the same.
-constexpr bool users_can_tell(Outcome fault) {
-  return fault != Outcome::Nonsense && fault != Outcome::WrongModel && fault != Outcome::Asleep;
-}
-
 /// It has failed at some observer.
 constexpr bool is_in_doubt(const CanaryStand& canary) {
   return canary.how > CanaryStand::How::Passes;

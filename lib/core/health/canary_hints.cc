@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/detect/signals.h"
 #include "core/health/canaries.h"
 #include "core/health/troubles.h"
 #include "core/health/votes.h"
@@ -21,11 +20,6 @@ RequestKind usual_kind(const State& state, const std::string& service) {
     if (view != views.end() && view->second.kind != RequestKind::Unknown) return view->second.kind;
   }
   return RequestKind::Unknown;
-}
-
-HeldAnswer answer_to(const NodeState& node, const Question& question) {
-  const auto held = node.answers.find(question);
-  return held == node.answers.end() ? HeldAnswer{} : held->second;
 }
 
 bool must_prove(const State& state, const std::string& name, const NodeState& node) {

@@ -2,11 +2,7 @@
 
 #include <algorithm>
 
-#include "core/detect/signals.h"
-#include "core/health/director_hosts.h"
-#include "core/health/liveness.h"
 #include "core/health/standing.h"
-#include "core/repair/maintenance.h"
 
 namespace fettle::core {
 namespace {
@@ -16,9 +12,7 @@ Duration hang_after_of(const ServiceSpec& service) {
 }
 
 bool is_canary_silent(const NodeState& node) {
-  const auto canary = node.answers.find(kCanary);
-  return canary != node.answers.end() &&
-         canary->second == HeldAnswer{Verdict::Down, Outcome::Timeout};
+  return answer_to(node, kCanary) == HeldAnswer{Verdict::Down, Outcome::Timeout};
 }
 
 /// The newest canary of at least one observer timed out.
@@ -30,18 +24,15 @@ bool a_canary_waits(const NodeState& node) {
   });
 }
 
-/// No response can still come, however many requests wait there.
+}  // namespace
+
 bool is_hung(const State& state, const ServiceSpec& service, const std::string& name) {
   return !proof_of_hang(state, service, name).empty();
 }
 
-/// Nothing listens at its port any more. A canary's connection can be reset beside others that go
-/// on.
 bool is_gone(const NodeState& node) {
   return standing_of(node) == Standing::Dead && !is_canary(node.cause_of);
 }
-
-}  // namespace
 
 std::string proof_of_hang(const State& state, const ServiceSpec& service, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
@@ -66,8 +57,7 @@ Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string
   }
   const bool queued = down && worst.cause == Outcome::Crawls && a_canary_waits(node);
   // Counters that move show a request that passed by the load balancer.
-  const auto progress = node.answers.find(kProgress);
-  const bool works = progress != node.answers.end() && progress->second.verdict == Verdict::Healthy;
+  const bool works = answer_to(node, kProgress).verdict == Verdict::Healthy;
   const bool idle = pending == Pending::None && !(silent && works);
   const bool stalled = is_canary(question) && (silent || queued) && node.verdict != Verdict::Down &&
                        !idle && !is_hung(state, service, name);
@@ -112,35 +102,10 @@ Time quiet_until(const NodeState& node, const Incident& incident) {
   return only_slow && incident.verdict != Verdict::Down ? node.waits_until : Time{};
 }
 
-std::optional<Hold> drain_hold(const State& state, const std::string& name) {
-  const NodeState& node = state.nodes.at(name);
-  const ServiceSpec* service = find_service(state.spec, node.service);
-  if (state.level < kGateProofOfHang || service == nullptr) return std::nullopt;
-  if (is_gone(node) || node.halted || is_hung(state, *service, name)) return std::nullopt;
-  const Pending pending = pending_at(state, name);
-  const bool in_traffic = node.admin == Admin::InService;
-  // A request may have come just before it left traffic, so only a view since then counts.
-  const bool all_live = std::ranges::all_of(director_hosts(state, *service),
-                                            [&](const auto& host) { return is_live(state, host); });
-  const bool drained = all_live && pending != Pending::Running && work_can_begin(state, name);
-  if (in_traffic ? pending == Pending::None : drained) return std::nullopt;
-  if (node.cause == Outcome::Timeout && in_traffic) {
-    return Hold{Rule::LastAnswers,
-                name + " may be writing a long response: it is restarted once nothing has moved " +
-                    "there for `hang_after`",
-                node.hung_at};
-  }
-  const Time until = node.verdict_at + service->traffic.drain_timeout;
-  if (service->traffic.kind.empty() || until <= state.now) return std::nullopt;
-  return Hold{Rule::LastAnswers,
-              name + " is restarted once its requests have ended, or after `drain_timeout`", until};
-}
-
 bool may_be_loading(const State& state, const NodeState& node) {
   const ServiceSpec* service = find_service(state.spec, node.service);
   if (state.level < kGateProofOfHang || service == nullptr) return false;
-  const auto fault = node.answers.find(node.cause_of);
-  if (fault != node.answers.end() && fault->second.verdict == Verdict::Healthy) return true;
+  if (answer_to(node, node.cause_of).verdict == Verdict::Healthy) return true;
   return node.cause == Outcome::BadStatus &&
          quorum_finds(state, *service, node, node.cause_of, &Findings::unavailable);
 }

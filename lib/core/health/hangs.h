@@ -10,7 +10,6 @@
 #include <string>
 
 #include "core/health/votes.h"
-#include "core/repair/limits.h"
 #include "core/state/state.h"
 
 namespace fettle::core {
@@ -25,6 +24,11 @@ bool hangs_for_users(const State& state, const std::string& name);
 Answer weigh_ranks(const State& state, const ServiceSpec& service, const std::string& name,
                    Answer progress);
 
+/// No response can still come, however many requests wait there.
+bool is_hung(const State& state, const ServiceSpec& service, const std::string& name);
+/// Nothing listens at its port any more. A canary's connection can be reset beside others that go
+/// on.
+bool is_gone(const NodeState& node);
 /// What proves that the node hangs, for people; empty: nothing does.
 std::string proof_of_hang(const State& state, const ServiceSpec& service, const std::string& name);
 
@@ -35,8 +39,6 @@ Time waiting_due(const State& state, const NodeState& node);
 /// Nobody is notified of the node's incident before this time.
 Time quiet_until(const NodeState& node, const Incident& incident);
 
-/// Why a node that is down may not be stopped yet.
-std::optional<Hold> drain_hold(const State& state, const std::string& name);
 /// It is down, and may only be loading: its health path says 503, or its fault is over and it waits
 /// for its canary.
 bool may_be_loading(const State& state, const NodeState& node);

@@ -12,8 +12,8 @@
 #include "core/health/troubles.h"
 #include "core/health/verdicts.h"
 #include "core/model/words.h"
-#include "core/planned/new_version.h"
-#include "core/repair/menders.h"
+#include "core/state/planned_facts.h"
+#include "core/state/run_facts.h"
 
 namespace fettle::core {
 namespace {
@@ -179,14 +179,6 @@ void begin_outage(Applying& ap, const std::string& service, const Serving& servi
 }
 
 }  // namespace
-
-void note(Applying& ap, IncidentId id, std::string what, std::string reason) {
-  const auto found = ap.state.incidents.find(id);
-  if (found == ap.state.incidents.end()) return;
-  auto& timeline = found->second.timeline;
-  if (timeline.size() >= kTimelineMax) timeline.erase(timeline.begin() + 1);
-  timeline.push_back({ap.state.wall, ap.index, std::move(what), std::move(reason)});
-}
 
 Incident& new_incident(Applying& ap, const std::string& service, const std::string& node) {
   drop_old_incidents(ap);

@@ -13,8 +13,6 @@ namespace fettle::core {
 /// A node that fails before it has served for this long continues its incident; for twice the time
 /// that it took to start if that is longer.
 inline constexpr Duration kCalm = std::chrono::minutes(10);
-/// An incident whose node went down so often is a crash loop.
-inline constexpr std::uint32_t kCrashLoop = 3;
 
 /// The verdict of `node` has just changed (it was `before`): opens, continues or updates its
 /// incident.

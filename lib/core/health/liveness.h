@@ -19,16 +19,4 @@ std::size_t live_count(const State& state);
 /// By name.
 std::vector<std::string> live_members(const State& state);
 
-/// What of it is new, by name.
-struct LivenessNews {
-  std::vector<std::string> lost;
-  std::vector<std::string> back;
-  bool empty() const { return lost.empty() && back.empty(); }
-};
-/// Marks who is lost and who is back, and nothing else: the caller has observers assigned anew
-/// (reassign()), then tells (tell_liveness()). The last live member is never marked as lost.
-LivenessNews take_liveness(State& state, const std::vector<command::MemberLost>& lost,
-                           const std::vector<std::string>& back);
-void tell_liveness(Applying& ap, const LivenessNews& news);
-
 }  // namespace fettle::core

@@ -4,7 +4,6 @@
 
 #include "base/check.h"
 #include "core/health/serving.h"
-#include "core/repair/spec_files.h"
 
 namespace fettle::core {
 namespace {

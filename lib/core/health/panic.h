@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
-#include "core/repair/limits.h"
 #include "core/state/applying.h"
+#include "core/state/hold.h"
 
 namespace fettle::core {
 

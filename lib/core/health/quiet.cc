@@ -4,6 +4,9 @@
 #include <utility>
 
 #include "base/check.h"
+#include "core/health/at_directors.h"
+#include "core/health/liveness.h"
+#include "core/state/run_facts.h"
 
 namespace fettle::core {
 namespace {
@@ -48,6 +51,21 @@ Result<std::string> silence_name(const State& state, const std::string& asked) {
   if (asked != name) return asked;
   return fail(Code::Invalid, name + " is a node and a service. Say which one: " + kNode + name +
                                  " or " + kService + name);
+}
+
+/// The node is down, and a director at which nobody took it out still sends to it. An older look
+/// counts too: each try to take it out there would else end the page, and begin a new one.
+bool still_hurts(const State& state, const std::string& name, const NodeState& node) {
+  if (node.verdict != Verdict::Down) return false;
+  return std::ranges::any_of(node.holds, [&](const auto& held) {
+    const auto& [host, hold] = held;
+    if (hold.set != ServerAdmin::Ready || !is_live(state, host)) return false;
+    const DirectorView* view = readable_view(state, host, node.service);
+    if (view == nullptr) return false;
+    const auto server = view->servers.find(name);
+    return server != view->servers.end() && server->second.admin == ServerAdmin::Ready &&
+           server->second.sends;
+  });
 }
 
 }  // namespace
@@ -129,6 +147,17 @@ Time quiet_due(const State& state) {
   for (const auto& [name, quiet] : state.silences) due = std::min(due, quiet.until);
   for (const auto& [name, quiet] : state.windows) due = std::min(due, quiet.until);
   return due;
+}
+
+bool is_hushed(const State& state, const Incident& incident) {
+  if (incident.node.empty()) {
+    return is_silenced(state, incident.service) || is_of_quiet_node(state, incident.id);
+  }
+  const auto node = state.nodes.find(incident.node);
+  const bool by_person = node != state.nodes.end() && kept_out_by_person(node->second) &&
+                         !still_hurts(state, incident.node, node->second);
+  const bool planned = by_person || is_planned_work(state, incident);
+  return (planned && !FETTLE_MUTANT(core_planned_work_pages)) || is_quiet(state, incident.node);
 }
 
 }  // namespace fettle::core

@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 
-#include "core/repair/limits.h"
 #include "core/state/applying.h"
 #include "core/state/command.h"
+#include "core/state/hold.h"
 
 namespace fettle::core {
 
@@ -31,5 +31,9 @@ ClientAnswer window_closed(Applying& ap, const command::WindowClosed& command);
 bool end_quiet_times(State& state);
 /// When the next one ends.
 Time quiet_due(const State& state);
+
+/// Nobody is paged for it now, whatever happens: a person keeps its node out of traffic or planned
+/// work has stopped it, it is silenced, or in a maintenance window.
+bool is_hushed(const State& state, const Incident& incident);
 
 }  // namespace fettle::core

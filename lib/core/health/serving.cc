@@ -4,7 +4,6 @@
 
 #include "core/health/liveness.h"
 #include "core/health/verdicts.h"
-#include "core/repair/spec_files.h"
 
 namespace fettle::core {
 namespace {

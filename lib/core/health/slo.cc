@@ -6,8 +6,8 @@
 
 #include "base/text.h"
 #include "core/health/history.h"
+#include "core/health/quiet.h"
 #include "core/health/troubles.h"
-#include "core/paging/page_needs.h"
 
 namespace fettle::core {
 namespace {

@@ -6,7 +6,6 @@
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
 #include "core/health/serving.h"
-#include "core/repair/runs.h"
 
 namespace fettle::core {
 namespace {

@@ -10,6 +10,10 @@ namespace {
 
 Concern about_blind(const std::string& node) { return {.trouble = Trouble::Blind, .node = node}; }
 
+Concern about_isolation(const std::string& node) {
+  return {.trouble = Trouble::Restarted, .node = node, .thing = "recovery"};
+}
+
 }  // namespace
 
 std::string to_string(Trouble trouble) {
@@ -87,6 +91,17 @@ void update_blind(Applying& ap, const std::string& name) {
 Time blind_due(const State& state, const std::string& name, const NodeState& node) {
   if (node.blind_since.ns == 0 || state.troubles.contains(about_blind(name))) return kNever;
   return node.blind_since + kBlindAfter;
+}
+
+void ask_who_isolated(Applying& ap, const std::string& node) {
+  open_trouble(ap, about_isolation(node),
+               node + " is out of traffic, and Fettle does not know why: " + kRecovered +
+                   ". To let it return once it is healthy: fettle restore " + node +
+                   ". To keep it out: fettle isolate " + node);
+}
+
+void close_who_isolated(Applying& ap, const std::string& node) {
+  close_trouble(ap, about_isolation(node), "a person has decided on " + node);
 }
 
 }  // namespace fettle::core

@@ -9,7 +9,6 @@
 
 namespace fettle::core {
 
-inline constexpr const char* kOwnService = "fettle";
 /// Probes that cannot look for this long are an incident.
 inline constexpr Duration kBlindAfter = std::chrono::minutes(5);
 
@@ -46,5 +45,13 @@ std::string words_of(const State& state, const Concern& about);
 void update_blind(Applying& ap, const std::string& node);
 /// When the node's blindness becomes a trouble (kNever: it is none, or it is told already).
 Time blind_due(const State& state, const std::string& name, const NodeState& node);
+
+inline constexpr const char* kRecovered = "the group was recovered from a copy";
+
+/// A director has the node out, and the copy does not say why. Asks people who took it out.
+void ask_who_isolated(Applying& ap, const std::string& node);
+
+/// A person has answered that question, by an order or at the director.
+void close_who_isolated(Applying& ap, const std::string& node);
 
 }  // namespace fettle::core

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "core/detect/signals.h"
 #include "core/health/assignment.h"
 #include "core/health/canaries.h"
 #include "core/health/canary_hints.h"

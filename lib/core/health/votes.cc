@@ -112,4 +112,9 @@ Answer count_votes(const NodeState& node, const Question& question, std::size_t 
   return view;
 }
 
+HeldAnswer answer_to(const NodeState& node, const Question& question) {
+  const auto held = node.answers.find(question);
+  return held == node.answers.end() ? HeldAnswer{} : held->second;
+}
+
 }  // namespace fettle::core

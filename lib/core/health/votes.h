@@ -15,6 +15,9 @@ const ClassOpinion* find_answer(const HeldOpinion& held, const Question& questio
 const ClassOpinion* said_by(const NodeState& node, const std::string& member,
                             const Question& question);
 
+/// What a quorum held of the question last; Unknown if none has.
+HeldAnswer answer_to(const NodeState& node, const Question& question);
+
 /// Those who look from there, less those for whom there is nothing to see. Where not every observer
 /// looks by itself, one that could not look has no vote either.
 std::vector<std::string> voters_on(const NodeState& node, const Question& question);

@@ -110,4 +110,10 @@ std::vector<std::uint32_t> shares_of(const RolloutSpec& rollout) {
   return shares;
 }
 
+std::size_t staying_of(const ServiceSpec& service) {
+  std::size_t count = service.nodes.size();
+  while (count > 0 && service.nodes[count - 1].role == NodeRole::Leaving) --count;
+  return count;
+}
+
 }  // namespace fettle::core

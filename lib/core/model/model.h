@@ -483,4 +483,8 @@ void fields(Archive& ar, Spec& v) {
      v.rollouts, v.drills);
 }
 
+/// How many nodes of the service do not leave. Those that do are the last ones, so a node's place
+/// tells it without a look at its spec.
+std::size_t staying_of(const ServiceSpec& service);
+
 }  // namespace fettle::core

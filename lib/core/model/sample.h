@@ -124,4 +124,18 @@ void fields(Archive& ar, Opinion& v) {
   ar(v.node, v.watch_revision, v.sequence, v.classes);
 }
 
+/// False: requests of its users go well all the same.
+constexpr bool users_can_tell(Outcome fault) {
+  return fault != Outcome::Nonsense && fault != Outcome::WrongModel && fault != Outcome::Asleep;
+}
+
+/// Its nodes whose requests are to be looked at closely, and why: EvidenceJudge::judged() takes
+/// them.
+inline std::map<std::string, Outcome> suspects_of(const DirectorWatch& watch) {
+  std::map<std::string, Outcome> suspects = watch.bad;
+  std::erase_if(suspects, [](const auto& node) { return !users_can_tell(node.second); });
+  for (const std::string& node : watch.late) suspects.emplace(node, Outcome::Timeout);
+  return suspects;
+}
+
 }  // namespace fettle::core

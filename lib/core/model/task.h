@@ -76,4 +76,7 @@ void fields(Archive& ar, TaskResult& v) {
   ar(v.state, v.text, v.output);
 }
 
+/// Bounds a host's answer to an order, as bytes.
+inline constexpr std::size_t kAnswerBytesMax = std::size_t{16} * 1024;
+
 }  // namespace fettle::core

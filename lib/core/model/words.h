@@ -74,6 +74,16 @@ struct Question {
   friend auto operator<=>(const Question&, const Question&) = default;
 };
 
+inline constexpr Question kCanary{FaultClass::Quality, From::Turn};
+/// How requests of its users end.
+inline constexpr Question kUsers{FaultClass::Quality, From::Director};
+
+constexpr bool is_canary(const Question& question) { return question == kCanary; }
+
+inline constexpr Question kProgress{FaultClass::Progress, From::Turn};
+
+constexpr bool is_progress(const Question& question) { return question == kProgress; }
+
 /// The worst verdict a probe's failure may give.
 enum class Affects : std::uint8_t { None, Degraded, Down };
 constexpr Affects enum_last(Affects) { return Affects::Down; }

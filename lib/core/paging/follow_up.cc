@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "core/health/incidents.h"
+#include "core/health/quiet.h"
 #include "core/health/troubles.h"
 #include "core/paging/outbox.h"
 #include "core/paging/page_needs.h"

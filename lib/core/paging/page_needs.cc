@@ -36,21 +36,6 @@ Need need_of_node(const State& state, const Incident& incident) {
   return need;
 }
 
-/// The node is down, and a director at which nobody took it out still sends to it. An older look
-/// counts too: each try to take it out there would else end the page, and begin a new one.
-bool still_hurts(const State& state, const std::string& name, const NodeState& node) {
-  if (node.verdict != Verdict::Down) return false;
-  return std::ranges::any_of(node.holds, [&](const auto& held) {
-    const auto& [host, hold] = held;
-    if (hold.set != ServerAdmin::Ready || !is_live(state, host)) return false;
-    const DirectorView* view = readable_view(state, host, node.service);
-    if (view == nullptr) return false;
-    const auto server = view->servers.find(name);
-    return server != view->servers.end() && server->second.admin == ServerAdmin::Ready &&
-           server->second.sends;
-  });
-}
-
 /// The newest word to people was that nobody of the service answers, or that it keeps going down.
 bool outage_is_known(const State& state, const std::string& service) {
   const auto id = state.outages.find(service);
@@ -61,23 +46,10 @@ bool outage_is_known(const State& state, const std::string& service) {
 
 }  // namespace
 
-bool crash_loop(const Incident& incident) { return incident.falls >= kCrashLoop; }
-
 bool is_over(const State& state, IncidentId id) {
   const Incident& incident = state.incidents.at(id);
   if (!incident.resolved_at) return false;
   return !crash_loop(incident) || state.now >= incident.relapse_until;
-}
-
-bool is_hushed(const State& state, const Incident& incident) {
-  if (incident.node.empty()) {
-    return is_silenced(state, incident.service) || is_of_quiet_node(state, incident.id);
-  }
-  const auto node = state.nodes.find(incident.node);
-  const bool by_person = node != state.nodes.end() && kept_out_by_person(node->second) &&
-                         !still_hurts(state, incident.node, node->second);
-  const bool planned = by_person || is_planned_work(state, incident);
-  return (planned && !FETTLE_MUTANT(core_planned_work_pages)) || is_quiet(state, incident.node);
 }
 
 Need need_of(const State& state, const Incident& incident) {

@@ -16,15 +16,8 @@ struct Need {
 };
 Need need_of(const State& state, const Incident& incident);
 
-/// Its node, or all nodes of its service, went down again and again.
-bool crash_loop(const Incident& incident);
-
 /// People need not know more of it: it is resolved, and not by a node that will only crash again.
 bool is_over(const State& state, IncidentId id);
-
-/// Nobody is paged for it now, whatever happens: a person keeps its node out of traffic or planned
-/// work has stopped it, it is silenced, or in a maintenance window.
-bool is_hushed(const State& state, const Incident& incident);
 
 /// The incident is on a page, and its node has stopped serving since the newest message of that
 /// page. This is news if too few nodes serve. It is no news while people know of an outage of the

@@ -18,6 +18,7 @@
 #include "core/repair/limits.h"
 #include "core/repair/menders.h"
 #include "core/repair/weigh.h"
+#include "core/state/hold.h"
 
 namespace fettle::core {
 namespace {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "core/health/quiet.h"
 #include "core/health/serving.h"
 #include "core/health/troubles.h"
 #include "core/paging/page_needs.h"

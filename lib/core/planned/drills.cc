@@ -14,6 +14,7 @@
 #include "core/planned/guard_rails.h"
 #include "core/repair/own_playbooks.h"
 #include "core/repair/runs.h"
+#include "core/state/planned_facts.h"
 
 namespace fettle::core {
 namespace {
@@ -331,13 +332,6 @@ void set_drill_books_back(State& state) {
       if (date->ms > state.wall.ms + to_ms(kWaitedFor)) *date = state.wall;
     }
   }
-}
-
-const Drill* open_drill(const State& state) {
-  for (const auto& [name, book] : state.drills) {
-    if (!book.of.empty() && !is_over(book.of.back().state)) return &book.of.back();
-  }
-  return nullptr;
 }
 
 Time drill_due_at(const State& state) {

@@ -47,8 +47,6 @@ void stop_recovered_drills(Applying& ap, const std::string& why);
 /// The wall clock was corrected: no schedule waits for a date that the wrong clock wrote down.
 void set_drill_books_back(State& state);
 
-/// The one that goes on, or null.
-const Drill* open_drill(const State& state);
 /// When it next needs the clock.
 Time drill_due_at(const State& state);
 

@@ -13,6 +13,7 @@
 #include "core/planned/new_version.h"
 #include "core/repair/limits.h"
 #include "core/repair/restarts.h"
+#include "core/state/planned_facts.h"
 
 namespace fettle::core {
 namespace {

@@ -11,7 +11,9 @@
 #include "core/repair/attempts.h"
 #include "core/repair/restarts.h"
 #include "core/repair/runs.h"
+#include "core/repair/shares.h"
 #include "core/repair/traffic.h"
+#include "core/state/planned_facts.h"
 
 namespace fettle::core {
 namespace {

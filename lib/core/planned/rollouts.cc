@@ -16,6 +16,7 @@
 #include "core/repair/restarts.h"
 #include "core/repair/runs.h"
 #include "core/repair/traffic.h"
+#include "core/state/planned_facts.h"
 
 namespace fettle::core {
 namespace {
@@ -382,13 +383,6 @@ void continue_rollout(Applying& ap, const std::string& service) {
   if (rollout.state == RolloutState::GoingBack) return go_back(ap, rollout);
   if (rollout.state == RolloutState::Changing) return change_next(ap, rollout);
   watch(ap, rollout);
-}
-
-void is_peoples(State& state, const std::string& node) {
-  for (auto& [service, rollout] : state.rollouts) {
-    const auto changed = std::ranges::find(rollout.fresh, node, &ChangedNode::name);
-    if (changed != rollout.fresh.end()) changed->out = false;
-  }
 }
 
 void end_lost_rollouts(Applying& ap) {

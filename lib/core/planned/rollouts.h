@@ -29,8 +29,6 @@ inline constexpr Duration kBackWithin = std::chrono::minutes(10);
 void continue_rollout(Applying& ap, const std::string& service);
 /// From here on nothing brings the new version any further.
 void turn_back(Applying& ap, Rollout& rollout, std::string reason);
-/// A person decides about the node from here on: no rollout that kept it out puts it back.
-void is_peoples(State& state, const std::string& node);
 /// Of services that are not in the spec any more.
 void end_lost_rollouts(Applying& ap);
 /// The open rollouts of a copy wait for a person. Their runs have been ended (core/recovery.h).

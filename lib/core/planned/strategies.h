@@ -42,9 +42,4 @@ bool old_ones_serve(Applying& ap, Rollout& rollout);
 /// nodes are not those of the files.
 bool has_changed_places(const State& state, const std::string& service);
 
-/// Of its usual share of requests the node is to get so much now, in percent.
-std::uint32_t wanted_share(const State& state, const std::string& node);
-/// The smallest that one of its nodes would ever get.
-std::uint32_t smallest_share(const RolloutSpec& rollout, std::size_t nodes);
-
 }  // namespace fettle::core

@@ -12,6 +12,7 @@
 #include "core/repair/playbook_values.h"
 #include "core/repair/runs.h"
 #include "core/repair/traffic.h"
+#include "core/state/run_facts.h"
 
 namespace fettle::core {
 namespace {
@@ -230,15 +231,6 @@ Status begin_attempt(Applying& ap, Run& run) {
                           .task = std::move(task)});
   }
   return {};
-}
-
-bool attempt_is_closed(const Run& run) {
-  if (run.step >= run.steps.size()) return true;
-  const auto& tasks = run.steps[run.step].tasks;
-  const auto done = [](const TaskProgress& task) { return task.state == TaskState::Done; };
-  if (std::ranges::any_of(tasks, done) && FETTLE_MUTANT(core_one_director_enough)) return true;
-  return std::ranges::none_of(
-      tasks, [](const TaskProgress& task) { return task.state == TaskState::Open; });
 }
 
 bool expire_tasks(Applying& ap, Run& run) {

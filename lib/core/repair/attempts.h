@@ -17,9 +17,6 @@ Status begin_attempt(Applying& ap, Run& run);
 /// Whether the host may do it, by what is committed; the host's own list has the last word.
 Status check_allowed(const MemberFacts& host, const Declared& act);
 
-/// True if no host's part of the current attempt is open (also before the first attempt).
-bool attempt_is_closed(const Run& run);
-
 /// Closes the open parts whose deadline and margin have passed; true if that closed the attempt.
 bool expire_tasks(Applying& ap, Run& run);
 

@@ -9,6 +9,8 @@
 #include "core/health/serving.h"
 #include "core/repair/limits.h"
 #include "core/repair/spec_files.h"
+#include "core/state/applying.h"
+#include "core/state/run_facts.h"
 
 namespace fettle::core {
 namespace {
@@ -29,14 +31,6 @@ bool held_out_at_a_director(const State& state, const std::string& name, const N
 }
 
 }  // namespace
-
-bool takes_capacity(const Run& run) {
-  const StepProgress* step = step_of(run);
-  const bool promised = run.by_person && !run.planned;
-  const bool goes_on = run.awaits == Awaits::Nothing;
-  return step != nullptr && goes_on && (step->attempt > 0 || promised) &&
-         (step->means.does == Does::TakeOut || step->means.lowers);
-}
 
 bool is_out(const NodeBrief& node, bool leaves) {
   return node.admin != Admin::InService || node.isolation_in_doubt ||
@@ -135,6 +129,23 @@ Census::Others Census::without(const std::string& name) const {
           .in_service = others.in_service,
           .healthy = others.healthy,
           .able = others.able};
+}
+
+const Census& Applying::census_of(const ServiceSpec& service) {
+  Counted& kept = counted[service.name];
+  bool as_now = kept.census != nullptr;
+  for (; as_now && kept.events < changed.size(); ++kept.events) {
+    as_now = kept.census->update(changed[kept.events]);
+  }
+  if (!as_now) kept = {changed.size(), std::make_shared<Census>(state, service)};
+  FETTLE_ASSERT_MSG(!bounds.proves || *kept.census == Census(state, service),
+                    "what is counted step by step is what a whole count gives");
+  return *kept.census;
+}
+
+void Applying::count_again(const std::string& node) {
+  const auto kept = counted.find(state.nodes.row(node).service);
+  if (kept != counted.end() && !kept->second.census->update(node)) counted.erase(kept);
 }
 
 }  // namespace fettle::core

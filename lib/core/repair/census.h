@@ -11,10 +11,6 @@
 
 namespace fettle::core {
 
-/// The run's step takes capacity now: it has begun, or a person has been promised it, and its end
-/// is not known. Planned work that waits for the limits takes none.
-bool takes_capacity(const Run& run);
-
 /// `leaves`: it is being isolated.
 bool is_out(const NodeBrief& node, bool leaves);
 

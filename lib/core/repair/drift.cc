@@ -5,7 +5,6 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "core/engine/recovery.h"
 #include "core/health/at_directors.h"
 #include "core/health/canaries.h"
 #include "core/health/director_hosts.h"
@@ -16,12 +15,11 @@
 #include "core/health/slo.h"
 #include "core/health/troubles.h"
 #include "core/health/verdicts.h"
-#include "core/planned/new_version.h"
-#include "core/planned/rollouts.h"
-#include "core/planned/strategies.h"
 #include "core/repair/runs.h"
+#include "core/repair/shares.h"
 #include "core/repair/spec_files.h"
 #include "core/repair/traffic.h"
+#include "core/state/planned_facts.h"
 
 namespace fettle::core {
 namespace {
@@ -454,13 +452,6 @@ command::ReportDirectors news_of(const State& state, const command::ReportDirect
     news.asked.emplace(service, view.asked).first->second.seen = view.seen;
   }
   return news;
-}
-
-std::map<std::string, Outcome> suspects_of(const DirectorWatch& watch) {
-  std::map<std::string, Outcome> suspects = watch.bad;
-  std::erase_if(suspects, [](const auto& node) { return !users_can_tell(node.second); });
-  for (const std::string& node : watch.late) suspects.emplace(node, Outcome::Timeout);
-  return suspects;
 }
 
 std::vector<DirectorWatch> director_watches(const State& state, const std::string& member) {

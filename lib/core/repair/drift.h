@@ -40,9 +40,6 @@ command::ReportDirectors news_of(const State& state, const command::ReportDirect
 /// An observer just got no answer in time. The others may follow, and then it must be known already
 /// whether the node's users still get theirs.
 bool is_late(const State& state, const NodeState& node);
-/// Its nodes whose requests are to be looked at closely, and why: EvidenceJudge::judged() takes
-/// them.
-std::map<std::string, Outcome> suspects_of(const DirectorWatch& watch);
 
 /// The directors that `member` owns, with the servers to look at there.
 std::vector<DirectorWatch> director_watches(const State& state, const std::string& member);

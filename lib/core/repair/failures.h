@@ -7,6 +7,7 @@
 #include <string>
 
 #include "core/repair/limits.h"
+#include "core/state/hold.h"
 
 namespace fettle::core {
 

@@ -6,15 +6,16 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "core/detect/signals.h"
 #include "core/health/hangs.h"
 #include "core/health/liveness.h"
 #include "core/health/panic.h"
 #include "core/health/standing.h"
 #include "core/health/verdicts.h"
 #include "core/repair/census.h"
+#include "core/repair/drain.h"
 #include "core/repair/maintenance.h"
 #include "core/repair/parts.h"
+#include "core/state/run_facts.h"
 
 namespace fettle::core {
 namespace {
@@ -230,19 +231,6 @@ std::vector<Hold> why_not(const State& state, const std::string& name, const Tak
 }
 
 }  // namespace
-
-std::string to_string(Rule rule) {
-  static const std::array<const char*, 27> kWords{
-      "approval",        "breaker",        "busy",        "concurrency",  "crashed_together",
-      "failback",        "failed_before",  "freeze",      "hold_down",    "in_doubt",
-      "last_answers",    "last_node",      "maintenance", "max_isolated", "min_healthy",
-      "most_are_late",   "never_answered", "no_director", "no_service",   "one_at_a_time",
-      "one_silent_node", "only_healthy",   "panic",       "person",       "stale",
-      "standby_first",   "throttle"};
-  return kWords.at(static_cast<std::size_t>(rule));
-}
-
-std::string to_string(const Hold& hold) { return to_string(hold.rule) + ": " + hold.reason; }
 
 bool is_out(const State& state, const std::string& node) {
   return state.nodes.contains(node) && is_out(state.nodes.row(node), isolating(state, node));

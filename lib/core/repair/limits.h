@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/state/hold.h"
 #include "core/state/state.h"
 
 namespace fettle::core {
@@ -31,48 +32,6 @@ inline constexpr Duration kSilentEvery = std::chrono::seconds(5);
 inline constexpr Duration kVerdictsWithin = std::chrono::seconds(20);
 /// No director could be asked for this long: nobody knows who gets traffic.
 inline constexpr Duration kDirectorsAway = std::chrono::seconds(10);
-
-/// What holds an act back; docs/explain/rules.md explains each by its word.
-enum class Rule : std::uint8_t {
-  Approval,
-  Breaker,
-  Busy,
-  Concurrency,
-  CrashedTogether,
-  Failback,
-  FailedBefore,
-  Freeze,
-  HoldDown,
-  InDoubt,
-  LastAnswers,
-  LastNode,
-  Maintenance,
-  MaxIsolated,
-  MinHealthy,
-  MostAreLate,
-  NeverAnswered,
-  NoDirector,
-  NoService,
-  OneAtATime,
-  OneSilentNode,
-  OnlyHealthy,
-  Panic,
-  Person,
-  Stale,
-  StandbyFirst,
-  Throttle,
-};
-/// `last_node`.
-std::string to_string(Rule rule);
-
-/// One rule that holds an act back, and until when (kNever: until something else changes).
-struct Hold {
-  Rule rule = Rule::Person;
-  std::string reason;
-  Time until = kNever;
-};
-/// `last_node: chat-b is the last node in service`.
-std::string to_string(const Hold& hold);
 
 /// Why Fettle may not take the node out of traffic now; empty: it may.
 std::vector<Hold> why_not_isolate(const State& state, const std::string& node,

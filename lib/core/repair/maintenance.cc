@@ -6,12 +6,12 @@
 #include "core/health/at_directors.h"
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
-#include "core/planned/rollouts.h"
 #include "core/repair/limits.h"
 #include "core/repair/own_playbooks.h"
 #include "core/repair/run_history.h"
 #include "core/repair/runs.h"
 #include "core/repair/traffic.h"
+#include "core/state/planned_facts.h"
 
 namespace fettle::core {
 namespace {

@@ -5,8 +5,8 @@
 #include "base/check.h"
 #include "core/health/votes.h"
 #include "core/model/expression.h"
-#include "core/planned/drills.h"
 #include "core/repair/playbook_values.h"
+#include "core/state/planned_facts.h"
 
 namespace fettle::core {
 namespace {

@@ -7,6 +7,8 @@
 #include "core/repair/refusals.h"
 #include "core/repair/run_history.h"
 #include "core/repair/weigh.h"
+#include "core/state/hold.h"
+#include "core/state/run_facts.h"
 
 namespace fettle::core {
 namespace {
@@ -18,11 +20,6 @@ const Run* newest_work(const State& state, const Incident& incident, Wanted want
   if (const Run* run = newest_run(state, incident, wanted)) return run;
   const auto work = state.runs.find(incident.work);
   return work != state.runs.end() && wanted(work->second) ? &work->second : nullptr;
-}
-
-/// More than moving traffic, telling and waiting.
-bool repairs(const Meaning& means) {
-  return means.does == Does::Restart || means.does == Does::Work;
 }
 
 /// It goes on, and not only to take back what it did or after its repair failed.
@@ -95,12 +92,6 @@ std::string mended_by(const State& state, const Incident& incident) {
   return soon ? "Fettle is about to repair " + incident.node : "";
 }
 
-Time repaired_at(const Run& run) {
-  const bool any =
-      std::ranges::any_of(run.steps, [](const StepProgress& step) { return repairs(step.means); });
-  return any && run.state == RunState::Succeeded ? run.finished : Time{};
-}
-
 bool any_was_just_repaired(const State& state) {
   return std::ranges::any_of(state.runs.rows(), [&](const RunRow& run) {
     return run.repaired_at.ns != 0 && run.repaired_at + kRepairSoon > state.now;
@@ -147,25 +138,6 @@ void leave_to_fettle(State& state, const std::string& name) {
   const auto node = state.nodes.find(name);
   if (node == state.nodes.end() || !node->second.incident) return;
   state.incidents.at(*node->second.incident).mender = Mender::Fettle;
-}
-
-RunId planned_work_at(const State& state, const std::string& node) {
-  for (const Run& run : runs_at(state, node)) {
-    const bool planned = run.planned || (!run.incident && !is_builtin(run.origin));
-    if (!planned || run.mode == Mode::Observe || !concerns(run, node)) continue;
-    const bool stopped = std::ranges::any_of(run.steps, [&](const StepProgress& step) {
-      const bool stops = step.means.does == Does::TakeOut || step.means.lowers;
-      return stops && step.node == node && step.attempt > 0;
-    });
-    if (stopped) return run.id;
-  }
-  return RunId{0};
-}
-
-bool is_planned_work(const State& state, const Incident& incident) {
-  const auto run = state.runs.find(incident.work);
-  return run != state.runs.end() && !is_over(run->second.state) &&
-         run->second.awaits == Awaits::Nothing;
 }
 
 }  // namespace fettle::core

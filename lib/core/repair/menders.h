@@ -21,8 +21,6 @@ const Run* newest_repair(const State& state, const Incident& incident);
 Time worked_until(const State& state, const Incident& incident);
 /// False: that time is over for every incident.
 bool any_was_just_repaired(const State& state);
-/// When a run with a repair among its steps succeeded; zero: it is not such a run.
-Time repaired_at(const Run& run);
 
 /// The open run there that waits for a person's word, or null.
 const Run* asking_run(const State& state, const Incident& incident);
@@ -38,11 +36,5 @@ bool is_peoples_turn(const State& state, const Incident& incident);
 
 /// A person has Fettle go on with the node: if that is in vain they hear of it again.
 void leave_to_fettle(State& state, const std::string& node);
-
-/// The planned work (`fettle restart`, or a playbook that a person started while all was well) that
-/// has stopped the node or taken it out; 0: none has.
-RunId planned_work_at(const State& state, const std::string& node);
-/// The fault is such work, which goes on.
-bool is_planned_work(const State& state, const Incident& incident);
 
 }  // namespace fettle::core

@@ -4,9 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "core/engine/recovery.h"
-#include "core/planned/new_version.h"
-#include "core/planned/rollouts.h"
+#include "core/health/troubles.h"
 #include "core/repair/limits.h"
 #include "core/repair/menders.h"
 #include "core/repair/own_playbooks.h"
@@ -14,6 +12,8 @@
 #include "core/repair/run_steps.h"
 #include "core/repair/runs.h"
 #include "core/repair/traffic.h"
+#include "core/state/hold.h"
+#include "core/state/planned_facts.h"
 
 namespace fettle::core {
 namespace {

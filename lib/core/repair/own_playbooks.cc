@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "core/detect/signals.h"
 #include "core/repair/run_steps.h"
 #include "core/repair/waits.h"
 

@@ -7,8 +7,8 @@
 
 #include "core/health/liveness.h"
 #include "core/model/allow.h"
-#include "core/planned/new_version.h"
 #include "core/repair/maintenance.h"
+#include "core/repair/node_version.h"
 #include "core/repair/own_playbooks.h"
 #include "core/repair/parts.h"
 #include "core/repair/runs.h"

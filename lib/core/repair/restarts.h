@@ -10,6 +10,7 @@
 #include "core/repair/limits.h"
 #include "core/state/applying.h"
 #include "core/state/command.h"
+#include "core/state/hold.h"
 
 namespace fettle::core {
 

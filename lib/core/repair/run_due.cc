@@ -5,11 +5,10 @@
 #include "core/repair/parts.h"
 #include "core/repair/runs.h"
 #include "core/repair/waits.h"
+#include "core/state/run_facts.h"
 
 namespace fettle::core {
 namespace {
-
-Time end_of(const Run& run) { return run.cancelling ? kNever : run.ends_by; }
 
 /// When its present step needs the clock, while no attempt is open.
 Time step_due(const State& state, const Run& run) {
@@ -27,12 +26,6 @@ Time step_due(const State& state, const Run& run) {
 }
 
 }  // namespace
-
-std::optional<Time> acts_until(const Run& run) {
-  if (attempt_is_closed(run)) return std::nullopt;
-  if (run.awaits != Awaits::Nothing) return end_of(run);
-  return std::min(end_of(run), run.steps[run.step].deadline + kTaskMargin);
-}
 
 Time run_due(const State& state, const Run& run) {
   if (is_over(run.state) || run.step >= run.steps.size()) return kNever;

@@ -5,8 +5,8 @@
 #include <set>
 
 #include "base/check.h"
-#include "core/planned/drills.h"
 #include "core/repair/menders.h"
+#include "core/state/planned_facts.h"
 
 namespace fettle::core {
 namespace {

@@ -9,7 +9,6 @@
 #include "core/model/allow.h"
 #include "core/model/spec_keys.h"
 #include "core/model/template.h"
-#include "core/paging/outbox.h"
 #include "core/paging/run_notices.h"
 #include "core/repair/attempts.h"
 #include "core/repair/failures.h"
@@ -24,6 +23,7 @@
 #include "core/repair/standby.h"
 #include "core/repair/traffic.h"
 #include "core/repair/waits.h"
+#include "core/state/run_facts.h"
 
 namespace fettle::core {
 namespace {

@@ -11,10 +11,6 @@
 
 namespace fettle::core {
 
-/// A host that has not answered this long after its deadline is out of reach; it enforces the
-/// deadline itself, so by then it does not act any more.
-inline constexpr Duration kTaskMargin = std::chrono::seconds(2);
-
 /// What a unit may need to stop, beside the time that its node needs to start.
 inline constexpr Duration kStopsWithin = std::chrono::minutes(1);
 
@@ -55,7 +51,5 @@ void continue_run(Applying& ap, RunId id);
 
 /// When the run next needs the clock (kNever: it does not).
 Time run_due(const State& state, const Run& run);
-/// The same while an attempt of the run is open; nothing: none is.
-std::optional<Time> acts_until(const Run& run);
 
 }  // namespace fettle::core

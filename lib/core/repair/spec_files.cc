@@ -161,12 +161,6 @@ Spec with_owed_nodes(const State& state, Spec next, bool persons) {
   return next;
 }
 
-std::size_t staying_of(const ServiceSpec& service) {
-  std::size_t count = service.nodes.size();
-  while (count > 0 && service.nodes[count - 1].role == NodeRole::Leaving) --count;
-  return count;
-}
-
 std::optional<Spec> without_leavers(const State& state, const std::set<std::string>& services) {
   const auto leaves = [&](const NodeSpec& node) {
     return node.role == NodeRole::Leaving && why_owed(state, node.name).empty();

@@ -54,10 +54,6 @@ void follow_servers(Applying& ap, const ServerMoves& moves);
 /// person has out.
 Spec with_owed_nodes(const State& state, Spec next, bool persons = false);
 
-/// How many nodes of the service do not leave. Those that do are the last ones, so a node's place
-/// tells it without a look at its spec.
-std::size_t staying_of(const ServiceSpec& service);
-
 /// The spec in force without the nodes of `services` that only waited for their traffic and have
 /// it; nullopt: there are none.
 std::optional<Spec> without_leavers(const State& state, const std::set<std::string>& services);

@@ -5,13 +5,13 @@
 #include <vector>
 
 #include "base/check.h"
-#include "core/detect/signals.h"
 #include "core/health/calm.h"
 #include "core/health/liveness.h"
 #include "core/health/standing.h"
-#include "core/planned/new_version.h"
+#include "core/repair/node_version.h"
 #include "core/repair/parts.h"
 #include "core/repair/restarts.h"
+#include "core/state/planned_facts.h"
 
 namespace fettle::core {
 namespace {

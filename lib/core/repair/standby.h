@@ -8,6 +8,7 @@
 
 #include "core/repair/limits.h"
 #include "core/state/applying.h"
+#include "core/state/hold.h"
 
 namespace fettle::core {
 

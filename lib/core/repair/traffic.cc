@@ -3,16 +3,16 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "core/engine/recovery.h"
 #include "core/health/director_hosts.h"
 #include "core/health/troubles.h"
-#include "core/planned/strategies.h"
 #include "core/repair/attempts.h"
 #include "core/repair/limits.h"
 #include "core/repair/own_playbooks.h"
 #include "core/repair/runs.h"
+#include "core/repair/shares.h"
 #include "core/repair/spec_files.h"
 #include "core/repair/standby.h"
+#include "core/state/run_facts.h"
 
 namespace fettle::core {
 namespace {

@@ -4,17 +4,17 @@
 #include <utility>
 
 #include "base/check.h"
-#include "core/detect/signals.h"
 #include "core/health/panic.h"
 #include "core/health/serving.h"
 #include "core/health/standing.h"
 #include "core/health/votes.h"
-#include "core/planned/new_version.h"
 #include "core/repair/attempts.h"
 #include "core/repair/maintenance.h"
 #include "core/repair/restarts.h"
 #include "core/repair/run_steps.h"
 #include "core/repair/standby.h"
+#include "core/state/planned_facts.h"
+#include "core/state/run_facts.h"
 
 namespace fettle::core {
 namespace {

@@ -9,6 +9,7 @@
 
 #include "core/repair/limits.h"
 #include "core/state/applying.h"
+#include "core/state/hold.h"
 
 namespace fettle::core {
 

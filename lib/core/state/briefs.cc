@@ -1,9 +1,6 @@
 #include "core/state/briefs.h"
 
-#include "core/paging/page_needs.h"
-#include "core/repair/census.h"
-#include "core/repair/menders.h"
-#include "core/repair/runs.h"
+#include "core/state/run_facts.h"
 #include "core/state/state.h"
 
 namespace fettle::core {

@@ -3,7 +3,6 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "core/driver/reach.h"
 #include "core/state/command.h"
 #include "core/state/state.h"
 
@@ -192,10 +191,6 @@ void fields(Archive& ar, Event& v) {
   ar(v.index, v.n, v.at, v.kind, v.service, v.node, v.incident, v.run, v.step, v.value, v.reason);
 }
 
-template <typename Archive>
-void fields(Archive& ar, AgentLinks& v) {
-  ar(v.term, v.whole, v.up, v.down);
-}
 template <typename Archive>
 void fields(Archive& ar, CanaryHints& v) {
   ar(v.kind, v.must_prove, v.stopped, v.in_doubt);

@@ -94,4 +94,9 @@ inline constexpr std::size_t kTimelineMax = 200;
 /// The newest incidents keep what explains them.
 inline constexpr std::size_t kEvidenceKept = 50;
 
+/// An incident whose node went down so often is a crash loop.
+inline constexpr std::uint32_t kCrashLoop = 3;
+/// Its node, or all nodes of its service, went down again and again.
+inline bool crash_loop(const Incident& incident) { return incident.falls >= kCrashLoop; }
+
 }  // namespace fettle::core

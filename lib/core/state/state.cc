@@ -1,10 +1,5 @@
 #include "core/state/state.h"
 
-#include "base/check.h"
-#include "core/health/troubles.h"
-#include "core/repair/census.h"
-#include "core/state/applying.h"
-
 namespace fettle::core {
 
 const ServiceSpec* find_service(const Spec& spec, const std::string& name) {
@@ -88,39 +83,6 @@ const NodeSpec* spec_of(const State& state, const std::string& name) {
   const bool there = service != nullptr && place < service->nodes.size();
   if (there && service->nodes[place].name == name) return &service->nodes[place];
   return find_node(state.spec, name);  // the spec is just changing
-}
-
-const Census& Applying::census_of(const ServiceSpec& service) {
-  Counted& kept = counted[service.name];
-  bool as_now = kept.census != nullptr;
-  for (; as_now && kept.events < changed.size(); ++kept.events) {
-    as_now = kept.census->update(changed[kept.events]);
-  }
-  if (!as_now) kept = {changed.size(), std::make_shared<Census>(state, service)};
-  FETTLE_ASSERT_MSG(!bounds.proves || *kept.census == Census(state, service),
-                    "what is counted step by step is what a whole count gives");
-  return *kept.census;
-}
-
-void Applying::count_again(const std::string& node) {
-  const auto kept = counted.find(state.nodes.row(node).service);
-  if (kept != counted.end() && !kept->second.census->update(node)) counted.erase(kept);
-}
-
-const ServiceSpec* Applying::service(const std::string& name) const {
-  return find_service(state.spec, name);
-}
-
-const NodeSpec* Applying::node_spec(const std::string& name) const { return spec_of(state, name); }
-
-void renew_all(Applying& ap) {
-  touch_all(ap);
-  ap.news.services = ap.touched;
-}
-
-void touch_all(Applying& ap) {
-  for (const ServiceSpec& service : ap.state.spec.services) ap.touched.insert(service.name);
-  ap.touched.insert(kOwnService);
 }
 
 }  // namespace fettle::core

@@ -15,6 +15,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "core/model/director_view.h"
 #include "core/model/losses.h"
 #include "core/model/model.h"
 #include "core/model/sample.h"
@@ -96,6 +97,7 @@ struct GivenShare {
   std::uint32_t percent = 0;  // 0: not known
 };
 
+inline constexpr const char* kOwnService = "fettle";
 /// What an incident of Fettle's own is about: one is open at a time for each (core/troubles.h).
 enum class Trouble : std::uint8_t {
   Address,     // a director sends a node's requests elsewhere than the spec says
@@ -121,23 +123,6 @@ struct Concern {
   std::string node{};
   std::string thing{};
   friend auto operator<=>(const Concern&, const Concern&) = default;
-};
-
-/// What a host last saw at the director of one service.
-struct DirectorView {
-  std::string process;
-  std::map<std::string, ServerView> servers;  // by node; a server it does not have is left out
-  std::string problem;                        // it could not be read, and why
-  Index seen;           // the log index that the host had applied before it looked
-  Index since;          // not 0: only servers that are not as in the view that was `seen` then
-  Time at;              // engine time since when it can be read, or cannot
-  bool backup = false;  // a `backup` server that is no node of the service would serve
-  /// What users lost at each node whose verdict is bad, since its trouble began.
-  std::map<std::string, Losses> lost;
-  Compared compared = Compared::Unknown;    // the new version, while a rollout goes on
-  Asked asked;                              // on its way to the leader; State::histories keeps it
-  RequestKind kind = RequestKind::Unknown;  // what most of its users ask for
-  friend bool operator==(const DirectorView&, const DirectorView&) = default;
 };
 
 /// Planned work on a node (core/maintenance.h).

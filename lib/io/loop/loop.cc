@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "io/net/knock.h"
 
 namespace fettle::io {
 
@@ -93,11 +92,6 @@ void Loop::end_turn() noexcept {
   while (!before_waiting_.empty()) {
     for (const auto& task : std::exchange(before_waiting_, {})) task();
   }
-}
-
-Knocks& Loop::knocks() {
-  if (knocks_ == nullptr) knocks_ = std::make_unique<Knocks>(*this);
-  return *knocks_;
 }
 
 Loop::Mailbox Loop::mailbox() {

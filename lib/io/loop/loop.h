@@ -82,7 +82,7 @@ class Loop {
   Handle<uv_async_t> wake_;
   Handle<uv_timer_t> lag_timer_;
   Handle<uv_prepare_t> turn_end_;
-  std::unique_ptr<Knocks> knocks_;
+  std::shared_ptr<Knocks> knocks_;  // one owner; a unique_ptr would need the complete type here
   std::vector<std::function<void()>> before_waiting_;
   core::Time lag_due_;
   std::atomic<std::int64_t> lag_ns_{0};

@@ -98,4 +98,9 @@ void Knocks::hear() {
   }
 }
 
+Knocks& Loop::knocks() {
+  if (knocks_ == nullptr) knocks_ = std::make_shared<Knocks>(*this);
+  return *knocks_;
+}
+
 }  // namespace fettle::io

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/detect/look_counts.h"
 #include "core/repair/at_hand.h"
 #include "tests/support/engine_story.h"
 

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/driver/reach.h"
 #include "core/engine/usable.h"
 #include "tests/support/engine_story.h"
 

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "core/driver/reach.h"
+
 namespace fettle::core {
 namespace relay_test {
 

@@ -6,6 +6,7 @@
 #include "core/health/history.h"
 #include "core/health/troubles.h"
 #include "core/planned/drills.h"
+#include "core/state/planned_facts.h"
 #include "tests/support/rollout_story.h"
 #include "tests/support/told_story.h"
 

@@ -8,6 +8,7 @@
 #include "core/repair/attempts.h"
 #include "core/repair/limits.h"
 #include "core/repair/runs.h"
+#include "core/state/run_facts.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {

@@ -3,6 +3,7 @@
 // defects too (tests/sim/mutants).
 #include "core/planned/strategies.h"
 
+#include "core/state/planned_facts.h"
 #include "tests/support/rollout_story.h"
 
 namespace fettle::core {

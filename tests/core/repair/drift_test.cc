@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "core/health/at_directors.h"
+#include "core/health/quiet.h"
 #include "core/paging/page_needs.h"
 #include "core/repair/census.h"
 #include "tests/support/engine_story.h"

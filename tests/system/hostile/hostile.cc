@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "api/questions.h"
+#include "core/driver/reach.h"
 #include "daemon/common/log.h"
 #include "group/wire.h"
 #include "io/loop/loop.h"

@@ -1,0 +1,32 @@
+#include "core/repair/drain.h"
+
+#include "core/health/hangs.h"
+#include "core/health/standing.h"
+#include "core/repair/maintenance.h"
+
+namespace fettle::core {
+
+std::optional<Hold> drain_hold(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  const ServiceSpec* service = find_service(state.spec, node.service);
+  if (state.level < kGateProofOfHang || service == nullptr) return std::nullopt;
+  if (is_gone(node) || node.halted || is_hung(state, *service, name)) return std::nullopt;
+  const Pending pending = pending_at(state, name);
+  const bool in_traffic = node.admin == Admin::InService;
+  // A request may have come just before it left traffic, so only a view since then counts.
+  const bool drained =
+      !lost_director(state, name) && pending != Pending::Running && work_can_begin(state, name);
+  if (in_traffic ? pending == Pending::None : drained) return std::nullopt;
+  if (node.cause == Outcome::Timeout && in_traffic) {
+    return Hold{Rule::LastAnswers,
+                name + " may be writing a long response: it is restarted once nothing has moved " +
+                    "there for `hang_after`",
+                node.hung_at};
+  }
+  const Time until = node.verdict_at + service->traffic.drain_timeout;
+  if (service->traffic.kind.empty() || until <= state.now) return std::nullopt;
+  return Hold{Rule::LastAnswers,
+              name + " is restarted once its requests have ended, or after `drain_timeout`", until};
+}
+
+}  // namespace fettle::core
