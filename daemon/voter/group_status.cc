@@ -1,6 +1,7 @@
 // The status of a voter and of its group, for people.
 #include <algorithm>
 
+#include "core/cluster/level.h"
 #include "core/repair/spec_files.h"
 #include "daemon/voter/group.h"
 
@@ -8,6 +9,15 @@ namespace fettle::daemon {
 namespace {
 
 double in_ms(raft::Instant time) { return std::chrono::duration<double, std::milli>(time).count(); }
+
+/// Members can go back to the previous release for as long as this note stands.
+void note_level(const core::State& state, api::GroupStatus& status) {
+  if (state.members.empty() || state.level >= core::kEngineLevel) return;
+  const auto why = core::why_no_raise(state, core::kEngineLevel);
+  if (!why) return;
+  status.notes.push_back("the engine level is " + std::to_string(state.level) + ", not yet " +
+                         std::to_string(core::kEngineLevel) + ": " + *why);
+}
 
 }  // namespace
 
@@ -78,6 +88,7 @@ api::GroupStatus Group::status() const {
     status.notes.push_back(self() + " was removed from the group: stop its daemon");
   }
   tell_files(status);
+  note_level(state, status);
   return status;
 }
 

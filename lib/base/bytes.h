@@ -47,14 +47,33 @@ void since(Archive& ar, std::uint32_t level, T&... values) {
   if (ar.level >= level) ar(values...);
 }
 
+/// Fields that hold sentences for people, or may quote one. They are stored and sent like any
+/// other. An archive that has a member `prose` treats them apart.
+template <typename Archive, typename... T>
+void prose(Archive& ar, T&... values) {
+  if constexpr (requires { ar.prose(values...); }) {
+    ar.prose(values...);
+  } else {
+    ar(values...);
+  }
+}
+
 class Writer {
  public:
   static constexpr bool kReading = false;
   std::uint32_t level = kEveryField;
+  bool omits_prose = false;  // then the bytes serve only for a hash
+  std::size_t omitted = 0;   // so many bytes
 
   template <typename... T>
   void operator()(const T&... values) {
     (put(values), ...);
+  }
+  template <typename... T>
+  void prose(const T&... values) {
+    const std::size_t before = used_;
+    (put(values), ...);
+    if (omits_prose) omitted += std::exchange(used_, before) - before;
   }
   std::string take() {
     bytes_.resize(std::exchange(used_, 0));

@@ -39,7 +39,9 @@ void Voter::tell_facts() {
 void Voter::apply_files() {
   if (!leads() || !files_are_spec() || !config_.spec) return;
   const core::State& state = engine_.state();
-  if (!core::check_level(state, *config_.spec)) return;  // alone, it raises the level at once
+  if (const Status fits = core::check_level(state, *config_.spec); !fits) {
+    return host_.log(Level::Info, "spec.waits: " + fits.error().what);
+  }
   const bool in_force = encode(core::with_owed_nodes(state, *config_.spec)) == encode(state.spec);
   if (state.revision > 0 && in_force) return;
   propose(core::command::ApplySpec{

@@ -1,6 +1,7 @@
 // The main of core_stories_mutants: the engine's stories against the simulator's build of the core.
 //   --mutant NAME    switches on a planted defect
-//   --recorded FILE  each story's log must give the states that FILE has recorded for it
+//   --recorded FILE  each story's log must give the states that FILE has recorded for it, whatever
+//                    the wording of its sentences is (rewording.h)
 //   --rewrite FILE   records them anew
 //   --level N        tells the stories that FILE has at this older level, which cannot be rewritten
 // Every rule has a story, so no rule can come to decide otherwise without a change of that file.
@@ -14,6 +15,7 @@
 
 #include "base/check.h"
 #include "core/state/skipped.h"
+#include "tests/core/rewording.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core::recording {
@@ -28,14 +30,30 @@ struct Hashes {
 };
 using Stories = std::map<std::string, Hashes>;
 
+// Stories that fill a list to its bound have thousands of entries, and a large state.
+constexpr std::uint64_t kEachUpTo = 100;
+
+std::string story_name() {
+  const testing::TestInfo& test = *testing::UnitTest::GetInstance()->current_test_info();
+  return std::string(test.test_suite_name()) + "." + test.name();
+}
+
+/// Those of the story that is being told.
+rewording::Twins& twins() {
+  static std::pair<std::string, rewording::Twins> current;
+  if (current.first != story_name()) current = {story_name(), {}};
+  return current.second;
+}
+
 void record_into(Stories& stories) {
+  EngineStory::before_entry = [](Index index, const LogEntry& entry, const Engine& engine) {
+    if (index.value % kWritesSkipped <= kEachUpTo) twins().before(index, entry, engine);
+  };
   EngineStory::after_entry = [&stories](const LogEntry& entry, const Engine& engine) {
-    const testing::TestInfo& test = *testing::UnitTest::GetInstance()->current_test_info();
-    Hashes& hashes = stories[std::string(test.test_suite_name()) + "." + test.name()];
+    twins().after(engine);
+    Hashes& hashes = stories[story_name()];
     hashes.log = stable_hash(std::to_string(hashes.log) + encode_entry(entry));
     hashes.invents_level = hashes.invents_level || engine.state().level > EngineStory::level;
-    // Stories that fill a list to its bound have thousands of entries, and a large state.
-    constexpr std::uint64_t kEachUpTo = 100;
     const std::uint64_t index = engine.state().applied.value % kWritesSkipped;
     if (index > kEachUpTo && !std::has_single_bit(index)) return;
     hashes.states = stable_hash(std::to_string(hashes.states ^ engine.digest()));

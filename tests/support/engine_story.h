@@ -90,6 +90,7 @@ class EngineStory {
                    .command = std::move(command),
                    .caller = caller};
     entry.level = engine.state().level;
+    if (before_entry) before_entry(Index{index + 1}, entry, engine);
     Applied applied = engine.apply(Index{++index}, entry);
     if (after_entry) after_entry(entry, engine);
     entries.emplace_back(Index{index}, std::move(entry));
@@ -255,6 +256,7 @@ class EngineStory {
   }
 
   /// For who records all stories (tests/core/stories_main.cc).
+  static inline std::function<void(Index, const LogEntry&, const Engine&)> before_entry;
   static inline std::function<void(const LogEntry&, const Engine&)> after_entry;
 
   Engine engine;

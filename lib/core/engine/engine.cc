@@ -397,8 +397,11 @@ std::vector<DirectorWatch> Engine::director_watches(const std::string& member) c
 }
 
 std::uint64_t Engine::digest() const {
-  const std::string bytes = encode(state_);
-  bytes_ = bytes.size();
+  Writer writer;
+  writer.omits_prose = state_.level >= kGateFreeWording;
+  writer(state_);
+  const std::string bytes = writer.take();
+  bytes_ = bytes.size() + writer.omitted;
   return stable_hash_of_much(bytes);
 }
 

@@ -54,9 +54,12 @@ void update_trouble(Applying& ap, const Concern& about, const std::string& reaso
   Incident& incident = ap.state.incidents.at(ap.state.troubles.at(about));
   if (incident.reason == reason && incident.severity == severity) return;
   if (severity > incident.severity) incident.since = ap.state.now;
+  // Other words alone may only be those of another version.
+  if (severity != incident.severity || ap.state.level < kGateFreeWording) {
+    ap.touched.insert(kOwnService);
+  }
   incident.reason = reason;
   incident.severity = severity;
-  ap.touched.insert(kOwnService);
   note(ap, incident.id, "verdict.changed", reason);
 }
 

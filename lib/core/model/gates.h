@@ -1,6 +1,8 @@
-// Gates: from which engine level on each rule and each field exists. A rule asks
-// `state.level >= kGate`; a field is written by `since(archive, kGate, field)` (base/bytes.h).
-// Below its gate a field must keep its default, because a snapshot of that level leaves it out.
+// Gates: the one table of engine levels. Each release has one level, and all changes of its rules
+// and bytes stand behind that level's gates. A rule asks `state.level >= kGate`; a field is written
+// by `since(archive, kGate, field)` (base/bytes.h). Below its gate a field must keep its default,
+// because a snapshot of that level leaves it out. A released level never changes, and its code
+// stays, because the stored log of every release must replay.
 #pragma once
 
 #include <cstdint>
@@ -10,11 +12,17 @@ namespace fettle::core {
 /// The highest engine level that this version supports (core/level.h).
 inline constexpr std::uint32_t kEngineLevel = 2;
 
+// Level 1: the release at commit d0984e1. It has no gates.
+
+// Level 2: the next release.
 /// A restart needs proof that no response can still come (core/hangs.h).
 inline constexpr std::uint32_t kGateProofOfHang = 2;
 /// A canary asks what users ask, and stops if nodes die of it (core/canary_hints.h).
 inline constexpr std::uint32_t kGateCanaryHints = 2;
 /// Opinions carry findings, and verdicts use them (core/findings.h).
 inline constexpr std::uint32_t kGateFindings = 2;
+/// The state's hash leaves out the fields that `prose()` marks, and no rule depends on their words.
+/// So a sentence can be reworded without a new level.
+inline constexpr std::uint32_t kGateFreeWording = 2;
 
 }  // namespace fettle::core

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/bytes.h"
 #include "base/ids.h"
 #include "core/model/model.h"
 #include "core/model/time.h"
@@ -69,7 +70,10 @@ void fields(Archive& ar, TaskKey& v) {
 }
 template <typename Archive>
 void fields(Archive& ar, Task& v) {
-  ar(v.key, v.fence, v.action, v.resource, v.input, v.deadline, v.idempotent, v.reason);
+  ar(v.key, v.fence, v.action, v.resource);
+  prose(ar, v.input);
+  ar(v.deadline, v.idempotent);
+  prose(ar, v.reason);
 }
 template <typename Archive>
 void fields(Archive& ar, TaskResult& v) {

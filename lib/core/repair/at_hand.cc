@@ -133,6 +133,11 @@ void tell_lacks(Applying& ap) {
   for (const auto& [about, id] : ap.state.troubles) {
     if (about.trouble != Trouble::Lacks) continue;
     const auto now = lacks.find(about);
+    // The sentence on a unit is the engine's own, and another version may have written it.
+    const bool own_words = ap.state.level >= kGateFreeWording && about.thing.starts_with("unit/");
+    if (own_words && now != lacks.end()) {
+      update_trouble(ap, about, now->second.front(), ap.state.incidents.at(id).severity);
+    }
     const std::string& said = ap.state.incidents.at(id).reason;
     const bool same =
         now != lacks.end() && std::ranges::find(now->second, said) != now->second.end();

@@ -43,7 +43,10 @@ void fields(Archive& ar, DirectorView& v) {
 }
 template <typename Archive>
 void fields(Archive& ar, PlannedWork& v) {
-  ar(v.by, v.reason, v.until, v.run, v.kept_out, v.left, v.was_down, v.well_since);
+  prose(ar, v.by, v.reason);
+  ar(v.until, v.run);
+  prose(ar, v.kept_out);
+  ar(v.left, v.was_down, v.well_since);
 }
 template <typename Archive>
 void fields(Archive& ar, CanaryStand& v) {
@@ -60,13 +63,14 @@ void fields(Archive& ar, HeldAnswer& v) {
 template <typename Archive>
 void fields(Archive& ar, NodeState& v) {
   ar(v.service, v.place, v.role, v.stands_for, v.version, v.drilled, v.watch_revision, v.observers,
-     v.on_site, v.in_turn, v.opinions, v.answers, v.verdict, v.cause, v.cause_of, v.reason, v.since,
-     v.verdict_at, v.verdict_index, v.start_until, v.proven, v.canary, v.canary_passed, v.busy,
-     v.mute, v.mute_at, v.watched_since, v.admin, v.owner, v.admin_since, v.out_until, v.out_by,
-     v.halted, v.wanted_back, v.holds, v.shares, v.pending_hosts, v.traffic_index, v.incident,
-     v.last_incident, v.reminded, v.isolation_in_doubt, v.restoration_in_doubt, v.relapses,
-     v.isolated_time, v.cut_short, v.cut_short_by, v.blind_since, v.unsent_since, v.undone, v.work,
-     v.waits, v.weigh_at, v.from_copy);
+     v.on_site, v.in_turn, v.opinions, v.answers, v.verdict, v.cause, v.cause_of);
+  prose(ar, v.reason);
+  ar(v.since, v.verdict_at, v.verdict_index, v.start_until, v.proven, v.canary, v.canary_passed,
+     v.busy, v.mute, v.mute_at, v.watched_since, v.admin, v.owner, v.admin_since, v.out_until,
+     v.out_by, v.halted, v.wanted_back, v.holds, v.shares, v.pending_hosts, v.traffic_index,
+     v.incident, v.last_incident, v.reminded, v.isolation_in_doubt, v.restoration_in_doubt,
+     v.relapses, v.isolated_time, v.cut_short, v.cut_short_by, v.blind_since, v.unsent_since,
+     v.undone, v.work, v.waits, v.weigh_at, v.from_copy);
   since(ar, kGateProofOfHang, v.stalled_at, v.hung_at, v.waits_until);
   since(ar, kGateCanaryHints, v.death_counted);
 }
@@ -80,24 +84,33 @@ void fields(Archive& ar, Told& v) {
 }
 template <typename Archive>
 void fields(Archive& ar, Acknowledged& v) {
-  ar(v.by, v.at, v.worst);
+  prose(ar, v.by);
+  ar(v.at, v.worst);
 }
 template <typename Archive>
 void fields(Archive& ar, Tried& v) {
-  ar(v.newest, v.stopped, v.in_doubt, v.succeeded, v.left);
+  ar(v.newest);
+  prose(ar, v.stopped);
+  ar(v.in_doubt, v.succeeded, v.left);
 }
 template <typename Archive>
 void fields(Archive& ar, Incident& v) {
-  ar(v.id, v.service, v.node, v.fault_class, v.verdict, v.reason, v.blocked_by, v.votes, v.fault_at,
-     v.detected_at, v.isolated_at, v.resolved_at, v.mttd_ms, v.mttr_ms, v.restarts, v.tried,
-     v.isolation, v.runs, v.earlier_runs, v.timeline, v.opened, v.since, v.ended, v.relapse_until,
-     v.falls, v.fallen, v.lost, v.work, v.planned, v.evidence, v.severity, v.page, v.told, v.mender,
-     v.firing, v.resolved, v.alarms, v.acknowledged, v.answered, v.told_at, v.calls_since,
-     v.escalated_at, v.told_critical, v.turned, v.observed);
+  ar(v.id, v.service, v.node, v.fault_class, v.verdict);
+  prose(ar, v.reason, v.blocked_by);
+  ar(v.votes, v.fault_at, v.detected_at, v.isolated_at, v.resolved_at, v.mttd_ms, v.mttr_ms,
+     v.restarts, v.tried, v.isolation, v.runs, v.earlier_runs);
+  prose(ar, v.timeline);
+  ar(v.opened, v.since);
+  prose(ar, v.ended);
+  ar(v.relapse_until, v.falls, v.fallen, v.lost, v.work, v.planned, v.evidence, v.severity, v.page,
+     v.told, v.mender, v.firing, v.resolved, v.alarms, v.acknowledged, v.answered, v.told_at,
+     v.calls_since, v.escalated_at, v.told_critical, v.turned, v.observed);
 }
 template <typename Archive>
 void fields(Archive& ar, TaskProgress& v) {
-  ar(v.host, v.state, v.result, v.task);
+  ar(v.host, v.state);
+  prose(ar, v.result);
+  ar(v.task);
 }
 template <typename Archive>
 void fields(Archive& ar, PartAct& v) {
@@ -106,29 +119,36 @@ void fields(Archive& ar, PartAct& v) {
 template <typename Archive>
 void fields(Archive& ar, StepProgress& v) {
   ar(v.id, v.action, v.means, v.node, v.timeout, v.state, v.attempt, v.tasks, v.index, v.began,
-     v.deadline, v.next_attempt, v.queued_until, v.started_at, v.finished_at, v.reason, v.told,
-     v.acts, v.act, v.fresh, v.halted_until);
+     v.deadline, v.next_attempt, v.queued_until, v.started_at, v.finished_at);
+  prose(ar, v.reason);
+  ar(v.told, v.acts, v.act, v.fresh, v.halted_until);
 }
 template <typename Archive>
 void fields(Archive& ar, Run& v) {
   ar(v.id, v.playbook, v.origin, v.steps_of, v.revision, v.incident, v.service, v.node, v.mode,
      v.by_person, v.planned, v.force, v.hosts, v.out_for, v.cancelled_by_person, v.state, v.awaits,
-     v.ends_by, v.step, v.cancelling, v.cancel_reason, v.reason, v.steps, v.fence, v.started_at,
-     v.finished_at, v.finished, v.bound, v.undo_from);
+     v.ends_by, v.step, v.cancelling);
+  prose(ar, v.cancel_reason, v.reason);
+  ar(v.steps, v.fence, v.started_at, v.finished_at, v.finished);
+  prose(ar, v.bound);
+  ar(v.undo_from);
 }
 template <typename Archive>
 void fields(Archive& ar, Alert& v) {
-  ar(v.key, v.receiver, v.status, v.severity, v.page, v.incidents, v.text, v.runs, v.at, v.sender,
-     v.last_sender, v.due, v.attempt, v.not_sent, v.refused, v.unanswered, v.receivers, v.alarm,
-     v.purpose);
+  ar(v.key, v.receiver, v.status, v.severity, v.page, v.incidents);
+  prose(ar, v.text);
+  ar(v.runs, v.at, v.sender, v.last_sender, v.due, v.attempt, v.not_sent, v.refused, v.unanswered,
+     v.receivers, v.alarm, v.purpose);
 }
 template <typename Archive>
 void fields(Archive& ar, DeafReceiver& v) {
-  ar(v.since, v.reason);
+  ar(v.since);
+  prose(ar, v.reason);
 }
 template <typename Archive>
 void fields(Archive& ar, QuietTime& v) {
-  ar(v.until, v.wall_until, v.by, v.reason);
+  ar(v.until, v.wall_until);
+  prose(ar, v.by, v.reason);
 }
 template <typename Archive>
 void fields(Archive& ar, FreezeState& v) {
@@ -136,7 +156,9 @@ void fields(Archive& ar, FreezeState& v) {
 }
 template <typename Archive>
 void fields(Archive& ar, ClientAnswer& v) {
-  ar(v.ok, v.code, v.text, v.number, v.at, v.command);
+  ar(v.ok, v.code);
+  prose(ar, v.text);
+  ar(v.number, v.at, v.command);
 }
 template <typename Archive>
 void fields(Archive& ar, RunMark& v) {
@@ -156,7 +178,8 @@ void fields(Archive& ar, Observed& v) {
 }
 template <typename Archive>
 void fields(Archive& ar, PanicWatch& v) {
-  ar(v.downs, v.newest, v.on, v.careful, v.reason);
+  ar(v.downs, v.newest, v.on, v.careful);
+  prose(ar, v.reason);
 }
 template <typename Archive>
 void fields(Archive& ar, KvValue& v) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/ids.h"
 #include "core/model/drill_spec.h"
 #include "core/model/time.h"
@@ -66,20 +67,29 @@ struct Doubt {
 
 template <typename Archive>
 void fields(Archive& ar, DrillScore& v) {
-  ar(v.detected_ms, v.out_ms, v.healed_ms, v.found, v.requests_lost, v.pages, v.wronged, v.helped);
+  ar(v.detected_ms, v.out_ms, v.healed_ms);
+  prose(ar, v.found);
+  ar(v.requests_lost, v.pages, v.wronged, v.helped);
 }
 template <typename Archive>
 void fields(Archive& ar, Drill& v) {
-  ar(v.spec, v.node, v.number, v.by, v.state, v.began, v.until, v.again, v.run, v.tries, v.incident,
-     v.score, v.missed, v.reason, v.started_at, v.finished_at);
+  ar(v.spec, v.node, v.number);
+  prose(ar, v.by);
+  ar(v.state, v.began, v.until, v.again, v.run, v.tries, v.incident, v.score);
+  prose(ar, v.missed, v.reason);
+  ar(v.started_at, v.finished_at);
 }
 template <typename Archive>
 void fields(Archive& ar, DrillBook& v) {
-  ar(v.since, v.schedule, v.handled, v.tried, v.refused, v.of);
+  ar(v.since, v.schedule, v.handled, v.tried);
+  prose(ar, v.refused);
+  ar(v.of);
 }
 template <typename Archive>
 void fields(Archive& ar, Doubt& v) {
-  ar(v.drill, v.reason, v.playbook, v.since, v.asks);
+  ar(v.drill);
+  prose(ar, v.reason);
+  ar(v.playbook, v.since, v.asks);
 }
 
 }  // namespace fettle::core

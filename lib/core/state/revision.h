@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/bytes.h"
 #include "core/model/time.h"
 
 namespace fettle::core {
@@ -20,7 +21,9 @@ inline constexpr std::size_t kRevisionsBytesMax = std::size_t{8} * 1024 * 1024;
 
 template <typename Archive>
 void fields(Archive& ar, Revision& v) {
-  ar(v.number, v.by, v.at, v.spec);
+  ar(v.number);
+  prose(ar, v.by);
+  ar(v.at, v.spec);
 }
 
 }  // namespace fettle::core

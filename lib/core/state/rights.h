@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/ids.h"
 #include "core/model/time.h"
 #include "core/model/words.h"
@@ -92,7 +93,11 @@ void fields(Archive& ar, Caller& v) {
 }
 template <typename Archive>
 void fields(Archive& ar, AuditLine& v) {
-  ar(v.index, v.at, v.wall, v.caller, v.what, v.why, v.refusal, v.more);
+  ar(v.index, v.at, v.wall, v.caller);
+  prose(ar, v.what);
+  ar(v.why);
+  prose(ar, v.refusal);
+  ar(v.more);
 }
 template <typename Archive>
 void fields(Archive& ar, Audit& v) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/ids.h"
 #include "core/model/model.h"
 #include "core/model/time.h"
@@ -56,9 +57,14 @@ void fields(Archive& ar, ChangedNode& v) {
 }
 template <typename Archive>
 void fields(Archive& ar, Rollout& v) {
-  ar(v.spec, v.number, v.by, v.state, v.fresh, v.switched, v.places, v.moved, v.stage, v.runs,
-     v.returning, v.since, v.again, v.in_vain, v.failure, v.paused, v.unsure, v.trusted, v.aborted,
-     v.reminded, v.reason, v.started_at, v.finished_at, v.from_copy);
+  ar(v.spec, v.number);
+  prose(ar, v.by);
+  ar(v.state, v.fresh, v.switched, v.places, v.moved, v.stage, v.runs, v.returning, v.since,
+     v.again, v.in_vain);
+  prose(ar, v.failure, v.paused);
+  ar(v.unsure, v.trusted, v.aborted, v.reminded);
+  prose(ar, v.reason);
+  ar(v.started_at, v.finished_at, v.from_copy);
 }
 
 }  // namespace fettle::core

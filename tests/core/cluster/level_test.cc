@@ -51,9 +51,30 @@ TEST(Level, IsNotRaisedBeforeAVoterHasSaidWhatItSupports) {
             "needs engine level 3; m4 has not said yet what it supports");
 }
 
-TEST(Level, IsRaisedWhateverAgentsSupport) {
+TEST(Level, WaitsForAnOlderAgentUnlessThatIsLost) {
   EngineStory story = newer_story();
   story.meets({.name = "edge", .incarnation = "i-edge", .level = 1, .role = MemberRole::Agent});
+  EXPECT_EQ(level_to_raise(story.engine.state(), kNewer), std::nullopt);
+  EXPECT_EQ(why_no_raise(story.engine.state(), kNewer), "edge supports only level 1: upgrade it");
+  story.loses("edge");
+  EXPECT_EQ(level_to_raise(story.engine.state(), kNewer), kNewer);
+}
+
+TEST(Level, WaitsForALostVoterWhichMayBeGoingBack) {
+  EngineStory story = newer_story();
+  story.loses("m3");
+  EXPECT_EQ(level_to_raise(story.engine.state(), kNewer), std::nullopt);
+  story.regains("m3");
+  EXPECT_EQ(level_to_raise(story.engine.state(), kNewer), kNewer);
+}
+
+TEST(Level, WaitsWhileAnOperatorHoldsIt) {
+  EngineStory story = newer_story();
+  ASSERT_TRUE(story.tell(command::KvPut{"fettle/hold-level", "true"}).ok);
+  EXPECT_EQ(level_to_raise(story.engine.state(), kNewer), std::nullopt);
+  EXPECT_EQ(why_no_raise(story.engine.state(), kNewer),
+            "an operator holds it back. To raise it for good: fettle kv delete fettle/hold-level");
+  ASSERT_TRUE(story.tell(command::KvDelete{"fettle/hold-level"}).ok);
   EXPECT_EQ(level_to_raise(story.engine.state(), kNewer), kNewer);
 }
 
@@ -127,7 +148,7 @@ TEST(Level, ASpecThatTheGroupCannotHoldYetIsRefusedWithTheVoterToUpgrade) {
   EXPECT_TRUE(check_level(story.engine.state(), spec));
   spec.services[0].hang_after = std::chrono::seconds(90);
   EXPECT_EQ(check_level(story.engine.state(), spec).error().what,
-            "`hang_after` of chat needs engine level 2; m1 supports 1");
+            "`hang_after` of chat needs engine level 2; m1 supports only level 1: upgrade it");
   EXPECT_TRUE(check_level(newer_story().engine.state(), spec));
 }
 

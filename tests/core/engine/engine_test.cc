@@ -417,7 +417,7 @@ TEST(Engine, StateSurvivesItsBytes) {
   story.all_say("a", Verdict::Down, Outcome::Refused);
   const auto back = decode<State>(encode(story.engine.state()));
   ASSERT_TRUE(back.has_value()) << back.error().what;
-  EXPECT_EQ(stable_hash_of_much(encode(*back)), story.engine.digest());
+  EXPECT_EQ(encode(*back), story.engine.save());
 }
 
 TEST(Engine, LogEntriesSurviveTheirBytesAndGarbageIsRefused) {
