@@ -12,7 +12,7 @@ const { table } = require('./lib/tables.js');
 
 const USAGE = `usage: ./dev bench heal [--only CASE[,CASE]] [--runs N] [--keep FOLDER]
                         [--output text|json]
-       ./dev bench heal --one-slot …   long responses and hangs at real engines: docs/guide/engines.md
+       ./dev bench heal --one-slot …   long responses and hangs at real engines: tests/bench/README.md
   --only CASE[,CASE]   some of the cases: ${Object.keys(CASES).join(', ')}
   --runs N             runs of each case (1)
   --keep FOLDER        keep the hosts' journals and Fettle's incidents and runs there

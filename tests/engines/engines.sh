@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `./dev engines`: gets the real llama.cpp and Ollama, and makes a tiny model for them. The programs
-# are linked into build/engines/bin, where the trial and the tests look. docs/guide/engines.md explains it.
+# are linked into build/engines/bin, where the trial and the tests look. docs/dev/testing.md explains it.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)

@@ -1,5 +1,5 @@
 // The shipped profiles against the answers of their engines: engines/NAME/STATE.http. Those of
-// llama.cpp and Ollama are recorded from the real programs (docs/guide/engines.md). The others are
+// llama.cpp and Ollama are recorded from the real programs (docs/dev/testing.md). The others are
 // written down after the engines' public sources, each with the file and version that it follows.
 // Another engine is a folder and a line of kEngines.
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // `./dev bench heal --one-slot`: with the shipped profiles, is a one-slot server left alone while it
 // writes a response of three minutes, and is one that hangs still restarted? All cases run at once,
-// each under a systemd of its own. docs/guide/engines.md explains it.
+// each under a systemd of its own. tests/bench/README.md explains it.
 'use strict';
 
 const fs = require('node:fs');

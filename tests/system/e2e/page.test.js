@@ -1,4 +1,4 @@
-// The web page in a real Chromium, served by real members. docs/guide/web-ui.md tells how to take pictures.
+// The web page in a real Chromium, served by real members. docs/dev/testing.md tells how to take pictures.
 'use strict';
 
 const assert = require('node:assert/strict');

@@ -1,5 +1,5 @@
 // The shipped profiles against the real llama.cpp and Ollama: faults are found, and the canary does
-// no harm. docs/guide/engines.md tells how to get the engines.
+// no harm. docs/dev/testing.md tells how to get the engines.
 'use strict';
 
 const assert = require('node:assert');
