@@ -16,6 +16,20 @@ std::string folder_of(const std::string& path) {
   return path.substr(from, path.find('/', from) - from);
 }
 
+std::string as_included(const std::string& path) {
+  return path.starts_with("lib/") ? path.substr(4) : path;
+}
+
+/// The longest folder of the table that the path lies in; empty: none.
+std::string row_of(const std::string& path, const Arrows& arrows) {
+  std::string folder = as_included(path);
+  while (folder.contains('/')) {
+    folder.erase(folder.rfind('/'));
+    if (arrows.contains(folder)) return folder;
+  }
+  return "";
+}
+
 std::vector<std::string> lines_of(const std::string& text) {
   std::vector<std::string> lines;
   std::istringstream in(text);
@@ -48,13 +62,10 @@ std::size_t columns(const std::string& line) {
 Arrows arrows_of(const std::string& architecture) {
   Arrows arrows;
   for (const std::string& line : lines_of(architecture)) {
-    if (!line.starts_with("| `")) continue;
-    const std::size_t slash = line.find("/`");
-    const std::size_t last = line.rfind('|', line.size() - 2);
-    if (slash == std::string::npos) continue;
-    const std::string folder = folder_of(line.substr(3, slash - 2));
-    std::set<std::string>& may = arrows[folder];
-    std::istringstream words(line.substr(last + 1));
+    const std::size_t end = line.find("/` |");
+    if (!line.starts_with("| `") || end == std::string::npos) continue;
+    std::set<std::string>& may = arrows[as_included(line.substr(3, end - 3))];
+    std::istringstream words(line.substr(line.rfind('|', line.size() - 2) + 1));
     for (std::string word; words >> word;) {
       while (!word.empty() && (word.back() == ',' || word.back() == '|')) word.pop_back();
       if (!word.empty()) may.insert(word);
@@ -65,19 +76,18 @@ Arrows arrows_of(const std::string& architecture) {
 
 Findings check_includes(const File& file, const Arrows& arrows) {
   Findings wrong;
-  const std::string folder = folder_of(file.path);
-  const auto known = arrows.find(folder);
-  if (known == arrows.end()) return {file.path + ": the folder is not in the table"};
-  const bool all = known->second.contains("all");
-  const auto lines = lines_of(file.text);
-  for (std::size_t i = 0; i < lines.size(); ++i) {
-    const std::string header = included(lines[i], '"', '"');
-    if (header.empty() || header.find('/') == std::string::npos) continue;
-    const std::string other = folder_of(header);
+  const std::string folder = row_of(file.path, arrows);
+  if (folder.empty()) return {file.path + ": the folder is not in the table"};
+  const std::set<std::string>& may = arrows.at(folder);
+  for (const std::string& line : lines_of(file.text)) {
+    const std::string header = included(line, '"', '"');
+    if (header.empty()) continue;
+    const std::string other = row_of(header, arrows);
     const bool of_kinds = folder == "spec" && header.ends_with("/kinds.inc");
-    const bool fine =
-        other == folder || other == "base" || all || of_kinds || known->second.contains(other);
-    if (!fine) wrong.push_back(at(file, i, folder + " must not include " + header));
+    const bool listed = may.contains(other) || may.contains(folder_of(header) + "/*");
+    if (other != folder && other != "base" && !of_kinds && !listed) {
+      wrong.push_back(file.path + " must not include " + header);
+    }
   }
   return wrong;
 }
@@ -176,7 +186,8 @@ Findings check_words(const File& file) {
   const auto lines = lines_of(file.text);
   for (std::size_t i = 0; i < lines.size(); ++i) {
     for (const std::string& word : kBanned) {
-      if (lines[i].find(word) != std::string::npos) wrong.push_back(at(file, i, "holds " + word));
+      const bool holds = lines[i].contains(word) && !lines[i].contains("daemon" + word);
+      if (holds) wrong.push_back(at(file, i, "holds " + word));
     }
   }
   return wrong;

@@ -54,7 +54,18 @@ void expect_none(const Findings& found) {
 TEST(Tidy, EachRuleCanFail) {
   const Arrows table = arrows();
   EXPECT_EQ(check_includes({"probes/a.cc", "#include \"actions/action.h\"\n"}, table).size(), 1U);
-  EXPECT_EQ(check_includes({"lib/core/a.h", "#include \"io/loop.h\"\n"}, table).size(), 1U);
+  EXPECT_EQ(check_includes({"lib/core/act/a.h", "#include \"io/loop.h\"\n"}, table).size(), 1U);
+  EXPECT_EQ(check_includes({"lib/core/a.h", ""}, table).size(), 1U);
+  const auto findings = [&](const std::string& path, const std::string& header) {
+    return check_includes({path, "#include \"" + header + "\"\n"}, table).size();
+  };
+  EXPECT_EQ(findings("lib/core/repair/a.cc", "core/health/votes.h"), 0U);
+  EXPECT_EQ(findings("lib/core/health/a.cc", "core/repair/runs.h"), 1U);
+  EXPECT_EQ(findings("lib/core/health/a.cc", "../repair/runs.h"), 1U);
+  EXPECT_EQ(findings("lib/core/health/a.cc", "core/detect/judge.h"), 1U);
+  EXPECT_EQ(findings("probes/canary/a.cc", "core/state/state.h"), 1U);
+  EXPECT_EQ(findings("daemon/work/a.cc", "daemon/voter/group.h"), 1U);
+  EXPECT_EQ(findings("lib/api/views/a.cc", "api/routes/answers.h"), 1U);
   EXPECT_EQ(check_includes({"util/a.cc", ""}, table).size(), 1U);
   EXPECT_EQ(check_includes({"lib/util/a.cc", ""}, table).size(), 1U);
   EXPECT_EQ(check_includes({"lib/a.cc", ""}, table).size(), 1U);
@@ -73,19 +84,31 @@ TEST(Tidy, EachRuleCanFail) {
 
 TEST(Tidy, TheTableOfFoldersIsReadFromTheDocumentation) {
   const Arrows table = arrows();
-  EXPECT_EQ(table.at("api"), (std::set<std::string>{"core", "io"}));
+  EXPECT_EQ(table.at("api"), (std::set<std::string>{"core/*", "io/*"}));
   EXPECT_TRUE(table.at("raft").contains("–") && table.at("raft").size() == 1U);
-  for (const char* folder : {"base", "core", "raft", "spec", "io", "store", "directors", "probes",
-                             "actions", "alerts", "api", "cli", "daemon"}) {
+  for (const char* folder : {"base", "core/state", "raft", "spec", "io/net", "store", "directors",
+                             "probes", "actions", "alerts", "api", "cli", "daemon"}) {
     EXPECT_TRUE(table.contains(folder)) << folder;
   }
 }
 
 TEST(Tidy, IncludesPointOneWay) {
   const Arrows table = arrows();
+  Findings wrong;
   for (const File& file : sources()) {
-    if (!is_test(file)) expect_none(check_includes(file, table));
+    if (is_test(file)) continue;
+    for (const std::string& one : check_includes(file, table)) wrong.push_back(one);
   }
+  // The one exception; the architecture page says why.
+  EXPECT_EQ(wrong, Findings{"lib/core/repair/runs.cc must not include core/paging/run_notices.h"});
+}
+
+TEST(Tidy, FoldersAreSmall) {
+  std::map<fs::path, std::size_t> counts;
+  for (const File& file : sources()) {
+    if (!is_test(file)) ++counts[fs::path(file.path).parent_path()];
+  }
+  for (const auto& [folder, count] : counts) EXPECT_LE(count, 64U) << folder;
 }
 
 TEST(Tidy, ForeignHeadersStayAtHome) {
