@@ -1,7 +1,7 @@
 // The status of a voter and of its group, for people.
 #include <algorithm>
 
-#include "core/cluster/level.h"
+#include "core/driver/level_policy.h"
 #include "core/repair/spec_files.h"
 #include "daemon/voter/group.h"
 

@@ -73,7 +73,9 @@ class Writer {
   void prose(const T&... values) {
     const std::size_t before = used_;
     (put(values), ...);
-    if (omits_prose) omitted += std::exchange(used_, before) - before;
+    if (!omits_prose) return;
+    omitted += std::exchange(used_, before) - before;
+    (put(values.empty()), ...);  // rules may ask that
   }
   std::string take() {
     bytes_.resize(std::exchange(used_, 0));

@@ -1,7 +1,7 @@
 // A voter takes commands, reads and changes of members from clients. A follower asks the leader
 // in their place.
 #include "core/cluster/lease.h"
-#include "core/cluster/level.h"
+#include "core/driver/level_policy.h"
 #include "group/changes.h"
 #include "group/voter.h"
 

@@ -2,7 +2,7 @@
 // that reaches their host. And what a limping leader owes the group: to hand over.
 #include <algorithm>
 
-#include "core/cluster/level.h"
+#include "core/driver/level_policy.h"
 #include "group/voter.h"
 
 namespace fettle::group {

@@ -2,7 +2,7 @@
 // are the spec: applied at the start and whenever they were read again. In a group `fettle apply`
 // decides, and the status tells whose files differ.
 #include "base/bytes.h"
-#include "core/cluster/level.h"
+#include "core/driver/level_policy.h"
 #include "core/repair/spec_files.h"
 #include "group/voter.h"
 
@@ -40,7 +40,8 @@ void Voter::apply_files() {
   if (!leads() || !files_are_spec() || !config_.spec) return;
   const core::State& state = engine_.state();
   if (const Status fits = core::check_level(state, *config_.spec); !fits) {
-    return host_.log(Level::Info, "spec.waits: " + fits.error().what);
+    return host_.log(engine_.state().revision > 0 ? Level::Warn : Level::Info,
+                     "spec.waits: " + fits.error().what);
   }
   const bool in_force = encode(core::with_owed_nodes(state, *config_.spec)) == encode(state.spec);
   if (state.revision > 0 && in_force) return;

@@ -45,6 +45,21 @@ rewording::Twins& twins() {
   return current.second;
 }
 
+/// What hosts are ordered to do now, less its sentences: the state's hash leaves all of it out.
+std::string orders(const Engine& engine) {
+  std::string bytes;
+  if (engine.state().level < kGateFreeWording || EngineStory::level < kGateFreeWording) return "";
+  for (Effect& effect : engine.outstanding()) {
+    auto* perform = std::get_if<effect::Perform>(&effect);
+    if (perform == nullptr) continue;
+    rewording::TextWalk([](std::string& text, bool) {
+      if (text.contains(' ')) text.clear();
+    })(perform->task.input);
+    bytes += encode(perform->task.input);
+  }
+  return bytes;
+}
+
 void record_into(Stories& stories) {
   EngineStory::before_entry = [](Index index, const LogEntry& entry, const Engine& engine) {
     if (index.value % kWritesSkipped <= kEachUpTo) twins().before(index, entry, engine);
@@ -56,7 +71,7 @@ void record_into(Stories& stories) {
     hashes.invents_level = hashes.invents_level || engine.state().level > EngineStory::level;
     const std::uint64_t index = engine.state().applied.value % kWritesSkipped;
     if (index > kEachUpTo && !std::has_single_bit(index)) return;
-    hashes.states = stable_hash(std::to_string(hashes.states ^ engine.digest()));
+    hashes.states = stable_hash(std::to_string(hashes.states ^ engine.digest()) + orders(engine));
   };
 }
 
@@ -97,7 +112,7 @@ bool are_as_recorded(const Stories& stories, const std::string& path) {
   std::cout << path << " differs. "
             << (EngineStory::level == kEngineLevel
                     ? "If that is meant, run ./dev record\n"
-                    : "Its level is released: put the change behind a gate (core/gates.h)\n");
+                    : "Its level is released: put the change behind a gate (core/model/gates.h)\n");
   return false;
 }
 

@@ -4,7 +4,7 @@
 #include <cstdio>
 
 #include "base/bytes.h"
-#include "core/cluster/level.h"
+#include "core/driver/level_policy.h"
 #include "core/model/declared.h"
 #include "core/repair/limits.h"
 #include "core/state/codec.h"

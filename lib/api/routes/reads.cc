@@ -4,8 +4,6 @@
 
 #include "api/questions.h"
 #include "api/request_text.h"
-#include "api/routes/drill_routes.h"
-#include "api/routes/rollout_routes.h"
 #include "api/routes/spec_routes.h"
 #include "api/views/access_views.h"
 #include "api/views/discovery.h"

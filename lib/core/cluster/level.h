@@ -1,6 +1,6 @@
 // Level: which commands, behaviour and bytes of the engine every voter of the group understands.
 // A newer version keeps to the group's level until the leader, seeing that every member supports a
-// higher one, commits RaiseLevel. core/gates.h lists what each level brings. Its code must ask
+// higher one, commits RaiseLevel. model/gates.h lists what each level brings. Its code must ask
 // State::level first, and a leader must not propose a command of it before the group is there.
 // Pure.
 #pragma once
@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 
 #include "core/state/applying.h"
 #include "core/state/command.h"
@@ -23,20 +22,6 @@ std::uint32_t level_needed(const State& state, const LogEntry& entry);
 /// Why the group is not at `level`, as a sentence that names a voter that does not support it; or
 /// nothing: every voter's committed facts do.
 std::optional<std::string> why_not_level(const State& state, std::uint32_t level);
-
-/// While the key-value store has this key, no leader raises the level, and members can go back to
-/// the previous release. It is an ordinary key, so that every release can set it.
-inline constexpr std::string_view kHoldLevelKey = "fettle/hold-level";
-
-/// Why a leader does not raise the group to `level` now, as a sentence for an operator; or nothing.
-/// It waits for the operator's hold, for every voter and for every live agent.
-std::optional<std::string> why_no_raise(const State& state, std::uint32_t level);
-
-/// The level that a leader which knows levels up to `known` is to raise the group to, if any.
-std::optional<std::uint32_t> level_to_raise(const State& state, std::uint32_t known);
-
-/// Refused: the spec says something that the group's level cannot hold yet.
-Status check_level(const State& state, const Spec& spec);
 
 ClientAnswer raise_level(Applying& ap, const command::RaiseLevel& command);
 

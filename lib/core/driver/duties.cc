@@ -4,8 +4,8 @@
 #include <span>
 
 #include "base/check.h"
-#include "core/cluster/level.h"
 #include "core/cluster/state_hashes.h"
+#include "core/driver/level_policy.h"
 #include "core/engine/usable.h"
 #include "core/health/verdicts.h"
 #include "core/paging/outbox.h"

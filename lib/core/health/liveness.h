@@ -1,6 +1,6 @@
 // Liveness: which members the group counts on. The leader commits that a
 // member is lost, or back; observers are then assigned anew over the live ones, a lost one's
-// opinions are dropped, and steps on its host fail at once. One step of apply().
+// opinions are dropped, and steps on its host fail at once (engine/members.cc). Pure.
 #pragma once
 
 #include <cstddef>

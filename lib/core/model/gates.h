@@ -2,24 +2,25 @@
 // and bytes stand behind that level's gates. A rule asks `state.level >= kGate`; a field is written
 // by `since(archive, kGate, field)` (base/bytes.h). Below its gate a field must keep its default,
 // because a snapshot of that level leaves it out. A released level never changes, and its code
-// stays, because the stored log of every release must replay.
+// stays, because the stored log of every release must replay. A gated key of the spec also needs a
+// check in check_level() (driver/level_policy.h).
 #pragma once
 
 #include <cstdint>
 
 namespace fettle::core {
 
-/// The highest engine level that this version supports (core/level.h).
+/// The highest engine level that this version supports (cluster/level.h).
 inline constexpr std::uint32_t kEngineLevel = 2;
 
 // Level 1: the release at commit d0984e1. It has no gates.
 
 // Level 2: the next release.
-/// A restart needs proof that no response can still come (core/hangs.h).
+/// A restart needs proof that no response can still come (health/hangs.h).
 inline constexpr std::uint32_t kGateProofOfHang = 2;
-/// A canary asks what users ask, and stops if nodes die of it (core/canary_hints.h).
+/// A canary asks what users ask, and stops if nodes die of it (health/canary_hints.h).
 inline constexpr std::uint32_t kGateCanaryHints = 2;
-/// Opinions carry findings, and verdicts use them (core/findings.h).
+/// Opinions carry findings, and verdicts use them (model/findings.h).
 inline constexpr std::uint32_t kGateFindings = 2;
 /// The state's hash leaves out the fields that `prose()` marks, and no rule depends on their words.
 /// So a sentence can be reworded without a new level.

@@ -3,14 +3,11 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "core/health/at_directors.h"
 #include "core/health/hangs.h"
 #include "core/health/incidents.h"
-#include "core/health/liveness.h"
 #include "core/health/quiet.h"
 #include "core/health/serving.h"
 #include "core/health/verdicts.h"
-#include "core/repair/menders.h"
 
 namespace fettle::core {
 namespace {

@@ -3,13 +3,9 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "core/health/liveness.h"
-#include "core/health/serving.h"
 #include "core/health/standing.h"
 #include "core/health/verdicts.h"
 #include "core/repair/node_version.h"
-#include "core/repair/parts.h"
-#include "core/repair/restarts.h"
 
 namespace fettle::core {
 namespace {

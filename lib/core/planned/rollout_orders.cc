@@ -201,7 +201,10 @@ ClientAnswer pause(Rollout& rollout, const std::string& who) {
   if (rollout.state == RolloutState::GoingBack) {
     return refused(Code::Conflict, "it is being taken back, which cannot be paused");
   }
-  if (rollout.paused.empty()) rollout.paused = "paused by " + who;
+  if (rollout.paused.empty()) {
+    rollout.paused = "paused by " + who;
+    rollout.asked_for = RunId{0};
+  }
   return {.text = "paused: what is changed now is finished, and no other node is begun"};
 }
 
@@ -217,7 +220,9 @@ ClientAnswer resume(Applying& ap, Rollout& rollout) {
   for (const RunId id : runs) {
     const auto run = ap.state.runs.find(id);
     const bool open = run != ap.state.runs.end() && !is_over(run->second.state);
-    const bool meant = open && run->second.awaits != Awaits::Nothing && run->second.reason == asked;
+    if (!open || run->second.awaits == Awaits::Nothing) continue;
+    const bool meant =
+        ap.state.level >= kGateFreeWording ? id == rollout.asked_for : run->second.reason == asked;
     if (meant) proceed(ap, id);  // of any other one people are asked next
   }
   return {.text = "goes on"};

@@ -37,6 +37,7 @@ void page(Applying& ap, const Rollout& rollout, const std::string& text) {
 /// It waits for a person's word.
 void ask(Applying& ap, Rollout& rollout, std::string why) {
   rollout.paused = std::move(why);
+  rollout.asked_for = RunId{0};
   tell(ap, rollout, "rollout.paused", rollout.paused);
   const bool back = rollout.state == RolloutState::GoingBack;
   page(ap, rollout,
@@ -219,6 +220,7 @@ void not_brought(Applying& ap, Rollout& rollout, const Run& run, bool changed) {
   const bool stopped = run.state == RunState::Cancelled && ap.state.nodes.contains(run.node);
   if (stopped) {  // by a person, who knows it
     rollout.paused = rollout.failure;
+    rollout.asked_for = RunId{0};
     return tell(ap, rollout, "rollout.paused", rollout.paused);
   }
   if (changed && speaks_of_version(ap.state, rollout, run)) {
@@ -373,7 +375,11 @@ void continue_rollout(Applying& ap, const std::string& service) {
     if (!worse.empty()) turn_back(ap, rollout, std::move(worse));
   }
   const Run* waiting = waiting_run(ap.state, rollout);
-  if (waiting != nullptr && rollout.paused.empty()) ask(ap, rollout, waiting->reason);
+  if (waiting != nullptr && rollout.paused.empty()) {
+    const RunId id = waiting->id;
+    ask(ap, rollout, waiting->reason);
+    if (ap.state.level >= kGateFreeWording) rollout.asked_for = id;
+  }
   if (late_at(rollout) <= ap.state.now) {
     rollout.reminded = true;
     page(ap, rollout, "does not get on: " + stand_of(ap.state, rollout));

@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/health/standing.h"
-#include "core/planned/new_version.h"
 #include "core/repair/shares.h"
 #include "core/repair/standby.h"
 #include "core/state/planned_facts.h"

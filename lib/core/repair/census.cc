@@ -8,7 +8,6 @@
 #include "core/health/liveness.h"
 #include "core/health/serving.h"
 #include "core/repair/limits.h"
-#include "core/repair/spec_files.h"
 #include "core/state/applying.h"
 #include "core/state/run_facts.h"
 

@@ -6,8 +6,6 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "core/health/hangs.h"
-#include "core/health/liveness.h"
 #include "core/health/panic.h"
 #include "core/health/standing.h"
 #include "core/health/verdicts.h"

@@ -1,5 +1,5 @@
 // Menders: who mends a node's fault now: a run, one that begins soon, or a person. Pages say so,
-// and are sent again when it becomes a person's turn. And which faults are planned work. Pure.
+// and are sent again when it becomes a person's turn. Pure.
 #pragma once
 
 #include <string>

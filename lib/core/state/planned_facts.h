@@ -1,4 +1,5 @@
-// PlannedFacts: whether a rollout or a drill is open, and whether a node is in it. Pure.
+// PlannedFacts: whether a rollout or a drill is open, and whether a node is in it. Only
+// is_peoples() changes the state.
 #pragma once
 
 #include <string>

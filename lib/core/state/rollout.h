@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "core/model/gates.h"
 #include "core/model/model.h"
 #include "core/model/time.h"
 #include "core/model/words.h"
@@ -41,6 +42,7 @@ struct Rollout {
   std::uint32_t in_vain = 0;        // runs in a row that ended before they changed anything
   std::string failure;              // of the newest run that failed
   std::string paused;               // why it waits for a person; empty: it does not
+  RunId asked_for{0};               // the run whose wait that is; 0: it is none's
   bool unsure = false;              // because too little shows how good the new version is
   bool trusted = false;             // a person is content with that, for the other nodes too
   bool aborted = false;             // a person has it taken back
@@ -65,6 +67,7 @@ void fields(Archive& ar, Rollout& v) {
   ar(v.unsure, v.trusted, v.aborted, v.reminded);
   prose(ar, v.reason);
   ar(v.started_at, v.finished_at, v.from_copy);
+  since(ar, kGateFreeWording, v.asked_for);
 }
 
 }  // namespace fettle::core

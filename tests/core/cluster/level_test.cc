@@ -10,6 +10,7 @@
 #include <sstream>
 #include <string_view>
 
+#include "core/driver/level_policy.h"
 #include "core/state/codec.h"
 #include "tests/support/whole_story.h"
 
@@ -72,8 +73,9 @@ TEST(Level, WaitsWhileAnOperatorHoldsIt) {
   EngineStory story = newer_story();
   ASSERT_TRUE(story.tell(command::KvPut{"fettle/hold-level", "true"}).ok);
   EXPECT_EQ(level_to_raise(story.engine.state(), kNewer), std::nullopt);
-  EXPECT_EQ(why_no_raise(story.engine.state(), kNewer),
-            "an operator holds it back. To raise it for good: fettle kv delete fettle/hold-level");
+  EXPECT_EQ(
+      why_no_raise(story.engine.state(), kNewer),
+      "an operator holds it back. To raise it permanently: fettle kv delete fettle/hold-level");
   ASSERT_TRUE(story.tell(command::KvDelete{"fettle/hold-level"}).ok);
   EXPECT_EQ(level_to_raise(story.engine.state(), kNewer), kNewer);
 }
