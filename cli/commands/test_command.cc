@@ -99,7 +99,7 @@ int test(const Common& common, const TestOptions& options) {
   if (!parsed.spec) return tell_diagnostics(common.format, parsed.diagnostics);
   if (parsed.tests.empty()) {
     return say({Code::Invalid, "there is no test in " + joined(options.files) +
-                                   ". Add `tests:` to a file (docs/reference/spec.md says how)"});
+                                   ". Add `tests:` to a file (docs/guide/playbooks.md says how)"});
   }
   const bool people = common.format == Format::Table;
   std::size_t failed = 0;

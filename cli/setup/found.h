@@ -15,7 +15,7 @@ inline constexpr const char* kSpecPath = "/etc/fettle/conf.d/services.yaml";
 inline constexpr const char* kSecretPath = "/etc/fettle/secrets/oncall_url";
 inline constexpr const char* kTlsFolder = "/etc/fettle/tls/";
 
-/// docs/guide/install.md explains each option.
+/// docs/reference/commands.md explains each option.
 struct Options {
   bool yes = false;
   bool dry_run = false;

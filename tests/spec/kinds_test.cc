@@ -65,9 +65,9 @@ TEST(Kinds, HaveDefaultsThatFit) {
   }
 }
 
-/// docs/reference/spec.md shows one receiver of each kind.
+/// docs/guide/alerting.md shows one receiver of each kind.
 TEST(Kinds, HaveAnExampleThatIsValid) {
-  const std::string page = spec::read_whole(FETTLE_SOURCE_DIR "/docs/reference/spec.md");
+  const std::string page = spec::read_whole(FETTLE_SOURCE_DIR "/docs/guide/alerting.md");
   const std::size_t begin = page.find("```yaml\nreceivers:") + std::string("```yaml\n").size();
   const std::string example = page.substr(begin, page.find("```", begin) - begin);
   const spec::Parsed parsed = spec::parse_text("version: 1\n" + example);

@@ -1,13 +1,14 @@
-// docs/reference/spec.md has a table for each part of the language. They are made here of what the
+// docs/reference/ has a table for each part of the language. They are made here of what the
 // parser goes by, so they cannot drift: `./dev reference` writes them anew.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <fstream>
 
 #include "base/text.h"
-#include "core/drill_keys.h"
-#include "core/playbook_values.h"
-#include "core/rollout_keys.h"
+#include "core/model/drill_keys.h"
+#include "core/model/rollout_keys.h"
+#include "core/repair/playbook_values.h"
 #include "spec/parse.h"
 #include "tests/spec/spec_files.h"
 
@@ -16,9 +17,6 @@ namespace {
 
 using core::OptionSpec;
 using core::OptionType;
-
-// NOLINTNEXTLINE: tests may write another one
-std::string kPage = FETTLE_SOURCE_DIR "/docs/reference/spec.md";
 
 std::string quoted(const std::string& text) { return text.empty() ? "" : "`" + text + "`"; }
 
@@ -46,65 +44,64 @@ std::string bounds(const OptionSpec& key) {
 std::string word_for(OptionType type) {
   switch (type) {
     case OptionType::Integer:
-      return "a number";
+      return "integer";
     case OptionType::Boolean:
       return "`true`, `false`";
     case OptionType::Span:
-      return "a duration";
+      return "duration";
     case OptionType::Factor:
-      return "a factor";
+      return "factor";
     case OptionType::Share:
-      return "a share";
+      return "percentage";
     case OptionType::Path:
-      return "a path";
+      return "URL path";
     case OptionType::Header:
-      return "a header's name";
+      return "header name";
     case OptionType::Pointer:
-      return "a [place in JSON](https://www.rfc-editor.org/rfc/rfc6901)";
+      return "[JSON pointer](https://www.rfc-editor.org/rfc/rfc6901)";
     case OptionType::Metric:
-      return "a metric";
+      return "metric";
     case OptionType::File:
-      return "a file's path";
+      return "file";
     case OptionType::Url:
-      return "a URL";
+      return "URL";
     case OptionType::Socket:
-      return "a socket's path, or host:port";
+      return "socket path or host:port";
     case OptionType::Address:
       return "host:port";
     case OptionType::Secret:
-      return "a secret's name";
+      return "secret name";
     case OptionType::Member:
-      return "a member's name";
+      return "member name";
     case OptionType::Unit:
-      return "a unit of systemd";
+      return "systemd unit";
     case OptionType::ServerName:
-      return "a server's name";
+      return "HAProxy name";
     case OptionType::Service:
-      return "a service's name";
+      return "service name";
     case OptionType::Node:
-      return "a node's name";
+      return "node name";
     case OptionType::Receiver:
-      return "a receiver's name";
+      return "receiver name";
     case OptionType::Condition:
-      return "an [expression](#expressions)";
+      return "[expression](expressions.md)";
     case OptionType::Template:
-      return "a text with `${…}`";
+      return "[template](expressions.md)";
     case OptionType::Argv:
-      return "a program's path and its words";
+      return "list of strings";
     case OptionType::Text:
       break;
   }
-  return "a text";
+  return "string";
 }
 
 std::string takes(const OptionSpec& key) {
   if (!key.words.empty()) return quoted(key.words);
   if (key.map_of != core::MapOf::Nothing) {
     const bool headers = key.map_of == core::MapOf::Headers;
-    return std::string("a map: ") +
-           (headers ? "headers" : "a name for each, and " + word_for(key.type));
+    return headers ? "map of headers" : "map from name to " + word_for(key.type);
   }
-  return word_for(key.type) + (key.list ? ", or a list" : "") + bounds(key);
+  return word_for(key.type) + (key.list ? " or list" : "") + bounds(key);
 }
 
 std::string shown(const OptionSpec& key, const core::Option& option) {
@@ -137,7 +134,7 @@ class Rows {
   explicit Rows(std::string& text, std::string prefix = "", const std::string& part = "")
       : text_(text),
         prefix_(std::move(prefix)),
-        needed_(part.empty() ? "needed" : "needed in " + quoted(part)) {}
+        needed_(part.empty() ? "required" : "required in " + quoted(part)) {}
 
   template <typename T>
   void key(const OptionSpec& spec, const T& member) {
@@ -149,7 +146,7 @@ class Rows {
   template <typename T>
   void part(const std::string& name, const std::string& doc, T& member, bool needed) {
     if constexpr (std::is_same_v<T, core::TrafficSpec>) {
-      text_ += row({quoted(name), "a map, [below](#traffic)", "", doc});
+      text_ += row({quoted(name), "[map](#traffic)", "", doc});
     } else if constexpr (std::is_same_v<T, core::UndoSpec>) {
       text_ += row({quoted(prefix_ + name), "`{action, input}`", "", doc});
     } else {
@@ -159,11 +156,10 @@ class Rows {
   }
   template <typename T>
   void list(const std::string& name, const std::string& doc, std::vector<T>&, bool needed) {
-    text_ += row({quoted(name), "a list, below", needed ? "needed" : "", doc});
+    text_ += row({quoted(name), "list, below", needed ? "required" : "", doc});
   }
   void kind(const std::string& name, core::KindTable, std::string&, core::Options&) {
-    text_ +=
-        row({quoted(prefix_ + name), "a kind, below", "needed", "and the options of that kind"});
+    text_ += row({quoted(prefix_ + name), "kind name", "required", "the kind adds its options"});
   }
   void later(const std::vector<std::string>&) {}
 
@@ -175,7 +171,7 @@ class Rows {
 
 template <typename T>
 std::string keys_of(T member = {}) {
-  std::string text = "| key | takes | default | |\n|---|---|---|---|\n";
+  std::string text = "| key | type | default | meaning |\n|---|---|---|---|\n";
   Rows rows(text);
   describe(rows, member);
   return text;
@@ -185,7 +181,7 @@ std::string options_of(const core::KindSpec& kind) {
   std::string text;
   for (const OptionSpec& option : kind.options) {
     text += (text.empty() ? "" : "<br>") + quoted(option.name) + " (" + takes(option) +
-            (option.required ? "; needed" : "") +
+            (option.required ? "; required" : "") +
             (option.default_text.empty() ? "" : "; " + quoted(option.default_text)) +
             "): " + option.doc;
   }
@@ -193,15 +189,15 @@ std::string options_of(const core::KindSpec& kind) {
 }
 
 std::string probes() {
-  std::string text = "| kind | does | class | options | readings |\n|---|---|---|---|---|\n";
+  std::string text = "| kind | purpose | class | options | readings |\n|---|---|---|---|---|\n";
   for (const core::KindSpec& kind : probe_kinds()) {
     std::string readings;
     for (const core::ValueSpec& one : kind.readings) {
-      readings +=
-          quoted(one.name) + " (" + std::string(to_string(one.type)) + "): " + one.doc + "<br>";
+      readings += (readings.empty() ? "" : "<br>") + quoted(one.name) + " (" +
+                  std::string(to_string(one.type)) + "): " + one.doc;
     }
     text += row({quoted(kind.name), kind.doc, std::string(to_string(kind.fault_class)),
-                 options_of(kind), readings + "`total` (a duration): how long the look took"});
+                 options_of(kind), readings});
   }
   return text;
 }
@@ -211,17 +207,17 @@ std::string what_it_means(const core::Meaning& means) {
   const auto add = [&](bool is, const char* what) {
     if (is) text += (text.empty() ? "" : ", ") + std::string(what);
   };
-  add(means.idempotent, "may be repeated");
-  add(means.reversible, "can be undone");
-  add(means.destructive, "not in a panic, and not on a busy node");
+  add(means.idempotent, "idempotent");
+  add(means.reversible, "reversible");
+  add(means.destructive, "destructive");
   add(means.lowers, "within the service's limits");
   add(means.whole_host, "touches every node of the host");
-  add(!means.interruptible && !by_engine(means.does), "is not cut off");
+  add(!means.interruptible && !by_engine(means.does), "not interruptible");
   return text;
 }
 
 std::string actions() {
-  std::string text = "| action | does | | input |\n|---|---|---|---|\n";
+  std::string text = "| action | purpose | properties | input |\n|---|---|---|---|\n";
   for (const core::KindSpec& kind : step_kinds()) {
     text += row({quoted(kind.name), kind.doc, what_it_means(kind.means), options_of(kind)});
   }
@@ -229,7 +225,7 @@ std::string actions() {
 }
 
 std::string kinds(const std::vector<core::KindSpec>& all) {
-  std::string text = "| kind | is | options |\n|---|---|---|\n";
+  std::string text = "| kind | purpose | options |\n|---|---|---|\n";
   for (const core::KindSpec& kind : all) {
     text += row({quoted(kind.name), kind.doc, options_of(kind)});
   }
@@ -237,14 +233,16 @@ std::string kinds(const std::vector<core::KindSpec>& all) {
 }
 
 std::string values() {
-  std::string text = "| name | is | |\n|---|---|---|\n";
+  std::string text = "| name | type | meaning |\n|---|---|---|\n";
   for (const core::ValueSpec& one : core::step_values()) {
     text += row({quoted(one.name), std::string(to_string(one.type)), one.doc});
   }
   return text;
 }
 
-std::map<std::string, std::string> tables() {
+using Tables = std::map<std::string, std::string>;
+
+Tables spec_tables() {
   return {{"services", keys_of<core::ServiceSpec>()},
           {"nodes", keys_of<core::NodeSpec>()},
           {"parts", keys_of<core::PartSpec>()},
@@ -255,7 +253,6 @@ std::map<std::string, std::string> tables() {
           {"playbooks", keys_of<core::PlaybookSpec>()},
           {"steps", keys_of<core::StepSpec>()},
           {"actions", actions()},
-          {"values", values()},
           {"receivers", keys_of<core::ReceiverSpec>()},
           {"receiver kinds", kinds(receiver_kinds())},
           {"route", keys_of<core::RouteSpec>()},
@@ -265,24 +262,34 @@ std::map<std::string, std::string> tables() {
           {"drills", keys_of<core::DrillSpec>()}};
 }
 
+/// By the name of the page.
+std::map<std::string, Tables> pages() {
+  return {{"spec.md", spec_tables()}, {"expressions.md", {{"values", values()}}}};
+}
+
+std::string path_of(const std::string& page) { return FETTLE_SOURCE_DIR "/docs/reference/" + page; }
+
 /// The page with its tables as they are to be.
-std::string written(std::string page) {
-  for (const auto& [name, table] : tables()) {
+std::string written(const std::string& file, const Tables& tables) {
+  std::string page = read_whole(path_of(file));
+  for (const auto& [name, table] : tables) {
     const std::string begin = "<!-- made by ./dev reference: " + name + " -->\n";
     const std::size_t from = page.find(begin);
-    const std::size_t to = page.find("\n\n", from);
-    if (from == std::string::npos || to == std::string::npos) {
-      ADD_FAILURE() << "docs/reference/spec.md has no place for the table of " << name;
+    if (from == std::string::npos) {
+      ADD_FAILURE() << path_of(file) << " has no place for the table of " << name;
       continue;
     }
+    const std::size_t to = std::min(page.find("\n\n", from), page.size() - 1);
     page.replace(from, to + 1 - from, begin + table);
   }
   return page;
 }
 
 TEST(Reference, IsWhatTheParserGoesBy) {
-  const std::string page = read_whole(kPage);
-  EXPECT_EQ(page, written(page)) << "./dev reference writes the tables anew";
+  for (const auto& [file, tables] : pages()) {
+    EXPECT_EQ(read_whole(path_of(file)), written(file, tables))
+        << "./dev reference writes the tables anew";
+  }
 }
 
 }  // namespace
@@ -291,8 +298,10 @@ TEST(Reference, IsWhatTheParserGoesBy) {
 int main(int argc, char** argv) {
   testing::InitGoogleTest(&argc, argv);
   if (argc > 1 && std::string(argv[1]) == "--rewrite") {
-    const std::string page = fettle::spec::written(fettle::spec::read_whole(fettle::spec::kPage));
-    std::ofstream(fettle::spec::kPage) << page;
+    for (const auto& [file, tables] : fettle::spec::pages()) {
+      const std::string page = fettle::spec::written(file, tables);
+      std::ofstream(fettle::spec::path_of(file)) << page;
+    }
     return 0;
   }
   return RUN_ALL_TESTS();

@@ -63,7 +63,7 @@ std::vector<std::string> acts(const Rehearsed& played) {
 using Texts = std::vector<std::string>;
 
 TEST(Rehearsal, TheExampleOfTheDocumentationComesOutAsItSays) {
-  const std::string page = read_whole(FETTLE_SOURCE_DIR "/docs/reference/spec.md");
+  const std::string page = read_whole(FETTLE_SOURCE_DIR "/docs/guide/playbooks.md");
   const std::size_t from = page.find("```yaml\ntests:") + 8;
   const core::SourceFile tests{"t.yaml", page.substr(from, page.find("```", from) - from)};
   std::string two_nodes = kService;

@@ -262,7 +262,7 @@ TEST(Playbooks, SayInOrderWhatIsToBeDone) {
 }
 
 TEST(Playbooks, ThatTakeThingsBackAreAsTheDocumentationShowsThem) {
-  const std::string page = read_whole(FETTLE_SOURCE_DIR "/docs/reference/spec.md");
+  const std::string page = read_whole(FETTLE_SOURCE_DIR "/docs/guide/playbooks.md");
   const std::size_t from = page.find("```yaml\nplaybooks:\n  - name: renew-model") + 8;
   std::string text = one_service(page.substr(from, page.find("```", from) - from));
   text.insert(text.find("address:"), "host: gpu1, ");

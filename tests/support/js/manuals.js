@@ -9,7 +9,7 @@ const { BIN, ROOT } = require('./scene.js');
 
 const HEAD = `# Every command and option
 
-\`./dev reference\` makes this page from the programs' own definitions. [cli.md](cli.md) is the overview.
+\`./dev reference\` makes this page from the programs' own definitions. [cli.md](cli.md) has all exit codes.
 `;
 
 const said = (program, ...args) =>

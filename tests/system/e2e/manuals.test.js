@@ -71,9 +71,8 @@ test('bash completes the nodes of a running member', { timeout: 120000 }, () =>
 test('the guides use only verbs and options that exist', () => {
   const sections = page('reference/commands.md').matchAll(/^##+ (.*)\n((?:(?!#).*\n)*)/gm);
   const known = new Map([...sections].map(([, name, text]) => [name, text]));
-  const operate = fs.readdirSync(path.join(ROOT, 'docs/operate')).map((name) => `operate/${name}`);
-  const lines = ['guide/daily-tasks.md', 'guide/install.md', ...operate].map(page).join('')
-    .match(/^fettled? [^#|>\n]*/gm);
+  const pagesIn = (folder) => fs.readdirSync(path.join(ROOT, 'docs', folder)).map((name) => page(`${folder}/${name}`));
+  const lines = ['guide', 'operate'].flatMap(pagesIn).join('').match(/^fettled? [^#|>\n]*/gm);
   assert.ok(lines.length > 20);
   for (const line of lines) {
     const words = line.trim().split(/ +/);
@@ -84,6 +83,22 @@ test('the guides use only verbs and options that exist', () => {
     }
   }
 });
+
+/** The keys of the host configuration below `parents`. The parser lists them when it meets an unknown one. */
+function hostKeys(scene, parents = []) {
+  const document = parents.reduceRight((inner, key) => ({ [key]: inner }), { unknown: 1 });
+  const file = scene.write('fettled.yaml', JSON.stringify({ zone: 'a', ...document }));
+  const { stderr } = spawnSync(FETTLE, ['validate', '-f', file], { encoding: 'utf8', timeout: 30000 });
+  const [, known] = /unknown key 'unknown' \(expected one of ([\w, ]+)/.exec(stderr) ?? [];
+  return known ? known.split(', ').flatMap((key) => hostKeys(scene, [...parents, key])) : [parents.join('.')];
+}
+
+test('host-config.md has a row for each key of the parser, and for no other', { timeout: 120000 }, () =>
+  Scene.play(async (scene) => {
+    const firstCells = page('reference/host-config.md').match(/^\| `[^|]*/gm).join('');
+    const documented = [...firstCells.matchAll(/`(.*?)`/g)].map(([, key]) => key);
+    assert.deepStrictEqual(documented.sort(), hostKeys(scene).sort());
+  }));
 
 test('the index names every page', () => {
   const pages = fs.readdirSync(path.join(ROOT, 'docs'), { recursive: true }).filter((name) => name.endsWith('.md'));

@@ -30,12 +30,12 @@ for (const example of examples()) {
   );
 }
 
-test('every command has its row in docs/reference/cli.md', { timeout: 60000 }, async () => {
-  const rows = fs.readFileSync(path.join(ROOT, 'docs/reference/cli.md'), 'utf8');
+test('every command has its section in docs/reference/commands.md', { timeout: 60000 }, async () => {
+  const page = fs.readFileSync(path.join(ROOT, 'docs/reference/commands.md'), 'utf8');
   const [, listed] = (await runToEnd(FETTLE, ['--help'])).split('\nSubcommands:\n');
   const commands = [...listed.matchAll(/^ {2}([a-z]+) /gm)].map(([, name]) => name);
   assert.ok(commands.includes('status'));
-  assert.deepStrictEqual(commands.filter((name) => !new RegExp(`^\\| \`${name}[ \`]`, 'm').test(rows)), []);
+  assert.deepStrictEqual(commands.filter((name) => !page.includes(`\n### fettle ${name}\n`)), []);
 });
 
 test('validate counts the files, and says what checks the rest', { timeout: 60000 }, () =>
