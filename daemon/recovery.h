@@ -1,6 +1,6 @@
 // Recovery: what is left when a majority of the voters is lost for good. It makes this host's copy
 // of the group's state, or a saved one, into a group of one under the next generation. A person's
-// deliberate act, on a stopped member (docs/operate/cluster.md); whatever the lost majority had
+// deliberate act, on a stopped member (docs/operate/recovery.md); whatever the lost majority had
 // acknowledged and this copy does not hold is gone.
 #pragma once
 
