@@ -81,35 +81,45 @@ add_library(llhttp STATIC ${FETTLE_LLHTTP_DIR}/llhttp.c ${FETTLE_LLHTTP_DIR}/api
 find_path(FETTLE_LLHTTP_INCLUDE llhttp.h PATHS /usr/share/include/llhttp /usr/include/llhttp REQUIRED)
 target_include_directories(llhttp SYSTEM PUBLIC ${FETTLE_LLHTTP_INCLUDE})
 
-# The standard headers that nearly every file includes are compiled once: it halves the time of a
-# build. Tests have GoogleTest in theirs. What is built with other options of its own has neither.
-set(FETTLE_COMMON_HEADERS <algorithm> <array> <chrono> <cstdint> <deque> <functional> <map> <memory>
-  <optional> <set> <sstream> <string> <string_view> <utility> <variant> <vector>)
+# fettle_precompile(TARGET <header> ... [OURS header ...]): precompiled headers for other targets to
+# reuse. They must have the same optimisation, and agree about FETTLE_MUTANTS. Only Clang precompiles OURS.
 set(CMAKE_PCH_WARN_INVALID OFF)
-file(WRITE ${CMAKE_BINARY_DIR}/empty.cc "")
-add_library(fettle_headers OBJECT ${CMAKE_BINARY_DIR}/empty.cc)
-target_precompile_headers(fettle_headers PRIVATE ${FETTLE_COMMON_HEADERS} <expected>)
-add_library(fettle_test_headers OBJECT ${CMAKE_BINARY_DIR}/empty.cc)
-target_precompile_headers(fettle_test_headers PRIVATE ${FETTLE_COMMON_HEADERS} <expected> <gtest/gtest.h>)
-target_link_libraries(fettle_headers PRIVATE fettle_options)
-target_link_libraries(fettle_test_headers PRIVATE fettle_options GTest::gtest)
-
-# Clang's precompiled headers contain the path of their build folder, so a compiler cache would serve
-# no other clone. The cache compares a checksum of the headers' text instead, in the file beside them.
+set(CMAKE_PCH_PROLOGUE "") # the default would turn off the warnings in our headers
+file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/empty.cc CONTENT "")
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
-  set(text "")
-  foreach(header IN LISTS FETTLE_COMMON_HEADERS ITEMS <expected> <gtest/gtest.h>)
-    string(APPEND text "#include ${header}\n")
-  endforeach()
-  file(WRITE ${CMAKE_BINARY_DIR}/headers.cc "${text}")
-  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -E -P ${CMAKE_BINARY_DIR}/headers.cc
-    OUTPUT_VARIABLE text COMMAND_ERROR_IS_FATAL ANY)
-  string(SHA256 text "${CMAKE_CXX_COMPILER_VERSION} ${FETTLE_SANITIZE} ${CMAKE_BUILD_TYPE} ${text}")
-  foreach(target fettle_headers fettle_test_headers)
-    file(WRITE ${CMAKE_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx.pch.sum "${text}")
-  endforeach()
 endif()
+function(fettle_precompile target)
+  cmake_parse_arguments(arg "" "" "OURS" ${ARGN})
+  set(headers <algorithm> <array> <chrono> <cstdint> <deque> <expected> <functional> <map> <memory>
+    <optional> <set> <sstream> <string> <string_view> <utility> <variant> <vector>
+    ${arg_UNPARSED_ARGUMENTS})
+  add_library(${target} OBJECT ${CMAKE_BINARY_DIR}/empty.cc)
+  target_link_libraries(${target} PRIVATE fettle_options)
+  target_precompile_headers(${target} PRIVATE ${headers})
+  if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    return()
+  endif()
+  target_precompile_headers(${target} PRIVATE ${arg_OURS})
+  # Clang's precompiled headers contain the paths of their clone, so they are not cached themselves. For
+  # the files that use them, the compiler cache compares the headers' text, in the file beside them.
+  set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "")
+  set(header ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx)
+  add_custom_command(OUTPUT ${header}.pch.sum DEPENDS ${header} DEPFILE ${header}.d VERBATIM
+    COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -I${CMAKE_SOURCE_DIR}/lib
+      -fmacro-prefix-map=${CMAKE_SOURCE_DIR}=. -E -P -dD -xc++ ${header} -o ${header}.pch.sum
+      -MD -MF ${header}.d -MT ${header}.pch.sum)
+  target_sources(${target} PRIVATE ${header}.pch.sum)
+endfunction()
+
+# Parsing these takes several seconds for each file, above all for the replicated state and its commands.
+set(FETTLE_STATE_HEADERS ${CMAKE_SOURCE_DIR}/lib/core/state/applying.h
+  ${CMAKE_SOURCE_DIR}/lib/core/state/command.h)
+fettle_precompile(fettle_headers <filesystem> <nlohmann/json.hpp>)
+fettle_precompile(fettle_state_headers <filesystem> <nlohmann/json.hpp> OURS ${FETTLE_STATE_HEADERS})
+fettle_precompile(fettle_test_headers <filesystem> <nlohmann/json.hpp> <gtest/gtest.h>
+  OURS ${FETTLE_STATE_HEADERS})
+target_link_libraries(fettle_test_headers PRIVATE GTest::gtest)
 
 # fettle_together(TARGET): its files are compiled many at once, so that the templates which they share
 # are compiled once: a build takes a third of the time. The price: two files of such a target may
@@ -126,7 +136,11 @@ function(fettle_library name)
   if(arg_SOURCES)
     add_library(fettle_${name} STATIC ${arg_SOURCES})
     target_link_libraries(fettle_${name} PUBLIC fettle_options ${arg_LINKS})
-    target_precompile_headers(fettle_${name} REUSE_FROM fettle_headers)
+    if(name MATCHES "^(core|group|spec|api|cli|daemon)$")
+      target_precompile_headers(fettle_${name} REUSE_FROM fettle_state_headers)
+    else()
+      target_precompile_headers(fettle_${name} REUSE_FROM fettle_headers)
+    endif()
   else()
     add_library(fettle_${name} INTERFACE)
     target_link_libraries(fettle_${name} INTERFACE fettle_options ${arg_LINKS})
@@ -135,15 +149,29 @@ endfunction()
 
 set(FETTLE_REPORT_SKIPS ${CMAKE_SOURCE_DIR}/tests/support/report_skips.sh)
 
-# fettle_test(NAME SOURCES a_test.cc ... LINKS targets ... [LABELS unit|slow]): one GoogleTest binary.
-# Label `unit` is the default. A unit test of the pure folders alone is also `pure`: ./dev test runs
-# these under asan, ./dev test --quick under dev, and the target pure_tests builds them.
+# fettle_slow(NAME ...): tests and programs of this folder that ./dev test neither builds nor runs.
+# ./dev test --long --only slow does.
+function(fettle_slow)
+  foreach(name IN LISTS ARGN)
+    if(NOT TARGET ${name} AND NOT TEST ${name})
+      message(FATAL_ERROR "fettle_slow: there is no test or program ${name}")
+    endif()
+    if(TARGET ${name})
+      set_property(GLOBAL APPEND PROPERTY FETTLE_SLOW_PROGRAMS ${name})
+    endif()
+    if(TEST ${name})
+      set_property(TEST ${name} APPEND PROPERTY LABELS slow)
+    endif()
+  endforeach()
+endfunction()
+
+# fettle_test(NAME SOURCES a_test.cc ... LINKS targets ... [SLOW] [TIMEOUT seconds]): one GoogleTest
+# program, with the label `unit`. A test of the pure folders alone is also `pure`: ./dev test --quick
+# runs these, and the target pure_tests builds them.
 add_custom_target(pure_tests)
 function(fettle_test name)
-  cmake_parse_arguments(arg "" "TIMEOUT" "SOURCES;LINKS;LABELS;ARGS" ${ARGN})
-  if(NOT arg_LABELS)
-    set(arg_LABELS unit)
-  endif()
+  cmake_parse_arguments(arg "SLOW" "TIMEOUT" "SOURCES;LINKS;ARGS" ${ARGN})
+  set(labels unit)
   if(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 300)
   endif()
@@ -156,13 +184,26 @@ function(fettle_test name)
   add_test(NAME ${name} COMMAND ${FETTLE_REPORT_SKIPS} $<TARGET_FILE:${name}> ${arg_ARGS}
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set(beyond ${arg_LINKS})
-  list(REMOVE_ITEM beyond fettle_base fettle_core fettle_raft fettle_group fettle_spec fettle_proposal)
-  if(unit IN_LIST arg_LABELS AND NOT beyond)
-    list(APPEND arg_LABELS pure)
+  list(REMOVE_ITEM beyond fettle_base fettle_core fettle_raft fettle_group fettle_spec fettle_proposal
+    nlohmann_json::nlohmann_json)
+  if(NOT beyond)
+    list(APPEND labels pure)
     add_dependencies(pure_tests ${name})
   endif()
-  set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" TIMEOUT ${arg_TIMEOUT}
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${arg_TIMEOUT}
     SKIP_RETURN_CODE 77)
+  if(arg_SLOW)
+    fettle_slow(${name})
+  endif()
+endfunction()
+
+# fettle_folder_test(NAME [EXCEPT a_test.cc ...] LINKS targets ...): one program of all *_test.cc in and
+# below this folder. Prefer it to another program, which would compile the same templates again.
+function(fettle_folder_test name)
+  cmake_parse_arguments(arg "" "" "EXCEPT;LINKS" ${ARGN})
+  file(GLOB_RECURSE sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *_test.cc)
+  list(REMOVE_ITEM sources ${arg_EXCEPT})
+  fettle_test(${name} SOURCES ${sources} LINKS ${arg_LINKS} TIMEOUT 900)
 endfunction()
 
 # fettle_node_test(NAME FILE [LABELS e2e] [TIMEOUT seconds] [SERIAL] [ENVIRONMENT NAME=value ...]): one
@@ -178,6 +219,9 @@ function(fettle_node_test name file)
   if(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 1200)
   endif()
+  if(arg_SERIAL)
+    list(APPEND arg_LABELS serial)
+  endif()
   cmake_path(ABSOLUTE_PATH file)
   list(APPEND arg_ENVIRONMENT FETTLE_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   add_test(NAME ${name} COMMAND ${FETTLE_REPORT_SKIPS} ${FETTLE_NODE} --test --test-reporter=tap ${file})
@@ -191,16 +235,20 @@ foreach(folder lib/base lib/core lib/raft lib/group lib/spec lib/io lib/store li
 endforeach()
 foreach(target fettle_core fettle_raft fettle_group fettle_spec fettle_io fettle_api fettle_probes
                fettle_actions fettle_cli fettle_daemon fettle_core_mutants fettle_raft_mutants
-               fettle_group_mutants fettle_noise fettle-sim core_stories_mutants)
+               fettle_group_mutants fettle_noise fettle-sim raft_stories_mutants)
   fettle_together(${target})
 endforeach()
 # tests/repo/walkthrough puts its own in the place of these.
 set_source_files_properties(lib/spec/kinds.cc probes/registry.cc actions/registry.cc
   DIRECTORY lib/spec probes actions PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-# other_tests: what `ctest -LE pure` needs. That is every program and preloaded library, except the pure
-# tests and the one program that only ./dev mutants runs. The benches' programs are in it, so that CI
-# shows that they compile.
+# What ./dev test builds. system_programs: what the tests with the label `e2e` start. default_programs:
+# every program and preloaded library that is not slow.
+add_custom_target(system_programs)
+add_dependencies(system_programs fettled fettle fettle-stop-thread fettle-soak-target)
+if(NOT FETTLE_SANITIZE)
+  add_dependencies(system_programs fettle-clock-shim)
+endif()
 function(fettle_programs folder result)
   get_directory_property(targets DIRECTORY ${folder} BUILDSYSTEM_TARGETS)
   get_directory_property(folders DIRECTORY ${folder} SUBDIRECTORIES)
@@ -216,15 +264,15 @@ function(fettle_programs folder result)
   return(PROPAGATE ${result})
 endfunction()
 fettle_programs(${CMAKE_SOURCE_DIR} programs)
-get_target_property(pure_programs pure_tests MANUALLY_ADDED_DEPENDENCIES)
-list(REMOVE_ITEM programs ${pure_programs} raft_stories_mutants)
-add_custom_target(other_tests)
-add_dependencies(other_tests ${programs})
+get_property(slow_programs GLOBAL PROPERTY FETTLE_SLOW_PROGRAMS)
+list(REMOVE_ITEM programs ${slow_programs})
+add_custom_target(default_programs)
+add_dependencies(default_programs ${programs})
 
 # Nothing is ever installed into /etc: what stands there is the operator's.
 install(TARGETS fettle DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(TARGETS fettled DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(FILES README.md CHANGELOG.md SECURITY.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
-install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} REGEX "/docs/dev$" EXCLUDE)
 install(DIRECTORY etc/ DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 add_subdirectory(package) # the last one: it packs what is installed above

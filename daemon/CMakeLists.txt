@@ -8,3 +8,4 @@ target_compile_definitions(fettle_daemon PUBLIC FETTLE_VERSION="${PROJECT_VERSIO
 
 add_executable(fettled main.cc)
 target_link_libraries(fettled PRIVATE fettle_daemon fettle_manual CLI11::CLI11)
+target_precompile_headers(fettled REUSE_FROM fettle_state_headers)

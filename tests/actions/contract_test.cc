@@ -9,7 +9,7 @@
 #include "tests/support/heard_once.h"
 #include "tests/support/some_options.h"
 
-namespace fettle::actions {
+namespace fettle::actions::contract_test {
 namespace {
 
 class ActionContract : public ::testing::TestWithParam<core::KindSpec> {
@@ -93,4 +93,4 @@ INSTANTIATE_TEST_SUITE_P(Kinds, ActionContract, ::testing::ValuesIn(of_hosts()),
                          });
 
 }  // namespace
-}  // namespace fettle::actions
+}  // namespace fettle::actions::contract_test

@@ -5,7 +5,7 @@
 #include "tests/probes/bad_server.h"
 #include "tests/support/heard_once.h"
 
-namespace fettle::actions {
+namespace fettle::actions::http_request_test {
 namespace {
 
 using core::TaskState;
@@ -83,4 +83,4 @@ TEST_F(HttpRequest, IsNotSentWithoutItsSecretOrWithAHeaderOfTwoLines) {
 }
 
 }  // namespace
-}  // namespace fettle::actions
+}  // namespace fettle::actions::http_request_test

@@ -7,7 +7,7 @@
 
 #include "tests/actions/programs.h"
 
-namespace fettle::io {
+namespace fettle::io::process_test {
 namespace {
 
 using How = ProcessEnd::How;
@@ -234,4 +234,4 @@ TEST_F(Run, KillNineOfTheStarterKillsTheWholeGroup) {
 }
 
 }  // namespace
-}  // namespace fettle::io
+}  // namespace fettle::io::process_test

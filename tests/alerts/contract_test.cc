@@ -7,7 +7,7 @@
 #include "tests/support/heard_once.h"
 #include "tests/support/some_options.h"
 
-namespace fettle::alerts {
+namespace fettle::alerts::contract_test {
 namespace {
 
 class ReceiverContract : public ::testing::TestWithParam<core::KindSpec> {
@@ -56,4 +56,4 @@ INSTANTIATE_TEST_SUITE_P(Kinds, ReceiverContract, ::testing::ValuesIn(kinds()),
                          [](const auto& one) { return one.param.name; });
 
 }  // namespace
-}  // namespace fettle::alerts
+}  // namespace fettle::alerts::contract_test

@@ -5,7 +5,7 @@
 
 #include "tests/api/example_state.h"
 
-namespace fettle::api {
+namespace fettle::api::events_test {
 namespace {
 
 constexpr std::size_t kAll = EventRing::kKept;
@@ -62,4 +62,4 @@ TEST(Events, OnTheWireEachIsOneServerSentEvent) {
 }
 
 }  // namespace
-}  // namespace fettle::api
+}  // namespace fettle::api::events_test

@@ -10,7 +10,7 @@
 #include "tests/api/fake_backend.h"
 #include "tests/api/raw_client.h"
 
-namespace fettle::api {
+namespace fettle::api::kv_test {
 namespace {
 
 using nlohmann::json;
@@ -290,4 +290,4 @@ TEST(KvChanges, APlaceMovesOnOverWhatIsNotWatched) {
 }
 
 }  // namespace
-}  // namespace fettle::api
+}  // namespace fettle::api::kv_test

@@ -12,7 +12,7 @@
 #include "api/exposition.h"
 #include "tests/api/example_state.h"
 
-namespace fettle::api {
+namespace fettle::api::metrics_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -212,4 +212,4 @@ TEST(Exposition, AHistogramIsCumulativeAndInSeconds) {
 }
 
 }  // namespace
-}  // namespace fettle::api
+}  // namespace fettle::api::metrics_test

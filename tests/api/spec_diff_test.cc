@@ -5,7 +5,7 @@
 
 #include "tests/api/example_state.h"
 
-namespace fettle::api {
+namespace fettle::api::spec_diff_test {
 namespace {
 
 using Lines = std::vector<std::string>;
@@ -57,4 +57,4 @@ TEST(SpecDiff, StepsAreComparedByName) {
 }
 
 }  // namespace
-}  // namespace fettle::api
+}  // namespace fettle::api::spec_diff_test

@@ -9,7 +9,7 @@
 #include "tests/api/fake_backend.h"
 #include "tests/api/raw_client.h"
 
-namespace fettle::api {
+namespace fettle::api::streams_test {
 namespace {
 
 std::vector<core::Event> events(std::uint64_t first, std::uint64_t last,
@@ -169,4 +169,4 @@ TEST(Streams, TheyAreBoundedInNumber) {
 }
 
 }  // namespace
-}  // namespace fettle::api
+}  // namespace fettle::api::streams_test

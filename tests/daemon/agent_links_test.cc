@@ -4,7 +4,7 @@
 #include "daemon/agent/uplinks.h"
 #include "tests/daemon/link_rig.h"
 
-namespace fettle::daemon {
+namespace fettle::daemon::agent_links_test {
 namespace {
 
 /// The links of one voter, and what they told.
@@ -207,4 +207,4 @@ TEST(InOrderOf, AgentsPreferEachVoterAboutAsOften) {
 }
 
 }  // namespace
-}  // namespace fettle::daemon
+}  // namespace fettle::daemon::agent_links_test

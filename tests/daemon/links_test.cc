@@ -6,7 +6,7 @@
 
 #include "tests/daemon/link_rig.h"
 
-namespace fettle::daemon {
+namespace fettle::daemon::links_test {
 namespace {
 
 /// One voter's links, and what they told.
@@ -153,4 +153,4 @@ TEST(Pings, AThousandOrdersAtOnceCostTwo) {
 }
 
 }  // namespace
-}  // namespace fettle::daemon
+}  // namespace fettle::daemon::links_test

@@ -9,7 +9,7 @@
 #include "daemon/agent/last_read.h"
 #include "tests/api/example_state.h"
 
-namespace fettle::daemon {
+namespace fettle::daemon::readers_test {
 namespace {
 
 using api::Question;
@@ -174,4 +174,4 @@ TEST(LastRead, AnAnswerAgesAndTheOldestMakesRoom) {
 }
 
 }  // namespace
-}  // namespace fettle::daemon
+}  // namespace fettle::daemon::readers_test

@@ -15,7 +15,7 @@
 
 #include "io/loop/service.h"
 
-namespace fettle::daemon {
+namespace fettle::daemon::watchdog_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -151,4 +151,4 @@ TEST(Watchdog, AnotherProcessesWatchIsNotOurs) {
 }
 
 }  // namespace
-}  // namespace fettle::daemon
+}  // namespace fettle::daemon::watchdog_test

@@ -13,7 +13,7 @@
 #include "directors/shared.h"
 #include "tests/actions/programs.h"
 
-namespace fettle::directors {
+namespace fettle::directors::haproxy_test {
 namespace {
 
 using core::Evidence;
@@ -434,4 +434,4 @@ TEST_F(Haproxy, ARestartIsAnotherProcessAndForgetsWhatWasSet) {
 }
 
 }  // namespace
-}  // namespace fettle::directors
+}  // namespace fettle::directors::haproxy_test

@@ -1,2 +1,1 @@
-fettle_test(group_test SOURCES agent_test.cc callers_test.cc distress_test.cc limping_test.cc
-  voter_test.cc LINKS fettle_group)
+fettle_folder_test(group_test LINKS fettle_group)

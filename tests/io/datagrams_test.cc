@@ -12,7 +12,7 @@
 
 #include "io/loop/timer.h"
 
-namespace fettle::io {
+namespace fettle::io::datagrams_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -79,4 +79,4 @@ TEST_F(DatagramsTest, LeaveEverythingElseAlone) {
 }
 
 }  // namespace
-}  // namespace fettle::io
+}  // namespace fettle::io::datagrams_test

@@ -7,7 +7,7 @@
 
 #include "tests/probes/bad_server.h"
 
-namespace fettle::io {
+namespace fettle::io::knock_test {
 namespace {
 
 void hold(BadServer::Peer& peer, int) { peer.hold(); }
@@ -81,4 +81,4 @@ TEST_F(Knocking, AnyOfManyMayEndTheOthers) {
 }
 
 }  // namespace
-}  // namespace fettle::io
+}  // namespace fettle::io::knock_test

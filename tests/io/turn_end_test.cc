@@ -9,7 +9,7 @@
 #include "io/net/listener.h"
 #include "io/net/stream.h"
 
-namespace fettle::io {
+namespace fettle::io::turn_end_test {
 namespace {
 
 /// A folder with one certificate of one CA, for both ends.
@@ -146,4 +146,4 @@ TEST(TurnEnd, WhatWasWrittenBeforeTheLoopIsStoppedHasLeft) {
 }
 
 }  // namespace
-}  // namespace fettle::io
+}  // namespace fettle::io::turn_end_test

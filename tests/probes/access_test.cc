@@ -10,7 +10,7 @@
 #include "tests/probes/asking.h"
 #include "tests/store/temp_folder.h"
 
-namespace fettle::probes {
+namespace fettle::probes::access_test {
 namespace {
 
 using core::Outcome;
@@ -196,4 +196,4 @@ TEST_F(Asking, EachRequestHasTheHeadersOfItsService) {
 }
 
 }  // namespace
-}  // namespace fettle::probes
+}  // namespace fettle::probes::access_test

@@ -8,7 +8,7 @@
 #include "tests/support/heard_once.h"
 #include "tests/support/some_options.h"
 
-namespace fettle::probes {
+namespace fettle::probes::contract_test {
 namespace {
 
 using core::Outcome;
@@ -88,4 +88,4 @@ TEST_P(ProbeContract, IsSilentOnceItIsDestroyed) {
 INSTANTIATE_TEST_SUITE_P(Kinds, ProbeContract, ::testing::ValuesIn(kinds()), kind_name);
 
 }  // namespace
-}  // namespace fettle::probes
+}  // namespace fettle::probes::contract_test

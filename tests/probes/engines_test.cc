@@ -9,7 +9,7 @@
 #include "tests/probes/fake_engine.h"
 #include "tests/support/heard_once.h"
 
-namespace fettle::probes {
+namespace fettle::probes::engines_test {
 namespace {
 
 using core::Outcome;
@@ -224,4 +224,4 @@ TEST_F(Engines, MemoryUnderTwoNamesCountsOnce) {
 }
 
 }  // namespace
-}  // namespace fettle::probes
+}  // namespace fettle::probes::engines_test

@@ -8,7 +8,7 @@
 #include "probes/grpc_health.h"
 #include "tests/probes/asking.h"
 
-namespace fettle::probes {
+namespace fettle::probes::grpc_test {
 namespace {
 
 using core::Outcome;
@@ -232,4 +232,4 @@ TEST(GrpcHealth, TakesAnyBytes) {
 }
 
 }  // namespace
-}  // namespace fettle::probes
+}  // namespace fettle::probes::grpc_test

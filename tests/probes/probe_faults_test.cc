@@ -6,7 +6,7 @@
 #include "probes/registry.h"
 #include "tests/probes/bad_server.h"
 
-namespace fettle::probes {
+namespace fettle::probes::probe_faults_test {
 namespace {
 
 using core::Outcome;
@@ -239,4 +239,4 @@ TEST_F(ProbeFaults, ABusyLoopBlamesNobodyForAConnectionThatIsHere) {
 }
 
 }  // namespace
-}  // namespace fettle::probes
+}  // namespace fettle::probes::probe_faults_test

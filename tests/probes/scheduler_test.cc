@@ -9,7 +9,7 @@
 
 #include "tests/probes/bad_server.h"
 
-namespace fettle::probes {
+namespace fettle::probes::scheduler_test {
 namespace {
 
 using core::Outcome;
@@ -199,4 +199,4 @@ TEST_F(Schedule, AKeptConnectionThatClosesMakesEveryProbeOfTheNodeLook) {
 }
 
 }  // namespace
-}  // namespace fettle::probes
+}  // namespace fettle::probes::scheduler_test

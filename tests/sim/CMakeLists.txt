@@ -3,14 +3,12 @@
 file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/lib/core/*.cc)
 file(GLOB raft_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/lib/raft/*.cc)
 file(GLOB group_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/lib/group/*.cc)
-file(GLOB store_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/lib/store/*.cc)
 add_library(fettle_core_mutants STATIC ${core_sources})
 add_library(fettle_raft_mutants STATIC ${raft_sources})
 add_library(fettle_group_mutants STATIC ${group_sources})
 foreach(library fettle_core_mutants fettle_raft_mutants fettle_group_mutants)
   target_link_libraries(${library} PUBLIC fettle_options fettle_base)
   target_compile_definitions(${library} PUBLIC FETTLE_MUTANTS)
-  target_compile_options(${library} PRIVATE -O2)
 endforeach()
 
 target_link_libraries(fettle_group_mutants PUBLIC fettle_core_mutants fettle_raft_mutants)
@@ -18,21 +16,41 @@ target_link_libraries(fettle_group_mutants PUBLIC fettle_core_mutants fettle_raf
 file(GLOB noise_sources CONFIGURE_DEPENDS noise/*.cc)
 add_library(fettle_noise OBJECT ${noise_sources})
 target_link_libraries(fettle_noise PRIVATE fettle_core_mutants)
-target_compile_options(fettle_noise PRIVATE -O2)
 
 file(GLOB sim_sources CONFIGURE_DEPENDS *.cc)
 set(borrowed directors/haproxy_log.cc tests/store/fault_vfs.cc tests/store/platter.cc
   tests/support/linearizability.cc tests/support/raft_invariants.cc)
 list(TRANSFORM borrowed PREPEND ${CMAKE_SOURCE_DIR}/)
-list(APPEND borrowed ${store_sources})
 set_source_files_properties(main.cc ${borrowed} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 add_executable(fettle-sim ${sim_sources} ${borrowed}
-  $<TARGET_OBJECTS:fettle_noise> $<TARGET_OBJECTS:fettle_spec>)
+  $<TARGET_OBJECTS:fettle_noise> $<TARGET_OBJECTS:fettle_spec> $<TARGET_OBJECTS:fettle_store>)
 target_link_libraries(fettle-sim PRIVATE
   fettle_group_mutants CLI11::CLI11 nlohmann_json::nlohmann_json SQLite::SQLite3 yaml-cpp)
-target_compile_options(fettle-sim PRIVATE -O2)
 
-# Some 700 seeds; ./dev test --long and ./dev sim run more.
+# With little inlining, a debug build of these takes a little over half as long as with -O2.
+set(optimised $<$<CONFIG:Debug>:-O1>
+  "$<$<AND:$<CONFIG:Debug>,$<CXX_COMPILER_ID:Clang>>:SHELL:-mllvm -inline-threshold=25>")
+fettle_precompile(fettle_sim_headers OURS ${FETTLE_STATE_HEADERS})
+target_compile_definitions(fettle_sim_headers PRIVATE FETTLE_MUTANTS)
+target_compile_options(fettle_sim_headers PRIVATE ${optimised})
+foreach(target fettle_core_mutants fettle_raft_mutants fettle_group_mutants fettle_noise fettle-sim)
+  target_compile_options(${target} PRIVATE ${optimised})
+  target_precompile_headers(${target} REUSE_FROM fettle_sim_headers)
+endforeach()
+# It only parses arguments and prints, with headers that are slow to optimise.
+set_source_files_properties(main.cc PROPERTIES COMPILE_OPTIONS -O0 SKIP_PRECOMPILE_HEADERS ON)
+
+# sim_PROFILE runs the first FEW seeds. sim_PROFILE_more, a slow test, runs the others up to ALL.
+function(fettle_sim_tests profile few all)
+  math(EXPR next "${few} + 1")
+  math(EXPR others "${all} - ${few}")
+  set(command fettle-sim --profile ${profile} --output json)
+  add_test(NAME sim_${profile} COMMAND ${command} --seeds ${few})
+  add_test(NAME sim_${profile}_more COMMAND ${command} --first-seed ${next} --seeds ${others})
+  set_tests_properties(sim_${profile} sim_${profile}_more PROPERTIES LABELS sim TIMEOUT 6000)
+  fettle_slow(sim_${profile}_more)
+endfunction()
+
 foreach(profile default fifo membership snapshots transfer slow_client dead_for_ever clients leases
         lost_members spec_changes levels disks kills stalls agents witnesses odd_one founding recovery)
   set(seeds 30)
@@ -42,9 +60,7 @@ foreach(profile default fifo membership snapshots transfer slow_client dead_for_
   if(FETTLE_SEEDS)
     set(seeds ${FETTLE_SEEDS})
   endif()
-  add_test(NAME sim_${profile}
-    COMMAND fettle-sim --seeds ${seeds} --profile ${profile} --output json)
-  set_tests_properties(sim_${profile} PROPERTIES LABELS sim TIMEOUT 3000)
+  fettle_sim_tests(${profile} 4 ${seeds})
 endforeach()
 
 # Busy fleets: a seed is a node-day, and takes some seconds.
@@ -52,5 +68,4 @@ set(node_days 15)
 if(FETTLE_SEEDS)
   set(node_days 1100)
 endif()
-add_test(NAME sim_noise COMMAND fettle-sim --seeds ${node_days} --profile noise --output json)
-set_tests_properties(sim_noise PROPERTIES LABELS sim TIMEOUT 6000)
+fettle_sim_tests(noise 2 ${node_days})

@@ -10,7 +10,7 @@
 
 #include "tests/spec/spec_files.h"
 
-namespace fettle::spec {
+namespace fettle::spec::bad_files_test {
 namespace {
 
 constexpr std::string_view kMark = "# expect: ";
@@ -96,4 +96,4 @@ TEST(BadFiles, AreAsWrongForTheLanguageAloneSaveForWhatComesLater) {
 }
 
 }  // namespace
-}  // namespace fettle::spec
+}  // namespace fettle::spec::bad_files_test

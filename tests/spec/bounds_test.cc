@@ -7,7 +7,7 @@
 
 #include "tests/spec/spec_files.h"
 
-namespace fettle::spec {
+namespace fettle::spec::bounds_test {
 namespace {
 
 std::string times(std::size_t count, const std::function<std::string(std::size_t)>& one) {
@@ -156,4 +156,4 @@ TEST_F(Bounds, AnOptionOfAKindKeepsWithinTheKindsOwn) {
 }
 
 }  // namespace
-}  // namespace fettle::spec
+}  // namespace fettle::spec::bounds_test

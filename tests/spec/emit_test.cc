@@ -8,7 +8,7 @@
 #include "base/rng.h"
 #include "spec/document.h"
 
-namespace fettle::spec {
+namespace fettle::spec::emit_test {
 namespace {
 
 using nlohmann::json;
@@ -109,4 +109,4 @@ TEST(Emit, KeepsRandomDocuments) {
 }
 
 }  // namespace
-}  // namespace fettle::spec
+}  // namespace fettle::spec::emit_test

@@ -4,7 +4,7 @@
 
 #include "tests/spec/spec_files.h"
 
-namespace fettle::spec {
+namespace fettle::spec::member_file_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -172,4 +172,4 @@ TEST(TheApi, ListensOnLoopbackOnly) {
 }
 
 }  // namespace
-}  // namespace fettle::spec
+}  // namespace fettle::spec::member_file_test

@@ -9,7 +9,7 @@
 #include "base/rng.h"
 #include "tests/spec/spec_files.h"
 
-namespace fettle::spec {
+namespace fettle::spec::mutation_test {
 namespace {
 
 constexpr std::chrono::milliseconds kFor(1500);
@@ -140,4 +140,4 @@ TEST(Mutations, NeverCrashAndNeverSayBothYesAndNo) {
 }
 
 }  // namespace
-}  // namespace fettle::spec
+}  // namespace fettle::spec::mutation_test

@@ -7,7 +7,7 @@
 #include "core/driver/rehearsal.h"
 #include "tests/spec/spec_files.h"
 
-namespace fettle::spec {
+namespace fettle::spec::playbook_library_test {
 namespace {
 
 std::vector<std::string> library() {
@@ -56,4 +56,4 @@ INSTANTIATE_TEST_SUITE_P(Etc, PlaybookLibrary, testing::ValuesIn(library()), [](
 });
 
 }  // namespace
-}  // namespace fettle::spec
+}  // namespace fettle::spec::playbook_library_test

@@ -6,7 +6,7 @@
 
 #include "tests/spec/spec_files.h"
 
-namespace fettle::spec {
+namespace fettle::spec::rehearsal_test {
 namespace {
 
 using core::Happening;
@@ -293,4 +293,4 @@ TEST(FilesOfTests, AreNotLookedAtWhereTheSpecIsApplied) {
 }
 
 }  // namespace
-}  // namespace fettle::spec
+}  // namespace fettle::spec::rehearsal_test

@@ -4,7 +4,7 @@
 
 #include "tests/spec/spec_files.h"
 
-namespace fettle::spec {
+namespace fettle::spec::spec_test {
 namespace {
 
 using core::Affects;
@@ -453,4 +453,4 @@ TEST(DidYouMean, FindsASlipAndGuessesNothingElse) {
 }
 
 }  // namespace
-}  // namespace fettle::spec
+}  // namespace fettle::spec::spec_test

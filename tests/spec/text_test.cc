@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace fettle::spec {
+namespace fettle::spec::text_test {
 namespace {
 
 std::string bad(std::string_view text) {
@@ -52,4 +52,4 @@ TEST(Text, APieceIsShownOnOneLineAndCutBetweenCharacters) {
 }
 
 }  // namespace
-}  // namespace fettle::spec
+}  // namespace fettle::spec::text_test

@@ -14,7 +14,7 @@
 #include "tests/store/child.h"
 #include "tests/store/temp_folder.h"
 
-namespace fettle::store {
+namespace fettle::store::crash_test {
 namespace {
 
 constexpr int kRounds = 12;
@@ -209,4 +209,4 @@ TEST(AFullDisk, IsAnErrorAndWhatWasSavedBeforeSurvives) {
 }
 
 }  // namespace
-}  // namespace fettle::store
+}  // namespace fettle::store::crash_test

@@ -10,7 +10,7 @@
 #include "tests/store/raw_sql.h"
 #include "tests/store/temp_folder.h"
 
-namespace fettle::store {
+namespace fettle::store::group_store_test {
 namespace {
 
 raft::Entry entry(std::uint64_t term, std::uint64_t index, std::string data = "") {
@@ -392,4 +392,4 @@ TEST_F(GroupStoreTest, TheWriteAheadLogDoesNotGrowWithoutEnd) {
 }
 
 }  // namespace
-}  // namespace fettle::store
+}  // namespace fettle::store::group_store_test

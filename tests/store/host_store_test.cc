@@ -10,7 +10,7 @@
 #include "tests/store/raw_sql.h"
 #include "tests/store/temp_folder.h"
 
-namespace fettle::store {
+namespace fettle::store::host_store_test {
 namespace {
 
 using core::JournalEntry;
@@ -183,4 +183,4 @@ TEST_F(HostStoreTest, ASecondOpenerIsRefused) {
 }
 
 }  // namespace
-}  // namespace fettle::store
+}  // namespace fettle::store::host_store_test

@@ -9,7 +9,7 @@
 #include "tests/store/memory_file.h"
 #include "tests/store/subject.h"
 
-namespace fettle::store {
+namespace fettle::store::parser_fuzz_test {
 namespace {
 
 constexpr int kRandom = 4000;
@@ -117,4 +117,4 @@ TEST(SuperblockFuzz, AMutatedSlotIsWholeOrNone) {
 }
 
 }  // namespace
-}  // namespace fettle::store
+}  // namespace fettle::store::parser_fuzz_test

@@ -5,7 +5,7 @@
 
 #include "tests/store/fault_vfs.h"
 
-namespace fettle::store {
+namespace fettle::store::superblock_test {
 namespace {
 
 constexpr const char* kPath = "group.db-superblock";
@@ -100,4 +100,4 @@ TEST(Superblock, OneRecordIsOneSector) {
 }
 
 }  // namespace
-}  // namespace fettle::store
+}  // namespace fettle::store::superblock_test

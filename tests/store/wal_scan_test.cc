@@ -13,7 +13,7 @@
 #include "tests/store/raw_sql.h"
 #include "tests/store/temp_folder.h"
 
-namespace fettle::store {
+namespace fettle::store::wal_scan_test {
 namespace {
 
 constexpr std::size_t kHeaderBytes = 32;
@@ -171,4 +171,4 @@ TEST(WalScan, TheStoreRefusesALogThatIsDamagedInItsMiddle) {
 }
 
 }  // namespace
-}  // namespace fettle::store
+}  // namespace fettle::store::wal_scan_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace fettle::core {
+namespace fettle::core::unit_work_test {
 namespace {
 
 using std::chrono::minutes;
@@ -244,4 +244,4 @@ TEST(UnitWork, AUnitThatAPersonStoppedIsNotTakenForOneThatFettleStopped) {
 }
 
 }  // namespace
-}  // namespace fettle::core
+}  // namespace fettle::core::unit_work_test

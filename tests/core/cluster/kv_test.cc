@@ -5,7 +5,7 @@
 
 #include "tests/support/engine_story.h"
 
-namespace fettle::core {
+namespace fettle::core::kv_test {
 namespace {
 
 EngineStory store_story() { return EngineStory(story_spec({"a", "b"})); }
@@ -135,4 +135,4 @@ TEST(Kv, ASnapshotCarriesTheStore) {
 }
 
 }  // namespace
-}  // namespace fettle::core
+}  // namespace fettle::core::kv_test

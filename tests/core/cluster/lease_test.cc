@@ -10,7 +10,7 @@
 #include "core/driver/engine_clock.h"
 #include "tests/support/engine_story.h"
 
-namespace fettle::core {
+namespace fettle::core::lease_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -342,4 +342,4 @@ TEST(Lease, TheStoryFindsHoldersThatCountFromTheAnswer) {
 }
 
 }  // namespace
-}  // namespace fettle::core
+}  // namespace fettle::core::lease_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace fettle::core {
+namespace fettle::core::counts_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -89,4 +89,4 @@ TEST(KindLooks, ALookThatWasNoneHasNoLatency) {
 }
 
 }  // namespace
-}  // namespace fettle::core
+}  // namespace fettle::core::counts_test

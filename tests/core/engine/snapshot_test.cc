@@ -7,7 +7,7 @@
 #include "core/state/codec.h"
 #include "tests/support/whole_story.h"
 
-namespace fettle::core {
+namespace fettle::core::snapshot_test {
 namespace {
 
 /// What an engine can be seen to do with an entry.
@@ -87,4 +87,4 @@ TEST(Snapshot, ADamagedOneIsRefusedAndChangesNothing) {
 }
 
 }  // namespace
-}  // namespace fettle::core
+}  // namespace fettle::core::snapshot_test

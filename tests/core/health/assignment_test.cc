@@ -6,7 +6,7 @@
 #include "core/state/ring.h"
 #include "tests/support/engine_story.h"
 
-namespace fettle::core {
+namespace fettle::core::assignment_test {
 namespace {
 
 constexpr std::size_t kObservations = 10'000;
@@ -160,4 +160,4 @@ TEST(Assignment, AnAgentThatJoinsOrIsLostMovesAtMostItsShareAndTwoPoints) {
 }
 
 }  // namespace
-}  // namespace fettle::core
+}  // namespace fettle::core::assignment_test

@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace fettle::core {
+namespace fettle::core::calendar_test {
 namespace {
 
 using std::chrono::hours;
@@ -207,4 +207,4 @@ TEST(Schedules, PeopleWorkFromMondayToFriday) {
 }
 
 }  // namespace
-}  // namespace fettle::core
+}  // namespace fettle::core::calendar_test

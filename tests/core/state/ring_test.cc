@@ -7,7 +7,7 @@
 
 #include "base/rng.h"
 
-namespace fettle::core {
+namespace fettle::core::ring_test {
 namespace {
 
 constexpr std::size_t kObservations = 10000;
@@ -154,4 +154,4 @@ TEST(Ring, MadeFromAnOldOneItIsTheSame) {
 }
 
 }  // namespace
-}  // namespace fettle::core
+}  // namespace fettle::core::ring_test

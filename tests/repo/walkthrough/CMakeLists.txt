@@ -16,6 +16,7 @@ add_custom_command(
 add_library(walkthrough OBJECT ${overlay_tables} ${overlay_code} ${CMAKE_SOURCE_DIR}/lib/spec/kinds.cc
   ${CMAKE_SOURCE_DIR}/probes/registry.cc ${CMAKE_SOURCE_DIR}/actions/registry.cc
   ${CMAKE_SOURCE_DIR}/directors/registry.cc ${CMAKE_SOURCE_DIR}/alerts/registry.cc)
+target_precompile_headers(walkthrough REUSE_FROM fettle_headers)
 target_include_directories(walkthrough BEFORE PRIVATE ${overlay})
 target_link_libraries(walkthrough PRIVATE fettle_options fettle_spec fettle_probes fettle_actions
   fettle_directors fettle_alerts)

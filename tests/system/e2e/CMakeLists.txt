@@ -23,6 +23,11 @@ set(serial
   soak             # detection times under load
   trial            # no request is lost under load
   wan)             # round trips to within 15 ms
+
+# ./dev test has no time for these. Every other file runs in it.
+set(slow access agents compaction cut_off detect director_faults drift files late_reply leases limping
+  no_leader one_slot package page playbook_tests real_engines receiver_faults restart soak systemd wan)
+
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
   # A sanitizer keeps freed memory, which is what the soak measures, its runtime does not start in the
@@ -35,4 +40,8 @@ foreach(story ${stories})
     set(alone SERIAL)
   endif()
   fettle_node_test(e2e_${name} ${story} ${alone})
+  if(name IN_LIST slow)
+    fettle_slow(e2e_${name})
+  endif()
 endforeach()
+fettle_slow(fettle-delay-switch fettle-slow-sync)

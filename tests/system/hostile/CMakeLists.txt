@@ -3,3 +3,4 @@
 add_executable(fettle-hostile hostile.cc)
 target_link_libraries(fettle-hostile PRIVATE fettle_daemon nlohmann_json::nlohmann_json CLI11::CLI11)
 fettle_node_test(hostile hostile.test.js)
+fettle_slow(hostile fettle-hostile)

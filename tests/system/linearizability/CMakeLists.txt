@@ -10,3 +10,4 @@ target_link_libraries(fettle-linearizability PRIVATE
 fettle_test(linearizability_test
   SOURCES linearizability_test.cc random_history_test.cc history_test.cc history.cc
   LINKS fettle_linearizability nlohmann_json::nlohmann_json)
+fettle_slow(fettle-linearizability)

@@ -15,3 +15,4 @@ add_test(NAME nemesis_short COMMAND ${CMAKE_SOURCE_DIR}/tests/support/needs_root
   ${CMAKE_CURRENT_SOURCE_DIR}/nemesis.sh --members 3 --output json)
 set_tests_properties(nemesis_short PROPERTIES LABELS nemesis TIMEOUT 900 COST 1000 SKIP_RETURN_CODE 77
   ENVIRONMENT "FETTLE_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+fettle_slow(nemesis_parts nemesis_short)
