@@ -26,8 +26,10 @@ function install(tree, prefix) {
 }
 
 /** Packs what is built, as `./dev package` does, and gives the file. `more`: for cpack. */
-async function pack(folder, ...more) {
-  const config = path.join(BUILD, 'CPackConfig.cmake');
+const pack = (folder, ...more) => packBuild(BUILD, folder, more);
+
+async function packBuild(build, folder, more) {
+  const config = path.join(build, 'CPackConfig.cmake');
   await runToEnd('cpack', ['--config', config, '-B', folder, ...more], PACK_MS);
   const made = fs.readdirSync(folder).filter((name) => name.endsWith('.deb'));
   if (made.length !== 1) throw new Error(`cpack made: ${made}`);
@@ -35,8 +37,8 @@ async function pack(folder, ...more) {
 }
 
 /** The same as `version`, without the slow search for the libraries that it depends on. */
-const packQuickly = (folder, version) => pack(folder, '-R', version,
-  '-D', 'CPACK_DEBIAN_PACKAGE_SHLIBDEPS=OFF', '-D', 'CPACK_DEBIAN_COMPRESSION_TYPE=none');
+const packQuickly = (folder, version, build = BUILD) => packBuild(build, folder, ['-R', version,
+  '-D', 'CPACK_DEBIAN_PACKAGE_SHLIBDEPS=OFF', '-D', 'CPACK_DEBIAN_COMPRESSION_TYPE=none']);
 
 /** Adds the program that `stopThread` runs. */
 function addStopThread(tree) {

@@ -1,0 +1,199 @@
+// Fleet: three voters and an agent, each on a host with a real systemd, dpkg and HAProxy, and four
+// model servers. The HAProxies have no checks and no retries, so users lose requests as soon as
+// Fettle lets a stopped server into traffic.
+'use strict';
+
+const assert = require('node:assert');
+const fs = require('node:fs');
+const path = require('node:path');
+const readline = require('node:readline');
+const { eventually } = require('../../support/js/eventually.js');
+const { haproxyAnswers, haproxyConfig } = require('../../support/js/haproxy.js');
+const { request } = require('../../support/js/http.js');
+const { runToEnd } = require('../../support/js/processes.js');
+const { FETTLE } = require('../../support/js/standalone.js');
+const { SystemdHost, packQuickly } = require('../../support/js/systemd_host.js');
+
+const VOTERS = ['m1', 'm2', 'm3'];
+const AGENT = 'edge';
+const NODES = ['a', 'b', 'c', 'd'].map((name, i) => ({ name, address: '10.77.0.1', port: 8101 + i }));
+const HAPROXY = haproxyConfig('/run', 8100, NODES);
+const WRITERS = 16;
+
+/** @typedef {SystemdHost & {name: string, address: string}} Host */
+
+/**
+ * @param {string} more further keys of the service
+ * @returns {string}
+ */
+const specWith = (more) => `version: 1
+services:
+  - name: chat
+    max_isolated: 2
+    nodes: [${NODES.map((one) => `{name: ${one.name}, address: "${one.address}:${one.port}"}`)}]
+    probes:
+      - {name: health, kind: http, path: /health, interval: 500ms, timeout: 5s}
+      - {name: canary, kind: inference, interval: 2s, timeout: 10s, fall: 2, rise: 1}
+    traffic: {kind: haproxy, socket: ${HAPROXY.socket}, backend: ${HAPROXY.backend}, hosts: [${VOTERS}, ${AGENT}]}
+${more}`;
+
+/** @type {(host: Host, voters: Host[]) => string} */
+const memberFile = ({ name, address }, voters) => `name: ${name}
+${name === AGENT ? '' : `listen: {cluster: "${address}:7701"}\nspec: [/srv/chat.yaml]`}
+cluster:
+  name: test
+  role: ${name === AGENT ? 'agent' : 'voter'}
+  members: [${voters.map((one) => `{name: ${one.name}, address: "${one.address}:7701"}`)}]
+tls: {ca: /srv/tls/ca.pem, cert: /srv/tls/${name}.pem, key: /srv/tls/${name}.key}
+allow: {haproxy: [${HAPROXY.socket}]}
+`;
+
+/**
+ * Fills the folder that is each host's /srv.
+ * @param {import('../../support/js/scene.js').Scene} scene
+ * @param {string} oldBuild the build folder of the earlier release
+ * @returns {Promise<string>} the folder
+ */
+async function writeFiles(scene, oldBuild) {
+  const srv = path.dirname(scene.write('srv/chat.yaml', specWith('')));
+  scene.write('srv/level2.yaml', specWith('    hang_after: 2m\n'));
+  scene.write('srv/haproxy.cfg', HAPROXY.text.replace('bind 127.0.0.1', 'bind '));
+  fs.renameSync(await packQuickly(path.join(scene.folder, 'old'), '1.0', oldBuild), `${srv}/old.deb`);
+  fs.renameSync(await packQuickly(path.join(scene.folder, 'new'), '2.0'), `${srv}/new.deb`);
+  for (const file of ['server.js', '../../support/js/inside/steady_users.js']) {
+    fs.copyFileSync(path.join(__dirname, file), path.join(srv, path.basename(file)));
+  }
+  await runToEnd(FETTLE,
+    ['init', 'tls', '--cluster', 'test', '--member', VOTERS.join(), '--agent', AGENT, '--out', `${srv}/tls`]);
+  return srv;
+}
+
+class Fleet {
+  /** @param {Host[]} hosts the voters, then the agent */
+  constructor(hosts) {
+    this.hosts = hosts;
+    this.voters = hosts.slice(0, VOTERS.length);
+    this.agent = hosts[VOTERS.length];
+  }
+
+  /**
+   * Every host runs the old package, and every node is healthy.
+   * @param {import('../../support/js/scene.js').Scene} scene
+   * @param {string} oldBuild
+   * @returns {Promise<Fleet>}
+   */
+  static async boot(scene, oldBuild) {
+    const srv = await writeFiles(scene, oldBuild);
+    const hosts = await Promise.all([...VOTERS, AGENT].map(async (name) => {
+      const host = await SystemdHost.boot(scene, (tree) => {
+        fs.cpSync(srv, path.join(tree, 'srv'), { recursive: true });
+        fs.mkdirSync(path.join(tree, 'etc/fettle'), { recursive: true });
+      });
+      return Object.assign(host, { name, address: '' });
+    }));
+    await SystemdHost.connect(hosts);
+    const fleet = new Fleet(hosts);
+    for (const { name } of NODES) await fleet.startNode(name);
+    await Promise.all(hosts.map(async (host) => {
+      await host.run('systemd-run', '/usr/sbin/haproxy', '-db', '-f', '/srv/haproxy.cfg');
+      await host.put('/etc/fettle/fettled.yaml', memberFile(host, fleet.voters));
+      await host.run('dpkg', '-i', '/srv/old.deb');
+    }));
+    await eventually(async () => {
+      const { services, cluster } = await fleet.status();
+      assert.deepStrictEqual([services[0].healthy, cluster.members.length], [NODES.length, hosts.length]);
+    });
+    return fleet;
+  }
+
+  /** @param {string} name */
+  async startNode(name) {
+    const { address, port } = NODES.find((one) => one.name === name);
+    const [host] = this.hosts;
+    await host.run('systemd-run', `--unit=${name}`, process.execPath, '/srv/server.js', address, String(port));
+    await eventually(() => host.run('curl', '-sf', '--noproxy', '*', `${address}:${port}`));
+  }
+
+  /**
+   * @param {import('../../support/js/scene.js').Scene} scene
+   * @returns {() => Promise<{answered: number, lost: string[]}>} the fate of all requests so far
+   */
+  startUsers(scene) {
+    const users = this.hosts[0].spawn(process.execPath, '/srv/steady_users.js',
+      ...this.hosts.map((host) => `http://${host.address}:${HAPROXY.port}/`));
+    scene.atEnd(() => users.stdin.end());
+    const lines = readline.createInterface({ input: users.stdout })[Symbol.asyncIterator]();
+    return async () => {
+      users.stdin.write('\n');
+      return JSON.parse((await lines.next()).value);
+    };
+  }
+
+  /**
+   * One request to a member's local socket, which must succeed.
+   * @param {Host} host
+   * @param {string} where
+   * @param {object} [options]
+   * @returns {Promise<any>} the response's JSON
+   */
+  async ask(host, where, options = {}) {
+    const socketPath = `/proc/${host.pid}/root/run/fettle/fettle.sock`;
+    const { status, body } = await request({ socketPath, path: where, timeoutMs: 20000, ...options });
+    assert.strictEqual(status, 200, `${host.name} ${where}: ${body}`);
+    return JSON.parse(body);
+  }
+
+  /** @returns {Promise<any>} */
+  status() {
+    return eventually(() => this.ask(this.hosts[0], '/v1/status'));
+  }
+
+  /** @param {Host} host */
+  async makeLeader(host) {
+    await eventually(async () => {
+      if ((await this.status()).cluster.leader === host.name) return;
+      await host.run('fettle', 'member', 'transfer', host.name);
+      assert.strictEqual((await this.status()).cluster.leader, host.name);
+    });
+  }
+
+  /**
+   * Installs a package as an operator does. It must restart the member, and warn of nothing.
+   * @param {Host} host
+   * @param {'old' | 'new'} which
+   */
+  async install(host, which) {
+    const before = await host.show('MainPID');
+    assert.doesNotMatch(await host.run('sh', '-c', `dpkg -i /srv/${which}.deb 2>&1`), /^fettle: /m);
+    assert.notDeepStrictEqual(await host.show('MainPID'), before);
+  }
+
+  /**
+   * Waits until every HAProxy keeps exactly these servers out of traffic.
+   * @param {string[]} names
+   */
+  async untilOut(...names) {
+    await Promise.all(this.hosts.map((host) => eventually(async () => {
+      const state = await haproxyAnswers(`/proc/${host.pid}/root${HAPROXY.socket}`, 'show servers state');
+      const servers = state.split('\n').slice(2).map((line) => line.split(' '));
+      assert.deepStrictEqual(servers.filter((one) => one[6] !== '0').map((one) => one[3]), names, host.name);
+    })));
+  }
+
+  /**
+   * Adds entries to the log, through every voter.
+   * @param {number} count
+   */
+  async writeKeys(count) {
+    let left = count;
+    await Promise.all(Array.from({ length: WRITERS }, async (_, writer) => {
+      while (left > 0) {
+        left -= 1;
+        const put = { method: 'PUT', body: JSON.stringify({ value: left }) };
+        await eventually(() => this.ask(this.voters[writer % VOTERS.length], `/v1/kv/load/${writer}`, put));
+      }
+    }));
+  }
+}
+
+module.exports = { Fleet };

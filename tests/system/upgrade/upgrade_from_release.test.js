@@ -1,0 +1,143 @@
+// The package of an earlier release, built from the history, is upgraded to today's under load: one
+// member at a time, while nodes fail and return. A voter and the agent go back before the raise.
+// FETTLE_OLD_BUILD names the build folder of that release; `./dev test --long --only upgrade` sets it.
+'use strict';
+
+const assert = require('node:assert');
+const { test } = require('node:test');
+const { eventually } = require('../../support/js/eventually.js');
+const { Scene } = require('../../support/js/scene.js');
+const { skipWithoutRoot } = require('../../support/js/systemd_host.js');
+const { Fleet } = require('./fleet.js');
+
+const HOLD = 'fettle/hold-level';
+const ENTRIES = 3000; // three hashes; four times this is more than a snapshot waits for
+
+/** The node falls ill. Once it has left every HAProxy, it stops. */
+async function fail(fleet, node) {
+  await fleet.hosts[0].run('systemctl', 'kill', '--signal=SIGUSR2', node);
+  await fleet.untilOut(node, 'd');
+  await fleet.hosts[0].run('systemctl', 'stop', node);
+}
+
+async function recover(fleet, node) {
+  await fleet.startNode(node);
+  await fleet.untilOut('d');
+}
+
+/** An index that the voter's log no longer reaches back to. */
+async function logBase(fleet, host) {
+  const { cluster } = await fleet.status();
+  const metrics = await host.run('curl', '-sf', '--unix-socket', '/run/fettle/fettle.sock', 'http://localhost/metrics');
+  return cluster.commit_index - Number(/^fettle_raft_log_entries (\d+)$/m.exec(metrics)[1]);
+}
+
+/** What a voter's own copy of the state says, in the fields that both releases show. */
+async function ownView(fleet, host) {
+  const get = (where) => fleet.ask(host, `/v1/${where}?consistency=stale`);
+  const pick = (list, ...keys) => list.map((one) => keys.map((key) => one[key] ?? assert.fail(key)));
+  return {
+    nodes: pick((await get('nodes')).nodes, 'name', 'verdict', 'admin', 'since'),
+    incidents: pick((await get('incidents')).incidents, 'id', 'service', 'reason', 'detected_at'),
+    runs: pick((await get('runs')).runs, 'id', 'playbook', 'state', 'started_at'),
+  };
+}
+
+/** The voters compare their hashes, and one that differs would exit. Gives the status. */
+async function sameState(fleet, level) {
+  await fleet.writeKeys(ENTRIES);
+  for (const host of fleet.hosts) {
+    const running = { ActiveState: 'active', NRestarts: '0' };
+    assert.deepStrictEqual(await host.show('ActiveState', 'NRestarts'), running, await host.journal());
+  }
+  await eventually(async () => {
+    const [first, ...others] = await Promise.all(fleet.voters.map((host) => ownView(fleet, host)));
+    for (const other of others) assert.deepStrictEqual(other, first);
+    assert.doesNotMatch(JSON.stringify(first.incidents), /the state of|states differ/);
+  });
+  const status = await fleet.status();
+  assert.strictEqual(status.cluster.level, level);
+  return status;
+}
+
+test('a group is upgraded from the previous release', { timeout: 1200000, skip: skipWithoutRoot(__filename) }, (t) =>
+  Scene.play(async (scene) => {
+    const fleet = await Fleet.boot(scene, process.env.FETTLE_OLD_BUILD ?? assert.fail('set FETTLE_OLD_BUILD'));
+    const { voters: [m1, m2, m3], agent } = fleet;
+    // An operator keeps a stopped node out of traffic all the while.
+    await m1.run('fettle', 'isolate', 'd');
+    await fleet.untilOut('d');
+    await m1.run('systemctl', 'stop', 'd');
+    const tally = fleet.startUsers(scene);
+    const step = async (what, play) => {
+      await play();
+      const { answered, lost } = await tally();
+      assert.deepStrictEqual(lost, [], what);
+      t.diagnostic(`${what}: ${answered} requests so far, none lost`);
+    };
+    let upgradedAt = 0;
+
+    await step('the old command holds the raise back', () => m1.run('fettle', 'kv', 'put', HOLD, 'true'));
+
+    await step('the leader is upgraded while a node fails', async () => {
+      await fleet.makeLeader(m1);
+      await Promise.all([fail(fleet, 'a'), fleet.install(m1, 'new')]);
+      upgradedAt = (await fleet.status()).cluster.commit_index;
+      await sameState(fleet, 1);
+    });
+
+    await step('the new version leads old members', async () => {
+      await fleet.makeLeader(m1);
+      await recover(fleet, 'a');
+      await assert.rejects(m1.run('fettle', 'apply', '-f', '/srv/level2.yaml'), /needs engine level 2/);
+      await sameState(fleet, 1);
+    });
+
+    await step('the old version leads new members', async () => {
+      await fleet.install(m2, 'new');
+      await fleet.makeLeader(m3);
+      await Promise.all([fail(fleet, 'b'), fleet.install(agent, 'new')]);
+      await sameState(fleet, 1);
+    });
+
+    await step('all are upgraded, and the level is held', async () => {
+      await Promise.all([recover(fleet, 'b'), fleet.install(m3, 'new')]);
+      assert.match((await sameState(fleet, 1)).notes.join(), /an operator holds it back/);
+    });
+
+    await step('a voter and the agent go back while a node fails', async () => {
+      await fleet.makeLeader(m1);
+      await Promise.all([fail(fleet, 'c'), fleet.install(m1, 'old')]);
+      assert.ok(await logBase(fleet, m1) > upgradedAt, 'it has started from a snapshot that the new version wrote');
+      await fleet.install(agent, 'old');
+      await m1.run('fettle', 'kv', 'delete', HOLD);
+      await fleet.makeLeader(m1);
+      await recover(fleet, 'c');
+      await sameState(fleet, 1);
+    });
+
+    await step('the raise waits for the agent', async () => {
+      await fleet.install(m1, 'new');
+      assert.match((await sameState(fleet, 1)).notes.join(), /edge supports only level 1/);
+    });
+
+    await step('the level is raised while a node is out', async () => {
+      await fail(fleet, 'a');
+      await fleet.install(agent, 'new');
+      await eventually(async () => assert.strictEqual((await fleet.status()).cluster.level, 2));
+      await recover(fleet, 'a');
+      await m1.run('fettle', 'apply', '-f', '/srv/level2.yaml');
+      assert.doesNotMatch((await sameState(fleet, 2)).notes.join(), /engine level/);
+    });
+
+    await step('after the raise the old package stops, and the new one starts again', async () => {
+      await m3.run('dpkg', '-i', '/srv/old.deb');
+      await m3.until('it exits', 30000, ['ExecMainStatus'], (unit) => unit.ExecMainStatus === '76');
+      await fleet.install(m3, 'new');
+      await sameState(fleet, 2);
+    });
+
+    await m1.run('systemctl', 'stop', 'a');
+    await eventually(async () => assert.notDeepStrictEqual((await tally()).lost, [], 'users notice a stopped server'));
+    t.diagnostic('the level is 2, and no state differed');
+  }));
