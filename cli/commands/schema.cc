@@ -5,6 +5,7 @@
 #include "cli/commands/commands.h"
 #include "core/model/drill_keys.h"
 #include "core/model/rollout_keys.h"
+#include "spec/old_forms.h"
 #include "spec/parse.h"
 
 namespace fettle::cli {
@@ -244,6 +245,23 @@ ordered_json of_tests() {
           {"description", "what the playbooks are to do; for `fettle test`"}};
 }
 
+/// What spec/old_forms.h translates.
+void add_old_forms(ordered_json& service) {
+  ordered_json& builtin = service["builtin"];
+  const ordered_json words = {{"enum", builtin["enum"]}};
+  const ordered_json old_word = {
+      {"const", true}, {"deprecated", true}, {"description", "deprecated: write `isolate`"}};
+  builtin.erase("enum");
+  builtin["anyOf"] = ordered_json::array({words, old_word});
+  for (ordered_json& probe : service["probes"]["items"]["anyOf"]) {
+    ordered_json& keys = probe["properties"];
+    if (keys.contains("kind") && keys["kind"]["const"] != "http") continue;
+    keys[spec::kExpectStatus] = {{"type", ordered_json::array({"integer", "string"})},
+                                 {"deprecated", true},
+                                 {"description", "deprecated: write `pass: status == 200`"}};
+  }
+}
+
 }  // namespace
 
 int print_schema() {
@@ -263,6 +281,7 @@ int print_schema() {
               {"engines", {{"type", "array"}, {"items", engine}}},
               {"tests", of_tests()}},
              ordered_json::array());
+  add_old_forms(schema["properties"]["services"]["items"]["properties"]);
   schema["anyOf"] = {{{"required", {"version"}}}, {{"required", {"tests"}}}};
   schema["$schema"] = "http://json-schema.org/draft-07/schema#";
   schema["title"] = "A spec of Fettle";

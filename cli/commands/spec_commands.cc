@@ -37,21 +37,22 @@ Result<ordered_json> send(Client& client, const std::vector<core::SourceFile>& f
 }
 
 /// A member's file is judged by itself, as `fettled --check` does; the others together are a spec.
-std::vector<spec::Diagnostic> judge(const std::vector<core::SourceFile>& files,
-                                    spec::Strictness strictness) {
+spec::Parsed judge(const std::vector<core::SourceFile>& files, spec::Strictness strictness) {
   std::vector<core::SourceFile> of_spec;
-  std::vector<spec::Diagnostic> diagnostics;
+  spec::Parsed found;
+  const auto add = [&found](const auto& parsed) {
+    std::ranges::copy(parsed.diagnostics, std::back_inserter(found.diagnostics));
+    std::ranges::copy(parsed.warnings, std::back_inserter(found.warnings));
+  };
   for (const core::SourceFile& file : files) {
     if (!spec::is_member_file(file)) {
       of_spec.push_back(file);
       continue;
     }
-    const auto wrong = spec::parse_member(file, io::host_name()).diagnostics;
-    diagnostics.insert(diagnostics.end(), wrong.begin(), wrong.end());
+    add(spec::parse_member(file, io::host_name()));
   }
-  const auto wrong = spec::parse(of_spec, strictness).diagnostics;
-  diagnostics.insert(diagnostics.end(), wrong.begin(), wrong.end());
-  return diagnostics;
+  add(spec::parse(of_spec, strictness));
+  return found;
 }
 
 void print_spec(const ordered_json& answer) {
@@ -79,7 +80,12 @@ int apply(const Common& common, const SpecOptions& options) {
   const auto planned = send(client, *files, "?dry_run=true");
   if (!planned) return say(planned.error());
   const bool people = common.format == Format::Table;
-  if (people) print_changes(*planned);
+  if (people) {
+    for (const auto& line : planned->value("warnings", std::vector<std::string>())) {
+      std::fprintf(stderr, "%s\n", line.c_str());
+    }
+    print_changes(*planned);
+  }
   if (options.dry_run) {
     if (!people) print_document(common.format, *planned);
     return 0;
@@ -129,9 +135,9 @@ int validate(const Common& common, const SpecOptions& options) {
   const auto files = read_spec_files(options.files);
   if (!files) return say(files.error());
   const auto strictness = options.syntax ? spec::Strictness::Syntax : spec::Strictness::Apply;
-  const auto diagnostics = judge(*files, strictness);
+  const spec::Parsed found = judge(*files, strictness);
   const bool people = common.format == Format::Table;
-  if (people && diagnostics.empty()) {
+  if (people && found.diagnostics.empty()) {
     const auto member = std::ranges::find_if(*files, spec::is_member_file);
     const std::string config = member == files->end() ? "" : " --config " + member->name;
     std::printf(
@@ -139,7 +145,7 @@ int validate(const Common& common, const SpecOptions& options) {
         "fettled --check%s\n",
         files->size(), files->size() == 1 ? " is" : "s are", config.c_str());
   }
-  return tell_diagnostics(common.format, diagnostics);
+  return tell_diagnostics(common.format, found.diagnostics, found.warnings);
 }
 
 }  // namespace fettle::cli

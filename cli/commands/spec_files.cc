@@ -36,7 +36,10 @@ Result<std::vector<core::SourceFile>> read_spec_files(const std::vector<std::str
   return files;
 }
 
-int tell_diagnostics(Format format, const std::vector<spec::Diagnostic>& diagnostics) {
+namespace {
+
+/// Prints them if the format is a table, and gives them as JSON.
+ordered_json list_diagnostics(Format format, const std::vector<spec::Diagnostic>& diagnostics) {
   ordered_json list = ordered_json::array();
   for (const spec::Diagnostic& one : diagnostics) {
     if (format == Format::Table) std::fprintf(stderr, "%s\n", to_string(one).c_str());
@@ -48,8 +51,18 @@ int tell_diagnostics(Format format, const std::vector<spec::Diagnostic>& diagnos
                     {"expected", one.expected},
                     {"did_you_mean", one.did_you_mean}});
   }
+  return list;
+}
+
+}  // namespace
+
+int tell_diagnostics(Format format, const std::vector<spec::Diagnostic>& diagnostics,
+                     const std::vector<spec::Diagnostic>& warnings) {
+  const ordered_json warned = list_diagnostics(format, warnings);
+  const ordered_json list = list_diagnostics(format, diagnostics);
   if (format != Format::Table) {
-    print_document(format, {{"ok", diagnostics.empty()}, {"diagnostics", list}});
+    print_document(format,
+                   {{"ok", diagnostics.empty()}, {"diagnostics", list}, {"warnings", warned}});
   }
   return diagnostics.empty() ? 0 : exit_code(Code::Invalid);
 }

@@ -16,6 +16,7 @@ Result<std::vector<core::SourceFile>> read_spec_files(const std::vector<std::str
 
 /// Says what is wrong in the files: a line each on stderr, or one document, which says so too if
 /// nothing is. The exit code.
-int tell_diagnostics(Format format, const std::vector<spec::Diagnostic>& diagnostics);
+int tell_diagnostics(Format format, const std::vector<spec::Diagnostic>& diagnostics,
+                     const std::vector<spec::Diagnostic>& warnings = {});
 
 }  // namespace fettle::cli

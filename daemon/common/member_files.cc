@@ -31,7 +31,8 @@ void read_spec(MemberFiles& files) {
   for (const spec::SpecPattern& named : files.member.spec_files) {
     const std::vector<std::string> paths = io::glob(named.pattern);
     if (paths.empty()) {
-      files.spec_errors.push_back(named.place + ": no file matches " + named.pattern);
+      auto& lines = files.member.files_are_spec() ? files.spec_errors : files.notes;
+      lines.push_back(named.place + ": no file matches " + named.pattern);
     }
     for (const std::string& path : paths) {
       auto text = read_yaml(path);
@@ -48,6 +49,7 @@ void read_spec(MemberFiles& files) {
   spec::Parsed parsed = spec::parse(sources, spec::Strictness::Apply);
   for (const spec::Diagnostic& one : parsed.diagnostics)
     files.spec_errors.push_back(to_string(one));
+  for (const spec::Diagnostic& one : parsed.warnings) files.notes.push_back(to_string(one));
   if (files.spec_errors.empty()) files.spec = std::move(parsed.spec);
 }
 
@@ -168,6 +170,13 @@ Result<MemberFiles> read_member_files(const std::string& path) {
   FETTLE_TRY(files.certificates, read_certificates(member));
   if (!files.certificates.cannot_sign.empty())
     files.notes.push_back(files.certificates.cannot_sign);
+  for (const spec::Diagnostic& one : parsed.warnings) files.notes.push_back(to_string(one));
+  const bool has_links = member.listen_cluster || member.is_agent();
+  if (has_links && files.certificates.tls && files.certificates.tls->own().uri.empty()) {
+    files.notes.push_back(member.tls_cert +
+                          " names no cluster and role, as those of release 3e0b99c, so other "
+                          "members refuse it. Make a new one: fettle init tls");
+  }
   for (const std::string& key : member.without_effect) {
     files.notes.push_back(key + ": accepted, without effect in this version");
   }

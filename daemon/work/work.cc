@@ -287,6 +287,9 @@ void Work::parse(std::vector<core::SourceFile> files, std::function<void(api::Pa
         for (const spec::Diagnostic& one : parsed.diagnostics) {
           outcome->errors.push_back(to_string(one));
         }
+        for (const spec::Diagnostic& one : parsed.warnings) {
+          outcome->warnings.push_back(to_string(one));
+        }
       },
       [outcome, done] { done(std::move(*outcome)); });
   if (!queued) loop_.post([done] { done({{}, {"this member is overloaded"}}); });

@@ -70,6 +70,7 @@ using core::MemberChange;
 struct ParseOutcome {
   std::optional<core::Spec> spec;
   std::vector<std::string> errors;
+  std::vector<std::string> warnings;
 };
 
 /// How this member hears of a service's requests, if a director of it is here.

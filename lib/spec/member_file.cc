@@ -8,6 +8,7 @@
 
 #include "core/model/allow.h"
 #include "core/model/ip_range.h"
+#include "spec/old_forms.h"
 #include "spec/parse.h"
 #include "spec/text.h"
 
@@ -256,8 +257,9 @@ void check_group(Report& report, const Value& root, MemberFile& member) {
                "ca, cert and key: a group talks over mutual TLS only");
 }
 
-constexpr std::array<std::string_view, 10> kMemberKeys{
-    "name", "zone", "data_dir", "log", "listen", "cluster", "tls", "spec", "allow", "secrets"};
+constexpr std::array<std::string_view, 11> kMemberKeys{"name", kNodeName, "zone",    "data_dir",
+                                                       "log",  "listen",  "cluster", "tls",
+                                                       "spec", "allow",   "secrets"};
 constexpr std::array<std::string_view, 11> kSpecKeys{
     "version", "engines",  "services", "playbooks",   "receivers", "route",
     "deadman", "rollouts", "drills",   "maintenance", "tests"};
@@ -278,9 +280,10 @@ bool is_member_file(const core::SourceFile& file) {
 ParsedMember parse_member(const core::SourceFile& file, const std::string& host_name) {
   ParsedMember parsed;
   MemberFile member;
-  const Value root = read_document(file.name, file.text, parsed.diagnostics);
+  Value root = read_document(file.name, file.text, parsed.diagnostics);
   if (!parsed.diagnostics.empty()) return parsed;
-  Report report{file.name, Strictness::Apply, parsed.diagnostics};
+  Report report{file.name, Strictness::Apply, parsed.diagnostics, &parsed.warnings};
+  member.spec_applied_once = translate_member_file(report, root);
   {
     Reader reader(report, root, "");
     member.name = reader.text_or("name", host_name);

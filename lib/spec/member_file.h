@@ -41,6 +41,7 @@ struct MemberFile {
   std::string tls_ca, tls_cert, tls_key;
   std::string tls_ca_key;  // only on the voter that lets hosts join
   std::vector<SpecPattern> spec_files;
+  bool spec_applied_once = false;  // also if it stands alone (spec/old_forms.h)
   std::map<std::string, std::vector<std::string>> allow;
   std::string secrets = "/etc/fettle/secrets";
   std::vector<std::string> without_effect;  // keys that are accepted but do nothing yet, with place
@@ -49,6 +50,7 @@ struct MemberFile {
   bool alone() const { return members.size() <= 1 && !is_agent(); }
   /// It stands alone and names files: these are the spec, and nobody else sets it.
   bool files_are_spec() const {
+    if (spec_applied_once) return false;
     return alone() && !spec_files.empty() && !members.empty() && members.front().name == name;
   }
 };
@@ -56,6 +58,7 @@ struct MemberFile {
 struct ParsedMember {
   std::optional<MemberFile> member;
   std::vector<Diagnostic> diagnostics;
+  std::vector<Diagnostic> warnings;  // they refuse nothing
 };
 
 /// True if the document has keys of a member file at its top and none of a spec's: the two are told

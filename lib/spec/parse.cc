@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "core/model/declared.h"
 #include "core/state/state.h"
+#include "spec/old_forms.h"
 #include "spec/sections.h"
 #include "spec/text.h"
 
@@ -194,14 +195,15 @@ Parsed parse_all(const std::vector<core::SourceFile>& files, Strictness strictne
   const auto section = [&](Report& report) {
     return Section{report, spec, names, references, engines, tests};
   };
-  const std::vector<Document> documents = read_all(files, parsed.diagnostics);
+  std::vector<Document> documents = read_all(files, parsed.diagnostics);
   for (const Document& document : documents) {  // services of any file may be of any engine
-    Report report{document.file, strictness, parsed.diagnostics};
+    Report report{document.file, strictness, parsed.diagnostics, &parsed.warnings};
     parse_engines(section(report), document.root);
   }
-  for (const Document& document : documents) {
+  for (Document& document : documents) {
     if (parsed.diagnostics.size() >= kDiagnosticsMax) break;
-    Report report{document.file, strictness, parsed.diagnostics};
+    Report report{document.file, strictness, parsed.diagnostics, &parsed.warnings};
+    translate_spec_file(report, document.root);
     parse_file(section(report), document.root);
   }
   check_references(references.services, names.services, "service", parsed.diagnostics);
@@ -216,6 +218,7 @@ Parsed parse_all(const std::vector<core::SourceFile>& files, Strictness strictne
   std::vector<std::string> file_names;
   for (const core::SourceFile& file : files) file_names.push_back(file.name);
   sort_by_place(file_names, parsed.diagnostics);
+  sort_by_place(file_names, parsed.warnings);
   if (parsed.diagnostics.empty()) {
     spec.sources = files;
     parsed.spec = std::move(spec);

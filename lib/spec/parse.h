@@ -16,6 +16,7 @@ namespace fettle::spec {
 struct Parsed {
   std::optional<core::Spec> spec;  // absent if there is any diagnostic
   std::vector<Diagnostic> diagnostics;
+  std::vector<Diagnostic> warnings;       // they refuse nothing
   std::vector<core::PlaybookTest> tests;  // of parse_tests() alone
 };
 

@@ -5,9 +5,9 @@
 #include "core/engine/usable.h"
 #include "core/model/declared.h"
 #include "core/model/message_values.h"
-#include "core/repair/own_playbooks.h"
 #include "core/repair/playbook_values.h"
 #include "spec/keys.h"
+#include "spec/old_forms.h"
 #include "spec/text.h"
 
 namespace fettle::spec {
@@ -126,12 +126,6 @@ void parse_playbook(Section& section, const Value& item, const std::string& path
   Reader reader(section.report, item, path);
   core::PlaybookSpec playbook;
   playbook.name = take_name(section, reader, section.names.playbooks);
-  if (core::is_reserved(playbook.name)) {
-    reader.wrong(*reader.take("name"), "name",
-                 "'" + shown(playbook.name) +
-                     "' is reserved: Fettle's own playbooks are called builtin-… and operator-…",
-                 "another name");
-  }
   take_keys(section, reader, playbook, core::condition_values());
   PlacedPlaybook placed{.file = section.report.file, .path = path, .place = item.place};
   if (const Value* verify = reader.take("verify"); verify != nullptr) placed.verify = verify->place;
@@ -144,6 +138,7 @@ void parse_playbook(Section& section, const Value& item, const std::string& path
     section.report.add(item.place, path + ".steps",
                        "more than " + std::to_string(core::kStepsMax) + " steps");
   }
+  section.references.playbooks.back().unlimited = is_unlimited_exec(reader, playbook);
   playbook.file = section.report.file;
   playbook.position = static_cast<std::uint32_t>(section.spec.playbooks.size());
   section.spec.playbooks.push_back(std::move(playbook));

@@ -8,6 +8,7 @@
 #include "core/model/look_rules.h"
 #include "spec/engines.h"
 #include "spec/keys.h"
+#include "spec/old_forms.h"
 #include "spec/text.h"
 
 namespace fettle::spec {
@@ -76,6 +77,7 @@ void change_probe(Section& section, Reader& reader, const core::KindSpec& kind,
   probe.options = std::move(options);
   check_readings(reader, kind);
   take_keys(section, reader, probe, core::readings_of(kind, probe.options));
+  take_expect_status(reader, probe);
   if (reader.has("class")) check_class(reader, kind, probe);
 }
 

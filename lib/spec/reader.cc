@@ -21,6 +21,11 @@ void Report::add(Place at, std::string path, std::string message, std::string ex
                          std::move(expected), std::move(did_you_mean)});
 }
 
+void Report::warn(Place at, std::string path, const std::string& message) const {
+  if (warnings == nullptr || warnings->size() >= kDiagnosticsMax) return;
+  warnings->push_back({file, at.line, at.column, std::move(path), "warning: " + message, "", ""});
+}
+
 void Report::later(Place at, std::string path) {
   if (strictness == Strictness::Apply) add(at, std::move(path), "not supported yet");
 }

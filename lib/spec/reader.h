@@ -23,10 +23,13 @@ struct Report {
   std::string file;
   Strictness strictness = Strictness::Apply;
   std::vector<Diagnostic>& diagnostics;
+  std::vector<Diagnostic>* warnings = nullptr;  // null: nobody reads them
 
   bool full() const { return diagnostics.size() >= kDiagnosticsMax; }
   void add(Place at, std::string path, std::string message, std::string expected = "",
            std::string did_you_mean = "");
+  /// Something that is accepted, but should be changed.
+  void warn(Place at, std::string path, const std::string& message) const;
   /// A key or word of a later version: an error under Apply, nothing under Syntax.
   void later(Place at, std::string path);
 };

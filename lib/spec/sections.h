@@ -41,6 +41,7 @@ struct PlacedPlaybook {
   std::string path;
   Place place;
   Place verify;
+  bool unlimited = false;  // it may lack `limits` (spec/old_forms.h)
   struct Step {
     Place place;
     std::string path;

@@ -9,6 +9,7 @@
 #include "core/health/slo.h"
 #include "core/model/declared.h"
 #include "spec/keys.h"
+#include "spec/old_forms.h"
 #include "spec/text.h"
 
 namespace fettle::spec {
@@ -63,9 +64,9 @@ void parse_node(Section& section, core::ServiceSpec& service, Addresses& taken, 
     const auto [first, fresh] = taken.emplace(node.address, node.name);
     if (!fresh) {
       const Value& address = *reader.take("address");
-      reader.wrong(address, "address",
-                   address.describe() + " is the address of '" + shown(first->second) + "' too",
-                   "an address of its own for each node");
+      section.report.warn(address.place, reader.path_of("address"),
+                          address.describe() + " is the address of '" + shown(first->second) +
+                              "' too: give each node an address of its own");
     }
   }
   service.nodes.push_back(std::move(node));
@@ -173,9 +174,10 @@ void check_min_healthy(Reader& reader, const core::ServiceSpec& service) {
   if (nodes == nullptr || !reader.has("min_healthy")) return;
   const std::size_t count = nodes->list.size();
   if (count == 0 || service.min_healthy <= count) return;
-  reader.wrong(*reader.take("min_healthy"), "min_healthy",
-               "the service has only " + std::to_string(count) + " nodes",
-               "at most " + std::to_string(count));
+  reader.report().warn(reader.take("min_healthy")->place, reader.path_of("min_healthy"),
+                       "the service has only " + std::to_string(count) +
+                           " nodes, so no planned work can begin: write at most " +
+                           std::to_string(count));
 }
 
 void check_slo(Reader& reader, const core::SloSpec& slo) {
@@ -202,7 +204,7 @@ void parse_service(Section& section, const Value& item, const std::string& path)
     section.report.add(item.place, path + ".nodes",
                        "more than " + std::to_string(core::kNodesMax) + " nodes");
   }
-  service.probes = section.engines.at(service.engine).probes;
+  if (!replaces_engine_probes(reader)) service.probes = section.engines.at(service.engine).probes;
   parse_probes(section, reader, service.probes);
   if (const Value* traffic = reader.take("traffic")) {
     parse_traffic(section, service.traffic, *traffic, path + ".traffic");

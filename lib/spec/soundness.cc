@@ -95,7 +95,7 @@ class Checker {
   void check_bounded() {
     const bool by_itself =
         playbook_.mode == core::Mode::Enforce && playbook_.trigger.verdict != core::Trigger::Manual;
-    if (!by_itself || playbook_.limits.max_attempts > 0) return;
+    if (!by_itself || placed_.unlimited || playbook_.limits.max_attempts > 0) return;
     const auto harms = [](const StepSpec& step) { return step.declared.means.destructive; };
     const auto step = std::ranges::find_if(playbook_.steps, harms);
     if (step == playbook_.steps.end()) return;

@@ -21,7 +21,7 @@ def problems(text):
 
 
 good = glob.glob("etc/conf.d/*.yaml") + glob.glob("etc/playbooks/*.yaml") + glob.glob("etc/engines/*.yaml")
-good.append("tests/spec/data/tests.yaml")
+good += ["tests/spec/data/tests.yaml", "tests/releases/spec_3e0b99c.yaml"]
 assert len(good) > 8, good
 for path in good:
     with open(path, encoding="utf-8") as file:
@@ -42,4 +42,7 @@ for wrong in [
     "tests: [{name: t, sees: {0s: {a: timeout}}, expect: [{action: exec.run}]}]",
 ]:
     assert problems(wrong), wrong
+service = schema["properties"]["services"]["items"]["properties"]
+assert service["builtin"]["anyOf"][1]["deprecated"]
+assert service["probes"]["items"]["anyOf"][0]["properties"]["expect_status"]["deprecated"]
 print(f"{len(good)} files fit")

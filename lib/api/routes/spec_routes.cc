@@ -72,24 +72,28 @@ Result<core::command::Removal> removal_of(const Request& request) {
                     force == request.query.end() ? "" : force->second);
 }
 
-void commit_spec(const Request& request, Backend& backend, core::Spec spec, const AppliedSpec& now,
-                 Done done) {
+void commit_spec(const Request& request, Backend& backend, ParseOutcome parsed,
+                 const AppliedSpec& now, Done done) {
   const auto base = base_of(request);
   if (!base) return done(error(base.error(), request.path));
   const auto removal = removal_of(request);
   if (!removal) return done(error(removal.error(), request.path));
-  const auto changes = spec_diff(now.spec, spec);
+  const auto changes = spec_diff(now.spec, *parsed.spec);
   if (query_flag(request, "dry_run")) {
-    return done(ok({{"revision", now.revision}, {"changes", changes}}));
+    return done(
+        ok({{"revision", now.revision}, {"changes", changes}, {"warnings", parsed.warnings}}));
   }
-  core::command::ApplySpec command{.spec = std::move(spec),
+  core::command::ApplySpec command{.spec = std::move(*parsed.spec),
                                    .base = base->value_or(0),
                                    .any_base = !base->has_value(),
                                    .removal = *removal,
                                    .by = request.visitor.name};
   write(request, backend, std::move(command), std::move(done),
-        [changes](const core::ClientAnswer& answer) {
-          return ok({{"message", answer.text}, {"revision", answer.number}, {"changes", changes}});
+        [changes, warnings = std::move(parsed.warnings)](const core::ClientAnswer& answer) {
+          return ok({{"message", answer.text},
+                     {"revision", answer.number},
+                     {"changes", changes},
+                     {"warnings", warnings}});
         });
 }
 
@@ -105,11 +109,11 @@ void apply_spec(const Request& request, Backend& backend, Done done) {
                     return done(error({Code::Invalid, text}, request.path));
                   }
                   backend.read({.wants = Question::Wants::Spec}, true,
-                               [request, &backend, spec = std::move(*parsed.spec),
+                               [request, &backend, parsed = std::move(parsed),
                                 done](const Result<Rendered>& read) mutable {
                                  const auto now = spec_in(read);
                                  if (!now) return done(error(now.error(), request.path));
-                                 commit_spec(request, backend, std::move(spec), *now, done);
+                                 commit_spec(request, backend, std::move(parsed), *now, done);
                                });
                 });
 }

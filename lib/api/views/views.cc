@@ -308,6 +308,7 @@ ordered_json why_view(const core::State& state, const std::string& name) {
     for (const core::StepSpec& step : wanted->playbook.steps) steps.push_back(step.id);
     would = {{"playbook", wanted->playbook.name},
              {"mode", to_string(wanted->playbook.mode)},
+             {"first_action", wanted->playbook.steps.front().action},
              {"steps", std::move(steps)},
              {"reason", wanted->reason}};
   }
