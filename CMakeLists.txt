@@ -185,7 +185,7 @@ function(fettle_test name)
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set(beyond ${arg_LINKS})
   list(REMOVE_ITEM beyond fettle_base fettle_core fettle_raft fettle_group fettle_spec fettle_proposal
-    nlohmann_json::nlohmann_json)
+    fettle_migration nlohmann_json::nlohmann_json)
   if(NOT beyond)
     list(APPEND labels pure)
     add_dependencies(pure_tests ${name})
@@ -230,12 +230,12 @@ function(fettle_node_test name file)
 endfunction()
 
 foreach(folder lib/base lib/core lib/raft lib/group lib/spec lib/io lib/store lib/api lib/manual
-               directors probes actions alerts cli daemon systemd tests)
+               lib/migration directors probes actions alerts cli daemon systemd tests)
   add_subdirectory(${folder})
 endforeach()
 foreach(target fettle_core fettle_raft fettle_group fettle_spec fettle_io fettle_api fettle_probes
                fettle_actions fettle_cli fettle_daemon fettle_core_mutants fettle_raft_mutants
-               fettle_group_mutants fettle_noise fettle-sim raft_stories_mutants)
+               fettle_group_mutants fettle_migration fettle_noise fettle-sim raft_stories_mutants)
   fettle_together(${target})
 endforeach()
 # tests/repo/walkthrough puts its own in the place of these.

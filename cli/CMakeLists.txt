@@ -1,6 +1,6 @@
 file(GLOB cli_sources CONFIGURE_DEPENDS client/*.cc commands/*.cc)
 fettle_library(cli SOURCES ${cli_sources}
-  LINKS fettle_core fettle_spec fettle_io fettle_directors nlohmann_json::nlohmann_json)
+  LINKS fettle_core fettle_spec fettle_migration fettle_io fettle_directors nlohmann_json::nlohmann_json)
 add_subdirectory(setup)
 
 file(GLOB verbs CONFIGURE_DEPENDS verbs/*.cc)

@@ -6,9 +6,9 @@
 #include "core/engine/engine.h"
 #include "core/engine/recovery.h"
 #include "core/state/codec.h"
-#include "core/state/snapshot_file.h"
 #include "group/loaded_log.h"
 #include "io/loop/files.h"
+#include "migration/snapshot.h"
 #include "store/group_store.h"
 #include "store/host_store.h"
 
@@ -17,7 +17,7 @@ namespace {
 
 Status take_file(core::Engine& engine, const std::string& path, const std::string& cluster) {
   FETTLE_TRY(const std::string bytes, io::read_file(path, raft::kSnapshotBytesMax));
-  FETTLE_TRY(const core::SnapshotFile file, core::read_snapshot_file(bytes));
+  FETTLE_TRY(const core::SnapshotFile file, migration::read_snapshot(path, bytes));
   if (file.cluster != cluster) {
     return fail(Code::Refused, path + " is of cluster '" + file.cluster + "'");
   }

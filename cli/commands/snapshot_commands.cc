@@ -5,6 +5,7 @@
 #include "core/state/codec.h"
 #include "core/state/snapshot_file.h"
 #include "io/loop/files.h"
+#include "migration/snapshot.h"
 
 namespace fettle::cli {
 namespace {
@@ -17,7 +18,7 @@ struct Read {
 Result<Read> read(const std::string& path) {
   FETTLE_TRY(const std::string bytes, io::read_file(path, Client::kAnswerBytesMax));
   Read read;
-  FETTLE_TRY(read.file, core::read_snapshot_file(bytes));
+  FETTLE_TRY(read.file, migration::read_snapshot(path, bytes));
   FETTLE_TRY(read.state, decode<core::State>(read.file.state));
   return read;
 }

@@ -108,7 +108,11 @@ Result<std::unique_ptr<Database>> Database::open(const std::string& path, const 
   db->checkpoint_pages_ = options.checkpoint_pages;
   FETTLE_CHECK(db->connect(disk.vfs()));
   FETTLE_CHECK(db->create_if_new(layout));
-  FETTLE_CHECK(db->check_version(layout));
+  if (const Status known = db->check_version(layout); !known) {
+    // SQLite has just made an empty log, and deletes it only with a checkpoint.
+    db->checkpoint_on_close(known.error().code == Code::Invalid && wal.bytes == 0);
+    return std::unexpected(known.error());
+  }
   FETTLE_CHECK(db->read_tip());
   FETTLE_CHECK(db->compare(layout));
   FETTLE_CHECK(db->check_pages());
@@ -172,7 +176,8 @@ Status Database::check_version(const Layout& layout) {
   if (!asked.step()) return error("read the version");
   if (asked.number(0) == static_cast<std::uint64_t>(layout.version)) return {};
   return fail(Code::Invalid, path_ + " has format " + std::to_string(asked.number(0)) +
-                                 ", this program " + std::to_string(layout.version));
+                                 ", this program " + std::to_string(layout.version) +
+                                 (layout.advice == nullptr ? "" : layout.advice(asked.number(0))));
 }
 
 /// The structure of the file: a page that is both free and in use would be written over later.

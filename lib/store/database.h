@@ -68,6 +68,8 @@ struct Layout {
   SlotSync slot_sync = SlotSync::BeforeAcknowledged;
   /// Says what is missing in a file with tip `held`, given the tip that was acknowledged.
   std::string (*missing)(std::string_view held, std::string_view acknowledged) = nullptr;
+  /// What to do with a file of another version, as sentences; empty: there is no advice.
+  std::string (*advice)(std::uint64_t version) = nullptr;
 };
 
 class Database {

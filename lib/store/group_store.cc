@@ -84,6 +84,20 @@ Status check_whole(const GroupTip& tip) {
   return {};
 }
 
+std::string migration_steps(std::uint64_t format) {
+  if (format != 2) return "";
+  return ". Release 3e0b99c wrote it. Nothing was changed. To migrate it:\n"
+         "  1. While the old fettled runs: fettle snapshot save FILE\n"
+         "     If it is replaced already, install it again and start it on this directory (in a\n"
+         "     group, on most voters).\n"
+         "  2. On every host: stop fettled, move its data directory aside, install this version.\n"
+         "  3. In a group: give every host a new certificate (fettle init tls).\n"
+         "  4. On one voter: fettled --recover-alone CLUSTER --from FILE\n"
+         "  5. Start fettled there. Then start and add ONE other voter at a time (fettle member\n"
+         "     add): started together, they would found a second group. Start the agents last.\n"
+         "See docs/operate/upgrade.md.";
+}
+
 }  // namespace
 
 Result<std::unique_ptr<GroupStore>> GroupStore::open(const std::string& path,
@@ -92,7 +106,8 @@ Result<std::unique_ptr<GroupStore>> GroupStore::open(const std::string& path,
                       .tables = kTables,
                       .first_tip = encode(GroupTip{}),
                       .slot_sync = SlotSync::Later,
-                      .missing = missing};
+                      .missing = missing,
+                      .advice = migration_steps};
   FETTLE_TRY(auto db, Database::open(path, layout, options));
   FETTLE_TRY(GroupTip tip, decode<GroupTip>(db->tip()));
   return std::unique_ptr<GroupStore>(

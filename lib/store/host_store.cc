@@ -22,6 +22,13 @@ std::string missing(std::string_view held, std::string_view acknowledged) {
   return text(promised) + " were acknowledged, " + text(have) + " are there";
 }
 
+/// Release 3e0b99c wrote the same format, but its entries end before `begun`.
+Result<core::JournalEntry> decode_entry(const std::string& bytes) {
+  auto entry = decode<core::JournalEntry>(bytes);
+  if (entry) return entry;
+  return decode<core::JournalEntry>(bytes + encode(core::Time{}));
+}
+
 }  // namespace
 
 Result<std::unique_ptr<HostStore>> HostStore::open(const std::string& path,
@@ -44,7 +51,7 @@ Result<LoadedHost> HostStore::load() {
   Statement rows(db_->raw(), "SELECT bytes, sum, key, ix FROM journal ORDER BY ix, key");
   while (rows.step()) {
     const std::string bytes = rows.bytes(0);
-    auto entry = decode<core::JournalEntry>(bytes);
+    auto entry = decode_entry(bytes);
     if (stable_hash(bytes) != rows.number(1) || !entry ||
         core::to_string(entry->key) != rows.bytes(2) ||
         entry->fence.index.value != rows.number(3)) {

@@ -7,36 +7,14 @@ const path = require('node:path');
 const { test } = require('node:test');
 const { Scene } = require('../support/js/scene.js');
 const { runToEnd } = require('../support/js/processes.js');
+const { assertListKept, lost } = require('./kept.js');
+const { testMigration } = require('./migration.js');
 const { readJson, siteOf, startAndSettle } = require('./opened.js');
 const { DATA } = require('./site.js');
 const survey = require('./survey.js');
 
 const LIMIT = { timeout: 180000 };
 const RECOVERY_GAP = 1000000;
-
-function assertListKept(release, name, today) {
-  const recorded = fs.readFileSync(path.join(release, `${name}.txt`), 'utf8').trimEnd().split('\n');
-  const offered = new Set(today);
-  const gone = recorded.filter((line) => !offered.has(line));
-  assert.ok(gone.length === 0, `gone from ${name}.txt:\n${gone.join('\n')}`);
-}
-
-/** What `today` lacks of `recorded`, a line each. Objects may gain keys, and lists items anywhere. */
-function lost(recorded, today, at = '') {
-  if (Array.isArray(recorded) && Array.isArray(today)) {
-    let next = 0;
-    return recorded.flatMap((item, i) => {
-      const losses = today.slice(next).map((one) => lost(item, one, `${at}[${i}]`));
-      const found = losses.findIndex((lines) => lines.length === 0);
-      next += found + 1;
-      return losses.sort((a, b) => a.length - b.length)[0] ?? [`${at}[${i}] is gone`];
-    });
-  }
-  if (recorded instanceof Object && today instanceof Object && Array.isArray(recorded) === Array.isArray(today)) {
-    return Object.keys(recorded).flatMap((key) => lost(recorded[key], today[key], `${at}.${key}`));
-  }
-  return recorded === today ? [] : [`${at} was ${JSON.stringify(recorded)}, is ${JSON.stringify(today)}`];
-}
 
 /** The recorded state is there, its token is accepted, and a repair that the release began is finished. */
 async function assertGoesOn(site, release, recorded) {
@@ -61,11 +39,16 @@ for (const { name } of releases) {
   test(`${name}: the keys of its spec and of its member file are there`, LIMIT, () =>
     Scene.play(async (scene) => {
       assertListKept(release, 'spec_keys', await survey.specKeys());
-      assertListKept(release, 'member_keys', await survey.memberKeys(scene));
+      assertListKept(release, 'member_keys', [...await survey.memberKeys(scene), ...await survey.acceptedMemberKeys(scene, ['node_name'])]);
     }));
 
   test(`${name}: its example files are valid`, LIMIT, async () =>
     assertListKept(release, 'examples', await survey.examples(path.join(release, 'etc'))));
+
+  if (readJson(release, 'recording.json').format === 2) {
+    testMigration(release);
+    continue;
+  }
 
   test(`${name}: its metrics, API routes and fields are there`, LIMIT, () =>
     Scene.play(async (scene) => {

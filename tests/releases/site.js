@@ -1,4 +1,4 @@
-// The site of every recording: one member, a real HAProxy, four nodes and a webhook receiver, at the
+// The site of every recording: one member, a real HAProxy, some nodes and a webhook receiver, at the
 // fixed ports and paths that the recorded data name. It runs only within isolated.sh.
 'use strict';
 
@@ -6,6 +6,7 @@ const assert = require('node:assert');
 const fs = require('node:fs');
 const http = require('node:http');
 const path = require('node:path');
+const { json } = require('node:stream/consumers');
 const zlib = require('node:zlib');
 const { eventually } = require('../support/js/eventually.js');
 const { BIN, READY_MS } = require('../support/js/scene.js');
@@ -18,8 +19,7 @@ const FOLDER = '/run/fettle';
 const DATA = `${FOLDER}/data`;
 const SOCKET = `${FOLDER}/fettle.sock`;
 const MEMBER_FILE = `${FOLDER}/fettled.yaml`;
-const PORTS = { 'chat-a': 8001, 'chat-b': 8002, 'chat-c': 8003, 'embed-a': 8004, receiver: 9099 };
-const NODES = ['chat-a', 'chat-b', 'chat-c'];
+const PORTS = { 'chat-a': 8001, 'chat-b': 8002, 'chat-c': 8003, 'embed-a': 8004, 'chat-d': 8005, receiver: 9099 };
 const API_PORT = 7700;
 const HAPROXY_PORT = 8000;
 const ANSWER_MS = 20000;
@@ -28,25 +28,35 @@ data_dir: ${DATA}
 listen: {api: "127.0.0.1:${API_PORT}", socket: ${SOCKET}}
 allow: {haproxy: [${FOLDER}/haproxy.sock]}
 `;
+/** The files in FOLDER, HAProxy's servers, and those that are out of traffic when a recording ends. */
+const LAYOUT = {
+  files: { 'fettled.yaml': MEMBER },
+  servers: ['chat-a', 'chat-b', 'chat-c'],
+  out: ['chat-b', 'chat-c'], // by a person, and by Fettle because it is dead
+};
 
 class Site {
   /** Starts everything but the member. `down`: the nodes that do not listen. */
-  static async start(scene, down = []) {
+  static async start(scene, down = [], layout = LAYOUT) {
     assert.ok(process.env.FETTLE_ISOLATED, 'run this through tests/releases/isolated.sh');
     fs.rmSync(FOLDER, { recursive: true, force: true });
     fs.mkdirSync(FOLDER);
-    fs.writeFileSync(MEMBER_FILE, MEMBER);
-    const site = Object.assign(new Site(), { scene, servers: new Map() });
+    for (const [name, text] of Object.entries(layout.files)) fs.writeFileSync(`${FOLDER}/${name}`, text);
+    const site = Object.assign(new Site(), { scene, layout, servers: new Map(), failing: new Set(), alerts: [] });
     scene.atEnd(() => Promise.all([...site.servers.keys()].map((name) => site.stopServer(name))));
     for (const name of Object.keys(PORTS)) if (!down.includes(name)) await site.startServer(name);
-    site.haproxy = haproxyConfig(FOLDER, HAPROXY_PORT, NODES.map((name) => ({ name, port: PORTS[name] })));
+    site.haproxy = haproxyConfig(FOLDER, HAPROXY_PORT, layout.servers.map((name) => ({ name, port: PORTS[name] })));
     await startHaproxy(scene.processes, site.haproxy);
     await untilAnswers(scene.bus, 'HAProxy answers', READY_MS, { port: HAPROXY_PORT, path: '/' });
     return site;
   }
 
   startServer(name) {
-    const server = http.createServer((_, response) => response.end('fine\n'));
+    const server = http.createServer(async (asked, response) => {
+      if (name === 'receiver' && asked.method === 'POST') this.alerts.push(await json(asked));
+      response.statusCode = this.failing.has(name) ? 503 : 200;
+      response.end('fine\n');
+    });
     this.servers.set(name, server);
     return new Promise((resolve) => server.listen(PORTS[name], '127.0.0.1', resolve));
   }
@@ -130,6 +140,11 @@ class Site {
       assert.ok(wanted(said), `${route} is never ${wanted}: ${JSON.stringify(said)}`);
       return said;
     });
+  }
+
+  /** The first body with this status that the webhook receiver got. */
+  untilAlert(status) {
+    return eventually(() => this.alerts.find((one) => one.status === status) ?? assert.fail(`no ${status} alert`));
   }
 
   untilNoRunIsOpen() {

@@ -49,6 +49,9 @@ const WRITES = [
   ['POST', 'spec?dry_run=true&prune=true', { files: [{ name: 'empty.yaml', text: 'version: 1\n' }] }],
   ['POST', 'spec/rollback', { revision: 1, base: 2, prune: true, force: 'restore', reason }],
   ['POST', 'nodes/chat-b/maintain', { for: '1h', reason }],
+  // With the keys that 3e0b99c had.
+  ['POST', 'nodes/chat-a/isolate', { reason, force: true }],
+  ['POST', 'nodes/chat-a/restore', { reason }],
 ];
 
 /** The reads whose answers come from the replicated state alone, and stay as they are. */
@@ -112,6 +115,16 @@ async function memberKeys(scene, at = '', around = (inner) => inner) {
   return sorted(lines);
 }
 
+/** Of these keys at the top of a member file, those that are accepted. Errors name no deprecated one. */
+async function acceptedMemberKeys(scene, keys) {
+  const lines = [];
+  for (const key of keys) {
+    const file = scene.write('keys.yaml', `${key}: gpu1\n`);
+    await runToEnd(FETTLE, ['validate', '-f', file]).then(() => lines.push(`.${key}`), () => {});
+  }
+  return lines;
+}
+
 /** The example files in `etc` that `fettle validate` accepts; a playbook goes with its site. */
 async function examples(etc) {
   const lines = [];
@@ -157,6 +170,9 @@ async function api(site) {
   return sorted(lines);
 }
 
+/** The fields of a webhook's body. */
+const webhook = (body) => sorted(fieldsOf(body, ''));
+
 /** The families with their types, and the labels of those that have a series. */
 async function metrics(site) {
   const { body } = await site.ask('GET', '/metrics');
@@ -170,7 +186,10 @@ async function metrics(site) {
 /** {route: answer}, the incidents, and whether each node is in service. */
 async function state(site) {
   const answers = { incidents: await incidents(site) };
-  for (const route of DURABLE) answers[route] = await site.get(route);
+  for (const route of DURABLE) {
+    const { status, body } = await site.ask('GET', route);
+    if (status === 200) answers[route] = JSON.parse(body); // an earlier release lacks some routes
+  }
   const { nodes } = await site.get('/v1/nodes');
   answers.nodes = nodes.map(({ name, address, admin }) => ({ name, address, admin }));
   // Not durable: the requests around an incident are still being counted, and a member forgets the
@@ -180,4 +199,4 @@ async function state(site) {
   return answers;
 }
 
-module.exports = { api, commands, examples, memberKeys, metrics, specKeys, state };
+module.exports = { acceptedMemberKeys, api, commands, examples, memberKeys, metrics, specKeys, state, webhook };

@@ -364,6 +364,16 @@ TEST_F(GroupStoreTest, AFileOfAnotherFormatIsRefusedUntouched) {
   EXPECT_EQ(opened.error().what, path_ + " has format 7, this program 3");
 }
 
+TEST_F(GroupStoreTest, Format2IsRefusedWithTheStepsAndGetsNoWriteAheadLog) {
+  save({append({entry(1, 1)})});
+  raw_sql(path_, "PRAGMA user_version=2");
+  ASSERT_FALSE(std::filesystem::exists(path_ + "-wal"));
+  const auto opened = GroupStore::open(path_);
+  ASSERT_FALSE(opened);
+  EXPECT_TRUE(opened.error().what.contains("fettled --recover-alone CLUSTER --from FILE"));
+  EXPECT_FALSE(std::filesystem::exists(path_ + "-wal"));
+}
+
 TEST_F(GroupStoreTest, AFileThatIsNoDatabaseIsCorrupt) {
   std::ofstream(path_) << std::string(5000, 'x');
   const auto opened = GroupStore::open(path_);

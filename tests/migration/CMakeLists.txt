@@ -1,0 +1,1 @@
+fettle_test(migration_test SOURCES migration_test.cc LINKS fettle_migration)
