@@ -7,10 +7,9 @@
 
 #include <algorithm>
 #include <cctype>
-#include <optional>
 #include <utility>
 
-#include "base/text.h"
+#include "io/clients/smtp_reply.h"
 #include "io/loop/base64.h"
 #include "io/loop/one_answer.h"
 #include "io/loop/service.h"
@@ -19,9 +18,7 @@
 namespace fettle::io {
 namespace {
 
-constexpr std::size_t kReplyBytesMax = std::size_t{16} * 1024;
-constexpr std::size_t kShownBytesMax = 200;  // of a reply, for people
-constexpr int kGoOn = 354;                   // the reply to DATA: the text may come
+constexpr int kGoOn = 354;  // the reply to DATA: the text may come
 constexpr core::Duration kCertificatesPause = std::chrono::milliseconds(20);
 
 /// This host's name for EHLO. Some servers want one with a domain: if it has none, the sender's.
@@ -41,52 +38,6 @@ std::string with_dots_doubled(const std::string& text) {
     safe += text[i];
   }
   return safe;
-}
-
-/// One reply, perhaps of several lines: `250-SIZE 1000`, `250 AUTH PLAIN LOGIN`.
-struct Reply {
-  int code = 0;
-  std::vector<std::string> lines;  // without the code
-
-  bool ok() const { return code >= 200 && code < 400; }
-  std::string shown() const {
-    std::string text = std::to_string(code);
-    if (!lines.empty()) text += " " + printable(lines.front());
-    return beginning(std::move(text), kShownBytesMax);
-  }
-  /// What EHLO's reply says of the keyword: empty if it is offered alone, none if it is not.
-  std::optional<std::string> offers(const std::string& keyword) const {
-    for (const std::string& line : lines) {
-      const std::string lower = lower_case(line);
-      if (lower == keyword) return "";
-      if (lower.starts_with(keyword + " ")) return lower.substr(keyword.size());
-    }
-    return std::nullopt;
-  }
-};
-
-/// Takes the first whole reply off `bytes`; none yet if its last line is missing. Invalid: this is
-/// not SMTP.
-Result<std::optional<Reply>> take_reply(std::string& bytes) {
-  Reply reply;
-  std::size_t at = 0;
-  for (std::size_t end = bytes.find('\n'); end != std::string::npos; end = bytes.find('\n', at)) {
-    std::string line = bytes.substr(at, end - at);
-    if (line.ends_with('\r')) line.pop_back();
-    at = end + 1;
-    constexpr std::size_t kDigits = 3;
-    const bool code =
-        line.size() >= kDigits && std::all_of(line.begin(), line.begin() + kDigits,
-                                              [](char c) { return c >= '0' && c <= '9'; });
-    if (!code) return fail(Code::Invalid, "the server does not speak SMTP");
-    reply.code = std::stoi(line.substr(0, kDigits));
-    reply.lines.push_back(line.size() > kDigits ? line.substr(kDigits + 1) : "");
-    if (line.size() > kDigits && line[kDigits] == '-') continue;
-    bytes.erase(0, at);
-    return reply;
-  }
-  if (bytes.size() > kReplyBytesMax) return fail(Code::Invalid, "the server does not speak SMTP");
-  return std::nullopt;
 }
 
 }  // namespace
