@@ -46,7 +46,8 @@ bool Counters::take(std::string_view bytes) {
   if (bytes_ > kBytesMax) return false;
   while (!bytes.empty()) {
     const std::size_t end = bytes.find('\n');
-    if (kept_.size() < kLineMax) kept_ += bytes.substr(0, std::min(end, kLineMax));
+    // One byte beyond the bound marks the line as truncated.
+    kept_ += bytes.substr(0, std::min(end, kLineMax + 1 - kept_.size()));
     if (end == std::string_view::npos) return true;
     line(kept_);
     kept_.clear();
@@ -57,6 +58,7 @@ bool Counters::take(std::string_view bytes) {
 
 /// `name{labels} value`; labels may hold blanks and braces.
 void Counters::line(std::string_view text) {
+  const bool whole = text.size() <= kLineMax;
   const std::size_t end = text.find_first_of("{ \t");
   if (end == std::string_view::npos) return;
   const auto [first, last] = wanted_.equal_range(text.substr(0, end));
@@ -64,7 +66,8 @@ void Counters::line(std::string_view text) {
   text.remove_prefix(end);
   core::Texts labels;
   const bool readable = core::take_labels(text, labels);
-  const double value = readable ? number_in(text) : std::numeric_limits<double>::quiet_NaN();
+  const double value =
+      readable && whole ? number_in(text) : std::numeric_limits<double>::quiet_NaN();
   const std::string rank = rank_of(labels);
   const bool ranked = !rank.empty() && ranks_.size() <= kRanksMax;
   for (auto one = first; one != last; ++one) {

@@ -156,6 +156,19 @@ TEST(CountersText, EachRankIsAlsoReadApart) {
   EXPECT_TRUE(ranks_of(many).empty());
 }
 
+TEST(CountersText, ALineBeyondTheBoundIsNotReadAsASmallerNumber) {
+  const auto found_in = [](std::size_t line_bytes) {
+    const std::string end = "\"} 123456";
+    std::string line = "queue{m=\"";
+    line.resize(line_bytes - end.size(), 'x');
+    Counters counters(Wanted{{"queue", {"queue"}}});
+    counters.take(line + end + "\n");
+    return counters.found();
+  };
+  EXPECT_EQ(found_in(Counters::kLineMax), (std::map<std::string, double>{{"queue", 123456.0}}));
+  EXPECT_TRUE(found_in(Counters::kLineMax + 3).empty());
+}
+
 TEST(CountersText, ASumWithAPartThatIsNoNumberIsNotKnown) {
   for (const char* part : {"NaN", "+Inf", "-Inf", "x", "", "1e999", "5x"}) {
     Counters counters(Wanted{{"queue", {"queue"}}});
