@@ -61,7 +61,8 @@ core::Duration duration_in(std::string_view text) {
     all += std::chrono::seconds(number<std::uint16_t>(text) * kSeconds.at(unit));
     text.remove_prefix(end + 1);
   }
-  return all;
+  constexpr std::chrono::seconds kLongest = std::chrono::years(10);  // no sum of two overflows
+  return std::min(all, kLongest);
 }
 
 Cells split_blanks(std::string_view line) {
