@@ -11,6 +11,11 @@ using std::chrono::seconds;
 
 constexpr std::size_t kHeaderBytes = 44;
 
+/// The range of offsets from UTC that RFC 9636 names.
+bool is_offset(seconds offset) {
+  return offset > -std::chrono::hours(25) && offset < std::chrono::hours(26);
+}
+
 std::int64_t big_endian(std::string_view bytes) {
   std::uint64_t value = (static_cast<unsigned char>(bytes[0]) & 0x80U) != 0 ? ~std::uint64_t{0} : 0;
   for (const char byte : bytes) value = value << 8U | static_cast<unsigned char>(byte);
@@ -59,9 +64,10 @@ class RuleReader {
   std::int64_t number() {
     std::int64_t value = 0;
     const auto [end, error] = std::from_chars(rest_.data(), rest_.data() + rest_.size(), value);
-    good_ = good_ && error == std::errc();
+    constexpr std::int64_t kLargest = 167;  // the hour of a change; all other numbers are smaller
+    good_ = good_ && error == std::errc() && value >= 0 && value <= kLargest;
     rest_.remove_prefix(static_cast<std::size_t>(end - rest_.data()));
-    return value;
+    return good_ ? value : 0;
   }
   /// `2`, `-5:30`
   seconds time() {
@@ -128,6 +134,8 @@ Result<TimeZone> TimeZone::read(std::string_view bytes) {
     if (type >= counts->types) return wrong;
     zone.changes_.push_back({big_endian(bytes.substr(times + i * 8, 8)), offset_of(type)});
   }
+  if (!std::ranges::all_of(zone.changes_, is_offset, &Change::offset)) return wrong;
+  if (!std::ranges::is_sorted(zone.changes_, {}, &Change::at)) return wrong;
   const std::size_t end = bytes.find('\n', rule + 1);
   if (end == std::string_view::npos) return wrong;
   const std::string_view text = bytes.substr(rule + 1, end - rule - 1);
@@ -144,7 +152,7 @@ Result<TimeZone> TimeZone::read(std::string_view bytes) {
     zone.summer_begins_ = reader.yearly();
     zone.summer_ends_ = reader.yearly();
   }
-  if (!reader.good()) return wrong;
+  if (!reader.good() || !is_offset(zone.standard_) || !is_offset(zone.summer_)) return wrong;
   return zone;
 }
 

@@ -78,6 +78,16 @@ TEST(TimeZone, BytesThatAreNoZoneAreRefused) {
   EXPECT_FALSE(TimeZone::read(zone_file("CET-1CEST")).has_value());
 }
 
+TEST(TimeZone, OffsetsAndHoursBeyondTheFormatsRangeAreRefused) {
+  EXPECT_EQ(offset(zone("XXX-24:59"), at(2026, 7, 1, 0)), "1499m");
+  EXPECT_EQ(offset(zone("EET-2EEST,M3.4.4/167,M10.4.4/-167"), at(2026, 7, 1, 0)), "3h");
+  for (const char* rule :
+       {"XXX-26", "XXX25", "XXX9000000000000000000", "CET-1CEST-26,M3.5.0,M10.5.0",
+        "CET-1CEST,M3.5.0/168,M10.5.0", "CET-1CEST,M4294967299.5.0,M10.5.0"}) {
+    EXPECT_FALSE(TimeZone::read(zone_file(rule)).has_value()) << rule;
+  }
+}
+
 WindowSpec sundays(const std::string& times) {
   return {.name = "patch", .nodes = {"a"}, .weekdays = {"sunday"}, .times = times};
 }
