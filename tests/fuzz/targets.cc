@@ -1,0 +1,63 @@
+#include "tests/fuzz/targets.h"
+
+#include <array>
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "base/rng.h"
+
+namespace fettle::fuzz {
+
+std::span<const Target> targets() {
+  static constexpr std::array kTargets{
+      Target{"commands", run_commands, command_seeds},
+      Target{"completions", run_completions},
+      Target{"expressions", run_expressions},
+      Target{"frames", run_frames, frame_seeds},
+      Target{"haproxy_answers", run_haproxy_answers},
+      Target{"haproxy_config", run_haproxy_config},
+      Target{"haproxy_log", run_haproxy_log},
+      Target{"ip_ranges", run_ip_ranges},
+      Target{"prometheus", run_prometheus},
+      Target{"smtp_replies", run_smtp_replies},
+      Target{"snapshots", run_snapshots, snapshot_seeds},
+      Target{"templates", run_templates},
+      Target{"time_zones", run_time_zones},
+      Target{"urls", run_urls},
+  };
+  return kTargets;
+}
+
+Seeds seeds_of(const Target& target) {
+  Seeds seeds = target.generate == nullptr ? Seeds{} : target.generate();
+  const auto folder = std::filesystem::path(kSeedsFolder) / target.name;
+  if (!std::filesystem::exists(folder)) return seeds;
+  for (const auto& file : std::filesystem::directory_iterator(folder)) {
+    seeds[file.path().filename()] = read_file(file.path());
+  }
+  return seeds;
+}
+
+std::string read_file(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  FETTLE_ASSERT_MSG(file.is_open(), ("cannot open " + path).c_str());
+  std::ostringstream bytes;
+  bytes << file.rdbuf();
+  return bytes.str();
+}
+
+std::vector<std::string_view> chunks_of(std::string_view input) {
+  Rng rng(stable_hash_of_much(input));
+  std::vector<std::string_view> chunks;
+  while (!input.empty()) {
+    const std::size_t size_max = rng.chance(50) ? 4 : 1 + input.size() / 2;
+    chunks.push_back(input.substr(0, rng.between(1, size_max)));
+    input.remove_prefix(chunks.back().size());
+  }
+  return chunks;
+}
+
+}  // namespace fettle::fuzz
