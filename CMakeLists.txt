@@ -4,7 +4,7 @@ project(fettle VERSION 0.2.0 LANGUAGES C CXX)
 option(FETTLE_WERROR "Treat warnings as errors (our presets switch it on; packagers need not)" OFF)
 option(FETTLE_BENCH "Build the bench's client" OFF)
 set(FETTLE_SEEDS "" CACHE STRING "Seeds of each profile that the simulator's tests run; empty: few")
-set(FETTLE_SANITIZE "" CACHE STRING "Sanitizers to build with: empty, address or thread")
+set(FETTLE_SANITIZE "" CACHE STRING "Sanitizers to build with: empty, address, thread or fuzzer")
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -48,6 +48,10 @@ if(FETTLE_SANITIZE STREQUAL "address")
 elseif(FETTLE_SANITIZE STREQUAL "thread")
   add_compile_options(-fsanitize=thread -O1)
   add_link_options(-fsanitize=thread)
+elseif(FETTLE_SANITIZE STREQUAL "fuzzer")
+  add_compile_options(-fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all
+    -fno-sanitize=null,alignment,vptr,function,object-size,pointer-overflow -D_GLIBCXX_ASSERTIONS -O1)
+  add_link_options(-fsanitize=address,undefined)
 endif()
 
 # Some forty programs are linked; gold (of binutils) and lld take half the time of the default linker.
