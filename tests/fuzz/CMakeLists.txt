@@ -1,6 +1,6 @@
 set(fuzz_sources targets.cc binary_targets.cc text_targets.cc)
 fettle_test(fuzz_replay_test SOURCES replay_test.cc ${fuzz_sources}
-  LINKS fettle_group fettle_proposal fettle_probes fettle_directors)
+  LINKS fettle_group fettle_migration fettle_proposal fettle_probes fettle_directors)
 
 if(FETTLE_SANITIZE STREQUAL "fuzzer")
   # Only the parsers of the libraries above: instrumented code is slow to compile, and libFuzzer
@@ -11,7 +11,7 @@ if(FETTLE_SANITIZE STREQUAL "fuzzer")
     probes/completion.cc probes/counters.cc probes/engine_json.cc)
   list(TRANSFORM parsers PREPEND ${CMAKE_SOURCE_DIR}/)
   add_executable(fettle-fuzz fuzzer.cc ${fuzz_sources} ${parsers})
-  target_link_libraries(fettle-fuzz PRIVATE fettle_spec nlohmann_json::nlohmann_json)
+  target_link_libraries(fettle-fuzz PRIVATE fettle_migration nlohmann_json::nlohmann_json)
   target_link_options(fettle-fuzz PRIVATE -fsanitize=fuzzer)
   target_precompile_headers(fettle-fuzz REUSE_FROM fettle_headers)
 endif()

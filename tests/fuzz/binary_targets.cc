@@ -11,6 +11,7 @@
 #include "core/state/snapshot_file.h"
 #include "group/wire.h"
 #include "io/net/frame.h"
+#include "migration/snapshot.h"
 #include "tests/fuzz/targets.h"
 
 namespace fettle::fuzz {
@@ -237,7 +238,7 @@ Seeds command_seeds() {
 }
 
 bool run_snapshots(std::string_view input) {
-  const auto file = core::read_snapshot_file(with_right_checksum(input));
+  const auto file = migration::read_snapshot("snapshot", with_right_checksum(input));
   Engine engine;
   if (!file || !engine.load(file->state)) return false;
   const std::string saved = engine.save();
@@ -255,8 +256,12 @@ Seeds snapshot_seeds() {
     }
   }
   for (const auto& release : std::filesystem::directory_iterator("tests/releases")) {
-    const std::filesystem::path file = release.path() / "snapshot";
-    if (release.is_directory()) seeds[release.path().filename()] = read_file(file);
+    if (!release.is_directory()) continue;
+    for (const auto& file : std::filesystem::directory_iterator(release)) {
+      const std::string name = file.path().filename();
+      if (!name.ends_with("snapshot")) continue;
+      seeds[release.path().filename().string() + "-" + name] = read_file(file.path());
+    }
   }
   return seeds;
 }
