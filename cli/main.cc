@@ -12,7 +12,7 @@ constexpr int kExitBadUsage = 2;
 }  // namespace
 
 int main(int argc, char** argv) {
-  CLI::App app("fettle: ask and steer the watchdog of AI service nodes");
+  CLI::App app("fettle: control the watchdog for AI service nodes");
   cli::Chosen chosen;
   const std::map<std::string, cli::Format> formats{{"table", cli::Format::Table},
                                                    {"json", cli::Format::Json},
@@ -24,12 +24,11 @@ int main(int argc, char** argv) {
   app.add_option("--server", chosen.common.server, "https://host:7700 instead of the socket")
       ->envname("FETTLE_SERVER");
   app.add_option("--token-file", chosen.common.token_file,
-                 "a file with a token of `fettle token create`")
+                 "a file with a token from `fettle token create`")
       ->envname("FETTLE_TOKEN_FILE");
   app.add_option("--ca", chosen.common.ca_file,
                  "trust this CA for --server, and not the one that the token names");
-  app.add_option("--output", chosen.common.format,
-                 "table, json or yaml; of one incident also markdown")
+  app.add_option("--output", chosen.common.format, "table, json or yaml; markdown for one incident")
       ->transform(CLI::Transformer(formats))
       ->option_text("table|json|yaml|markdown");
   app.set_version_flag("--version", std::string("fettle " FETTLE_VERSION));

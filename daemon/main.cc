@@ -84,16 +84,16 @@ int run(fettle::daemon::MemberFiles files) {
 fettle::manual::About about() {
   return {.section = 8,
           .description =
-              "fettled probes the nodes of AI services, takes sick ones out of traffic, "
-              "repairs them and tells people. It runs as fettled.service and logs to stderr. "
-              "SIGTERM stops it; traffic stays as it was last set. SIGHUP reads the files again.",
-          .exit_codes = {{"0", "it ended cleanly; with --check: all is good"},
+              "fettled probes the nodes of AI services, takes failed ones out of traffic, repairs "
+              "them and sends alerts. It runs as fettled.service and logs to stderr. SIGTERM stops "
+              "it; traffic stays as it was last set. SIGHUP reloads the files.",
+          .exit_codes = {{"0", "clean exit; with --check: no problem found"},
                          {"1", "it could not start; with --check: something would fail now"},
-                         {"2", "bad usage or bad files"},
-                         {"3", "with --check: the member file is good, but the spec is not"},
+                         {"2", "bad usage or configuration"},
+                         {"3", "with --check: only the spec is invalid"},
                          {"74", "the disk failed, or the data are damaged"},
                          {"76", "the log needs a newer version, or this member's state differs"}},
-          .files = {{"/etc/fettle/fettled.yaml", "the member file; it names the spec files"},
+          .files = {{"/etc/fettle/fettled.yaml", "host configuration; names the spec files"},
                     {"/var/lib/fettle", "the data directory"},
                     {"/run/fettle/fettle.sock", "the socket for fettle(1)"}},
           .see_also = "fettle(1), /usr/share/doc/fettle/docs/operate/service.md"};
@@ -106,14 +106,16 @@ int main(int argc, char** argv) {
   std::string config = "/etc/fettle/fettled.yaml";
   bool only_check = false;
   fettle::daemon::RecoveryOrder recovery;
-  app.add_option("--config", config, "the member file")->type_name("FILE")->capture_default_str();
-  app.add_flag("--check", only_check, "check the files and exit");
+  app.add_option("--config", config, "host configuration")
+      ->type_name("FILE")
+      ->capture_default_str();
+  app.add_flag("--check", only_check, "check the configuration and exit");
   auto* alone = app.add_option("--recover-alone", recovery.cluster,
-                               "DANGEROUS: the other voters are lost for good; make this host's "
-                               "copy a group of one, under a new generation. CLUSTER is its name")
+                               "DANGEROUS: if the other voters are permanently lost, make this "
+                               "host a group of one, with a new generation. CLUSTER is its name")
                     ->type_name("CLUSTER");
   app.add_option("--from", recovery.snapshot_file,
-                 "with --recover-alone: begin from this file of `fettle snapshot save`")
+                 "with --recover-alone: use this file from `fettle snapshot save`")
       ->type_name("FILE")
       ->needs(alone);
   app.add_flag(

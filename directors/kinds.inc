@@ -6,5 +6,5 @@ FETTLE_KIND(haproxy, .name = "haproxy", .doc = "HAProxy, by its runtime API",
                          .required = true,
                          .doc = "the backend, or several of them, that hold the nodes as servers"},
                         {.name = "requests", .type = OptionType::File,
-                         .doc = "a socket for its request log, which Fettle makes"}},
+                         .doc = "a socket that Fettle creates for the request log"}},
             .allow = "haproxy", .title = "HAProxy")

@@ -11,72 +11,70 @@ CLI::App* add_verb(CLI::App* to, Chosen& chosen, const char* name, const char* h
 
 void add_tokens(CLI::App& app, Chosen& chosen) {
   auto* token =
-      app.add_subcommand("token", "who may use the API and the page")->require_subcommand(1);
+      app.add_subcommand("token", "manage tokens for the API and web UI")->require_subcommand(1);
   auto* create = add_verb(token, chosen, "create", "print a new token; it is shown only this once",
                           [&] { return token_create(chosen.common, chosen.token); });
-  create->add_option("name", chosen.token.name, "the person or program that gets it")->required();
+  create->add_option("name", chosen.token.name, "the user or program that gets it")->required();
   create
       ->add_option("--role", chosen.token.role,
-                   "a viewer looks, an operator also acts, an admin may do all")
+                   "viewer: read only; operator: also actions; admin: all")
       ->check(CLI::IsMember({"viewer", "operator", "admin"}))
       ->required();
-  create->add_option("--for", chosen.token.length,
-                     "so long: 8h, 90d; default: until it is revoked");
-  add_verb(token, chosen, "list", "the tokens and open invitations",
+  create->add_option("--for", chosen.token.length, "lifetime: 8h, 90d; default: until revoked");
+  add_verb(token, chosen, "list", "list tokens and open invitations",
            [&] { return show(chosen.common, "/v1/tokens", print_tokens); });
-  add_verb(token, chosen, "revoke", "end a token or an invitation",
+  add_verb(token, chosen, "revoke", "revoke a token or invitation",
            [&] { return token_revoke(chosen.common, chosen.token); })
       ->add_option("name", chosen.token.name, "its name")
       ->required();
 }
 
 void add_certificates(CLI::App& app, Chosen& chosen) {
-  auto* cert = app.add_subcommand("cert", "the certificates of the members")->require_subcommand(1);
-  add_verb(cert, chosen, "list", "when each ends, and which are revoked",
+  auto* cert = app.add_subcommand("cert", "manage member certificates")->require_subcommand(1);
+  add_verb(cert, chosen, "list", "list expiry dates and revocations",
            [&] { return show(chosen.common, "/v1/certificates", print_certificates); });
   auto* renew =
       add_verb(cert, chosen, "renew", "give this host a new certificate, without a restart",
                [&] { return cert_renew(chosen.common, chosen.cert); });
   renew->add_option("host", chosen.cert.host,
                     "the voter that has the CA's key; default: each voter in turn");
-  renew->add_option("--config", chosen.cert.config, "the member file")->capture_default_str();
-  auto* revoke =
-      add_verb(cert, chosen, "revoke", "refuse the keys of a member from now on, for ever",
-               [&] { return cert_revoke(chosen.common, chosen.cert); });
+  renew->add_option("--config", chosen.cert.config, "host configuration")->capture_default_str();
+  auto* revoke = add_verb(cert, chosen, "revoke", "revoke a member's keys permanently",
+                          [&] { return cert_revoke(chosen.common, chosen.cert); });
   revoke->add_option("name", chosen.cert.member, "the member")->required();
   auto* except =
       revoke->add_option("--except", chosen.cert.except, "all but the key of this certificate");
   revoke->add_option("--file", chosen.cert.file, "only the key of this certificate")
       ->excludes(except);
-  revoke->add_option("--reason", chosen.cert.reason, "for the audit");
+  revoke->add_option("--reason", chosen.cert.reason, "for the audit log");
 }
 
 void add_joining(CLI::App& app, Chosen& chosen) {
   auto* invite = add_verb(app.get_subcommand("member"), chosen, "invite",
-                          "print the command with which one further host joins",
+                          "print the join command for one new host",
                           [&] { return member_invite(chosen.common, chosen.token); });
-  invite->add_option("name", chosen.token.name, "the name that it will have")->required();
+  invite->add_option("name", chosen.token.name, "the new member's name")->required();
   invite
       ->add_option("--role", chosen.token.role,
                    "a group has 1, 3, 5 or 7 voters; all other hosts are agents")
       ->check(CLI::IsMember({"voter", "agent"}))
       ->required();
-  invite->add_option("--for", chosen.token.length, "how long the invitation holds; default 1h");
+  invite->add_option("--for", chosen.token.length, "the invitation's lifetime; default 1h");
 
   auto* join =
-      add_verb(&app, chosen, "join", "make this host a member: certificate, member file, service",
+      add_verb(&app, chosen, "join", "join a group: set up certificate, configuration and service",
                [&] { return join_group(chosen.common, chosen.join); });
   join->add_option("host", chosen.join.host, "the voter that invited this host: HOST or HOST:PORT")
       ->required();
   join->add_option("--token", chosen.common.token,
-                   "of `fettle member invite`; or use --token-file");
+                   "from `fettle member invite`; or use --token-file");
   join->add_option("--address", chosen.join.address,
-                   "of a voter: its IP or IP:PORT; default: the IP that HOST sees, port 7701");
+                   "this voter's IP or IP:PORT; default: the IP that HOST sees, port 7701");
   join->add_option("--zone", chosen.join.zone, "its failure domain");
   join->add_option("--allow-unit", chosen.join.units, "Fettle may restart this unit here");
   join->add_option("--allow-haproxy", chosen.join.sockets,
-                   "Fettle may steer HAProxy by this socket here");
-  join->add_option("--config", chosen.join.config, "the member file to write")
+                   "Fettle may control HAProxy via this socket");
+  join->add_option("--config", chosen.join.config, "host configuration to write")
       ->capture_default_str();
   join->add_flag("--no-start", chosen.join.no_start, "only write the files");
 }
@@ -87,7 +85,7 @@ void add_access(CLI::App& app, Chosen& chosen) {
   add_joining(app, chosen);
   add_certificates(app, chosen);
   add_tokens(app, chosen);
-  add_verb(&app, chosen, "audit", "who asked for what, from where, and why; the newest last",
+  add_verb(&app, chosen, "audit", "show the audit log, newest last",
            [&] { return show(chosen.common, "/v1/audit", print_audit); });
 }
 

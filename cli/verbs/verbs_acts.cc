@@ -9,78 +9,76 @@ void add_acts(CLI::App& app, Chosen& chosen) {
     auto* command = app.add_subcommand(name, help);
     command->add_option("node", chosen.node.node, "the node")->required();
     command->add_option("--reason", chosen.node.reason, "for the journal");
-    command->add_flag("--no-wait", chosen.node.no_wait, "do not follow the run to its end");
+    command->add_flag("--no-wait", chosen.node.no_wait, "do not wait for the run to end");
     command->callback([&chosen, act] {
       chosen.act = [&chosen, act] { return act(chosen.common, chosen.node); };
     });
     return command;
   };
-  auto* isolate = on_node("isolate", "take a node out of the traffic", cli::isolate);
-  isolate->add_flag("--force", chosen.node.force, "also beyond the service's limits");
+  auto* isolate = on_node("isolate", "take a node out of traffic", cli::isolate);
+  isolate->add_flag("--force", chosen.node.force, "ignore the service's limits");
   isolate
       ->add_option("--for", chosen.node.length,
-                   "so long: 30m, 2h; default: until a person restores it")
+                   "how long: 30m, 2h; default: until `fettle restore`")
       ->type_name("DURATION");
-  on_node("drain", "take a node out of the traffic and wait for its last answer", cli::drain)
-      ->add_option("--timeout", chosen.node.patience, "wait at most so long; default 5m")
+  on_node("drain", "isolate a node and wait for its running requests to end", cli::drain)
+      ->add_option("--timeout", chosen.node.patience, "the longest wait; default 5m")
       ->type_name("DURATION");
-  on_node("restore", "give a node its traffic back", cli::restore)
-      ->add_flag("--force", chosen.node.force, "also one whose new version was worse");
-  on_node("maintain", "planned work: take a node out, wait for its last answer, page nobody",
-          cli::maintain)
-      ->add_option("--for", chosen.node.length, "at most so long: 30m, 2h")
+  on_node("restore", "return a node to traffic", cli::restore)
+      ->add_flag("--force", chosen.node.force, "even if its new version was worse");
+  on_node("maintain", "drain a node for planned work, without alerts", cli::maintain)
+      ->add_option("--for", chosen.node.length, "time limit: 30m, 2h")
       ->type_name("DURATION");
 
   const auto on_run = [&](const char* name, const char* help, auto act) {
     auto* command = app.add_subcommand(name, help);
     command->add_option("run", chosen.run.run, "the run's number")->required();
     command->add_option("--reason", chosen.run.reason, "for the journal");
-    command->add_flag("--no-wait", chosen.run.no_wait, "do not follow the run to its end");
+    command->add_flag("--no-wait", chosen.run.no_wait, "do not wait for the run to end");
     command->callback(
         [&chosen, act] { chosen.act = [&chosen, act] { return act(chosen.common, chosen.run); }; });
   };
-  on_run("cancel", "stop an open run; Fettle does not start it again by itself", cli::cancel);
-  on_run("retry", "have a failed or cancelled run go on from the step it ended at", cli::retry);
-  on_run("approve", "let a run begin that asks first", cli::approve);
-  on_run("resume", "let a paused run go on after the step that failed", cli::resume);
+  on_run("cancel", "cancel a run; it is not restarted automatically", cli::cancel);
+  on_run("retry", "retry a failed or cancelled run from the step where it ended", cli::retry);
+  on_run("approve", "approve a run, so that it starts", cli::approve);
+  on_run("resume", "continue a paused run after the failed step", cli::resume);
 
-  auto* freeze = app.add_subcommand("freeze", "Fettle watches but does not act, for a while");
+  auto* freeze = app.add_subcommand("freeze", "suspend actions; probes and alerts continue");
   freeze->add_option("--for", chosen.freeze.length, "how long, at most 30d")
       ->type_name("DURATION")
       ->capture_default_str();
   freeze->add_option("--reason", chosen.freeze.reason, "shown everywhere");
   freeze->add_option("--service", chosen.freeze.service, "only this one");
   freeze->callback([&] { chosen.act = [&] { return cli::freeze(chosen.common, chosen.freeze); }; });
-  auto* unfreeze = app.add_subcommand("unfreeze", "act again");
+  auto* unfreeze = app.add_subcommand("unfreeze", "end a freeze");
   unfreeze->add_option("--service", chosen.freeze.service, "only this one");
   unfreeze->callback(
       [&] { chosen.act = [&] { return cli::unfreeze(chosen.common, chosen.freeze); }; });
 }
 
 void add_repairs(CLI::App& app, Chosen& chosen) {
-  auto* restart = app.add_subcommand(
-      "restart", "restart nodes one after another, without a lost answer or a page");
+  auto* restart =
+      app.add_subcommand("restart", "restart nodes one at a time, without lost requests or alerts");
   restart->add_option("names", chosen.restart.names, "nodes, or services for all of their nodes")
       ->required();
   restart->add_option("--reason", chosen.restart.reason, "for the journal");
   restart->add_flag("--force", chosen.restart.force,
-                    "also the last node in service, or where nobody steers the traffic: answers "
-                    "are cut");
-  restart->add_flag("--no-wait", chosen.restart.no_wait, "do not follow it to its end");
+                    "even the last node in service, or without a load balancer: aborts requests");
+  restart->add_flag("--no-wait", chosen.restart.no_wait, "do not wait for it to end");
   restart->callback(
       [&] { chosen.act = [&] { return cli::restart(chosen.common, chosen.restart); }; });
   auto* run = app.add_subcommand("run", "start a playbook for a node");
   run->add_option("playbook", chosen.playbook.playbook, "its name in the spec")->required();
   run->add_option("--node", chosen.playbook.node, "the node")->required();
   run->add_option("--reason", chosen.playbook.reason, "for the journal");
-  run->add_flag("--no-wait", chosen.playbook.no_wait, "do not follow it to its end");
+  run->add_flag("--no-wait", chosen.playbook.no_wait, "do not wait for it to end");
   run->add_flag("--dry-run", chosen.playbook.dry_run, "only show what it would do now");
   run->callback(
       [&] { chosen.act = [&] { return cli::run_playbook(chosen.common, chosen.playbook); }; });
 }
 
 void add_rollouts(CLI::App& app, Chosen& chosen) {
-  auto* rollout = app.add_subcommand("rollout", "new versions of services");
+  auto* rollout = app.add_subcommand("rollout", "roll out new service versions");
   rollout->require_subcommand(1);
   const auto verb = [&](const char* name, const char* help) {
     auto* command = rollout->add_subcommand(name, help);
@@ -92,23 +90,22 @@ void add_rollouts(CLI::App& app, Chosen& chosen) {
     });
     return command;
   };
-  auto* start = verb("start", "bring the new version to some nodes after the others");
+  auto* start = verb("start", "deploy the new version in stages");
   start->add_flag("--force", chosen.rollout.force,
-                  "also without a way back: a worse version is only taken out of traffic");
-  start->add_flag("--no-wait", chosen.rollout.no_wait, "do not follow it to its end");
-  verb("pause", "begin no other node");
-  verb("resume", "go on: with what was seen so far, or with what waits for you");
-  verb("abort", "give its nodes the old version back; also after that has failed");
-  auto* status = rollout->add_subcommand("status", "how each stands");
+                  "even without `compensate`: a worse version is only isolated");
+  start->add_flag("--no-wait", chosen.rollout.no_wait, "do not wait for it to end");
+  verb("pause", "pause after the current nodes");
+  verb("resume", "continue a rollout that is paused or waiting");
+  verb("abort", "roll back to the old version, or retry a failed rollback");
+  auto* status = rollout->add_subcommand("status", "show rollout progress");
   status->add_option("name", chosen.rollout.name, "only this one");
-  status->add_flag("--follow", chosen.rollout.follow, "until it is over, or waits for a person");
+  status->add_flag("--follow", chosen.rollout.follow, "until it ends or needs an operator");
   status->callback(
       [&] { chosen.act = [&] { return cli::show_rollouts(chosen.common, chosen.rollout); }; });
 }
 
 void add_drills(CLI::App& app, Chosen& chosen) {
-  auto* drill =
-      app.add_subcommand("drill", "break a node on purpose, and see whether Fettle heals it");
+  auto* drill = app.add_subcommand("drill", "inject a fault to test detection and repair");
   drill->require_subcommand(1);
   const auto verb = [&](const char* name, const char* help) {
     auto* command = drill->add_subcommand(name, help);
@@ -120,18 +117,17 @@ void add_drills(CLI::App& app, Chosen& chosen) {
     });
     return command;
   };
-  auto* start = verb("start", "break a node of its service now");
-  start->add_option("--node", chosen.drill.node, "this one");
-  start->add_flag("--no-wait", chosen.drill.no_wait, "do not follow it to its end");
+  auto* start = verb("start", "inject the drill's fault now");
+  start->add_option("--node", chosen.drill.node, "the target node");
+  start->add_flag("--no-wait", chosen.drill.no_wait, "do not wait for it to end");
   verb("stop", "end the fault at once");
-  auto* list = drill->add_subcommand("list", "those of the spec, and how the newest of each ended");
+  auto* list = drill->add_subcommand("list", "list the drills and their latest results");
   list->callback([&] {
     chosen.act = [&] { return cli::show(chosen.common, "/v1/drills", cli::print_drills); };
   });
-  auto* report =
-      drill->add_subcommand("report", "what became of one lately, and what was expected");
+  auto* report = drill->add_subcommand("report", "show a drill's recent and expected results");
   report->add_option("name", chosen.drill.name, "its name in the spec")->required();
-  report->add_flag("--follow", chosen.drill.follow, "until the one that goes on is over");
+  report->add_flag("--follow", chosen.drill.follow, "until the running drill ends");
   report->callback(
       [&] { chosen.act = [&] { return cli::show_drill(chosen.common, chosen.drill); }; });
 }
@@ -145,14 +141,14 @@ void add_incidents(CLI::App& app, Chosen& chosen) {
       chosen.act = [&chosen, act] { return act(chosen.common, chosen.incident); };
     });
   };
-  verb("ack", "say that you are at an incident: its page is not repeated", cli::acknowledge);
+  verb("ack", "acknowledge an incident: its alert is not repeated", cli::acknowledge);
   verb("resolve", "close an incident that cannot close itself", cli::resolve);
 }
 
 void add_silences(CLI::App& app, Chosen& chosen) {
-  auto* silence = app.add_subcommand("silence", "nodes and services that page nobody, for a while");
+  auto* silence = app.add_subcommand("silence", "suppress alerts for nodes and services");
   silence->require_subcommand(1);
-  auto* add = silence->add_subcommand("add", "page nobody for it; Fettle goes on to act");
+  auto* add = silence->add_subcommand("add", "suppress alerts; repairs continue");
   add->add_option("name", chosen.silence.name, "a node or a service; node/NAME if it is both")
       ->required();
   add->add_option("--for", chosen.silence.length, "how long, at most 30d")
@@ -161,16 +157,16 @@ void add_silences(CLI::App& app, Chosen& chosen) {
   add->add_option("--reason", chosen.silence.reason, "shown everywhere");
   add->callback(
       [&] { chosen.act = [&] { return cli::silence_add(chosen.common, chosen.silence); }; });
-  auto* remove = silence->add_subcommand("remove", "page for it again");
+  auto* remove = silence->add_subcommand("remove", "end a silence");
   remove->add_option("name", chosen.silence.name, "the node or service")->required();
   remove->callback(
       [&] { chosen.act = [&] { return cli::silence_remove(chosen.common, chosen.silence); }; });
-  silence->add_subcommand("list", "what is silenced, until when")->callback([&] {
+  silence->add_subcommand("list", "list silences and their ends")->callback([&] {
     chosen.act = [&] { return cli::show(chosen.common, "/v1/silences", cli::print_silences); };
   });
   auto* maintenance = app.add_subcommand("maintenance", "the maintenance windows of the spec");
   maintenance->require_subcommand(1);
-  maintenance->add_subcommand("list", "when they are, and which are open")->callback([&] {
+  maintenance->add_subcommand("list", "list the windows, and which are open")->callback([&] {
     chosen.act = [&] {
       return cli::show(chosen.common, "/v1/maintenance", cli::print_maintenance);
     };
@@ -178,9 +174,9 @@ void add_silences(CLI::App& app, Chosen& chosen) {
 }
 
 void add_alerts(CLI::App& app, Chosen& chosen) {
-  auto* alert = app.add_subcommand("alert", "the messages that people get");
+  auto* alert = app.add_subcommand("alert", "test alert delivery");
   alert->require_subcommand(1);
-  auto* test = alert->add_subcommand("test", "send a receiver a message that says it is a test");
+  auto* test = alert->add_subcommand("test", "send a test message to a receiver");
   test->add_option("receiver", chosen.id, "its name in the spec")->required();
   test->callback(
       [&] { chosen.act = [&] { return cli::test_receiver(chosen.common, chosen.id); }; });

@@ -4,7 +4,7 @@
 namespace fettle::cli {
 
 void add_members(CLI::App& app, Chosen& chosen) {
-  auto* member = app.add_subcommand("member", "who the group is, and who leads it");
+  auto* member = app.add_subcommand("member", "manage members and leadership");
   member->require_subcommand(1);
   const auto verb = [&](const char* name, const char* help, auto act) {
     auto* command = member->add_subcommand(name, help);
@@ -18,7 +18,7 @@ void add_members(CLI::App& app, Chosen& chosen) {
   add->add_option("name", chosen.member.name, "its name")->required();
   add->add_option("--address", chosen.member.address, "its listen.cluster, as the others reach it")
       ->required();
-  add->add_option("--role", chosen.member.role, "voter, or learner: it holds the log, no vote")
+  add->add_option("--role", chosen.member.role, "voter, or learner (has the log but no vote)")
       ->capture_default_str();
   add->add_flag("--no-wait", chosen.member.no_wait, "do not wait until it is a voter");
   verb("remove", "remove a member", cli::member_remove)
@@ -27,12 +27,12 @@ void add_members(CLI::App& app, Chosen& chosen) {
   verb("promote", "make a learner a voter now", cli::member_promote)
       ->add_option("name", chosen.member.name, "the member")
       ->required();
-  verb("transfer", "hand the leadership over", cli::member_transfer)
-      ->add_option("name", chosen.member.name, "to this member; default: the one furthest");
+  verb("transfer", "transfer the leadership", cli::member_transfer)
+      ->add_option("name", chosen.member.name, "the new leader; default: the most up to date");
 }
 
 void add_snapshots(CLI::App& app, Chosen& chosen) {
-  auto* snapshot = app.add_subcommand("snapshot", "the group's whole state as a file");
+  auto* snapshot = app.add_subcommand("snapshot", "back up the group's state");
   snapshot->require_subcommand(1);
   const auto verb = [&](const char* name, const char* help, auto act) {
     auto* command = snapshot->add_subcommand(name, help);
@@ -41,9 +41,9 @@ void add_snapshots(CLI::App& app, Chosen& chosen) {
       chosen.act = [&chosen, act] { return act(chosen.common, chosen.snapshot); };
     });
   };
-  verb("save", "write the state as of now", cli::snapshot_save);
-  verb("inspect", "what a file holds; needs no daemon", cli::snapshot_inspect);
-  verb("restore", "check a file, and say how a group begins anew from it", cli::snapshot_restore);
+  verb("save", "save the current state", cli::snapshot_save);
+  verb("inspect", "describe a snapshot; needs no daemon", cli::snapshot_inspect);
+  verb("restore", "check a snapshot, and print how to recover from it", cli::snapshot_restore);
 }
 
 void add_kv(CLI::App& app, Chosen& chosen) {
@@ -63,13 +63,12 @@ void add_kv(CLI::App& app, Chosen& chosen) {
     command->add_option("--if-revision", chosen.kv.if_revision,
                         "only if the key is at this revision; 0: only if it does not exist");
   };
-  on_key(verb("get", "a key's value", cli::kv_get));
+  on_key(verb("get", "print a key's value", cli::kv_get));
   auto* put = on_key(verb("put", "set a key", cli::kv_put));
   put->add_option("value", chosen.kv.value, "any JSON")->required();
   conditional(put);
   conditional(on_key(verb("delete", "delete a key", cli::kv_delete)));
-  auto* watch =
-      verb("watch", "each change of the keys with a prefix, as it happens", cli::kv_watch);
+  auto* watch = verb("watch", "stream changes of the keys with a prefix", cli::kv_watch);
   watch->add_option("prefix", chosen.kv.key, "the prefix; none: every key");
   watch->add_option("--since", chosen.kv.since, "after this revision; default: from now on")
       ->type_name("N");
@@ -77,7 +76,7 @@ void add_kv(CLI::App& app, Chosen& chosen) {
 
 void add_lock(CLI::App& app, Chosen& chosen) {
   auto* lock = app.get_subcommand("kv")->add_subcommand(
-      "lock", "run a command while nobody else holds the name: lock NAME -- COMMAND...");
+      "lock", "run a command under an exclusive lock: lock NAME -- COMMAND...");
   lock->add_option("name", chosen.lock.name, "the lease's name")->required();
   const auto seconds = [&](const char* name, const char* help, fettle::core::Duration& into) {
     lock->add_option_function<std::uint32_t>(
@@ -90,13 +89,13 @@ void add_lock(CLI::App& app, Chosen& chosen) {
 }
 
 void add_init(CLI::App& app, Chosen& chosen) {
-  auto* init = app.add_subcommand("init", "make what a new group needs");
+  auto* init = app.add_subcommand("init", "create files for a new group");
   init->require_subcommand(1);
-  auto* tls = init->add_subcommand(
-      "tls", "a certificate for each member; also a CA, unless the folder has one");
+  auto* tls =
+      init->add_subcommand("tls", "create member certificates, and a CA unless the folder has one");
   tls->add_option("--cluster", chosen.tls.cluster, "the group's name; default: the CA's");
-  tls->add_option("--member", chosen.tls.members, "voters, with commas between")->delimiter(',');
-  tls->add_option("--agent", chosen.tls.agents, "agents, with commas between")->delimiter(',');
+  tls->add_option("--member", chosen.tls.members, "voters, comma-separated")->delimiter(',');
+  tls->add_option("--agent", chosen.tls.agents, "agents, comma-separated")->delimiter(',');
   tls->add_option("--out", chosen.tls.out, "the folder to write to")->type_name("DIR")->required();
   tls->callback([&] { chosen.act = [&] { return cli::init_tls(chosen.common, chosen.tls); }; });
 }

@@ -11,7 +11,7 @@ void add_setup(CLI::App& app, Chosen& chosen) {
   const auto options = std::make_shared<setup::Options>();  // shared by the parser and the act
   auto* verb = app.add_subcommand(
       "setup", "find this host's HAProxy and model servers, propose the files, and start fettled");
-  verb->add_flag("-y,--yes", options->yes, "accept the proposal without a question");
+  verb->add_flag("-y,--yes", options->yes, "accept the proposal without asking");
   verb->add_flag("--dry-run", options->dry_run, "show the proposal and change nothing");
   verb->add_flag("--replace", options->replace, "replace files that differ; keeps a copy of each");
   const auto add = [verb](const char* name, const char* type, auto& into, const char* help) {
@@ -27,8 +27,8 @@ void add_setup(CLI::App& app, Chosen& chosen) {
       "HAProxy's files or folders; default: those that it runs with");
   add("--haproxy-socket", "SOCKET", options->haproxy_socket,
       "HAProxy's admin socket; default: from its configuration");
-  add("--backend", "NAME", options->backends, "take these backends, and no others");
-  add("--node", "HOST:PORT", options->nodes, "also watch these servers, which are in no backend");
+  add("--backend", "NAME", options->backends, "use only these backends");
+  add("--node", "HOST:PORT", options->nodes, "also monitor these servers outside any backend");
   verb->callback([&chosen, options] {
     chosen.act = [&chosen, options] { return setup::run(chosen.common, *options); };
   });

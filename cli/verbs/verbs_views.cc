@@ -5,15 +5,15 @@
 namespace fettle::cli {
 
 void add_views(CLI::App& app, Chosen& chosen) {
-  auto* status = app.add_subcommand("status", "the group, its services and nodes");
-  status->add_flag("--check", chosen.check, "one line and the exit codes of Nagios");
+  auto* status = app.add_subcommand("status", "show the group, services and nodes");
+  status->add_flag("--check", chosen.check, "print one line; use Nagios exit codes");
   status->callback([&] {
     chosen.act = [&] {
       if (chosen.check) return cli::check_status(chosen.common);
       return cli::show(chosen.common, "/v1/status", cli::print_status);
     };
   });
-  app.add_subcommand("members", "the members of the group")->callback([&] {
+  app.add_subcommand("members", "list the group's members")->callback([&] {
     chosen.act = [&] { return cli::show(chosen.common, "/v1/members", cli::print_members); };
   });
   using Print = void (*)(const nlohmann::ordered_json&);
@@ -32,11 +32,12 @@ void add_views(CLI::App& app, Chosen& chosen) {
       };
     });
   };
-  list("nodes", "the nodes: verdict and traffic", cli::print_nodes, cli::print_node);
-  list("incidents", "the incidents, newest first", cli::print_incidents, cli::print_incident);
-  list("runs", "the playbook runs, newest first", cli::print_runs, cli::print_run);
+  list("nodes", "list nodes: verdict and traffic", cli::print_nodes, cli::print_node);
+  list("incidents", "list incidents, newest first", cli::print_incidents, cli::print_incident);
+  list("runs", "list playbook runs, newest first", cli::print_runs, cli::print_run);
 
-  auto* why = app.add_subcommand("why", "what would act on a node now, what blocks it, until when");
+  auto* why =
+      app.add_subcommand("why", "show which repair a node would get now, and what blocks it");
   why->add_option("node", chosen.id, "the node")->required();
   why->callback([&] {
     chosen.act = [&] {
@@ -45,16 +46,15 @@ void add_views(CLI::App& app, Chosen& chosen) {
     };
   });
 
-  auto* doctor =
-      app.add_subcommand("doctor", "does Fettle see, could it act, do people hear of it?");
+  auto* doctor = app.add_subcommand("doctor", "check probes, HAProxy access and alert delivery");
   doctor
       ->add_option("--through", chosen.id,
-                   "also send a request to this URL of the director, and see whether it is heard")
+                   "also send a request to this load balancer URL, and check the request log")
       ->type_name("URL");
   doctor->callback([&] { chosen.act = [&] { return cli::doctor(chosen.common, chosen.id); }; });
 
-  auto* events = app.add_subcommand("events", "what happened");
-  events->add_flag("--follow", chosen.events.follow, "go on as it happens");
+  auto* events = app.add_subcommand("events", "list events");
+  events->add_flag("--follow", chosen.events.follow, "stream new events");
   events->add_option("--since", chosen.events.since, "after this event (index, or index.n)")
       ->type_name("N");
   events->callback([&] { chosen.act = [&] { return cli::events(chosen.common, chosen.events); }; });
@@ -71,48 +71,46 @@ void add_spec(CLI::App& app, Chosen& chosen) {
     return command;
   };
   auto* apply = verb("apply", "commit the files as the new spec", cli::apply);
-  auto* prune =
-      apply->add_flag("--prune", chosen.spec.prune, "also delete what the files do not hold");
+  auto* prune = apply->add_flag("--prune", chosen.spec.prune, "also delete what the files omit");
   apply
       ->add_option("--force", chosen.spec.force,
-                   "also nodes that Fettle holds isolated. restore: each leaves once it is back in "
-                   "traffic; abandon: it stays isolated at its director")
+                   "also delete isolated nodes. restore: once they are back in traffic; abandon: "
+                   "leave them isolated at the load balancer")
       ->check(CLI::IsMember({"restore", "abandon"}))
       ->needs(prune);
   apply->add_flag("--dry-run", chosen.spec.dry_run, "only show the difference");
-  verb("diff", "what apply would change", cli::diff);
-  auto* spec =
-      app.add_subcommand("spec", "the spec's files as applied; URLs without their secrets");
+  verb("diff", "show what apply would change", cli::diff);
+  auto* spec = app.add_subcommand("spec", "print the applied spec, with URL secrets redacted");
   spec->add_option("--revision", chosen.spec.revision, "an earlier one");
-  spec->add_flag("--history", chosen.spec.history, "which were applied lately, when and by whom");
+  spec->add_flag("--history", chosen.spec.history, "list recent revisions, with time and author");
   spec->callback([&] { chosen.act = [&] { return cli::show_spec(chosen.common, chosen.spec); }; });
   auto* back = app.add_subcommand("rollback", "apply an earlier revision of the spec again");
   back->add_option("revision", chosen.spec.revision, "its number: fettle spec --history")
       ->required();
   back->add_option("--reason", chosen.spec.reason, "for the journal");
   auto* deletes =
-      back->add_flag("--prune", chosen.spec.prune, "also delete what that revision does not hold");
-  back->add_option("--force", chosen.spec.force, "as of `apply`")
+      back->add_flag("--prune", chosen.spec.prune, "also delete what that revision omits");
+  back->add_option("--force", chosen.spec.force, "as in `apply`")
       ->check(CLI::IsMember({"restore", "abandon"}))
       ->needs(deletes);
   back->add_flag("--dry-run", chosen.spec.dry_run, "only show the difference");
   back->callback([&] { chosen.act = [&] { return cli::rollback(chosen.common, chosen.spec); }; });
-  app.add_subcommand("schema", "the language of spec files as a JSON Schema, for editors")
-      ->callback([&] { chosen.act = cli::print_schema; });
+  app.add_subcommand("schema", "print the JSON Schema of spec files, for editors")->callback([&] {
+    chosen.act = cli::print_schema;
+  });
   verb("validate", "check the files; needs no daemon", cli::validate)
       ->add_flag("--syntax", chosen.spec.syntax,
-                 "the language alone, not what this version can do");
-  auto* test = app.add_subcommand("test", "play the files' tests of playbooks; needs no daemon");
+                 "also accept what this version does not support yet");
+  auto* test = app.add_subcommand("test", "run playbook tests; needs no daemon");
   test->add_option("files", chosen.test.files, "YAML files with `tests`, or folders")->required();
-  test->add_flag("--timeline", chosen.test.timeline, "also tell what happened in each that passed");
+  test->add_flag("--timeline", chosen.test.timeline, "also print the timelines of passed tests");
   test->callback([&] { chosen.act = [&] { return cli::test(chosen.common, chosen.test); }; });
 }
 
 void add_slo(CLI::App& app, Chosen& chosen) {
-  auto* slo =
-      app.add_subcommand("slo", "how available the services were, and what is left to lose");
+  auto* slo = app.add_subcommand("slo", "show availability and error budgets");
   slo->add_option("service", chosen.slo.service, "only this one");
-  slo->add_option("--window", chosen.slo.window, "in which time, such as 7d; else that of its slo")
+  slo->add_option("--window", chosen.slo.window, "the period, such as 7d; default: `slo.window`")
       ->type_name("DURATION");
   slo->callback([&] { chosen.act = [&] { return cli::show_slo(chosen.common, chosen.slo); }; });
 }

@@ -9,14 +9,14 @@ template <typename Visitor>
 void describe(Visitor& v, ExpectSpec& expect) {
   constexpr std::int64_t kMany = 1'000'000;
   const std::int64_t day = ns(std::chrono::hours(24));
-  v.key({.name = "detected", .max = day, .doc = "there is an incident after so long"},
+  v.key({.name = "detected", .max = day, .doc = "time limit for an incident to open"},
         expect.detected);
-  v.key({.name = "out", .max = day, .doc = "the node is out of traffic after so long"}, expect.out);
-  v.key({.name = "healed", .max = day, .doc = "it is healthy and in traffic again after so long"},
+  v.key({.name = "out", .max = day, .doc = "time limit to isolate the node"}, expect.out);
+  v.key({.name = "healed", .max = day, .doc = "time limit to be healthy and back in traffic"},
         expect.healed);
-  v.key({.name = "requests_lost", .max = kMany, .doc = "so many requests are lost at most"},
+  v.key({.name = "requests_lost", .max = kMany, .doc = "maximum number of lost requests"},
         expect.requests_lost);
-  v.key({.name = "pages", .max = kMany, .doc = "people get so many pages at most"}, expect.pages);
+  v.key({.name = "pages", .max = kMany, .doc = "maximum number of alerts"}, expect.pages);
 }
 
 template <typename Visitor>
@@ -29,7 +29,7 @@ void describe(Visitor& v, DrillSpec& drill) {
         drill.service);
   v.key({.name = "node",
          .type = OptionType::Node,
-         .doc = "always this one; else the one that was broken least lately"},
+         .doc = "the target node; default: the least recently drilled"},
         drill.node);
   v.key({.name = "fault",
          .required = true,
@@ -39,15 +39,14 @@ void describe(Visitor& v, DrillSpec& drill) {
   v.key({.name = "lasts",
          .min = ns(seconds(5)),
          .max = ns(std::chrono::hours(1)),
-         .doc = "the fault ends then, if Fettle has not mended it before"},
+         .doc = "the fault's duration, unless it is repaired sooner"},
         drill.lasts);
   v.key({.name = "schedule",
-         .doc = "`daily 10:00`, `weekly, tuesday 10:00`, `monthly, …`: the first one of the month, "
-                "or `quarterly, …`; else only a person starts it"},
+         .doc = "`daily 10:00`, `weekly, tuesday 10:00`, `monthly, …` (the first such weekday) or "
+                "`quarterly, …`; default: manual start only"},
         drill.schedule);
   v.key({.name = "location", .doc = "the time zone, such as `Europe/Berlin`"}, drill.location);
-  v.part("expect", "what is expected; else only that the fault is seen and ends", drill.expect,
-         false);
+  v.part("expect", "pass criteria; default: the fault is detected and ends", drill.expect, false);
 }
 
 }  // namespace fettle::core

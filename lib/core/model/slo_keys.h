@@ -16,7 +16,7 @@ void describe(Visitor& v, SloSpec& slo) {
   v.key({.name = "window",
          .min = Duration(hours(1)).count(),
          .max = kYear.count(),
-         .doc = "in which time"},
+         .doc = "the SLO's period"},
         slo.window);
 }
 

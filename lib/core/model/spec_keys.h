@@ -83,14 +83,14 @@ constexpr std::int64_t ns(Duration span) { return span.count(); }
 
 template <typename Visitor>
 void describe(Visitor& v, RetryPolicy& retry) {
-  v.key({.name = "count", .max = 100, .doc = "further attempts after the first"}, retry.count);
-  v.key({.name = "delay", .max = ns(std::chrono::hours(1)), .doc = "before the second attempt"},
+  v.key({.name = "count", .max = 100, .doc = "maximum number of retries"}, retry.count);
+  v.key({.name = "delay", .max = ns(std::chrono::hours(1)), .doc = "before the first retry"},
         retry.delay);
   v.key({.name = "backoff",
          .type = OptionType::Factor,
          .min = 1000,
          .max = 10'000,
-         .doc = "each pause is the one before times this"},
+         .doc = "multiplies the delay after each retry"},
         retry.backoff_permille);
 }
 
@@ -106,8 +106,7 @@ void describe(Visitor& v, PartSpec& part) {
          .required = true,
          .doc = "its unit of systemd there, which Fettle may restart"},
         part.unit);
-  v.key({.name = "gpus",
-         .doc = "the GPUs that it uses there, by number or UUID; else all of that machine"},
+  v.key({.name = "gpus", .doc = "its GPUs on that machine, by index or UUID; default: all"},
         part.gpus);
 }
 
@@ -120,19 +119,17 @@ void describe(Visitor& v, NodeSpec& node) {
   v.key({.name = "zone", .doc = "its failure domain"}, node.zone);
   v.key({.name = "server",
          .type = OptionType::ServerName,
-         .doc = "its name at the director, if that is not its own"},
+         .doc = "its name at the load balancer; default: `name`"},
         node.server);
   v.key({.name = "unit",
          .type = OptionType::Unit,
-         .doc = "its unit of systemd on that host, which Fettle may restart"},
+         .doc = "its systemd unit on that host, which Fettle may restart"},
         node.unit);
-  v.key(
-      {.name = "role",
-       .doc = "active: it gets traffic; standby: it is kept warm, and takes the place of one that "
-              "fails",
-       .words = {"active", "standby"}},
-      node.role);
-  v.list("parts", "the machines that it runs on, if these are several", node.parts, false);
+  v.key({.name = "role",
+         .doc = "active: gets traffic; standby: a warm spare for a failed node",
+         .words = {"active", "standby"}},
+        node.role);
+  v.list("parts", "its machines, if it spans several", node.parts, false);
   v.later({"ports"});
 }
 
@@ -141,32 +138,31 @@ void describe(Visitor& v, ProbeSpec& probe) {
   using std::chrono::hours;
   using std::chrono::milliseconds;
   v.kind("kind", KindTable::Probe, probe.kind, probe.options);
-  v.key({.name = "class", .doc = "which fault it speaks for; these are voted on apart"},
+  v.key({.name = "class", .doc = "the fault class; each is voted on separately"},
         probe.fault_class);
-  v.key({.name = "affects", .doc = "the worst verdict that its failures may give"}, probe.affects);
+  v.key({.name = "affects", .doc = "the worst verdict that it can cause"}, probe.affects);
   v.key({.name = "interval",
          .min = ns(milliseconds(10)),
          .max = ns(hours(24)),
-         .doc = "from one look to the next"},
+         .doc = "time between probes"},
         probe.interval);
   v.key({.name = "timeout",
          .min = ns(milliseconds(10)),
          .max = ns(hours(1)),
-         .doc = "a look without an answer has failed then"},
+         .doc = "time limit for the response"},
         probe.timeout);
-  v.key({.name = "fall", .min = 1, .max = 100, .doc = "failures in a row that make it bad"},
+  v.key({.name = "fall", .min = 1, .max = 100, .doc = "failures in a row to count as bad"},
         probe.fall);
-  v.key({.name = "rise", .min = 1, .max = 100, .doc = "passes in a row that make it well"},
-        probe.rise);
+  v.key({.name = "rise", .min = 1, .max = 100, .doc = "passes in a row to be healthy"}, probe.rise);
   v.key({.name = "start_period",
          .max = ns(hours(24)),
-         .doc = "how long a node may take to start: until then nobody is told"},
+         .doc = "time allowed for a node to start, without alerts"},
         probe.start_period);
   v.key({.name = "pass",
          .type = OptionType::Condition,
-         .doc = "what an answer must be, instead of what the kind expects"},
+         .doc = "the pass condition; replaces the kind's default"},
         probe.pass);
-  v.key({.name = "warn", .type = OptionType::Condition, .doc = "an answer that makes it degraded"},
+  v.key({.name = "warn", .type = OptionType::Condition, .doc = "if true, the node is degraded"},
         probe.warn);
 }
 
@@ -175,32 +171,31 @@ void describe(Visitor& v, TrafficSpec& traffic) {
   v.kind("kind", KindTable::Director, traffic.kind, traffic.options);
   v.key({.name = "hosts",
          .type = OptionType::Member,
-         .doc = "members beside these directors; else the voters whose `allow` holds them"},
+         .doc = "members at the load balancers; default: voters whose `allow` lists them"},
         traffic.hosts);
   v.key({.name = "drain_timeout",
          .min = ns(std::chrono::seconds(1)),
          .max = ns(std::chrono::hours(24)),
-         .doc = "planned work waits so long for a node's last answers"},
+         .doc = "the longest wait for a node's running requests"},
         traffic.drain_timeout);
 }
 
 template <typename Visitor>
 void describe(Visitor& v, ModelSpec& model) {
-  v.key({.name = "id", .doc = "the model that its nodes are to name; another one is a fault"},
-        model.id);
+  v.key({.name = "id", .doc = "the model that nodes must report; any other is a fault"}, model.id);
   v.key({.name = "revision",
-         .doc = "the model's revision, as its nodes are to tell it; another one is a fault"},
+         .doc = "the model revision that nodes must report; any other is a fault"},
         model.revision);
 }
 
 template <typename Visitor>
 void describe(Visitor& v, AuthSpec& auth) {
-  v.key({.name = "type", .doc = "how Fettle shows who it is when it asks a node"}, auth.type);
-  v.key({.name = "name", .type = OptionType::Header, .doc = "of `header`: the header's name"},
+  v.key({.name = "type", .doc = "how probes authenticate to a node"}, auth.type);
+  v.key({.name = "name", .type = OptionType::Header, .doc = "for `header`: the header name"},
         auth.name);
   v.key({.name = "secret",
          .type = OptionType::Secret,
-         .doc = "its name: a token, `user:password`, or the header's value"},
+         .doc = "holds a token, `user:password`, or the header's value"},
         auth.secret);
 }
 
@@ -212,11 +207,11 @@ void describe(Visitor& v, TlsSpec& tls) {
          .doc = "the certificates that are trusted, as PEM, on each member"},
         tls.ca);
   v.key({.name = "server_name",
-         .doc = "the name in the nodes' certificates; else the host of each node's address"},
+         .doc = "the name in the nodes' certificates; default: the host in `address`"},
         tls.server_name);
   v.key({.name = "client_cert",
          .type = OptionType::File,
-         .doc = "a certificate to show to the nodes, on each member"},
+         .doc = "the probes' client certificate, on each member"},
         tls.client_cert);
   v.key({.name = "client_key", .type = OptionType::File, .doc = "its key"}, tls.client_key);
 }
@@ -227,23 +222,22 @@ template <typename Visitor>
 void describe(Visitor& v, ServiceSpec& service) {
   using std::chrono::milliseconds;
   using std::chrono::seconds;
-  v.key({.name = "engine", .doc = "what its nodes run: it brings the probes (etc/engines/)"},
+  v.key({.name = "engine", .doc = "engine profile: a ready set of probes (etc/engines/)"},
         service.engine);
-  v.part("model", "what they serve", service.model, false);
-  v.part("auth", "how they let themselves be asked", service.access.auth, false);
-  v.part("tls", "they are asked over TLS", service.access.tls, false);
+  v.part("model", "the served model", service.model, false);
+  v.part("auth", "authentication of probes", service.access.auth, false);
+  v.part("tls", "probe the nodes over TLS", service.access.tls, false);
   v.key({.name = "headers",
-         .doc = "of each request to them, `{X-Tenant: probe}`",
+         .doc = "sent with each probe: `{X-Tenant: probe}`",
          .map_of = MapOf::Headers},
         service.access.headers);
   v.list("nodes", "what serves it", service.nodes, true);
-  v.list("probes", "beside those of its engine; one of the same name changes that", service.probes,
+  v.list("probes", "added to the engine profile's; the same name overrides", service.probes, false);
+  v.part("traffic", "the load balancer; without it, traffic is not controlled", service.traffic,
          false);
-  v.part("traffic", "how requests reach the nodes; without it they are only watched",
-         service.traffic, false);
   v.key({.name = "min_healthy",
          .max = kNodesMax,
-         .doc = "no act may lower the healthy nodes in service below this"},
+         .doc = "healthy nodes that actions must leave in service"},
         service.min_healthy);
   v.key(
       {.name = "max_isolated", .max = kNodesMax, .doc = "nodes that may be out of traffic at once"},
@@ -251,47 +245,47 @@ void describe(Visitor& v, ServiceSpec& service) {
   v.key({.name = "observers",
          .min = 1,
          .max = 7,
-         .doc = "members that watch each node; else three, or all if there are fewer"},
+         .doc = "members that probe each node; default: three, or all if fewer"},
         service.observers);
   v.key({.name = "confirm_gap",
          .min = ns(milliseconds(1)),
          .max = ns(seconds(60)),
-         .doc = "from a look that failed to the next"},
+         .doc = "time from a failed probe to the next"},
         service.confirm_gap);
   v.key({.name = "hang_after",
          .min = ns(seconds(1)),
          .max = ns(std::chrono::hours(24)),
-         .doc = "a node hangs if requests wait there and none moves for so long; else the load "
+         .doc = "a node hangs if its requests make no progress for this long; default: the load "
                 "balancer's response timeout, or 10m"},
         service.hang_after);
   v.key({.name = "builtin",
-         .doc = "what is done with a dead node that no playbook takes; restart: it is taken out of "
-                "traffic too, and needs a `unit`"},
+         .doc = "the repair of a down node that no playbook matches; restart also isolates it, and "
+                "needs a `unit`"},
         service.builtin);
   v.key({.name = "failback",
-         .doc = "a node whose place a standby took is the next standby (swap), or returns; manual: "
-                "it waits for `fettle restore`"},
+         .doc = "a node replaced by a standby becomes the standby (swap), returns (return), or "
+                "waits for `fettle restore` (manual)"},
         service.failback);
-  v.part("slo", "what it promises: `fettle slo` says how much of that is kept", service.slo, false);
+  v.part("slo", "the availability target, which `fettle slo` reports on", service.slo, false);
   v.later({"max_isolated_percent", "capacity", "slow_start", "isolate_last", "discover"});
 }
 
 template <typename Visitor>
 void describe(Visitor& v, TriggerSpec& trigger) {
-  v.key({.name = "verdict", .doc = "the node has just this one; manual: only a person starts it"},
+  v.key({.name = "verdict", .doc = "the node's exact verdict; manual: started by an operator"},
         trigger.verdict);
-  v.key({.name = "services", .type = OptionType::Service, .doc = "of these only; else of all"},
+  v.key({.name = "services", .type = OptionType::Service, .doc = "only these; default: all"},
         trigger.services);
   v.key({.name = "class", .doc = "only faults of these classes", .words = words_of<FaultClass>()},
         trigger.classes);
   v.key({.name = "reason",
-         .doc = "only faults with these outcomes of a look",
+         .doc = "only faults with these probe results",
          .words = words_of<Outcome>()},
         trigger.reasons);
   v.key({.name = "probe", .doc = "only faults that these probes found"}, trigger.probes);
   v.key({.name = "for",
          .max = ns(std::chrono::hours(24)),
-         .doc = "once the node has been so for this long"},
+         .doc = "how long the verdict must have lasted"},
         trigger.lasts);
 }
 
@@ -300,18 +294,17 @@ void describe(Visitor& v, CapSpec& limits) {
   using std::chrono::hours;
   v.key({.name = "max_attempts",
          .max = 1000,
-         .doc = "runs within `window`; then the next playbook that matches is taken"},
+         .doc = "runs within `window`; then the next matching playbook is used"},
         limits.max_attempts);
-  v.key({.name = "group",
-         .doc = "runs for one node count, or for all nodes of one service",
-         .words = {"node", "service"}},
-        limits.group);
+  v.key(
+      {.name = "group", .doc = "count runs per node or per service", .words = {"node", "service"}},
+      limits.group);
   v.key({.name = "window",
          .min = ns(std::chrono::seconds(1)),
          .max = ns(hours(24 * 30)),
-         .doc = "the time in which they count"},
+         .doc = "the period of `max_attempts`"},
         limits.window);
-  v.key({.name = "deadline", .max = ns(hours(24 * 7)), .doc = "a run that takes longer has failed"},
+  v.key({.name = "deadline", .max = ns(hours(24 * 7)), .doc = "timeout of a whole run"},
         limits.deadline);
 }
 
@@ -319,10 +312,10 @@ template <typename Visitor>
 void describe(Visitor& v, ThrottleSpec& throttle) {
   v.key({.name = "once_within",
          .max = ns(std::chrono::hours(24 * 30)),
-         .doc = "no second run begins within this time"},
+         .doc = "minimum time between run starts"},
         throttle.once_within);
   v.key({.name = "group_by",
-         .doc = "for each node, or each service; else for all together",
+         .doc = "per node or per service; default: one for all",
          .words = {"node", "service"}},
         throttle.group_by);
 }
@@ -330,10 +323,10 @@ void describe(Visitor& v, ThrottleSpec& throttle) {
 template <typename Visitor>
 void describe(Visitor& v, ConcurrencySpec& concurrency) {
   v.key({.name = "group",
-         .doc = "runs for nodes of one service count, or all of this playbook",
+         .doc = "count runs per service, or for the whole playbook",
          .words = {"service", "playbook"}},
         concurrency.group);
-  v.key({.name = "max", .max = 1000, .doc = "runs at once"}, concurrency.max);
+  v.key({.name = "max", .max = 1000, .doc = "concurrent runs"}, concurrency.max);
 }
 
 template <typename Visitor>
@@ -346,27 +339,24 @@ void describe(Visitor& v, StepSpec& step) {
   using std::chrono::hours;
   using std::chrono::milliseconds;
   v.kind("action", KindTable::Action, step.action, step.input);
-  v.key({.name = "if", .type = OptionType::Condition, .doc = "else the step is skipped"},
+  v.key({.name = "if", .type = OptionType::Condition, .doc = "skip the step unless true"},
         step.when);
-  v.key({.name = "node",
-         .type = OptionType::Node,
-         .doc = "whom it is for, if that is not the node that the playbook takes"},
-        step.node);
+  v.key(
+      {.name = "node", .type = OptionType::Node, .doc = "the target node; default: the run's node"},
+      step.node);
   v.key({.name = "on",
          .type = OptionType::Member,
-         .doc = "the member that does it; else the one on the node's `host`"},
+         .doc = "the member that runs it; default: the node's `host`"},
         step.on);
-  v.key({.name = "timeout",
-         .min = ns(milliseconds(10)),
-         .max = ns(hours(24)),
-         .doc = "of each attempt"},
-        step.timeout);
-  v.part("retry", "what follows a failed attempt", step.retry, false);
+  v.key(
+      {.name = "timeout", .min = ns(milliseconds(10)), .max = ns(hours(24)), .doc = "per attempt"},
+      step.timeout);
+  v.part("retry", "retries of a failed attempt", step.retry, false);
   v.key({.name = "on_failure",
-         .doc = "after the last attempt",
+         .doc = "if the last attempt fails",
          .words = {"escalate", "continue", "abort", "pause", "rollback"}},
         step.on_failure);
-  v.part("compensate", "what takes the step back if a later one fails", step.compensate, false);
+  v.part("compensate", "undoes the step if a later one fails", step.compensate, false);
   v.later({"parallel"});
 }
 
@@ -374,46 +364,43 @@ template <typename Visitor>
 void describe(Visitor& v, VerifySpec& verify) {
   v.key({.name = "probe", .required = true, .doc = "after the last step the node must pass it"},
         verify.probe);
-  v.key({.name = "count", .min = 1, .max = 100, .doc = "so often in a row"}, verify.count);
+  v.key({.name = "count", .min = 1, .max = 100, .doc = "passes in a row"}, verify.count);
   v.key({.name = "within",
          .min = ns(std::chrono::seconds(1)),
          .max = ns(std::chrono::hours(24)),
-         .doc = "else the run has failed"},
+         .doc = "timeout; then the run fails"},
         verify.within);
 }
 
 template <typename Visitor>
 void describe(Visitor& v, FailureSpec& failure) {
-  v.key({.name = "rollback", .doc = "a run that fails takes back what its steps did"},
-        failure.rollback);
-  v.key({.name = "notify",
-         .type = OptionType::Receiver,
-         .doc = "who is told of each run that failed"},
+  v.key({.name = "rollback", .doc = "undo the steps of a failed run"}, failure.rollback);
+  v.key({.name = "notify", .type = OptionType::Receiver, .doc = "is notified of each failed run"},
         failure.notify);
 }
 
 template <typename Visitor>
 void describe(Visitor& v, PlaybookSpec& playbook) {
   v.key({.name = "mode",
-         .doc = "observe: only write down what would be done; approve: ask a person first"},
+         .doc = "observe: only record what would be done; approve: wait for an operator"},
         playbook.mode);
-  v.key({.name = "priority", .max = 1'000'000, .doc = "of several that match the highest is taken"},
+  v.key({.name = "priority", .max = 1'000'000, .doc = "if several match, the highest is used"},
         playbook.priority);
   v.part("trigger", "which nodes it takes", playbook.trigger, true);
   v.key({.name = "conditions", .type = OptionType::Condition, .doc = "all of them must hold"},
         playbook.conditions);
   v.list("steps", "what is done, one after the other", playbook.steps, true);
   v.part("throttle", "how soon it may run again", playbook.throttle, false);
-  v.part("concurrency", "how many runs of it there may be", playbook.concurrency, false);
+  v.part("concurrency", "limit on concurrent runs", playbook.concurrency, false);
   v.part("limits", "how often it is tried, and for how long", playbook.limits, false);
-  v.part("verify", "what shows that the repair has helped", playbook.verify, false);
-  v.part("on_failure", "what follows a run that failed", playbook.on_failure, false);
+  v.part("verify", "checks that the repair worked", playbook.verify, false);
+  v.part("on_failure", "what to do after a failed run", playbook.on_failure, false);
 }
 
 template <typename Visitor>
 void describe(Visitor& v, ReceiverSpec& receiver) {
   v.kind("kind", KindTable::Receiver, receiver.kind, receiver.options);
-  v.part("retry", "what follows a message that did not arrive", receiver.retry, false);
+  v.part("retry", "retries of a failed delivery", receiver.retry, false);
 }
 
 template <typename Visitor>
@@ -427,7 +414,7 @@ void describe(Visitor& v, EscalationSpec& escalate) {
   v.key({.name = "after",
          .min = ns(minutes(1)),
          .max = ns(std::chrono::hours(24)),
-         .doc = "once it has stood for so long"},
+         .doc = "delay before escalation"},
         escalate.after);
 }
 
@@ -443,7 +430,7 @@ void describe(Visitor& v, DeadmanSpec& deadman) {
   v.key({.name = "interval",
          .min = ns(seconds(10)),
          .max = ns(hours(24)),
-         .doc = "from one heartbeat to the next"},
+         .doc = "time between heartbeats"},
         deadman.interval);
 }
 
@@ -455,7 +442,7 @@ void describe(Visitor& v, WindowSpec& window) {
          .doc = "they are not repaired in it, and page nobody"},
         window.nodes);
   v.key({.name = "weekdays",
-         .doc = "the days on which it begins; else every day",
+         .doc = "the days on which it begins; default: all",
          .words = {"monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"}},
         window.weekdays);
   v.key({.name = "times",
@@ -473,26 +460,24 @@ void describe(Visitor& v, RouteSpec& route) {
         route.receiver);
   v.key({.name = "group_wait",
          .max = ns(minutes(1)),
-         .doc = "messages of one service wait so long for each other"},
+         .doc = "how long to collect alerts into one message"},
         route.group_wait);
   v.key({.name = "warn_after",
          .max = ns(hours(24)),
-         .doc = "a warning is sent if its fault still stands then"},
+         .doc = "a warning is sent if its fault lasts this long"},
         route.warn_after);
   v.key({.name = "repeat_interval",
          .max = ns(hours(24 * 30)),
-         .doc = "a page that still stands and that nobody acknowledged is sent again after this; "
-                "`0s`: it is not"},
+         .doc = "repeat an open, unacknowledged alert after this; `0s`: never"},
         route.repeat_interval);
-  v.part("escalate", "who else is told of a critical page that nobody acknowledges", route.escalate,
-         false);
+  v.part("escalate", "escalation of unacknowledged critical alerts", route.escalate, false);
   v.key({.name = "group_by",
-         .doc = "messages of one service leave together; `[]`: those of all services do",
+         .doc = "group alerts by service; `[]`: across all services",
          .words = {"service"}},
         route.group_by);
   v.key({.name = "inhibit",
-         .doc = "the page of a lost host, or of a service that is down, takes the place of its "
-                "nodes' own; `[]`: each has its own",
+         .doc = "the alert for an unreachable host or a down service replaces its nodes' alerts; "
+                "`[]`: send all",
          .words = {"host", "service"}},
         route.inhibit);
 }

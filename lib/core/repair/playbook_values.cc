@@ -93,7 +93,7 @@ constexpr ValueType kNumber = ValueType::Number;
 
 const std::vector<Entry>& table() {
   static const std::vector<Entry> entries{
-      {{"node.name", kText, "the node that a step is for"},
+      {{"node.name", kText, "the step's target node"},
        [](const Scene& s) -> Known { return s.name; }},
       {{"node.service", kText, "its service"},
        [](const Scene& s) -> Known { return s.node.service; }},
@@ -113,7 +113,7 @@ const std::vector<Entry>& table() {
        [](const Scene& s) -> Known { return word(to_string(s.node.verdict)); }},
       {{"node.admin", kText, "in_service, draining, isolated or maintenance"},
        [](const Scene& s) -> Known { return word(to_string(s.node.admin)); }},
-      {{"node.reason", kText, "why its verdict is bad; empty: it is not"},
+      {{"node.reason", kText, "why its verdict is bad; otherwise empty"},
        [](const Scene& s) -> Known { return s.node.reason; }},
       {{"service.name", kText, "the node's service"},
        [](const Scene& s) -> Known { return s.node.service; }},
@@ -123,11 +123,11 @@ const std::vector<Entry>& table() {
        }},
       {{"service.healthy", kNumber, "how many of its active nodes are healthy"},
        [](const Scene& s) { return active_nodes(s, Verdict::Healthy); }},
-      {{"service.down", kNumber, "how many of its active nodes are down; not those degraded"},
+      {{"service.down", kNumber, "how many of its active nodes are down (not degraded)"},
        [](const Scene& s) { return active_nodes(s, Verdict::Down); }},
-      {{"service.total", kNumber, "how many active nodes it has: all but standbys that wait"},
+      {{"service.total", kNumber, "how many active nodes it has, without idle standbys"},
        [](const Scene& s) { return active_nodes(s, [](const NodeState&) { return true; }); }},
-      {{"standby.name", kText, "the standby of its service; of several, one that is warm"},
+      {{"standby.name", kText, "the service's standby; a warm one is preferred"},
        [](const Scene& s) -> Known { return s.standby(); }},
       {{"standby.verdict", kText, "its verdict; unknown while it is not warm"},
        [](const Scene& s) -> Known {
