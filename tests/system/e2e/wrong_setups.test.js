@@ -138,11 +138,6 @@ const FILES = [
     told: /:6:\d+: .*'chat-a' is taken/,
   },
   {
-    wrong: 'two nodes at one address',
-    spec: (text) => text.replace(/("\S+")(\}[^]*chat-b, address: )"\S+"/, '$1$2$1'),
-    told: /:6:\d+: .*address/,
-  },
-  {
     wrong: 'an indented key',
     spec: (text) => text.replace('    traffic:', '     traffic:'),
     told: /:7:\d+: not YAML: /,
@@ -179,3 +174,11 @@ for (const setup of FILES) {
     }),
   );
 }
+
+// The release 3e0b99c accepted such a file, so it must not keep the daemon from starting.
+test('two nodes at one address: the check fails, with a warning at the line', { timeout: 60000 }, () =>
+  Scene.play(async (scene) => {
+    const spec = (text) => text.replace(/("\S+")(\}[^]*chat-b, address: )"\S+"/, '$1$2$1');
+    await assert.rejects(check(await setUp(scene, { spec })), /exit 1\n[^]*:6:\d+: .*address: warning: /);
+  }),
+);
