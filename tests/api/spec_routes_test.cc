@@ -40,7 +40,7 @@ TEST_F(SpecApi, ASpecIsParsedComparedAndCommitted) {
   EXPECT_EQ(answer.status, 200);
   EXPECT_EQ(answer.body,
             "{\"message\":\"revision 4\",\"revision\":4,\"changes\":[\"~ service chat: "
-            "max_isolated 1 → 2\"]}\n");
+            "max_isolated 1 → 2\"],\"warnings\":[]}\n");
   const auto command = only_command();
   EXPECT_EQ(command.base, 3U);
   EXPECT_FALSE(command.any_base);
@@ -71,7 +71,7 @@ TEST_F(SpecApi, ADryRunShowsTheDifferenceAndCommitsNothing) {
   });
   const RawAnswer answer =
       local().post("/v1/spec?dry_run=true", "version: 1\n", "Content-Type: application/yaml\r\n");
-  EXPECT_EQ(answer.body, "{\"revision\":3,\"changes\":[\"- receiver oncall\"]}\n");
+  EXPECT_EQ(answer.body, "{\"revision\":3,\"changes\":[\"- receiver oncall\"],\"warnings\":[]}\n");
   server.on_loop([](FakeBackend& backend, Server&) {
     EXPECT_TRUE(backend.commands.empty());
     EXPECT_EQ(backend.parsed.at(0).at(0).text, "version: 1\n");
