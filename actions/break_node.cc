@@ -14,9 +14,14 @@ namespace {
 
 class BreakVisit final : public Door::Visit {
  public:
-  BreakVisit(io::Loop& loop, io::Processes& processes, const BreakNode& request)
-      : processes_(processes), answer_(loop), order_(request.order), known_(request.known) {
-    programs_ = request.ends ? core::ends(order_) : core::begins(order_);
+  BreakVisit(io::Loop& loop, io::Processes& processes, std::unique_ptr<Runtime> runtime,
+             const BreakNode& request)
+      : processes_(processes),
+        answer_(loop),
+        runtime_(std::move(runtime)),
+        order_(request.order),
+        known_(request.known),
+        ends_(request.ends) {
     done_ = std::string(to_string(order_.fault)) + (request.ends ? " has ended" : " has begun");
   }
 
@@ -26,10 +31,20 @@ class BreakVisit final : public Door::Visit {
     });
     const std::string why = why_not(allow);
     if (!why.empty()) return answer_.answer({core::TaskState::Refused, "this host: " + why, {}});
-    next();
+    if (!core::needs_unit(order_.fault) || order_.fault == core::Fault::Load) return run({});
+    runtime_->commands(answer_.if_open([this](const Result<UnitCommands>& commands) {
+      if (commands) return run(*commands);
+      answer_.answer({core::TaskState::Failed, commands.error().what, {}});
+    }));
   }
 
  private:
+  void run(const UnitCommands& commands) {
+    programs_ = ends_ ? ends(order_, commands) : begins(order_, commands);
+    const auto is_missing = [](const HostProgram& program) { return program.argv.empty(); };
+    if (std::ranges::none_of(programs_, is_missing)) return next();
+    answer_.answer({core::TaskState::Refused, commands.why_missing, {}});
+  }
   std::string why_not(const core::AllowList& allow) const {
     if (!known_) return "this version does not know the fault";
     const bool loads = order_.fault == core::Fault::Load;
@@ -41,7 +56,7 @@ class BreakVisit final : public Door::Visit {
   }
   void next() {
     if (at_ >= programs_.size()) return answer_.answer({core::TaskState::Done, done_, {}});
-    const core::HostProgram& program = programs_[at_];
+    const HostProgram& program = programs_[at_];
     auto started =
         processes_.start({program.argv, {"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C"}},
                          [this](const io::ProcessEnd& end) { ended(end); });
@@ -64,9 +79,11 @@ class BreakVisit final : public Door::Visit {
 
   io::Processes& processes_;
   io::OneAnswer<core::TaskResult> answer_;
+  std::unique_ptr<Runtime> runtime_;
   core::FaultOrder order_;
   bool known_;
-  std::vector<core::HostProgram> programs_;
+  bool ends_;
+  std::vector<HostProgram> programs_;
   std::string done_;
   std::size_t at_ = 0;
   std::list<io::Process> running_;  // and those that have ended
@@ -75,9 +92,10 @@ class BreakVisit final : public Door::Visit {
 }  // namespace
 
 std::unique_ptr<Door::Visit> break_node(io::Loop& loop, io::Processes& processes,
-                                        const core::AllowList& allow, const BreakNode& request,
+                                        const core::AllowList& allow,
+                                        std::unique_ptr<Runtime> runtime, const BreakNode& request,
                                         Door::Done done) {
-  auto visit = std::make_unique<BreakVisit>(loop, processes, request);
+  auto visit = std::make_unique<BreakVisit>(loop, processes, std::move(runtime), request);
   visit->begin(allow, request.within, std::move(done));
   return visit;
 }

@@ -10,6 +10,7 @@
 
 #include "actions/unit_visits.h"
 #include "core/act/confidences.h"
+#include "core/model/container_name.h"
 #include "io/loop/files.h"
 #include "io/loop/one_answer.h"
 
@@ -153,6 +154,11 @@ std::unique_ptr<Door::Visit> Door::ask(Request request, Done done) {
   return std::visit([&](auto& one) { return begin(std::move(one), std::move(done)); }, request);
 }
 
+std::unique_ptr<Runtime> Door::runtime_of(const std::string& unit) {
+  if (!core::is_container(unit)) return systemd_runtime(loop_, files_, unit);
+  return container_runtime(loop_, files_, container_socket_, core::container_of(unit));
+}
+
 std::unique_ptr<Door::Visit> Door::begin(RunProgram request, Done done) {
   auto visit = std::make_unique<Program>(loop_, files_, processes_, std::move(request));
   visit->begin(allow_, std::move(done));
@@ -160,15 +166,19 @@ std::unique_ptr<Door::Visit> Door::begin(RunProgram request, Done done) {
 }
 
 std::unique_ptr<Door::Visit> Door::begin(OrderUnit request, Done done) {
-  return order_unit(loop_, files_, allow_, std::move(request), std::move(done));
+  auto runtime = runtime_of(request.order.unit);
+  return order_unit(loop_, files_, allow_, std::move(runtime), std::move(request), std::move(done));
 }
 
 std::unique_ptr<Door::Visit> Door::begin(ExplainUnit request, Done done) {
-  return explain_unit(loop_, files_, processes_, allow_, std::move(request), std::move(done));
+  auto runtime = runtime_of(request.unit);
+  return explain_unit(loop_, files_, processes_, allow_, std::move(runtime), std::move(request),
+                      std::move(done));
 }
 
 std::unique_ptr<Door::Visit> Door::begin(const BreakNode& request, Done done) {
-  return break_node(loop_, processes_, allow_, request, std::move(done));
+  return break_node(loop_, processes_, allow_, runtime_of(request.order.unit), request,
+                    std::move(done));
 }
 
 }  // namespace fettle::actions

@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "actions/runtime.h"
 #include "core/act/unit_work.h"
 #include "core/model/allow.h"
 #include "core/model/faults.h"
@@ -29,13 +30,13 @@ struct RunProgram {
   std::vector<std::string> environment;  // all of it, as NAME=value
   core::Duration within{0};              // it is killed then
 };
-/// Starts, stops or restarts a unit of systemd that is on the allow-list (`units`).
+/// Starts, stops or restarts a unit of systemd or a container that is on the allow-list.
 struct OrderUnit {
   core::UnitOrder order;
   std::optional<io::SockAddress> address;  // where it then listens
   core::Duration within{0};
 };
-/// Reads what explains the state of a unit that is on the allow-list (`units`). Changes nothing.
+/// Reads what explains the state of a unit or container on the allow-list. Changes nothing.
 struct ExplainUnit {
   std::string unit;
   std::vector<std::string> gpus;           // that it uses; empty: any of this host
@@ -68,6 +69,11 @@ class Door {
   /// was done, and the text says which rule forbids it.
   std::unique_ptr<Visit> ask(Request request, Done done);
 
+  /// The systemd unit or the container, to read its state.
+  std::unique_ptr<Runtime> runtime_of(const std::string& unit);
+  /// Empty: Docker's and Podman's defaults. It applies to the requests from now on.
+  void use_container_socket(std::string path) { container_socket_ = std::move(path); }
+
   /// Programs that run, and ended ones not reaped yet.
   std::size_t running() const { return processes_.count(); }
 
@@ -80,6 +86,7 @@ class Door {
   io::Loop& loop_;
   io::Worker& files_;
   const core::AllowList& allow_;
+  std::string container_socket_;
   io::Processes processes_;
 };
 

@@ -1,4 +1,4 @@
-// drill.break and drill.mend: what a drill breaks at a node, and its end (core/faults.h). Happy
+// drill.break and drill.mend: what a drill breaks at a node, and its end (fault_programs.h). Happy
 // path: the host's door runs one program after the other. A drill that a restart of this member
 // interrupts is in doubt: the engine then ends it.
 #include "actions/action.h"

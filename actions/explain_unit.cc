@@ -30,9 +30,10 @@ constexpr std::size_t kLogBytesMax = std::size_t{5} * 1024;
 constexpr std::size_t kProcessBytesMax = 1536;
 constexpr std::size_t kMetricsBytesMax = std::size_t{3} * 1024;
 constexpr std::size_t kKernelBytesMax = 1024;
+constexpr std::size_t kStateBytesMax = 512;  // of a container
 constexpr std::size_t kToolBytesMax = 2048;  // two of them
 static_assert(kLogBytesMax + kProcessBytesMax + kMetricsBytesMax + kKernelBytesMax +
-                  2 * kToolBytesMax + 1024 <=
+                  kStateBytesMax + 2 * kToolBytesMax + 1024 <=
               core::kAnswerBytesMax);
 constexpr std::size_t kPageBytesMax = std::size_t{4} * 1024 * 1024;
 constexpr std::size_t kFaultsMax = 10;  // lines of the kernel
@@ -41,9 +42,8 @@ constexpr core::Duration kMetricsWithin = std::chrono::seconds(3);
 constexpr core::Duration kToolsWithin = std::chrono::seconds(5);
 
 /// The newest lines that fit.
-std::string log_of(const std::string& unit) {
+std::string log_of(const std::vector<std::string>& lines) {
   std::string text;
-  const auto lines = io::journal_tail(unit, kLogLines);
   for (auto line = lines.rbegin(); line != lines.rend(); ++line) {
     std::string shown = printable(core::without_confidences(*line)) + "\n";
     if (text.size() + shown.size() > kLogBytesMax) break;
@@ -120,10 +120,12 @@ std::string counters_in(const std::string& page) {
 
 class Explanation final : public Door::Visit {
  public:
-  Explanation(io::Loop& loop, io::Worker& files, io::Processes& processes, ExplainUnit request)
+  Explanation(io::Loop& loop, io::Worker& files, io::Processes& processes,
+              std::unique_ptr<Runtime> runtime, ExplainUnit request)
       : loop_(loop),
         files_(files),
         processes_(processes),
+        runtime_(std::move(runtime)),
         request_(std::move(request)),
         answer_(loop),
         connection_(loop),
@@ -137,14 +139,23 @@ class Explanation final : public Door::Visit {
     if (const std::string why = why_not_unit(allow, request_.unit); !why.empty()) {
       return answer_.answer({core::TaskState::Refused, why, {}});
     }
+    runtime_->read(kLogLines, answer_.if_open([this](const Result<UnitReading>& reading) {
+      if (reading) return keep(*reading);
+      answer_.answer({core::TaskState::Failed, reading.error().what, {}});
+    }));
+    ask_engine();
+  }
+
+ private:
+  void keep(const UnitReading& reading) {
+    kept_["log"] = log_of(reading.log);
+    kept_["processes"] = text_of(reading.processes);
+    kept_["container"] = lines_of(reading.state, kStateBytesMax);
     auto found = std::make_shared<core::Options>();
     auto tools = std::make_shared<std::vector<Tool>>();
     const bool queued = files_.submit(
         loop_,
-        [found, tools, unit = request_.unit, gpus = request_.gpus] {
-          const std::vector<io::UnitProcess> processes = io::processes_of(unit);
-          (*found)["log"] = log_of(unit);
-          (*found)["processes"] = text_of(processes);
+        [found, tools, processes = reading.processes, gpus = request_.gpus] {
           (*found)["kernel"] =
               lines_of(joined(io::kernel_faults(kFaultsMax), "\n"), kKernelBytesMax);
           *tools = tools_for(processes, gpus);
@@ -154,11 +165,9 @@ class Explanation final : public Door::Visit {
           for (const Tool& tool : *tools) ask(tool);
           part_is_read();
         }));
-    if (!queued) return answer_.answer(core::not_now("this host is too busy"));
-    ask_engine();
+    if (!queued) answer_.answer(core::not_now("this host is too busy"));
   }
 
- private:
   void part_is_read() {
     if (--parts_ == 0) answer_.answer(result());
   }
@@ -208,6 +217,7 @@ class Explanation final : public Door::Visit {
   io::Loop& loop_;
   io::Worker& files_;
   io::Processes& processes_;
+  std::unique_ptr<Runtime> runtime_;
   ExplainUnit request_;
   io::OneAnswer<core::TaskResult> answer_;
   io::HttpConnection connection_;
@@ -221,8 +231,10 @@ class Explanation final : public Door::Visit {
 
 std::unique_ptr<Door::Visit> explain_unit(io::Loop& loop, io::Worker& files,
                                           io::Processes& processes, const core::AllowList& allow,
-                                          ExplainUnit request, Door::Done done) {
-  auto visit = std::make_unique<Explanation>(loop, files, processes, std::move(request));
+                                          std::unique_ptr<Runtime> runtime, ExplainUnit request,
+                                          Door::Done done) {
+  auto visit =
+      std::make_unique<Explanation>(loop, files, processes, std::move(runtime), std::move(request));
   visit->begin(allow, std::move(done));
   return visit;
 }

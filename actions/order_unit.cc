@@ -1,5 +1,5 @@
-// Happy path of a restart: its processes are noted → systemd tells of the unit → core::UnitWork
-// says what to ask of systemd → the new process listens → the shared memory that the old ones left
+// Happy path of a restart: its processes are noted → its runtime tells of the unit → core::UnitWork
+// says what to ask of that → the new process listens → the shared memory that the old ones left
 // is removed. A unit that did not start is answered with the last line of its log.
 #include <optional>
 #include <utility>
@@ -7,9 +7,8 @@
 #include "actions/unit_visits.h"
 #include "base/text.h"
 #include "core/act/confidences.h"
+#include "core/model/container_name.h"
 #include "core/model/model.h"
-#include "io/host/journal.h"
-#include "io/host/unit.h"
 #include "io/host/unit_processes.h"
 #include "io/loop/one_answer.h"
 #include "io/net/knock.h"
@@ -18,12 +17,13 @@ namespace fettle::actions {
 namespace {
 
 constexpr core::Duration kKnockEvery = std::chrono::milliseconds(500);
+constexpr core::Duration kHeldFor = std::chrono::milliseconds(300);
 
 using Processes = std::vector<io::UnitProcess>;
 
 class UnitVisit final : public Door::Visit {
  public:
-  UnitVisit(io::Loop& loop, io::Worker& files, OrderUnit request)
+  UnitVisit(io::Loop& loop, io::Worker& files, std::unique_ptr<Runtime> runtime, OrderUnit request)
       : loop_(loop),
         files_(files),
         request_(std::move(request)),
@@ -31,7 +31,8 @@ class UnitVisit final : public Door::Visit {
         answer_(loop),
         tick_(loop),
         knock_(loop),
-        again_(loop) {}
+        again_(loop),
+        runtime_(std::move(runtime)) {}
 
   void begin(const core::AllowList& allow, Door::Done done) {
     answer_.begin(request_.within, std::move(done), [this] { return work_.late(); });
@@ -39,36 +40,23 @@ class UnitVisit final : public Door::Visit {
     if (const std::string why = why_not_unit(allow, unit); !why.empty()) {
       return answer_.answer({core::TaskState::Refused, why, {}});
     }
-    auto found = std::make_shared<Processes>();
-    const bool queued = files_.submit(
-        loop_, [found, unit] { *found = io::processes_of(unit); }, answer_.if_open([this, found] {
-          old_ = *found;
-          unit_.emplace(loop_, request_.order.unit,
-                        [this](Result<core::UnitFacts> facts) { heard(std::move(facts)); });
-        }));
-    if (!queued) answer_.answer(core::not_now("this host is too busy"));
+    runtime_->read(0, answer_.if_open([this](const Result<UnitReading>& reading) {
+      if (reading) old_ = reading->processes;
+      // A container may be missing for the moment in which it is replaced.
+      if (!reading && reading.error().code != Code::NotFound)
+        return heard(std::unexpected(reading.error()));
+      runtime_->watch(
+          answer_.if_open([this](const Result<core::UnitFacts>& facts) { heard(facts); }));
+    }));
   }
 
  private:
-  void heard(Result<core::UnitFacts> facts) {
+  void heard(const Result<core::UnitFacts>& facts) {
     if (over_) return;
-    if (facts && facts->forgotten && !asked_) return ask_journal(*std::move(facts));
     if (facts) return follow(work_.heard(io::Loop::now(), *facts));
     if (!asked_ && facts.error().code == Code::Io) return finish(core::not_now(facts.error().what));
     const bool refused = !asked_ || facts.error().code == Code::Refused;
     finish({refused ? core::TaskState::Failed : core::TaskState::InDoubt, facts.error().what, {}});
-  }
-
-  /// systemd forgets a unit that ended well. Did somebody stop it, or did it end by itself?
-  void ask_journal(core::UnitFacts facts) {
-    auto whole = std::make_shared<core::UnitFacts>(std::move(facts));
-    const bool queued = files_.submit(
-        loop_,
-        [whole, unit = request_.order.unit] {
-          whole->told_to_stop = io::was_stopped(unit).value_or(!whole->enabled);
-        },
-        answer_.if_open([this, whole] { follow(work_.heard(io::Loop::now(), *whole)); }));
-    if (!queued) finish(core::not_now("this host is too busy"));
   }
 
   void follow(core::UnitWork::Next next) {
@@ -76,7 +64,7 @@ class UnitVisit final : public Door::Visit {
     if (next.answer) return finish(std::move(*next.answer));
     if (next.ask != core::UnitWork::Ask::Nothing) {
       asked_ = true;
-      unit_->ask(next.ask);
+      runtime_->ask(next.ask, request_.order);
     }
     if (next.again != core::kNever) {
       tick_.start(next.again - io::Loop::now(), [this] { follow(work_.tick(io::Loop::now())); });
@@ -86,36 +74,59 @@ class UnitVisit final : public Door::Visit {
 
   void knock() {
     knocking_ = true;
-    knock_.at(*request_.address, [this](std::optional<io::End> end, const std::string&) {
-      if (over_) return;
-      if (!end) follow(work_.accepts(io::Loop::now()));
-      again_.start(kKnockEvery, [this] {
-        knocking_ = false;
-        if (work_.awaits_port() && !over_) knock();
-      });
+    if (!core::is_container(request_.order.unit)) {
+      return knock_.at(*request_.address,
+                       [this](std::optional<io::End> end, const std::string&) { knocked(!end); });
+    }
+    // A proxy of the runtime accepts at a published port, and closes if nothing listens behind it.
+    held_ = std::make_unique<io::Stream>(loop_);
+    held_->connect_tcp(*request_.address,
+                       {.on_open =
+                            [this] {
+                              again_.start(kHeldFor, [this] {
+                                held_.reset();
+                                knocked(true);
+                              });
+                            },
+                        .on_data = [](std::string_view) {},
+                        .on_end = [this](io::End, const std::string&) { knocked(false); }});
+  }
+
+  void knocked(bool accepts) {
+    if (over_) return;
+    if (accepts) follow(work_.accepts(io::Loop::now()));
+    again_.start(kKnockEvery, [this] {
+      knocking_ = false;
+      if (work_.awaits_port() && !over_) knock();
     });
   }
 
-  /// Notes how the unit left the host, and answers.
   void finish(core::TaskResult result) {
     over_ = true;
     if (!asked_) return answer_.answer(std::move(result));  // nothing has changed
+    if (result.state != core::TaskState::Failed) return note_leftovers(std::move(result));
+    runtime_->read(1, answer_.if_open([this, result](const Result<UnitReading>& reading) mutable {
+      if (reading && !reading->log.empty()) {
+        result.text +=
+            "; its log ends with: " + printable(core::without_confidences(reading->log.back()));
+      }
+      note_leftovers(std::move(result));
+    }));
+  }
+
+  /// Notes how the unit left the host, and answers.
+  void note_leftovers(core::TaskResult result) {
     auto whole = std::make_shared<core::TaskResult>(std::move(result));
-    auto notes = std::make_shared<std::vector<std::string>>();
+    auto note = std::make_shared<std::string>();
     const bool failed = whole->state == core::TaskState::Failed;
     const bool queued = files_.submit(
         loop_,
-        [notes, old = old_, failed, unit = request_.order.unit] {
-          const auto log = failed ? io::journal_tail(unit, 1) : std::vector<std::string>{};
-          if (!log.empty()) {
-            const std::string end = core::without_confidences(log.front());
-            notes->push_back("its log ends with: " + printable(end));
-          }
-          notes->push_back(io::survivors(old));
-          if (!failed && notes->back().empty()) notes->back() = io::remove_shared(old);
+        [note, old = old_, failed] {
+          *note = io::survivors(old);
+          if (!failed && note->empty()) *note = io::remove_shared(old);
         },
-        answer_.if_open([this, whole, notes] {
-          for (const std::string& note : *notes) whole->text += (note.empty() ? "" : "; ") + note;
+        answer_.if_open([this, whole, note] {
+          whole->text += (note->empty() ? "" : "; ") + *note;
           answer_.answer(std::move(*whole));
         }));
     if (!queued) answer_.answer(std::move(*whole));
@@ -128,9 +139,10 @@ class UnitVisit final : public Door::Visit {
   io::OneAnswer<core::TaskResult> answer_;
   io::Timer tick_;
   io::Knock knock_;
+  std::unique_ptr<io::Stream> held_;
   io::Timer again_;
   Processes old_;  // of the unit, before anything was asked
-  std::optional<io::Unit> unit_;
+  std::unique_ptr<Runtime> runtime_;
   bool asked_ = false;
   bool knocking_ = false;
   bool over_ = false;
@@ -139,15 +151,19 @@ class UnitVisit final : public Door::Visit {
 }  // namespace
 
 std::string why_not_unit(const core::AllowList& allow, const std::string& unit) {
-  if (!core::is_unit(unit)) return "'" + unit + "' is not a valid name of a unit";
-  if (core::allows(allow, "units", unit)) return "";
-  return "this host's allow-list (allow.units) does not hold " + unit;
+  if (!core::is_unit(unit) && !core::is_container_name(core::container_of(unit))) {
+    return "'" + unit + "' is not a valid name of a unit";
+  }
+  const auto [word, value] = core::allow_entry("units", unit);
+  if (core::allows(allow, word, value)) return "";
+  return "this host's allow-list (allow." + word + ") does not hold " + value;
 }
 
 std::unique_ptr<Door::Visit> order_unit(io::Loop& loop, io::Worker& files,
-                                        const core::AllowList& allow, OrderUnit request,
+                                        const core::AllowList& allow,
+                                        std::unique_ptr<Runtime> runtime, OrderUnit request,
                                         Door::Done done) {
-  auto visit = std::make_unique<UnitVisit>(loop, files, std::move(request));
+  auto visit = std::make_unique<UnitVisit>(loop, files, std::move(runtime), std::move(request));
   visit->begin(allow, std::move(done));
   return visit;
 }

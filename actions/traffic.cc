@@ -77,9 +77,7 @@ class Traffic final : public Action {
 
   void open() {
     key_ = {core::text_option(input_, "director"), {}};
-    const auto& kinds = directors::kinds();
-    const auto kind = std::ranges::find(kinds, key_.first, &core::KindSpec::name);
-    if (kind != kinds.end()) {
+    if (const core::KindSpec* kind = directors::find_kind(key_.first); kind != nullptr) {
       place_ = core::used_on_host(*kind, input_);
       for (const core::OptionSpec& option : kind->options) {
         const auto given = input_.find(option.name);

@@ -1,12 +1,11 @@
-// unit.start, unit.stop, unit.restart and evidence.collect: acts on a unit of this host's systemd,
-// through the host's door (actions/door.h). core/unit_work.h has the rules. After a restart of this
-// member the unit's newest start tells whether the act was done.
-#include "io/host/unit.h"
-
+// unit.start, unit.stop, unit.restart and evidence.collect: acts on a unit or container of this
+// host, through the host's door (actions/door.h). core/unit_work.h has the rules. After a restart
+// of this member the unit's newest start tells whether the act was done.
 #include <optional>
 #include <utility>
 
 #include "actions/action.h"
+#include "core/model/container_name.h"
 #include "core/model/spec_keys.h"
 #include "io/loop/timer.h"
 
@@ -84,18 +83,27 @@ class UnitAction final : public Action {
   void inspect(const core::JournalEntry& entry, core::Duration ago, Found found) override {
     constexpr core::Duration kInspectTimeout = std::chrono::seconds(5);
     found_ = std::move(found);
-    late_.start(kInspectTimeout, [this] {
-      tell(core::Finding::CannotTell, "systemd does not tell whether it was done");
+    const std::string unit = core::text_option(entry.input, "unit");
+    const bool container = core::is_container(unit);
+    const core::Duration stopping =
+        container ? span_option(entry.input, "kill_after") + kInspectTimeout : core::Duration{0};
+    late_.start(kInspectTimeout + stopping, [this] {
+      tell(core::Finding::CannotTell, "its runtime does not tell whether it was done");
     });
-    unit_.emplace(context_.loop, core::text_option(entry.input, "unit"),
-                  [this, ago, what = what_of(what_, entry.input)](Result<core::UnitFacts> facts) {
-                    if (!facts) return tell(core::Finding::CannotTell, facts.error().what);
-                    const bool up = core::is_up(*facts);
-                    const bool done = what == What::Stop    ? !up
-                                      : what == What::Start ? up
-                                                            : up && facts->age < ago;
-                    tell(done ? core::Finding::WasDone : core::Finding::NotDone, facts->active);
-                  });
+    runtime_ = context_.door.runtime_of(unit);
+    runtime_->watch([this, ago, container, asked = io::Loop::now(),
+                     what = what_of(what_, entry.input)](Result<core::UnitFacts> facts) {
+      if (!facts) return tell(core::Finding::CannotTell, facts.error().what);
+      // A container runtime goes on with an order whose sender has died, and would
+      // carry out a second one after it.
+      if (container && facts->job) return;
+      const bool up = core::is_up(*facts);
+      const bool done = what == What::Stop    ? !up
+                        : what == What::Start ? up
+                                              : (up || facts->restarting) &&
+                                                    facts->age < ago + (io::Loop::now() - asked);
+      tell(done ? core::Finding::WasDone : core::Finding::NotDone, facts->active);
+    });
   }
 
  private:
@@ -108,7 +116,7 @@ class UnitAction final : public Action {
   What what_;
   Addressed address_;
   std::unique_ptr<Door::Visit> visit_;
-  std::optional<io::Unit> unit_;
+  std::unique_ptr<Runtime> runtime_;
   io::Timer late_;
   Found found_;
 };

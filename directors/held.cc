@@ -49,8 +49,8 @@ bool overlap(const DirectorKey& one, const DirectorKey& other) {
 
 DirectorKey director_key(const std::string& kind, const core::Options& options) {
   DirectorKey key{kind, {}};
-  const auto spec = std::ranges::find(kinds(), kind, &core::KindSpec::name);
-  if (spec == kinds().end()) return key;
+  const core::KindSpec* spec = find_kind(kind);
+  if (spec == nullptr) return key;
   for (const core::OptionSpec& option : spec->options) {
     const auto given = options.find(option.name);
     if (!option.name.starts_with("requests") && given != options.end()) key.second.insert(*given);

@@ -24,6 +24,7 @@ struct JoinOptions {
   std::string address;
   std::string zone;
   std::vector<std::string> units;
+  std::vector<std::string> containers;
   std::vector<std::string> sockets;
   std::string config = "/etc/fettle/fettled.yaml";
   bool no_start = false;

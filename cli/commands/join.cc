@@ -22,7 +22,8 @@ std::string choices_of(const JoinOptions& options) {
   return (options.zone.empty() ? "" : "zone: " + in_yaml(options.zone) + "\n") +
          "# All that Fettle may do on this host. After a change: systemctl reload fettled\n"
          "allow:\n  units: " +
-         in_yaml(options.units) + "\n  haproxy: " + in_yaml(options.sockets) + "\n";
+         in_yaml(options.units) + "\n  haproxy: " + in_yaml(options.sockets) + "\n" +
+         (options.containers.empty() ? "" : "  containers: " + in_yaml(options.containers) + "\n");
 }
 
 std::string file_of_joined(const ordered_json& welcome, const JoinOptions& options,
@@ -114,7 +115,7 @@ Result<ordered_json> join_and_start(const Common& common, const JoinOptions& opt
   if (options.no_start) text += " To do: systemctl enable --now fettled.";
   if (welcome.at("role") == "voter" && welcome.at("voters").size() == 1)
     text += " Add a third voter soon: with two voters, the group stops if one fails.";
-  if (options.units.empty() && options.sockets.empty())
+  if (options.units.empty() && options.containers.empty() && options.sockets.empty())
     text +=
         " It probes nodes, and its opinions count. Fettle changes nothing on this host until "
         "`allow` in " +

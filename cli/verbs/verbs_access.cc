@@ -72,6 +72,8 @@ void add_joining(CLI::App& app, Chosen& chosen) {
                    "this voter's IP or IP:PORT; default: the IP that HOST sees, port 7701");
   join->add_option("--zone", chosen.join.zone, "its failure domain");
   join->add_option("--allow-unit", chosen.join.units, "Fettle may restart this unit here");
+  join->add_option("--allow-container", chosen.join.containers,
+                   "Fettle may restart this container here");
   join->add_option("--allow-haproxy", chosen.join.sockets,
                    "Fettle may control HAProxy via this socket");
   join->add_option("--config", chosen.join.config, "host configuration to write")

@@ -59,11 +59,10 @@ bool Diverter::is_wanted(const Place& place) const {
 }
 
 bool Diverter::may_begin(const Place& place, const core::ServerLook& server) const {
-  const auto& kinds = directors::kinds();
-  const auto kind = std::ranges::find(kinds, place.first.first, &core::KindSpec::name);
+  const core::KindSpec* kind = directors::find_kind(place.first.first);
   return led_ && server.view.admin == core::ServerAdmin::Ready && server.weight > 0 &&
          busy_ < kOrdersAtOnce && !entries_.contains(place) && !overruled_.contains(place) &&
-         kind != kinds.end() &&
+         kind != nullptr &&
          core::allows(allow_, kind->allow, core::used_on_host(*kind, place.first.second));
 }
 

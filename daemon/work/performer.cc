@@ -24,7 +24,7 @@ void end_if_failed(const Status& saved) {
 
 Performer::Performer(io::Loop& loop, io::Resolver& resolver, io::Worker& disk, io::Worker& files,
                      store::HostStore& store, const store::LoadedHost& loaded,
-                     const core::AllowList& allow, Answered answered,
+                     const core::AllowList& allow, std::string container_socket, Answered answered,
                      decltype(actions::ActionContext::secrets) secrets)
     : loop_(loop),
       disk_(disk),
@@ -34,6 +34,7 @@ Performer::Performer(io::Loop& loop, io::Resolver& resolver, io::Worker& disk, i
       answered_(std::move(answered)),
       timer_(loop),
       executor_(loaded.journal, loaded.generation, loaded.term) {
+  use_container_socket(std::move(container_socket));
   arm();
 }
 

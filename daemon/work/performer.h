@@ -27,7 +27,8 @@ class Performer {
   /// `disk` has the journal; `files` looks at programs.
   Performer(io::Loop& loop, io::Resolver& resolver, io::Worker& disk, io::Worker& files,
             store::HostStore& store, const store::LoadedHost& loaded, const core::AllowList& allow,
-            Answered answered, decltype(actions::ActionContext::secrets) secrets);
+            std::string container_socket, Answered answered,
+            decltype(actions::ActionContext::secrets) secrets);
   ~Performer();
   Performer(const Performer&) = delete;
   Performer& operator=(const Performer&) = delete;
@@ -38,6 +39,7 @@ class Performer {
   void perform(core::OrdersIn::Order order, core::HostClock clock);
   void cancel(core::TaskKey key, core::Fence fence, std::string reason);
   void saw_fence(std::uint64_t generation, Term term);
+  void use_container_socket(std::string path) { door_.use_container_socket(std::move(path)); }
   /// `listener` hears of each order to a director.
   void on_change(decltype(actions::ActionContext::on_change) listener) {
     context_.on_change = std::move(listener);

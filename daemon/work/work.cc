@@ -30,6 +30,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
                 [this] { directors_.look(); }),
       performer_(
           loop, resolver_, disk, parser, store, config_.loaded, config_.allow,
+          config_.container_socket,
           [this](core::TaskKey key, core::TaskResult result) {
             group_->answer(std::move(key), std::move(result));
           },
@@ -132,7 +133,8 @@ Status Work::start(GroupSide& group, const api::ServerConfig& api) {
   return {};
 }
 
-void Work::use(core::AllowList allow, alerts::Secrets secrets) {
+void Work::use(core::AllowList allow, std::string container_socket, alerts::Secrets secrets) {
+  performer_.use_container_socket(std::move(container_socket));
   config_.allow = std::move(allow);
   config_.secrets = std::move(secrets);
   look_at_hand();

@@ -24,6 +24,7 @@ struct WorkConfig {
   std::string self;
   std::string data_dir;
   core::AllowList allow;
+  std::string container_socket;
   std::uint64_t starts = 1;  // HostStore::count_start
   store::LoadedHost loaded;
   alerts::Secrets secrets;
@@ -47,7 +48,7 @@ class Work final : public api::Backend {
   /// Before the loop runs; `group` outlives every later call.
   Status start(GroupSide& group, const api::ServerConfig& api);
   /// From now on; acts under way end as they began.
-  void use(core::AllowList allow, alerts::Secrets secrets);
+  void use(core::AllowList allow, std::string container_socket, alerts::Secrets secrets);
   void use(Certificates certificates);
   /// After both loops stopped; turns the work loop.
   void close();

@@ -42,6 +42,15 @@ void note_uses(Section& section, Reader& reader, const core::OptionSpec& spec, c
   }
 }
 
+const char* unit_key(Reader& reader) {
+  if (!reader.has("container")) return "unit";
+  if (reader.has("unit")) {
+    reader.wrong(*reader.take("container"), "container", "there is a `unit` too",
+                 "either `unit` or `container`; `unit` if that starts the container");
+  }
+  return "container";
+}
+
 core::Options take_options(Section& section, Reader& reader, const core::KindSpec& kind,
                            const Known& known) {
   core::Options options = reader.options(kind);

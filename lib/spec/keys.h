@@ -21,6 +21,9 @@ void note_uses(Section& section, Reader& reader, const core::OptionSpec& spec, c
 core::Options take_options(Section& section, Reader& reader, const core::KindSpec& kind,
                            const Known& known);
 
+/// Reports a map that has both `unit` and `container`. Returns the key that it has, else `unit`.
+const char* unit_key(Reader& reader);
+
 class KeyParser {
  public:
   /// `known`: what its expressions can name.

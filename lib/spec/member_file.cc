@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "core/model/allow.h"
+#include "core/model/container_name.h"
 #include "core/model/ip_range.h"
 #include "spec/old_forms.h"
 #include "spec/parse.h"
@@ -168,6 +169,25 @@ bool is_socket_pattern(std::string_view text) {
 
 bool is_path_pattern(std::string_view text) { return core::is_plain_path(text); }
 
+bool is_container_pattern(std::string_view text) {
+  std::string plain(text);
+  std::ranges::replace_if(plain, [](char c) { return c == '*' || c == '?'; }, 'x');
+  return core::is_container_name(plain);
+}
+
+/// Also in the form of DOCKER_HOST.
+void parse_container_socket(Reader& reader, MemberFile& member) {
+  constexpr std::string_view kScheme = "unix://";
+  const Value* value = reader.take("container_socket");
+  if (value == nullptr) return;
+  std::string& path = member.container_socket;
+  path = reader.text_or("container_socket", "");
+  if (path.starts_with(kScheme)) path.erase(0, kScheme.size());
+  if (path.starts_with('/') && is_socket(path)) return;
+  reader.wrong(*value, "container_socket", value->describe() + " does not fit",
+               "the absolute path of Docker's or Podman's socket, of at most 107 bytes");
+}
+
 /// What the kinds of this version use on a host, by the word that allows it.
 std::map<std::string, core::OptionType> allow_words() {
   std::map<std::string, core::OptionType> words;
@@ -203,6 +223,10 @@ void parse_allow(Report& report, const Value& value, MemberFile& member) {
     std::vector<std::string> patterns = patterns_of(reader, word, type);
     if (!patterns.empty()) member.allow[word] = std::move(patterns);
   }
+  std::vector<std::string> containers = reader.texts_that(
+      "containers", is_container_pattern,
+      "names of containers, or Compose's PROJECT/SERVICE; * and ? stand for what varies");
+  if (!containers.empty()) member.allow["containers"] = std::move(containers);
   if (reader.word_or("nftables", "false", {"true", "false"}) == "true") {
     member.allow["nftables"] = {"*"};
   }
@@ -257,9 +281,9 @@ void check_group(Report& report, const Value& root, MemberFile& member) {
                "ca, cert and key: a group talks over mutual TLS only");
 }
 
-constexpr std::array<std::string_view, 11> kMemberKeys{"name", kNodeName, "zone",    "data_dir",
-                                                       "log",  "listen",  "cluster", "tls",
-                                                       "spec", "allow",   "secrets"};
+constexpr std::array<std::string_view, 12> kMemberKeys{
+    "name",    kNodeName, "zone", "data_dir", "log",     "listen",
+    "cluster", "tls",     "spec", "allow",    "secrets", "container_socket"};
 constexpr std::array<std::string_view, 11> kSpecKeys{
     "version", "engines",  "services", "playbooks",   "receivers", "route",
     "deadman", "rollouts", "drills",   "maintenance", "tests"};
@@ -302,6 +326,7 @@ ParsedMember parse_member(const core::SourceFile& file, const std::string& host_
     parse_spec_files(reader, member);
     if (const Value* allow = reader.take("allow"); allow != nullptr)
       parse_allow(report, *allow, member);
+    parse_container_socket(reader, member);
     member.secrets = reader.text_or("secrets", member.secrets);
     check_group(report, root, member);
   }

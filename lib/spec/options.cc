@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "core/model/allow.h"
+#include "core/model/container_name.h"
 #include "core/model/metric.h"
 #include "spec/reader.h"
 #include "spec/text.h"
@@ -94,6 +95,9 @@ Shape shape_of(OptionType type) {
       return {is_server_name, "a name at the director: letters, digits, '.', '_', '-' and ':'"};
     case OptionType::Unit:
       return {core::is_unit, "a unit with its ending, such as vllm@chat.service"};
+    case OptionType::Container:
+      return {core::is_container_name,
+              "a container's name, or a Compose service as PROJECT/SERVICE"};
     case OptionType::Text:
       return {is_one_line, "a text without control characters"};
     default:

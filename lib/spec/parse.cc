@@ -118,8 +118,9 @@ void check_hosts(const References& references, const core::Spec& spec,
     diagnostics.push_back({use.file, use.place.line, use.place.column, use.path,
                            use.unit ? "there is nothing to act on: '" + node->name + "' has no unit"
                                     : "no member to act: '" + node->name + "' has no host",
-                           use.unit ? "`unit` at each node, or in the `input` of a step"
-                                    : "`on: MEMBER` here, or `host: MEMBER` at each node",
+                           use.unit
+                               ? "`unit` or `container` at each node, or in the `input` of a step"
+                               : "`on: MEMBER` here, or `host: MEMBER` at each node",
                            ""});
   }
 }

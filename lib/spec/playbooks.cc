@@ -53,6 +53,7 @@ core::Options parse_input(Section& section, Reader& reader, const core::KindSpec
   none.place = reader.value().place;
   Reader options(section.report, input == nullptr ? none : *input, reader.path_of("input"));
   core::Options taken = take_options(section, options, kind, core::step_values());
+  if (uses_unit(kind)) unit_key(options);
   for (const core::OptionSpec& option : kind.options) {  // each text of an input may have `${…}`
     const bool text = option.type == core::OptionType::Text && option.words.empty();
     if (!text || !options.has(option.name)) continue;

@@ -27,13 +27,15 @@ void parse_parts(Section& section, Reader& reader, core::NodeSpec& node) {
     Reader part(section.report, item, path);
     core::PartSpec& spec = node.parts.emplace_back();
     take_keys(section, part, spec);
+    const std::string key = unit_key(part);
+    if (!part.has(key)) part.need(key, "its systemd unit there, or else its `container`");
     if (!spec.unit.empty() && !taken.emplace(spec.host, spec.unit).second) {
-      part.wrong(*part.take("unit"), "unit", "'" + spec.unit + "' is a part already",
-                 "each unit of a host once");
+      part.wrong(*part.take(key), key, part.take(key)->describe() + " is a part already",
+                 "each " + key + " of a host once");
     }
   });
   if (node.parts.empty()) return;
-  for (const char* key : {"host", "unit"}) {
+  for (const char* key : {"host", "unit", "container"}) {
     if (!reader.has(key)) continue;
     reader.wrong(*reader.take(key), key,
                  "the node has `parts`, each with its own " + std::string(key),
@@ -54,9 +56,9 @@ void parse_node(Section& section, core::ServiceSpec& service, Addresses& taken, 
   node.name = take_name(section, reader, section.names.nodes);
   take_keys(section, reader, node);
   parse_parts(section, reader, node);
-  if (!node.unit.empty() && node.host.empty()) {
-    reader.wrong(*reader.take("unit"), "unit",
-                 "nobody can restart it: '" + node.name + "' has no host",
+  if (const char* key = unit_key(reader);
+      reader.has(key) && !node.unit.empty() && node.host.empty()) {
+    reader.wrong(*reader.take(key), key, "nobody can restart it: '" + node.name + "' has no host",
                  "`host: MEMBER`, the member on the node's machine");
   }
   if (node.address.port != 0) {

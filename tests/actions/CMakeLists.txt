@@ -1,1 +1,1 @@
-fettle_folder_test(actions_test LINKS fettle_actions)
+fettle_folder_test(actions_test LINKS fettle_actions nlohmann_json::nlohmann_json)

@@ -55,5 +55,32 @@ TEST_F(BreakANode, NotByAFaultThatItDoesNotKnow) {
   is_refused(order("disk.fill", "127.0.0.1:8000"), "does not know the fault");
 }
 
+using core::Fault;
+
+std::string programs_for(Fault fault, const std::string& host = "10.0.0.11") {
+  const auto programs =
+      begins({.fault = fault, .address = {host, 8000}, .lasts = std::chrono::minutes(1)}, {});
+  std::string text;
+  for (const HostProgram& program : programs) {
+    for (const std::string& word : program.argv) text += word + " ";
+    text += "\n";
+  }
+  return text;
+}
+
+TEST(Faults, EndByThemselvesTenSecondsLater) {
+  for (const Fault fault : {Fault::Stop, Fault::Freeze, Fault::Drop, Fault::Delay, Fault::Load}) {
+    EXPECT_TRUE(programs_for(fault).contains("70s")) << to_string(fault);
+  }
+}
+
+TEST(Faults, OfAPortAreOnlyThoseOfItsAddress) {
+  EXPECT_TRUE(programs_for(Fault::Drop).contains("ip daddr 10.0.0.11 tcp dport"));
+  EXPECT_TRUE(programs_for(Fault::Drop, "fd00::1").contains("ip6 daddr fd00::1 tcp"));
+  for (const char* host : {"gpu1.example", "10.0.0.1 accept; flush ruleset", "10.0.0.0/8"}) {
+    EXPECT_FALSE(programs_for(Fault::Drop, host).contains(host)) << host;
+  }
+}
+
 }  // namespace break_node_test
 }  // namespace fettle::actions

@@ -15,6 +15,7 @@ std::span<const Target> targets() {
   static constexpr std::array kTargets{
       Target{"commands", run_commands, command_seeds},
       Target{"completions", run_completions},
+      Target{"container_api", run_container_api},
       Target{"expressions", run_expressions},
       Target{"frames", run_frames, frame_seeds},
       Target{"haproxy_answers", run_haproxy_answers},

@@ -12,6 +12,7 @@
 #include "core/model/urls.h"
 #include "directors/haproxy_answers.h"
 #include "directors/haproxy_log.h"
+#include "io/clients/container_answers.h"
 #include "io/clients/smtp_reply.h"
 #include "probes/completion.h"
 #include "probes/counters.h"
@@ -260,6 +261,18 @@ bool run_ip_ranges(std::string_view input) {
     FETTLE_ASSERT(core::is_in_range(first, std::string(ip) + "/" + std::string(length)));
   }
   return true;
+}
+
+bool run_container_api(std::string_view input) {
+  const auto container = io::parse_container(input);
+  if (container) FETTLE_ASSERT(!has_control(container->name + container->error + container->id));
+  const auto list = io::parse_container_list(input);
+  if (list) std::ignore = io::container_of_service(*list, "llm/chat");
+  std::ignore = io::parse_container_events(input, std::string(64, 'a'));
+  FETTLE_ASSERT(!has_control(io::parse_container_error(input)));
+  for (const std::string& line : io::parse_container_log(input))
+    FETTLE_ASSERT(!line.contains('\n'));
+  return container || list;
 }
 
 bool run_smtp_replies(std::string_view input) {

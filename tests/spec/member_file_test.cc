@@ -154,6 +154,15 @@ TEST(AMemberFile, IsKnownByItsKeys) {
   }
 }
 
+TEST(MemberFileOfContainers, NamesThemAndTheirSocket) {
+  const MemberFile member =
+      read("allow: {containers: [vllm-*, llm/*]}\ncontainer_socket: unix:///run/d.sock\n");
+  EXPECT_EQ(member.allow.at("containers"), (std::vector<std::string>{"vllm-*", "llm/*"}));
+  EXPECT_EQ(member.container_socket, "/run/d.sock");
+  EXPECT_FALSE(parse_member({"f", "container_socket: tcp://gpu1:2375\n"}, "gpu1").member);
+  EXPECT_FALSE(parse_member({"f", "allow: {containers: ['^vllm.+']}\n"}, "gpu1").member);
+}
+
 TEST(TheApi, ListensOnLoopbackOnly) {
   for (const char* address :
        {"127.0.0.1:7700", "127.3.2.1:1", "localhost:7700", "\"[::1]:7700\""}) {

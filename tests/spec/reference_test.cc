@@ -75,6 +75,8 @@ std::string word_for(OptionType type) {
       return "member name";
     case OptionType::Unit:
       return "systemd unit";
+    case OptionType::Container:
+      return "container name";
     case OptionType::ServerName:
       return "HAProxy name";
     case OptionType::Service:

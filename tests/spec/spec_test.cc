@@ -442,6 +442,24 @@ TEST(NoFiles, AreASpecThatWatchesNothing) {
   EXPECT_TRUE(parsed.spec->services.empty());
 }
 
+TEST(Containers, StandWhereUnitsDo) {
+  const core::Spec spec = applied(R"(version: 1
+services:
+  - name: chat
+    nodes:
+      - {name: a, address: "10.0.0.1:80", host: m1, container: llm/chat}
+      - {name: b, address: "10.0.0.2:80", parts: [{host: m1, container: b}, {host: m2, unit: b.service}]}
+playbooks:
+  - name: cache
+    trigger: {verdict: down}
+    limits: {max_attempts: 1, window: 1h}
+    steps: [{id: s, action: unit.restart, input: {container: redis}}]
+)");
+  EXPECT_EQ(spec.services.at(0).nodes[0].unit, "container/llm/chat");
+  EXPECT_EQ(spec.services.at(0).nodes[1].unit, "container/b");
+  EXPECT_EQ(spec.playbooks.at(0).steps[0].declared.uses, "container/redis");
+}
+
 TEST(DidYouMean, FindsASlipAndGuessesNothingElse) {
   const std::vector<std::string> words{"down", "degraded", "healthy", "vllm"};
   EXPECT_EQ(nearest("donw", words), "down");

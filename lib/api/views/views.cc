@@ -10,6 +10,7 @@
 #include "core/cluster/lease.h"
 #include "core/health/serving.h"
 #include "core/health/verdicts.h"
+#include "core/model/container_name.h"
 #include "core/model/urls.h"
 #include "core/planned/drills.h"
 #include "core/planned/new_version.h"
@@ -202,9 +203,15 @@ ordered_json node_view(const core::State& state, const std::string& name) {
   view["service"] = node.service;
   view["server"] = spec->server;
   view["host"] = spec->host;
-  view["unit"] = spec->unit;
+  const auto add_unit = [](ordered_json& into, const std::string& unit) {
+    into["unit"] = core::is_container(unit) ? "" : unit;
+    into["container"] = core::container_of(unit);
+  };
+  add_unit(view, spec->unit);
   for (const core::PartSpec& part : spec->parts) {
-    view["parts"].push_back({{"host", part.host}, {"unit", part.unit}, {"gpus", part.gpus}});
+    ordered_json& one = view["parts"].emplace_back(ordered_json{{"host", part.host}});
+    add_unit(one, part.unit);
+    one["gpus"] = part.gpus;
   }
   view["zone"] = spec->zone;
   view["observers"] = node.observers;

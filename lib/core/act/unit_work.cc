@@ -1,5 +1,7 @@
 #include "core/act/unit_work.h"
 
+#include "core/model/container_name.h"
+
 namespace fettle::core {
 namespace {
 
@@ -9,6 +11,10 @@ UnitWork::Next answer(TaskState state, std::string text) {
 
 std::string seconds_text(Duration length) {
   return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(length).count()) + " s";
+}
+
+std::string runtime_of(const std::string& unit) {
+  return is_container(unit) ? "the container runtime" : "systemd";
 }
 
 }  // namespace
@@ -39,14 +45,14 @@ UnitWork::Next UnitWork::tick(Time now) {
 }
 
 UnitWork::Next UnitWork::begin(Time now) {
-  const std::string& unit = order_.unit;
+  const std::string unit = unit_in_words(order_.unit);
   began_ = now;
   invocation_ = facts_.invocation;
   if (facts_.load == "not-found") {
     return answer(TaskState::Failed, "there is no unit " + unit + " on this host");
   }
   if (facts_.load != "loaded") {
-    return answer(TaskState::Failed, unit + " is " + facts_.load + ": systemctl status " + unit);
+    return answer(TaskState::Failed, unit + " is " + facts_.load + ": " + facts_.how_to_inspect);
   }
   const bool loads = facts_.active == "activating" && facts_.pid != 0;  // somebody started it
   if (!order_.by_person && !loads && (facts_.job || facts_.active == "deactivating")) {
@@ -56,7 +62,7 @@ UnitWork::Next UnitWork::begin(Time now) {
   if (!fettles && gone() && facts_.told_to_stop) {
     return answer(
         TaskState::Refused,
-        "somebody stopped " + unit + ", so it stays stopped. To start it: systemctl start " + unit);
+        "somebody stopped " + unit + ", so it stays stopped. To start it: " + facts_.how_to_start);
   }
   if (order_.what == UnitOrder::What::Stop) {
     if (gone() && !facts_.job) return answer(TaskState::Done, unit + " was stopped already");
@@ -68,13 +74,15 @@ UnitWork::Next UnitWork::begin(Time now) {
   }
   const Duration fault = order_.fault_age + (now - asked_) + kLooksApart;
   const bool new_since =
-      !order_.by_person && order_.fault_age.count() > 0 && (loads || facts_.age < fault);
+      !order_.by_person &&
+      (facts_.restarting || (order_.fault_age.count() > 0 && (loads || facts_.age < fault)));
   if (order_.what == UnitOrder::What::Check) {
-    const bool fresh = new_since && is_up(facts_);
-    const char* text = fresh ? " was restarted by systemd already" : " may be restarted";
+    const bool fresh = new_since && comes_up();
+    const std::string text =
+        fresh ? " was restarted by " + runtime_of(order_.unit) + " already" : " may be restarted";
     return {.answer = TaskResult{TaskState::Done, unit + text, {{"fresh", fresh}}}};
   }
-  if (is_up(facts_) && (order_.what == UnitOrder::What::Start || new_since)) {
+  if (comes_up() && (order_.what == UnitOrder::What::Start || new_since)) {
     by_systemd_ = true;
     phase_ = Phase::Starting;
     started_ = now;
@@ -100,7 +108,7 @@ UnitWork::Next UnitWork::kill_if_late(Time now) {
 
 UnitWork::Next UnitWork::watch_stop(Time now) {
   const bool stops = order_.what == UnitOrder::What::Stop;
-  if (!stops && is_up(facts_) && facts_.invocation != invocation_) {
+  if (!stops && comes_up() && facts_.invocation != invocation_) {
     phase_ = Phase::Starting;
     invocation_ = facts_.invocation;
     started_ = now;
@@ -108,14 +116,24 @@ UnitWork::Next UnitWork::watch_stop(Time now) {
   }
   if (gone() && !facts_.job) {
     if (stops) return done(now, "stopped");
-    return answer(TaskState::Failed, "systemd did not start " + order_.unit + ": " +
-                                         (facts_.end.empty() ? facts_.result : facts_.end));
+    const std::string failure =
+        runtime_of(order_.unit) + " did not start " + unit_in_words(order_.unit) + ": ";
+    const std::string end = facts_.end.empty() ? facts_.result : facts_.end;
+    // After crashes, systemd keeps their result when it refuses a start.
+    const bool refused =
+        facts_.active == "failed" && facts_.invocation == invocation_ && !is_container(order_.unit);
+    if (!refused) return answer(TaskState::Failed, failure + end);
+    return answer(TaskState::Failed,
+                  failure +
+                      "its start limit is reached, which `fettle restart` resets, or a unit that "
+                      "it needs has failed. Its last run: " +
+                      end);
   }
   return kill_if_late(now);
 }
 
 UnitWork::Next UnitWork::watch_start(Time now) {
-  const bool another = is_up(facts_) && facts_.invocation != invocation_;
+  const bool another = comes_up() && facts_.invocation != invocation_;
   if (another) {
     invocation_ = facts_.invocation;
     started_ = now;
@@ -124,8 +142,8 @@ UnitWork::Next UnitWork::watch_start(Time now) {
   const bool over = gone() && !facts_.job;
   if (over || ends_ >= kEndsMax) {
     const std::string times = ends_ < 2 ? "" : std::to_string(ends_) + " times ";
-    return answer(TaskState::Failed,
-                  order_.unit + " ended " + times + "while it started: " + facts_.end);
+    return answer(TaskState::Failed, unit_in_words(order_.unit) + " ended " + times +
+                                         "while it started: " + facts_.end);
   }
   if (order_.serves || !is_up(facts_)) return {};
   if (now >= started_ + kSteady) return done(now, by_systemd_ ? "running" : "started");
@@ -138,9 +156,9 @@ UnitWork::Next UnitWork::accepts(Time now) {
 }
 
 UnitWork::Next UnitWork::done(Time now, const std::string& what) const {
-  std::string text = by_systemd_
-                         ? order_.unit + " was running again already"
-                         : order_.unit + " " + what + " within " + seconds_text(now - began_);
+  const std::string unit = unit_in_words(order_.unit);
+  std::string text = by_systemd_ ? unit + " was running again already"
+                                 : unit + " " + what + " within " + seconds_text(now - began_);
   if (killed_) {
     text += "; it did not stop within " + seconds_text(order_.kill_after) +
             ", so all of its processes were killed";
@@ -149,21 +167,20 @@ UnitWork::Next UnitWork::done(Time now, const std::string& what) const {
 }
 
 TaskResult UnitWork::late() const {
+  const std::string unit = unit_in_words(order_.unit);
   switch (phase_) {
     case Phase::Looking:
-      return not_now(facts_.job
-                         ? "somebody else's order for " + order_.unit + " was not over in time"
-                         : "systemd did not answer in time");
+      return not_now(facts_.job ? "somebody else's order for " + unit + " was not over in time"
+                                : runtime_of(order_.unit) + " did not answer in time");
     case Phase::Stopping:
       return {TaskState::InDoubt,
-              order_.unit + " is " + facts_.active + ": the order was not carried out in time",
+              unit + " is " + facts_.active + ": the order was not carried out in time",
               {}};
     case Phase::Starting:
       break;
   }
-  return {TaskState::Failed,
-          order_.unit + " was restarted and still runs, but accepts no connection yet",
-          {}};
+  return {
+      TaskState::Failed, unit + " was restarted and still runs, but accepts no connection yet", {}};
 }
 
 }  // namespace fettle::core

@@ -1,5 +1,5 @@
-// UnitWork: the rules of starting, stopping and restarting a unit of systemd. Pure: what systemd
-// tells of the unit comes in, what to ask of it next comes out; actions/ carries that out.
+// UnitWork: the rules of starting, stopping and restarting a unit of systemd or a container. Pure:
+// what its runtime tells comes in, what to ask of it next comes out; actions/ carries that out.
 //
 // Happy path of a restart: look → restart → the new process accepts connections. A unit that does
 // not stop is killed with all of its processes. A unit that somebody stopped on purpose stays so,
@@ -16,7 +16,7 @@
 
 namespace fettle::core {
 
-/// What systemd tells of a unit.
+/// What systemd tells of a unit. A container's state is put into the same words.
 struct UnitFacts {
   std::string load;           // `loaded`, `not-found`, `masked`
   std::string active;         // `active`, `activating`, `deactivating`, `inactive`, `failed`
@@ -30,6 +30,9 @@ struct UnitFacts {
   bool told_to_stop = false;  // it ended because somebody said so, not by itself
   bool forgotten = false;     // it does not run, and systemd does not know since when or why
   bool enabled = false;       // it is to run whenever the host does
+  bool restarting = false;    // it has ended, and its restart policy is about to start it again
+  std::string how_to_start;   // commands for an operator
+  std::string how_to_inspect;
 };
 /// It runs, or is on its way.
 bool is_up(const UnitFacts& facts);
@@ -88,6 +91,7 @@ class UnitWork {
   Next watch_stop(Time now);
   Next watch_start(Time now);
   Next done(Time now, const std::string& what) const;
+  bool comes_up() const { return is_up(facts_) || facts_.restarting; }
   bool gone() const { return facts_.active == "inactive" || facts_.active == "failed"; }
 
   UnitOrder order_;

@@ -181,7 +181,9 @@ bool DivertJudge::peers_stand(const std::string& server) const {
 
 void DivertJudge::suspect(const std::string& server, Node& node, DivertCause cause, Time at) {
   if (node.cause == DivertCause::None) {
-    const bool relapse = node.returned && at - *node.returned < kRelapseWithin;
+    // A node that was well after its last pause is not held out beyond the end of this one.
+    const bool pauses = cause == DivertCause::Waiting && at < node.pardoned_until;
+    const bool relapse = node.returned && at - *node.returned < kRelapseWithin && !pauses;
     node.relapses = relapse ? node.relapses + 1 : 0;
     node.since = at;
     node.leaked = false;

@@ -1,9 +1,35 @@
 #include "core/driver/level_policy.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "core/health/liveness.h"
+#include "core/model/container_name.h"
+#include "core/repair/parts.h"
 
 namespace fettle::core {
+namespace {
+
+/// The name of a node, playbook or rollout that names a container.
+std::optional<std::string> first_with_container(const Spec& spec) {
+  const auto names_one = [](const StepSpec& step) {
+    return step.input.contains("container") || step.compensate.input.contains("container");
+  };
+  for (const ServiceSpec& service : spec.services) {
+    for (const NodeSpec& node : service.nodes) {
+      if (std::ranges::any_of(parts_of(node), is_container, &PartSpec::unit)) return node.name;
+    }
+  }
+  for (const PlaybookSpec& playbook : spec.playbooks) {
+    if (std::ranges::any_of(playbook.steps, names_one)) return playbook.name;
+  }
+  for (const RolloutSpec& rollout : spec.rollouts) {
+    if (names_one(rollout.change.step)) return rollout.name;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
 
 std::optional<std::string> why_no_raise(const State& state, std::uint32_t level) {
   if (state.members.empty()) return "the group is not founded yet";
@@ -31,18 +57,22 @@ std::optional<std::uint32_t> level_to_raise(const State& state, std::uint32_t kn
 }
 
 Status check_level(const State& state, const Spec& spec) {
+  const auto refusal = [&](const std::string& key, const std::string& of, std::uint32_t gate) {
+    return fail(Code::Refused,
+                "`" + key + "` of " + of + " needs engine level " + std::to_string(gate) + "; " +
+                    why_no_raise(state, gate).value_or("the group reaches it in a moment"));
+  };
+  if (state.level < kGateContainers) {
+    if (const auto user = first_with_container(spec)) {
+      return refusal("container", *user, kGateContainers);
+    }
+  }
   for (const ServiceSpec& service : spec.services) {
-    const auto refusal = [&](const std::string& key, std::uint32_t gate) {
-      return fail(Code::Refused,
-                  "`" + key + "` of " + service.name + " needs engine level " +
-                      std::to_string(gate) + "; " +
-                      why_no_raise(state, gate).value_or("the group reaches it in a moment"));
-    };
     if (state.level < kGateProofOfHang && service.hang_after != Duration{0}) {
-      return refusal("hang_after", kGateProofOfHang);
+      return refusal("hang_after", service.name, kGateProofOfHang);
     }
     if (state.level < kGateDivert && service.divert != Divert::Auto) {
-      return refusal("divert", kGateDivert);
+      return refusal("divert", service.name, kGateDivert);
     }
   }
   return {};

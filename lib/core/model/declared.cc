@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/container_name.h"
 #include "core/model/look_rules.h"
 
 namespace fettle::core {
@@ -70,6 +71,8 @@ StepSpec first_that(const std::vector<KindSpec>& actions, Does does) {
 std::string used_on_host(const KindSpec& kind, const Options& options) {
   const auto option = std::ranges::find(kind.options, true, &OptionSpec::on_host);
   if (option == kind.options.end()) return "";
+  const std::string container = text_option(options, "container");
+  if (option->type == OptionType::Unit && !container.empty()) return unit_of_container(container);
   const std::vector<std::string> words = list_option(options, option->name);
   return words.empty() ? "" : words.front();
 }

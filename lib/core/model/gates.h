@@ -30,5 +30,7 @@ inline constexpr std::uint32_t kGateFreeWording = 2;
 inline constexpr std::uint32_t kGateDivert = 2;
 /// A load balancer may be unable to count running requests (detect/unseen_requests.h).
 inline constexpr std::uint32_t kGateAnyBalancer = 2;
+/// A node or a step may name a container (model/container_name.h).
+inline constexpr std::uint32_t kGateContainers = 2;
 
 }  // namespace fettle::core

@@ -34,6 +34,7 @@ enum class OptionType : std::uint8_t {
   Member,      // a member's name
   ServerName,  // a server's or backend's name at a director
   Unit,        // a unit of systemd, with its ending: vllm@chat.service
+  Container,   // a container's name, or a Compose service: PROJECT/SERVICE
   Service,     // a service of this spec; and so on
   Node,
   Receiver,

@@ -63,7 +63,7 @@ void describe(Visitor& v, RolloutSpec& rollout) {
   v.key({.name = "steps", .doc = "for `weighted`: the new version's share of requests"},
         rollout.steps);
   v.part("change", "a step that brings a node the new version", rollout.change, true);
-  v.key({.name = "restart", .doc = "a node with a `unit` is restarted after the change"},
+  v.key({.name = "restart", .doc = "restart the node's unit or container after the change"},
         rollout.restart);
   v.part("verify", "how the new version is compared with the old one", rollout.verify, false);
 }

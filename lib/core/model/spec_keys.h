@@ -14,6 +14,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "core/model/container_name.h"
 #include "core/model/kind.h"
 #include "core/model/model.h"
 #include "core/model/slo_keys.h"
@@ -94,6 +95,22 @@ void describe(Visitor& v, RetryPolicy& retry) {
         retry.backoff_permille);
 }
 
+/// `unit` and `container` are two keys for one field (container_name.h).
+template <typename Visitor>
+void describe_unit(Visitor& v, std::string& field) {
+  std::string container = container_of(field);
+  std::string unit = container.empty() ? field : "";
+  v.key({.name = "unit",
+         .type = OptionType::Unit,
+         .doc = "its systemd unit on that host, which Fettle may restart"},
+        unit);
+  v.key({.name = "container",
+         .type = OptionType::Container,
+         .doc = "instead of `unit`: its container's name, or Compose's `PROJECT/SERVICE`"},
+        container);
+  field = container.empty() ? unit : unit_of_container(container);
+}
+
 template <typename Visitor>
 void describe(Visitor& v, PartSpec& part) {
   v.key({.name = "host",
@@ -101,11 +118,7 @@ void describe(Visitor& v, PartSpec& part) {
          .required = true,
          .doc = "the member on that machine"},
         part.host);
-  v.key({.name = "unit",
-         .type = OptionType::Unit,
-         .required = true,
-         .doc = "its unit of systemd there, which Fettle may restart"},
-        part.unit);
+  describe_unit(v, part.unit);
   v.key({.name = "gpus", .doc = "its GPUs on that machine, by index or UUID; default: all"},
         part.gpus);
 }
@@ -121,10 +134,7 @@ void describe(Visitor& v, NodeSpec& node) {
          .type = OptionType::ServerName,
          .doc = "its name at the load balancer; default: `name` for HAProxy, else `address`"},
         node.server);
-  v.key({.name = "unit",
-         .type = OptionType::Unit,
-         .doc = "its systemd unit on that host, which Fettle may restart"},
-        node.unit);
+  describe_unit(v, node.unit);
   v.key({.name = "role",
          .doc = "active: gets traffic; standby: a warm spare for a failed node",
          .words = {"active", "standby"}},
@@ -264,7 +274,7 @@ void describe(Visitor& v, ServiceSpec& service) {
         service.divert);
   v.key({.name = "builtin",
          .doc = "the repair of a down node that no playbook matches; restart also isolates it, and "
-                "needs a `unit`"},
+                "needs a `unit` or a `container`"},
         service.builtin);
   v.key({.name = "failback",
          .doc = "a node replaced by a standby becomes the standby (swap), returns (return), or "

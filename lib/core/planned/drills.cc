@@ -8,7 +8,9 @@
 #include "base/text.h"
 #include "core/health/history.h"
 #include "core/health/incidents.h"
+#include "core/model/container_name.h"
 #include "core/model/faults.h"
+#include "core/model/gates.h"
 #include "core/paging/outbox.h"
 #include "core/planned/drill_score.h"
 #include "core/planned/guard_rails.h"
@@ -140,7 +142,10 @@ void take_begin(Applying& ap, Drill& drill) {
 
 std::string left_alone(const State& state, const Drill& drill) {
   if (drill.spec.fault == Fault::Kill) {
-    return ". To start it there: systemctl start " + spec_of(state, drill.node)->unit;
+    const std::string& unit = spec_of(state, drill.node)->unit;
+    // Level 1 hashes this sentence, so it keeps its words there.
+    if (state.level < kGateFreeWording) return ". To start it there: systemctl start " + unit;
+    return ". Start " + unit_in_words(unit) + " there by hand";
   }
   return ". Its host ends the fault by itself, " + to_string(drill.spec.lasts + kFaultGrace) +
          " after it began";

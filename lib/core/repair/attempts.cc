@@ -6,6 +6,7 @@
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
 #include "core/model/allow.h"
+#include "core/model/container_name.h"
 #include "core/model/template.h"
 #include "core/model/urls.h"
 #include "core/repair/parts.h"
@@ -181,9 +182,10 @@ Result<std::vector<Share>> member_shares(const Applying& ap, const Run& run, con
 
 Status check_allowed(const MemberFacts& host, const Declared& act) {
   const bool plain = act.what != Uses::Program || is_plain_path(act.uses);
-  if (act.allow.empty() || (plain && allows(host.allow, act.allow, act.uses))) return {};
-  return fail(Code::Refused, "the allow-list of " + host.name + " (allow." + act.allow +
-                                 ") does not hold " + act.uses);
+  const auto [word, value] = allow_entry(act.allow, act.uses);
+  if (word.empty() || (plain && allows(host.allow, word, value))) return {};
+  return fail(Code::Refused,
+              "the allow-list of " + host.name + " (allow." + word + ") does not hold " + value);
 }
 
 Status begin_attempt(Applying& ap, Run& run) {

@@ -1,6 +1,7 @@
 #include "core/repair/refusals.h"
 
 #include "core/model/allow.h"
+#include "core/model/container_name.h"
 #include "core/model/expression.h"
 #include "core/repair/playbook_values.h"
 
@@ -20,8 +21,9 @@ std::string correction_of(const State& state, const NodeSpec& node, const StepSp
   const auto host = state.members.find(step.on.empty() ? node.host : step.on);
   const bool listed = act.what == Uses::Program || act.what == Uses::Unit;
   if (!listed || uses.empty() || host == state.members.end()) return "";
-  if (!allows(host->second.allow, act.allow, uses)) {
-    return ", or add " + uses + " to allow." + act.allow + " on " + host->first;
+  if (const auto [word, value] = allow_entry(act.allow, uses);
+      !allows(host->second.allow, word, value)) {
+    return ", or add " + value + " to allow." + word + " on " + host->first;
   }
   const auto lack = host->second.lacks.find("program" + uses);
   return lack == host->second.lacks.end() ? "" : " (" + host->first + " " + lack->second + ")";

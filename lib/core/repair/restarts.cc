@@ -7,6 +7,7 @@
 
 #include "core/health/liveness.h"
 #include "core/model/allow.h"
+#include "core/model/container_name.h"
 #include "core/repair/maintenance.h"
 #include "core/repair/node_version.h"
 #include "core/repair/own_playbooks.h"
@@ -119,9 +120,11 @@ std::optional<Error> why_no_restart(const State& state, const std::string& node)
     if (host == state.members.end()) {
       return error(Code::Conflict, part.host + ", the host of " + node + ", is not a member");
     }
-    if (!allows(host->second.allow, "units", part.unit)) {
-      return error(Code::Refused, "the allow-list of " + part.host + " does not hold " + part.unit +
-                                      ": add it there, as allow: {units: [\"" + part.unit + "\"]}");
+    const auto [word, value] = allow_entry("units", part.unit);
+    if (!allows(host->second.allow, word, value)) {
+      return error(Code::Refused, "the allow-list of " + part.host + " does not hold " + value +
+                                      ": add it there, as allow: {" + word + ": [\"" + value +
+                                      "\"]}");
     }
     if (!is_live(state, part.host)) {
       return error(Code::Unreachable, "host_dead: " + part.host + " is lost");

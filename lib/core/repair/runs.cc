@@ -7,6 +7,7 @@
 #include "core/health/incidents.h"
 #include "core/health/observed.h"
 #include "core/model/allow.h"
+#include "core/model/container_name.h"
 #include "core/model/spec_keys.h"
 #include "core/model/template.h"
 #include "core/paging/run_notices.h"
@@ -413,7 +414,8 @@ void task_finished(Applying& ap, const command::TaskFinished& event) {
   remember_director(ap, run, *task, event.result);
   const PartAct* part = part_act(step);
   if (step.means.does == Does::Explain && run.incident) {
-    keep_evidence(ap.state, *run.incident, part == nullptr ? "" : part->unit + " on " + part->host,
+    keep_evidence(ap.state, *run.incident,
+                  part == nullptr ? "" : unit_in_words(part->unit) + " on " + part->host,
                   event.result.output);
   }
   if (part != nullptr && flag_option(event.result.output, "fresh")) ++step.fresh;

@@ -18,8 +18,6 @@ constexpr const char* kSystemd = "org.freedesktop.systemd1";
 constexpr const char* kManagerPath = "/org/freedesktop/systemd1";
 constexpr const char* kManager = "org.freedesktop.systemd1.Manager";
 constexpr const char* kProperties = "org.freedesktop.DBus.Properties";
-/// Root speaks to systemd itself, so that a message bus that hangs stops no repair.
-constexpr const char* kDirect = "unix:path=/run/systemd/private";
 
 using Ask = core::UnitWork::Ask;
 
@@ -125,8 +123,12 @@ Result<core::UnitFacts> facts_in(sd_bus_message* reply) {
 
 class Unit::Bus {
  public:
-  Bus(Loop& loop, std::string name, Heard heard)
-      : loop_(loop), name_(std::move(name)), heard_(std::move(heard)), soon_(loop) {
+  Bus(Loop& loop, std::string name, Heard heard, std::string address)
+      : loop_(loop),
+        name_(std::move(name)),
+        address_(std::move(address)),
+        heard_(std::move(heard)),
+        soon_(loop) {
     soon_.start(core::Duration{0}, [this] { open(); });
   }
   ~Bus() {
@@ -150,6 +152,12 @@ class Unit::Bus {
                                              : kill();
     if (sent < 0) fail_soon("systemd cannot be asked: " + error_of(sent));
     watch();
+  }
+
+  /// Without a reply: if this fails, so does the order that follows.
+  void reset_failed() {
+    sd_bus_call_method_async(bus_, nullptr, kSystemd, kManagerPath, kManager, "ResetFailedUnit",
+                             nullptr, nullptr, "s", name_.c_str());
   }
 
  private:
@@ -202,7 +210,7 @@ class Unit::Bus {
 
   void open() {
     int made = sd_bus_new(&bus_);
-    if (made >= 0) made = sd_bus_set_address(bus_, kDirect);
+    if (made >= 0) made = sd_bus_set_address(bus_, address_.c_str());
     if (made >= 0) made = sd_bus_start(bus_);
     if (made < 0) return tell_now(fail(Code::Unreachable, "no systemd here: " + error_of(made)));
     auto poll = std::make_unique<uv_poll_t>();
@@ -214,9 +222,11 @@ class Unit::Bus {
     watch();
   }
 
+  /// An error says nothing: systemd 255 can give one although the processes die. The unit's state
+  /// is read either way.
   int kill() {
     return sd_bus_call_method_async(bus_, nullptr, kSystemd, kManagerPath, kManager, "KillUnit",
-                                    on_order, this, "ssi", name_.c_str(), "all", SIGKILL);
+                                    on_change, this, "ssi", name_.c_str(), "all", SIGKILL);
   }
 
   /// One question at a time; what changes meanwhile is asked for once more.
@@ -263,6 +273,7 @@ class Unit::Bus {
 
   Loop& loop_;
   std::string name_;
+  std::string address_;
   Heard heard_;
   Timer soon_;
   sd_bus* bus_ = nullptr;
@@ -273,9 +284,10 @@ class Unit::Bus {
   std::optional<Result<core::UnitFacts>> told_;
 };
 
-Unit::Unit(Loop& loop, std::string name, Heard heard)
-    : bus_(std::make_unique<Bus>(loop, std::move(name), std::move(heard))) {}
+Unit::Unit(Loop& loop, std::string name, Heard heard, std::string address)
+    : bus_(std::make_unique<Bus>(loop, std::move(name), std::move(heard), std::move(address))) {}
 Unit::~Unit() = default;
 void Unit::ask(core::UnitWork::Ask order) { bus_->ask(order); }
+void Unit::reset_failed() { bus_->reset_failed(); }
 
 }  // namespace fettle::io

@@ -18,13 +18,18 @@ class Unit {
   /// Called on the loop, never from within; it may destroy the unit.
   using Heard = std::function<void(Result<core::UnitFacts>)>;
 
-  Unit(Loop& loop, std::string name, Heard heard);
+  /// Root speaks to systemd itself, so that a message bus that hangs stops no repair.
+  static constexpr const char* kDirect = "unix:path=/run/systemd/private";
+
+  Unit(Loop& loop, std::string name, Heard heard, std::string address = kDirect);
   ~Unit();
   Unit(const Unit&) = delete;
   Unit& operator=(const Unit&) = delete;
 
   /// What systemd tells from then on is of after the order.
   void ask(core::UnitWork::Ask order);
+  /// Clears its failed state and its start limit, before the next order.
+  void reset_failed();
 
  private:
   class Bus;

@@ -97,6 +97,7 @@ std::optional<UnitProcess> process_at(pid_t pid) {
   std::string field;
   fields >> process.state;
   for (int i = 1; i < kBegan && fields >> field; ++i) {
+    if (i == 1) process.parent = static_cast<pid_t>(std::strtol(field.c_str(), nullptr, 10));
     if (i == kBegan - 1) process.began = std::strtoull(field.c_str(), nullptr, 10);
   }
   for (int i = 0; i < kPages && fields >> field; ++i) {
@@ -241,6 +242,24 @@ std::vector<std::string> remove_unused(SharedFiles files) {
 std::vector<UnitProcess> processes_of(const std::string& unit) {
   std::vector<pid_t> pids = all_processes();
   std::erase_if(pids, [&](pid_t pid) { return !is_of(pid, unit); });
+  if (pids.size() > kUnitProcessesMax) pids.resize(kUnitProcessesMax);
+  return look_at(pids);
+}
+
+std::vector<UnitProcess> processes_of_container(pid_t first, const std::string& id) {
+  const auto names_it = [&](const char* file) {
+    return read_file(proc(first, file), kMapsBytesMax).value_or("").contains(id);
+  };
+  if (first <= 1 || (!names_it("cgroup") && !names_it("mountinfo"))) return {};
+  std::multimap<pid_t, pid_t> children;
+  for (const pid_t pid : all_processes()) {
+    if (const auto process = process_at(pid)) children.emplace(process->parent, pid);
+  }
+  std::vector<pid_t> pids{first};
+  for (std::size_t i = 0; i < pids.size() && pids.size() < kUnitProcessesMax; ++i) {
+    const auto [begin, end] = children.equal_range(pids[i]);
+    for (auto child = begin; child != end; ++child) pids.push_back(child->second);
+  }
   if (pids.size() > kUnitProcessesMax) pids.resize(kUnitProcessesMax);
   return look_at(pids);
 }

@@ -16,6 +16,7 @@ using SharedFiles = std::map<std::string, std::uint64_t>;
 
 struct UnitProcess {
   pid_t pid = 0;
+  pid_t parent = 0;
   std::uint64_t began = 0;  // ticks since boot: with the pid, it names one process
   std::string name;
   char state = '?';   // `S` sleeps, `R` runs, `D` hangs in the kernel, `Z` is dead
@@ -27,6 +28,9 @@ inline constexpr std::size_t kUnitProcessesMax = 1000;
 
 /// The largest first.
 std::vector<UnitProcess> processes_of(const std::string& unit);
+/// A container's first process and its descendants. None if `first` is not of the container with
+/// this ID: a member that runs in a container itself has other process IDs than the runtime.
+std::vector<UnitProcess> processes_of_container(pid_t first, const std::string& id);
 std::vector<UnitProcess> look_at(const std::vector<pid_t>& pids);
 
 /// Which of a stopped unit's processes still live, in words; empty: none does.

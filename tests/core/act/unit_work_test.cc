@@ -78,6 +78,7 @@ TEST(UnitWork, WhatSomebodyStoppedStaysStoppedUnlessAPersonAsks) {
   UnitFacts stopped = failed("exit code 0");
   stopped.active = "inactive";
   stopped.told_to_stop = true;
+  stopped.how_to_start = "systemctl start vllm.service";
   const auto refused = Story(restart()).hears(stopped).answer;
   ASSERT_TRUE(refused);
   EXPECT_EQ(refused->state, TaskState::Refused);
@@ -231,6 +232,13 @@ TEST(UnitWork, AUnitThatAPersonStoppedWouldNotBeRestarted) {
   EXPECT_EQ(Story(check).hears(running("a", minutes(10))).answer->state, TaskState::Done);
   facts.told_to_stop = true;
   EXPECT_EQ(Story(check).hears(facts).answer->state, TaskState::Refused);
+}
+
+TEST(UnitWork, AStartThatSystemdRefusesAfterCrashesNamesTheStartLimit) {
+  Story story(restart());
+  ASSERT_EQ(story.hears(failed("exit code 1")).ask, Ask::Restart);
+  const std::string text = story.hears(failed("exit code 1")).answer->text;
+  EXPECT_TRUE(text.starts_with("systemd did not start vllm.service: its start limit")) << text;
 }
 
 TEST(UnitWork, AUnitThatAPersonStoppedIsNotTakenForOneThatFettleStopped) {

@@ -149,6 +149,18 @@ TEST(Divert, ANodeThatPausesAgainAndAgainIsPardonedButNotForAHang) {
   EXPECT_EQ(fleet.diversions, 2U);
 }
 
+TEST(Divert, APauseThatOutlastsItsPardonEndsWithoutAHold) {
+  Fleet fleet;
+  for (const Duration length : {seconds(2), seconds(6)}) {
+    fleet.fault = at_first_node(kHangs);
+    fleet.run(length);
+    fleet.fault = nullptr;
+    fleet.run(seconds(10));
+  }
+  EXPECT_EQ(fleet.diversions, 2U);
+  EXPECT_LE(fleet.diverted_for, seconds(5));
+}
+
 TEST(Divert, ACanarysTimeoutAloneDivertsNothing) {
   Fleet fleet;
   fleet.fault = [](const Ask& ask) { return ask.node == 0 && ask.canary ? kHangs : Reply{}; };

@@ -341,6 +341,21 @@ TEST(Restart, ThatItsHostDoesNotAllowIsToldBeforeItIsNeeded) {
   EXPECT_TRUE(story.last_incident().resolved_at);
 }
 
+TEST(Restart, OfAContainerNeedsItsOwnEntryInTheAllowList) {
+  Spec spec = unit_spec({"a", "b", "c"});
+  spec.services[0].nodes[0].unit = "container/llm/a";
+  EngineStory story = units_healthy(spec, {"*", "*/*/*"});
+  const command::Restart order{{"a"}, false, "ann", ""};
+  EXPECT_TRUE(story.tell(order).text.contains(R"(allow: {containers: ["llm/a"]})"));
+  MemberFacts facts = story.engine.state().members.at("m2");
+  facts.allow["containers"] = {"llm/*"};
+  story.meets(facts);
+  ASSERT_TRUE(story.tell(order).ok);
+  story.done("7", "ready", "maint");
+  has_no_request_left(story, "a");
+  EXPECT_EQ(units_of(story, kRestartUnit), Names{"container/llm/a"});
+}
+
 TEST(Restart, OfANodeThatAPersonTakesOutWhileItIsPutBackLeavesItOut) {
   EngineStory story = ordered({"a"});
   story.done("7", "ready", "maint");

@@ -104,7 +104,7 @@ Findings check_foreign_headers(const File& file) {
       {"spdlog/", {"daemon"}},
       {"CLI/", {"cli", "daemon", "manual"}},
       {"openssl/", {"io", "alerts", "daemon"}},
-      {"nlohmann/", {"alerts", "api", "cli", "directors", "probes"}}};
+      {"nlohmann/", {"alerts", "api", "cli", "directors", "io", "probes"}}};
   Findings wrong;
   const auto lines = lines_of(file.text);
   for (std::size_t i = 0; i < lines.size(); ++i) {

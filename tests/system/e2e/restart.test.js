@@ -6,7 +6,7 @@ const assert = require('node:assert');
 const { test } = require('node:test');
 const { Scene } = require('../../support/js/scene.js');
 const { skipWithoutRoot } = require('../../support/js/systemd_host.js');
-const { HealHost, NODES } = require('../../support/js/heal_host.js');
+const { HealHost, NODES, unitOf } = require('../../support/js/heal_host.js');
 
 const STREAM_S = Number(process.env.STREAM_SECONDS || 8);
 const RESTARTED_MS = 360000;
@@ -30,5 +30,23 @@ test('a restart of the whole service loses no answer and pages nobody', { timeou
     assert.deepStrictEqual([failed, streams.broken], [[], []]);
     assert.ok(sent > 100 && streams.longest_ms > 950 * STREAM_S, JSON.stringify({ sent, streams }));
     assert.deepStrictEqual((await host.pages()).map((page) => page.text), []);
+  }),
+);
+
+test("an operator's restart resets systemd's start limit", { timeout: 300000, skip: needsRoot }, () =>
+  Scene.play(async (scene) => {
+    const host = await HealHost.boot(scene, { restart: 'always' });
+    const unit = unitOf(NODES[0]);
+    const limit = '[Unit]\\nStartLimitIntervalSec=1h\\nStartLimitBurst=1\\n';
+    await host.run('sh', '-c', `mkdir /etc/systemd/system/${unit}.d &&
+      printf '${limit}' > /etc/systemd/system/${unit}.d/limit.conf && systemctl daemon-reload`);
+    const state = async () => ({ state: (await host.run('systemctl', 'show', unit, '-P', 'ActiveState')).trim() });
+    const killed = () => host.run('systemctl', 'kill', '--signal=KILL', unit).then(state, state);
+    await host.until('systemd gives up', 60000, killed, (one) => one.state === 'failed');
+    await assert.rejects(host.run('systemctl', 'start', unit));
+    const runs = async () => (await host.ask('runs')).runs;
+    await host.until('no run is open', 120000, runs, (all) => all.every((one) => one.state !== 'running'));
+    await host.run('fettle', 'restart', 'chat-a', '--force');
+    assert.deepStrictEqual(await state(), { state: 'active' });
   }),
 );

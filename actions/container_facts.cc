@@ -1,0 +1,119 @@
+#include "actions/container_facts.h"
+
+#include <algorithm>
+
+namespace fettle::actions {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+/// Podman writes the events of an end shortly after the state shows it. And a stop may be the first
+/// half of a restart.
+constexpr seconds kEventsLag(2);
+/// Podman has no status for a container that its restart policy is about to start.
+constexpr seconds kPolicyLag(10);
+
+std::string end_of(const io::Container& container) {
+  if (!container.error.empty()) return container.error;
+  if (container.finished.ms == 0) return "";
+  return "exit code " + std::to_string(container.exit_code) +
+         (container.oom_killed ? ", out of memory (OOMKilled)" : "");
+}
+
+bool policy_restarts(const io::Container& container) {
+  if (container.restart_policy != "on-failure") return container.restart_policy != "no";
+  return container.exit_code != 0 &&
+         (container.restarts_max == 0 || container.restarts < container.restarts_max);
+}
+
+/// Docker still says `running` while it waits for a container to stop.
+bool is_being_stopped(const io::Container& container, const io::ContainerEvents& events,
+                      core::WallTime now) {
+  const seconds patience(std::clamp<std::int64_t>(container.stop_timeout_s, 60, 3600));
+  return events.signalled > container.started &&
+         milliseconds(now.ms - events.signalled.ms) < patience + kEventsLag;
+}
+
+bool has_stop_event(const io::Container& container, const io::ContainerEvents& events) {
+  // Podman's `kill` may be any signal, such as one that reloads.
+  constexpr milliseconds kEndsWithin = std::chrono::minutes(2);
+  return events.stopped > container.started &&
+         milliseconds(container.finished.ms - events.stopped.ms) < kEndsWithin;
+}
+
+/// Where the runtime has kept no events. A doubt counts as an operator's stop.
+bool looks_stopped(const io::Container& container) {
+  if (container.oom_killed) return false;
+  const std::int64_t signal = container.exit_code - 128;
+  return policy_restarts(container) || container.exit_code == 0 || signal == 2 || signal == 9 ||
+         signal == 15;
+}
+
+void describe_end(const io::Container& container, const std::optional<io::ContainerEvents>& events,
+                  core::WallTime now, core::UnitFacts& facts) {
+  facts.active = "inactive";
+  if (!container.error.empty()) return;
+  const milliseconds ago(now.ms - container.finished.ms);
+  const bool by_policy = policy_restarts(container) && ago < kPolicyLag && ago > -kPolicyLag;
+  const bool stopped = events && (container.started.ms == 0 || has_stop_event(container, *events));
+  if (events && ago < kEventsLag && ago > -kEventsLag && (stopped || !by_policy)) {
+    facts.job = true;
+  } else if (stopped) {
+    facts.told_to_stop = true;
+  } else if (!events || events->died > container.started) {
+    facts.restarting = by_policy;
+  } else {
+    facts.job = by_policy;
+    facts.told_to_stop = looks_stopped(container);
+  }
+}
+
+}  // namespace
+
+core::UnitFacts facts_of(const io::Container& container,
+                         const std::optional<io::ContainerEvents>& events, core::WallTime now,
+                         const std::string& program) {
+  const std::string& status = container.status;
+  core::UnitFacts facts{
+      .load = "loaded",
+      .active = "active",
+      .result = status,
+      .invocation = container.id + std::to_string(container.started.ms),
+      .end = end_of(container),
+      .age = milliseconds(std::clamp<std::int64_t>(now.ms - container.started.ms, 0, now.ms)),
+      .how_to_start = program + (status == "paused" ? " unpause " : " start ") + container.name};
+  if (status == "stopping" || status == "removing" ||
+      (status == "running" && events && is_being_stopped(container, *events, now))) {
+    facts.active = "deactivating";
+    facts.job = true;
+  } else if (status == "running") {
+    facts.pid = container.pid;
+  } else if (status == "restarting") {
+    facts.restarting = true;
+  } else if (status == "paused") {
+    facts.active = "inactive";
+    facts.told_to_stop = true;
+  } else {
+    describe_end(container, events, now, facts);
+  }
+  if (facts.restarting) facts.active = "activating";
+  return facts;
+}
+
+std::string state_in_words(const io::Container& container) {
+  constexpr std::size_t kShortId = 12;
+  std::string text = container.name + " (" + container.id.substr(0, kShortId) +
+                     "): " + container.status +
+                     "\nExitCode: " + std::to_string(container.exit_code) +
+                     "\nOOMKilled: " + (container.oom_killed ? "true" : "false") +
+                     "\nRestartPolicy: " + container.restart_policy +
+                     "\nRestartCount: " + std::to_string(container.restarts) + "\n";
+  if (container.started.ms != 0) text += "StartedAt: " + to_string(container.started) + "\n";
+  if (container.finished.ms != 0) text += "FinishedAt: " + to_string(container.finished) + "\n";
+  if (!container.health.empty()) text += "Health: " + container.health + "\n";
+  if (!container.error.empty()) text += "Error: " + container.error + "\n";
+  return text;
+}
+
+}  // namespace fettle::actions

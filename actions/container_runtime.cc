@@ -1,0 +1,222 @@
+// A container as a Runtime, by Docker's API. Its state is polled, since a runtime may send no
+// events. An order is sent once: after a lost response, the state shows whether it was carried out.
+#include <optional>
+#include <utility>
+
+#include "actions/container_facts.h"
+#include "actions/runtime.h"
+#include "io/clients/container_api.h"
+#include "io/loop/one_answer.h"
+
+namespace fettle::actions {
+namespace {
+
+using core::Duration;
+using Ask = core::UnitWork::Ask;
+
+constexpr Duration kPollEvery = std::chrono::milliseconds(500);
+/// Compose removes a container before it gives its name to the new one.
+constexpr Duration kReplacedWithin = std::chrono::seconds(3);
+/// After an order, the runtime may be silent for this long.
+constexpr Duration kRecoversWithin = std::chrono::seconds(30);
+
+Argv signal_command(const char* signal, const std::vector<io::UnitProcess>& processes) {
+  if (processes.empty()) return {};
+  Argv argv{"/bin/kill", "-s", signal};
+  for (const io::UnitProcess& process : processes) argv.push_back(std::to_string(process.pid));
+  return argv;
+}
+
+/// Signals go to the processes directly: a kill by the API counts as an operator's stop, which
+/// turns the restart policy off.
+UnitCommands commands_for(const io::Container& container, const std::string& socket) {
+  const auto post = [&](const char* verb) {
+    return Argv{"/usr/bin/curl",
+                "--silent",
+                "--show-error",
+                "--fail",
+                "--noproxy",
+                "*",
+                "--unix-socket",
+                socket,
+                "--request",
+                "POST",
+                "http://localhost/containers/" + container.id + "/" + verb};
+  };
+  auto processes = io::processes_of_container(static_cast<pid_t>(container.pid), container.id);
+  UnitCommands commands{.stop = post("stop?t=5"),
+                        .start = post("start"),
+                        .freeze = signal_command("STOP", processes),
+                        .thaw = signal_command("CONT", processes),
+                        .why_missing = "this member sees no process of container " +
+                                       container.name + ", which is " + container.status};
+  // The others end with the first.
+  std::erase_if(processes, [&](const io::UnitProcess& process) {
+    return std::cmp_not_equal(process.pid, container.pid);
+  });
+  commands.kill = signal_command("KILL", processes);
+  if (container.auto_remove) {
+    commands.stop = commands.kill = {};
+    commands.why_missing = "container " + container.name + " is removed when it ends (--rm)";
+  }
+  return commands;
+}
+
+class ContainerRuntime final : public Runtime {
+ public:
+  ContainerRuntime(io::Loop& loop, io::Worker& files, const std::vector<std::string>& sockets,
+                   const std::string& name)
+      : loop_(loop),
+        files_(files),
+        watched_(loop, sockets, name),
+        read_(loop, sockets, name),
+        poll_(loop),
+        reading_(loop),
+        commands_(loop) {}
+
+  void watch(Done<core::UnitFacts> report) override {
+    report_ = std::move(report);
+    poll();
+  }
+
+  void ask(Ask what, const core::UnitOrder& order) override {
+    if (what == Ask::Kill || what == Ask::Nothing) return;  // the runtime kills after `kill_after`
+    ordered_ = what;
+    watched_.give_up();
+    // While the request is open, all that is known is that the runtime works on it.
+    poll_.start(Duration{0}, [this] { report_(under_way()); });
+    const char* verb = what == Ask::Start ? "start" : what == Ask::Stop ? "stop" : "restart";
+    watched_.order(verb, order.kill_after,
+                   [this, stops_within = order.kill_after](const Status& status) {
+                     poll_.stop();
+                     if (!status && status.error().code == Code::Refused) {
+                       return report_(std::unexpected(status.error()));
+                     }
+                     if (!status)
+                       doubt_ = {.error = status.error(),
+                                 .until = io::Loop::now() + stops_within + kRecoversWithin};
+                     poll();
+                   });
+  }
+
+  void read(std::size_t log_lines, Done<UnitReading> done) override {
+    reading_.begin(kReadWithin, std::move(done), host_is_busy);
+    read_.inspect([this, log_lines](const Result<io::Container>& found) {
+      if (!found) return reading_.answer(std::unexpected(found.error()));
+      if (log_lines == 0) return read_processes(*found, {});
+      read_.log(log_lines, [this, container = *found](const Result<std::vector<std::string>>& log) {
+        // Some logging drivers cannot be read back.
+        read_processes(container, log ? *log : std::vector{"no log: " + log.error().what});
+      });
+    });
+  }
+
+  void commands(Done<UnitCommands> done) override {
+    commands_.begin(kReadWithin, std::move(done), host_is_busy);
+    read_.inspect([this](const Result<io::Container>& found) {
+      if (!found) return commands_.answer(std::unexpected(found.error()));
+      commands_.answer_from(
+          files_, loop_,
+          [container = *found, socket = read_.socket()] { return commands_for(container, socket); },
+          host_is_busy());
+    });
+  }
+
+ private:
+  /// An order whose response was lost.
+  struct Doubt {
+    Error error;
+    core::Time until;
+  };
+
+  void read_processes(const io::Container& container, const std::vector<std::string>& log) {
+    const auto work = [container, log] {
+      return UnitReading{
+          .processes = io::processes_of_container(static_cast<pid_t>(container.pid), container.id),
+          .log = log,
+          .state = state_in_words(container)};
+    };
+    reading_.answer_from(files_, loop_, work, host_is_busy());
+  }
+
+  void poll() {
+    watched_.inspect([this](const Result<io::Container>& found) {
+      if (!found) return failed(found.error());
+      failing_since_.reset();
+      // Who ended it matters only for the decision to act. A container that comes up is watched.
+      if (ordered_ != Ask::Nothing || (found->status == "running" && last_.active == "active")) {
+        return report(*found, std::nullopt);
+      }
+      watched_.events(found->started,
+                      [this, container = *found](const io::ContainerEvents& events) {
+                        report(container, events);
+                      });
+    });
+  }
+
+  void failed(const Error& error) {
+    const core::Time now = io::Loop::now();
+    if (!failing_since_) failing_since_ = now;
+    const bool gone = error.code == Code::NotFound;
+    if (gone && ordered_ == Ask::Stop)
+      return report_(core::UnitFacts{.load = "loaded", .active = "inactive"});  // --rm
+    const bool decided = ordered_ != Ask::Nothing || !last_.load.empty();
+    const Duration patience = gone ? kReplacedWithin : decided ? kRecoversWithin : Duration{0};
+    if (now - *failing_since_ < patience) return poll_.start(kPollEvery, [this] { poll(); });
+    report_(fail(ordered_ == Ask::Nothing ? error.code : Code::InDoubt, error.what));
+  }
+
+  void report(io::Container container, const std::optional<io::ContainerEvents>& events) {
+    if (ordered_ == Ask::Stop) container.restart_policy = "no";  // a stop turns it off
+    const char* program = watched_.socket().contains("podman") ? "podman" : "docker";
+    core::UnitFacts facts = facts_of(container, events, io::Loop::wall_now(), program);
+    // A runtime forgets the exit code at the next start.
+    if (facts.pid != 0 && facts.invocation != last_.invocation) {
+      facts.end = last_.pid == 0 && !last_.end.empty()
+                      ? last_.end
+                      : "see " + std::string(program) + " logs " + container.name;
+    }
+    if (doubt_) {
+      const bool done =
+          ordered_ == Ask::Stop ? facts.active == "inactive" : facts.invocation != last_.invocation;
+      if (!done && io::Loop::now() >= doubt_->until) return report_(std::unexpected(doubt_->error));
+      facts = done ? facts : under_way();
+      if (done) doubt_.reset();
+    }
+    last_ = facts;
+    poll_.start(kPollEvery, [this] { poll(); });
+    report_(facts);
+  }
+
+  [[nodiscard]] core::UnitFacts under_way() const {
+    core::UnitFacts facts = last_;
+    facts.active = "deactivating";
+    facts.job = true;
+    facts.restarting = false;
+    return facts;
+  }
+
+  io::Loop& loop_;
+  io::Worker& files_;
+  io::ContainerApi watched_;  // polls and orders
+  io::ContainerApi read_;
+  io::Timer poll_;
+  io::OneAnswer<Result<UnitReading>> reading_;
+  io::OneAnswer<Result<UnitCommands>> commands_;
+  Done<core::UnitFacts> report_;
+  core::UnitFacts last_;
+  Ask ordered_ = Ask::Nothing;
+  std::optional<Doubt> doubt_;
+  std::optional<core::Time> failing_since_;
+};
+
+}  // namespace
+
+std::unique_ptr<Runtime> container_runtime(io::Loop& loop, io::Worker& files,
+                                           const std::string& socket, const std::string& name) {
+  std::vector<std::string> sockets(io::kContainerSockets.begin(), io::kContainerSockets.end());
+  if (!socket.empty()) sockets = {socket};
+  return std::make_unique<ContainerRuntime>(loop, files, sockets, name);
+}
+
+}  // namespace fettle::actions

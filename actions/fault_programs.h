@@ -1,0 +1,36 @@
+// The programs by which a host begins and ends the fault of a drill. Each fault ends by itself
+// there, also if the member dies that began it: what holds it has a time from its first moment on.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "core/model/faults.h"
+
+namespace fettle::actions {
+
+inline constexpr const char* kSystemctl = "/usr/bin/systemctl";
+
+using Argv = std::vector<std::string>;
+
+/// Commands that act on one unit or container from outside. An empty one is not possible now.
+struct UnitCommands {
+  Argv stop;
+  Argv start;
+  Argv kill;
+  Argv freeze;
+  Argv thaw;
+  std::string why_missing;
+};
+
+struct HostProgram {
+  Argv argv;
+  bool may_fail = false;  // there may be nothing to do
+};
+
+/// What begins the fault, one program after the other.
+std::vector<HostProgram> begins(const core::FaultOrder& order, const UnitCommands& unit);
+/// What ends it, also if it never began.
+std::vector<HostProgram> ends(const core::FaultOrder& order, const UnitCommands& unit);
+
+}  // namespace fettle::actions

@@ -1,0 +1,60 @@
+// Runtime: what runs one node's processes, either systemd or a container runtime. An object serves
+// one action on one unit or container. Callbacks come on the loop, never from within a call, and
+// never after the object is destroyed. They must not destroy it.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "actions/fault_programs.h"
+#include "base/result.h"
+#include "core/act/unit_work.h"
+#include "io/host/unit_processes.h"
+#include "io/loop/loop.h"
+#include "io/loop/worker.h"
+
+namespace fettle::actions {
+
+struct UnitReading {
+  std::vector<io::UnitProcess> processes;  // the largest first
+  std::vector<std::string> log;            // the oldest line first
+  std::string state;                       // of a container, as lines of text
+};
+
+class Runtime {
+ public:
+  template <typename T>
+  using Done = std::function<void(const Result<T>&)>;
+
+  Runtime() = default;
+  virtual ~Runtime() = default;
+  Runtime(const Runtime&) = delete;
+  Runtime& operator=(const Runtime&) = delete;
+  Runtime(Runtime&&) = delete;
+  Runtime& operator=(Runtime&&) = delete;
+
+  /// Reports the state now, after each order and after each change. Nothing follows an error.
+  /// Io: it is worth another try. Refused: an order was not carried out.
+  virtual void watch(Done<core::UnitFacts> report) = 0;
+  /// Only after watch() has reported a state. The order is sent once.
+  virtual void ask(core::UnitWork::Ask what, const core::UnitOrder& order) = 0;
+  /// Its processes, and the last `log_lines` of its log. One call at a time.
+  virtual void read(std::size_t log_lines, Done<UnitReading> done) = 0;
+  /// For drills.
+  virtual void commands(Done<UnitCommands> done) = 0;
+};
+
+/// `files` runs what reads /proc and the journal. It and the loop outlive the result.
+std::unique_ptr<Runtime> systemd_runtime(io::Loop& loop, io::Worker& files, std::string unit);
+/// `socket`: empty for the defaults.
+std::unique_ptr<Runtime> container_runtime(io::Loop& loop, io::Worker& files,
+                                           const std::string& socket, const std::string& name);
+
+/// How long a runtime waits for the `files` thread. The action's own deadline is usually earlier.
+inline constexpr core::Duration kReadWithin = std::chrono::minutes(1);
+inline std::unexpected<Error> host_is_busy() { return fail(Code::Io, "this host is too busy"); }
+
+}  // namespace fettle::actions

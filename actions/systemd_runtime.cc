@@ -1,0 +1,90 @@
+// A systemd unit as a Runtime: its state and orders by D-Bus, its log from the journal.
+#include <optional>
+#include <utility>
+
+#include "actions/runtime.h"
+#include "io/host/journal.h"
+#include "io/host/unit.h"
+#include "io/loop/one_answer.h"
+
+namespace fettle::actions {
+namespace {
+
+class SystemdRuntime final : public Runtime {
+ public:
+  SystemdRuntime(io::Loop& loop, io::Worker& files, std::string name)
+      : loop_(loop),
+        files_(files),
+        name_(std::move(name)),
+        journal_(loop),
+        reading_(loop),
+        soon_(loop) {}
+
+  void watch(Done<core::UnitFacts> report) override {
+    report_ = std::move(report);
+    unit_ = std::make_unique<io::Unit>(loop_, name_, [this](Result<core::UnitFacts> facts) {
+      if (!facts) return report_(facts);
+      facts->how_to_start = "systemctl start " + name_;
+      facts->how_to_inspect = "systemctl status " + name_;
+      if (facts->forgotten && !asked_) return ask_journal(*facts);
+      report_(facts);
+    });
+  }
+
+  void ask(core::UnitWork::Ask what, const core::UnitOrder& order) override {
+    asked_ = true;
+    const bool starts = what == core::UnitWork::Ask::Start || what == core::UnitWork::Ask::Restart;
+    if (starts && order.by_person) unit_->reset_failed();
+    unit_->ask(what);
+  }
+
+  void read(std::size_t log_lines, Done<UnitReading> done) override {
+    reading_.begin(kReadWithin, std::move(done), host_is_busy);
+    const auto work = [name = name_, log_lines] {
+      UnitReading reading{.processes = io::processes_of(name)};
+      if (log_lines > 0) reading.log = io::journal_tail(name, log_lines);
+      return reading;
+    };
+    reading_.answer_from(files_, loop_, work, host_is_busy());
+  }
+
+  void commands(Done<UnitCommands> done) override {
+    soon_.start(core::Duration{0}, [this, done = std::move(done)] {
+      done(UnitCommands{.stop = {kSystemctl, "stop", "--no-block", name_},
+                        .start = {kSystemctl, "start", "--no-block", name_},
+                        .kill = {kSystemctl, "kill", "--signal=KILL", name_},
+                        .freeze = {kSystemctl, "kill", "--signal=STOP", name_},
+                        .thaw = {kSystemctl, "kill", "--signal=CONT", name_}});
+    });
+  }
+
+ private:
+  /// systemd forgets a unit that ended well. Did somebody stop it, or did it end by itself?
+  void ask_journal(const core::UnitFacts& known) {
+    journal_.begin(kReadWithin, report_, host_is_busy);
+    const auto work = [known, name = name_] {
+      core::UnitFacts facts = known;
+      facts.told_to_stop = io::was_stopped(name).value_or(!facts.enabled);
+      return facts;
+    };
+    journal_.answer_from(files_, loop_, work, host_is_busy());
+  }
+
+  io::Loop& loop_;
+  io::Worker& files_;
+  std::string name_;
+  Done<core::UnitFacts> report_;
+  std::unique_ptr<io::Unit> unit_;
+  io::OneAnswer<Result<core::UnitFacts>> journal_;
+  io::OneAnswer<Result<UnitReading>> reading_;
+  io::Timer soon_;
+  bool asked_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<Runtime> systemd_runtime(io::Loop& loop, io::Worker& files, std::string unit) {
+  return std::make_unique<SystemdRuntime>(loop, files, std::move(unit));
+}
+
+}  // namespace fettle::actions

@@ -1,0 +1,212 @@
+#include "io/clients/container_answers.h"
+
+#include <algorithm>
+#include <ctime>
+#include <nlohmann/json.hpp>
+#include <ranges>
+#include <set>
+
+#include "base/text.h"
+
+namespace fettle::io {
+namespace {
+
+using nlohmann::json;
+
+constexpr std::size_t kRuntimeTextBytesMax = 300;
+
+/// A discarded value if it is not JSON. The callback bounds the depth.
+json runtime_json(std::string_view body) {
+  constexpr int kDepthMax = 16;
+  const auto keep = [](int depth, json::parse_event_t, json&) { return depth <= kDepthMax; };
+  return json::parse(body, keep, false);
+}
+
+const json& member_of(const json& object, const char* key) {
+  static const json kAbsent;
+  const auto found = object.find(key);
+  return found == object.end() ? kAbsent : *found;
+}
+
+std::string text_member(const json& object, const char* key) {
+  const json& value = member_of(object, key);
+  if (!value.is_string()) return "";
+  return printable(beginning(value.get<std::string>(), kRuntimeTextBytesMax));
+}
+
+std::int64_t number_member(const json& object, const char* key) {
+  const json& value = member_of(object, key);
+  return value.is_number_integer() ? value.get<std::int64_t>() : 0;
+}
+
+/// An ID goes into paths and command lines.
+bool is_container_id(const std::string& id) {
+  constexpr std::size_t kDigits = 64;
+  return id.size() == kDigits && id.find_first_not_of("0123456789abcdef") == std::string::npos;
+}
+
+std::string without_slash(const std::string& name) {
+  return name.starts_with('/') ? name.substr(1) : name;
+}
+
+/// RFC 3339, in Podman with the host's offset. "Never" is the year 1, and gives 0.
+Result<core::WallTime> time_member(const json& object, const char* key) {
+  const std::string text = text_member(object, key);
+  const auto wrong = [&] { return fail(Code::Corrupt, std::string(key) + " is not a time"); };
+  std::tm parts{};
+  const char* rest = strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &parts);
+  if (rest == nullptr) return wrong();
+  std::int64_t ms = 0;
+  if (*rest == '.') {
+    for (std::int64_t unit = 100; *++rest >= '0' && *rest <= '9'; unit /= 10) {
+      ms += (*rest - '0') * unit;
+    }
+  }
+  std::tm zone{};
+  if (strptime(rest, "%z", &zone) == nullptr) return wrong();
+  return core::WallTime{std::max<std::int64_t>(((timegm(&parts) - zone.tm_gmtoff) * 1000) + ms, 0)};
+}
+
+std::string label_of(const ListedContainer& container, const char* name) {
+  const auto found = container.labels.find(name);
+  return found == container.labels.end() ? "" : found->second;
+}
+
+/// The payload of the frames: a byte for the stream, three zeros, and the length, big-endian.
+std::string without_frames(std::string_view body) {
+  constexpr std::size_t kHeadBytes = 8;
+  std::string text;
+  while (body.size() >= kHeadBytes && static_cast<unsigned char>(body[0]) <= 2 &&
+         body.substr(1, 3) == std::string_view("\0\0\0", 3)) {
+    std::size_t size = 0;
+    for (const char byte : body.substr(4, 4)) size = size << 8U | static_cast<unsigned char>(byte);
+    const std::string_view payload = body.substr(kHeadBytes, size);
+    text += payload;
+    body.remove_prefix(kHeadBytes + payload.size());
+  }
+  return text.append(body);
+}
+
+}  // namespace
+
+Result<std::vector<ListedContainer>> parse_container_list(std::string_view body) {
+  const json list = runtime_json(body);
+  if (!list.is_array()) return fail(Code::Corrupt, "it is not a JSON list");
+  std::vector<ListedContainer> all;
+  for (const json& entry : list) {
+    ListedContainer& one = all.emplace_back();
+    one.id = text_member(entry, "Id");
+    if (!is_container_id(one.id)) return fail(Code::Corrupt, "a container has no valid Id");
+    one.status = text_member(entry, "State");
+    one.created_s = number_member(entry, "Created");
+    for (const json& name : member_of(entry, "Names")) {
+      // A link adds a name of the form /other/alias.
+      const std::string plain = name.is_string() ? without_slash(name.get<std::string>()) : "/";
+      if (!plain.contains('/')) one.name = printable(beginning(plain, kRuntimeTextBytesMax));
+    }
+    for (const auto& [key, value] : member_of(entry, "Labels").items()) {
+      if (value.is_string()) one.labels[key] = value.get<std::string>();
+    }
+  }
+  return all;
+}
+
+std::string compose_service_of(const ListedContainer& container) {
+  const std::string project = label_of(container, kComposeProject);
+  const std::string service = label_of(container, kComposeService);
+  const bool one_off = label_of(container, "com.docker.compose.oneoff") == "True";
+  return project.empty() || service.empty() || one_off ? "" : project + "/" + service;
+}
+
+Result<ListedContainer> container_of_service(const std::vector<ListedContainer>& all,
+                                             const std::string& service) {
+  const auto rank = [](const ListedContainer& container) {
+    return std::pair(container.status == "running", container.created_s);
+  };
+  const ListedContainer* best = nullptr;
+  std::map<std::string, std::string> replicas;  // a name for each replica's number
+  for (const ListedContainer& one : all) {
+    if (compose_service_of(one) != service) continue;
+    if (best == nullptr || rank(one) > rank(*best)) best = &one;
+    replicas.emplace(label_of(one, "com.docker.compose.container-number"), one.name);
+  }
+  if (best == nullptr) return fail(Code::NotFound, "no container");
+  if (replicas.size() == 1) return *best;
+  std::vector<std::string> names;
+  names.reserve(replicas.size());
+  for (const auto& [number, name] : replicas) names.push_back(name);
+  return fail(Code::Conflict, "the Compose service " + service + " has several containers (" +
+                                  few(names) + "): name one of them as the node's `container`");
+}
+
+Result<Container> parse_container(std::string_view body) {
+  const json whole = runtime_json(body);
+  const json& state = member_of(whole, "State");
+  const json& host = member_of(whole, "HostConfig");
+  const json& policy = member_of(host, "RestartPolicy");
+  Container container;
+  container.id = text_member(whole, "Id");
+  container.name = without_slash(text_member(whole, "Name"));
+  container.status = text_member(state, "Status");
+  if (!is_container_id(container.id) || container.status.empty()) {
+    return fail(Code::Corrupt, "it is not the JSON of a container");
+  }
+  constexpr std::int64_t kPidMax = std::int64_t{1} << 22U;
+  const std::int64_t pid = number_member(state, "Pid");
+  container.pid = pid > 0 && pid <= kPidMax ? static_cast<std::uint32_t>(pid) : 0;
+  container.exit_code = number_member(state, "ExitCode");
+  container.oom_killed = member_of(state, "OOMKilled") == true;
+  container.error = text_member(state, "Error");
+  container.health = text_member(member_of(state, "Health"), "Status");
+  FETTLE_TRY(container.started, time_member(state, "StartedAt"));
+  FETTLE_TRY(container.finished, time_member(state, "FinishedAt"));
+  container.restart_policy = text_member(policy, "Name");
+  if (container.restart_policy.empty()) container.restart_policy = "no";
+  container.restarts_max = number_member(policy, "MaximumRetryCount");
+  container.restarts = number_member(whole, "RestartCount");
+  container.stop_timeout_s = number_member(member_of(whole, "Config"), "StopTimeout");
+  container.auto_remove = member_of(host, "AutoRemove") == true;
+  return container;
+}
+
+ContainerEvents parse_container_events(std::string_view body, const std::string& id) {
+  static const std::set<std::string> kEndingSignals{"2", "3", "9", "15"};
+  ContainerEvents events;
+  for (const auto line : std::views::split(body, '\n')) {
+    const json event = runtime_json(std::string_view(line));
+    const json& actor = member_of(event, "Actor");
+    if (text_member(actor, "ID") != id) continue;
+    const core::WallTime at{number_member(event, "timeNano") / 1'000'000};
+    const std::string action = text_member(event, "Action");
+    // Podman does not name the signal.
+    const std::string signal = text_member(member_of(actor, "Attributes"), "signal");
+    const bool ends = action == "kill" && kEndingSignals.contains(signal);
+    if (action == "die" || action == "died") events.died = std::max(events.died, at);
+    if (ends) events.signalled = std::max(events.signalled, at);
+    if (ends || action == "stop" || (action == "kill" && signal.empty())) {
+      events.stopped = std::max(events.stopped, at);
+    }
+  }
+  return events;
+}
+
+std::vector<std::string> parse_container_log(std::string_view body) {
+  constexpr std::size_t kLineBytesMax = 1000;
+  const std::string text = without_frames(body);
+  std::vector<std::string> lines;
+  for (const auto part : std::views::split(text, '\n')) {
+    std::string_view line(part);
+    while (line.ends_with('\r')) line.remove_suffix(1);
+    line.remove_prefix(line.rfind('\r') + 1);  // a progress bar: its last state
+    if (!line.empty()) lines.push_back(beginning(std::string(line), kLineBytesMax));
+  }
+  return lines;
+}
+
+std::string parse_container_error(std::string_view body) {
+  const std::string message = text_member(runtime_json(body), "message");
+  if (!message.empty()) return message;
+  return printable(beginning(std::string(body.substr(0, body.find('\n'))), kRuntimeTextBytesMax));
+}
+
+}  // namespace fettle::io

@@ -1,0 +1,77 @@
+// Parsers for the responses of Docker's API, which Podman serves too. They do no I/O, and accept
+// any bytes.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "core/model/time.h"
+
+namespace fettle::io {
+
+/// Where Docker and Podman listen by default, in the order in which they are asked.
+inline constexpr std::array<const char*, 2> kContainerSockets{"/run/docker.sock",
+                                                              "/run/podman/podman.sock"};
+
+inline constexpr const char* kComposeProject = "com.docker.compose.project";
+inline constexpr const char* kComposeService = "com.docker.compose.service";
+
+/// One entry of `GET /containers/json`.
+struct ListedContainer {
+  std::string id;
+  std::string name;
+  std::string status;  // `running`, `exited`, …
+  std::int64_t created_s = 0;
+  std::map<std::string, std::string> labels;
+};
+Result<std::vector<ListedContainer>> parse_container_list(std::string_view body);
+
+/// `PROJECT/SERVICE`; empty if Compose did not make it, or made it for `compose run`.
+std::string compose_service_of(const ListedContainer& container);
+/// The one container of this Compose service. While Compose replaces it there are two: the one that
+/// runs counts, else the newer one. Conflict: the service has replicas.
+Result<ListedContainer> container_of_service(const std::vector<ListedContainer>& all,
+                                             const std::string& service);
+
+/// The response of `GET /containers/ID/json`.
+struct Container {
+  std::string id;
+  std::string name;
+  std::string status;  // `created`, `running`, `paused`, `restarting`, `stopping`, `exited`, …
+  std::uint32_t pid = 0;
+  std::int64_t exit_code = 0;
+  bool oom_killed = false;
+  std::string error;       // why the runtime could not start it
+  std::string health;      // by its own health check; empty: it has none
+  core::WallTime started;  // 0: never
+  core::WallTime finished;
+  std::string restart_policy;     // `no`, `always`, `unless-stopped`, `on-failure`
+  std::int64_t restarts_max = 0;  // of `on-failure`; 0: no limit
+  std::int64_t restarts = 0;
+  std::int64_t stop_timeout_s = 0;
+  bool auto_remove = false;
+};
+Result<Container> parse_container(std::string_view body);
+
+/// What the events of one container say about its end. 0: there is no such event.
+struct ContainerEvents {
+  core::WallTime died;
+  core::WallTime signalled;  // somebody had the runtime send it a signal that ends a process
+  core::WallTime stopped;    // somebody's `stop` or `kill` was carried out
+};
+/// The newest of each kind in a response of `GET /events`. Lines that cannot be read are skipped.
+ContainerEvents parse_container_events(std::string_view body, const std::string& id);
+
+/// The lines of `GET /containers/ID/logs`, which come in frames unless it has a terminal.
+std::vector<std::string> parse_container_log(std::string_view body);
+
+/// The cause in an error response, as one short line.
+std::string parse_container_error(std::string_view body);
+
+}  // namespace fettle::io

@@ -1,0 +1,151 @@
+#include "io/clients/container_api.h"
+
+#include <utility>
+
+#include "base/text.h"
+
+namespace fettle::io {
+namespace {
+
+/// Seconds since 1970 with a fraction. With whole seconds, the newest events would be missed.
+std::string api_time(core::WallTime time) {
+  return std::to_string(time.ms / 1000) + "." + std::to_string(1000 + (time.ms % 1000)).substr(1);
+}
+
+}  // namespace
+
+ContainerApi::ContainerApi(Loop& loop, std::vector<std::string> sockets, std::string name)
+    : connection_(loop), sockets_(std::move(sockets)), name_(std::move(name)) {
+  connection_.set_keep(false);
+  connection_.set_body_max(kBodyBytesMax);
+}
+
+void ContainerApi::inspect(Done<Container> done) {
+  find([this, done = std::move(done)](const Result<Container>& found) {
+    if (found) {
+      id_ = found->id;
+      return done(found);
+    }
+    const Code code = found.error().code;
+    if (code != Code::NotFound && code != Code::Unreachable) return done(found);
+    const bool searches = id_.empty();
+    if (searches && at_ + 1 < sockets_.size()) {
+      one_responded_ = one_responded_ || code == Code::NotFound;
+      ++at_;
+      return inspect(done);
+    }
+    if (searches) at_ = 0;
+    if (std::exchange(one_responded_, false) || code == Code::NotFound) {
+      return done(fail(Code::NotFound, "there is no container " + name_ + " on this host"));
+    }
+    if (!searches || sockets_.size() == 1) return done(found);
+    done(fail(Code::Unreachable, "no container runtime is reachable at " +
+                                     joined(sockets_, " or ") +
+                                     ": start it, or set `container_socket` in fettled.yaml"));
+  });
+}
+
+void ContainerApi::find(Done<Container> done) {
+  const std::size_t slash = name_.find('/');
+  if (slash == std::string::npos) return inspect_at(name_, std::move(done));
+  const std::string filters = R"({"label":[")" + std::string(kComposeProject) + "=" +
+                              name_.substr(0, slash) + R"(",")" + kComposeService + "=" +
+                              name_.substr(slash + 1) + R"("]})";
+  request("GET", "/containers/json?all=1&filters=" + url_part(filters), kRespondsWithin,
+          [this, done = std::move(done)](const Result<std::string>& body) {
+            if (!body) return done(std::unexpected(body.error()));
+            const auto all = parse_container_list(*body);
+            if (!all) return done(unreadable(all.error()));
+            const auto one = container_of_service(*all, name_);
+            if (!one) return done(std::unexpected(one.error()));
+            inspect_at(one->id, done);
+          });
+}
+
+void ContainerApi::inspect_at(const std::string& name_or_id, Done<Container> done) {
+  request("GET", "/containers/" + url_part(name_or_id) + "/json", kRespondsWithin,
+          [this, name_or_id, done = std::move(done)](const Result<std::string>& body) {
+            if (!body) return done(std::unexpected(body.error()));
+            const auto container = parse_container(*body);
+            if (!container) return done(unreadable(container.error()));
+            // The API also takes a name such as `db` for the beginning of another container's ID.
+            const bool meant = container->name == name_or_id || container->id == name_or_id;
+            done(meant ? container : fail(Code::NotFound, "no container"));
+          });
+}
+
+void ContainerApi::events(core::WallTime since, std::function<void(const ContainerEvents&)> done) {
+  constexpr core::Duration kEventsWithin = std::chrono::seconds(3);
+  // Some versions of Podman do not end the stream at `until`, so the body is kept as it comes.
+  auto body = std::make_shared<std::string>();
+  connection_.set_on_body([body](std::string_view part) {
+    body->append(part);
+    return body->size() <= kBodyBytesMax;
+  });
+  request("GET",
+          "/events?stream=false&since=" + api_time(since) + "&until=" + api_time(Loop::wall_now()) +
+              "&filters=" + url_part(R"({"container":[")" + id_ + R"("]})"),
+          kEventsWithin, [this, body, done = std::move(done)](const Result<std::string>&) {
+            connection_.set_on_body(nullptr);
+            done(parse_container_events(*body, id_));
+          });
+}
+
+void ContainerApi::log(std::size_t lines, Done<std::vector<std::string>> done) {
+  request("GET", "/containers/" + id_ + "/logs?stdout=1&stderr=1&tail=" + std::to_string(lines),
+          kRespondsWithin, [done = std::move(done)](const Result<std::string>& body) {
+            if (!body) return done(std::unexpected(body.error()));
+            done(parse_container_log(*body));
+          });
+}
+
+void ContainerApi::order(const std::string& verb, core::Duration kill_after, Done<void> done) {
+  // A start includes the hooks that set up GPUs.
+  constexpr core::Duration kStartsWithin = std::chrono::minutes(1);
+  const auto seconds = std::chrono::ceil<std::chrono::seconds>(kill_after).count();
+  const std::string query = verb == "start" || seconds <= 0 ? "" : "?t=" + std::to_string(seconds);
+  request("POST", "/containers/" + id_ + "/" + verb + query, kill_after + kStartsWithin,
+          [this, verb, done = std::move(done)](const Result<std::string>& body) {
+            if (body) return done({});
+            const auto& [code, what] = body.error();
+            if (code == Code::Timeout || code == Code::Corrupt) return done(fail(code, what));
+            done(fail(Code::Refused, "cannot " + verb + " container " + name_ + ": " + what));
+          });
+}
+
+void ContainerApi::request(const char* method, std::string path, core::Duration within,
+                           Done<std::string> done) {
+  connection_.request({.unix_path = socket()},
+                      {.method = method, .path = std::move(path), .host = "localhost"}, within,
+                      [this, within, done = std::move(done)](HttpResult result) {
+                        done(body_of(std::move(result), within));
+                      });
+}
+
+/// Unreachable: nothing was sent.
+Result<std::string> ContainerApi::body_of(HttpResult result, core::Duration within) const {
+  const std::string runtime = "the container runtime at " + socket();
+  if (const auto* failure = std::get_if<HttpFailure>(&result)) {
+    if (failure->timeout) {
+      return fail(Code::Timeout, runtime + " did not respond within " + core::to_string(within));
+    }
+    const bool unsent =
+        failure->end == End::Refused || failure->end == End::Full || failure->end == End::Local;
+    if (unsent) return fail(Code::Unreachable, runtime + " is not reachable: " + failure->text);
+    return unreadable({.what = failure->text});
+  }
+  auto& response = std::get<HttpAnswer>(result);
+  constexpr int kAlreadySo = 304;
+  constexpr int kNotFound = 404;
+  if (response.status / 100 == 2 || response.status == kAlreadySo) return std::move(response.body);
+  return fail(response.status == kNotFound ? Code::NotFound : Code::Refused,
+              runtime + " responded " + std::to_string(response.status) + ": " +
+                  parse_container_error(response.body));
+}
+
+std::unexpected<Error> ContainerApi::unreadable(const Error& error) const {
+  return fail(Code::Corrupt,
+              "the container runtime at " + socket() + " gave no valid response: " + error.what);
+}
+
+}  // namespace fettle::io

@@ -1,0 +1,57 @@
+// ContainerApi: requests about one container to Docker's API on a Unix socket, one at a time. The
+// paths name no API version, since no version is served by both old Podman and new Docker. Each
+// request has its own connection, so none is ever sent twice. Callbacks never come from within a
+// call, and may make the next one.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "io/clients/container_answers.h"
+#include "io/clients/http_client.h"
+
+namespace fettle::io {
+
+class ContainerApi {
+ public:
+  template <typename T>
+  using Done = std::function<void(const Result<T>&)>;
+
+  static constexpr core::Duration kRespondsWithin = std::chrono::seconds(10);
+  static constexpr std::size_t kBodyBytesMax = std::size_t{4} * 1024 * 1024;
+
+  /// `sockets` are asked in turn, until one has the container. `name`: its name, or a Compose
+  /// service as PROJECT/SERVICE.
+  ContainerApi(Loop& loop, std::vector<std::string> sockets, std::string name);
+
+  /// Looks the name up anew, so that a container which was replaced is followed. The other calls
+  /// are about the container that was found last.
+  void inspect(Done<Container> done);
+  /// Past events. A runtime may keep none, so a failure gives an empty result.
+  void events(core::WallTime since, std::function<void(const ContainerEvents&)> done);
+  void log(std::size_t lines, Done<std::vector<std::string>> done);
+  /// `verb`: `start`, `stop` or `restart`. The runtime kills what has not stopped after
+  /// `kill_after`. Refused: it was not carried out. With another error, it may have been.
+  void order(const std::string& verb, core::Duration kill_after, Done<void> done);
+  /// Ends the request under way without its callback.
+  void give_up() { connection_.give_up(); }
+
+  [[nodiscard]] const std::string& socket() const { return sockets_[at_]; }
+
+ private:
+  void find(Done<Container> done);
+  void inspect_at(const std::string& name_or_id, Done<Container> done);
+  void request(const char* method, std::string path, core::Duration within, Done<std::string> done);
+  [[nodiscard]] Result<std::string> body_of(HttpResult result, core::Duration within) const;
+  [[nodiscard]] std::unexpected<Error> unreadable(const Error& error) const;
+
+  HttpConnection connection_;
+  std::vector<std::string> sockets_;
+  std::string name_;
+  std::size_t at_ = 0;
+  std::string id_;
+  bool one_responded_ = false;  // a runtime said that it has no such container
+};
+
+}  // namespace fettle::io
