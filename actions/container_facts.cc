@@ -16,7 +16,8 @@ constexpr seconds kPolicyLag(10);
 
 std::string end_of(const io::Container& container) {
   if (!container.error.empty()) return container.error;
-  if (container.finished.ms == 0) return "";
+  const bool ended = container.pid == 0 || container.status == "restarting";
+  if (container.finished.ms == 0 || !ended) return "";
   return "exit code " + std::to_string(container.exit_code) +
          (container.oom_killed ? ", out of memory (OOMKilled)" : "");
 }
@@ -46,8 +47,7 @@ bool has_stop_event(const io::Container& container, const io::ContainerEvents& e
 bool looks_stopped(const io::Container& container) {
   if (container.oom_killed) return false;
   const std::int64_t signal = container.exit_code - 128;
-  return policy_restarts(container) || container.exit_code == 0 || signal == 2 || signal == 9 ||
-         signal == 15;
+  return container.exit_code == 0 || signal == 2 || signal == 9 || signal == 15;
 }
 
 void describe_end(const io::Container& container, const std::optional<io::ContainerEvents>& events,
@@ -56,17 +56,15 @@ void describe_end(const io::Container& container, const std::optional<io::Contai
   if (!container.error.empty()) return;
   const milliseconds ago(now.ms - container.finished.ms);
   const bool by_policy = policy_restarts(container) && ago < kPolicyLag && ago > -kPolicyLag;
-  const bool stopped = events && (container.started.ms == 0 || has_stop_event(container, *events));
-  if (events && ago < kEventsLag && ago > -kEventsLag && (stopped || !by_policy)) {
-    facts.job = true;
-  } else if (stopped) {
-    facts.told_to_stop = true;
-  } else if (!events || events->died > container.started) {
+  if (!events) {
     facts.restarting = by_policy;
-  } else {
-    facts.job = by_policy;
-    facts.told_to_stop = looks_stopped(container);
+    return;
   }
+  const bool stopped = container.started.ms == 0 || has_stop_event(container, *events);
+  facts.job = (ago < kEventsLag && ago > -kEventsLag) || (by_policy && !stopped);
+  // Only an operator's stop keeps a restart policy from acting.
+  facts.told_to_stop = stopped || policy_restarts(container) ||
+                       (events->died <= container.started && looks_stopped(container));
 }
 
 }  // namespace

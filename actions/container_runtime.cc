@@ -143,13 +143,16 @@ class ContainerRuntime final : public Runtime {
     watched_.inspect([this](const Result<io::Container>& found) {
       if (!found) return failed(found.error());
       failing_since_.reset();
-      // Who ended it matters only for the decision to act. A container that comes up is watched.
-      if (ordered_ != Ask::Nothing || (found->status == "running" && last_.active == "active")) {
-        return report(*found, std::nullopt);
-      }
-      watched_.events(found->started,
-                      [this, container = *found](const io::ContainerEvents& events) {
-                        report(container, events);
+      const io::Container before = std::exchange(container_, *found);
+      const bool runs = found->status == "running";
+      const bool again = runs && before.id == found->id && before.started != found->started;
+      // Who ended it matters only until the decision to act, or to watch it come up.
+      const bool decided = ordered_ != Ask::Nothing || (runs && last_.active == "active");
+      if (decided && !again) return report(std::nullopt);
+      watched_.events(again ? before.started : found->started,
+                      [this, decided](const io::ContainerEvents& events) {
+                        if (!events.exit_code.empty()) last_end_ = "exit code " + events.exit_code;
+                        report(decided ? std::nullopt : std::optional(events));
                       });
     });
   }
@@ -158,24 +161,21 @@ class ContainerRuntime final : public Runtime {
     const core::Time now = io::Loop::now();
     if (!failing_since_) failing_since_ = now;
     const bool gone = error.code == Code::NotFound;
-    if (gone && ordered_ == Ask::Stop)
-      return report_(core::UnitFacts{.load = "loaded", .active = "inactive"});  // --rm
+    if (gone && ordered_ == Ask::Stop) {  // --rm
+      return report_(core::UnitFacts{.load = "loaded", .active = "inactive"});
+    }
     const bool decided = ordered_ != Ask::Nothing || !last_.load.empty();
     const Duration patience = gone ? kReplacedWithin : decided ? kRecoversWithin : Duration{0};
     if (now - *failing_since_ < patience) return poll_.start(kPollEvery, [this] { poll(); });
     report_(fail(ordered_ == Ask::Nothing ? error.code : Code::InDoubt, error.what));
   }
 
-  void report(io::Container container, const std::optional<io::ContainerEvents>& events) {
-    if (ordered_ == Ask::Stop) container.restart_policy = "no";  // a stop turns it off
+  void report(const std::optional<io::ContainerEvents>& events) {
+    if (ordered_ == Ask::Stop) container_.restart_policy = "no";  // a stop turns it off
     const char* program = watched_.socket().contains("podman") ? "podman" : "docker";
-    core::UnitFacts facts = facts_of(container, events, io::Loop::wall_now(), program);
-    // A runtime forgets the exit code at the next start.
-    if (facts.pid != 0 && facts.invocation != last_.invocation) {
-      facts.end = last_.pid == 0 && !last_.end.empty()
-                      ? last_.end
-                      : "see " + std::string(program) + " logs " + container.name;
-    }
+    core::UnitFacts facts = facts_of(container_, events, io::Loop::wall_now(), program);
+    if (!facts.end.empty()) last_end_ = facts.end;
+    facts.end = last_end_;
     if (doubt_) {
       const bool done =
           ordered_ == Ask::Stop ? facts.active == "inactive" : facts.invocation != last_.invocation;
@@ -204,7 +204,9 @@ class ContainerRuntime final : public Runtime {
   io::OneAnswer<Result<UnitReading>> reading_;
   io::OneAnswer<Result<UnitCommands>> commands_;
   Done<core::UnitFacts> report_;
+  io::Container container_;
   core::UnitFacts last_;
+  std::string last_end_ = "its exit code is unknown";  // the state loses it at the next start
   Ask ordered_ = Ask::Nothing;
   std::optional<Doubt> doubt_;
   std::optional<core::Time> failing_since_;

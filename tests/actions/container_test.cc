@@ -283,6 +283,30 @@ TEST(ContainerFacts, TellACrashFromAnOperatorsStop) {
   EXPECT_TRUE(stays_stopped(1, "unless-stopped", {}));
 }
 
+/// The body of a response that was recorded from Podman. The sizes of its chunks stay in it.
+std::string recorded(const std::string& name) {
+  std::ostringstream text;
+  text << std::ifstream("tests/actions/data/podman/" + name + ".http").rdbuf();
+  const std::string all = text.str();
+  return all.substr(all.find('{'), all.rfind('}') + 1 - all.find('{'));
+}
+
+TEST(ContainerFacts, OfARealPodman) {
+  const auto facts_when = [](const std::string& state) {
+    const io::Container container = io::parse_container(recorded("inspect_" + state)).value();
+    const auto events = io::parse_container_events(recorded("events_" + state), container.id);
+    return facts_of(container, events, {container.finished.ms + 3000}, "podman");
+  };
+  for (const std::string state : {"stopped", "stopped_with_policy", "killed", "crashed"}) {
+    const core::UnitFacts facts = facts_when(state);
+    EXPECT_EQ(facts.active, "inactive") << state;
+    EXPECT_FALSE(facts.job) << state;
+    EXPECT_EQ(facts.told_to_stop, state != "crashed") << state;
+  }
+  EXPECT_EQ(facts_when("crashed").end, "exit code 137");
+  EXPECT_EQ(facts_when("restarted").active, "active");
+}
+
 TEST(ContainerFacts, ASignalThatReloadsIsNoStop) {
   const auto events =
       io::parse_container_events(event("kill", seconds(1), {{"signal", "1"}}), id());

@@ -172,6 +172,7 @@ Result<Container> parse_container(std::string_view body) {
 ContainerEvents parse_container_events(std::string_view body, const std::string& id) {
   static const std::set<std::string> kEndingSignals{"2", "3", "9", "15"};
   ContainerEvents events;
+  int cleanups = 0;  // since the newest end
   for (const auto line : std::views::split(body, '\n')) {
     const json event = runtime_json(std::string_view(line));
     const json& actor = member_of(event, "Actor");
@@ -181,9 +182,16 @@ ContainerEvents parse_container_events(std::string_view body, const std::string&
     // Podman does not name the signal.
     const std::string signal = text_member(member_of(actor, "Attributes"), "signal");
     const bool ends = action == "kill" && kEndingSignals.contains(signal);
-    if (action == "die" || action == "died") events.died = std::max(events.died, at);
+    if (action == "die" || action == "died") {
+      events.died = at;
+      events.exit_code = text_member(member_of(actor, "Attributes"), "exitCode");
+      cleanups = 0;
+    }
+    // Podman 4.3 mostly writes no `stop` event. But its stop cleans up, beside the cleanup that
+    // follows every end.
+    const bool cleans_again = action == "cleanup" && ++cleanups > 1;
     if (ends) events.signalled = std::max(events.signalled, at);
-    if (ends || action == "stop" || (action == "kill" && signal.empty())) {
+    if (ends || cleans_again || action == "stop" || (action == "kill" && signal.empty())) {
       events.stopped = std::max(events.stopped, at);
     }
   }

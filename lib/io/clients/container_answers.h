@@ -64,6 +64,7 @@ struct ContainerEvents {
   core::WallTime died;
   core::WallTime signalled;  // somebody had the runtime send it a signal that ends a process
   core::WallTime stopped;    // somebody's `stop` or `kill` was carried out
+  std::string exit_code;     // of the newest end
 };
 /// The newest of each kind in a response of `GET /events`. Lines that cannot be read are skipped.
 ContainerEvents parse_container_events(std::string_view body, const std::string& id);
