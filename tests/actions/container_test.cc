@@ -109,7 +109,7 @@ class OnAContainer : public testing::Test {
   }
   /// The node listens on a free port from now on.
   void serves() {
-    for (std::uint16_t port = 21000 + (getpid() % 5000); port < 32000; ++port) {
+    for (auto port = static_cast<std::uint16_t>(21000 + (getpid() % 5000)); port < 32000; ++port) {
       node = std::make_unique<io::Listener>(loop);
       const auto at = io::parse_numeric("127.0.0.1", port).value_or(io::SockAddress{});
       const auto accept = [this](uv_stream_t* from, bool) {
@@ -283,12 +283,19 @@ TEST(ContainerFacts, TellACrashFromAnOperatorsStop) {
   EXPECT_TRUE(stays_stopped(1, "unless-stopped", {}));
 }
 
-/// The body of a response that was recorded from Podman. The sizes of its chunks stay in it.
+/// The body of a chunked response that was recorded from Podman.
 std::string recorded(const std::string& name) {
-  std::ostringstream text;
-  text << std::ifstream("tests/actions/data/podman/" + name + ".http").rdbuf();
-  const std::string all = text.str();
-  return all.substr(all.find('{'), all.rfind('}') + 1 - all.find('{'));
+  std::ifstream file("tests/actions/data/podman/" + name + ".http");
+  std::string line;
+  while (std::getline(file, line) && line != "\r") {
+  }
+  std::string body;
+  for (std::size_t size = 0; file >> std::hex >> size && size > 0;) {
+    std::string chunk(size, ' ');
+    file.ignore(2).read(chunk.data(), std::ssize(chunk));
+    body += chunk;
+  }
+  return body;
 }
 
 TEST(ContainerFacts, OfARealPodman) {

@@ -448,7 +448,9 @@ services:
   - name: chat
     nodes:
       - {name: a, address: "10.0.0.1:80", host: m1, container: llm/chat}
-      - {name: b, address: "10.0.0.2:80", parts: [{host: m1, container: b}, {host: m2, unit: b.service}]}
+      - name: b
+        address: 10.0.0.2:80
+        parts: [{host: m1, container: b}, {host: m2, unit: b.service}]
 playbooks:
   - name: cache
     trigger: {verdict: down}
