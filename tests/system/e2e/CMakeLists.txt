@@ -28,7 +28,7 @@ set(serial
 # ./dev test has no time for these. Every other file runs in it.
 set(slow access agents compaction cut_off detect director_faults divert_group drift files late_reply
   leases limping litellm_plugin nginx_host no_leader one_slot other_balancers package page playbook_tests
-  real_engines receiver_faults restart soak systemd trial_nginx wan)
+  real_engines receiver_faults restart rollout soak systemd trial_nginx wan)
 
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
