@@ -78,6 +78,7 @@ pkg_check_modules(uv REQUIRED IMPORTED_TARGET libuv)
 pkg_check_modules(websockets REQUIRED IMPORTED_TARGET libwebsockets)
 pkg_check_modules(nghttp2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(systemd REQUIRED IMPORTED_TARGET libsystemd)
+include(package/linking.cmake)
 
 # llhttp comes as C sources in Debian's node-llhttp; it is not ours to warn about.
 set(FETTLE_LLHTTP_DIR /usr/share/llhttp CACHE PATH "Folder with llhttp.c, api.c and http.c")
@@ -272,6 +273,8 @@ get_property(slow_programs GLOBAL PROPERTY FETTLE_SLOW_PROGRAMS)
 list(REMOVE_ITEM programs ${slow_programs})
 add_custom_target(default_programs)
 add_dependencies(default_programs ${programs})
+
+fettle_portable(fettle fettled)
 
 # Nothing is ever installed into /etc: what stands there is the operator's.
 install(TARGETS fettle DESTINATION ${CMAKE_INSTALL_BINDIR})

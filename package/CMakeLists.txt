@@ -1,5 +1,6 @@
-# The Debian package, made by `./dev package`: what `cmake --install` installs, and the scripts beside
-# this file, which dpkg runs. They do what debhelper's scripts do for other services.
+# The .deb and the .rpm, made by `./dev package` (make_packages.sh): what `cmake --install` installs, and
+# the scripts beside this file, which both dpkg and rpm run. They do what debhelper's scripts do for
+# other services.
 set(FETTLE_MAINTAINER "Fettle <root@localhost>" CACHE STRING "Maintainer of the Debian package")
 
 # `./dev reference` writes these three from the programs' own definitions.
@@ -11,6 +12,28 @@ foreach(page fettle.1 fettled.8)
     OUTPUT_FILE ${CMAKE_CURRENT_BINARY_DIR}/${page}.gz COMMAND_ERROR_IS_FATAL ANY)
   install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${page}.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
 endforeach()
+
+foreach(soname IN LISTS FETTLE_PRIVATE_LIBRARIES)
+  find_library(FETTLE_${soname} ${soname} REQUIRED)
+  list(APPEND private_files ${FETTLE_${soname}})
+  file(REAL_PATH ${FETTLE_${soname}} file)
+  install(FILES ${file} DESTINATION ${FETTLE_PRIVATE_DIR} RENAME ${soname})
+endforeach()
+if(NOT FETTLE_SANITIZE)
+  add_test(NAME package_libraries COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_libraries.sh
+    $<TARGET_FILE:fettle> $<TARGET_FILE:fettled> ${private_files})
+  set_tests_properties(package_libraries PROPERTIES LABELS unit)
+endif()
+
+# The licences and versions of the private libraries, and of what is compiled into the programs.
+set(contained libcli11-dev libsqlite3-0 libuv1 libwebsockets17 libyaml-cpp0.7 nlohmann-json3-dev node-llhttp)
+set(licenses ${CMAKE_INSTALL_DOCDIR}/licenses)
+foreach(name IN LISTS contained)
+  install(FILES /usr/share/doc/${name}/copyright DESTINATION ${licenses} RENAME ${name}.txt)
+endforeach()
+install(FILES /usr/share/common-licenses/Apache-2.0 /usr/share/common-licenses/LGPL-2.1 DESTINATION ${licenses})
+install(CODE "execute_process(COMMAND dpkg-query --show ${contained} COMMAND_ERROR_IS_FATAL ANY
+  OUTPUT_FILE \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${licenses}/debian-versions.txt\")")
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME fettle)
@@ -29,17 +52,46 @@ set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS
   OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
 
-# dpkg-shlibdeps finds the libraries that the programs are linked with. libwebsockets loads the part
-# for our loop only when it runs.
-set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "libwebsockets-evlib-uv, systemd")
+set(deb_needs systemd)
+set(rpm_needs systemd)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS libraries.txt)
+file(STRINGS libraries.txt rows REGEX "^lib")
+foreach(row IN LISTS rows)
+  string(REGEX MATCH "^([^ ]+) +\\|([^|]*)\\| (.*)" row "${row}")
+  list(APPEND deb_needs "${CMAKE_MATCH_3}")
+  list(APPEND rpm_needs "${CMAKE_MATCH_1}()(64bit)")
+  separate_arguments(versions UNIX_COMMAND "${CMAKE_MATCH_2}")
+  foreach(version IN LISTS versions)
+    list(APPEND rpm_needs "${CMAKE_MATCH_1}(${version})(64bit)")
+  endforeach()
+endforeach()
+list(REMOVE_DUPLICATES deb_needs)
+list(JOIN deb_needs ", " CPACK_DEBIAN_PACKAGE_DEPENDS)
+list(JOIN rpm_needs ", " CPACK_RPM_PACKAGE_REQUIRES)
 # ca-certificates: whom the receivers trust that are told over TLS. tzdata: how clocks go at the places
 # of maintenance windows.
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "ca-certificates, haproxy | nginx, tzdata")
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "bash-completion")
 
+set(CPACK_RPM_FILE_NAME RPM-DEFAULT)
+set(CPACK_RPM_PACKAGE_DESCRIPTION ${CPACK_DEBIAN_PACKAGE_DESCRIPTION})
+set(CPACK_RPM_PACKAGE_VENDOR Fettle)
+set(CPACK_RPM_PACKAGE_RELOCATABLE OFF)
+set(CPACK_PACKAGE_RELOCATABLE OFF)
+set(CPACK_RPM_PACKAGE_AUTOREQPROV no) # it would offer the private libraries to other packages
+set(CPACK_RPM_PACKAGE_REQUIRES_POST systemd)
+set(CPACK_RPM_PACKAGE_REQUIRES_PREUN systemd)
+set(CPACK_RPM_POST_INSTALL_SCRIPT_FILE ${scripts}/postinst)
+set(CPACK_RPM_PRE_UNINSTALL_SCRIPT_FILE ${scripts}/prerm)
+set(CPACK_RPM_POST_UNINSTALL_SCRIPT_FILE ${scripts}/postrm)
+set(CPACK_RPM_SPEC_MORE_DEFINE "%define _build_id_links none\nRecommends: ca-certificates, tzdata")
+# Folders of other packages. On RHEL some have other modes, so owning them would be a conflict.
+set(CPACK_RPM_EXCLUDE_FROM_AUTO_FILELIST_ADDITION /usr/sbin /usr/lib/systemd /usr/lib/systemd/system
+  /usr/lib/sysusers.d /usr/share/man /usr/share/man/man1 /usr/share/man/man8)
+
 # The unit names the daemon by CMAKE_INSTALL_PREFIX, so that must be /usr and not a temporary folder.
 set(CPACK_SET_DESTDIR ON)
 set(CPACK_INSTALL_PREFIX /usr)
 set(CPACK_STRIP_FILES ON)
+set(CPACK_VERBATIM_VARIABLES ON)
 include(CPack)

@@ -46,10 +46,10 @@ test('the package installs, starts, upgrades and purges', { timeout: 280000, ski
 
     await t.test('it needs what the daemon loads, and nothing that only tests need', async () => {
       const depends = await runToEnd('dpkg-deb', ['-f', first, 'Depends']);
-      for (const name of ['libwebsockets-evlib-uv', 'libuv1', 'libsqlite3-0', 'systemd']) {
+      for (const name of ['libc6', 'libssl3', 'libssl3t64', 'libcurl4', 'libsystemd0', 'systemd']) {
         assert.ok(depends.split(/[ ,\n]+/).includes(name), `${name}: ${depends}`);
       }
-      assert.doesNotMatch(depends, /prometheus|node|haproxy|gtest|-dev/);
+      assert.doesNotMatch(depends, /prometheus|node|haproxy|gtest|-dev|libuv|websockets|sqlite|yaml/);
     });
 
     await t.test('installed without files, it waits for them and is no failure', async () => {
@@ -73,6 +73,9 @@ test('the package installs, starts, upgrades and purges', { timeout: 280000, ski
       await host.run('systemctl', 'start', 'fettled');
       await host.until('it leads its group of one', SOON_MS, STATE, serves);
       assert.match(await host.run('fettle', 'status'), /chat/);
+      const maps = await host.run('cat', `/proc/${(await host.show('MainPID')).MainPID}/maps`);
+      const folders = maps.match(/\/\S+(?=\/lib(uv|websockets|sqlite3|yaml-cpp)\b)/g);
+      assert.deepStrictEqual([...new Set(folders)], ['/usr/lib/fettle']);
       await host.run('fettle', 'kv', 'put', 'kept', '"by every upgrade"');
     });
 
