@@ -3,7 +3,7 @@ list(REMOVE_ITEM daemon_sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
 fettle_library(daemon
   SOURCES ${daemon_sources}
   LINKS fettle_group fettle_spec fettle_io fettle_store fettle_directors fettle_probes
-        fettle_actions fettle_alerts fettle_api fettle_migration spdlog::spdlog)
+        fettle_actions fettle_alerts fettle_api fettle_migration)
 target_compile_definitions(fettle_daemon PUBLIC FETTLE_VERSION="${PROJECT_VERSION}")
 
 add_executable(fettled main.cc)

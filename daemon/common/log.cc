@@ -1,34 +1,55 @@
 #include "daemon/common/log.h"
 
-#include <spdlog/sinks/stdout_sinks.h>
-#include <spdlog/spdlog.h>
+#include <array>
+#include <atomic>
+#include <cstdio>
+#include <ctime>
 
 #include "base/text.h"
 #include "core/model/time_share.h"
 #include "io/loop/loop.h"
 
 namespace fettle::daemon::log {
+namespace {
+
+enum class Level : std::uint8_t { Debug, Info, Warn, Error };
+
+std::atomic<Level> lowest_level{Level::Info};
+
+/// `2026-01-31T23:59:59.123 info TEXT` in local time. One call writes it, so lines never mix.
+void write_line(Level level, const char* name, std::string_view text) {
+  if (level < lowest_level) return;
+  constexpr long kNanosecondsPerMs = 1'000'000;
+  timespec now{};
+  clock_gettime(CLOCK_REALTIME, &now);
+  tm local{};
+  localtime_r(&now.tv_sec, &local);
+  std::array<char, 64> start{};
+  const std::size_t used = std::strftime(start.data(), start.size(), "%Y-%m-%dT%H:%M:%S", &local);
+  std::snprintf(&start[used], start.size() - used, ".%03ld %s ", now.tv_nsec / kNanosecondsPerMs,
+                name);
+  const std::string line = start.data() + printable(text) + '\n';
+  std::fwrite(line.data(), 1, line.size(), stderr);
+}
+
+}  // namespace
 
 void open(std::string_view level) {
-  auto logger = spdlog::stderr_logger_mt("fettled");
-  logger->set_pattern("%Y-%m-%dT%H:%M:%S.%e %l %v");
-  logger->flush_on(spdlog::level::trace);
-  spdlog::set_default_logger(std::move(logger));
+  tzset();
   set_level(level);
 }
 
 void set_level(std::string_view level) {
-  const auto chosen = spdlog::level::from_str(std::string(level));
-  const bool unknown = chosen == spdlog::level::off && level != "off";
-  spdlog::set_level(unknown ? spdlog::level::info : chosen);
+  lowest_level = level == "trace" || level == "debug" ? Level::Debug
+                 : level == "warn"                    ? Level::Warn
+                 : level == "error"                   ? Level::Error
+                                                      : Level::Info;
 }
 
-void debug(std::string_view text) {
-  if (spdlog::should_log(spdlog::level::debug)) spdlog::debug("{}", printable(text));
-}
-void info(std::string_view text) { spdlog::info("{}", printable(text)); }
-void warn(std::string_view text) { spdlog::warn("{}", printable(text)); }
-void error(std::string_view text) { spdlog::error("{}", printable(text)); }
+void debug(std::string_view text) { write_line(Level::Debug, "debug", text); }
+void info(std::string_view text) { write_line(Level::Info, "info", text); }
+void warn(std::string_view text) { write_line(Level::Warn, "warning", text); }
+void error(std::string_view text) { write_line(Level::Error, "error", text); }
 
 void of_stranger(const std::string& text) {
   constexpr auto kLineEvery = std::chrono::milliseconds(200);

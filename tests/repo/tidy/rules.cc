@@ -101,7 +101,6 @@ Findings check_foreign_headers(const File& file) {
       {"curl/", {"io"}},
       {"llhttp.h", {"io"}},
       {"systemd/", {"io"}},
-      {"spdlog/", {"daemon"}},
       {"CLI/", {"cli", "daemon", "manual"}},
       {"openssl/", {"io", "alerts", "daemon"}},
       {"nlohmann/", {"alerts", "api", "cli", "directors", "io", "probes"}}};
