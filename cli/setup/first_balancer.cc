@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "cli/setup/access_advice.h"
 #include "core/model/ip_range.h"
+#include "io/net/system_ca.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -55,7 +56,10 @@ std::string sections_for(const Service& service, const std::string& bind) {
   const auto& tls = service.identity.tls;
   for (const Node& node : service.nodes) {
     text += "    server " + node.name + " " + to_string(node.address) + " check";
-    text += (tls ? " ssl verify required ca-file " + ca_file(service.name, *tls) : "") + "\n";
+    if (tls) {
+      text += " ssl verify required ca-file " + io::local_ca_path(ca_file(service.name, *tls));
+    }
+    text += "\n";
   }
   return text;
 }

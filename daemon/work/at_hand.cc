@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "io/loop/files.h"
+#include "io/net/system_ca.h"
 
 namespace fettle::daemon {
 namespace {
@@ -73,7 +74,7 @@ void AtHand::look_at_files(const core::NeededThings& needed, const std::shared_p
           found->emplace("program" + program, "could not run " + program + " now: " + why);
         }
         for (const std::string& file : needed.files) {
-          if (access(file.c_str(), R_OK) == 0) continue;
+          if (access(io::local_ca_path(file).c_str(), R_OK) == 0) continue;
           found->emplace("file" + file,
                          "could not ask nodes now: " + file + ": " + std::strerror(errno));
         }

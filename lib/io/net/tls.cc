@@ -10,6 +10,7 @@
 
 #include "io/loop/secrets.h"
 #include "io/net/certificates.h"
+#include "io/net/system_ca.h"
 
 namespace fettle::io {
 
@@ -151,7 +152,8 @@ Result<std::shared_ptr<TlsContext>> TlsContext::load(const ClientFiles& files, i
   SSL_CTX_set_num_tickets(context, 0);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
-  if (!ca.empty() && SSL_CTX_load_verify_locations(context, ca.c_str(), nullptr) != 1) {
+  if (!ca.empty() &&
+      SSL_CTX_load_verify_locations(context, local_ca_path(ca).c_str(), nullptr) != 1) {
     return fail(Code::Invalid, "tls.ca " + ca + ": " + tls_error());
   }
   if (cert.empty()) return made;

@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "io/loop/files.h"
+#include "io/net/system_ca.h"
 
 namespace fettle::io {
 namespace {
@@ -14,7 +15,7 @@ constexpr std::size_t kFileBytesMax = std::size_t{4} << 20U;
 /// Of what they hold. A spec names them: one that is no file could keep its reader for ever.
 Result<std::uint64_t> digest_of(const ClientFiles& files) {
   std::string all;
-  for (const std::string& path : {files.ca, files.cert, files.key}) {
+  for (const std::string& path : {local_ca_path(files.ca), files.cert, files.key}) {
     if (path.empty()) continue;
     std::error_code error;
     const auto found = std::filesystem::status(path, error);
