@@ -52,6 +52,34 @@ struct HttpPoster::Multi {
     curl_slist_free_all(transfer.headers);
   }
 
+  static void set_timeouts(CURL* easy, core::Duration connect, core::Duration whole) {
+    const auto ms = [](core::Duration duration) {
+      return static_cast<long>(
+          std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
+    };
+    curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, ms(whole));
+    curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, ms(connect));
+  }
+
+  /// libcurl before 7.87 (Ubuntu 22.04, RHEL 9) lacks CURLOPT_QUICK_EXIT: when a timeout ends a
+  /// name lookup, it waits for the lookup's thread, and the loop with it. So there the timeouts are
+  /// off until a socket is opened, and only the system's resolver bounds the lookup.
+  static void suspend_timeouts_during_lookup(Transfer& transfer) {
+    const curl_resolver_start_callback on_lookup = [](void*, void*, void* transfer_ptr) {
+      set_timeouts(static_cast<Transfer*>(transfer_ptr)->easy, {}, {});
+      return 0;
+    };
+    const curl_sockopt_callback on_open = [](void* transfer_ptr, curl_socket_t, curlsocktype) {
+      const auto* opened = static_cast<Transfer*>(transfer_ptr);
+      set_timeouts(opened->easy, opened->request.connect_timeout, opened->request.timeout);
+      return CURL_SOCKOPT_OK;
+    };
+    curl_easy_setopt(transfer.easy, CURLOPT_RESOLVER_START_FUNCTION, on_lookup);
+    curl_easy_setopt(transfer.easy, CURLOPT_RESOLVER_START_DATA, &transfer);
+    curl_easy_setopt(transfer.easy, CURLOPT_SOCKOPTFUNCTION, on_open);
+    curl_easy_setopt(transfer.easy, CURLOPT_SOCKOPTDATA, &transfer);
+  }
+
   static int on_socket(CURL*, curl_socket_t socket, int what, void* self_ptr, void*) {
     auto* self = static_cast<Multi*>(self_ptr);
     if (what == CURL_POLL_REMOVE) {
@@ -166,10 +194,6 @@ void HttpPoster::post(PostRequest request, Done done) {
   for (const std::string& header : transfer.request.headers) {
     transfer.headers = curl_slist_append(transfer.headers, header.c_str());
   }
-  const auto ms = [](core::Duration duration) {
-    return static_cast<long>(
-        std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
-  };
   curl_easy_setopt(easy, CURLOPT_URL, transfer.request.url.c_str());
   curl_easy_setopt(easy, CURLOPT_POST, 1L);
   curl_easy_setopt(easy, CURLOPT_POSTFIELDS, transfer.request.body.data());
@@ -177,14 +201,17 @@ void HttpPoster::post(PostRequest request, Done done) {
                    static_cast<curl_off_t>(transfer.request.body.size()));
   if (transfer.request.get) curl_easy_setopt(easy, CURLOPT_HTTPGET, 1L);
   curl_easy_setopt(easy, CURLOPT_HTTPHEADER, transfer.headers);
-  curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, ms(transfer.request.timeout));
-  curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, ms(transfer.request.connect_timeout));
+  Multi::set_timeouts(easy, transfer.request.connect_timeout, transfer.request.timeout);
+  if (curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L) != CURLE_OK) {
+    Multi::suspend_timeouts_during_lookup(transfer);
+  }
   curl_easy_setopt(easy, CURLOPT_CONNECT_ONLY, transfer.request.only_connect ? 1L : 0L);
   curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
   curl_easy_setopt(easy, CURLOPT_PROXY, "");
   curl_easy_setopt(easy, CURLOPT_FOLLOWLOCATION, 0L);
-  curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
+  // Its successor, CURLOPT_PROTOCOLS_STR, is unknown to libcurl before 7.85.
+  CURL_IGNORE_DEPRECATION(
+      curl_easy_setopt(easy, CURLOPT_PROTOCOLS, long{CURLPROTO_HTTP | CURLPROTO_HTTPS});)
   curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, &Multi::on_answer);
   curl_easy_setopt(easy, CURLOPT_WRITEDATA, &transfer);
   curl_multi_add_handle(multi_->multi, easy);
