@@ -7,7 +7,7 @@ export LC_ALL=C
 declare -A newest shipped
 while IFS='|' read -r soname versions _; do
   newest[${soname// /}]=$versions
-done < <(grep '^lib' "$(dirname "$0")/libraries.txt")
+done < <(grep '^l' "$(dirname "$0")/libraries.txt")
 for file in "$@"; do shipped[${file##*/}]=yes; done
 
 # allowed SONAME VERSION
