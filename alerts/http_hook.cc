@@ -3,6 +3,7 @@
 #include "alerts/http_hook.h"
 
 #include <algorithm>
+#include <array>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -60,9 +61,20 @@ Receipt without_url(Receipt receipt, const std::string& url) {
 }
 
 /// Without an answer.
-Receipt receipt_of(const Error& error, const std::string& place) {
+Receipt receipt_of(const Error& error, const std::string& place, bool proxied) {
   const bool sent = error.code == Code::InDoubt;
-  return {sent ? DeliveryResult::Unanswered : DeliveryResult::NotSent, error.what + " at " + place};
+  return {sent ? DeliveryResult::Unanswered : DeliveryResult::NotSent,
+          proxied ? place + ": " + error.what : error.what + " at " + place};
+}
+
+constexpr long kProxyWantsLogin = 407;
+
+/// Fails on the statuses by which proxies say that they may not or cannot reach a server.
+Receipt by_proxy_status(const io::PostAnswer& answer, const std::string& place) {
+  constexpr std::array<long, 5> kNotReached{403, 500, 502, 503, 504};
+  if (std::ranges::find(kNotReached, answer.status) == kNotReached.end()) return {};
+  return {DeliveryResult::NotSent, place + " answered " + std::to_string(answer.status) +
+                                       ". If it needs no proxy, add it to no_proxy"};
 }
 
 }  // namespace
@@ -88,19 +100,24 @@ Receipt by_status_and_reason(const io::PostAnswer& answer, const std::string& pl
 Result<HttpHook> HttpHook::of(const core::ReceiverSpec& spec, ReceiverContext& context,
                               Judge judge) {
   const std::string name = core::text_option(spec.options, "url_secret");
-  if (name.empty()) {
-    const std::string url = core::text_option(spec.options, "url");
-    if (url.find("://") == std::string::npos) return fail(Code::Invalid, spec.name + " has no URL");
-    return HttpHook(url, place_of(url), context, std::move(judge));
+  std::string url = core::text_option(spec.options, "url");
+  if (!name.empty()) {
+    FETTLE_TRY(url, context.secrets(name));
   }
-  FETTLE_TRY(std::string url, context.secrets(name));
-  if (url.find("://") == std::string::npos) return fail(Code::Invalid, name + " holds no URL");
-  return HttpHook(std::move(url), "the URL in the secret " + name, context, std::move(judge));
+  if (!url.contains("://")) {
+    return fail(Code::Invalid, name.empty() ? spec.name + " has no URL" : name + " holds no URL");
+  }
+  std::string place = name.empty() ? place_of(url) : "the URL in the secret " + name;
+  FETTLE_TRY(std::optional<Proxy> proxy, proxy_for(url, context.environment));
+  if (proxy) place += " via the proxy " + proxy->url + " (" + proxy->variable + ")";
+  return HttpHook(std::move(url), std::move(place), std::move(proxy), context, std::move(judge));
 }
 
-HttpHook::HttpHook(std::string url, std::string place, const ReceiverContext& context, Judge judge)
+HttpHook::HttpHook(std::string url, std::string place, std::optional<Proxy> proxy,
+                   const ReceiverContext& context, Judge judge)
     : url_(std::move(url)),
       place_(std::move(place)),
+      proxy_(std::move(proxy)),
       poster_(context.poster),
       timeout_(context.timeout),
       judge_(std::move(judge)) {}
@@ -119,49 +136,68 @@ std::string HttpHook::url_with_query() const {
   return query_.empty() ? url_ : url_ + (url_.contains('?') ? "&" : "?") + query_;
 }
 
+bool HttpHook::is_forwarded() const {
+  return proxy_ && proxy_->url.starts_with("http") && lower_case(url_).starts_with("http://");
+}
+
+void HttpHook::send(io::PostRequest request, Judge judge, Judged done) {
+  request.headers.emplace_back("User-Agent: fettle");
+  if (proxy_) {
+    request.proxy = proxy_->url;
+    request.proxy_login = proxy_->login;
+  }
+  poster_.post(std::move(request),
+               [alive = alive_, done = std::move(done), judge = std::move(judge), place = place_,
+                proxied = proxy_.has_value(), forwarded = is_forwarded(),
+                url = url_with_query()](const Result<io::PostAnswer>& answer) {
+                 if (!*alive) return;
+                 if (!answer) return done(receipt_of(answer.error(), place, proxied), "");
+                 if (forwarded && answer->status == kProxyWantsLogin) {
+                   return done({DeliveryResult::NotSent, place + ": the proxy answered 407"}, "");
+                 }
+                 done(without_url(judge(*answer, place), url), answer->body);
+               });
+}
+
 void HttpHook::post(std::vector<std::string> headers, std::string body,
                     std::function<void(const Receipt&)> done) {
   io::PostRequest request;
   request.url = url_with_query();
   request.headers = std::move(headers);
   request.headers.emplace_back("Content-Type: application/json");
-  request.headers.emplace_back("User-Agent: fettle");
   request.body = std::move(body);
   request.timeout = timeout_;
-  poster_.post(
-      std::move(request), [alive = alive_, done = std::move(done), place = place_, judge = judge_,
-                           url = url_with_query()](const Result<io::PostAnswer>& answer) {
-        if (!*alive) return;
-        done(answer ? without_url(judge(*answer, place), url) : receipt_of(answer.error(), place));
-      });
+  send(std::move(request), judge_,
+       [done = std::move(done)](const Receipt& receipt, const std::string&) { done(receipt); });
 }
 
 void HttpHook::get(std::function<void(const Receipt&, const std::string& body)> done) {
   io::PostRequest request;
   request.url = url_with_query();
-  request.headers = {"User-Agent: fettle"};
   request.timeout = timeout_;
   request.get = true;
-  poster_.post(std::move(request),
-               [alive = alive_, done = std::move(done), place = place_, judge = judge_,
-                url = url_with_query()](const Result<io::PostAnswer>& answer) {
-                 if (!*alive) return;
-                 if (answer) return done(without_url(judge(*answer, place), url), answer->body);
-                 done({DeliveryResult::NotSent, answer.error().what + " at " + place}, "");
-               });
+  send(std::move(request), judge_,
+       [done = std::move(done)](Receipt receipt, const std::string& body) {
+         if (receipt.result == DeliveryResult::Unanswered) receipt.result = DeliveryResult::NotSent;
+         done(receipt, body);
+       });
 }
 
 void HttpHook::look(std::function<void(Status)> done) {
   io::PostRequest request;
   request.url = url_;
   request.timeout = request.connect_timeout = std::min(request.connect_timeout, timeout_);
-  request.only_connect = true;
-  poster_.post(std::move(request), [alive = alive_, done = std::move(done),
-                                    place = place_](const Result<io::PostAnswer>& connected) {
-    if (!*alive) return;
-    if (connected) return done({});
-    done(fail(connected.error().code, connected.error().what + " at " + place));
-  });
+  request.only_connect = !is_forwarded();
+  if (is_forwarded()) {  // a connection would reach only the proxy
+    request.url = "http://" + place_of(url_) + "/";
+    request.get = true;
+    request.method = "OPTIONS";
+  }
+  send(std::move(request), by_proxy_status,
+       [done = std::move(done)](const Receipt& receipt, const std::string&) {
+         if (receipt.result == DeliveryResult::Delivered) return done({});
+         done(fail(Code::Unreachable, receipt.reason));
+       });
 }
 
 std::string json_text(const std::string& text) { return json_body(text); }

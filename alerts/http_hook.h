@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <nlohmann/json_fwd.hpp>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -38,16 +39,23 @@ class HttpHook {
             std::function<void(const Receipt&)> done);
   /// Reads what is there; the body comes with `Delivered`, and otherwise nothing has arrived.
   void get(std::function<void(const Receipt&, const std::string& body)> done);
-  /// Only connects.
+  /// Only connects. Through a proxy that forwards plain HTTP, it sends `OPTIONS /`.
   void look(std::function<void(Status)> done);
 
  private:
-  HttpHook(std::string url, std::string place, const ReceiverContext& context, Judge judge);
+  using Judged = std::function<void(const Receipt&, const std::string& body)>;
+
+  HttpHook(std::string url, std::string place, std::optional<Proxy> proxy,
+           const ReceiverContext& context, Judge judge);
   std::string url_with_query() const;
+  /// The proxy reads each request and may respond in the receiver's place: there is no tunnel.
+  bool is_forwarded() const;
+  void send(io::PostRequest request, Judge judge, Judged done);
 
   std::string url_;
   std::string query_;
   std::string place_;  // as people are told of it
+  std::optional<Proxy> proxy_;
   io::HttpPoster& poster_;
   core::Duration timeout_;
   Judge judge_;

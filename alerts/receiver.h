@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "alerts/proxy.h"
 #include "base/result.h"
 #include "core/model/kind.h"
 #include "core/model/model.h"
@@ -49,6 +50,7 @@ struct ReceiverContext {
   Secrets secrets;
   /// Of one message. Together with the commit of the result this shows in `status` within 10 s.
   core::Duration timeout{std::chrono::seconds(8)};
+  Environment environment = process_environment;  // names the proxy
 };
 
 class Receiver {

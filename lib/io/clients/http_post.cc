@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cctype>
 #include <map>
+#include <string_view>
 #include <system_error>
 
 #include "base/check.h"
@@ -23,7 +24,8 @@ struct HttpPoster::Multi {
     PostRequest request;
     Done done;
     std::string answer;
-    bool cut = false;  // there was more of it
+    bool cut = false;           // there was more of it
+    bool beyond_proxy = false;  // a request other than CONNECT went to the proxy
   };
   struct Watch {
     Handle<uv_poll_t> poll;
@@ -129,6 +131,28 @@ struct HttpPoster::Multi {
     return transfer->cut ? 0 : size * count;
   }
 
+  /// libcurl counts a CONNECT among the bytes of the request, but the receiver gets none of it.
+  static int on_trace(CURL*, curl_infotype type, char* bytes, std::size_t size,
+                      void* transfer_ptr) {
+    if (type == CURLINFO_HEADER_OUT && !std::string_view(bytes, size).starts_with("CONNECT ")) {
+      static_cast<Transfer*>(transfer_ptr)->beyond_proxy = true;
+    }
+    return 0;
+  }
+
+  static void set_proxy(Transfer& transfer) {
+    const PostRequest& request = transfer.request;
+    curl_easy_setopt(transfer.easy, CURLOPT_PROXY, request.proxy.c_str());
+    if (request.proxy.empty()) return;
+    curl_easy_setopt(transfer.easy, CURLOPT_NOPROXY, "");
+    if (!request.proxy_login.empty()) {
+      curl_easy_setopt(transfer.easy, CURLOPT_PROXYUSERPWD, request.proxy_login.c_str());
+    }
+    curl_easy_setopt(transfer.easy, CURLOPT_DEBUGFUNCTION, &Multi::on_trace);
+    curl_easy_setopt(transfer.easy, CURLOPT_DEBUGDATA, &transfer);
+    curl_easy_setopt(transfer.easy, CURLOPT_VERBOSE, 1L);  // to on_trace alone
+  }
+
   void act(curl_socket_t socket, int flags) {
     int running = 0;
     curl_multi_socket_action(multi, socket, flags, &running);
@@ -155,9 +179,16 @@ struct HttpPoster::Multi {
     long error = 0;
     curl_easy_getinfo(transfer.easy, CURLINFO_REQUEST_SIZE, &sent);
     curl_easy_getinfo(transfer.easy, CURLINFO_OS_ERRNO, &error);
-    if (sent > 0) {
+    const bool direct = transfer.request.proxy.empty();
+    if (sent > 0 && (direct || transfer.beyond_proxy)) {
       const bool late = code == CURLE_OPERATION_TIMEDOUT;
       return fail(Code::InDoubt, late ? "no answer in time" : "no answer");
+    }
+    constexpr long kRedirect = 300;
+    long tunnel = 0;
+    curl_easy_getinfo(transfer.easy, CURLINFO_HTTP_CONNECTCODE, &tunnel);
+    if (tunnel >= kRedirect) {
+      return fail(Code::Unreachable, "the proxy answered " + std::to_string(tunnel));
     }
     if (code == CURLE_OPERATION_TIMEDOUT) return fail(Code::Timeout, "no connection in time");
     if (code != CURLE_COULDNT_CONNECT || error == 0) {
@@ -165,6 +196,7 @@ struct HttpPoster::Multi {
     }
     std::string why = std::generic_category().message(static_cast<int>(error));
     why.front() = static_cast<char>(std::tolower(static_cast<unsigned char>(why.front())));
+    if (!direct) why = "no connection to the proxy: " + why;
     return fail(Code::Unreachable, why);  // `connection refused`
   }
 
@@ -200,6 +232,9 @@ void HttpPoster::post(PostRequest request, Done done) {
   curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
                    static_cast<curl_off_t>(transfer.request.body.size()));
   if (transfer.request.get) curl_easy_setopt(easy, CURLOPT_HTTPGET, 1L);
+  if (!transfer.request.method.empty()) {
+    curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, transfer.request.method.c_str());
+  }
   curl_easy_setopt(easy, CURLOPT_HTTPHEADER, transfer.headers);
   Multi::set_timeouts(easy, transfer.request.connect_timeout, transfer.request.timeout);
   if (curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L) != CURLE_OK) {
@@ -207,7 +242,7 @@ void HttpPoster::post(PostRequest request, Done done) {
   }
   curl_easy_setopt(easy, CURLOPT_CONNECT_ONLY, transfer.request.only_connect ? 1L : 0L);
   curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(easy, CURLOPT_PROXY, "");
+  Multi::set_proxy(transfer);
   curl_easy_setopt(easy, CURLOPT_FOLLOWLOCATION, 0L);
   // Its successor, CURLOPT_PROTOCOLS_STR, is unknown to libcurl before 7.85.
   CURL_IGNORE_DEPRECATION(

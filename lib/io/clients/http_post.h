@@ -22,6 +22,9 @@ struct PostRequest {
   core::Duration timeout{std::chrono::seconds(10)};
   bool only_connect = false;  // TLS included; nothing is sent, and the status is 0
   bool get = false;           // a GET, without the body: to look before something is posted
+  std::string method;         // with `get`: another method that has no body
+  std::string proxy;          // its URL; empty: none, whatever the environment says
+  std::string proxy_login;    // `user:password`; libcurl decodes `%40`
 };
 
 struct PostAnswer {
