@@ -67,6 +67,12 @@ Receipt receipt_of(const Error& error, const std::string& place, bool proxied) {
           proxied ? place + ": " + error.what : error.what + " at " + place};
 }
 
+core::Duration retry_after_of(const io::PostAnswer& answer) {
+  constexpr long kTooMany = 429, kUnavailable = 503;
+  if (answer.status != kTooMany && answer.status != kUnavailable) return {};
+  return std::min(answer.retry_after, kRetryAfterMax);
+}
+
 constexpr long kProxyWantsLogin = 407;
 
 /// Fails on the statuses by which proxies say that they may not or cannot reach a server.
@@ -155,7 +161,9 @@ void HttpHook::send(io::PostRequest request, Judge judge, Judged done) {
                  if (forwarded && answer->status == kProxyWantsLogin) {
                    return done({DeliveryResult::NotSent, place + ": the proxy answered 407"}, "");
                  }
-                 done(without_url(judge(*answer, place), url), answer->body);
+                 Receipt receipt = without_url(judge(*answer, place), url);
+                 receipt.retry_after = retry_after_of(*answer);
+                 done(receipt, answer->body);
                });
 }
 

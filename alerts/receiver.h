@@ -39,7 +39,11 @@ struct Delivery {
 struct Receipt {
   core::DeliveryResult result = core::DeliveryResult::Delivered;
   std::string reason;
+  core::Duration retry_after{0};  // the receiver wants no request for so long
 };
+
+/// A longer Retry-After counts as this: a wrong header or clock must not stop alerts for long.
+inline constexpr std::chrono::seconds kRetryAfterMax = std::chrono::minutes(15);
 
 /// The secret's text by its name; never shown, never logged.
 using Secrets = std::function<Result<std::string>(const std::string& name)>;

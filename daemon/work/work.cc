@@ -137,6 +137,7 @@ void Work::use(core::AllowList allow, std::string container_socket, alerts::Secr
   performer_.use_container_socket(std::move(container_socket));
   config_.allow = std::move(allow);
   config_.secrets = std::move(secrets);
+  sender_.end_holds();
   look_at_hand();
 }
 

@@ -17,9 +17,10 @@ namespace fettle::alerts {
 /// Answers each request with the same answer, and keeps the requests.
 class Hook {
  public:
-  Hook(int status, const std::string& body)
-      : answer_("HTTP/1.1 " + std::to_string(status) +
-                " Said\r\nConnection: close\r\nContent-Length: " + std::to_string(body.size()) +
+  /// `headers`: whole lines.
+  Hook(int status, const std::string& body, const std::string& headers = "")
+      : answer_("HTTP/1.1 " + std::to_string(status) + " Said\r\n" + headers +
+                "Connection: close\r\nContent-Length: " + std::to_string(body.size()) +
                 "\r\n\r\n" + body) {}
 
   std::string url(const std::string& path = "/") const {

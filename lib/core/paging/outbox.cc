@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "core/health/liveness.h"
 #include "core/health/quiet.h"
+#include "core/model/gates.h"
 #include "core/paging/page_needs.h"
 
 namespace fettle::core {
@@ -19,6 +20,9 @@ using std::chrono::minutes;
 
 /// The pauses before a message that may have arrived is sent again.
 constexpr std::array<Duration, 3> kRepeats{minutes(1), minutes(5), minutes(15)};
+/// A notice has no next receiver. Once its `retry` is spent it gets so many more rounds, each after
+/// kReceiverPause, to outlast a rate limit or the longest Retry-After.
+constexpr std::uint32_t kNoticeLateRounds = 4;
 
 const ReceiverSpec* find_receiver(const State& state, const std::string& name) {
   const auto& receivers = state.spec.receivers;
@@ -136,10 +140,13 @@ void not_sent(Applying& ap, const std::string& key, bool refused, const std::str
   if (alert.not_sent % voters != 0 && !FETTLE_MUTANT(core_one_member_alone_tells)) return;
   const auto rounds = static_cast<std::uint32_t>(alert.not_sent / voters);
   const bool beats = alert.purpose == Purpose::Heartbeat;  // the next one is the next try
-  if (receiver == nullptr || rounds > receiver->retry.count || beats) {
+  const bool has_late_rounds = is_notice(alert) && ap.state.level >= kGateAnyBalancer;
+  const std::uint32_t late_rounds = has_late_rounds ? kNoticeLateRounds : 0;
+  if (receiver == nullptr || rounds > receiver->retry.count + late_rounds || beats) {
     return give_up_receiver(ap, key, reason);
   }
-  alert.due = ap.state.now + retry_delay(receiver->retry, rounds);
+  const bool late = rounds > receiver->retry.count;
+  alert.due = ap.state.now + (late ? kReceiverPause : retry_delay(receiver->retry, rounds));
 }
 
 void unanswered(Applying& ap, const std::string& key, const std::string& reason) {

@@ -174,7 +174,12 @@ struct HttpPoster::Multi {
     long status = 0;
     curl_easy_getinfo(transfer.easy, CURLINFO_RESPONSE_CODE, &status);
     const bool bounded = code == CURLE_WRITE_ERROR && transfer.cut;
-    if (code == CURLE_OK || bounded) return PostAnswer{status, std::move(transfer.answer)};
+    if (code == CURLE_OK || bounded) {
+      curl_off_t wait = 0;
+      curl_easy_getinfo(transfer.easy, CURLINFO_RETRY_AFTER, &wait);
+      return PostAnswer{status, std::move(transfer.answer),
+                        std::chrono::seconds(std::max<curl_off_t>(wait, 0))};
+    }
     long sent = 0;
     long error = 0;
     curl_easy_getinfo(transfer.easy, CURLINFO_REQUEST_SIZE, &sent);

@@ -30,6 +30,8 @@ struct PostRequest {
 struct PostAnswer {
   long status = 0;
   std::string body;  // at most HttpPoster::kAnswerBytesMax of it
+  /// Its header Retry-After, a date as the time until then; 0: none that can be read.
+  std::chrono::seconds retry_after{0};
 };
 
 class HttpPoster {

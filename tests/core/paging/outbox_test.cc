@@ -67,6 +67,42 @@ TEST(Outbox, AReceiverThatIsAwayForADayIsToldInTheEnd) {
   EXPECT_TRUE(story.engine.state().outbox.empty());
 }
 
+/// A playbook notifies `boss`, who fails every try while `blocks` is set.
+ToldStory notice_while(const bool& blocks) {
+  Spec spec = three_nodes();
+  spec.receivers.push_back({.name = "boss", .kind = "webhook"});
+  StepSpec tell{.id = "tell", .action = kNotify};
+  tell.input = {{"receiver", std::string("boss")}, {"text", std::string("a fell")}};
+  spec.playbooks = {
+      {.name = "heal", .mode = Mode::Enforce, .steps = {{.id = "out", .action = kIsolate}, tell}}};
+  ToldStory story(std::move(spec));
+  story.receiver = [&blocks](const Alert& alert, const std::string&) {
+    return blocks && alert.receiver == "boss" ? DeliveryResult::NotSent : DeliveryResult::Delivered;
+  };
+  story.dies("a");
+  return story;
+}
+
+TEST(Outbox, APlaybooksNoticeOutlastsABlockOfFifteenMinutes) {
+  bool blocks = true;
+  ToldStory story = notice_while(blocks);
+  story.live(minutes(15));
+  story.heard.clear();
+  blocks = false;
+  story.live(kReceiverPause);
+  ASSERT_EQ(story.heard.size(), 1U);
+  EXPECT_EQ(story.heard[0].alert.receiver, "boss");
+}
+
+TEST(Outbox, APlaybooksNoticeIsDroppedFourRoundsAfterItsRetry) {
+  const bool blocks = true;
+  ToldStory story = notice_while(blocks);
+  story.live(hours(2));
+  EXPECT_TRUE(story.engine.state().outbox.empty());
+  EXPECT_EQ(story.tried.back().after - story.tried.front().after,
+            seconds(255) + 4 * kReceiverPause);
+}
+
 TEST(Outbox, WhatMayHaveArrivedIsRepeatedByTheSameMemberAfterOneFiveAndFifteenMinutes) {
   ToldStory story = outage_while(DeliveryResult::Unanswered);
   story.live(minutes(35));
