@@ -13,9 +13,15 @@ using nlohmann::json;
 
 constexpr std::size_t kSummaryBytesMax = 16'000;
 /// Alertmanager ends an alert by itself after 5 minutes unless it is told when. Fettle tells it
-/// when the fault is over, and does not repeat itself meanwhile. This is for an end that never
-/// came.
+/// when the fault is over, so that an outage of Fettle resolves nothing. This is for an end that
+/// never came.
 constexpr core::Duration kStandsFor = std::chrono::days(7);
+/// An alert that still fires is renewed when it has less than this left.
+constexpr core::Duration kRenewBefore = std::chrono::days(1);
+
+std::string time_in(core::Duration span) {
+  return to_string(core::WallTime{io::Loop::wall_now().ms + span / std::chrono::milliseconds(1)});
+}
 
 class Alertmanager final : public Receiver {
  public:
@@ -32,12 +38,28 @@ class Alertmanager final : public Receiver {
             return done({core::DeliveryResult::Refused,
                          "the answer is not a list of alerts: is the URL right?"});
           }
+          if (delivery.restores && !standing.empty()) return renew(standing, done);
           post(delivery, standing, done);
         });
   }
   void look(std::function<void(Status)> done) override { hook_.look(std::move(done)); }
 
  private:
+  /// With the labels that they have: another `severity` would notify people again.
+  void renew(const json& standing, std::function<void(const Receipt&)> done) {
+    json alerts = json::array();
+    for (const json& alert : standing) {
+      if (!alert.contains("labels") || !alert.contains("endsAt")) continue;
+      if (alert["endsAt"] > json(time_in(kRenewBefore))) continue;
+      alerts.push_back({{"labels", alert["labels"]},
+                        {"annotations", alert.value("annotations", json::object())},
+                        {"startsAt", time_in({})},
+                        {"endsAt", time_in(kStandsFor)}});
+    }
+    if (alerts.empty()) return done({});
+    hook_.set_query("");
+    hook_.post({}, json_body(alerts), std::move(done));
+  }
   void post(const Delivery& delivery, const json& standing,
             std::function<void(const Receipt&)> done) {
     const core::WallTime now = io::Loop::wall_now();
@@ -46,10 +68,9 @@ class Alertmanager final : public Receiver {
     if (delivery.status == core::AlertStatus::Firing) {
       labels = labels_of(delivery);
       alerts.push_back({{"labels", labels}, {"annotations", annotations}});
-      const core::WallTime end{now.ms + kStandsFor / std::chrono::milliseconds(1)};
       if (delivery.lasts) {
         alerts.back()["startsAt"] = to_string(now);  // a repeat keeps the first one
-        alerts.back()["endsAt"] = to_string(end);
+        alerts.back()["endsAt"] = time_in(kStandsFor);
       }
     }
     for (const json& alert : standing) {
@@ -73,6 +94,8 @@ class Alertmanager final : public Receiver {
 };
 
 }  // namespace
+
+bool forgets_alerts(const core::ReceiverSpec& spec) { return spec.kind == "alertmanager"; }
 
 Result<std::unique_ptr<Receiver>> make_alertmanager(const core::ReceiverSpec& spec,
                                                     ReceiverContext& context) {

@@ -30,6 +30,8 @@ struct Delivery {
   bool lasts = false;   // a `resolved` of the same cause will follow
   /// Grows when a fault of the same cause gets worse, not when a message is only repeated.
   std::uint32_t alarm = 1;
+  /// It was delivered before: the receiver is to take it only if it has forgotten it.
+  bool restores = false;
 
   /// What its key shares with all messages of the same cause: `llm-prod/17`.
   std::string cause() const;
@@ -64,6 +66,9 @@ class Receiver {
   /// Whether a message would get there now; nothing is sent.
   virtual void look(std::function<void(Status)> done) = 0;
 };
+
+/// It loses its alerts when it restarts, and understands Delivery::restores.
+bool forgets_alerts(const core::ReceiverSpec& spec);
 
 const std::vector<core::KindSpec>& kinds();
 Result<std::unique_ptr<Receiver>> make(const core::ReceiverSpec& spec, ReceiverContext& context);

@@ -12,6 +12,15 @@ Sender::Sender(io::Loop& loop, ReceiverContext context)
 Sender::~Sender() { *alive_ = false; }
 
 void Sender::send(const core::ReceiverSpec& receiver, const Delivery& delivery, Done done) {
+  const auto is_outdated = [&](const Restore& one) {
+    return one.delivery.cause() == delivery.cause();
+  };
+  const bool interrupts = !restores_.empty() && is_outdated(restores_.front());
+  std::erase_if(restores_, is_outdated);
+  if (interrupts) {
+    under_way_.erase(restoring_);
+    restore_next();
+  }
   auto made = make_unless_held(receiver);
   if (!made) {
     loop_.post([alive = alive_, done = std::move(done), why = made.error().what] {
@@ -41,6 +50,48 @@ void Sender::look(const core::ReceiverSpec& receiver, std::function<void(Status)
     forget(number);
     done(ready);
   });
+}
+
+void Sender::restore(std::vector<Restore> alerts, std::function<void(const std::string&)> failed) {
+  cancel_restores();
+  for (Restore& one : alerts) {
+    one.delivery.restores = true;
+    restores_.push_back(std::move(one));
+  }
+  on_restore_failure_ = std::move(failed);
+  restore_next();
+}
+
+void Sender::cancel_restores() {
+  if (!restores_.empty()) under_way_.erase(restoring_);
+  restores_.clear();
+}
+
+void Sender::restore_next() {
+  while (!restores_.empty()) {
+    auto made = make_unless_held(restores_.front().receiver);
+    if (!made) {
+      restore_failed(made.error().what);
+      continue;
+    }
+    restoring_ = next_++;
+    Receiver& one = *under_way_.emplace(restoring_, std::move(*made)).first->second;
+    return one.deliver(restores_.front().delivery, [this](const Receipt& receipt) {
+      forget(restoring_);
+      if (receipt.result == core::DeliveryResult::Delivered) {
+        restores_.pop_front();
+      } else {
+        restore_failed(hold_if_asked(restores_.front().receiver, receipt).reason);
+      }
+      restore_next();
+    });
+  }
+}
+
+void Sender::restore_failed(const std::string& reason) {
+  const std::string name = restores_.front().receiver.name;
+  std::erase_if(restores_, [&](const Restore& one) { return one.receiver.name == name; });
+  on_restore_failure_("could not check that " + name + " has the firing alerts: " + reason);
 }
 
 Result<std::unique_ptr<Receiver>> Sender::make_unless_held(const core::ReceiverSpec& receiver) {

@@ -9,14 +9,13 @@
 
 namespace fettle::daemon {
 
-/// `term_at`: the term of a log entry, if that is known here.
-inline alerts::Delivery delivery_of(const core::State& state, const core::Alert& alert,
-                                    const std::function<Term(Index)>& term_at = nullptr) {
+/// Without the webhook's body, which is costly.
+inline alerts::Delivery delivery_without_json(const core::State& state, const core::Alert& alert) {
   alerts::Delivery delivery{.key = alert.key,
                             .status = alert.status,
                             .severity = alert.severity,
                             .text = api::text_of(alert),
-                            .json = api::webhook_body(state, alert, io::Loop::wall_now(), term_at),
+                            .json = "",
                             .cluster = state.cluster,
                             .service = "",
                             .lasts = alert.page.has_value(),
@@ -24,6 +23,14 @@ inline alerts::Delivery delivery_of(const core::State& state, const core::Alert&
   const auto first = alert.page || alert.incidents.empty() ? alert.page : alert.incidents.front();
   const auto found = first ? state.incidents.find(*first) : state.incidents.end();
   if (found != state.incidents.end()) delivery.service = found->second.service;
+  return delivery;
+}
+
+/// `term_at`: the term of a log entry, if that is known here.
+inline alerts::Delivery delivery_of(const core::State& state, const core::Alert& alert,
+                                    const std::function<Term(Index)>& term_at = nullptr) {
+  alerts::Delivery delivery = delivery_without_json(state, alert);
+  delivery.json = api::webhook_body(state, alert, io::Loop::wall_now(), term_at);
   return delivery;
 }
 

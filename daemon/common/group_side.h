@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "alerts/receiver.h"
+#include "alerts/sender.h"
 #include "api/backend.h"
 #include "core/act/host_clock.h"
 #include "core/act/orders_in.h"
@@ -38,6 +38,8 @@ struct GroupEvents {
   /// A snapshot was taken over: the key-value store is at this revision, the changes are not known.
   std::function<void(std::uint64_t revision)> kv_restored;
   std::function<void(core::ReceiverSpec, std::uint32_t attempt, alerts::Delivery)> deliver;
+  /// Only on the leader: what is firing, for the receivers that forget it.
+  std::function<void(std::vector<alerts::Restore>)> restore_alerts;
   /// An agent is told no tokens: a token is never shown to a host that runs only engines.
   std::function<void(core::Rights)> rights = [](const core::Rights&) {};
 };

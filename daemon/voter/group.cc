@@ -3,7 +3,10 @@
 
 #include <unistd.h>
 
+#include <algorithm>
+
 #include "base/check.h"
+#include "core/driver/firing_alerts.h"
 #include "daemon/common/delivery.h"
 #include "daemon/common/log.h"
 #include "io/loop/service.h"
@@ -46,10 +49,37 @@ Status Group::start(const std::optional<io::SockAddress>& listen) {
 void Group::sweep() {
   voter_.tend_health(loop_.lag(), writer_.take_slowest_save(voter_.patience()));
   voter_.tick();
+  restore_alerts_if_due();
   if (!voter_.leads() || !windows_.due()) return;
   const core::Spec& spec = engine_.state().spec;
   const auto left = windows_.left(spec.maintenance);
   voter_.keep_calendar(left, windows_.clocks(spec.drills));
+}
+
+/// A new leader begins at once. The read is linearizable: a leader that was frozen and replaced
+/// would fire alerts again that its successor has resolved.
+void Group::restore_alerts_if_due() {
+  constexpr core::Duration kEvery = std::chrono::seconds(30);
+  if (!voter_.leads()) restore_alerts_at_ = {};
+  if (!voter_.leads() || now() < restore_alerts_at_) return;
+  restore_alerts_at_ = now() + kEvery;
+  const core::State& known = engine_.state();
+  if (known.pages.empty() || std::ranges::none_of(known.spec.receivers, alerts::forgets_alerts)) {
+    return;
+  }
+  voter_.read(true, [this](const Status& confirmed) {
+    if (!confirmed || !voter_.leads()) return;
+    const core::State& state = engine_.state();
+    std::vector<alerts::Restore> firing;
+    for (const core::ReceiverSpec& receiver : state.spec.receivers) {
+      if (!alerts::forgets_alerts(receiver)) continue;
+      for (const core::Alert& alert : core::firing_alerts(state, receiver.name)) {
+        firing.push_back({receiver, delivery_without_json(state, alert)});
+        firing.back().delivery.cluster = voter_.config().cluster;
+      }
+    }
+    to_work([this, firing = std::move(firing)] { events_.restore_alerts(firing); });
+  });
 }
 
 void Group::to_work(std::function<void()> message) {

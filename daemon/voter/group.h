@@ -78,6 +78,7 @@ class Group final : public GroupSide, private group::Host {
   void step_is_done() override;
 
   void sweep();
+  void restore_alerts_if_due();
   void tell_watches();
   void tell_new_leader(const raft::Entry& first, bool anew);
   void to_work(std::function<void()> message);
@@ -110,6 +111,7 @@ class Group final : public GroupSide, private group::Host {
   Windows windows_;  // asked by a leader
   io::Timer alarm_;
   io::Timer sweeper_;
+  core::Time restore_alerts_at_;
 
   bool watches_owed_ = false;    // the work loop's table is not the newest
   bool watches_on_way_ = false;  // or the pause after that is not over

@@ -113,6 +113,10 @@ GroupEvents Work::events() {
                   group_->alert_finished({key, "", attempt, receipt.result, receipt.reason});
                 });
           },
+      .restore_alerts =
+          [this](std::vector<alerts::Restore> firing) {
+            sender_.restore(std::move(firing), log::warn);
+          },
       .rights =
           [this](core::Rights rights) {
             if (server_ != nullptr) server_->use(std::move(rights));
@@ -189,6 +193,7 @@ void Work::close() {
 
 void Work::leader_changed(const std::string& leader, std::uint64_t generation, Term term) {
   performer_.saw_fence(generation, term);
+  if (leader != config_.self) sender_.cancel_restores();
   led_ = !leader.empty();
   diverter_.set_led(led_);
   ready_ = ready_ && led_;

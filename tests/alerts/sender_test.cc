@@ -89,5 +89,68 @@ TEST_F(Sending, MessagesGoOutAgainOnceRetryAfterHasPassed) {
   EXPECT_EQ(hook.bodies().size(), 2U);
 }
 
+class Restoring : public Sending {
+ protected:
+  /// The bodies of the requests that restoring `down_` causes, if Alertmanager lists `standing`.
+  std::vector<nlohmann::json> restore_at(const std::string& standing) {
+    const Hook hook(200, standing);
+    restore({{receiver_at(hook, "alertmanager"), down_}});
+    return hook.bodies();
+  }
+  /// Runs until a last alert, for a receiver of its own, has failed: all before it have ended.
+  void restore(std::vector<Restore> alerts, const std::function<void()>& meanwhile = [] {}) {
+    const Hook last(500, "");
+    alerts.push_back({receiver_at(last, "alertmanager"), {.key = "llm-prod/99/firing/1"}});
+    alerts.back().receiver.name = "last";
+    sender_.restore(std::move(alerts), [this](const std::string& line) {
+      if (line.contains("that last has")) return loop_.stop();
+      failures_.push_back(line);
+    });
+    meanwhile();
+    loop_.run();
+  }
+  static std::string warning_until(core::Duration span) {
+    const core::WallTime end{io::Loop::wall_now().ms + span / std::chrono::milliseconds(1)};
+    return R"([{"labels":{"severity":"warning"},"endsAt":")" + to_string(end) + "\"}]";
+  }
+
+  std::vector<std::string> failures_;
+};
+
+TEST_F(Restoring, AForgottenAlertIsSentAgain) {
+  const auto bodies = restore_at("[]");
+  ASSERT_EQ(bodies.size(), 2U);
+  EXPECT_EQ(bodies[1][0]["labels"]["cause"], "llm-prod/17");
+  EXPECT_EQ(bodies[1][0]["annotations"]["summary"], down_.text);
+}
+
+TEST_F(Restoring, AKnownAlertKeepsItsSeverityAndIsRenewedOnItsLastDay) {
+  EXPECT_EQ(restore_at(warning_until(std::chrono::days(2))).size(), 1U) << "only the GET";
+  const auto bodies = restore_at(warning_until(std::chrono::hours(23)));
+  ASSERT_EQ(bodies.size(), 2U);
+  ASSERT_EQ(bodies[1].size(), 1U);
+  EXPECT_EQ(bodies[1][0]["labels"]["severity"], "warning");
+  EXPECT_GT(bodies[1][0]["endsAt"],
+            nlohmann::json::parse(warning_until(std::chrono::days(6)))[0]["endsAt"]);
+}
+
+TEST_F(Restoring, AnAlertThatIsResolvedMeanwhileDoesNotFireAgain) {
+  const Hook hook(200, "[]");
+  const Hook elsewhere(200, "");
+  const core::ReceiverSpec receiver = receiver_at(hook, "alertmanager");
+  restore({{receiver, down_}, {receiver, down_}},
+          [&] { sender_.send(receiver_at(elsewhere), over_, [](const Receipt&) {}); });
+  for (const nlohmann::json& body : hook.bodies()) EXPECT_TRUE(body.is_null()) << body;
+}
+
+TEST_F(Restoring, AFailingReceiverIsAskedOnceARound) {
+  const Hook hook(502, "");
+  const core::ReceiverSpec receiver = receiver_at(hook, "alertmanager");
+  restore({{receiver, down_}, {receiver, down_}});
+  EXPECT_EQ(hook.bodies().size(), 1U);
+  ASSERT_EQ(failures_.size(), 1U);
+  EXPECT_TRUE(failures_[0].ends_with("answered 502")) << failures_[0];
+}
+
 }  // namespace
 }  // namespace fettle::alerts::sender_test

@@ -6,6 +6,7 @@ const assert = require('node:assert');
 const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
+const { eventually } = require('../../support/js/eventually.js');
 const { Scene } = require('../../support/js/scene.js');
 const { SystemdHost, install, addStopThread, skipWithoutRoot } = require('../../support/js/systemd_host.js');
 const { runToEnd } = require('../../support/js/processes.js');
@@ -179,4 +180,30 @@ test('under systemd: ready, watched over both loops, stopped clean, not restarte
         assert.match(await host.journal(), /fettled\.yaml:1:1: alow: .*did you mean "allow"/);
       });
     }),
+);
+
+test("the manual's drop-in sends alerts through a proxy", { timeout: 200000, skip: needsRoot }, () =>
+  Scene.play(async (scene) => {
+    const manual = fs.readFileSync(path.join(__dirname, '../../../docs/guide/alerting.md'), 'utf8');
+    const host = await boot(scene);
+    await host.run('mkdir', '-p', '/etc/systemd/system/fettled.service.d');
+    await host.put('/etc/systemd/system/fettled.service.d/override.conf', /^\[Service\][^`]*/m.exec(manual)[0]);
+    await host.put('/etc/fettle/proxy.env', 'https_proxy=http://fettle:opensesame@127.0.0.1:3128\n');
+    await host.put('/etc/fettle/conf.d/chat.yaml',
+      'version: 1\nreceivers: [{name: oncall, kind: webhook, url: "https://hook.test:8443/"}]\n');
+    await host.put('/srv/hook.js', `const fs = require('fs');
+      const tls = { key: fs.readFileSync('/srv/key.pem'), cert: fs.readFileSync('/srv/cert.pem') };
+      require('https').createServer(tls, (_, response) => response.end()).listen(8443, '127.0.0.1');`);
+    await host.put('/srv/proxy.conf', 'Port 3128\nListen 127.0.0.1\nTimeout 30\nBasicAuth fettle opensesame\n');
+    await host.put('/srv/hosts', '127.0.0.1 hook.test\n'); // only the proxy can resolve the name
+    await host.run('sh', '-ec', `cd /srv
+      openssl req -x509 -newkey ed25519 -nodes -keyout key.pem -out cert.pem -subj /CN=hook.test
+      cat cert.pem >> /etc/ssl/certs/ca-certificates.crt
+      systemd-run ${process.execPath} /srv/hook.js
+      systemd-run -E LD_PRELOAD=libnss_wrapper.so -E NSS_WRAPPER_HOSTS=/srv/hosts tinyproxy -d -c /srv/proxy.conf
+      systemctl daemon-reload
+      systemctl start fettled`);
+    await eventually(async () => assert.match(await host.run('fettle', 'alert', 'test', 'oncall'), /took the test/));
+    assert.doesNotMatch(await host.run('systemctl', 'show', 'fettled') + await host.journal(), /opensesame/);
+  }),
 );
