@@ -95,7 +95,8 @@ void Sender::restore_failed(const std::string& reason) {
 }
 
 Result<std::unique_ptr<Receiver>> Sender::make_unless_held(const core::ReceiverSpec& receiver) {
-  std::erase_if(holds_, [now = io::Loop::now()](const auto& one) { return one.second.until <= now; });
+  std::erase_if(holds_,
+                [now = io::Loop::now()](const auto& one) { return one.second.until <= now; });
   const auto hold = holds_.find(receiver.name);
   if (hold != holds_.end() && hold->second.options == receiver.options) {
     return fail(Code::Busy, hold->second.reason);

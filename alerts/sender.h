@@ -62,8 +62,8 @@ class Sender {
   std::uint64_t next_ = 0;
   std::map<std::uint64_t, std::unique_ptr<Receiver>> under_way_;
   std::map<std::string, Hold> holds_;  // by receiver
-  std::deque<Restore> restores_;            // the first is under way
-  std::uint64_t restoring_ = 0;             // its number in under_way_
+  std::deque<Restore> restores_;       // the first is under way
+  std::uint64_t restoring_ = 0;        // its number in under_way_
   std::function<void(const std::string&)> on_restore_failure_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -29,8 +29,11 @@ std::string route(const std::string& url, Variables variables) {
 }
 
 TEST(ProxyChoice, FollowsTheSchemeThenAllProxyAndLowerCaseWins) {
-  const Variables all{{"https_proxy", "a:1"}, {"HTTPS_PROXY", "b:1"}, {"http_proxy", ""},
-                      {"HTTP_PROXY", "c:1"},  {"all_proxy", "d:1"}};
+  const Variables all{{"https_proxy", "a:1"},
+                      {"HTTPS_PROXY", "b:1"},
+                      {"http_proxy", ""},
+                      {"HTTP_PROXY", "c:1"},
+                      {"all_proxy", "d:1"}};
   EXPECT_EQ(route("https://hook.test/", all), "http://a:1");
   EXPECT_EQ(route("http://hook.test/", all), "http://c:1");
   EXPECT_EQ(route("https://hook.test/", {{"ALL_PROXY", "SOCKS5h://e/"}}), "socks5h://e:1080");
@@ -50,7 +53,8 @@ TEST(ProxyChoice, LoopbackIsAlwaysDirect) {
 TEST(ProxyChoice, NoProxyTakesDomainsAddressesRangesAndPorts) {
   const Variables set{
       {"all_proxy", "a:1"},
-      {"NO_PROXY", "corp.test, .dot.test,*.star.test,,10.0.0.0/8 fd00::/8,am:9093,2001:db8::1,2.7"}};
+      {"NO_PROXY",
+       "corp.test, .dot.test,*.star.test,,10.0.0.0/8 fd00::/8,am:9093,2001:db8::1,2.7"}};
   for (const std::string host : {"corp.test", "a.b.CORP.test:8443", "dot.test", "a.star.test",
                                  "10.1.2.3:80", "[fd00::9]:80", "am:9093", "[2001:db8::1]"}) {
     EXPECT_EQ(route("https://" + host, set), "direct") << host;
@@ -62,7 +66,8 @@ TEST(ProxyChoice, NoProxyTakesDomainsAddressesRangesAndPorts) {
 }
 
 TEST(ProxyChoice, NoFormOfAPasswordIsShown) {
-  EXPECT_EQ(route("http://hook.test", {{"http_proxy", "http://me:12/se@sa#me@a:1/"}}), "http://a:1");
+  EXPECT_EQ(route("http://hook.test", {{"http_proxy", "http://me:12/se@sa#me@a:1/"}}),
+            "http://a:1");
   for (const std::string wrong : {"http://me:sesame", "ftp://me:sesame@a:1", "me:sesame@a:1/path",
                                   "me:sesame://@a:1", "me:sesame@"}) {
     const std::string error = route("http://hook.test", {{"http_proxy", wrong}});
@@ -109,9 +114,8 @@ TEST_F(ViaProxy, EveryHttpReceiverUsesIt) {
 }
 
 TEST_F(ViaProxy, AFailureAtTheProxyNamesItAndIsNotInDoubt) {
-  for (const auto& [scheme, status] :
-       {std::pair("https", "403"), std::pair("https", "407"), std::pair("https", "500"),
-        std::pair("http", "407")}) {
+  for (const auto& [scheme, status] : {std::pair("https", "403"), std::pair("https", "407"),
+                                       std::pair("https", "500"), std::pair("http", "407")}) {
     const BadServer proxy(responding(std::string(status) + " No"));
     const std::string reason = use_proxy(proxy.port()) + ": the proxy answered " + status;
     const Receipt receipt = tell(webhook(scheme), down_);

@@ -66,7 +66,8 @@ TEST_F(Sending, RetryAfterIsIgnoredIfItIsPastUnreadableOrOfAnotherStatus) {
 TEST_F(Sending, NoMessageGoesToAReceiverWhileItsRetryAfterLasts) {
   const Hook hook(429, "", "Retry-After: 600\r\n");
   const Receipt first = send(receiver_at(hook), down_);
-  EXPECT_TRUE(first.reason.contains("answered 429 (Retry-After: no request until 2")) << first.reason;
+  EXPECT_TRUE(first.reason.contains("answered 429 (Retry-After: no request until 2"))
+      << first.reason;
   const Receipt held = send(receiver_at(hook), over_);
   EXPECT_EQ(held.result, DeliveryResult::NotSent);
   EXPECT_EQ(held.reason, first.reason);

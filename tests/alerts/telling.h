@@ -20,8 +20,8 @@ class Hook {
   /// `headers`: whole lines.
   Hook(int status, const std::string& body, const std::string& headers = "")
       : answer_("HTTP/1.1 " + std::to_string(status) + " Said\r\n" + headers +
-                "Connection: close\r\nContent-Length: " + std::to_string(body.size()) +
-                "\r\n\r\n" + body) {}
+                "Connection: close\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" +
+                body) {}
 
   std::string url(const std::string& path = "/") const {
     return "http://127.0.0.1:" + std::to_string(server_.port()) + path;

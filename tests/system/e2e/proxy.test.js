@@ -42,7 +42,7 @@ test('alerts go through the proxy, and nothing else does', { timeout: 120000 }, 
     const haproxy = haproxyConfig(scene.folder, await freePort(), nodes);
     haproxy.text = haproxy.text.replace('global\n', `$&  stats socket 127.0.0.1:${admin} level admin\n`);
     await startHaproxy(scene.processes, haproxy);
-    const traffic = `    traffic: {kind: haproxy, socket: "127.0.0.1:${admin}", backend: be_chat, host: m1}\n`;
+    const traffic = `    traffic: {kind: haproxy, socket: "127.0.0.1:${admin}", backend: be_chat, hosts: [m1]}\n`;
     const service = serviceYaml('chat', nodes, traffic)
       .replace('probes: [', 'probes: [{name: live, kind: http, interval: 200ms}, ')
       .replaceAll('127.0.0.1', 'site.test');
@@ -67,7 +67,7 @@ playbooks:
   - name: call
     mode: enforce
     trigger: {verdict: manual}
-    steps: [{id: call, action: http.request, input: {method: GET, url: "http://site.test:${nodes[1].port}/"}}]
+    steps: [{id: call, action: http.request, on: m1, input: {method: GET, url: "http://site.test:${nodes[1].port}/"}}]
 `,
     });
     for (const { file } of group.members) {
