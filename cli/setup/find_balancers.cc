@@ -24,17 +24,20 @@ struct Program {
 
 constexpr std::array<Program, 3> kPrograms{{
     {"nginx", "nginx", &Options::nginx_config,
-     "Move the engines' `upstream` block to a file in a folder that is mounted into the container. "
-     "Give the service `traffic: {kind: nginx, file: FILE, test: [/usr/bin/docker, exec, NAME, "
-     "nginx, -t], reload: [/usr/bin/docker, exec, NAME, nginx, -s, reload]}`, and list the file in "
-     "`allow.nginx` and the program in `allow.exec`."},
+     "Move the engines' `upstream` block to /etc/nginx/fettle/NAME.conf, and mount that folder "
+     "into the container at the same path. Write a script that runs only `nginx -t` and `nginx -s "
+     "reload` there. Give the service `traffic: {kind: nginx, file: FILE, test: [SCRIPT, -t], "
+     "reload: [SCRIPT, -s, reload]}`, with `requests` beside the file. List the file in "
+     "`allow.nginx` and the script in `allow.exec`. Do not list docker or podman there: Fettle "
+     "could then run it with any arguments. See /usr/share/doc/fettle/docs/guide/nginx.md."},
     {"traefik", "Traefik", &Options::traefik_config,
      "Fettle cannot steer services from Docker labels. Define the engines' service in a YAML file "
      "of the file provider, in a mounted folder. Give the service `traffic: {kind: traefik, file: "
      "FILE, service_name: NAME, api: URL}`, and list the file in `allow.traefik`."},
     {"litellm", "LiteLLM", &Options::litellm_config,
-     "Mount /var/lib/fettle-endpoints and /run/fettle into the container, and pass the host's path "
-     "of its configuration with --litellm-config."},
+     "Mount /var/lib/fettle-endpoints into the container at the same path, and pass the host's "
+     "path of its configuration with --litellm-config. Do not mount /run/fettle: it holds "
+     "Fettle's API socket."},
 }};
 
 struct Process {

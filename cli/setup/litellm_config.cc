@@ -100,9 +100,10 @@ Result<Balancer> read_litellm(const Started& started, Words& notes) {
   }
   std::set<std::string> stems;
   for (Pool& pool : balancer.pools) {
-    const std::string stem = unique_stem(pool.name, stems);
-    pool.file = "/var/lib/fettle-endpoints/" + stem + ".json";
-    pool.settings = {{"url", url}, {"requests", "/run/fettle/litellm-" + stem + ".sock"}};
+    // The socket is beside the file, so a container needs no mount of /run/fettle.
+    const std::string stem = "/var/lib/fettle-endpoints/" + unique_stem(pool.name, stems);
+    pool.file = stem + ".json";
+    pool.settings = {{"url", url}, {"requests", stem + ".sock"}};
     if (started.user) pool.settings.emplace_back("requests_user", std::to_string(*started.user));
   }
   return balancer;

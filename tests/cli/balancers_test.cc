@@ -264,6 +264,7 @@ model_list:
   ASSERT_EQ(plan.services.size(), 1U);
   EXPECT_EQ(plan.services[0].nodes.size(), 2U);
   EXPECT_EQ(plan.member.allow.at("litellm"), Words{"/var/lib/fettle-endpoints/a-b.json"});
+  EXPECT_EQ(setting(plan, "requests"), "/var/lib/fettle-endpoints/a-b.sock");
   EXPECT_EQ(setting(plan, "url") + " " + setting(plan, "requests_user"),
             "http://127.0.0.1:4100 998");
   EXPECT_TRUE(changes_in(plan).contains("\n  callbacks: [fettle_litellm.handler]\n  disable_"));

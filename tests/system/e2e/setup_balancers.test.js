@@ -195,3 +195,19 @@ test('Traefik and LiteLLM are found by their processes', OPTIONS, () =>
     assert.match(read(SPEC), /kind: litellm\n.*code.json\n +url: "http:\/\/127.0.0.1:4100"/);
   }),
 );
+
+test('the advice for containers opens neither the API socket nor docker itself', OPTIONS, () =>
+  withEngines(async (scene) => {
+    for (const [name, title] of [['nginx', 'nginx: master process'], ['litellm', 'litellm']]) {
+      fs.copyFileSync('/bin/sh', path.join(scene.folder, name));
+      scene.processes.start(name, 'unshare', ['--mount', 'bash', '-c',
+        'mount -t tmpfs none /etc && exec -a "$0" "$1" -c "sleep 60; :"', title, path.join(scene.folder, name)]);
+    }
+    await eventually(async () => {
+      const notes = (await propose(...NODES)).notes.join('\n');
+      assert.match(notes, /^nginx runs in a container.*`requests` beside the file.*the script in `allow.exec`/m);
+      assert.match(notes, /^LiteLLM runs in a container.*Mount \/var\/lib\/fettle-endpoints into/m);
+      assert.doesNotMatch(notes.replace('Do not mount /run/fettle', ''), /\/run\/fettle|bin\/docker/);
+    }, 10000);
+  }),
+);
