@@ -46,11 +46,8 @@ struct Process {
   bool in_container = false;
 };
 
-/// False if that cannot be told, as for another user's process.
-bool has_other_root(const std::string& process) {
-  std::error_code unknown;
-  return !std::filesystem::equivalent(process + "/root", "/", unknown) && !unknown;
-}
+/// `process`: its folder in /proc.
+int pid_of(const std::string& process) { return std::stoi(process.substr(process.rfind('/') + 1)); }
 
 /// Traefik's own order, without the places in a user's home.
 std::string traefik_file(const Started& started) {
@@ -76,7 +73,7 @@ std::optional<Process> process_as(const std::string& kind, const std::string& pa
   if (!unknown && !program.starts_with(kind) && !program.starts_with("python")) return {};
   started.folder = std::filesystem::read_symlink(path + "/cwd", unknown);
   if (unknown) started.folder = "/";
-  process.in_container = has_other_root(path);
+  process.in_container = directors::nginx::has_other_root(pid_of(path));
   if (kind == "traefik") started.config = traefik_file(started);
   if (kind == "litellm") {
     const std::string named = flag_value(started.arguments, "--config");
@@ -85,7 +82,7 @@ std::optional<Process> process_as(const std::string& kind, const std::string& pa
   }
   if (kind == "nginx") {
     if (!started.arguments.front().starts_with("nginx: master")) return {};
-    const auto master = directors::nginx::master_at(std::stoi(path.substr(path.rfind('/') + 1)));
+    const auto master = directors::nginx::master_at(pid_of(path));
     if (master) started.config = master->config;
   }
   return process;
@@ -170,7 +167,8 @@ Status find_balancers(const Options& options, Found& found) {
   }
   found.other_balancer = std::ranges::any_of(paths, [](const std::string& path) {
     const std::string name = read_proc(path + "/comm");
-    return name == "caddy\n" || name == "envoy\n" || (name == "haproxy\n" && has_other_root(path));
+    return name == "caddy\n" || name == "envoy\n" ||
+           (name == "haproxy\n" && directors::nginx::has_other_root(pid_of(path)));
   });
   return {};
 }

@@ -32,13 +32,6 @@ bool has_argument(const Directive& directive, std::string_view text) {
   return std::ranges::count(directive.arguments, text, &nginx::Word::text) > 0;
 }
 
-/// `chat` of `http://chat/v1/` or `http://chat$request_uri`; empty if a variable names the host.
-std::string target_of(const Directive& pass) {
-  std::string target = pass.first();
-  if (const auto at = target.find("://"); at != std::string::npos) target.erase(0, at + 3);
-  return target.substr(0, target.find_first_of("/$"));
-}
-
 Server upstream_server(const Directive& line) {
   Server server{.name = line.first(), .options = {.backup = has_argument(line, "backup")}};
   if (server.name.starts_with("unix:")) return server;
@@ -107,7 +100,7 @@ class NginxReader {
 
   void take_pass(const Directive& one, Balancer& balancer) {
     if (!one.name.ends_with("_pass")) return;
-    const std::string target = target_of(one);
+    const std::string target = nginx::target_of(one);
     if (one.name != "proxy_pass") {
       not_http_.insert(target);
     } else if (target.empty()) {

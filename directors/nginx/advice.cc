@@ -8,21 +8,13 @@
 namespace fettle::directors::nginx {
 namespace {
 
-/// The host of `http://chat/v1`.
-std::string host_in(const std::string& url) {
-  const std::size_t scheme = url.find("://");
-  if (scheme == std::string::npos) return "";
-  const std::string rest = url.substr(scheme + 3);
-  return rest.substr(0, rest.find_first_of("/$"));
-}
-
 // NOLINTNEXTLINE(misc-no-recursion): kConfigDepthMax bounds it
 void collect_routes(const Directive& block, const std::string& upstream, Route& around,
                     std::vector<Route>& routes) {
   around.blocks.push_back(&block);
   for (const Directive& one : block.block) {
     if (one.is_block) collect_routes(one, upstream, around, routes);
-    if (one.name == "proxy_pass" && host_in(one.first()) == upstream) {
+    if (one.name == "proxy_pass" && target_of(one) == upstream) {
       routes.push_back({.pass = &one, .blocks = around.blocks});
     }
   }
@@ -87,6 +79,12 @@ std::vector<const Directive*> Route::inherited(std::string_view name) const {
     if (!found.empty()) break;
   }
   return found;
+}
+
+std::string target_of(const Directive& pass) {
+  std::string target = pass.first();
+  if (const auto at = target.find("://"); at != std::string::npos) target.erase(0, at + 3);
+  return target.substr(0, target.find_first_of("/$"));
 }
 
 std::vector<Route> routes_to(const Directives& config, const std::string& upstream) {

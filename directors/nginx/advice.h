@@ -25,6 +25,8 @@ struct Route {
   [[nodiscard]] std::vector<const Directive*> inherited(std::string_view name) const;
 };
 
+/// `chat` of `http://chat/v1/` or `http://chat$request_uri`; empty if a variable names the host.
+std::string target_of(const Directive& pass);
 /// They point into `config`.
 std::vector<Route> routes_to(const Directives& config, const std::string& upstream);
 /// The `upstream` blocks inside `http`.

@@ -78,14 +78,14 @@ std::string main_file_of(Master& master) {
   return "";
 }
 
+}  // namespace
+
 bool has_other_root(int pid) {
   struct stat theirs{};
   struct stat ours{};
   return stat(proc_path(pid, "root/etc").c_str(), &theirs) == 0 && stat("/etc", &ours) == 0 &&
          (theirs.st_dev != ours.st_dev || theirs.st_ino != ours.st_ino);
 }
-
-}  // namespace
 
 Result<Master> master_at(int pid) {
   std::string title = proc_text(pid, "cmdline");

@@ -24,6 +24,8 @@ struct Worker {
   bool retiring = false;  // after a reload: it only finishes its requests
 };
 
+/// True for a process in a container. False if that cannot be told, as for another user's process.
+bool has_other_root(int pid);
 /// NotFound: that process is no nginx master.
 Result<Master> master_at(int pid);
 /// The master that `pid_file` names. It must run as this process's user, outside a container.
