@@ -1,11 +1,11 @@
 # `fettle setup`. The first library decides and is pure; the second looks at the host and acts.
 fettle_library(proposal
-  SOURCES access_advice.cc advice.cc deaths.cc engines.cc first_balancer.cc haproxy.cc listeners.cc
-    model_list.cc plan.cc pools.cc services.cc words.cc yaml.cc
+  SOURCES access_advice.cc advice.cc containers.cc deaths.cc engines.cc first_balancer.cc haproxy.cc
+    listeners.cc model_list.cc plan.cc pools.cc services.cc words.cc yaml.cc
   LINKS fettle_core fettle_spec nlohmann_json::nlohmann_json)
 fettle_library(setup
-  SOURCES ask.cc config_files.cc find_balancers.cc litellm_config.cc look.cc nginx_config.cc report.cc
-    setup.cc tls_client.cc traefik_config.cc write.cc
+  SOURCES ask.cc config_files.cc find_balancers.cc find_containers.cc litellm_config.cc look.cc
+    nginx_config.cc report.cc setup.cc tls_client.cc traefik_config.cc write.cc
   LINKS fettle_proposal fettle_cli)
 fettle_together(fettle_proposal)
 fettle_together(fettle_setup)

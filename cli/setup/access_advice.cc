@@ -14,8 +14,10 @@ std::string auth_line(const std::string& service) {
 
 std::string key_advice(const std::string& service, const Identity& identity) {
   const std::string why = identity.refusal.empty() ? "" : " (" + identity.refusal + ")";
-  return "The servers ask for an API key" + why + ". Put it in /etc/fettle/secrets/" + service +
-         "_key (mode 600).";
+  const std::string source =
+      identity.key_source.empty() ? "" : " It is the value of " + identity.key_source + ".";
+  return "The servers ask for an API key" + why + "." + source + " Put it in /etc/fettle/secrets/" +
+         service + "_key (mode 600).";
 }
 
 std::string tls_line(const std::string& service, const Tls& tls) {

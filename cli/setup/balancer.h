@@ -29,13 +29,28 @@ struct Pool {
   std::string service;  // set by the plan
 };
 
+/// A server outside any pool.
+struct DirectServer {
+  std::string place;     // file and line
+  core::Address listed;  // as it stands there
+};
+
+/// The script through which Fettle tests and reloads an nginx in a container.
+struct Script {
+  std::string path;                   // empty: none is needed
+  std::string text;                   // empty: the operator has one there
+  std::optional<std::string> before;  // the text at `path` now
+};
+
 struct Balancer {
   std::string kind;    // of `traffic`, and the word in `allow`
   std::string title;   // `nginx`, `Traefik`
   std::string config;  // empty: it runs, but setup could not read its configuration
   std::vector<Pool> pools;
-  std::map<core::Address, std::string> direct;  // servers outside any pool, with file and line
-  std::vector<Change> changes;                  // needed once, if Fettle steers any pool
+  std::map<core::Address, DirectServer> direct;
+  std::vector<Change> changes;  // needed once, if Fettle steers any pool
+  std::string container;        // that it runs in; empty: none, or setup does not know it
+  Script script;
 };
 
 /// The pool from which the plan made this service, with its load balancer; both null: none.

@@ -8,6 +8,31 @@
 
 namespace fettle::cli::setup {
 
+void show_host_paths(const Container& container, Result<Balancer>& balancer) {
+  const auto show = [&](std::string& text) { text = with_host_paths(container, text); };
+  if (!balancer) return show(balancer.error().what);
+  balancer->container = container.name;
+  bool unmounted = false;
+  const auto show_all = [&](std::vector<Change>& changes) {
+    for (Change& change : changes) {
+      show(change.text);
+      unmounted = unmounted || change.text.starts_with(container.name + ":/");
+    }
+  };
+  show(balancer->config);
+  show_all(balancer->changes);
+  for (auto& [address, server] : balancer->direct) show(server.place);
+  for (Pool& pool : balancer->pools) {
+    show(pool.place);
+    show(pool.copy);
+    show_all(pool.changes);
+  }
+  if (!unmounted) return;
+  balancer->changes.push_back({"A file named " + container.name +
+                               ":PATH is not mounted. Change the template or image that it comes "
+                               "from, or mount a copy."});
+}
+
 std::string flag_value(const Words& arguments, const std::string& flag) {
   for (std::size_t i = 0; i < arguments.size(); ++i) {
     const std::string word = lower_case(arguments[i]);

@@ -5,24 +5,31 @@
 #include <set>
 
 #include "base/result.h"
-#include "cli/setup/balancer.h"
+#include "cli/setup/containers.h"
 #include "spec/document.h"
 
 namespace fettle::cli::setup {
 
 /// How a load balancer was started.
 struct Started {
-  std::string config;            // an absolute path; empty: Traefik has only its flags
-  Words arguments;               // of its process; empty: it does not run
-  std::string folder;            // its working directory
-  std::optional<unsigned> user;  // absent: it does not run
+  std::string config;                    // an absolute path; empty: Traefik has only its flags
+  Words arguments;                       // of its process; empty: it does not run
+  std::string folder;                    // its working directory
+  std::optional<unsigned> user;          // absent: it does not run
+  const Container* container = nullptr;  // that it runs in; the paths above are then its own
+
+  /// What to put before its paths to read them.
+  std::string root() const { return container == nullptr ? "" : container->root; }
 };
 
-Result<Balancer> read_nginx(const std::string& config);
 /// `ports`: those in use on this host.
+Result<Balancer> read_nginx(const Started& started, const std::set<std::uint16_t>& ports);
 Result<Balancer> read_traefik(const Started& started, const std::set<std::uint16_t>& ports,
                               Words& notes);
 Result<Balancer> read_litellm(const Started& started, Words& notes);
+
+/// Turns the paths in what a reader found in a container into those that an operator edits.
+void show_host_paths(const Container& container, Result<Balancer>& balancer);
 
 // What the readers share.
 

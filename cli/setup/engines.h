@@ -39,6 +39,7 @@ struct Identity {
   bool lacks_metrics = false;  // its engine's metrics are turned off
   bool several_models = false;
   std::optional<Tls> tls;  // absent: plain HTTP
+  std::string key_source;  // where the server got its key: "VLLM_API_KEY of the container chat"
 };
 
 /// False if, by the responses so far, the request could wake a model or make it compute, or would

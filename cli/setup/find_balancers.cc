@@ -44,10 +44,25 @@ struct Process {
   std::string path;  // in /proc
   Started started;
   bool in_container = false;
+  int rank = 0;
 };
 
-/// `process`: its folder in /proc.
-int pid_of(const std::string& process) { return std::stoi(process.substr(process.rfind('/') + 1)); }
+bool exists_for(const Started& started, const std::string& path) {
+  return access((started.root() + path).c_str(), F_OK) == 0;
+}
+
+/// `master.config` goes by this host's files unless -c names it.
+void take_nginx_in_container(const directors::nginx::Master& master, Started& started) {
+  started.arguments = master.arguments;
+  const auto workers = directors::nginx::workers_of(master.pid);
+  if (!workers.empty()) started.user = workers.back().user;
+  if (has(master.arguments, "-c")) return;
+  const Words usual{"/etc/nginx/nginx.conf", "/usr/local/nginx/conf/nginx.conf",
+                    "/usr/local/openresty/nginx/conf/nginx.conf"};
+  const auto main =
+      std::ranges::find_if(usual, [&](const auto& path) { return exists_for(started, path); });
+  started.config = main == usual.end() ? "" : *main;
+}
 
 /// Traefik's own order, without the places in a user's home.
 std::string traefik_file(const Started& started) {
@@ -55,14 +70,15 @@ std::string traefik_file(const Started& started) {
   if (!named.empty()) return path_from(started.folder, named);
   for (const std::string& folder : Words{"/etc/traefik", started.folder}) {
     for (const char* name : {"traefik.toml", "traefik.yaml", "traefik.yml"}) {
-      if (access(path_from(folder, name).c_str(), F_OK) == 0) return path_from(folder, name);
+      if (exists_for(started, path_from(folder, name))) return path_from(folder, name);
     }
   }
   return "";
 }
 
 /// Absent: the process is not that program, or only one of nginx's workers.
-std::optional<Process> process_as(const std::string& kind, const std::string& path) {
+std::optional<Process> process_as(const std::string& kind, const std::string& path,
+                                  const ProcessTable& table, const Containers& containers) {
   Process process{.path = path, .started = {.arguments = arguments_of(path)}};
   Started& started = process.started;
   struct stat owner{};
@@ -74,6 +90,9 @@ std::optional<Process> process_as(const std::string& kind, const std::string& pa
   started.folder = std::filesystem::read_symlink(path + "/cwd", unknown);
   if (unknown) started.folder = "/";
   process.in_container = directors::nginx::has_other_root(pid_of(path));
+  if (process.in_container && kind != "litellm") {
+    started.container = container_of(containers, table, pid_of(path));
+  }
   if (kind == "traefik") started.config = traefik_file(started);
   if (kind == "litellm") {
     const std::string named = flag_value(started.arguments, "--config");
@@ -84,20 +103,31 @@ std::optional<Process> process_as(const std::string& kind, const std::string& pa
     if (!started.arguments.front().starts_with("nginx: master")) return {};
     const auto master = directors::nginx::master_at(pid_of(path));
     if (master) started.config = master->config;
+    if (master && started.container != nullptr) take_nginx_in_container(*master, started);
   }
   return process;
 }
 
-Result<Balancer> read_balancer(const std::string& kind, const Started& started, Found& found) {
+Result<Balancer> read_files(const std::string& kind, const Started& started, Found& found) {
   if (kind == "traefik") return read_traefik(started, found.ports, found.notes);
   if (kind == "litellm") return read_litellm(started, found.notes);
   if (started.config.empty()) return fail(Code::NotFound, "its main file was not found");
-  return read_nginx(started.config);
+  return read_nginx(started, found.ports);
+}
+
+Result<Balancer> read_balancer(const std::string& kind, const Started& started, Found& found) {
+  Result<Balancer> balancer = read_files(kind, started, found);
+  if (started.container == nullptr) return balancer;
+  for (std::string& note : found.notes) note = with_host_paths(*started.container, note);
+  show_host_paths(*started.container, balancer);
+  if (balancer) translate_servers(found.containers, *started.container, *balancer, found.notes);
+  return balancer;
 }
 
 /// Why setup does not follow this process; empty: it does. Any user can give a process any name,
 /// and with --yes nobody reads the proposal.
 std::string reason_to_skip(const Program& program, const Process& process, const Options& options) {
+  if (process.started.container != nullptr) return "";
   if (process.in_container) {
     return std::string("runs in a container, where setup cannot configure it. ") +
            program.in_container;
@@ -118,7 +148,9 @@ Status take_named(const Program& program, const std::string& file,
   const std::string path = path_from(std::filesystem::current_path(ignored), file);
   Started started{.config = path, .folder = folder_of(path)};
   for (const Process& process : processes) {
-    if (!process.in_container && process.started.config == path) started = process.started;
+    const Started& one = process.started;
+    const bool mounted = one.container != nullptr && host_path(*one.container, one.config) == path;
+    if (mounted || (!process.in_container && one.config == path)) started = one;
   }
   auto balancer = read_balancer(program.kind, started, found);
   if (!balancer) {
@@ -127,6 +159,14 @@ Status take_named(const Program& program, const std::string& file,
   }
   found.balancers.push_back(std::move(*balancer));
   return {};
+}
+
+/// Lower is better. Many web applications bring an nginx without an upstream in a container.
+int rank_of(const Program& program, const Process& process, const Found& found) {
+  if (process.started.container == nullptr) return 1;
+  Found scratch{.ports = found.ports};
+  const Result<Balancer> balancer = read_files(program.kind, process.started, scratch);
+  return balancer && !balancer->pools.empty() ? 2 : 3;
 }
 
 /// The first process that setup may follow counts.
@@ -152,13 +192,16 @@ void take_running(const Program& program, const std::vector<Process>& processes,
 
 }  // namespace
 
-Status find_balancers(const Options& options, Found& found) {
+Status find_balancers(const Options& options, const ProcessTable& table, Found& found) {
   const Words paths = io::glob("/proc/[0-9]*");
   for (const Program& program : kPrograms) {
     std::vector<Process> processes;
     for (const std::string& path : paths) {
-      if (auto process = process_as(program.kind, path)) processes.push_back(std::move(*process));
+      auto process = process_as(program.kind, path, table, found.containers);
+      if (process) processes.push_back(std::move(*process));
     }
+    for (Process& process : processes) process.rank = rank_of(program, process, found);
+    std::ranges::stable_sort(processes, {}, &Process::rank);
     if (const std::string& file = options.*program.config; !file.empty()) {
       FETTLE_CHECK(take_named(program, file, processes, found));
     } else {

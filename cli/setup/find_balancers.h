@@ -7,7 +7,8 @@
 
 namespace fettle::cli::setup {
 
-/// Fails only for a file that an option names. Other problems are notes. Needs `found.ports`.
-Status find_balancers(const Options& options, Found& found);
+/// Fails only for a file that an option names. Other problems are notes. Needs `found.ports` and
+/// `found.containers`.
+Status find_balancers(const Options& options, const ProcessTable& table, Found& found);
 
 }  // namespace fettle::cli::setup

@@ -107,8 +107,8 @@ void offer_haproxy(const Found& found, const std::vector<Service>& services, Pla
 
 std::string single_note(const Service& service) {
   const std::string start = service.name + " has one node, so it needs no load balancer. Fettle ";
-  const std::string& unit = service.nodes.front().asked.unit;
-  return start + (unit.empty() ? "watches it and alerts. A restart needs a systemd unit."
+  const std::string unit = service.nodes.front().asked.restarts();
+  return start + (unit.empty() ? "watches it and alerts. A restart needs a unit or a container."
                                : "watches it, and restarts " + unit + " when it fails.");
 }
 

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "cli/setup/balancer.h"
+#include "cli/setup/containers.h"
 #include "cli/setup/engines.h"
 #include "cli/setup/haproxy.h"
 #include "core/model/ports.h"
@@ -36,6 +37,7 @@ struct Options {
   std::string litellm_config;
   Words backends;
   Words nodes;
+  std::string container_socket;
 };
 
 /// A server that was asked what it is.
@@ -44,6 +46,13 @@ struct Asked {
   bool local = false;      // it listens on this host
   std::string unit;        // that exists to run it
   std::string other_unit;  // that it merely runs in
+  std::string container;   // as the spec names it; empty if a unit wraps it
+  std::string no_restart;  // why what it runs in is not proposed, as a clause
+  bool at_container_ip = false;
+  bool auto_removed = false;  // its container is removed when it ends
+
+  /// What Fettle would restart, for messages. Empty: nothing.
+  std::string restarts() const { return container.empty() ? unit : "container " + container; }
 };
 
 struct Found {
@@ -59,6 +68,8 @@ struct Found {
   std::vector<Balancer> balancers;   // other than HAProxy
   bool other_balancer = false;       // one runs that setup cannot read, such as Caddy
   std::set<std::uint16_t> ports;     // on which this host listens
+  Containers containers;
+  std::string container_socket;  // for the member file; empty: the default finds the same
 };
 
 /// The first port from 8080 that is not in use.

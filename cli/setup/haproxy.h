@@ -27,6 +27,7 @@ struct Server {
   ServerOptions options;
   std::optional<core::Address> resolved;  // where HAProxy sends now, if `address` has a name
   bool slot = false;  // of a `server-template`: DNS decides which replica it stands for
+  std::optional<core::Address> listed;  // in the file of a container, if `address` differs from it
 };
 
 /// A `frontend`, `backend` or `listen` section, with the settings of its `defaults`.

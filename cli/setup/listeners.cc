@@ -33,6 +33,21 @@ std::optional<core::Address> kernel_address(const std::string& text) {
   return core::Address{host.data(), port};
 }
 
+/// It listens on the host for a container's published port.
+bool forwards_port(const Words& arguments) {
+  const Words names{"docker-proxy", "conmon",      "rootlessport",
+                    "rootlesskit",  "slirp4netns", "pasta"};
+  return std::ranges::any_of(names,
+                             [&](const auto& name) { return runs_program(arguments, name); });
+}
+
+bool runs_compose(const Words& arguments) {
+  return has(arguments, "compose") || runs_program(arguments, "docker-compose") ||
+         runs_program(arguments, "podman-compose");
+}
+
+}  // namespace
+
 bool names_engine(const std::string& text) {
   const Words names{"vllm", "sglang", "triton", "text-generation", "llama-server", "ollama"};
   const std::string lower = lower_case(text);
@@ -47,7 +62,27 @@ bool is_proxy(const std::string& command) {
              program.substr(program.rfind('/') + 1));
 }
 
-}  // namespace
+bool is_runtime_unit(const std::string& unit) {
+  const Words names{"docker",     "podman",     "podman-restart", "podman-auto-update",
+                    "containerd", "cri-docker", "crio",           "snap.docker.dockerd"};
+  return std::ranges::any_of(names, [&](const auto& name) { return unit == name + ".service"; });
+}
+
+bool is_container_client(const Words& arguments) {
+  return (runs_program(arguments, "docker") || runs_program(arguments, "podman")) &&
+         (has(arguments, "run") || has(arguments, "start")) && !runs_compose(arguments);
+}
+
+std::string key_source_in(const std::string& command, const Words& variables) {
+  const Words words = split(command, " =");
+  for (const char* name : {"--api-key", "--api-key-file"}) {
+    if (has(words, name)) return name;
+  }
+  for (const char* name : {"VLLM_API_KEY", "LLAMA_API_KEY", "API_KEY"}) {
+    if (has(variables, name)) return name;
+  }
+  return "";
+}
 
 std::map<std::string, core::Address> parse_listening(std::string_view table) {
   constexpr std::size_t kLocal = 1, kState = 3, kInode = 9;
@@ -103,6 +138,11 @@ bool may_be_engine(const Listener& listener) {
 bool owns_unit(const Listener& listener, const std::string& main_pid,
                const std::string& main_command) {
   if (listener.unit.empty() || is_proxy(listener.command)) return false;
+  const Words main = split(main_command, " ");
+  if (is_runtime_unit(listener.unit) || runs_compose(main)) return false;
+  if (forwards_port(split(listener.command, " "))) {  // the unit may run further containers
+    return has(listener.pids, main_pid) || is_container_client(main);
+  }
   return has(listener.pids, main_pid) || names_engine(listener.unit) || names_engine(main_command);
 }
 

@@ -14,6 +14,7 @@ struct Listener {
   Words pids;             // of the processes that hold the socket
   std::string command;    // of the first one, with blanks between the arguments
   std::string unit;       // the system service that it runs in; empty: none
+  std::string container;  // the ID of the container that it runs in; empty: none
 };
 
 /// The listening sockets in /proc/net/tcp or tcp6, by inode.
@@ -27,6 +28,21 @@ const Listener* listener_at(const std::vector<Listener>& listeners, const core::
 
 /// True if a process with these arguments is the program `name`, or Python with that script.
 bool runs_program(const Words& arguments, const std::string& name);
+
+/// True if the text has the name of a known engine.
+bool names_engine(const std::string& text);
+
+/// True if the command runs a program that only passes requests on.
+bool is_proxy(const std::string& command);
+
+/// True for the unit of Docker, Podman or containerd: its restart may hit every container.
+bool is_runtime_unit(const std::string& unit);
+
+/// True for the arguments of `docker run` or `docker start`, and the same of Podman.
+bool is_container_client(const Words& arguments);
+
+/// The argument or variable that gives an engine its API key, without the key. Empty: none does.
+std::string key_source_in(const std::string& command, const Words& variables);
 
 /// True if the port is probably an engine's HTTP port. Other ports must not be asked: stray bytes
 /// can crash a job at the ports of NCCL or torch.distributed.

@@ -9,10 +9,11 @@
 #include "cli/commands/service.h"
 #include "cli/setup/ask.h"
 #include "cli/setup/find_balancers.h"
+#include "cli/setup/find_containers.h"
 #include "cli/setup/first_balancer.h"
 #include "cli/setup/listeners.h"
-#include "cli/setup/services.h"
 #include "cli/setup/pools.h"
+#include "cli/setup/services.h"
 #include "core/model/ip_range.h"
 #include "io/loop/descriptor.h"
 #include "io/loop/files.h"
@@ -25,6 +26,7 @@ namespace {
 constexpr std::size_t kProcBytesMax = 256U * 1024 * 1024;  // /proc/net/tcp of a busy proxy
 constexpr std::size_t kConfigBytesMax = 8U * 1024 * 1024;
 constexpr std::size_t kAskedMax = 1024;
+constexpr std::size_t kUnnamedMax = 64;
 constexpr std::size_t kSocketsMax = 8;
 
 /// The `-f` arguments of a HAProxy that runs as root. Any user can name a process `haproxy`.
@@ -106,7 +108,7 @@ Status look_at_haproxy(const Options& options, Found& found) {
   return {};
 }
 
-std::vector<Listener> find_listeners() {
+std::vector<Listener> find_listeners(const Containers& containers, const ProcessTable& processes) {
   std::map<std::string, Listener> by_link;  // as in /proc/PID/fd
   const std::string table = read_proc("/proc/net/tcp") + read_proc("/proc/net/tcp6");
   for (const auto& [inode, address] : parse_listening(table)) {
@@ -123,6 +125,8 @@ std::vector<Listener> find_listeners() {
       if (listener.pids.size() > 1) continue;
       listener.command = joined(arguments_of(process), " ");
       listener.unit = unit_in(read_proc(process + "/cgroup"));
+      const Container* container = container_of(containers, processes, pid_of(process));
+      if (container != nullptr) listener.container = container->id;
     }
   }
   std::vector<Listener> listeners;
@@ -133,9 +137,9 @@ std::vector<Listener> find_listeners() {
 
 bool is_own_unit(const Listener& listener) {
   if (listener.unit.empty()) return false;
-  const auto pid =
-      run_system_program({"systemctl", "show", "-p", "MainPID", "--value", "--", listener.unit});
-  return pid && owns_unit(listener, *pid, joined(arguments_of("/proc/" + *pid), " "));
+  const auto main = main_pid_of(listener.unit);
+  const std::string pid = std::to_string(main.value_or(0));
+  return main && owns_unit(listener, pid, joined(arguments_of("/proc/" + pid), " "));
 }
 
 /// Not by bind(), as io::is_own() does: with ip_nonlocal_bind, which is common beside HAProxy, that
@@ -153,17 +157,75 @@ bool is_here(const core::Address& numeric) {
   return core::parse_address(io::to_string(from)).value_or(core::Address{}).host == numeric.host;
 }
 
-/// Asks the servers, and adds the ports of those on this host to `ports`.
-void visit(const Servers& servers, const std::vector<Listener>& listeners,
-           std::set<std::uint16_t>& ports, Found& found) {
+void take_listener(const Listener& listener, Asked& asked) {
+  asked.local = true;
+  const std::string key = key_source_in(listener.command, {});
+  if (!key.empty()) asked.identity.key_source = key + " of the server's command";
+  if (is_runtime_unit(listener.unit)) {
+    asked.no_restart =
+        "it runs in a container that setup could not identify. Add `container` "
+        "here and to `allow.containers` in fettled.yaml";
+  } else {
+    (is_own_unit(listener) ? asked.unit : asked.other_unit) = listener.unit;
+  }
+}
+
+void take_container(const Container& container, Asked& asked) {
+  asked.local = true;
+  const std::string key = key_source_in(joined(container.command, " "), container.variables);
+  if (!key.empty()) asked.identity.key_source = key + " of the container " + container.name;
+  asked.no_restart = reason_not_to_restart(container);
+  if (!asked.no_restart.empty()) return;
+  asked.unit = container.unit;
+  if (!asked.unit.empty()) return;
+  asked.container = container.spec_name;
+  asked.auto_removed = container.auto_remove;
+}
+
+/// What on this host was asked already.
+struct Visited {
+  std::set<std::uint16_t> ports;
+  std::set<const Container*> containers;
+};
+
+void visit(const Servers& servers, const std::vector<Listener>& listeners, Visited& visited,
+           Found& found) {
+  const Containers& containers = found.containers;
   for (const auto& [address, reached] : ask_servers(servers)) {
     Asked& asked = found.servers[address];
     asked.identity = reached.identity;
-    const Listener* listener = listener_at(listeners, reached.numeric);
-    if (listener == nullptr || !is_here(reached.numeric)) continue;
-    ports.insert(address.port);
-    asked.local = true;
-    (is_own_unit(*listener) ? asked.unit : asked.other_unit) = listener->unit;
+    const bool here = is_here(reached.numeric);
+    const Listener* listener = here ? listener_at(listeners, reached.numeric) : nullptr;
+    const Container* container = container_at(containers, reached.numeric, here);
+    if (container == nullptr && listener != nullptr && !listener->container.empty()) {
+      container = &*std::ranges::find(containers, listener->container, &Container::id);
+    }
+    if (listener != nullptr) visited.ports.insert(address.port);
+    if (container != nullptr) {
+      visited.containers.insert(container);
+      take_container(*container, asked);
+      asked.at_container_ip = !here;
+    } else if (listener != nullptr) {
+      take_listener(*listener, asked);
+    }
+  }
+}
+
+/// Adds the engines in containers that no load balancer names, and marks all published ports.
+void add_container_servers(const Options& options, Visited& visited, Found& found,
+                           Servers& servers) {
+  for (const Container& container : found.containers) {
+    for (const PublishedPort& port : container.ports) visited.ports.insert(port.host.port);
+    if (visited.containers.contains(&container)) continue;
+    for (core::Address at : engine_addresses(found.containers, container)) {
+      const core::Address open{options.address, at.port};
+      const bool on_host = core::is_loopback(at.host);
+      if (on_host && !open.host.empty() && container_at(found.containers, open, true) != nullptr) {
+        at = open;
+      }
+      if (found.servers.contains(at) || servers.size() >= kUnnamedMax) continue;
+      if (servers.try_emplace(at).second) found.loose.push_back(at);
+    }
   }
 }
 
@@ -202,17 +264,18 @@ Status look_at_servers(const Options& options, const std::vector<Listener>& list
     return fail(Code::Invalid, "Setup takes fewer than " + std::to_string(kAskedMax) +
                                    " servers. Choose some backends with --backend NAME.");
   }
-  std::set<std::uint16_t> ports;
-  visit(servers, listeners, ports, found);
-  visit(addresses_of_silent_names(found), listeners, ports, found);
+  Visited visited;
+  visit(servers, listeners, visited, found);
+  visit(addresses_of_silent_names(found), listeners, visited, found);
   if (!options.backends.empty()) return {};
   servers.clear();
+  add_container_servers(options, visited, found, servers);
   for (const Listener& listener : listeners) {
     core::Address at = listener.address;
-    constexpr std::size_t kUnnamedMax = 64;
     if (servers.size() >= kUnnamedMax) break;
-    if (!may_be_engine(listener) || !ports.insert(at.port).second) continue;
-    if (options.yes && listener.unit.empty()) {  // any user can listen, and could then page people
+    if (!may_be_engine(listener) || !visited.ports.insert(at.port).second) continue;
+    // Any user can listen, and could then page people.
+    if (options.yes && listener.unit.empty() && listener.container.empty()) {
       found.notes.push_back(to_string(at) + " is not a system service. To watch it, pass --node.");
       continue;
     }
@@ -222,7 +285,7 @@ Status look_at_servers(const Options& options, const std::vector<Listener>& list
     servers.try_emplace(at);
     found.loose.push_back(at);
   }
-  visit(servers, listeners, ports, found);
+  visit(servers, listeners, visited, found);
   return {};
 }
 
@@ -248,6 +311,16 @@ Words arguments_of(const std::string& process) {
                std::string_view("\0", 1));
 }
 
+int pid_of(const std::string& process) {
+  return static_cast<int>(std::strtol(process.c_str() + process.rfind('/') + 1, nullptr, 10));
+}
+
+std::optional<int> main_pid_of(const std::string& unit) {
+  const auto pid =
+      run_system_program({"systemctl", "show", "-p", "MainPID", "--value", "--", unit});
+  return pid ? std::optional(pid_of("/" + *pid)) : std::nullopt;
+}
+
 Result<std::optional<std::string>> read_if_there(const std::string& path) {
   auto text = io::read_file(path, spec::kFileBytesMax);
   if (text) return std::optional(std::move(*text));
@@ -267,9 +340,11 @@ Result<Found> look(const Options& options) {
   if (only_founds_group(found, options)) return found;
   if (geteuid() != 0) found.notes.emplace_back("Only root sees all units and sockets. Use sudo.");
   FETTLE_CHECK(look_at_haproxy(options, found));
-  const std::vector<Listener> listeners = find_listeners();
+  const ProcessTable processes = read_processes();
+  find_containers(options, processes, found);
+  const std::vector<Listener> listeners = find_listeners(found.containers, processes);
   for (const Listener& listener : listeners) found.ports.insert(listener.address.port);
-  FETTLE_CHECK(find_balancers(options, found));
+  FETTLE_CHECK(find_balancers(options, processes, found));
   FETTLE_CHECK(look_at_servers(options, listeners, found));
   found.gpus = find_gpus();
   return found;

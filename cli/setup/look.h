@@ -18,5 +18,9 @@ std::string read_proc(const std::string& path);
 
 /// `process`: its folder in /proc.
 Words arguments_of(const std::string& process);
+int pid_of(const std::string& process);
+
+/// 0: the unit has no main process. Absent: systemd does not tell.
+std::optional<int> main_pid_of(const std::string& unit);
 
 }  // namespace fettle::cli::setup

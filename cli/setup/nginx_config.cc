@@ -1,5 +1,6 @@
 // Reads nginx's upstreams, and says what the operator must change so that Fettle can steer them.
 #include <fnmatch.h>
+#include <unistd.h>
 
 #include <filesystem>
 #include <functional>
@@ -19,6 +20,9 @@ using nginx::Directive;
 using nginx::Directives;
 
 constexpr const char* kUsualPidFile = "/run/nginx.pid";
+constexpr const char* kHostFolder = "/etc/nginx/fettle";  // the sandbox of fettled leaves it open
+constexpr const char* kScriptPath = "/usr/local/lib/fettle/nginx";
+constexpr std::uint16_t kFirstReadBackPort = 8099;
 
 /// Calls `visit` for each directive, at any depth.
 void walk(const Directives& directives, const std::function<void(const Directive&)>& visit) {
@@ -40,10 +44,60 @@ Server upstream_server(const Directive& line) {
   return server;
 }
 
+std::string shell_word(const std::string& text) {
+  if (text.find_first_not_of("-abcdefghijklmnopqrstuvwxyz") == std::string::npos) return text;
+  if (scalar(text) == text) return text;
+  std::string word = "'";
+  for (const char c : ascii(text)) word += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return word + "'";
+}
+
+/// Through the socket, since the sandbox of fettled does not let Podman enter a container.
+std::string client_of(const Container& container) {
+  const std::string program = container.podman ? "podman" : "docker";
+  std::string path = "/usr/bin/" + program;
+  for (const char* folder : {"/snap/bin/", "/usr/local/bin/", "/usr/bin/"}) {
+    if (access((folder + program).c_str(), X_OK) == 0) path = folder + program;
+  }
+  return path + (container.podman ? " --url unix://" : " --host unix://") +
+         shell_word(container.socket);
+}
+
+/// `allow.exec` gets this script, because with docker itself a spec could run any container.
+Status add_script(const Started& started, Balancer& balancer) {
+  const Container& container = *started.container;
+  std::string command = client_of(container) + " exec " + shell_word(container.name) + " nginx";
+  for (std::size_t i = 1; i < started.arguments.size(); i += 2) {
+    const std::string& flag = started.arguments[i - 1];
+    if (flag != "-g") command += " " + flag + " " + shell_word(started.arguments[i]);
+  }
+  Script& script = balancer.script;
+  script.path = kScriptPath;
+  script.text =
+      "#!/bin/sh\n# Written by `fettle setup`. It only tests or reloads nginx in its container.\n"
+      "case \"$*\" in \"-t\" | \"-s reload\") exec " +
+      command + " \"$@\" ;; esac\nexit 2\n";
+  FETTLE_TRY(script.before, read_if_there(script.path));
+  if (!script.before || script.before == script.text) return {};
+  if (!script.before->contains(container.name)) {
+    balancer.changes.push_back({script.path + " exists, and setup keeps it. With the arguments " +
+                                    "`-t` or `-s reload` it must run:",
+                                {command + " \"$@\""}});
+  }
+  script.text.clear();
+  return {};
+}
+
 class NginxReader {
  public:
-  NginxReader(std::string path, Directives config)
-      : path_(std::move(path)), folder_(folder_of(path_)), config_(std::move(config)) {}
+  NginxReader(const Started& started, std::set<std::uint16_t> ports, Directives config)
+      : container_(started.container),
+        root_(started.root()),
+        user_(started.user.value_or(0)),
+        path_(root_ + started.config),
+        folder_(folder_of(path_)),
+        ports_(std::move(ports)),
+        config_(std::move(config)) {}
 
   Result<Balancer> read() {
     Balancer balancer{.kind = "nginx", .title = "nginx", .config = path_};
@@ -56,7 +110,7 @@ class NginxReader {
     if (upstreams_.size() > kProxiesMax) return fail(Code::Invalid, path_ + ": too many upstreams");
     walk(http->block, [&](const Directive& one) { take_pass(one, balancer); });
     advise_format(*http, balancer.changes);
-    if (!pid_file().starts_with('/')) {
+    if (container_ == nullptr && !pid_file().starts_with('/')) {
       balancer.changes.push_back({path_ + ": no `pid` line has an absolute path. If nginx's pid " +
                                   "file is not " + kUsualPidFile + ", set `traffic.pid_file`."});
     }
@@ -79,7 +133,8 @@ class NginxReader {
       FETTLE_TRY(const Directives own, nginx::parse_config(texts_[path], path));
       walk(own, [&](const Directive& one) {
         if (one.name != "include" || one.arguments.size() != 1) return;
-        const std::string pattern = std::filesystem::path(folder_) / one.first();
+        const std::string pattern =
+            (one.first().starts_with('/') ? root_ : folder_ + "/") + one.first();
         includes_[path_from("/", pattern)] = one.place();
         std::ranges::copy(io::glob(pattern), std::back_inserter(paths));
       });
@@ -108,11 +163,18 @@ class NginxReader {
     } else if (std::ranges::count(upstreams_, target, &Directive::first) == 0) {
       const Server server = server_at_url(one.first().substr(0, one.first().find('$')));
       if (server.address && !is_hosted(server))
-        balancer.direct.emplace(*server.address, one.place());
+        balancer.direct.emplace(*server.address, DirectServer{one.place(), *server.address});
     }
   }
 
-  static void advise_format(const Directive& http, std::vector<Change>& changes) {
+  /// As nginx sees it.
+  std::string inside(const std::string& path) const { return path.substr(root_.size()); }
+
+  bool is_mounted(const Directive& one) const {
+    return !host_path(*container_, inside(one.file)).empty();
+  }
+
+  void advise_format(const Directive& http, std::vector<Change>& changes) const {
     const std::string line = "log_format fettle '" + std::string(nginx::kLogFormat) + "';";
     for (const Directive& one : http.block) {
       if (one.name != "log_format" || one.first() != "fettle") continue;
@@ -121,6 +183,16 @@ class NginxReader {
       if (format == nginx::kLogFormat) return;
       changes.push_back({one.place() + ": Fettle cannot read this format. Replace it by:", {line}});
       return;
+    }
+    if (container_ != nullptr && !is_mounted(http)) {  // the image's main file stays as it is
+      const auto first = std::ranges::find_if(http.block, [&](const Directive& one) {
+        return has({"upstream", "server"}, one.name) && one.file != http.file &&
+               folder_of(one.file) != folder_ + "/fettle";
+      });
+      if (first != http.block.end()) {
+        changes.push_back({first->place() + ": add this above that line:", {line}});
+        return;
+      }
     }
     changes.push_back({http.place() + ": add this at the top of the `http` block:", {line}});
   }
@@ -172,7 +244,7 @@ class NginxReader {
                                     file);
   }
 
-  Status copy_block(const Directive& upstream, Pool& pool) {
+  Status copy_block(const Directive& upstream, const std::string& file, Pool& pool) {
     const std::string block = source_of(upstream);
     if (!block.contains("upstream") || !block.ends_with('}')) {
       return fail(Code::Conflict, upstream.file + " changed while setup read it");
@@ -183,8 +255,50 @@ class NginxReader {
     const auto last = upstream.line + static_cast<std::size_t>(std::ranges::count(block, '\n'));
     pool.changes.push_back({upstream.place() + ": replace the block `upstream " + pool.name +
                                 "`, which ends in line " + std::to_string(last) + ", by:",
-                            {"include " + pool.file + ";"}});
+                            {"include " + inside(file) + ";"}});
     return {};
+  }
+
+  /// The port of the `server` that Fettle appends to the file, else a free one.
+  std::uint16_t read_back_port(const std::string& file) {
+    std::optional<std::uint16_t> own;
+    std::set<std::uint16_t> taken;
+    walk(config_, [&](const Directive& one) {
+      if (one.name != "listen") return;
+      const std::string port = one.first().substr(one.first().rfind(':') + 1);
+      const auto at = core::parse_address("host:" + port);
+      if (at) taken.insert(at->port);
+      if (at && path_from("/", one.file) == file) own = at->port;
+    });
+    if (own) return *own;
+    std::uint16_t port = kFirstReadBackPort;
+    for (; port < UINT16_MAX; ++port) {
+      const bool ready = published_address(*container_, port) == core::Address{"127.0.0.1", port};
+      if (taken.contains(port) || (ports_.contains(port) && !ready)) continue;
+      if (read_backs_.insert(port).second) break;
+    }
+    return port;
+  }
+
+  /// Sets the host's path of `file` and the settings for a container, and says what that lacks.
+  void place_on_host(const std::string& file, const std::string& stem, Pool& pool) {
+    const std::string folder = folder_of(inside(file));
+    std::string on_host = host_path(*container_, folder);
+    if (on_host.empty()) {
+      on_host = kHostFolder;
+      pool.changes.push_back(mount_wanted(*container_, "nginx must see Fettle's file and socket.",
+                                          on_host + ":" + folder + ":ro"));
+    }
+    pool.file = on_host + file.substr(file.rfind('/'));
+    const std::uint16_t port = read_back_port(file);
+    const auto published = published_address(*container_, port);
+    if (container_->network_mode != "host" && (!published || published->port != port)) {
+      pool.changes.push_back(
+          port_wanted(*container_, "nginx confirms each change at a port.", port, port));
+    }
+    pool.settings = {{"read_back", "127.0.0.1:" + std::to_string(port)},
+                     {"requests", on_host + "/" + stem + ".sock"},
+                     {"requests_user", std::to_string(user_)}};
   }
 
   Result<Pool> pool_for(const Directive& upstream) {
@@ -203,13 +317,22 @@ class NginxReader {
       refuse(pool, usable.error().what);
       return pool;
     }
-    pool.file = file;
-    if (!in_place) FETTLE_CHECK(copy_block(upstream, pool));
-    const std::string socket = "/run/fettle/" + stem + ".sock";
-    pool.settings = {{"requests", socket}};
-    if (const std::string pid = pid_file(); pid.starts_with('/') && pid != kUsualPidFile) {
-      pool.settings.emplace_back("pid_file", path_from("/", pid));
+    if (container_ != nullptr && in_place && host_path(*container_, inside(ours)).empty()) {
+      refuse(pool, pool.place + ": Fettle replaces this file, so its whole folder must be mounted");
+      return pool;
     }
+    const std::string socket =
+        (container_ == nullptr ? "/run/fettle" : inside(ours)) + "/" + stem + ".sock";
+    if (container_ != nullptr) {
+      place_on_host(file, stem, pool);
+    } else {
+      pool.file = file;
+      pool.settings = {{"requests", socket}};
+      if (const std::string pid = pid_file(); pid.starts_with('/') && pid != kUsualPidFile) {
+        pool.settings.emplace_back("pid_file", path_from("/", pid));
+      }
+    }
+    if (!in_place) FETTLE_CHECK(copy_block(upstream, file, pool));
     for (const nginx::Route& route : routes) advise_logs(route, socket, pool);
     if (routes.empty()) {
       const std::string target = " syslog:server=unix:" + socket + ",nohostname ";
@@ -225,8 +348,13 @@ class NginxReader {
     return pool;
   }
 
+  const Container* container_;
+  std::string root_;  // each path that is read begins with it
+  unsigned user_;     // in a container: that of the workers
   std::string path_;
   std::string folder_;
+  std::set<std::uint16_t> ports_;
+  std::set<std::uint16_t> read_backs_;
   Directives config_;
   std::vector<const Directive*> upstreams_;
   std::map<std::string, std::string> texts_;     // by path
@@ -238,9 +366,11 @@ class NginxReader {
 
 }  // namespace
 
-Result<Balancer> read_nginx(const std::string& config) {
-  FETTLE_TRY(Directives directives, nginx::read_config(config));
-  return NginxReader(config, std::move(directives)).read();
+Result<Balancer> read_nginx(const Started& started, const std::set<std::uint16_t>& ports) {
+  FETTLE_TRY(Directives directives, nginx::read_config(started.config, started.root()));
+  FETTLE_TRY(Balancer balancer, NginxReader(started, ports, std::move(directives)).read());
+  if (started.container != nullptr) FETTLE_CHECK(add_script(started, balancer));
+  return balancer;
 }
 
 }  // namespace fettle::cli::setup

@@ -159,7 +159,7 @@ Status take_services(const Found& found, const Options& options, Plan& plan) {
 }
 
 Result<Plan> propose(const Found& found, const Options& options, const OldMember& old) {
-  Plan plan{.founds_group = !options.cluster.empty()};
+  Plan plan{.founds_group = !options.cluster.empty(), .container_socket = found.container_socket};
   FETTLE_CHECK(take_services(found, options, plan));
   std::string name = core::is_name(found.host_name) ? found.host_name : name_from(found.host_name);
   if (!options.name.empty()) name = options.name;
@@ -249,6 +249,11 @@ Status check_options(const Options& options) {
   }
   if (!options.haproxy_socket.empty() && !spec::is_socket(options.haproxy_socket)) {
     return wrong("--haproxy-socket", options.haproxy_socket, "an absolute path, or HOST:PORT.");
+  }
+  if (const std::string& path = options.container_socket;
+      !path.empty() && !(path.starts_with('/') && spec::is_socket(path))) {
+    return wrong("--container-socket", options.container_socket,
+                 "the absolute path of a Unix socket, such as /run/docker.sock.");
   }
   for (const std::string& node : options.nodes) {
     if (!core::parse_address(node)) return wrong("--node", node, "HOST:PORT.");

@@ -13,6 +13,7 @@ struct File {
   std::string text;
   bool secret = false;                // mode 0600, and never shown
   std::optional<std::string> before;  // its text now; absent: it is new
+  bool program = false;               // mode 0755
 
   bool changes() const { return before != text; }
 };
@@ -26,7 +27,8 @@ struct Plan {
   Words advice;                     // for HAProxy's configuration
   std::vector<Balancer> balancers;  // with the pools that became services, and all changes
   Words notes;
-  std::string obstacle;  // why the plan can only be shown; empty: it can be carried out
+  std::string obstacle;          // why the plan can only be shown; empty: it can be carried out
+  std::string container_socket;  // for the member file; empty: the default
 };
 
 /// The words that --receiver-kind takes: `webhook, slack or …`.

@@ -44,15 +44,14 @@ Proxy backend_for(const Pool& pool, const std::string& name) {
   std::set<std::string> hosts;
   std::set<std::uint16_t> ports;
   for (const Server& server : backend.servers) {
-    hosts.insert(server.address->host);
-    ports.insert(server.address->port);
+    hosts.insert(server.listed.value_or(*server.address).host);
+    ports.insert(server.listed.value_or(*server.address).port);
   }
   for (Server& server : backend.servers) {
+    const core::Address at = server.listed.value_or(*server.address);
     server.name = name;
-    if (hosts.size() > 1) server.name += "-" + server.address->host;
-    if (hosts.size() == 1 || ports.size() > 1) {
-      server.name += "-" + std::to_string(server.address->port);
-    }
+    if (hosts.size() > 1) server.name += "-" + at.host;
+    if (hosts.size() == 1 || ports.size() > 1) server.name += "-" + std::to_string(at.port);
   }
   return backend;
 }
@@ -71,7 +70,10 @@ Service service_for(const Found& found, const Pool& pool, Plan& plan) {
     plan.notes.insert(plan.notes.end(), notes.begin(), notes.end());
     service.backends.clear();
     service.socket.clear();
-    for (Node& node : service.nodes) node.server.clear();  // known by its address
+    for (Node& node : service.nodes) {  // known by its address
+      const auto listed = std::ranges::find(pool.servers, node.address, &Server::address)->listed;
+      node.server = listed ? to_string(*listed) : "";
+    }
     return service;
   }
 }
@@ -109,6 +111,7 @@ bool is_candidate(const Pool& pool, const Options& options) {
 void add_pools(const Found& found, const Options& options, Plan& plan) {
   for (const Balancer& balancer : found.balancers) {
     Balancer used{.kind = balancer.kind, .title = balancer.title, .config = balancer.config};
+    used.container = balancer.container;
     Words others;
     for (const Pool& pool : balancer.pools) {
       if (has(options.backends, pool.name) ||
@@ -124,15 +127,22 @@ void add_pools(const Found& found, const Options& options, Plan& plan) {
                            "--backend NAME for each.");
     }
     const auto is_steered = [](const Pool& pool) { return !pool.file.empty(); };
-    if (std::ranges::any_of(used.pools, is_steered)) used.changes = balancer.changes;
+    if (std::ranges::any_of(used.pools, is_steered)) {
+      used.changes = balancer.changes;
+      used.script = balancer.script;
+    }
+    if (const Script& script = used.script; !script.text.empty()) {
+      plan.files.push_back(
+          {.path = script.path, .text = script.text, .before = script.before, .program = true});
+    }
     for (const Pool& pool : used.pools) {
       for (const Change& change : pool.changes) {
         if (std::ranges::count(used.changes, change) == 0) used.changes.push_back(change);
       }
     }
-    for (const auto& [address, place] : balancer.direct) {
+    for (const auto& [address, server] : balancer.direct) {
       if (service_at(plan, address) == nullptr) continue;
-      used.changes.push_back(upstream_wanted(place, address));
+      used.changes.push_back(upstream_wanted(server.place, server.listed));
     }
     plan.balancers.push_back(std::move(used));
   }

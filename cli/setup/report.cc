@@ -27,8 +27,11 @@ void print_changes(const Balancer& balancer) {
     }
   }
   if (balancer.kind != "nginx") return;
-  std::printf(
-      "  Line numbers are those before any change. Afterwards: nginx -t && nginx -s reload\n");
+  std::printf("  Line numbers are those before any change. Afterwards: %s\n",
+              balancer.container.empty()
+                  ? "nginx -t && nginx -s reload"
+                  : "create nginx's container anew, as by\n  docker compose up -d --force-recreate "
+                    "--no-deps SERVICE");
 }
 
 ordered_json balancers_document(const Plan& plan) {
@@ -81,8 +84,16 @@ void print_deaths(const std::vector<Death>& deaths) {
   if (!skipped.empty()) std::printf("\nNot simulated, to save time: %s\n", few(skipped).c_str());
 }
 
+bool has_containers(const Plan& plan) {
+  return std::ranges::any_of(plan.services, [](const Service& service) {
+    return std::ranges::any_of(service.nodes,
+                               [](const Node& node) { return !node.asked.container.empty(); });
+  });
+}
+
 /// `needs`: also what the table has no column for.
 ordered_json nodes_document(const Plan& plan, bool needs) {
+  const bool containers = needs || has_containers(plan);
   ordered_json nodes = ordered_json::array();
   for (const Service& service : plan.services) {
     for (const Node& node : service.nodes) {
@@ -92,6 +103,7 @@ ordered_json nodes_document(const Plan& plan, bool needs) {
                        {"engine", node.asked.identity.engine},
                        {"model", node.asked.identity.model},
                        {"unit", node.asked.unit}});
+      if (containers) nodes.back()["container"] = node.asked.container;
       if (!needs) continue;
       const Identity& is = node.asked.identity;
       nodes.back().update(ordered_json{{"needs_key", is.needs_key},
@@ -113,12 +125,16 @@ void print_found(const Found& found, const Plan& plan) {
     line("Admin socket", found.socket);
   }
   for (const Balancer& balancer : found.balancers) {
-    line(balancer.title.c_str(), balancer.config.empty() ? "runs; see the notes" : balancer.config);
+    const std::string in = balancer.container.empty() ? "" : ", container " + balancer.container;
+    line(balancer.title.c_str(),
+         balancer.config.empty() ? "runs; see the notes" : balancer.config + in);
   }
   line("GPUs", few(found.gpus));
   if (plan.services.empty()) return line("Servers", "");
   std::printf("\n");
-  Table table({"SERVICE", "NODE", "ADDRESS", "ENGINE", "MODEL", "UNIT"});
+  Words columns{"SERVICE", "NODE", "ADDRESS", "ENGINE", "MODEL", "UNIT"};
+  if (has_containers(plan)) columns.emplace_back("CONTAINER");
+  Table table(columns);
   for (const ordered_json& node : nodes_document(plan, false)) {
     Words cells;
     for (const ordered_json& value : node) cells.push_back(cell(value));

@@ -77,6 +77,7 @@ void add_needs(Identity& common, const Identity& one) {
   common.lacks_health |= one.lacks_health;
   common.several_models |= one.several_models;
   if (common.refusal.empty()) common.refusal = one.refusal;
+  if (common.key_source.empty()) common.key_source = one.key_source;
   if (one.tls) {
     const bool shown = one.answers || one.tls->needs_client_cert;
     if (!common.tls || (shown && common.tls->problem.empty())) common.tls = one.tls;
@@ -223,7 +224,10 @@ void give_names(std::vector<Service>& services) {
     service.name = unique_name(service.name, service_names);
     for (Node& node : service.nodes) {
       const bool clear = !node.server.empty() && servers.count(node.server) == 1;
-      const std::string own = node.server.empty() ? std::to_string(node.address.port) : node.server;
+      std::string own = node.server.empty() ? std::to_string(node.address.port) : node.server;
+      if (const std::string& in = node.asked.container; node.server.empty() && !in.empty()) {
+        own = in.substr(in.rfind('/') + 1);
+      }
       node.name = unique_name(clear ? own : service.name + "-" + own, node_names);
     }
   }
@@ -233,14 +237,17 @@ void give_names(std::vector<Service>& services) {
 void choose_drill(Service& service, const std::multiset<std::string>& units) {
   Words targets;
   for (const Node& node : service.nodes) {
-    if (!node.asked.unit.empty() && units.count(node.asked.unit) == 1) targets.push_back(node.name);
+    const std::string own = node.asked.restarts();
+    if (!own.empty() && units.count(own) == 1 && !node.asked.auto_removed) {
+      targets.push_back(node.name);
+    }
   }
   if (service.socket.empty()) {
     service.no_drill = "Fettle does not steer its traffic";
   } else if (std::ranges::count(service.nodes, false, &Node::backup) < 2) {
     service.no_drill = "no other active server would carry the load";
   } else if (targets.empty()) {
-    service.no_drill = "no node has a unit of its own on this host";
+    service.no_drill = "no node has a unit or a lasting container of its own on this host";
   } else if (targets.size() < service.nodes.size()) {
     service.drill_node = targets.front();
   }
@@ -274,6 +281,18 @@ void add_metrics_note(const Service& service, Words& notes) {
   }
 }
 
+void add_container_note(const Service& service, Words& notes) {
+  Words nodes;
+  for (const Node& node : service.nodes) {
+    if (node.asked.at_container_ip) nodes.push_back(node.name);
+  }
+  if (nodes.empty()) return;
+  notes.push_back("Fettle reaches " + few(nodes) +
+                  " at a container's IP address, which a restart may change. Unless it is fixed "
+                  "(`ipv4_address`, `--ip`), fix it or publish the port on 127.0.0.1, and run "
+                  "`fettle setup --replace`.");
+}
+
 void add_notes(const Service& service, Words& notes) {
   Words silent;
   for (const Node& node : service.nodes) {
@@ -290,6 +309,7 @@ void add_notes(const Service& service, Words& notes) {
                     ": HAProxy fills its servers from DNS, and the spec has the addresses of now. "
                     "Run `fettle setup --replace` when they change.");
   }
+  add_container_note(service, notes);
   add_access_notes(service, notes);
   add_metrics_note(service, notes);
   if (service.socket.empty()) {
@@ -319,7 +339,7 @@ std::vector<Service> choose_services(const Found& found, const Options& options,
   give_names(services);
   std::multiset<std::string> units;
   for (const Service& service : services) {
-    for (const Node& node : service.nodes) units.insert(node.asked.unit);
+    for (const Node& node : service.nodes) units.insert(node.asked.restarts());
   }
   for (Service& service : services) {
     service.identity = common_identity(service.nodes);

@@ -18,15 +18,15 @@ class StaticConfig {
  public:
   static Result<StaticConfig> read(const Started& started) {
     StaticConfig config;
-    config.file_ = started.config;
+    if (!started.config.empty()) config.file_ = started.root() + started.config;
     if (started.config.ends_with(".toml")) {
-      return fail(Code::Invalid, started.config + ":1: setup reads only YAML and flags, not TOML");
+      return fail(Code::Invalid, config.file_ + ":1: setup reads only YAML and flags, not TOML");
     }
     if (started.config.empty()) {
       config.take_flags(started.arguments);
       return config;
     }
-    FETTLE_TRY(const spec::Value root, read_yaml(started.config));
+    FETTLE_TRY(const spec::Value root, read_yaml(config.file_));
     config.take_yaml(root, "");
     return config;
   }
@@ -107,6 +107,36 @@ std::string api_url(const StaticConfig& config, const std::set<std::uint16_t>& p
   return "http://" + address;
 }
 
+/// The same for a container with a network of its own, whose loopback the host cannot reach.
+std::string published_api_url(const StaticConfig& config, const Container& container,
+                              const std::set<std::uint16_t>& ports, std::vector<Change>& changes) {
+  constexpr std::uint16_t kUsualPort = 8080;
+  const std::string address = config.get("entrypoints.traefik.address");
+  const std::size_t colon = std::min(address.rfind(':'), address.size());
+  const auto named = core::parse_address("host" + address.substr(colon, address.find('/') - colon));
+  const std::uint16_t inside = named ? named->port : kUsualPort;
+  const std::string why = "Fettle reads each change back from the API.";
+  if (lower_case(config.get("api.insecure")) != "true" || address.starts_with("127.")) {
+    changes.push_back(config.change(
+        why + " It has no login, and the other containers in Traefik's networks can read it too.",
+        {"api.insecure=true", "entryPoints.traefik.address=:" + std::to_string(inside)}));
+  }
+  const auto published = published_address(container, inside);
+  const core::Address at = published.value_or(core::Address{"127.0.0.1", spare_port(ports)});
+  if (!published) changes.push_back(port_wanted(container, why, at.port, inside));
+  return "http://" + to_string(at);
+}
+
+/// The host's path of a container's access log, as it is or as `changes` will make it.
+std::string mounted_log(const Container& container, const std::string& inside,
+                        std::vector<Change>& changes) {
+  std::string on_host = host_path(container, inside);
+  if (!on_host.empty()) return on_host;
+  changes.push_back(mount_wanted(container, "Fettle reads the access log.",
+                                 "/var/log/traefik:" + folder_of(inside)));
+  return "/var/log/traefik" + inside.substr(inside.rfind('/'));
+}
+
 /// The path of the JSON access log, as it is or as `changes` will make it.
 std::string access_log(const StaticConfig& config, const std::string& folder,
                        std::vector<Change>& changes) {
@@ -128,11 +158,14 @@ std::string access_log(const StaticConfig& config, const std::string& folder,
 }
 
 /// The files of the file provider. Traefik also reads the folders below its directory.
-Result<Words> dynamic_files(const StaticConfig& config, const std::string& folder) {
+Result<Words> dynamic_files(const StaticConfig& config, const Started& started) {
+  const auto path_of = [&](const std::string& path) {
+    return started.root() + path_from(started.folder, path);
+  };
   const std::string directory = config.get("providers.file.directory");
   const std::string filename = config.get("providers.file.filename");
-  if (directory.empty()) return filename.empty() ? Words{} : Words{path_from(folder, filename)};
-  const std::string top = path_from(folder, directory);
+  if (directory.empty()) return filename.empty() ? Words{} : Words{path_of(filename)};
+  const std::string top = path_of(directory);
   Words files;
   std::error_code error;
   std::size_t seen = 0;
@@ -179,6 +212,20 @@ Result<std::vector<Pool>> services_in(const std::string& file) {
   return pools;
 }
 
+/// A mount of the file alone would not see Fettle replace it.
+Result<std::vector<Pool>> services_in(const Container& container, const std::string& file) {
+  const std::string inside = file.substr(container.root.size());
+  const std::string on_host = host_path(container, folder_of(inside));
+  if (!on_host.empty() && !container.mounts.contains(inside)) {
+    return services_in(host_path(container, inside));
+  }
+  FETTLE_TRY(std::vector<Pool> pools, services_in(file));
+  for (Pool& pool : pools) {
+    refuse(pool, pool.place + ": Fettle replaces this file, so its whole folder must be mounted");
+  }
+  return pools;
+}
+
 void advise_providers(const StaticConfig& config, Balancer& balancer, Words& notes) {
   if (config.has_below("providers.docker") || config.has_below("providers.swarm")) {
     notes.emplace_back(
@@ -207,18 +254,24 @@ Result<Balancer> read_traefik(const Started& started, const std::set<std::uint16
                               Words& notes) {
   FETTLE_TRY(const StaticConfig config, StaticConfig::read(started));
   if (config.has_below("http.services")) {
-    return fail(Code::Invalid, started.config + ":1: this is a file of the file provider; " +
+    return fail(Code::Invalid, started.root() + started.config +
+                                   ":1: this is a file of the file provider; " +
                                    "expected the static configuration, which names it");
   }
-  Balancer balancer{.kind = "traefik",
-                    .title = "Traefik",
-                    .config = started.config.empty() ? "its flags" : started.config};
-  const std::string api = api_url(config, ports, balancer.changes);
-  const std::string requests = access_log(config, started.folder, balancer.changes);
+  Balancer balancer{
+      .kind = "traefik",
+      .title = "Traefik",
+      .config = started.config.empty() ? "its flags" : started.root() + started.config};
+  const Container* container = started.container;
+  const std::string api = container == nullptr || container->network_mode == "host"
+                              ? api_url(config, ports, balancer.changes)
+                              : published_api_url(config, *container, ports, balancer.changes);
+  std::string requests = access_log(config, started.folder, balancer.changes);
+  if (container != nullptr) requests = mounted_log(*container, requests, balancer.changes);
   advise_providers(config, balancer, notes);
-  FETTLE_TRY(const Words files, dynamic_files(config, started.folder));
+  FETTLE_TRY(const Words files, dynamic_files(config, started));
   for (const std::string& file : files) {
-    auto pools = services_in(file);
+    auto pools = container == nullptr ? services_in(file) : services_in(*container, file);
     if (!pools) {
       notes.push_back(pools.error().what + ". Setup skips this file of Traefik.");
       continue;

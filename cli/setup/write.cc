@@ -14,7 +14,7 @@
 namespace fettle::cli::setup {
 namespace {
 
-constexpr mode_t kSecretMode = 0600, kPublicMode = 0644, kFolderMode = 0755;
+constexpr mode_t kSecretMode = 0600, kPublicMode = 0644, kProgramMode = 0755, kFolderMode = 0755;
 constexpr int kCopiesMax = 1000;
 
 bool has_data(const Plan& plan) {
@@ -55,8 +55,8 @@ Status write_one(const File& file, Words& written) {
     FETTLE_TRY(const std::string copy, keep_copy(file.path, *file.before));
     written.push_back(copy);
   }
-  FETTLE_CHECK(
-      io::write_file_atomic(file.path, file.text, file.secret ? kSecretMode : kPublicMode));
+  const mode_t open_mode = file.program ? kProgramMode : kPublicMode;
+  FETTLE_CHECK(io::write_file_atomic(file.path, file.text, file.secret ? kSecretMode : open_mode));
   written.push_back(file.path);
   return {};
 }

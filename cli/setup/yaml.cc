@@ -25,6 +25,9 @@ std::string list_of(Words words) {
 std::string about(const Asked& asked) {
   if (!asked.unit.empty())
     return "Runs on this host. Fettle restarts the unit when the node fails.";
+  if (!asked.container.empty())
+    return "Runs on this host. Fettle restarts the container when the node fails.";
+  if (!asked.no_restart.empty()) return "No restart: " + asked.no_restart + ".";
   if (!asked.other_unit.empty()) {
     return "No restart: it runs inside " + asked.other_unit + ", which may run other programs " +
            "too. If a restart is safe, add `unit` here and to `allow.units` in fettled.yaml.";
@@ -45,6 +48,7 @@ std::string nodes_yaml(const std::string& member, const Service& service) {
       text += ", server: " + scalar(node.server);
     if (node.asked.local) text += ", host: " + scalar(member);
     if (!node.asked.unit.empty()) text += ", unit: " + scalar(node.asked.unit);
+    if (!node.asked.container.empty()) text += ", container: " + scalar(node.asked.container);
     text += "}\n";
   }
   return text;
@@ -94,6 +98,10 @@ std::string pool_yaml(const Balancer& balancer, const Pool& pool) {
   if (pool.file.empty()) return choice(4, "No `traffic`: see what setup says to change.");
   std::string text = choice(4, "Fettle takes a failed node out of traffic here.", "traffic:");
   text += "      kind: " + balancer.kind + "\n      file: " + scalar(pool.file) + "\n";
+  if (const std::string& script = balancer.script.path; !script.empty()) {
+    text += "      test: [" + scalar(script) + ", -t]\n";
+    text += "      reload: [" + scalar(script) + ", -s, reload]\n";
+  }
   for (const auto& [key, value] : pool.settings) {
     text += "      " + key + ": " + scalar(value) + "\n";
   }
@@ -166,6 +174,9 @@ std::string allowed_files(const Plan& plan) {
     if (files.empty()) continue;
     text += choice(2, "The files through which Fettle steers " + balancer.title + ".",
                    balancer.kind + ": " + list_of(files));
+    if (balancer.script.path.empty()) continue;
+    text += choice(2, "Tests and reloads " + balancer.title + " in its container.",
+                   "exec: " + list_of({balancer.script.path}));
   }
   return text;
 }
@@ -176,17 +187,24 @@ std::string member_yaml(const std::string& member, const Plan& plan) {
   const std::string files = allowed_files(plan);
   std::string socket;
   Words units;
+  Words containers;
   for (const Service& service : plan.services) {
     if (!service.socket.empty()) socket = service.socket;
     for (const Node& node : service.nodes) {
       if (!node.asked.unit.empty() && !has(units, node.asked.unit))
         units.push_back(node.asked.unit);
+      if (!node.asked.container.empty() && !has(containers, node.asked.container))
+        containers.push_back(node.asked.container);
     }
   }
   std::string text = kHeading;
   text += choice(0, "Keep this name, even if the host gets a new one.", "name: " + scalar(member));
   text += choice(0, "The files that describe the services.", "spec: " + list_of({kSpecPattern}));
-  if (socket.empty() && files.empty() && units.empty()) {
+  if (!containers.empty() && !plan.container_socket.empty()) {
+    text += choice(0, "The socket of the container runtime.",
+                   "container_socket: " + scalar(plan.container_socket));
+  }
+  if (socket.empty() && files.empty() && units.empty() && containers.empty()) {
     return text + choice(0, "No `allow`: Fettle may change nothing on this host.");
   }
   text += choice(0, "Fettle may change only these things on this host.", "allow:");
@@ -194,6 +212,8 @@ std::string member_yaml(const std::string& member, const Plan& plan) {
     text += choice(2, "HAProxy's admin socket.", "haproxy: " + list_of({socket}));
   text += files;
   if (!units.empty()) text += choice(2, "The model servers' units.", "units: " + list_of(units));
+  if (!containers.empty())
+    text += choice(2, "The model servers' containers.", "containers: " + list_of(containers));
   return text;
 }
 

@@ -33,10 +33,15 @@ void add_setup(CLI::App& app, Chosen& chosen) {
       "Traefik's static configuration, in YAML; default: its file or flags");
   add("--litellm-config", "FILE", options->litellm_config,
       "LiteLLM's configuration; default: the one that it runs with");
+  add("--container-socket", "PATH", options->container_socket,
+      "the socket of Docker or Podman; default: /run/docker.sock and /run/podman/podman.sock");
   add("--backend", "NAME", options->backends,
       "use only these backends, upstreams, Traefik services or LiteLLM models");
   add("--node", "HOST:PORT", options->nodes, "also monitor these servers outside any backend");
   verb->callback([&chosen, options] {
+    constexpr std::string_view kScheme = "unix://";  // as in DOCKER_HOST
+    std::string& socket = options->container_socket;
+    if (socket.starts_with(kScheme)) socket.erase(0, kScheme.size());
     chosen.act = [&chosen, options] { return setup::run(chosen.common, *options); };
   });
 }

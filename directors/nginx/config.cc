@@ -124,7 +124,8 @@ class ConfigParser {
 
 class ConfigReader {
  public:
-  explicit ConfigReader(std::string folder) : folder_(std::move(folder)) {}
+  ConfigReader(std::string root, std::string folder)
+      : root_(std::move(root)), folder_(std::move(folder)) {}
 
   // NOLINTNEXTLINE(misc-no-recursion): kConfigDepthMax bounds it
   Result<Directives> read(const std::string& path, std::size_t depth) {
@@ -147,7 +148,7 @@ class ConfigReader {
         continue;
       }
       const std::string pattern =
-          one.first().starts_with('/') ? one.first() : folder_ + one.first();
+          root_ + (one.first().starts_with('/') ? "" : folder_) + one.first();
       for (const std::string& path : io::glob(pattern)) {
         auto included = read(path, depth + 1);
         if (!included && included.error().code != Code::Invalid) {
@@ -160,6 +161,7 @@ class ConfigReader {
     return all;
   }
 
+  std::string root_;
   std::string folder_;  // of the main file, with its slash
   std::size_t files_ = 0;
   std::size_t bytes_ = 0;
@@ -171,8 +173,8 @@ Result<Directives> parse_config(std::string_view text, const std::string& file) 
   return ConfigParser(text, file).block(0);
 }
 
-Result<Directives> read_config(const std::string& path) {
-  return ConfigReader(path.substr(0, path.rfind('/') + 1)).read(path, 0);
+Result<Directives> read_config(const std::string& path, const std::string& root) {
+  return ConfigReader(root, path.substr(0, path.rfind('/') + 1)).read(root + path, 0);
 }
 
 const Directive* find_directive(const Directives& directives, std::string_view name) {

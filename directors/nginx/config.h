@@ -43,7 +43,8 @@ using Directives = std::vector<Directive>;
 /// One file; `include` stays as it is. An error names `file` and the line. Pure.
 Result<Directives> parse_config(std::string_view text, const std::string& file);
 /// A main file, with each `include` replaced by what it includes. It blocks.
-Result<Directives> read_config(const std::string& path);
+/// `root`: the root directory of nginx's container, which is put before each path.
+Result<Directives> read_config(const std::string& path, const std::string& root = "");
 /// The first of `directives` with this name, or null.
 const Directive* find_directive(const Directives& directives, std::string_view name);
 

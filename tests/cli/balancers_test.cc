@@ -39,12 +39,13 @@ class SetupBalancers : public testing::Test {
 
   /// `http` begins in line 3.
   Result<Balancer> nginx(const std::string& http, const std::string& location = "") const {
-    return read_nginx(write("nginx.conf",
-                            "pid /run/nginx.pid; error_log /var/log/e.log warn;\n"
-                            "http {\n" +
-                                http + "\nserver {\nlocation / {\n" + location +
-                                "proxy_read_timeout 10m; proxy_http_version 1.1;\n" +
-                                "proxy_pass http://chat/v1/;\n}\n}\n}\n"));
+    return read_nginx({write("nginx.conf",
+                             "pid /run/nginx.pid; error_log /var/log/e.log warn;\n"
+                             "http {\n" +
+                                 http + "\nserver {\nlocation / {\n" + location +
+                                 "proxy_read_timeout 10m; proxy_http_version 1.1;\n" +
+                                 "proxy_pass http://chat/v1/;\n}\n}\n}\n")},
+                      {});
   }
 
   Result<Balancer> traefik(const Started& started) { return read_traefik(started, {8080}, notes_); }
@@ -195,7 +196,7 @@ TEST_F(SetupBalancers, ABrokenFileIsNamedWithItsLine) {
   const std::string site = write("site.conf", "server {\n listen 80\n}\n");
   EXPECT_TRUE(nginx("include site.conf;").error().what.starts_with(site + ":3: "));
   EXPECT_TRUE(
-      read_nginx(write("a.conf", "server {}")).error().what.contains("a.conf:1: no `http`"));
+      read_nginx({write("a.conf", "server {}")}, {}).error().what.contains("a.conf:1: no `http`"));
   const std::string yaml = write("bad.yaml", "a: 1\nb: 2\n  c: 3\n");
   EXPECT_TRUE(read_litellm({yaml}, notes_).error().what.starts_with(yaml + ":3:"));
   EXPECT_TRUE(traefik({yaml}).error().what.starts_with(yaml + ":3:"));

@@ -30,6 +30,7 @@ set(slow access agents alertmanager_restart compaction cut_off detect director_f
   leases limping litellm_plugin nginx_host no_leader one_slot other_balancers package page playbook_tests
   real_engines receiver_faults restart rollout soak systemd trial_nginx wan)
 
+list(APPEND slow setup_podman)
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
   # A sanitizer keeps freed memory, which is what the soak measures, its runtime does not start in the

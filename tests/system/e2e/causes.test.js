@@ -57,7 +57,8 @@ async function serve(scene, tls) {
  */
 function setup(scene, server) {
   const config = scene.write('haproxy.cfg', `backend be_chat\n mode http\n server a ${server}\n`);
-  return runToEnd(FETTLE, ['setup', '--dry-run', '--haproxy-config', config, '--backend', 'be_chat']);
+  return runToEnd(FETTLE, ['setup', '--dry-run', '--haproxy-config', config, '--backend', 'be_chat',
+    '--container-socket', path.join(scene.folder, 'no-runtime.sock')]);
 }
 
 test('setup finds TLS, and the engine behind it', OPTIONS, () =>

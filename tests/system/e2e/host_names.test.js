@@ -91,7 +91,8 @@ resolvers dns
       return slots.length === hosts.length;
     });
 
-    const options = ['--haproxy-config', haproxy.file, '--backend', haproxy.backend];
+    const options = ['--haproxy-config', haproxy.file, '--backend', haproxy.backend,
+      '--container-socket', `${scene.folder}/no-runtime.sock`];
     const proposal = await runToEnd(FETTLE, ['setup', '--dry-run', ...options]);
     for (const [, name, host] of slots) {
       assert.match(proposal, new RegExp(`name: ${name}, address: "?${host}:${port}\\b`));

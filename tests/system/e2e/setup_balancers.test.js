@@ -1,10 +1,11 @@
-// `fettle setup` beside a real nginx, beside processes that only look like Traefik and LiteLLM, and
-// with no load balancer. The file runs again in namespaces of its own, with empty /etc, /run and
-// /var/lib, so setup finds and writes nothing of this host.
+// `fettle setup` beside a real nginx, beside processes that only look like Traefik and LiteLLM, with
+// no load balancer, and at a mock container runtime. The file runs again in namespaces of its own,
+// with empty /etc, /run and /var/lib, so setup finds and writes nothing of this host.
 'use strict';
 
 const assert = require('node:assert');
 const { spawnSync } = require('node:child_process');
+const { createHash } = require('node:crypto');
 const { once } = require('node:events');
 const fs = require('node:fs');
 const http = require('node:http');
@@ -31,6 +32,7 @@ const FETTLE = path.join(BIN, 'fettle');
 const PORTS = [8101, 8102];
 const NODES = PORTS.flatMap((port) => ['--node', `127.0.0.1:${port}`]);
 const SPEC = '/etc/fettle/conf.d/services.yaml';
+const MEMBER = '/etc/fettle/fettled.yaml';
 const MAIN = '/etc/nginx/nginx.conf';
 const NGINX_CONF = `daemon off;
 pid /run/own.pid;
@@ -141,7 +143,7 @@ test('after the changes that setup names, Fettle steers nginx', OPTIONS, () =>
     assert.deepStrictEqual(again.files.map((/** @type {any} */ file) => file.change), ['keep', 'keep']);
 
     fs.mkdirSync('/run/fettle');
-    scene.processes.start('fettled', path.join(BIN, 'fettled'), ['--config', '/etc/fettle/fettled.yaml']);
+    scene.processes.start('fettled', path.join(BIN, 'fettled'), ['--config', MEMBER]);
     await eventually(() => runToEnd(FETTLE, ['isolate', 'chat-8101', '--force']), 20000);
     await eventually(async () => assert.deepStrictEqual(await reached(8100), [8102]), 10000);
     fs.truncateSync('/run/access.log');
@@ -209,5 +211,136 @@ test('the advice for containers opens neither the API socket nor docker itself',
       assert.match(notes, /^LiteLLM runs in a container.*Mount \/var\/lib\/fettle-endpoints into/m);
       assert.doesNotMatch(notes.replace('Do not mount /run/fettle', ''), /\/run\/fettle|bin\/docker/);
     }, 10000);
+  }),
+);
+
+/**
+ * The JSON of a response that a real Podman gave, also if it came in chunks.
+ * @param {string} name
+ */
+function recorded(name) {
+  const body = read(path.join(__dirname, `../../actions/data/podman/${name}.http`)).split('\r\n\r\n')[1];
+  return JSON.parse(body.replace(/(^|\r\n)[0-9a-f]+(\r\n|$)/g, ''));
+}
+
+/**
+ * Podman's recorded container, which publishes 127.0.0.1:8101, under another name.
+ * @param {string} name
+ * @param {(container: any) => void} change
+ */
+function container(name, change = () => {}) {
+  const one = { ...recorded('inspect_running'), Name: `/${name}`, Id: createHash('sha256').update(name).digest('hex') };
+  one.State.Pid = 4000000;
+  change(one);
+  return one;
+}
+
+/**
+ * A port as Docker lists it: for IPv4 and IPv6, beside one that is only exposed.
+ * @param {number} port
+ */
+const dockerPorts = (port) =>
+  ({ '8000/tcp': ['0.0.0.0', '::'].map((HostIp) => ({ HostIp, HostPort: `${port}` })), '29500/tcp': null });
+
+/**
+ * @param {Scene} scene
+ * @param {string} socket
+ * @param {http.RequestListener} respond
+ */
+async function listenAt(scene, socket, respond) {
+  fs.mkdirSync(path.dirname(socket), { recursive: true });
+  const server = http.createServer(respond);
+  await once(server.listen(socket), 'listening');
+  scene.atEnd(() => server.close().closeAllConnections());
+}
+
+/**
+ * @param {any[]} containers
+ * @returns {http.RequestListener}
+ */
+const runtimeWith = (containers) => (request, response) => {
+  assert.strictEqual(request.method, 'GET');
+  const list = containers.map(({ Id, Name, Config, State }) =>
+    ({ ...recorded('list_by_labels')[0], Id, Names: [Name], Labels: Config.Labels, State: State.Status }));
+  const one = containers.find(({ Id }) => request.url === `/containers/${Id}/json`);
+  response.end(JSON.stringify(request.url === '/containers/json?all=1' ? list : one));
+};
+
+/** @param {string[]} words */
+const containersFound = async (...words) =>
+  (await propose(...words)).nodes.map((/** @type {any} */ node) => `${node.address} ${node.container}`).sort();
+
+test('containers are found by their published ports, at both default sockets', OPTIONS, () =>
+  withEngines(async (scene) => {
+    const podman = [container('llm-chat-1')];
+    const plain = container('plain', (one) => {
+      one.Config.Labels = {};
+      one.NetworkSettings.Ports = dockerPorts(8102);
+    });
+    await listenAt(scene, '/run/podman/podman.sock', runtimeWith(podman));
+    await listenAt(scene, '/run/docker.sock', runtimeWith([plain]));
+    assert.deepStrictEqual(await containersFound(), ['127.0.0.1:8101 llm/chat', '127.0.0.1:8102 plain']);
+    await accept();
+    assert.match(read(SPEC), /\{name: tiny-chat, address: "127.0.0.1:8101", host: \S+, container: llm\/chat\}/);
+    assert.match(read(MEMBER), /\nallow:\n.*\n {2}containers: \[plain, llm\/chat\]\n$/);
+    assert.doesNotMatch(read(MEMBER), /container_socket/);
+
+    podman.push(container('llm-chat-2', (one) => {
+      one.Config.Labels['com.docker.compose.container-number'] = '2';
+      one.State.Status = 'exited';
+    }));
+    assert.strictEqual((await containersFound())[0], '127.0.0.1:8101 llm-chat-1');
+    plain.Config.Labels = { 'com.docker.swarm.task.id': 'x' };
+    assert.strictEqual((await containersFound())[1], '127.0.0.1:8102 ');
+  }),
+);
+
+test('a container in the host network is found by its process, and its key stays out', OPTIONS, () =>
+  withEngines(async (scene) => {
+    const server = `require('http').createServer((request, response) => {
+      response.statusCode = request.url === '/health' ? 200 : 401;
+      response.end('{"error":"Unauthorized"}');
+    }).listen(8000, '127.0.0.1')`;
+    const { pid } = scene.processes.start('first', 'sh',
+      ['-c', 'setpriv --pdeathsig KILL "$0" -e "$1"; :', process.execPath, server]);
+    const socket = path.join(scene.folder, 'runtime.sock');
+    await listenAt(scene, socket, runtimeWith([container('llm-chat-1', (one) => {
+      one.State.Pid = pid;
+      one.HostConfig.NetworkMode = 'host';
+      one.NetworkSettings = { Ports: {}, Networks: { host: { IPAddress: '', Aliases: null } } };
+      one.Config.Env.push('VLLM_API_KEY=S3CRET');
+    })]));
+    const flag = ['--container-socket', `unix://${socket}`];
+    await eventually(async () => assert.deepStrictEqual(await containersFound(...flag), ['127.0.0.1:8000 llm/chat']), 10000);
+    const said = JSON.stringify(await propose(...flag));
+    assert.match(said, /It is the value of VLLM_API_KEY of the container llm-chat-1/);
+    assert.doesNotMatch(said, /S3CRET/);
+    await accept(...flag);
+    assert.match(read(MEMBER), new RegExp(`\ncontainer_socket: ${socket}\n[^]*containers: \\[llm/chat\\]`));
+  }),
+);
+
+test('a runtime that cannot be used gives one note, and setup goes on', OPTIONS, () =>
+  withEngines(async (scene) => {
+    const broken = container('broken', (one) => { one.State.StartedAt = 7; });
+    /** @type {[RegExp, http.RequestListener?][]} */
+    const cases = [
+      [/is not reachable: /],
+      [/did not respond within 5s/, () => {}],
+      [/responded 403: authorization denied/, (_, response) => response.writeHead(403).end('{"message":"authorization denied"}')],
+      [/no valid response: it is not a JSON list/, (_, response) => response.end('<html>')],
+      [/no valid response/, (request) => request.socket.end('SSH-2.0\r\n')],
+      [/no valid response: StartedAt/, runtimeWith([container('llm-chat-1'), broken])],
+    ];
+    await Promise.all(cases.map(async ([cause, respond], i) => {
+      const socket = path.join(scene.folder, `${i}.sock`);
+      if (respond) await listenAt(scene, socket, respond);
+      const { notes, nodes } = await propose(...NODES, '--container-socket', socket);
+      const about = notes.filter((/** @type {string} */ note) => note.includes(socket));
+      assert.strictEqual(about.length, 1);
+      assert.match(about[0], cause);
+      assert.deepStrictEqual(nodes.map((/** @type {any} */ node) => node.container), ['', '']);
+    }));
+    await assert.rejects(propose('--container-socket', 'tcp://host:2375'), /exit 2\n.*Expected the absolute path/);
   }),
 );

@@ -1,0 +1,96 @@
+// Containers: decides which container serves an address, which unit wraps it, and what its paths
+// and addresses are on the host. Pure.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+
+#include "cli/setup/balancer.h"
+
+namespace fettle::cli::setup {
+
+struct PublishedPort {
+  core::Address host;  // `0.0.0.0` and `::` stand for every address
+  std::uint16_t inside = 0;
+};
+
+struct ContainerNetwork {
+  std::string ip;
+  Words aliases;  // the names by which other containers in this network reach it
+};
+
+/// One that runs.
+struct Container {
+  std::string id;
+  std::string name;
+  std::string spec_name;  // for `container` in the spec: `PROJECT/SERVICE`, or its name
+  std::string project;    // of Compose; empty: it is no Compose service
+  std::string service;
+  std::string image;
+  int pid = 0;  // of its first process
+  Words command;
+  Words variables;  // the names of those that have a value
+  std::string network_mode;
+  std::vector<PublishedPort> ports;                  // TCP
+  std::map<std::string, ContainerNetwork> networks;  // by name
+  std::map<std::string, std::string> mounts;         // the host's path, by the path inside
+  bool auto_remove = false;
+
+  std::string socket;  // of its runtime
+  bool podman = false;
+  std::string root;        // its root directory, as this host sees it
+  std::string unit;        // that runs it and no other container; empty: none
+  std::string no_restart;  // why the runtime's list forbids a restart, as a predicate
+};
+using Containers = std::vector<Container>;
+
+struct HostProcess {
+  int parent = 0;
+  Words arguments;
+  std::string unit;  // the system service that it runs in; empty: none
+};
+using ProcessTable = std::map<int, HostProcess>;
+
+/// Gives a container that joined another's network namespace, as in a pod, its ports and networks.
+void share_networks(Containers& containers);
+
+/// Sets `unit` where a unit's main process is the container's monitor or an attached client.
+void find_wrapping_units(Containers& containers, const ProcessTable& processes,
+                         const std::function<int(const std::string& unit)>& main_pid_of);
+
+/// The container whose first process is `pid` or its ancestor. Null: none. A process of
+/// `docker exec` has none, and would not come back after a restart.
+const Container* container_of(const Containers& containers, const ProcessTable& processes, int pid);
+
+/// The container that has this numeric address, or publishes it if it is `on_host`. Null: none.
+const Container* container_at(const Containers& containers, const core::Address& address,
+                              bool on_host);
+
+/// Why Fettle must not restart this container for an engine, as a clause. Empty: it may.
+std::string reason_not_to_restart(const Container& container);
+
+/// Where this container probably serves an engine's HTTP. Other ports must not be queried.
+std::vector<core::Address> engine_addresses(const Containers& containers,
+                                            const Container& container);
+
+/// For a load balancer in the container `from`: replaces each server's address by the one at which
+/// the host reaches it, and keeps the other in `listed`.
+void translate_servers(const Containers& containers, const Container& from, Balancer& balancer,
+                       Words& notes);
+
+/// The host's address for a port of the container. Absent: it is not published.
+std::optional<core::Address> published_address(const Container& container, std::uint16_t port);
+
+/// The host's path for a path in the container. Empty: it is not mounted.
+std::string host_path(const Container& container, const std::string& inside);
+
+/// Replaces each path below `container.root` by the host's path, or else by `NAME:PATH`.
+std::string with_host_paths(const Container& container, std::string text);
+
+/// Asks for a mount or a published port, in the form of Compose or of `docker run`.
+Change mount_wanted(const Container& container, const std::string& why, const std::string& mount);
+Change port_wanted(const Container& container, const std::string& why, std::uint16_t host,
+                   std::uint16_t inside);
+
+}  // namespace fettle::cli::setup

@@ -1,0 +1,98 @@
+// `fettle setup` at a real Podman: engines behind an nginx in a container, and the other ways in
+// which a host runs a container.
+'use strict';
+
+const assert = require('node:assert');
+const { test } = require('node:test');
+const { eventually } = require('../../support/js/eventually.js');
+const { Podman, addPodman, composeLabels, skipWithoutPodman, IMAGE } = require('../../support/js/podman_host.js');
+const { Scene } = require('../../support/js/scene.js');
+const { SystemdHost, install } = require('../../support/js/systemd_host.js');
+
+const OPTIONS = { timeout: 280000, skip: skipWithoutPodman(__filename) };
+const CONFIG = '/srv/nginx.conf';
+const NGINX_CONF = `daemon off;
+user root root;
+pid /tmp/nginx.pid;
+error_log /tmp/error.log;
+events {}
+http {
+  ${['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path /tmp/${name};`).join(' ')}
+  access_log /tmp/access.log;
+  upstream chat {
+    server a:8000;
+    server 10.89.7.3:8000;
+  }
+  server {
+    listen 80;
+    location / {
+      proxy_pass http://chat;
+      proxy_read_timeout 10m;
+      proxy_http_version 1.1;
+    }
+  }
+}
+`;
+const serve = (port) => `${IMAGE} --host 0.0.0.0 --port ${port}`;
+const labels = (service) => composeLabels('llm', service).join(' ');
+const untilUp = (address) => `curl -sf --noproxy '*' -m 2 --retry 50 --retry-delay 1 --retry-all-errors ${address}/health`;
+const runNginx = (options) => `podman run -d --replace --name lb --network llm -p 127.0.0.1:8080:80 --add-host a:10.89.7.2 \
+  -v ${CONFIG}:/etc/nginx/nginx.conf:ro -v /srv/group:/etc/group:ro --tmpfs /var/log/nginx ${options.join(' ')} \
+  --entrypoint /usr/sbin/nginx ${IMAGE} && ${untilUp('127.0.0.1:8080')}`;
+
+/** nginx's file after the changes that name a line of it. */
+function edited(changes) {
+  const lines = NGINX_CONF.split('\n');
+  const lineOf = (change) => Number(change.text.split(':')[1]);
+  for (const change of changes.filter(({ text }) => text.startsWith(CONFIG)).sort((a, b) => lineOf(b) - lineOf(a))) {
+    const last = Number(/ends in line (\d+)/.exec(change.text)?.[1]);
+    if (last) lines.splice(lineOf(change) - 1, last - lineOf(change) + 1, ...change.lines);
+    else lines.splice(lineOf(change), 0, ...change.lines);
+  }
+  return lines.join('\n');
+}
+
+test('fettle setup at a real Podman', OPTIONS, (t) =>
+  Scene.play(async (scene) => {
+    const host = await SystemdHost.boot(scene, async (tree) => {
+      await addPodman(tree);
+      await install(tree, '/usr');
+    });
+    await Podman.start(host);
+    const sh = (script) => host.run('sh', '-ec', script);
+    const setup = async (words) => JSON.parse(await sh(`fettle --output json setup ${words}`));
+    const found = ({ nodes }) => nodes.map((node) => `${node.address} ${node.unit}|${node.container}`).sort();
+
+    await t.test('after the changes that setup names, Fettle steers nginx in its container', async () => {
+      await host.put(CONFIG, NGINX_CONF);
+      await sh(`echo root:x:0: >/srv/group; podman network create --disable-dns --subnet 10.89.7.0/24 llm
+        podman run -d --name llm-a-1 ${labels('a')} --network llm --ip 10.89.7.2 -p 127.0.0.1:8101:8000 ${serve(8000)}
+        podman run -d --name b --network llm --ip 10.89.7.3 ${serve(8000)}
+        ${untilUp('127.0.0.1:8101')}; ${untilUp('10.89.7.3:8000')}; ${runNginx([])}`);
+      const first = await setup('--yes');
+      assert.deepStrictEqual(found(first), ['10.89.7.3:8000 |b', '127.0.0.1:8101 |llm/a']);
+      const { changes } = first.balancers[0];
+      await host.put(CONFIG, edited(changes));
+      await sh(runNginx(changes.flatMap(({ lines }) => lines.filter((line) => line.startsWith('--')))));
+      await eventually(() => sh('fettle isolate chat-a --force'), 30000);
+      await eventually(() => sh("grep 'server a:8000.* down' /etc/nginx/fettle/chat.conf && fettle status | grep -w isolated"), 30000);
+      await eventually(() => sh('grep -F "return 200 $(curl -sf --noproxy "*" 127.0.0.1:8099);" /etc/nginx/fettle/chat.conf'), 30000);
+      const again = await setup('--dry-run');
+      assert.deepStrictEqual([again.balancers[0].changes, again.obstacle], [[], '']);
+    });
+
+    await t.test('the host's network, and units', async () => {
+      await sh(`systemctl stop fettled; podman rm -f -t 0 --all; cd /etc/systemd/system
+        podman run -d --name shared --network host --label PODMAN_SYSTEMD_UNIT=podman-compose@llm.service ${serve(8000)}
+        podman create --name generated -p 127.0.0.1:8102:8000 ${serve(8000)}
+        podman generate systemd --new --name --files generated; systemctl daemon-reload; systemctl start container-generated
+        systemd-run -u attached podman run --rm -p 127.0.0.1:8103:8000 ${serve(8000)}
+        systemd-run -u vllm-both -p Type=oneshot -p RemainAfterExit=yes sh -c \
+          'for n in 4 5; do podman run -d --name of-two-$n -p 127.0.0.1:810$n:8000 ${serve(8000)}; done'
+        for port in 8000 8102 8103 8104 8105; do ${untilUp('127.0.0.1:$port')}; done`);
+      assert.deepStrictEqual(found(await setup('--dry-run')), ['127.0.0.1:8000 |shared',
+        '127.0.0.1:8102 container-generated.service|', '127.0.0.1:8103 attached.service|',
+        '127.0.0.1:8104 |of-two-4', '127.0.0.1:8105 |of-two-5']);
+    });
+  }),
+);
