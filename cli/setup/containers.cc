@@ -87,6 +87,7 @@ bool is_client_of(const Words& arguments, const Container& container) {
     if (!image.contains("/" + *word + ":")) continue;
     const std::string after = joined(Words(word + 1, arguments.end()), " ");
     if (!joined(container.command, " ").ends_with(after)) continue;
+    if (container.ports.empty()) return !line.contains(" -p ") && !line.contains(" --publish ");
     return std::ranges::all_of(container.ports, [&](const PublishedPort& port) {
       return line.contains(std::to_string(port.host.port) + ":" + std::to_string(port.inside));
     });

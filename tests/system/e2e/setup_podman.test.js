@@ -3,8 +3,10 @@
 'use strict';
 
 const assert = require('node:assert');
+const fs = require('node:fs');
 const { test } = require('node:test');
 const { eventually } = require('../../support/js/eventually.js');
+const { NGINX } = require('../../support/js/nginx.js');
 const { Podman, addPodman, composeLabels, skipWithoutPodman, IMAGE } = require('../../support/js/podman_host.js');
 const { Scene } = require('../../support/js/scene.js');
 const { SystemdHost, install } = require('../../support/js/systemd_host.js');
@@ -56,6 +58,7 @@ test('fettle setup at a real Podman', OPTIONS, (t) =>
   Scene.play(async (scene) => {
     const host = await SystemdHost.boot(scene, async (tree) => {
       await addPodman(tree);
+      fs.copyFileSync(NGINX, `${tree}/usr/sbin/nginx`); // the image gets the host's /usr
       await install(tree, '/usr');
     });
     await Podman.start(host);
@@ -81,7 +84,7 @@ test('fettle setup at a real Podman', OPTIONS, (t) =>
       assert.deepStrictEqual([again.balancers[0].changes, again.obstacle], [[], '']);
     });
 
-    await t.test('the host's network, and units', async () => {
+    await t.test('containers in the host network and in units', async () => {
       await sh(`systemctl stop fettled; podman rm -f -t 0 --all; cd /etc/systemd/system
         podman run -d --name shared --network host --label PODMAN_SYSTEMD_UNIT=podman-compose@llm.service ${serve(8000)}
         podman create --name generated -p 127.0.0.1:8102:8000 ${serve(8000)}
