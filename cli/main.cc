@@ -29,7 +29,7 @@ int main(int argc, char** argv) {
   app.add_option("--ca", chosen.common.ca_file,
                  "trust this CA for --server, and not the one that the token names");
   app.add_option("--output", chosen.common.format, "table, json or yaml; markdown for one incident")
-      ->transform(CLI::Transformer(formats))
+      ->transform(CLI::Transformer(formats, CLI::ignore_case))
       ->option_text("table|json|yaml|markdown");
   app.set_version_flag("--version", std::string("fettle " FETTLE_VERSION));
   app.require_subcommand(1);

@@ -9,6 +9,7 @@
 #include "io/loop/files.h"
 #include "io/loop/secrets.h"
 #include "io/net/resolver.h"
+#include "spec/forms.h"
 
 namespace fettle::cli {
 namespace {
@@ -22,8 +23,8 @@ std::string new_key() {
 }
 
 std::string host_and_port(std::string server) {
-  if (server.ends_with('/')) server.pop_back();
-  return server.contains("://") ? server.substr(server.find("://") + 3) : server;
+  if (server.contains("://")) server.erase(0, server.find("://") + 3);
+  return server.substr(0, server.find('/'));
 }
 
 std::string advice_on(const std::string& why) {
@@ -130,10 +131,10 @@ Status Client::choose_tls(const std::string& host) {
 }
 
 Result<io::HttpConnection::Target> Client::target() {
-  const std::string& server = daemon_.server;
+  const std::string server = spec::with_lower_case_scheme(daemon_.server);
   if (server.empty()) return io::HttpConnection::Target{{}, daemon_.socket};
   const bool secure = server.starts_with("https://");
-  const auto named = core::parse_address(host_and_port(server));
+  const auto named = spec::read_address(server, spec::Scheme::Either);
   if (!named || !(secure || server.starts_with("http://"))) {
     return fail(Code::Invalid, "--server " + server + ": expected https://host:port");
   }

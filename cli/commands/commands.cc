@@ -4,8 +4,8 @@
 #include <cstdio>
 #include <thread>
 
+#include "base/duration.h"
 #include "cli/client/tables.h"
-#include "spec/reader.h"
 
 namespace fettle::cli {
 namespace {
@@ -254,7 +254,7 @@ int isolate(const Common& common, const NodeOptions& options) {
 
 int drain(const Common& common, const NodeOptions& options) {
   const std::optional<core::Duration> patience =
-      options.patience.empty() ? kAnswersEnd : spec::parse_duration(options.patience);
+      options.patience.empty() ? kAnswersEnd : read_duration(options.patience);
   if (!patience) {
     return say({Code::Invalid, "--timeout: '" + options.patience + "' is not a valid duration"});
   }

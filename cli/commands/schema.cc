@@ -1,7 +1,9 @@
 // schema: the language as a JSON Schema, for editors; made of the same descriptions that the parser
 // goes by (core/spec_keys.h and the kinds' entries).
+#include <cctype>
 #include <cstdio>
 
+#include "base/text.h"
 #include "cli/commands/commands.h"
 #include "core/model/drill_keys.h"
 #include "core/model/rollout_keys.h"
@@ -35,6 +37,52 @@ ordered_json word(const std::string& text) {
   return flag ? ordered_json(text == "true") : ordered_json(text);
 }
 
+/// The texts that spec::match_word() takes for one of `words`. JSON Schema has no flag for case.
+ordered_json spellings(const std::vector<std::string>& words) {
+  const std::string gap = "[" + std::string(spec::kWordSeparators) + "]*";
+  std::vector<std::string> patterns;
+  for (const std::string& one : words) {
+    for (const std::string& spelling : spec::spellings_of(one)) {
+      std::string& pattern = patterns.emplace_back();
+      for (const char c : spelling) {
+        pattern += std::string{'[', c, static_cast<char>(std::toupper(c)), ']'} + gap;
+      }
+    }
+  }
+  return {{"type", "string"}, {"pattern", "^(" + joined(patterns, "|") + ")$"}};
+}
+
+/// Allows the other spellings beside each `enum` and `const` of words. Editors offer the latter.
+void add_spellings(ordered_json& schema) {
+  if (!schema.is_structured()) return;
+  for (ordered_json& inner : schema) add_spellings(inner);
+  const bool one = schema.contains("const") && !schema["const"].is_number();
+  if (!one && !schema.contains("enum")) return;
+  const char* key = one ? "const" : "enum";
+  const ordered_json given = schema[key];
+  std::vector<std::string> words;
+  for (const ordered_json& text : given) {  // a single value iterates over itself
+    words.push_back(text.is_string() ? text.get<std::string>() : text.dump());
+  }
+  schema.erase(key);
+  schema["anyOf"] = ordered_json::array({ordered_json{{key, given}}, spellings(words)});
+}
+
+ordered_json of_duration() {
+  return {{"type", ordered_json::array({"string", "integer"})},
+          {"pattern", "^(0|([0-9.]+ *[wdhmsWDHMS][A-Za-z]* *)+)$"},
+          {"minimum", 0},
+          {"maximum", 0}};
+}
+
+/// Allows the value of the main key in the place of the map `name`, if it has such a key.
+ordered_json with_short_form(const std::string& name, ordered_json map) {
+  const std::string key = spec::main_key_of(name);
+  if (key.empty()) return map;
+  ordered_json value = map["properties"][key];
+  return {{"anyOf", ordered_json::array({std::move(map), std::move(value)})}};
+}
+
 ordered_json of_one(const OptionSpec& key) {
   const bool bounded = key.min != key.max;
   ordered_json schema;
@@ -50,9 +98,10 @@ ordered_json of_one(const OptionSpec& key) {
     case OptionType::Share:
       return {{"type", "string"}, {"pattern", "^[0-9]+%$"}};
     case OptionType::Boolean:
-      return {{"type", "boolean"}};
+      return {{"anyOf", ordered_json::array(
+                            {ordered_json{{"type", "boolean"}}, spellings({"true", "false"})})}};
     case OptionType::Span:
-      return {{"type", "string"}, {"pattern", "^[0-9]+(ms|s|m|h|d)$"}};
+      return of_duration();
     case OptionType::Argv:
       return {{"type", "array"}, {"items", {{"type", "string"}}}, {"minItems", 1}};
     default:
@@ -106,7 +155,7 @@ class Writer {
   template <typename T>
   void part(const std::string& name, const char* doc, const T& member, bool needed) {
     if (needed) required.push_back(name);
-    properties[name] = object_of(member);
+    properties[name] = with_short_form(name, object_of(member));
     properties[name]["description"] = doc;
   }
   template <typename T>
@@ -214,7 +263,7 @@ ordered_json map_of(const ordered_json& values, const char* doc) {
 /// `tests`, which lib/spec/tests.cc reads.
 ordered_json of_tests() {
   const ordered_json text = {{"type", "string"}};
-  const ordered_json span = {{"type", "string"}, {"pattern", "^[0-9]+(ms|s|m|h|d)$"}};
+  const ordered_json span = of_duration();
   ordered_json action = text;
   for (const core::KindSpec& kind : spec::step_kinds()) action["enum"].push_back(kind.name);
   const ordered_json fault = {{"type", "string"}, {"enum", spec::seen_words()}};
@@ -273,7 +322,7 @@ int print_schema() {
               {"services", list_of<core::ServiceSpec>("what is watched and healed")},
               {"playbooks", list_of<core::PlaybookSpec>("what is done when a node is not well")},
               {"receivers", list_of<core::ReceiverSpec>("how people are told")},
-              {"route", object_of(core::RouteSpec{})},
+              {"route", with_short_form("route", object_of(core::RouteSpec{}))},
               {"deadman", object_of(core::DeadmanSpec{})},
               {"rollouts", list_of<core::RolloutSpec>("new versions of services")},
               {"drills", list_of<core::DrillSpec>("what is broken on purpose, and when")},
@@ -282,6 +331,8 @@ int print_schema() {
               {"tests", of_tests()}},
              ordered_json::array());
   add_old_forms(schema["properties"]["services"]["items"]["properties"]);
+  add_spellings(schema);
+  schema["patternProperties"]["^x-"] = {{"description", "holds anchors; Fettle ignores it"}};
   schema["anyOf"] = {{{"required", {"version"}}}, {{"required", {"tests"}}}};
   schema["$schema"] = "http://json-schema.org/draft-07/schema#";
   schema["title"] = "A spec of Fettle";

@@ -7,6 +7,7 @@
 #include "cli/commands/commands.h"
 #include "io/loop/files.h"
 #include "spec/document.h"
+#include "spec/text.h"
 
 namespace fettle::cli {
 
@@ -31,7 +32,7 @@ Result<std::vector<core::SourceFile>> read_spec_files(const std::vector<std::str
       return fail(Code::Invalid, to_string(spec::too_large(name)));
     }
     if (!text) return fail(Code::Invalid, text.error().what);
-    files.push_back({name, std::move(*text)});
+    files.push_back({name, spec::as_utf8(std::move(*text))});
   }
   return files;
 }

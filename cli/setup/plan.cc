@@ -7,6 +7,7 @@
 #include "core/model/ip_range.h"
 #include "spec/document.h"
 #include "spec/parse.h"
+#include "spec/text.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -38,7 +39,7 @@ Result<spec::MemberFile> read_member(const Found& found, const std::string& text
 
 /// Appends to the member file, so the user's edits and the spec stay.
 Result<Plan> extend(const Found& found, const Options& options, const spec::MemberFile& old) {
-  std::string text = found.files.at(kMemberPath);
+  std::string text = spec::as_utf8(found.files.at(kMemberPath));
   Plan plan{.member = old, .founds_group = !in_group(old)};
   if (plan.founds_group) {
     text += (text.ends_with('\n') ? "" : "\n") + group_yaml(old.name, options);

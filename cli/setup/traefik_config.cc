@@ -184,6 +184,13 @@ Result<Words> dynamic_files(const StaticConfig& config, const Started& started) 
   return files;
 }
 
+/// An edit of such servers would also change every other service that names their anchor.
+bool shares_servers(const spec::Value& service) {
+  const spec::Value& servers = value_at(service, {"loadBalancer", "servers"});
+  return service.anchored || value_at(service, {"loadBalancer"}).anchored || servers.anchored ||
+         std::ranges::any_of(servers.list, &spec::Value::anchored);
+}
+
 Result<std::vector<Pool>> services_in(const std::string& file) {
   if (file.ends_with(".toml")) {
     return fail(Code::Invalid, file + ":1: Fettle edits only YAML, not TOML");
@@ -204,6 +211,9 @@ Result<std::vector<Pool>> services_in(const std::string& file) {
     check_writable(pool);
     const auto listing = directors::traefik::parse_service(text, file, pool.name);
     if (!listing) refuse(pool, listing.error().what);
+    if (shares_servers(service.value)) {
+      refuse(pool, pool.place + ": Fettle cannot edit servers that have a YAML anchor or alias");
+    }
     if (!spec::is_server_name(pool.name)) {
       refuse(pool, pool.place + ": the name may hold only letters, digits and ._-");
     }

@@ -10,6 +10,7 @@
 #include "cli/commands/access.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/release.h"
+#include "spec/forms.h"
 
 namespace fettle::cli {
 
@@ -42,6 +43,33 @@ struct Chosen {
   LockOptions lock;
   TlsOptions tls;
 };
+
+/// For transform(): the canonical spelling of one of `words`. Other values stay, for a later check.
+inline std::function<std::string(std::string)> spelled_as(std::vector<std::string> words) {
+  return [words = std::move(words)](const std::string& text) {
+    return spec::match_word(text, words).value_or(text);
+  };
+}
+
+/// For transform(): one of `words`, in any spelling.
+inline CLI::Validator one_of(const std::vector<std::string>& words) {
+  return CLI::IsMember(words, spelled_as(words));
+}
+
+/// For transform(): HOST:PORT for an address that is written as a URL.
+inline CLI::Validator address_or_url(spec::Scheme scheme) {
+  const auto rewrite = [scheme](std::string& text) -> std::string {
+    if (!text.contains('/')) return "";
+    const auto address = spec::read_address(text, scheme);
+    if (!address) {
+      const std::string& cause = address.error().what;
+      return "not a valid address" + (cause.empty() ? "" : ": " + cause) + ". Give HOST:PORT";
+    }
+    text = to_string(*address);
+    return "";
+  };
+  return {rewrite, ""};
+}
 
 // verbs_setup.cc
 void add_setup(CLI::App& app, Chosen& chosen);

@@ -18,7 +18,7 @@ void add_tokens(CLI::App& app, Chosen& chosen) {
   create
       ->add_option("--role", chosen.token.role,
                    "viewer: read only; operator: also actions; admin: all")
-      ->check(CLI::IsMember({"viewer", "operator", "admin"}))
+      ->transform(one_of({"viewer", "operator", "admin"}))
       ->required();
   create->add_option("--for", chosen.token.length, "lifetime: 8h, 90d; default: until revoked");
   add_verb(token, chosen, "list", "list tokens and open invitations",
@@ -36,8 +36,10 @@ void add_certificates(CLI::App& app, Chosen& chosen) {
   auto* renew =
       add_verb(cert, chosen, "renew", "give this host a new certificate, without a restart",
                [&] { return cert_renew(chosen.common, chosen.cert); });
-  renew->add_option("host", chosen.cert.host,
-                    "the voter that has the CA's key; default: each voter in turn");
+  renew
+      ->add_option("host", chosen.cert.host,
+                   "the voter that has the CA's key; default: each voter in turn")
+      ->transform(address_or_url(spec::Scheme::Either));
   renew->add_option("--config", chosen.cert.config, "host configuration")->capture_default_str();
   auto* revoke = add_verb(cert, chosen, "revoke", "revoke a member's keys permanently",
                           [&] { return cert_revoke(chosen.common, chosen.cert); });
@@ -57,7 +59,7 @@ void add_joining(CLI::App& app, Chosen& chosen) {
   invite
       ->add_option("--role", chosen.token.role,
                    "a group has 1, 3, 5 or 7 voters; all other hosts are agents")
-      ->check(CLI::IsMember({"voter", "agent"}))
+      ->transform(one_of({"voter", "agent"}))
       ->required();
   invite->add_option("--for", chosen.token.length, "the invitation's lifetime; default 1h");
 
@@ -65,11 +67,13 @@ void add_joining(CLI::App& app, Chosen& chosen) {
       add_verb(&app, chosen, "join", "join a group: set up certificate, configuration and service",
                [&] { return join_group(chosen.common, chosen.join); });
   join->add_option("host", chosen.join.host, "the voter that invited this host: HOST or HOST:PORT")
+      ->transform(address_or_url(spec::Scheme::Either))
       ->required();
   join->add_option("--token", chosen.common.token,
                    "from `fettle member invite`; or use --token-file");
   join->add_option("--address", chosen.join.address,
-                   "this voter's IP or IP:PORT; default: the IP that HOST sees, port 7701");
+                   "this voter's IP or IP:PORT; default: the IP that HOST sees, port 7701")
+      ->transform(address_or_url(spec::Scheme::Either));
   join->add_option("--zone", chosen.join.zone, "its failure domain");
   join->add_option("--allow-unit", chosen.join.units, "Fettle may restart this unit here");
   join->add_option("--allow-container", chosen.join.containers,

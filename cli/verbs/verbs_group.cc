@@ -1,4 +1,5 @@
 // The verbs about the group itself and its store.
+#include "base/duration.h"
 #include "cli/verbs/verbs.h"
 
 namespace fettle::cli {
@@ -17,8 +18,10 @@ void add_members(CLI::App& app, Chosen& chosen) {
       verb("add", "add a member; it becomes a voter once it has caught up", cli::member_add);
   add->add_option("name", chosen.member.name, "its name")->required();
   add->add_option("--address", chosen.member.address, "its listen.cluster, as the others reach it")
+      ->transform(address_or_url(spec::Scheme::Either))
       ->required();
   add->add_option("--role", chosen.member.role, "voter, or learner (has the log but no vote)")
+      ->transform(spelled_as({"voter", "learner"}))
       ->capture_default_str();
   add->add_flag("--no-wait", chosen.member.no_wait, "do not wait until it is a voter");
   verb("remove", "remove a member", cli::member_remove)
@@ -79,11 +82,18 @@ void add_lock(CLI::App& app, Chosen& chosen) {
       "lock", "run a command under an exclusive lock: lock NAME -- COMMAND...");
   lock->add_option("name", chosen.lock.name, "the lease's name")->required();
   const auto seconds = [&](const char* name, const char* help, fettle::core::Duration& into) {
-    lock->add_option_function<std::uint32_t>(
-        name, [&into](std::uint32_t count) { into = std::chrono::seconds(count); }, help);
+    const auto take = [name, &into](const std::string& text) {
+      std::uint32_t count = 0;
+      const bool bare = CLI::detail::lexical_cast(text, count);
+      const auto duration = read_duration(bare ? std::to_string(count) + "s" : text);
+      if (!duration) throw CLI::ValidationError(name, "'" + text + "' is not a valid duration");
+      into = *duration;
+    };
+    lock->add_option_function<std::string>(name, take, help)->type_name("DURATION");
   };
-  seconds("--ttl", "seconds that the lease lasts without a renewal; default 10", chosen.lock.ttl);
-  seconds("--wait", "seconds to wait for it; default 60", chosen.lock.wait);
+  seconds("--ttl", "how long the lease lasts without a renewal; default 10s", chosen.lock.ttl);
+  seconds("--wait", "how long to wait for it; default 1m. For both, a bare number is seconds",
+          chosen.lock.wait);
   lock->add_option("command", chosen.lock.command, "the command and its arguments")->required();
   lock->callback([&] { chosen.act = [&] { return cli::kv_lock(chosen.common, chosen.lock); }; });
 }

@@ -23,9 +23,7 @@ void add_release(CLI::App& app, Chosen& chosen) {
 
 void add_manuals(CLI::App& app, Chosen& chosen) {
   auto* completion = app.add_subcommand("completion", "print the shell completion script");
-  completion->add_option("shell", chosen.id, "the shell")
-      ->required()
-      ->check(CLI::IsMember({"bash"}));
+  completion->add_option("shell", chosen.id, "the shell")->required()->transform(one_of({"bash"}));
   completion->callback([&] {
     chosen.act = [&] {
       const std::string script = manual::bash_completion(manual::describe(app, "fettle"));

@@ -4,6 +4,7 @@
 #include "cli/setup/plan.h"
 #include "cli/setup/setup.h"
 #include "cli/verbs/verbs.h"
+#include "spec/parse.h"
 
 namespace fettle::cli {
 
@@ -17,9 +18,14 @@ void add_setup(CLI::App& app, Chosen& chosen) {
   const auto add = [verb](const char* name, const char* type, auto& into, const char* help) {
     return verb->add_option(name, into, help)->type_name(type);
   };
-  add("--receiver", "URL", options->receiver, "where alerts go")->envname("FETTLE_RECEIVER");
+  std::vector<std::string> kinds;
+  for (const core::KindSpec& kind : spec::receiver_kinds()) kinds.push_back(kind.name);
+  add("--receiver", "URL", options->receiver, "where alerts go")
+      ->envname("FETTLE_RECEIVER")
+      ->transform(spec::with_lower_case_scheme);
   add("--receiver-kind", "KIND", options->receiver_kind,
-      (setup::choice_of_receiver_kinds() + "; default: by the URL").c_str());
+      (setup::choice_of_receiver_kinds() + "; default: by the URL").c_str())
+      ->transform(spelled_as(kinds));
   add("--name", "NAME", options->name, "this member's name; default: the host name");
   add("--cluster", "NAME", options->cluster, "make this host the first voter of a new group");
   add("--address", "IP", options->address, "with --cluster: where other hosts reach this one");
@@ -37,7 +43,8 @@ void add_setup(CLI::App& app, Chosen& chosen) {
       "the socket of Docker or Podman; default: /run/docker.sock and /run/podman/podman.sock");
   add("--backend", "NAME", options->backends,
       "use only these backends, upstreams, Traefik services or LiteLLM models");
-  add("--node", "HOST:PORT", options->nodes, "also monitor these servers outside any backend");
+  add("--node", "HOST:PORT", options->nodes, "also monitor these servers outside any backend")
+      ->transform(address_or_url(spec::Scheme::Http));
   verb->callback([&chosen, options] {
     constexpr std::string_view kScheme = "unix://";  // as in DOCKER_HOST
     std::string& socket = options->container_socket;

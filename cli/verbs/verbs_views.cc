@@ -50,6 +50,7 @@ void add_views(CLI::App& app, Chosen& chosen) {
   doctor
       ->add_option("--through", chosen.id,
                    "also send a request to this load balancer URL, and check the request log")
+      ->transform(spec::with_lower_case_scheme)
       ->type_name("URL");
   doctor->callback([&] { chosen.act = [&] { return cli::doctor(chosen.common, chosen.id); }; });
 
@@ -76,7 +77,7 @@ void add_spec(CLI::App& app, Chosen& chosen) {
       ->add_option("--force", chosen.spec.force,
                    "also delete isolated nodes. restore: once they are back in traffic; abandon: "
                    "leave them isolated at the load balancer")
-      ->check(CLI::IsMember({"restore", "abandon"}))
+      ->transform(one_of({"restore", "abandon"}))
       ->needs(prune);
   apply->add_flag("--dry-run", chosen.spec.dry_run, "only show the difference");
   verb("diff", "show what apply would change", cli::diff);
@@ -91,7 +92,7 @@ void add_spec(CLI::App& app, Chosen& chosen) {
   auto* deletes =
       back->add_flag("--prune", chosen.spec.prune, "also delete what that revision omits");
   back->add_option("--force", chosen.spec.force, "as in `apply`")
-      ->check(CLI::IsMember({"restore", "abandon"}))
+      ->transform(one_of({"restore", "abandon"}))
       ->needs(deletes);
   back->add_flag("--dry-run", chosen.spec.dry_run, "only show the difference");
   back->callback([&] { chosen.act = [&] { return cli::rollback(chosen.common, chosen.spec); }; });

@@ -12,6 +12,7 @@
 #include "io/loop/service.h"
 #include "spec/document.h"
 #include "spec/parse.h"
+#include "spec/text.h"
 
 namespace fettle::daemon {
 namespace {
@@ -22,7 +23,8 @@ constexpr std::size_t kSecretsMax = 1024;
 /// A file of ours; what is wrong with it is said with its place, as for those that are parsed.
 Result<std::string> read_yaml(const std::string& path) {
   auto text = io::read_file(path, spec::kFileBytesMax);
-  if (text || text.error().code != Code::Invalid) return text;
+  if (text) return spec::as_utf8(*std::move(text));
+  if (text.error().code != Code::Invalid) return text;
   return fail(Code::Invalid, to_string(spec::too_large(path)));
 }
 

@@ -1,1 +1,1 @@
-fettle_library(base SOURCES check.cc text.cc)
+fettle_library(base SOURCES check.cc duration.cc text.cc)

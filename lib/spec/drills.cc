@@ -11,9 +11,10 @@ void parse_drill(Section& section, const Value& item, const std::string& path) {
   core::DrillSpec drill;
   drill.name = take_name(section, reader, section.names.drills);
   take_keys(section, reader, drill);
+  drill.schedule = canonical_times(drill.schedule);
   if (!drill.schedule.empty() && !core::parse_schedule(drill.schedule)) {
-    reader.wrong(*reader.take("schedule"), "schedule",
-                 "'" + shown(drill.schedule) + "' is not a schedule",
+    const Value& schedule = *reader.take("schedule");
+    reader.wrong(schedule, "schedule", schedule.describe() + " is not a schedule",
                  "`daily 10:00`, `weekly, tuesday 10:00`, `monthly, …` or `quarterly, …`");
   }
   check_location(reader, drill.location);

@@ -4,6 +4,7 @@
 
 #include "core/model/expression.h"
 #include "core/model/template.h"
+#include "spec/causes.h"
 #include "spec/text.h"
 
 namespace fettle::spec {
@@ -12,7 +13,15 @@ namespace {
 void tell(Report& report, const std::string& path, const Value& text, const core::Misread& wrong,
           const Known& known) {
   const Place at = text.place_of(wrong.at);
+  const auto odd = find_lookalike(text.text);
+  if (odd && odd->offset == wrong.at) {
+    return report.add(at, path, odd->name + " does not fit here", odd->expected);
+  }
   if (wrong.unknown.empty()) return report.add(at, path, shown(wrong.what), wrong.expected);
+  if (is_variable_name(wrong.unknown) && has_variable(text.text)) {
+    return report.add(at, path, shown(wrong.what) + ": " + kNoVariables,
+                      "the value itself, or `$$` for a `$` that is passed on");
+  }
   std::vector<std::string> names;
   for (const core::ValueSpec& spec : known) names.push_back(spec.name);
   add_unknown(report.diagnostics,
@@ -24,9 +33,14 @@ void tell(Report& report, const std::string& path, const Value& text, const core
 
 void check_condition(Report& report, const std::string& path, const Value& text,
                      const Known& known) {
-  const auto read = core::Expression::read(text.text);
+  const CanonicalCondition condition(text.text);
+  const auto read = core::Expression::read(condition.text());
   const auto type = read ? read->check(known) : std::unexpected(read.error());
-  if (!type) return tell(report, path, text, type.error(), known);
+  if (!type) {
+    core::Misread wrong = type.error();
+    wrong.at = condition.written_offset(wrong.at);
+    return tell(report, path, text, wrong, known);
+  }
   if (*type == core::ValueType::Flag) return;
   const std::string what = "this is " + std::string(to_string(*type)) + ", not a condition";
   tell(report, path, text, {0, what, "such as a == b", ""}, known);

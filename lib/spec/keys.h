@@ -42,7 +42,7 @@ class KeyParser {
   void part(const std::string& name, const char* doc, T& member, bool needed) {
     const Value* found = needed ? reader_.need(name, doc) : reader_.take(name);
     if (found == nullptr) return;
-    Reader inner(section_.report, *found, reader_.path_of(name));
+    Reader inner(section_.report, *found, reader_.path_of(name), main_key_of(name));
     KeyParser parser(section_, inner, known_);
     describe(parser, member);
   }

@@ -44,14 +44,19 @@ void parse_spec_files(Reader& reader, MemberFile& member) {
   }
 }
 
-std::optional<core::Address> take_address(Reader& reader, const std::string& key) {
-  const auto text = reader.text(key);
-  if (!text) return std::nullopt;
-  auto address = parse_address(*text);
-  if (!address)
-    reader.wrong(*reader.take(key), key, "'" + shown(*text) + "' is not a valid address",
-                 "host:port");
-  return address;
+std::optional<core::Address> take_address(Reader& reader, const std::string& key,
+                                          Scheme scheme = Scheme::Either) {
+  reader.set_scheme(scheme);
+  const auto text = reader.key({.name = key, .type = core::OptionType::Address});
+  return text ? parse_address(std::get<std::string>(*text)) : std::nullopt;
+}
+
+/// The API uses TLS beyond loopback, and only there.
+Scheme scheme_of_api(Reader& listen) {
+  const Value* api = listen.take("api");
+  const auto address = read_address(api == nullptr ? "" : api->text, Scheme::Either);
+  if (!address) return Scheme::Either;
+  return core::is_loopback(address->host) ? Scheme::Http : Scheme::Https;
 }
 
 /// `0.0.0.0` or `::`, however it is written: it says where to listen, and nothing to others.
@@ -71,7 +76,7 @@ void parse_listen(Report& report, const Value& value, MemberFile& member) {
                  "'" + to_string(*member.listen_cluster) + "' is every address of this host",
                  "an address of this host, which others can reach");
   }
-  if (const auto api = take_address(reader, "api")) {
+  if (const auto api = take_address(reader, "api", scheme_of_api(reader))) {
     member.listen_api = *api;
     member.api_beyond_loopback = !core::is_loopback(api->host);
     if (member.api_beyond_loopback && member.tls_ca.empty()) {
@@ -288,11 +293,33 @@ constexpr std::array<std::string_view, 11> kSpecKeys{
     "version", "engines",  "services", "playbooks",   "receivers", "route",
     "deadman", "rollouts", "drills",   "maintenance", "tests"};
 
+/// The keys of all documents of the file, as one map.
+Value read_merged(const core::SourceFile& file, std::vector<Diagnostic>& diagnostics) {
+  AliasBudget budget;
+  Report report{file.name, Strictness::Apply, diagnostics};
+  Value root;
+  std::map<std::string, int> lines;
+  for (Value& document : read_documents(file.name, file.text, diagnostics, budget)) {
+    if (document.kind != Value::Kind::Map) return std::move(document);  // the reader reports it
+    if (root.kind == Value::Kind::Null) root = {.kind = Value::Kind::Map, .place = document.place};
+    for (Value::Entry& entry : document.map) {
+      const auto [first, fresh] = lines.emplace(entry.key, entry.place.line);
+      if (!fresh && !entry.key.starts_with("x-")) {
+        report.add(entry.place, "",
+                   "the key '" + shown(entry.key) + "' is given twice; first at line " +
+                       std::to_string(first->second));
+      }
+      root.map.push_back(std::move(entry));
+    }
+  }
+  return root;
+}
+
 }  // namespace
 
 bool is_member_file(const core::SourceFile& file) {
   std::vector<Diagnostic> ignored;
-  const Value root = read_document(file.name, file.text, ignored);
+  const Value root = read_merged(file, ignored);
   const auto has_one_of = [&root](const auto& keys) {
     return std::ranges::any_of(root.map, [&keys](const Value::Entry& entry) {
       return std::ranges::find(keys, entry.key) != keys.end();
@@ -304,17 +331,18 @@ bool is_member_file(const core::SourceFile& file) {
 ParsedMember parse_member(const core::SourceFile& file, const std::string& host_name) {
   ParsedMember parsed;
   MemberFile member;
-  Value root = read_document(file.name, file.text, parsed.diagnostics);
+  Value root = read_merged(file, parsed.diagnostics);
   if (!parsed.diagnostics.empty()) return parsed;
   Report report{file.name, Strictness::Apply, parsed.diagnostics, &parsed.warnings};
   member.spec_applied_once = translate_member_file(report, root);
   {
     Reader reader(report, root, "");
+    reader.take_extensions();
     member.name = reader.text_or("name", host_name);
     member.zone = reader.text_or("zone", "");
     member.data_dir = reader.text_or("data_dir", member.data_dir);
     if (const Value* log = reader.take("log"); log != nullptr) {
-      Reader inner(report, *log, "log");
+      Reader inner(report, *log, "log", main_key_of("log"));
       member.log_level =
           inner.word_or("level", "info", {"trace", "debug", "info", "warn", "error"});
     }

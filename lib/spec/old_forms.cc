@@ -60,7 +60,7 @@ bool translate_member_file(Report& report, Value& root) {
 
 void translate_spec_file(Report& report, Value& root) {
   change_each(root, "services", "builtin", [&](Value& value, const std::string& path) {
-    if (value.text != "true") return;
+    if (!match_word(value.text, {"true"})) return;
     report.warn(value.place, path, "`builtin: true` is deprecated: write `builtin: isolate`");
     value.text = "isolate";
   });
@@ -114,7 +114,7 @@ bool replaces_engine_probes(Reader& service) {
   if (probes == nullptr) return false;
   const auto has_old_kind = [](const Value& probe) {
     const Value::Entry* kind = entry_in(probe, "kind");
-    return kind != nullptr && is_among(kind->value.text, {"http", "tcp"});
+    return kind != nullptr && match_word(kind->value.text, {"http", "tcp"}).has_value();
   };
   const auto expects = [](const Value& probe) { return entry_in(probe, kExpectStatus) != nullptr; };
   const std::vector<Value>& list = probes->value.list;

@@ -4,10 +4,12 @@
 #include <charconv>
 #include <map>
 
+#include "base/duration.h"
 #include "base/text.h"
 #include "core/model/allow.h"
 #include "core/model/container_name.h"
 #include "core/model/metric.h"
+#include "spec/causes.h"
 #include "spec/reader.h"
 #include "spec/text.h"
 
@@ -28,7 +30,6 @@ bool is_path(std::string_view text) {
   return text.starts_with('/') &&
          std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
 }
-bool is_address(std::string_view text) { return parse_address(text).has_value(); }
 
 /// As RFC 6901 has it; `~0` and `~1` stand for `~` and `/` in a key.
 bool is_pointer(std::string_view text) {
@@ -85,8 +86,6 @@ Shape shape_of(OptionType type) {
       return {is_metric, "a metric such as requests_total{code=\"500\"}"};
     case OptionType::File:
       return {core::is_plain_path, "an absolute path without '..'"};
-    case OptionType::Url:
-      return {is_url, "an http:// or https:// address"};
     case OptionType::Socket:
       return {is_socket, "an absolute path of at most 107 bytes, or host:port"};
     case OptionType::Secret:
@@ -155,6 +154,7 @@ core::Options Reader::options(const core::KindSpec& kind) {
   static const Value kEmpty{.kind = Value::Kind::Map};
   core::Options options;
   std::map<std::string, Reader> parts;
+  has_url_secret_ = std::ranges::count(kind.options, "url_secret", &OptionSpec::name) > 0;
   for (const OptionSpec& spec : kind.options) {
     const std::size_t dot = spec.name.find('.');
     const std::string part = dot == std::string::npos ? "" : spec.name.substr(0, dot);
@@ -192,7 +192,10 @@ std::optional<Option> Reader::option(const OptionSpec& spec, const Value& value)
   }
   std::vector<std::string> texts;
   const auto add = [&](const Value& item, const std::string& name) {
-    if (one(spec, item, name)) texts.push_back(item.text);
+    const auto taken = one(spec, item, name);
+    if (!taken) return;
+    const auto* canonical = std::get_if<std::string>(&*taken);
+    texts.push_back(canonical == nullptr ? item.text : *canonical);
   };
   if (alone) add(value, spec.name);
   for (std::size_t i = 0; i < value.list.size(); ++i) {
@@ -232,14 +235,13 @@ std::optional<Option> Reader::one(const OptionSpec& spec, const Value& value,
     case OptionType::Share:
       return number(spec, value, name);
     case OptionType::Boolean:
-      if (value.text == "true" || value.text == "false") return value.text == "true";
+      if (const auto flag = match_word(value.text, {"true", "false"})) return *flag == "true";
       wrong(value, name, value.describe() + " is neither true nor false", "true or false");
       return std::nullopt;
     case OptionType::Address:
-      if (scalar && is_address(value.text)) return value.text;
-      wrong(value, name, value.describe() + " is not a valid address",
-            "host:port, the port from 1 to 65535");
-      return std::nullopt;
+      return address(value, name);
+    case OptionType::Url:
+      return url(value, name);
     default:
       break;
   }
@@ -250,12 +252,45 @@ std::optional<Option> Reader::one(const OptionSpec& spec, const Value& value,
           "letters, digits, '.', '_' and '-', at most 63");
     return std::nullopt;
   }
+  if (scalar && spec.type == OptionType::Condition) return CanonicalCondition(value.text).text();
   const Shape shape = shape_of(spec.type);
-  if (scalar && (shape.fits == nullptr || shape.fits(value.text))) return value.text;
-  const bool secret = spec.type == OptionType::Url || spec.type == OptionType::Secret;
-  const bool shortened = spec.type == OptionType::Url && value.text.ends_with("…");
-  wrong(value, name, (secret ? "the value" : value.describe()) + " does not fit",
-        shortened ? "the whole address: `fettle spec` shows only its beginning" : shape.expected);
+  if (scalar && (shape.fits == nullptr || shape.fits(value.text))) {
+    if (spec.type != OptionType::Template) warn_if_doubtful(value, name);
+    return value.text;
+  }
+  const bool secret = spec.type == OptionType::Secret;
+  wrong(value, name, (secret ? "the value" : value.describe()) + " does not fit", shape.expected);
+  return std::nullopt;
+}
+
+std::optional<Option> Reader::address(const Value& value, const std::string& name) {
+  const auto found = read_address(value.text, scheme_);
+  if (found) return to_string(*found);
+  const std::string& cause = found.error().what;
+  std::string expected = "host:port, the port from 1 to 65535";
+  if (scheme_ == Scheme::Http && name == "address" &&
+      with_lower_case_scheme(value.text).starts_with("https://")) {
+    expected = "`tls: {ca: FILE}` at the service, or an address without TLS";
+  }
+  wrong(value, name,
+        value.describe() + " is not a valid address" + (cause.empty() ? "" : ": " + cause),
+        expected);
+  return std::nullopt;
+}
+
+std::optional<Option> Reader::url(const Value& value, const std::string& name) {
+  const std::string instead = "`url_secret: NAME`, with the URL in the secret file NAME";
+  const bool wants_secret = has_url_secret_ && has_variable(value.text);
+  if (std::string text = with_lower_case_scheme(value.text); is_url(text)) {
+    const std::string doubt = doubt_about(text) + (wants_secret ? ": write " + instead : "");
+    if (!doubt.empty()) report_.warn(value.place, path_of(name), doubt);
+    return text;
+  }
+  std::string expected = wants_secret ? instead : "an http:// or https:// address";
+  if (value.text.ends_with("…")) {
+    expected = "the whole address: `fettle spec` shows only its beginning";
+  }
+  wrong(value, name, "the value does not fit", expected);
   return std::nullopt;
 }
 
@@ -264,7 +299,7 @@ std::optional<Option> Reader::number(const OptionSpec& spec, const Value& value,
   const bool span = spec.type == OptionType::Span;
   std::optional<std::int64_t> number;
   if (value.kind == Value::Kind::Scalar && span) {
-    const auto duration = parse_duration(value.text);
+    const auto duration = read_duration(value.text);
     if (duration) number = duration->count();
   } else if (value.kind == Value::Kind::Scalar) {
     number = spec.type == OptionType::Factor  ? thousandths(value.text)
@@ -285,7 +320,7 @@ std::optional<Option> Reader::number(const OptionSpec& spec, const Value& value,
       number || (digits && !span)
           ? " is out of range"
           : std::string(span ? " is not a valid duration" : " is not ") + (span ? "" : what);
-  const auto seconds = span && digits ? parse_duration(value.text + "s") : std::nullopt;
+  const auto seconds = span && digits ? read_duration(value.text + "s") : std::nullopt;
   const bool fits =
       seconds && (!bounded || (seconds->count() >= spec.min && seconds->count() <= spec.max));
   wrong(value, name, value.describe() + misfit,
@@ -296,8 +331,8 @@ std::optional<Option> Reader::number(const OptionSpec& spec, const Value& value,
 /// One of the key's words; one of its later words is not supported yet.
 std::optional<Option> Reader::word(const OptionSpec& spec, const Value& value,
                                    const std::string& name) {
-  if (std::ranges::find(spec.words, value.text) != spec.words.end()) return value.text;
-  if (std::ranges::find(spec.later, value.text) != spec.later.end()) {
+  if (auto known = match_word(value.text, spec.words)) return *std::move(known);
+  if (match_word(value.text, spec.later)) {
     report_.later(value.place, path_of(name) + ": " + value.text);
     return std::nullopt;
   }

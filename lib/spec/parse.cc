@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "core/model/declared.h"
 #include "core/state/state.h"
+#include "spec/causes.h"
 #include "spec/old_forms.h"
 #include "spec/sections.h"
 #include "spec/text.h"
@@ -13,16 +14,22 @@
 namespace fettle::spec {
 namespace {
 
-/// A file that is YAML.
+/// One of the documents of a file that is YAML.
 struct Document {
   std::string file;
   Value root;
+  bool file_has_version = false;  // in any of its documents
 };
+
+bool has_version(const Value& root) {
+  return std::ranges::count(root.map, "version", &Value::Entry::key) > 0;
+}
 
 std::vector<Document> read_all(const std::vector<core::SourceFile>& files,
                                std::vector<Diagnostic>& diagnostics) {
   std::vector<Document> documents;
   std::size_t bytes = 0;
+  AliasBudget budget;
   for (const core::SourceFile& file : files) {
     if (diagnostics.size() >= kDiagnosticsMax) break;
     bytes += file.text.size();
@@ -31,9 +38,9 @@ std::vector<Document> read_all(const std::vector<core::SourceFile>& files,
           {file.name, 1, 1, "", "all files together are larger than 8 MiB", "", ""});
       break;
     }
-    const std::size_t before = diagnostics.size();
-    Value root = read_document(file.name, file.text, diagnostics);
-    if (diagnostics.size() == before) documents.push_back({file.name, std::move(root)});
+    std::vector<Value> roots = read_documents(file.name, file.text, diagnostics, budget);
+    const bool versioned = std::ranges::any_of(roots, has_version);
+    for (Value& root : roots) documents.push_back({file.name, std::move(root), versioned});
   }
   return documents;
 }
@@ -47,16 +54,18 @@ void parse_engines(Section section, const Value& root) {
   });
 }
 
-void parse_file(Section section, const Value& root) {
-  Reader reader(section.report, root, "");
-  const bool only_tests = reader.has("tests") && !reader.has("version");
+void parse_file(Section section, const Document& document) {
+  Reader reader(section.report, document.root, "");
+  reader.take_extensions();
+  const bool needs_version = !reader.has("tests") && !document.file_has_version;
   reader.take("tests");
   if (section.tests != nullptr) {
     reader.each("tests", [&](const Value& item, const std::string& path) {
       parse_test(section, item, path);
     });
   }
-  if (const Value* version = only_tests ? nullptr : reader.need("version", "version: 1");
+  if (const Value* version =
+          needs_version ? reader.need("version", "version: 1") : reader.take("version");
       version != nullptr && version->text != "1") {
     reader.wrong(*version, "version", version->describe() + " is not a version of this language",
                  "1");
@@ -134,10 +143,11 @@ void check_references(const std::vector<Reference>& references,
   for (const auto& [name, place] : taken) names.push_back(name);
   for (const Reference& use : references) {
     if (taken.contains(use.name)) continue;
-    add_unknown(diagnostics,
-                {use.file, use.place.line, use.place.column, use.path,
-                 "there is no " + kind + " named '" + shown(use.name) + "'", "", ""},
-                use.name, names);
+    add_unknown(
+        diagnostics,
+        {use.file, use.place.line, use.place.column, use.path,
+         "there is no " + kind + " named '" + shown(use.name) + "'" + cause_in(use.name), "", ""},
+        use.name, names);
   }
 }
 
@@ -170,11 +180,11 @@ const core::KindSpec* take_kind(Reader& reader, const std::vector<core::KindSpec
   const Value* value = reader.need(key, "a kind");
   if (value == nullptr) return nullptr;
   std::vector<std::string> words;
-  for (const core::KindSpec& kind : kinds) {
-    if (kind.name == value->text) return &kind;
-    words.push_back(kind.name);
+  for (const core::KindSpec& kind : kinds) words.push_back(kind.name);
+  if (const auto name = match_word(value->text, words)) {
+    return &*std::ranges::find(kinds, *name, &core::KindSpec::name);
   }
-  if (std::ranges::find(later, value->text) != later.end()) {
+  if (match_word(value->text, later)) {
     reader.report().later(value->place, reader.path_of(key) + ": " + value->text);
     return nullptr;
   }
@@ -187,7 +197,8 @@ const core::KindSpec* take_kind(Reader& reader, const std::vector<core::KindSpec
 
 namespace {
 
-Parsed parse_all(const std::vector<core::SourceFile>& files, Strictness strictness, Tests* tests) {
+Parsed parse_all(std::vector<core::SourceFile> files, Strictness strictness, Tests* tests) {
+  for (core::SourceFile& file : files) file.text = as_utf8(std::move(file.text));
   Parsed parsed;
   core::Spec spec;
   Names names;
@@ -205,7 +216,7 @@ Parsed parse_all(const std::vector<core::SourceFile>& files, Strictness strictne
     if (parsed.diagnostics.size() >= kDiagnosticsMax) break;
     Report report{document.file, strictness, parsed.diagnostics, &parsed.warnings};
     translate_spec_file(report, document.root);
-    parse_file(section(report), document.root);
+    parse_file(section(report), document);
   }
   check_references(references.services, names.services, "service", parsed.diagnostics);
   check_references(references.receivers, names.receivers, "receiver", parsed.diagnostics);
@@ -221,7 +232,7 @@ Parsed parse_all(const std::vector<core::SourceFile>& files, Strictness strictne
   sort_by_place(file_names, parsed.diagnostics);
   sort_by_place(file_names, parsed.warnings);
   if (parsed.diagnostics.empty()) {
-    spec.sources = files;
+    spec.sources = std::move(files);
     parsed.spec = std::move(spec);
   }
   return parsed;

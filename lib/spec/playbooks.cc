@@ -166,7 +166,7 @@ void parse_receiver(Section& section, const Value& item, const std::string& path
 }
 
 void parse_route(Section& section, const Value& value) {
-  Reader reader(section.report, value, "route");
+  Reader reader(section.report, value, "route", main_key_of("route"));
   take_keys(section, reader, section.spec.route);
 }
 

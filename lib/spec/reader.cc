@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "spec/causes.h"
 #include "spec/text.h"
 
 namespace fettle::spec {
@@ -12,7 +13,21 @@ bool is_digit(char c) { return c >= '0' && c <= '9'; }
 bool is_visible(char c) { return c > ' ' && c <= '~'; }
 bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
 
+/// `{key: value}`, or Null if `value` is no short form.
+Value long_form_of(const Value& value, const std::string& key) {
+  if (key.empty() || value.kind != Value::Kind::Scalar) return {};
+  return {.kind = Value::Kind::Map, .place = value.place, .map = {{key, value.place, value}}};
+}
+
 }  // namespace
+
+std::string main_key_of(std::string_view name) {
+  if (name == "model") return "id";
+  if (name == "slo") return "availability";
+  if (name == "trigger") return "verdict";
+  if (name == "route") return "receiver";
+  return name == "log" ? "level" : "";
+}
 
 void Report::add(Place at, std::string path, std::string message, std::string expected,
                  std::string did_you_mean) {
@@ -30,10 +45,14 @@ void Report::later(Place at, std::string path) {
   if (strictness == Strictness::Apply) add(at, std::move(path), "not supported yet");
 }
 
-Reader::Reader(Report& report, const Value& value, std::string path)
-    : report_(report), value_(value), path_(std::move(path)) {
-  if (value.kind != Value::Kind::Map) {
-    report_.add(value.place, path_, value.describe() + " was given", "a map");
+Reader::Reader(Report& report, const Value& value, std::string path, const std::string& main_key)
+    : report_(report),
+      long_form_(long_form_of(value, main_key)),
+      value_(long_form_.map.empty() ? value : long_form_),
+      path_(std::move(path)) {
+  if (value_.kind != Value::Kind::Map) {
+    report_.add(value.place, path_, value.describe() + " was given" + cause_in(value.text),
+                "a map");
   }
 }
 
@@ -43,8 +62,15 @@ Reader::~Reader() {
     if (taken_.contains(entry.key)) continue;
     if (report_.full()) return;
     const std::string key = shown(entry.key);
+    const bool holds_anchor = path_.empty() && entry.value.anchored;
     report_.add(entry.place, path_of(key), "unknown key '" + key + "'", "one of " + joined(known_),
-                nearest(entry.key, known_));
+                holds_anchor ? "x-" + key : nearest(entry.key, known_));
+  }
+}
+
+void Reader::take_extensions() {
+  for (const Value::Entry& entry : value_.map) {
+    if (entry.key.starts_with("x-")) taken_.insert(entry.key);
   }
 }
 
@@ -80,7 +106,12 @@ const Value* Reader::need(const std::string& key, const std::string& expected) {
 
 void Reader::wrong(const Value& value, const std::string& key, const std::string& message,
                    const std::string& expected, const std::string& did_you_mean) {
-  report_.add(value.place, path_of(key), message, expected, did_you_mean);
+  report_.add(value.place, path_of(key), message + cause_in(value.text), expected, did_you_mean);
+}
+
+void Reader::warn_if_doubtful(const Value& value, const std::string& key) {
+  const std::string doubt = doubt_about(value.text);
+  if (!doubt.empty()) report_.warn(value.place, path_of(key), doubt);
 }
 
 std::optional<std::string> Reader::text(const std::string& key) {
@@ -94,6 +125,7 @@ std::optional<std::string> Reader::text(const std::string& key) {
     wrong(*found, key, found->describe() + " was given", "a text without control characters");
     return std::nullopt;
   }
+  warn_if_doubtful(*found, key);
   return found->text;
 }
 

@@ -12,6 +12,7 @@
 #include "core/model/kind.h"
 #include "core/model/model.h"
 #include "spec/document.h"
+#include "spec/forms.h"
 
 namespace fettle::spec {
 
@@ -36,8 +37,9 @@ struct Report {
 
 class Reader {
  public:
-  /// `value` should be a map; anything else is reported and reads as empty.
-  Reader(Report& report, const Value& value, std::string path);
+  /// `value` should be a map; anything else is reported and reads as empty. With a
+  /// `main_key`, a text stands for a map with that one key.
+  Reader(Report& report, const Value& value, std::string path, const std::string& main_key = "");
   ~Reader();
   Reader(const Reader&) = delete;
   Reader& operator=(const Reader&) = delete;
@@ -74,6 +76,10 @@ class Reader {
   core::Options options(const core::KindSpec& kind);
   /// Accepts every key that is left (a kind that this version does not know yet).
   void take_rest() { whole_ = true; }
+  /// At the top of a file: accepts the keys `x-…`, which hold anchors.
+  void take_extensions();
+  /// The scheme of the addresses that are read from now on; at first it is http.
+  void set_scheme(Scheme scheme) { scheme_ = scheme; }
 
   std::string path_of(const std::string& key) const;
   void wrong(const Value& value, const std::string& key, const std::string& message,
@@ -82,6 +88,7 @@ class Reader {
   Report& report() { return report_; }
 
  private:
+  void warn_if_doubtful(const Value& value, const std::string& key);
   std::optional<core::Option> option_or_default(const core::OptionSpec& spec);
   std::optional<core::Option> option(const core::OptionSpec& spec, const Value& value);
   std::optional<core::Option> named_texts(const core::OptionSpec& spec, const Value& value);
@@ -91,15 +98,24 @@ class Reader {
                                      const std::string& name);
   std::optional<core::Option> word(const core::OptionSpec& spec, const Value& value,
                                    const std::string& name);
+  std::optional<core::Option> address(const Value& value, const std::string& name);
+  std::optional<core::Option> url(const Value& value, const std::string& name);
   std::optional<core::Option> command(const core::OptionSpec& spec, const Value& value);
 
   Report& report_;
+  Value long_form_;  // of a text that stands for a map
   const Value& value_;
   std::string path_;
   std::vector<std::string> known_;
   std::set<std::string> taken_;
   bool whole_ = false;
+  bool has_url_secret_ = false;  // among the options of its kind
+  Scheme scheme_ = Scheme::Http;
 };
+
+/// The key that a text stands for where the map `name` is expected: `model: NAME` is
+/// `model: {id: NAME}`. Empty: the map has no short form.
+std::string main_key_of(std::string_view name);
 
 /// An http:// or https:// address with a host, and a port from 1 to 65535 if one stands there.
 bool is_url(std::string_view text);
@@ -110,6 +126,5 @@ bool is_socket(std::string_view text);
 bool is_server_name(std::string_view text);
 using core::is_name;
 using core::parse_address;
-using core::parse_duration;
 
 }  // namespace fettle::spec

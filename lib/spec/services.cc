@@ -52,6 +52,7 @@ void parse_parts(Section& section, Reader& reader, core::NodeSpec& node) {
 void parse_node(Section& section, core::ServiceSpec& service, Addresses& taken, const Value& item,
                 const std::string& path) {
   Reader reader(section.report, item, path);
+  if (!service.access.tls.ca.empty()) reader.set_scheme(Scheme::Https);
   core::NodeSpec node;
   node.name = take_name(section, reader, section.names.nodes);
   take_keys(section, reader, node);
@@ -105,6 +106,10 @@ void check_engine(Section& section, Reader& reader, std::string& engine) {
   if (engine.empty()) engine = "generic";
   if (section.engines.contains(engine)) return;
   const std::vector<std::string> names = names_of(section.engines);
+  if (auto known = match_word(engine, names)) {
+    engine = *std::move(known);
+    return;
+  }
   const std::string list = joined(names);
   reader.wrong(*reader.take("engine"), "engine", "'" + shown(engine) + "' is not known here",
                "one of " + list, nearest(engine, names));

@@ -39,8 +39,10 @@ void parse_window(Section& section, const Value& item, const std::string& path) 
   core::WindowSpec window;
   window.name = take_name(section, reader, section.names.windows);
   take_keys(section, reader, window);
+  window.times = canonical_times(window.times);
   if (!window.times.empty() && !core::parse_times(window.times)) {
-    reader.wrong(*reader.take("times"), "times", "'" + shown(window.times) + "' is not a time span",
+    const Value& times = *reader.take("times");
+    reader.wrong(times, "times", times.describe() + " is not a time span",
                  "from when to when, such as \"02:00-04:00\"; a whole day is \"00:00-24:00\"");
   }
   check_location(reader, window.location);

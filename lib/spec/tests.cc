@@ -1,6 +1,7 @@
 // `tests`: how the nodes are seen over time, and what is to follow (core/rehearsal.h).
 #include <algorithm>
 
+#include "base/duration.h"
 #include "base/text.h"
 #include "core/driver/virtual_group.h"
 #include "spec/sections.h"
@@ -46,15 +47,16 @@ void use_node(Section& section, const std::string& name, Place place, const std:
 /// What one probe sees, or with an empty `probe` whichever can.
 void take_sight(Section& section, const Value& value, const Reference& node,
                 const std::string& probe, core::Seen& seen) {
-  const auto word = sights().find(value.text);
-  seen.busy = probe.empty() && value.text == kBusy;
+  std::vector<std::string> words = seen_words();
+  if (probe.empty()) words.emplace_back(kBusy);
+  const std::string name = match_word(value.text, words).value_or("");
+  const auto word = sights().find(name);
+  seen.busy = name == kBusy;
   if (seen.busy || word != sights().end()) {
     core::Outcome& outcome = probe.empty() ? seen.fault : seen.by_probe[probe];
     outcome = seen.busy ? core::Outcome::Timeout : word->second;
     return section.tests->sights.push_back({node, outcome, probe});
   }
-  std::vector<std::string> words = seen_words();
-  if (probe.empty()) words.emplace_back(kBusy);
   section.report.add(value.place, node.path,
                      value.describe() + " is not something that a look sees",
                      "one of " + joined(words), nearest(value.text, words));
@@ -86,7 +88,7 @@ void parse_seen(Section& section, const Value& nodes, const std::string& path,
 
 /// Reports what is no time after the test's start.
 core::Duration take_time(Section& section, const Value::Entry& entry, const std::string& path) {
-  const auto at = parse_duration(entry.key);
+  const auto at = read_duration(entry.key);
   if (!at || *at > kWithinMax) {
     section.report.add(entry.place, path, "'" + shown(entry.key) + "' is not a valid time",
                        "a duration from the test's start, 0s to 1d");
@@ -157,6 +159,7 @@ void parse_fails(Section& section, Reader& reader, core::PlaybookTest& test) {
 void take_action(Reader& reader, const std::string& key, core::Expectation& expected) {
   expected.action = reader.need_text(key, "an action, such as traffic.isolate");
   const auto actions = action_names();
+  expected.action = match_word(expected.action, actions).value_or(expected.action);
   if (expected.action.empty() || std::ranges::find(actions, expected.action) != actions.end()) {
     return;
   }

@@ -18,6 +18,10 @@ struct BadText {
   std::string what;
 };
 
+/// UTF-16 and UTF-32, known by a byte order mark or by the zero bytes of their first character, as
+/// UTF-8. Anything else is returned as it is, and so is a damaged file: bad_text() reports it.
+std::string as_utf8(std::string bytes);
+
 /// The first byte that makes `text` no text: not UTF-8, or a control character (the parser takes
 /// some of them for the end of the file).
 std::optional<BadText> bad_text(std::string_view text);

@@ -236,6 +236,11 @@ TEST_F(Api, FreezeTakesALengthAndUnfreezeEndsIt) {
   EXPECT_EQ(local().post("/v1/unfreeze").status, 200);
 }
 
+TEST_F(Api, ALengthMayHaveSeveralUnitsAndFractions) {
+  EXPECT_EQ(local().post("/v1/freeze", R"({"for":"1h 29.5m 30s"})").status, 200);
+  EXPECT_EQ(only_command<core::command::Freeze>().length, std::chrono::minutes(90));
+}
+
 TEST_F(Api, AFreezeWithoutALengthLastsAnHour) {
   EXPECT_EQ(local().post("/v1/freeze").status, 200);
   EXPECT_EQ(only_command<core::command::Freeze>().length, std::chrono::hours(1));

@@ -236,6 +236,19 @@ TEST_F(SetupBalancers, TraefikGetsWhatItLacksInItsOwnForm) {
   EXPECT_TRUE(notes_[1].contains("/dynamic/bad.yaml:2:")) << notes_[1];
 }
 
+TEST_F(SetupBalancers, TraefikServersThatAnAliasSharesAreNotSteered) {
+  const std::string file = write("chat.yaml", R"(http:
+  services:
+    a: {loadBalancer: {servers: &both [{url: "http://h1:8000"}]}}
+    b: {loadBalancer: {servers: *both}}
+    c: {loadBalancer: {servers: [{url: "http://h2:8000"}]}}
+)");
+  const auto found = traefik({.arguments = {"traefik", "--providers.file.filename", file}}).value();
+  ASSERT_EQ(found.pools.size(), 3U);
+  EXPECT_EQ(found.pools[0].file + found.pools[1].file, "");
+  EXPECT_EQ(found.pools[2].file, file);
+}
+
 TEST_F(SetupBalancers, TraefiksFlagsAreRead) {
   const Started started{
       .arguments = {"traefik", "--api.insecure", "--entryPoints.traefik.address=:9090/tcp",

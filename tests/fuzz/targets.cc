@@ -27,6 +27,7 @@ std::span<const Target> targets() {
       Target{"server_files", run_server_files},
       Target{"smtp_replies", run_smtp_replies},
       Target{"snapshots", run_snapshots, snapshot_seeds},
+      Target{"spec_files", run_spec_files},
       Target{"templates", run_templates},
       Target{"time_zones", run_time_zones},
       Target{"urls", run_urls},

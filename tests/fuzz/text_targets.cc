@@ -3,7 +3,9 @@
 #include <cmath>
 #include <tuple>
 
+#include "base/bytes.h"
 #include "base/check.h"
+#include "base/duration.h"
 #include "base/text.h"
 #include "cli/setup/haproxy.h"
 #include "core/model/calendar.h"
@@ -16,6 +18,8 @@
 #include "io/clients/smtp_reply.h"
 #include "probes/completion.h"
 #include "probes/counters.h"
+#include "spec/member_file.h"
+#include "spec/parse.h"
 #include "tests/fuzz/targets.h"
 
 namespace fettle::fuzz {
@@ -280,6 +284,24 @@ bool run_smtp_replies(std::string_view input) {
   FETTLE_ASSERT(read_replies(chunks_of(input)) == whole);
   const auto& [replies, failed] = whole;
   return !replies.empty() && !failed;
+}
+
+/// Input: a spec file, a member file or a duration.
+bool run_spec_files(std::string_view input) {
+  const auto duration = read_duration(input);
+  FETTLE_ASSERT(!duration || read_duration(core::to_string(*duration)) == duration);
+  const auto strict = core::parse_duration(input);
+  FETTLE_ASSERT(!strict || strict == duration);
+  const core::SourceFile file{"a.yaml", std::string(input)};
+  const spec::ParsedMember member = spec::parse_member(file, "gpu1");
+  FETTLE_ASSERT(member.member.has_value() == member.diagnostics.empty());
+  const spec::Parsed parsed = spec::parse_tests({file});
+  FETTLE_ASSERT(parsed.spec.has_value() == parsed.diagnostics.empty());
+  if (!parsed.spec) return duration || member.member;
+  // The group stores the sources, and an operator may apply them again.
+  const spec::Parsed again = spec::parse(parsed.spec->sources, spec::Strictness::Apply);
+  FETTLE_ASSERT(again.spec && encode(*again.spec) == encode(*parsed.spec));
+  return true;
 }
 
 bool run_time_zones(std::string_view input) {

@@ -85,7 +85,10 @@ function keysOf(schema, at) {
   if (typeof schema !== 'object') return [];
   const words = schema.enum ?? ('const' in schema ? [schema.const] : []);
   const variants = ['oneOf', 'anyOf', 'allOf'].flatMap((key) => schema[key] ?? []);
-  const kindOf = (one) => (one.properties?.kind ?? one.properties?.action)?.const;
+  const kindOf = (one) => {
+    const kind = one.properties?.kind ?? one.properties?.action;
+    return (kind?.anyOf?.[0] ?? kind)?.const; // the second variant has its other spellings
+  };
   return [
     ...words.map((word) => `${at} = ${word}`),
     ...Object.entries(schema.properties ?? {}).flatMap(([key, inner]) => [`${at}.${key}`, ...keysOf(inner, `${at}.${key}`)]),

@@ -17,11 +17,11 @@ validator = jsonschema.Draft7Validator(schema)
 
 
 def problems(text):
-    return [error.message for error in validator.iter_errors(yaml.safe_load(text))]
+    return [error.message for one in yaml.safe_load_all(text) for error in validator.iter_errors(one)]
 
 
 good = glob.glob("etc/conf.d/*.yaml") + glob.glob("etc/playbooks/*.yaml") + glob.glob("etc/engines/*.yaml")
-good += ["tests/spec/data/tests.yaml", "tests/releases/spec_3e0b99c.yaml"]
+good += ["tests/spec/data/tests.yaml", "tests/spec/data/forms.yaml", "tests/releases/spec_3e0b99c.yaml"]
 assert len(good) > 8, good
 for path in good:
     with open(path, encoding="utf-8") as file:
@@ -34,6 +34,10 @@ for wrong in [
     f"version: 1\nservices: [{{name: chat, {NODES}, min_helthy: 1}}]",
     f"version: 1\nservices: [{{name: chat, {NODES}, min_healthy: 5001}}]",
     f"version: 1\nservices: [{{name: chat, {NODES}, confirm_gap: 25}}]",
+    f"version: 1\nservices: [{{name: chat, {NODES}, confirm_gap: 1m30}}]",
+    f"version: 1\nservices: [{{name: chat, {NODES}, model: [a]}}]",
+    f"version: 1\nservices: [{{name: chat, {NODES}, failback: Swapped}}]",
+    "version: 1\ndefaults: {}",
     f"version: 1\nservices: [{{name: chat, {NODES}, probes: [{{name: p, kind: tcp, path: /x}}]}}]",
     f"version: 1\nservices: [{{name: chat, {NODES}, traffic: {{kind: haproxy}}}}]",
     "version: 1\nplaybooks: [{name: p, trigger: {verdict: down}, steps: [{id: a, action: notify.send}]}]",

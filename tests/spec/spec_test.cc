@@ -288,15 +288,15 @@ TEST(Addresses, MayBeNamesIPv4AndIPv6) {
   }
 }
 
-TEST(Durations, CarryTheirUnit) {
-  EXPECT_EQ(parse_duration("250ms"), milliseconds(250));
-  EXPECT_EQ(parse_duration("0s"), seconds(0));
-  EXPECT_EQ(parse_duration("5m"), minutes(5));
-  EXPECT_EQ(parse_duration("2h"), std::chrono::hours(2));
-  EXPECT_EQ(parse_duration("30d"), std::chrono::hours(720));
+TEST(Durations, OfTheReplicatedEngineCarryOneUnit) {
+  EXPECT_EQ(core::parse_duration("250ms"), milliseconds(250));
+  EXPECT_EQ(core::parse_duration("0s"), seconds(0));
+  EXPECT_EQ(core::parse_duration("5m"), minutes(5));
+  EXPECT_EQ(core::parse_duration("2h"), std::chrono::hours(2));
+  EXPECT_EQ(core::parse_duration("30d"), std::chrono::hours(720));
   for (const char* wrong : {"", "s", "5", "5 s", " 5s", "5S", "5sec", "1.5s", "-1s", "+1s", "1s2ms",
                             "1e3s", "99999999999999999999s", "1000000001s", "36501d"}) {
-    EXPECT_FALSE(parse_duration(wrong)) << '\'' << wrong << '\'';
+    EXPECT_FALSE(core::parse_duration(wrong)) << '\'' << wrong << '\'';
   }
 }
 

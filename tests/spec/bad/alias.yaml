@@ -1,8 +1,7 @@
-# An alias, which could grow a small file without end.
-# expect: 8:5: aliases (*name) are not supported
+# An alias inside its own anchor, which would grow without end.
+# expect: 7:13: this alias is inside the value that it names
 version: 1
 services:
   - &chat
     name: chat
-    nodes: [{name: chat-a, address: 10.0.0.11:8000}]
-  - *chat
+    nodes: [*chat]

@@ -4,7 +4,7 @@
 # expect: 19:30: services[0].probes[2].path: unknown key 'path'
 # expect: 20:38: services[0].traffic.socket: 'admin.sock' does not fit
 # expect: 20:59: services[0].traffic.backend: a map does not fit
-# expect: 25:77: playbooks[0].steps[0].input.severity: 'warn' is not known here
+# expect: 25:77: playbooks[0].steps[0].input.severity: 'loud' is not known here
 # expect: 26:52: playbooks[0].steps[1].input.text: unknown key 'text'
 # expect: 28:40: receivers[0].url: the value does not fit
 # expect: 29:5: receivers[1]: both url and url_secret are given
@@ -22,7 +22,7 @@ playbooks:
   - name: tell
     trigger: {verdict: down}
     steps:
-      - {id: tell, action: notify.send, input: {receiver: oncall, severity: warn}}
+      - {id: tell, action: notify.send, input: {receiver: oncall, severity: loud}}
       - {id: out, action: traffic.isolate, input: {text: now}}
 receivers:
   - {name: oncall, kind: webhook, url: "ftp://127.0.0.1/hook"}

@@ -2,7 +2,7 @@
 # expect: 15:44: route.repeat_interval: pages would be repeated all the time ... at least 5m
 # expect: 15:59: route.escalate: 'oncall' is told already
 # expect: 17:43: maintenance[0].times: '2-4' is not a time span ... "02:00-04:00"
-# expect: 18:47: maintenance[1].weekdays[0]: 'sun' is not known here
+# expect: 18:47: maintenance[1].weekdays[0]: 'snu' is not known here
 # expect: 18:85: maintenance[1].location: '../x' is not a time zone ... Europe/Berlin
 # expect: 19:12: maintenance[2].name: 'patch' is taken
 # expect: 19:27: maintenance[2].nodes[0]: there is no node named 'chat-z'
@@ -15,6 +15,6 @@ receivers:
 route: {receiver: oncall, repeat_interval: 10s, escalate: {receiver: oncall}}
 maintenance:
   - {name: patch, nodes: [chat-a], times: "2-4"}
-  - {name: other, nodes: [chat-a], weekdays: [sun], times: "02:00-04:00", location: ../x}
+  - {name: other, nodes: [chat-a], weekdays: [snu], times: "02:00-04:00", location: ../x}
   - {name: patch, nodes: [chat-z], times: "02:00-04:00"}
 deadman: {receiver: nobody}

@@ -1,5 +1,5 @@
-# Two documents in one file.
-# expect: 5:1: a second document in one file
+# An error in a second document has its line in the file.
+# expect: 5:1: recievers: unknown key 'recievers'
 version: 1
 ---
-version: 1
+recievers: []

@@ -20,5 +20,5 @@ receivers:
   - {name: f, kind: webhook, url: "https://10.0.0.1:70000/hook"}
   - {name: g, kind: webhook, url: "http://10.0.0.1:/hook"}
   - {name: h, kind: webhook, url: "http://on call/hook"}
-  - {name: i, kind: webhook, url: "HTTP://10.0.0.1/hook"}
+  - {name: i, kind: webhook, url: "HTPP://10.0.0.1/hook"}
   - {name: j, kind: webhook, url: "http://[::1:80/hook"}

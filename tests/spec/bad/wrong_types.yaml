@@ -11,7 +11,7 @@
 # expect: 25:12: playbooks: 'out' was given
 # expect: 29:10: receivers[0].url: the value does not fit
 # expect: 30:12: receivers[0].retry: '3' was given
-# expect: 31:8: route: 'oncall' was given
+# expect: 31:8: route: a list was given
 version: [1]
 services:
   - chat
@@ -28,4 +28,4 @@ receivers:
     kind: webhook
     url: [a, b]
     retry: 3
-route: oncall
+route: [oncall]

@@ -60,6 +60,47 @@ test('the examples of the documentation are good', { timeout: 30000 }, async () 
   }
 });
 
+test('UTF-16 files and other forms of flags give what the plain forms give', { timeout: 60000 }, () =>
+  Scene.play(async (scene) => {
+    const nodes = await startNodes(scene, ['chat-a']);
+    const text = `version: 1\nservices:\n${serviceYaml('chat', nodes)}`;
+    const files = await memberFiles(scene, text);
+    for (const file of [files.spec, files.member]) {
+      fs.writeFileSync(file, `\ufeff${fs.readFileSync(file, 'utf8')}`, 'utf16le');
+    }
+    await startLightMember(scene, files);
+    const status = await untilSays(files, HEALTHY_MS, ({ revision }) => revision === 1, 'status');
+    assert.deepStrictEqual(status.notes, []);
+    assert.strictEqual((await ask(files, 'spec')).files[0].text, text);
+    assert.deepStrictEqual((await ask(files, 'diff', '-f', files.spec)).changes, []);
+
+    const fettle = (...args) => runToEnd(FETTLE, ['--socket', files.socket, ...args]);
+    const said = (...args) => fettle(...args).catch((error) => error.message.replace(/^[^]*?: exit /, 'exit '));
+    for (const [plain, other, expected] of [
+      ['--output yaml spec', '--output YAML spec', /^revision: 1/],
+      ['completion bash', 'completion Bash', /complete/],
+      ['slo --window 90m', 'slo --window 1h30m', /./],
+      ['kv lock a --ttl 2 --wait 1 -- echo held', 'kv lock a --ttl 2s --wait 0.5s -- echo held', /held/],
+      ['drain nobody --timeout 90s', 'drain nobody --timeout 1m30s', /^exit 4/],
+      ['rollback 1 --dry-run --prune --force restore', 'rollback 1 --dry-run --prune --force Restore', /^(?!exit)/],
+      [`--server http://127.0.0.1:${files.api} spec`, `--server HTTP://127.0.0.1:${files.api}/v1/ spec`, /revision 1/],
+      [`member add m2 --role learner --address 127.0.0.1:${nodes[0].port}`,
+        `member add m2 --role Learner --address https://127.0.0.1:${nodes[0].port}/`, /tls/i],
+    ]) {
+      const result = await said(...plain.split(' '));
+      assert.match(result, expected, plain);
+      assert.strictEqual(await said(...other.split(' ')), result, other);
+    }
+    await fettle('token', 'create', 'ci', '--role', 'Viewer', '--for', '1 week');
+    assert.strictEqual((await ask(files, 'token', 'list')).tokens[0].role, 'viewer');
+    // These end while the flags are read.
+    const node = `127.0.0.1:${nodes[0].port}`;
+    assert.match(await said('setup', '--dry-run', '--node', `https://${node}`), /^exit 2\n[^]*says https/);
+    assert.match(await said('setup', '--dry-run', '--node', `http://${node}/a`), /^exit 2\n[^]*path other than/);
+    assert.match(await said('kv', 'lock', 'a', '--ttl', '1m30', '--', 'true'), /^exit 2\n[^]*not a valid duration/);
+  }),
+);
+
 test('a member file beside the spec is judged as one', { timeout: 30000 }, () =>
   Scene.play(async (scene) => {
     scene.write('all/fettled.yaml', 'alow: {}\ndata_dir: /var/lib/fettle\n');
