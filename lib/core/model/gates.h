@@ -32,5 +32,7 @@ inline constexpr std::uint32_t kGateDivert = 2;
 inline constexpr std::uint32_t kGateAnyBalancer = 2;
 /// A node or a step may name a container (model/container_name.h).
 inline constexpr std::uint32_t kGateContainers = 2;
+/// A playbook's message is retried for longer than its receiver's `retry` (paging/outbox.cc).
+inline constexpr std::uint32_t kGateLateRounds = 2;
 
 }  // namespace fettle::core

@@ -140,7 +140,7 @@ void not_sent(Applying& ap, const std::string& key, bool refused, const std::str
   if (alert.not_sent % voters != 0 && !FETTLE_MUTANT(core_one_member_alone_tells)) return;
   const auto rounds = static_cast<std::uint32_t>(alert.not_sent / voters);
   const bool beats = alert.purpose == Purpose::Heartbeat;  // the next one is the next try
-  const bool has_late_rounds = is_notice(alert) && ap.state.level >= kGateAnyBalancer;
+  const bool has_late_rounds = is_notice(alert) && ap.state.level >= kGateLateRounds;
   const std::uint32_t late_rounds = has_late_rounds ? kNoticeLateRounds : 0;
   if (receiver == nullptr || rounds > receiver->retry.count + late_rounds || beats) {
     return give_up_receiver(ap, key, reason);
