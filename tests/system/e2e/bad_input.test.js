@@ -83,7 +83,7 @@ test('UTF-16 files and other forms of flags give what the plain forms give', { t
       ['kv lock a --ttl 2 --wait 1 -- echo held', 'kv lock a --ttl 2s --wait 0.5s -- echo held', /held/],
       ['drain nobody --timeout 90s', 'drain nobody --timeout 1m30s', /^exit 4/],
       ['rollback 1 --dry-run --prune --force restore', 'rollback 1 --dry-run --prune --force Restore', /^(?!exit)/],
-      [`--server http://127.0.0.1:${files.api} spec`, `--server HTTP://127.0.0.1:${files.api}/v1/ spec`, /revision 1/],
+      [`--server http://127.0.0.1:${files.api} silence list`, `--server HTTP://127.0.0.1:${files.api}/v1/ silence list`, /^(?!exit)/],
       [`member add m2 --role learner --address 127.0.0.1:${nodes[0].port}`,
         `member add m2 --role Learner --address https://127.0.0.1:${nodes[0].port}/`, /tls/i],
     ]) {
