@@ -9,11 +9,11 @@ const { test } = require('node:test');
 const { Scene, ROOT, BIN } = require('../../support/js/scene.js');
 const { SystemdHost, skipWithoutRoot } = require('../../support/js/systemd_host.js');
 const { runToEnd } = require('../../support/js/processes.js');
+const { blocksOf, commandsIn, follow, type } = require('../../support/js/tutorial_page.js');
 
-const PAGE = fs.readFileSync(path.join(ROOT, 'docs/tutorial.md'), 'utf8');
+const PAGE = blocksOf('docs/tutorial.md');
 const PACK_MS = 120000;
 const PORTS = [8101, 8102];
-const QUESTION = '[y/N] ';
 const SETUP = 'fettle setup --receiver http://127.0.0.1:9099/hook';
 const GROUP = 'fettle setup --yes --cluster prod --address 10.9.0.1';
 const SPEC = '/etc/fettle/conf.d/services.yaml';
@@ -24,41 +24,8 @@ cluster: {name: prod, members: [{name: gpu1, address: "10.9.0.1:7701"}]}
 tls: {ca: /etc/fettle/tls/ca.pem, cert: /etc/fettle/tls/gpu2.pem, key: /etc/fettle/tls/gpu2.key}
 `;
 
-const blocks = (language) =>
-  [...PAGE.matchAll(/^```(\w*)\n(.*?)^```$/gms)].filter((one) => one[1] === language).map((one) => one[2]);
-
-/** Each command of the page, with the lines that the page shows as its output. */
-const steps = () =>
-  blocks('console').flatMap((block) => block.split(/^\$ /m).slice(1)).map((text) => {
-    const [command, ...shown] = text.trimEnd().split('\n');
-    return { command, shown: shown.filter(Boolean) };
-  });
-
-/** The lines must come in this order. `…` stands for any text, and blanks may differ. */
-function assertShows(output, shown) {
-  let rest = output;
-  for (const line of shown) {
-    const literal = line.trim().replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
-    const found = new RegExp(literal.replace(/ +/g, ' +').replaceAll('…', '.*?')).exec(rest);
-    assert.ok(found, `the page shows "${line}", but the output is:\n${output}`);
-    rest = rest.slice(found.index + found[0].length);
-  }
-}
-
-/** Types a command at a terminal, and `answer` once it asks. */
-function type(host, command, answer = 'n') {
-  const terminal = ['env', '-C', '/srv', 'NO_COLOR=1', 'TERM=dumb', 'SHELL=/bin/sh', 'script', '-qec'];
-  const child = host.spawn(...terminal, command, '/dev/null');
-  let output = '';
-  child.stdout.setEncoding('utf8').on('data', (text) => {
-    output += text;
-    if (output.endsWith(QUESTION)) child.stdin.write(`${answer}\n`);
-  });
-  return new Promise((resolve, reject) => {
-    child.once('error', reject);
-    child.once('close', (code) => resolve({ code, output }));
-  });
-}
+const blocks = (language) => PAGE.filter((one) => one.language === language).map((one) => one.text);
+const steps = () => blocks('console').flatMap(commandsIn);
 
 /** The host as the page's reader has it. Of Fettle it has only the package's file. */
 async function bootSite(scene) {
@@ -96,12 +63,9 @@ async function followPage(host, sh) {
   const before = await server();
   assert.deepStrictEqual([...blocks('sh'), ...blocks('')], [], 'commands belong in console blocks');
   assert.match(steps()[0].command, /^apt install/);
-  for (const { command, shown } of steps()) {
-    const answer = shown.find((line) => line.includes(QUESTION))?.split(QUESTION)[1];
-    if (answer) await sh('test ! -e /etc/fettle/fettled.yaml');
-    const { code, output } = await type(host, command, answer);
-    assert.strictEqual(code, 0, `${command}\n${output}`);
-    assertShows(output, shown);
+  for (const step of steps()) {
+    if (step.answer) await sh('test ! -e /etc/fettle/fettled.yaml');
+    await follow(host, step);
   }
   assert.ok(![before, '0\n'].includes(await server()), 'the killed server runs again');
   assert.match(await sh('cat /run/pages'), /test/);

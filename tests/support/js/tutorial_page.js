@@ -1,0 +1,57 @@
+// Reads a tutorial's commands and their output from its page, and types them into a test host.
+'use strict';
+
+const assert = require('node:assert');
+const fs = require('node:fs');
+const path = require('node:path');
+const { ROOT } = require('./scene.js');
+
+const QUESTION = '[y/N] ';
+
+/** The page's code blocks, as [{language, text}]. */
+const blocksOf = (page) =>
+  [...fs.readFileSync(path.join(ROOT, page), 'utf8').matchAll(/^```(\w*)\n(.*?)^```$/gms)]
+    .map(([, language, text]) => ({ language, text }));
+
+/** Each command of a `console` block, with the lines shown as its output and the answer typed. */
+const commandsIn = (block) =>
+  block.split(/^\$ /m).slice(1).map((text) => {
+    const [command, ...shown] = text.trimEnd().split('\n');
+    const answer = shown.find((line) => line.includes(QUESTION))?.split(QUESTION)[1];
+    return { command, shown: shown.filter(Boolean), answer };
+  });
+
+/** The lines must come in this order. `…` stands for any text, and blanks may differ. */
+function assertShows(output, shown) {
+  let rest = output;
+  for (const line of shown) {
+    const literal = line.trim().replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
+    const found = new RegExp(literal.replace(/ +/g, ' +').replaceAll('…', '.*?')).exec(rest);
+    assert.ok(found, `the page shows "${line}", but the output is:\n${output}`);
+    rest = rest.slice(found.index + found[0].length);
+  }
+}
+
+/** Types a command at a terminal, and `answer` once it asks. */
+function type(host, command, answer = 'n') {
+  const terminal = ['env', '-C', '/srv', 'NO_COLOR=1', 'TERM=dumb', 'SHELL=/bin/sh', 'script', '-qec'];
+  const child = host.spawn(...terminal, command, '/dev/null');
+  let output = '';
+  child.stdout.setEncoding('utf8').on('data', (text) => {
+    output += text;
+    if (output.endsWith(QUESTION)) child.stdin.write(`${answer}\n`);
+  });
+  return new Promise((resolve, reject) => {
+    child.once('error', reject);
+    child.once('close', (code) => resolve({ code, output }));
+  });
+}
+
+/** Types one of `commandsIn`. It must succeed, and print what the page shows. */
+async function follow(host, { command, shown, answer }) {
+  const { code, output } = await type(host, command, answer);
+  assert.strictEqual(code, 0, `${command}\n${output}`);
+  assertShows(output, shown);
+}
+
+module.exports = { blocksOf, commandsIn, follow, type };
