@@ -6,15 +6,16 @@ const path = require('node:path');
 const { CASES } = require('./heal/cases.js');
 const { brokenDemands, summed } = require('./heal/demands.js');
 const { playOneSlot } = require('./heal/one_slot.js');
-const { Side, SET_UPS } = require('./heal/side.js');
+const { Side, RUNTIMES, SET_UPS } = require('./heal/side.js');
 const { playCases } = require('./lib/cases.js');
 const { table } = require('./lib/tables.js');
 
 const USAGE = `usage: ./dev bench heal [--only CASE[,CASE]] [--runs N] [--keep FOLDER]
-                        [--output text|json]
+                        [--runtime systemd|podman] [--output text|json]
        ./dev bench heal --one-slot …   long responses and hangs at real engines: tests/bench/README.md
   --only CASE[,CASE]   some of the cases: ${Object.keys(CASES).join(', ')}
   --runs N             runs of each case (1)
+  --runtime podman     the model servers are containers with --restart always, not units
   --keep FOLDER        keep the hosts' journals and Fettle's incidents and runs there
   --output json        the last line of stdout is one JSON object with all figures`;
 const WARM_UP_MS = 20000; // Fettle compares servers by their past
@@ -36,9 +37,9 @@ async function allOf(promises) {
 }
 
 /** One run of a case in all set-ups at the same time: its figures by set-up. */
-async function playRun(scene, one, folder) {
+async function playRun(scene, one, folder, { runtime }) {
   const names = Object.keys(SET_UPS);
-  const sides = await allOf(names.map((name) => Side.boot(scene, name)));
+  const sides = await allOf(names.map((name) => Side.boot(scene, name, RUNTIMES[runtime])));
   await scene.bus.pass(WARM_UP_MS);
   await Promise.all(sides.map((side) => side.strike(one)));
   await watchRepair(scene, sides, one.seconds);
@@ -80,6 +81,7 @@ if (process.argv.includes('--one-slot')) {
     bench: 'heal',
     usage: USAGE,
     cases: CASES,
+    choices: { runtime: Object.keys(RUNTIMES) },
     tells: (one) => one.tells,
     playRun,
     sumUp,

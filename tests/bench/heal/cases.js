@@ -23,7 +23,7 @@ const CASES = {
     tells: 'the engine is killed, and ends 6 s after its next two starts',
     seconds: 150,
     pages_most: 1, // people are told of the third crash: docs/explain/rules.md
-    fault: `echo 2 >"/run/crashes-$1"; ${KILL}`,
+    fault: `echo 2 >"/tmp/crashes-$1"; ${KILL}`,
   },
 };
 

@@ -1,11 +1,11 @@
 #!/bin/sh
-# What the unit of a model server runs. As often as the number in /run/crashes-PORT says, the engine
-# is killed some seconds after it can serve; /run/crashed then has a line for it: the times before
+# What the unit or container of a model server runs. As often as /tmp/crashes-PORT says, the engine
+# is killed some seconds after it can serve; /tmp/crashed then has a line for it: the times before
 # and after, in milliseconds. Until its last start such an engine has another name in its answers.
 # Usage: engine.sh PORT COMMAND…
 set -e
 port=$1
-file=/run/crashes-$port
+file=/tmp/crashes-$port
 shift
 left=$(cat "$file" 2>/dev/null || echo 0)
 [ "$left" -gt 0 ] || exec "$@" --name "$port"
@@ -19,5 +19,5 @@ done
 sleep 6
 before=$(date +%s%3N)
 kill -KILL $!
-wait $! || echo "$before $(date +%s%3N)" >>/run/crashed
+wait $! || echo "$before $(date +%s%3N)" >>/tmp/crashed
 exit 1

@@ -1,6 +1,6 @@
 // A set-up of the bench 'heal': a host with a real systemd, on which three model servers run behind
-// a real HAProxy. Their units are the same everywhere, with Restart=always. The set-ups differ in
-// what else looks after them:
+// a real HAProxy. Their units are the same everywhere, with Restart=always, or they are containers
+// with --restart always. The set-ups differ in what else looks after them:
 //   fettle    Fettle, and HAProxy as in etc/haproxy/
 //   standby   the same, where one of the three is a warm standby
 //   without   HAProxy's own health check: option httpchk, inter 2s fall 3
@@ -8,7 +8,9 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
-const { NODES, PAGER, SITE, unitOf } = require('../../support/js/heal_host.js');
+const { CONTAINERS, containerOf } = require('../../support/js/container_engines.js');
+const { NODES, PAGER, SITE, UNITS } = require('../../support/js/heal_host.js');
+const { ENGINE: SERVER, IMAGE, Podman } = require('../../support/js/podman_host.js');
 const { countLost, emptyStory } = require('../beside/count.js');
 const { ServedHost, TRAFFIC } = require('../lib/served_host.js');
 
@@ -21,22 +23,22 @@ const SICK = NODES[1];
 const SPARE = NODES[2];
 const NOW = 'date +%s%3N';
 
-const nodeYaml = (node, standby) => `      - name: ${node.name}
+const nodeYaml = (node, standby, engines) => `      - name: ${node.name}
         address: "127.0.0.1:${node.port}"
         host: gpu1
-        unit: ${unitOf(node)}
+        ${engines.key(node)}
         role: ${standby && node === SPARE ? 'standby' : 'active'}
 `;
 
 /** `engine: vllm` brings the probes; nothing more is said about what is to be watched. */
-const specYaml = (standby) => `version: 1
+const specYaml = (standby, engines) => `version: 1
 services:
   - name: chat
     engine: vllm
     model: {id: guesslang}
     failback: return
     nodes:
-${NODES.map((node) => nodeYaml(node, standby)).join('')}\
+${NODES.map((node) => nodeYaml(node, standby, engines)).join('')}\
 ${TRAFFIC}\
 receivers:
   - {name: oncall, kind: webhook, url: "http://127.0.0.1:${PAGER}/hook"}
@@ -50,6 +52,20 @@ const ENGINE = {
 ${SITE}/trial/model_server.js --port %i --faults\n`,
 };
 
+/** The same in containers, which share the host's /tmp for it. */
+async function startContainers(host, restart) {
+  host.podman = await Podman.start(host.systemd);
+  for (const node of NODES) {
+    const port = String(node.port);
+    await host.podman.run('run', '--detach', '--name', containerOf(node), '--restart', restart,
+      '--publish', `127.0.0.1:${port}:${port}`, '--volume', '/tmp:/tmp',
+      '--volume', `${SITE}/bench/heal/engine.sh:/engine.sh:ro`, '--entrypoint', '/engine.sh', IMAGE,
+      port, ...SERVER, '--host', '0.0.0.0', '--port', port, '--faults');
+  }
+}
+
+const RUNTIMES = { systemd: UNITS, podman: { ...CONTAINERS, start: startContainers } };
+
 /** {killed, gone} of a line with both times. */
 function deathOf(line) {
   const [killed, gone] = line.split(/\s+/).map(Number);
@@ -57,10 +73,11 @@ function deathOf(line) {
 }
 
 class Side extends ServedHost {
-  static async boot(scene, name) {
+  static async boot(scene, name, engines) {
     const { check, standby } = SET_UPS[name];
     const fettle = name !== 'without';
-    const side = await super.boot(scene, { spec: specYaml(standby), files: [ENGINE], check, fettle });
+    const spec = specYaml(standby, engines);
+    const side = await super.boot(scene, { spec, files: [ENGINE], check, fettle, engines });
     return Object.assign(side, { name });
   }
 
@@ -92,7 +109,7 @@ class Side extends ServedHost {
 
   /** Requests without a whole answer, except those that an engine had when it died. */
   async #lost() {
-    const crashed = await this.host.run('sh', '-c', 'cat /run/crashed 2>/dev/null || true');
+    const crashed = await this.host.run('sh', '-c', 'cat /tmp/crashed 2>/dev/null || true');
     const deaths = [this.fault, ...crashed.split('\n').filter(Boolean).map(deathOf)];
     const serving = [{ from: this.fault.killed, until: Infinity }];
     const asked = this.requests.map((one) => ({ ...one, lost: one.ok ? '' : one.said }));
@@ -120,4 +137,4 @@ class Side extends ServedHost {
   }
 }
 
-module.exports = { Side, SET_UPS };
+module.exports = { Side, RUNTIMES, SET_UPS };

@@ -8,12 +8,20 @@ const { playScene } = require('./scenes.js');
 
 const tell = (text) => process.stderr.write(`${text}\n`);
 
-async function play({ bench, usage, cases, tells, playRun, sumUp, tableOf }) {
+function choose(choices, values) {
+  return Object.fromEntries(Object.entries(choices).map(([name, allowed]) => {
+    const value = values[name] ?? allowed[0];
+    if (!allowed.includes(value)) throw new Error(`--${name} is ${allowed.join(' or ')}`);
+    return [name, value];
+  }));
+}
+
+async function play({ bench, usage, cases, choices = {}, tells, playRun, sumUp, tableOf }) {
   const options = readOptions({
     usage,
     cases,
-    own: { keep: { type: 'string' } },
-    take: ({ keep }) => ({ keep: keep && path.resolve(keep) }),
+    own: Object.fromEntries(['keep', ...Object.keys(choices)].map((name) => [name, { type: 'string' }])),
+    take: (values) => ({ keep: values.keep && path.resolve(values.keep), chosen: choose(choices, values) }),
   });
   const played = [];
   for (const name of options.cases) {
@@ -21,7 +29,7 @@ async function play({ bench, usage, cases, tells, playRun, sumUp, tableOf }) {
     const runs = [];
     for (let run = 1; run <= options.runs; run += 1) {
       const folder = options.keep && path.join(options.keep, name, String(run));
-      runs.push(await playScene((scene) => playRun(scene, cases[name], folder)));
+      runs.push(await playScene((scene) => playRun(scene, cases[name], folder, options.chosen)));
       tell(`  ${run}/${options.runs}: ${JSON.stringify(runs.at(-1))}`);
     }
     played.push({ case: name, ...sumUp(cases[name], runs) });
@@ -32,7 +40,7 @@ async function play({ bench, usage, cases, tells, playRun, sumUp, tableOf }) {
   for (const demand of broken) console.log(`broken  ${demand}`);
   const ok = broken.length === 0;
   if (options.json) {
-    console.log(JSON.stringify({ bench, runs: options.runs, cases: figures, ok, broken }));
+    console.log(JSON.stringify({ bench, ...options.chosen, runs: options.runs, cases: figures, ok, broken }));
   }
   if (!ok) process.exitCode = 1;
 }
@@ -40,7 +48,8 @@ async function play({ bench, usage, cases, tells, playRun, sumUp, tableOf }) {
 /**
  * Plays the cases that the command line asks for. `playRun(scene, case, folder)` gives the figures of one
  * run, and keeps in `folder`, if there is one, whatever explains them; `sumUp(case, runs)` gives those of
- * all runs, with the demands that are `broken`.
+ * all runs, with the demands that are `broken`. `choices`: more options, each with its values, the default
+ * first; `playRun` gets the chosen ones as a fourth argument.
  */
 function playCases(bench) {
   play(bench).catch((error) => {

@@ -43,14 +43,15 @@ function furnish(tree, { spec, member, files, check }) {
 class ServedHost {
   /**
    * `member`: its file, if that is not HealHost's own; `files`: more of them, {file, text, mode}; `check`:
-   * how HAProxy itself looks at the servers; `fettle`: does fettled run?
+   * how HAProxy itself looks at the servers; `fettle`: does fettled run? `engines`: as for HealHost.
    */
-  static async boot(scene, { spec, member, files = [], check = 'both', fettle = true }) {
+  static async boot(scene, { spec, member, files = [], check = 'both', fettle = true, engines }) {
     const stage = new this();
     Object.assign(stage, { bus: scene.bus, fettle, requests: [], changes: [] });
     stage.host = await HealHost.boot(scene, {
       restart: 'always',
       fettle,
+      engines,
       prepare: (tree) => furnish(tree, { spec, member, files, check }),
     });
     stage.observer = stage.host.systemd.spawn(process.execPath, `${SITE}/bench/heal/observer.js`,

@@ -27,14 +27,24 @@ const service = (command, more = '') => `[Service]
 ExecStart=${command}
 ${more}`;
 
-const SPEC = `version: 1
+/** How the model servers run: as units. container_engines.js has the other way. */
+const UNITS = {
+  key: (node) => `unit: ${unitOf(node)}`,
+  allow: 'units: ["model@*.service"]',
+  furnish: () => {},
+  start: (host) => host.run('systemctl', 'start', ...NODES.map(unitOf)),
+  pidOf: async (host, node) =>
+    Number(await host.run('systemctl', 'show', unitOf(node), '--property=MainPID', '--value')),
+};
+
+const specOf = (engines) => `version: 1
 services:
   - name: chat
     engine: generic
     nodes:
 ${NODES.map(
   (node) =>
-    `      - {name: ${node.name}, address: "127.0.0.1:${node.port}", host: gpu1, unit: ${unitOf(node)}}`,
+    `      - {name: ${node.name}, address: "127.0.0.1:${node.port}", host: gpu1, ${engines.key(node)}}`,
 ).join('\n')}
     traffic: {kind: haproxy, socket: /run/chat/haproxy.sock, backend: be_chat}
 receivers:
@@ -42,12 +52,12 @@ receivers:
 route: {receiver: oncall}
 `;
 
-const MEMBER = `name: gpu1
+const memberOf = (engines) => `name: gpu1
 spec: [/etc/fettle/conf.d/*.yaml]
-allow: {haproxy: [/run/chat/haproxy.sock], units: ["model@*.service"]}
+allow: {haproxy: [/run/chat/haproxy.sock], ${engines.allow}}
 `;
 
-function furnish(tree, restart) {
+function furnish(tree, restart, engines) {
   const put = (file, text) => {
     fs.mkdirSync(path.join(tree, path.dirname(file)), { recursive: true });
     fs.writeFileSync(path.join(tree, file), text);
@@ -64,24 +74,27 @@ function furnish(tree, restart) {
   put(`${units}/front.service`,
     service(`/usr/sbin/haproxy -db -f ${SITE}/haproxy.cfg`, 'RuntimeDirectory=chat\n'));
   put(`${units}/pager.service`, service(`${node} ${SITE}/support/js/inside/pager.js ${PAGER} ${PAGES}`));
-  put('etc/fettle/fettled.yaml', MEMBER);
-  put('etc/fettle/conf.d/chat.yaml', SPEC);
+  put('etc/fettle/fettled.yaml', memberOf(engines));
+  put('etc/fettle/conf.d/chat.yaml', specOf(engines));
 }
 
 class HealHost {
   /**
    * `restart`: what systemd itself does with a model server that ended. `fettle`: does fettled run?
-   * `prepare(tree)` puts more into the host, or another file in the place of one.
+   * `prepare(tree)` puts more into the host, or another file in the place of one. `engines`: see UNITS.
    */
-  static async boot(scene, { restart = 'no', fettle = true, prepare = () => {} } = {}) {
+  static async boot(scene, { restart = 'no', fettle = true, prepare = () => {}, engines = UNITS } = {}) {
     const host = new HealHost();
+    host.engines = engines;
     host.systemd = await SystemdHost.boot(scene, async (tree) => {
       await install(tree, '/usr');
-      furnish(tree, restart);
-      prepare(tree);
+      furnish(tree, restart, engines);
+      await engines.furnish(tree);
+      await prepare(tree);
     });
     await host.run('systemd-sysusers');
-    await host.run('systemctl', 'start', 'pager', ...NODES.map(unitOf));
+    await host.run('systemctl', 'start', 'pager');
+    await engines.start(host, restart);
     for (const { port } of NODES) {
       const health = `http://127.0.0.1:${port}/health`;
       const patient = ['--retry', '100', '--retry-delay', '1', '--retry-connrefused'];
@@ -128,9 +141,8 @@ class HealHost {
     return text.split('\n').filter(Boolean).map((one) => JSON.parse(one));
   }
 
-  async pidOf(node) {
-    const pid = await this.run('systemctl', 'show', unitOf(node), '--property=MainPID', '--value');
-    return Number(pid);
+  pidOf(node) {
+    return this.engines.pidOf(this, node);
   }
 
   async setFault(node, fault) {
@@ -155,4 +167,4 @@ class HealHost {
   }
 }
 
-module.exports = { HealHost, NODES, FRONT, PAGER, SITE, unitOf };
+module.exports = { HealHost, NODES, FRONT, PAGER, SITE, UNITS, unitOf };
