@@ -103,7 +103,7 @@ class HealHost {
     await host.run('systemctl', 'start', 'front'); // now, or its checks would find nobody at first
     if (!fettle) return host;
     await host.run('systemctl', 'start', 'fettled');
-    await host.untilStatus('all are healthy', READY_MS, (status) => status.services[0].healthy === 3);
+    await host.untilStatus('all are healthy', READY_MS, (status) => status.services[0]?.healthy === 3);
     return host;
   }
 

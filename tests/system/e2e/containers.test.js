@@ -1,0 +1,300 @@
+// Fettle repairs model servers that are containers of a real Podman, from the sandbox of its packaged
+// unit. Podman's own events count the starts, so a restart too many is seen whoever ordered it.
+'use strict';
+
+const assert = require('node:assert');
+const fs = require('node:fs');
+const path = require('node:path');
+const { describe, test } = require('node:test');
+const { setTimeout: pause } = require('node:timers/promises');
+const { CONTAINERS, containerOf } = require('../../support/js/container_engines.js');
+const { eventually } = require('../../support/js/eventually.js');
+const { HealHost, NODES } = require('../../support/js/heal_host.js');
+const { IMAGE, Podman, composeLabels, skipWithoutPodman } = require('../../support/js/podman_host.js');
+const { runToEnd } = require('../../support/js/processes.js');
+const { Scene } = require('../../support/js/scene.js');
+const { FETTLE } = require('../../support/js/standalone.js');
+
+const [A, B, C] = NODES;
+const SPEC = 'etc/fettle/conf.d/chat.yaml';
+const MEMBER = 'etc/fettle/fettled.yaml';
+const HEALED_MS = 180000;
+const QUIET_MS = 10000; // a restart too many would have begun by then
+const STREAM_MS = 8000;
+const skip = skipWithoutPodman(__filename);
+
+/** A test on a host of its own, whose model servers are containers. `options`: for HealHost. */
+function onHost(name, options, body) {
+  test(name, { timeout: 900000, skip }, (t) =>
+    Scene.play(async (scene) => body(await HealHost.boot(scene, { engines: CONTAINERS, ...options }), t)));
+}
+
+function replaceIn(tree, file, from, to) {
+  const text = fs.readFileSync(path.join(tree, file), 'utf8');
+  assert(text.includes(from), `${file} has no ${from}`);
+  fs.writeFileSync(path.join(tree, file), text.replace(from, to));
+}
+
+const isOver = (run) => run !== undefined && !['running', 'waiting'].includes(run.state);
+const startsOf = (host, node) => host.podman.starts(containerOf(node));
+const statusOf = async (host, node) => (await host.podman.inspect(containerOf(node))).State.Status;
+const restartStep = (run) => run.steps.find((step) => step.action === 'unit.restart');
+
+const untilBack = (host, node) =>
+  host.untilNode(node.name, 'is back', HEALED_MS, (seen) => seen.verdict === 'healthy' && seen.gets_traffic);
+
+/** {incident, run} of the node's newest incident, once its built-in restart is over. */
+function untilRepairEnds(host, node) {
+  const read = async () => {
+    const ids = (await host.ask('incidents')).incidents.filter((one) => one.node === node.name).map((one) => one.id);
+    if (ids.length === 0) return {};
+    const { runs } = await host.ask('runs');
+    const incident = await host.ask('incidents', String(Math.max(...ids)));
+    return { incident, run: runs.find((one) => one.playbook === 'builtin-restart' && incident.runs.includes(one.id)) };
+  };
+  return host.until(`the repair of ${node.name} ends`, HEALED_MS, read, ({ run }) => isOver(run));
+}
+
+async function untilRepaired(host, node) {
+  const repair = await untilRepairEnds(host, node);
+  assert.strictEqual(repair.run.state, 'succeeded', JSON.stringify(repair.run));
+  await untilBack(host, node);
+  return repair;
+}
+
+async function assertNoAlerts(host) {
+  assert.deepStrictEqual((await host.pages()).map((page) => page.text), []);
+}
+
+/** The operator's `podman VERB` holds until the operator's `podman UNDO`. */
+async function assertLeftAlone(host, node, [verb, undo], status) {
+  const starts = await startsOf(host, node);
+  await host.podman.run(verb, containerOf(node));
+  const { run } = await untilRepairEnds(host, node);
+  assert.match(run.reason, new RegExp(`somebody (stopped|paused) container ${containerOf(node)}, so it stays`));
+  await pause(QUIET_MS);
+  assert.deepStrictEqual([await statusOf(host, node), await startsOf(host, node)], [status, starts]);
+  await host.podman.run(undo, containerOf(node));
+  await untilBack(host, node);
+}
+
+/** Hangs the node so that it ignores SIGTERM, and returns in the 30 s for which its restart waits. */
+async function untilRestartIsUnderWay(host, node) {
+  await host.setFault(node, { freeze: true });
+  await eventually(async () => assert.strictEqual(await statusOf(host, node), 'stopping'), HEALED_MS);
+}
+
+async function assertRestartedOnce(host, node) {
+  await untilRepaired(host, node);
+  await pause(QUIET_MS);
+  assert.strictEqual(await startsOf(host, node), 2);
+}
+
+const RANK = 'model-rank';
+
+/** chat-a is a Compose service, chat-b has a second part, and chat-c is outside `allow`. */
+const MIXED = {
+  engines: {
+    ...CONTAINERS,
+    key: (node) => (node === A ? 'container: llm/chat' : CONTAINERS.key(node)),
+    allow: `containers: ["llm/*", ${containerOf(B)}, ${RANK}]`,
+    async start(host) {
+      host.podman = await Podman.start(host.systemd);
+      await host.podman.startEngine('llm-chat-1', A.port, composeLabels('llm', 'chat'));
+      for (const node of [B, C]) await host.podman.startEngine(containerOf(node), node.port);
+      await host.podman.run('run', '--detach', '--name', RANK, '--entrypoint', 'sh', IMAGE,
+        '-c', 'trap exit TERM; sleep infinity & wait');
+    },
+  },
+  prepare(tree) {
+    const first = `host: gpu1, ${CONTAINERS.key(B)}`;
+    replaceIn(tree, SPEC, first, `parts: [{${first}}, {host: gpu1, container: ${RANK}}]`);
+  },
+};
+
+const VOTERS = ['gpu1', 'm2', 'm3'];
+
+/** Two more voters run on the host, as member@NAME. Only gpu1 may act. */
+const GROUP = {
+  engines: {
+    ...CONTAINERS,
+    async start(host, restart) {
+      await CONTAINERS.start(host, restart);
+      await host.run('systemctl', 'start', 'member@m2', 'member@m3');
+    },
+  },
+  async prepare(tree) {
+    const tls = '/etc/fettle/tls';
+    await runToEnd(FETTLE, ['init', 'tls', '--cluster', 'test', '--member', VOTERS.join(), '--out', tree + tls]);
+    const address = (name) => `"127.0.0.1:${7701 + VOTERS.indexOf(name)}"`;
+    const joins = (name, listen = '') => `listen: {cluster: ${address(name)}${listen}}
+cluster: {name: test, members: [${VOTERS.map((one) => `{name: ${one}, address: ${address(one)}}`)}]}
+tls: {ca: ${tls}/ca.pem, cert: ${tls}/${name}.pem, key: ${tls}/${name}.key}
+`;
+    fs.appendFileSync(path.join(tree, MEMBER), joins('gpu1'));
+    for (const [i, name] of VOTERS.slice(1).entries()) {
+      fs.writeFileSync(path.join(tree, `etc/fettle/${name}.yaml`), `name: ${name}
+data_dir: /var/lib/${name}
+spec: [/${SPEC}]
+${joins(name, `, api: "127.0.0.1:${7712 + i}", socket: /run/${name}.sock`)}`);
+    }
+    fs.writeFileSync(path.join(tree, 'etc/systemd/system/member@.service'),
+      '[Service]\nExecStart=/usr/sbin/fettled --config /etc/fettle/%i.yaml\n');
+  },
+};
+
+function makeLeader(host, name) {
+  return eventually(async () => {
+    await host.run('fettle', 'member', 'transfer', name);
+    assert.strictEqual((await host.ask('status')).cluster.leader, name);
+  });
+}
+
+const killMember = (host, unit) => host.run('systemctl', 'kill', '--signal=KILL', '--kill-who=main', unit);
+
+describe('containers of a real Podman', { concurrency: 3 }, () => {
+  onHost('without a restart policy', {}, async (host, t) => {
+    await t.test('a killed one is explained and restarted', async () => {
+      await host.podman.crash(containerOf(A));
+      const { incident } = await untilRepaired(host, A);
+      assert.match(incident.evidence.log, /ready on 0\.0\.0\.0:8000/);
+      assert.match(incident.evidence.container, /137/);
+      assert.match(incident.evidence.container, /OOMKilled\W+false/);
+      assert.strictEqual(await startsOf(host, A), 2);
+    });
+
+    await t.test('one that hangs and ignores SIGTERM is explained and restarted', async () => {
+      const pid = await host.pidOf(B);
+      await host.setFault(B, { freeze: true });
+      const { incident, run } = await untilRepaired(host, B);
+      assert.match(incident.evidence.log, /ready on 0\.0\.0\.0:8000/);
+      assert.match(incident.evidence.processes, new RegExp(`^${pid} .* node`, 'm'));
+      assert.match(restartStep(run).reason, /container model-8102 started within/);
+      assert.strictEqual(await startsOf(host, B), 2);
+    });
+
+    await t.test('one that an operator stopped stays stopped', () =>
+      assertLeftAlone(host, C, ['stop', 'start'], 'exited'));
+    await t.test('no alert was sent', () => assertNoAlerts(host));
+  });
+
+  onHost('with --restart always', { restart: 'always' }, async (host, t) => {
+    await t.test('a killed one is left to the policy', async () => {
+      await host.podman.crash(containerOf(A));
+      await eventually(async () => assert.strictEqual(await startsOf(host, A), 2));
+      await pause(QUIET_MS);
+      await untilBack(host, A);
+      await pause(QUIET_MS);
+      assert.strictEqual(await startsOf(host, A), 2);
+      assert.strictEqual((await host.podman.inspect(containerOf(A))).RestartCount, 1);
+    });
+
+    await t.test('one that hangs is restarted once', async () => {
+      await host.setFault(B, { freeze: true });
+      await assertRestartedOnce(host, B);
+    });
+
+    await t.test('one that an operator stopped stays stopped', () =>
+      assertLeftAlone(host, C, ['stop', 'start'], 'exited'));
+    await t.test('no alert was sent', () => assertNoAlerts(host));
+  });
+
+  onHost('what an operator paused or killed', {}, async (host, t) => {
+    await t.test('stays paused', () => assertLeftAlone(host, A, ['pause', 'unpause'], 'paused'));
+    await t.test('stays stopped', () => assertLeftAlone(host, B, ['kill', 'start'], 'exited'));
+  });
+
+  onHost('other ways to name containers', MIXED, async (host, t) => {
+    await t.test('a Compose service is followed to its new container', async () => {
+      await host.podman.run('stop', 'llm-chat-1');
+      await untilRepairEnds(host, A);
+      await host.podman.run('rm', 'llm-chat-1');
+      await host.podman.startEngine('llm_chat_new', A.port, composeLabels('llm', 'chat'));
+      await untilBack(host, A);
+      await host.podman.crash('llm_chat_new');
+      await eventually(async () => assert.strictEqual(await host.podman.starts('llm_chat_new'), 2), HEALED_MS);
+      await untilRepaired(host, A);
+    });
+
+    await t.test('both parts of a node are restarted', async () => {
+      await host.podman.crash(containerOf(B));
+      const { incident } = await untilRepaired(host, B);
+      assert.match(incident.evidence[`log of container ${containerOf(B)} on gpu1`], /ready on/);
+      assert.deepStrictEqual([await startsOf(host, B), await host.podman.starts(RANK)], [2, 2]);
+    });
+
+    await t.test('one outside allow.containers is not touched', async () => {
+      await host.podman.crash(containerOf(C));
+      await host.untilNode(C.name, 'is out', HEALED_MS, (node) => !node.gets_traffic);
+      await assert.rejects(host.run('fettle', 'restart', C.name), /allow\.containers/);
+      await pause(QUIET_MS);
+      assert.deepStrictEqual([await statusOf(host, C), await startsOf(host, C)], ['exited', 1]);
+    });
+  });
+
+  const standby = (tree) => replaceIn(tree, SPEC, CONTAINERS.key(C), `${CONTAINERS.key(C)}, role: standby`);
+  onHost('a standby takes over, and the repaired node stands by', {
+    prepare: standby,
+  }, async (host) => {
+    assert.strictEqual((await host.ask('nodes', C.name)).gets_traffic, false);
+    await host.podman.crash(containerOf(A));
+    await untilBack(host, C);
+    assert.strictEqual((await untilRepairEnds(host, A)).run.state, 'succeeded');
+    await host.untilNode(A.name, 'stands by', HEALED_MS,
+      (node) => node.verdict === 'healthy' && node.role === 'standby' && !node.gets_traffic);
+    assert.deepStrictEqual([await startsOf(host, A), await startsOf(host, C)], [2, 1]);
+  });
+
+  onHost('fettle restart cuts no stream', { restart: 'always' }, async (host) => {
+    for (const node of NODES) await host.setFault(node, { stall_stream_ms: STREAM_MS / 4 });
+    const clients = host.startClients();
+    await pause(5000); // so that streams are under way
+    await host.run('fettle', 'restart', 'chat', '--no-wait');
+    const read = async () => (await host.ask('runs')).runs.find((one) => one.playbook === 'operator-restart');
+    const run = await host.until('the restart is over', 2 * HEALED_MS, read, isOver);
+    const { sent, failed, streams } = await clients.stop();
+    assert.strictEqual(run.state, 'succeeded', run.reason);
+    for (const node of NODES) assert.strictEqual(await startsOf(host, node), 2);
+    assert.deepStrictEqual([failed, streams.broken], [[], []]);
+    assert.ok(sent > 100 && streams.longest_ms > 0.95 * STREAM_MS, JSON.stringify({ sent, streams }));
+    await assertNoAlerts(host);
+  });
+
+  for (const [fault, lasts] of [['unit.kill', '1m'], ['unit.stop', '15s'], ['unit.freeze', '2m']]) {
+    const drill = `drills: [{name: one, service: chat, node: ${B.name}, fault: ${fault}, lasts: ${lasts}}]\n`;
+    const prepare = (tree) => fs.appendFileSync(path.join(tree, SPEC), drill);
+    onHost(`the drill ${fault} passes`, { prepare }, async (host) => {
+      await eventually(() => host.run('fettle', 'drill', 'start', 'one', '--no-wait'));
+      const read = async () => (await host.ask('drill', 'list')).drills[0].reports.at(-1);
+      const report = await host.until('the drill is over', 2 * HEALED_MS, read, (one) => one?.finished_at);
+      assert.strictEqual(report.state, 'passed', JSON.stringify(report));
+      await untilBack(host, B);
+      assert.deepStrictEqual(await Promise.all(NODES.map((node) => startsOf(host, node))), [1, 2, 1]);
+    });
+  }
+
+  onHost('a member that is killed during its restart order does not repeat it', {}, async (host) => {
+    await untilRestartIsUnderWay(host, A);
+    await killMember(host, 'fettled');
+    await assertRestartedOnce(host, A);
+    assert.deepStrictEqual(await host.systemd.show('NRestarts'), { NRestarts: '1' });
+  });
+
+  onHost('a restart is not repeated when the leader dies during it', GROUP, async (host, t) => {
+    await t.test('the leader is another member', async () => {
+      await makeLeader(host, 'm2');
+      await untilRestartIsUnderWay(host, A);
+      await killMember(host, 'member@m2');
+      await assertRestartedOnce(host, A);
+      assert.notStrictEqual((await host.ask('status')).cluster.leader, 'm2');
+    });
+
+    await t.test('the leader gave the order itself', async () => {
+      await host.run('systemctl', 'start', 'member@m2');
+      await makeLeader(host, 'gpu1');
+      await untilRestartIsUnderWay(host, B);
+      await killMember(host, 'fettled');
+      await assertRestartedOnce(host, B);
+    });
+  });
+});
