@@ -227,7 +227,7 @@ describe('containers of a real Podman', { concurrency: 3 }, () => {
     await t.test('one outside allow.containers is not touched', async () => {
       await host.podman.crash(containerOf(C));
       await host.untilNode(C.name, 'is out', HEALED_MS, (node) => !node.gets_traffic);
-      await assert.rejects(host.run('fettle', 'restart', C.name), /allow\.containers/);
+      await assert.rejects(host.run('fettle', 'restart', C.name), /exit 4\n.*does not hold model-8103.*containers:/);
       await pause(QUIET_MS);
       assert.deepStrictEqual([await statusOf(host, C), await startsOf(host, C)], ['exited', 1]);
     });
