@@ -346,7 +346,9 @@ Diagnostic too_large(const std::string& file) {
 
 std::vector<Value> read_documents(const std::string& file, std::string_view bytes,
                                   std::vector<Diagnostic>& diagnostics, AliasBudget& budget) {
-  const std::string text = as_utf8(std::string(bytes));
+  std::string text = as_utf8(std::string(bytes));
+  // YAML lets a carriage return alone end a line; the parser does not.
+  if (!text.contains('\n')) std::ranges::replace(text, '\r', '\n');
   if (text.size() > kFileBytesMax) {
     diagnostics.push_back(too_large(file));
     return {};

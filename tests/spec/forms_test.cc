@@ -267,6 +267,8 @@ TEST(Forms, Encodings) {
   std::string windows = "\ufeff";
   for (const char c : kSpec) windows += c == '\n' ? "\r\n" : std::string(1, c);
   EXPECT_TRUE(encode(spec_of(windows)) == encode(spec_of(kSpec)));
+  std::erase(windows, '\n');
+  EXPECT_TRUE(encode(spec_of(windows)) == encode(spec_of(kSpec)));
   EXPECT_EQ(told(parse_text(bytes_of(utf16.substr(0, 20), false)).diagnostics),
             "a.yaml:2:7: a broken character of UTF-16 (expected plain text)\n");
   EXPECT_EQ(told(parse_text(bytes_of<char16_t>(u"\ufeff\r\nversion: 2", false)).diagnostics),

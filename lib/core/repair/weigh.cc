@@ -341,6 +341,19 @@ bool mended_by_restart(Outcome cause) {
   }
 }
 
+/// A restart that was refused, because an operator had stopped the node, does not count against a
+/// later fault.
+bool has_tried_restart(const State& state, const Incident& incident) {
+  if (state.level < kGateContainers) return incident.restarts > 0;
+  std::size_t refused = 0;
+  for (const RunId id : incident.runs) {
+    const auto run = state.runs.find(id);
+    if (run == state.runs.end() || run->second.finished >= incident.turned) continue;
+    refused += refused_restarts(run->second);
+  }
+  return incident.restarts > refused;
+}
+
 /// The built-in restart, for a node that no playbook takes: once in an incident. A node that was
 /// never well as the spec has it may have a wrong spec, and one that starts is left to.
 std::optional<Intent> restart_intent(const Weighed& at) {
@@ -348,7 +361,7 @@ std::optional<Intent> restart_intent(const Weighed& at) {
   const bool wanted = node.verdict == Verdict::Down && node.incident && node.proven &&
                       mended_by_restart(node.cause) && !is_starting(state, node);
   if (!wanted || !can_restart(state, name) || may_be_loading(state, node)) return std::nullopt;
-  const bool tried = state.incidents.at(*node.incident).restarts > 0 && !node.halted;
+  const bool tried = has_tried_restart(state, state.incidents.at(*node.incident)) && !node.halted;
   if (tried && !FETTLE_MUTANT(core_restarts_for_ever)) return std::nullopt;
   Intent intent{repair_playbook(state.spec), name + " is down: " + node.reason};
   intent.holds = repair_holds(at, intent.playbook);

@@ -54,6 +54,21 @@ TEST(Repair, IsTriedOnceForAFaultAndItsRelapses) {
   EXPECT_EQ(units_of(story, kEvidence).size(), 2U) << "another fault, hours later";
 }
 
+TEST(Repair, IsNotUsedUpByAnOperatorsStop) {
+  EngineStory story = units_healthy(unit_spec({"a", "b", "c"}));
+  dies_and_is_explained(story, "a");
+  story.answers(TaskState::Refused, "somebody stopped a.service");
+  story.pass(minutes(1));
+  ASSERT_EQ(units_of(story, kEvidence).size(), 1U) << "it stays stopped";
+  story.all_say("a", Verdict::Healthy);
+  story.pass(minutes(1));
+  is_done(story, kRestore, "a");
+  story.pass(minutes(1));
+  story.all_say("a", Verdict::Down, Outcome::Refused);
+  is_done(story, kIsolate, "a");
+  EXPECT_EQ(units_of(story, kEvidence).size(), 2U);
+}
+
 TEST(Repair, OfANodeThatRecoveredMeanwhileIsLeftOut) {
   EngineStory story = units_healthy(unit_spec({"a", "b", "c"}));
   dies(story, "a");

@@ -206,14 +206,14 @@ describe('containers of a real Podman', { concurrency: 3 }, () => {
 
   onHost('other ways to name containers', MIXED, async (host, t) => {
     await t.test('a Compose service is followed to its new container', async () => {
-      await host.podman.crash('llm-chat-1');
-      await untilRepaired(host, A);
-      assert.strictEqual(await host.podman.starts('llm-chat-1'), 2);
+      await host.podman.run('stop', 'llm-chat-1');
+      await untilRepairEnds(host, A);
       await host.podman.run('rm', '--force', 'llm-chat-1');
       await host.podman.startEngine('llm_chat_new', A.port, composeLabels('llm', 'chat'));
       await untilBack(host, A);
-      await host.run('fettle', 'restart', A.name); // a second crash would be a relapse: no restart
-      assert.strictEqual(await host.podman.starts('llm_chat_new'), 2);
+      await host.podman.crash('llm_chat_new');
+      const starts = async () => ({ count: await host.podman.starts('llm_chat_new') });
+      await host.until('it is started again', HEALED_MS, starts, ({ count }) => count === 2);
       await untilBack(host, A);
     });
 
