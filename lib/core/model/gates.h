@@ -30,7 +30,8 @@ inline constexpr std::uint32_t kGateFreeWording = 2;
 inline constexpr std::uint32_t kGateDivert = 2;
 /// A load balancer may be unable to count running requests (detect/unseen_requests.h).
 inline constexpr std::uint32_t kGateAnyBalancer = 2;
-/// A node or a step may name a container (model/container_name.h).
+/// A node or a step may name a container (model/container_name.h), and an operator's stop does not
+/// use up the built-in restart (repair/run_history.h).
 inline constexpr std::uint32_t kGateContainers = 2;
 /// A playbook's message is retried for longer than its receiver's `retry` (paging/outbox.cc).
 inline constexpr std::uint32_t kGateLateRounds = 2;

@@ -86,6 +86,16 @@ std::size_t refused_restarts(const Run& run) {
   }));
 }
 
+bool has_tried_restart(const State& state, const Incident& incident) {
+  if (state.level < kGateContainers) return incident.restarts > 0;
+  std::size_t refused = 0;
+  for (const RunId id : incident.earlier_runs) {
+    const auto run = state.runs.find(id);
+    if (run != state.runs.end()) refused += refused_restarts(run->second);
+  }
+  return incident.restarts > refused;
+}
+
 void enter_run(State& state, const Run& run) {
   state.open.insert(run.id);
   state.open_at[run.node].insert(run.id);

@@ -41,5 +41,8 @@ const Run* newest_run(const State& state, const Incident& incident, Wanted wante
 
 /// Restarts of the run's node that a host refused.
 std::size_t refused_restarts(const Run& run);
+/// A restart that was refused, because an operator had stopped the node, does not count against a
+/// later fault.
+bool has_tried_restart(const State& state, const Incident& incident);
 
 }  // namespace fettle::core

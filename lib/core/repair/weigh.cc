@@ -341,19 +341,6 @@ bool mended_by_restart(Outcome cause) {
   }
 }
 
-/// A restart that was refused, because an operator had stopped the node, does not count against a
-/// later fault.
-bool has_tried_restart(const State& state, const Incident& incident) {
-  if (state.level < kGateContainers) return incident.restarts > 0;
-  std::size_t refused = 0;
-  for (const RunId id : incident.runs) {
-    const auto run = state.runs.find(id);
-    if (run == state.runs.end() || run->second.finished >= incident.turned) continue;
-    refused += refused_restarts(run->second);
-  }
-  return incident.restarts > refused;
-}
-
 /// The built-in restart, for a node that no playbook takes: once in an incident. A node that was
 /// never well as the spec has it may have a wrong spec, and one that starts is left to.
 std::optional<Intent> restart_intent(const Weighed& at) {

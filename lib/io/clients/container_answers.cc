@@ -58,7 +58,8 @@ Result<core::WallTime> time_member(const json& object, const char* key) {
   if (rest == nullptr) return wrong();
   std::int64_t ms = 0;
   if (*rest == '.') {
-    for (std::int64_t unit = 100; *++rest >= '0' && *rest <= '9'; unit /= 10) {
+    ++rest;
+    for (std::int64_t unit = 100; *rest >= '0' && *rest <= '9'; unit /= 10, ++rest) {
       ms += (*rest - '0') * unit;
     }
   }
@@ -212,7 +213,7 @@ std::vector<std::string> parse_container_log(std::string_view body) {
 }
 
 std::string parse_container_error(std::string_view body) {
-  const std::string message = text_member(runtime_json(body), "message");
+  std::string message = text_member(runtime_json(body), "message");
   if (!message.empty()) return message;
   return printable(beginning(std::string(body.substr(0, body.find('\n'))), kRuntimeTextBytesMax));
 }

@@ -61,7 +61,6 @@ TEST(Repair, IsNotUsedUpByAnOperatorsStop) {
   story.pass(minutes(1));
   ASSERT_EQ(units_of(story, kEvidence).size(), 1U) << "it stays stopped";
   story.all_say("a", Verdict::Healthy);
-  story.pass(minutes(1));
   is_done(story, kRestore, "a");
   story.pass(minutes(1));
   story.all_say("a", Verdict::Down, Outcome::Refused);
