@@ -27,7 +27,7 @@ const USAGE = `usage: ./dev bench wrong [--only CASE[,CASE]] [--runs N] [--paral
   --output json     the last line of stdout is one JSON object with all figures`;
 const WITHIN_MS = 60000;
 const SETTLE_MS = 30000;
-const DEPTH_SETTLE_MS = 120000; // each observer has had its turn
+const DEPTH_SETTLE_MS = 240000; // each observer has seen each node pass the depth check
 const STAYS_MS = 45000; // longer than the canary's interval
 const POLL_MS = 200;
 const NAMES_IT = /results differ|recall/;

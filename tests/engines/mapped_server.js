@@ -14,6 +14,7 @@ const { LlamaServer, OllamaServer, MODEL } = require('./servers.js');
  * @property {string} model a GGUF file
  * @property {boolean} [embeds]
  * @property {number} [threads]
+ * @property {boolean} [nice] it runs at a low priority
  * @property {string[]} [flags] more arguments of llama-server
  */
 /** @typedef {import('./servers.js').Place} Place */
@@ -23,6 +24,11 @@ const SLOTS = 4;
 const CONTEXT = 2048;
 // Threads that spin for each other make a server many times slower where cores are shared.
 const NO_SPINNING = 'OMP_WAIT_POLICY=PASSIVE';
+// Each server has a session of its own, and Linux may share the processor by session.
+const NICE = ['sh', '-c', '{ echo 10 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 10 "$@"', 'sh'];
+
+/** @type {(nice?: boolean) => string[]} The last arguments of env(1) before the program. */
+const launcher = (nice) => [NO_SPINNING, ...(nice ? NICE : [])];
 
 /**
  * Ollama keeps a copy of the model, and on a CPU maps it only if it is told to.
@@ -30,8 +36,8 @@ const NO_SPINNING = 'OMP_WAIT_POLICY=PASSIVE';
  * @param {Options} options
  * @returns {Promise<Mapped>}
  */
-async function startOllama(place, { name, port, model, embeds, threads }) {
-  const env = ['OLLAMA_KEEP_ALIVE=-1', `OLLAMA_NUM_PARALLEL=${SLOTS}`, NO_SPINNING];
+async function startOllama(place, { name, port, model, embeds, threads, nice }) {
+  const env = ['OLLAMA_KEEP_ALIVE=-1', `OLLAMA_NUM_PARALLEL=${SLOTS}`, ...launcher(nice)];
   const server = new OllamaServer(place, { name, port, model: null, env });
   await server.start();
   const file = path.join(server.home, 'Modelfile');
@@ -55,7 +61,7 @@ async function startMapped(place, engine, { threads = 1, ...options }) {
   if (engine === 'ollama') return startOllama(place, { ...options, threads });
   const flags = ['--threads', String(threads), '--parallel', String(SLOTS), '--metrics', '--poll', '0',
     '--ctx-size', String(SLOTS * CONTEXT), ...(options.embeds ? ['--embeddings'] : []), ...(options.flags ?? [])];
-  const server = new LlamaServer(place, { ...options, flags, env: [NO_SPINNING] });
+  const server = new LlamaServer(place, { ...options, flags, env: launcher(options.nice) });
   await server.start();
   return { server, weights: options.model };
 }

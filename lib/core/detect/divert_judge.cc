@@ -286,12 +286,15 @@ Conviction DivertJudge::find_conviction(const std::string& server, const Node& n
   if (!many && (!streak->clients_served || node.leaked)) return Conviction::None;
   constexpr std::uint32_t kServed = 3, kAfterTrials = 6, kWithoutTrials = 20;
   // It may only be full of long responses.
-  const bool works = (node.running > 0 || node.may_run) && standstills_.standing(server) == 0;
+  const bool busy = node.running > 0 || node.may_run;
+  const bool works = busy && standstills_.standing(server) == 0;
   if (streak->served < kServed || (streak->unavailable && works)) return Conviction::None;
   const bool failed_again = node.tested && *node.tested > streak->began &&
                             streak->count >= kAfterTrials && (many || !sticky_);
   const CanaryResults::Finding canary = canaries_.of(server, at);
-  const bool canary_fails = at - node.since >= kFirstHold && canary.says >= Says::Refused &&
+  // A full queue refuses the canary. That does not confirm errors, which may have come by chance.
+  const Says confirms = busy && !streak->unavailable ? Says::Error : Says::Refused;
+  const bool canary_fails = at - node.since >= kFirstHold && canary.says >= confirms &&
                             canary.says != Says::Late && canary.began >= node.since;
   const bool long_streak =
       many && streak->count >= kWithoutTrials && at - streak->began >= kFirstHold;

@@ -13,7 +13,9 @@
 namespace fettle::core {
 namespace {
 
-Concern about_node(const std::string& node) { return {.trouble = Trouble::Differs, .node = node}; }
+Concern difference_at(const std::string& node) {
+  return {.trouble = Trouble::Differs, .node = node};
+}
 
 /// One warning for each node, or one for the service if most of its nodes differ.
 void update_warnings(Applying& ap, const ServiceSpec& service) {
@@ -28,7 +30,7 @@ void update_warnings(Applying& ap, const ServiceSpec& service) {
   if (warned.size() < 2 || 2 * warned.size() <= service.nodes.size()) {
     close_trouble(ap, common, "most nodes of " + service.name + " do not differ any more");
     for (const std::string& node : warned) {
-      keep_warning(ap, about_node(node), text_of(node) + advice_on_difference(node));
+      keep_warning(ap, difference_at(node), text_of(node) + advice_on_difference(node));
     }
     return;
   }
@@ -37,7 +39,7 @@ void update_warnings(Applying& ap, const ServiceSpec& service) {
                    " nodes of " + service.name + " differ. One of them is " +
                    text_of(warned.front()) + advice_on_difference(service.name));
   for (const std::string& node : warned) {
-    close_trouble(ap, about_node(node), node + " is now one of several nodes that differ");
+    close_trouble(ap, difference_at(node), node + " is now one of several nodes that differ");
   }
 }
 
@@ -45,7 +47,7 @@ void end_warning(Applying& ap, const std::string& name, const std::string& why) 
   NodeAgreement& own = ap.state.agreements.nodes.at(name);
   own.warning.clear();
   own.warned = false;
-  close_trouble(ap, about_node(name), why);
+  close_trouble(ap, difference_at(name), why);
 }
 
 /// The warning outlasts a restart of the node: it ends when all its observers pass it.

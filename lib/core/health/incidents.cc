@@ -241,7 +241,8 @@ void fault_changed(Applying& ap, const std::string& name) {
   ap.touched.insert(node.service);
   if (!node.incident) return;
   Incident& incident = ap.state.incidents.at(*node.incident);
-  describe(ap, incident, node);
+  // The restart of a hung node kills its process. The hang stays the incident's cause.
+  if (node.cause != Outcome::Exited || incident.restarts == 0) describe(ap, incident, node);
   // People may have been told to restart it.
   if (needs_more_than_restart(node) || node.cause == Outcome::Differs) incident.told = {};
   note(ap, incident.id, "verdict.changed", node.reason);

@@ -17,11 +17,10 @@ const { Relay } = require('./relay.js');
 /** @typedef {{node?: string, reason: string, resolved_at: string | null}} Incident */
 
 const FAULTY = 'b';
-const DEPTH_INTERVAL_S = 300;
+const DEPTH_INTERVAL_S = 600;
 const HEALTHY_MS = 120000;
 const EVERY_MS = 1000;
 const BURST = 9; // requests at once, so that each server batches three
-// Cores that are never idle make a server with two threads ten times as slow, which is a real fault.
 const BURST_EVERY_MS = 3000;
 
 class Fleet {
@@ -45,8 +44,9 @@ class Fleet {
     const plain = writeLayeredModel(path.join(scene.folder, `${name}.gguf`), { embeds });
     const model = mixed && name === FAULTY ? quantise(plain, 'Q4_0') : plain;
     let port = await freePort();
-    const mapped = await startMapped(scene, setting.engine,
-      { name, port, model, embeds, threads: mixed && name === 'c' ? 2 : 1 });
+    // Two threads that wait for each other on shared cores are ten times as slow, which is a real fault.
+    const threads = mixed && name === 'c' ? 2 : 1;
+    const mapped = await startMapped(scene, setting.engine, { name, port, model, embeds, threads, nice: threads === 1 });
     if (setting.relay && name === FAULTY) {
       const relay = new Relay(port);
       port = await freePort();

@@ -250,6 +250,19 @@ TEST(Experiment, ANodeThatRefusesWhileItWritesOneLongResponseIsNotConvicted) {
   EXPECT_FALSE(fleet.ever_convicted);
 }
 
+TEST(Experiment, ACanaryThatAFullNodeRefusesDoesNotConfirmTwoErrors) {
+  Fleet fleet;
+  std::size_t asked = 0;
+  fleet.fault = [&](const Ask& ask) {
+    if (ask.node != 0) return Reply{};
+    if (ask.canary) return Reply{.status = 429};
+    return ++asked == 1 ? Reply{.takes = seconds(30)} : asked <= 3 ? kFails : Reply{};
+  };
+  fleet.run(seconds(25));
+  EXPECT_GT(fleet.diversions, 0U);
+  EXPECT_FALSE(fleet.ever_convicted);
+}
+
 TEST(Experiment, ASecondSickNodeDoesNotAcquitTheFirst) {
   FailureStreaks streaks;
   streaks.watch({"a", "b", "c", "d", "e", "f"});

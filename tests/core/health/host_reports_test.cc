@@ -131,6 +131,15 @@ TEST_F(HostReports, TheCauseOfAnExitOutlastsTheStartOfANewProcess) {
   EXPECT_EQ(story.node("a").fault, HostReport{});
 }
 
+TEST_F(HostReports, AnExitThatTheRestartCausesDoesNotReplaceTheIncidentsCause) {
+  story.dies("a");
+  story.live(minutes(1));
+  ASSERT_EQ(restarted(), Names{"a.service"});
+  exits("a");
+  EXPECT_TRUE(story.node("a").reason.contains("signal 9"));
+  EXPECT_TRUE(story.last_incident().reason.starts_with("connection refused"));
+}
+
 TEST_F(HostReports, AnExitLapsesWithTheMemberThatReportedIt) {
   exits("a");
   story.loses("m2");
