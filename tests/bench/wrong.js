@@ -18,7 +18,7 @@ const { DEPTH_INTERVAL_S, FAULTY, Fleet } = require('./wrong/fleet.js');
  * @property {number} requests that users completed
  */
 
-const PARALLEL = 5;
+const PARALLEL = 6;
 const USAGE = `usage: ./dev bench wrong [--only CASE[,CASE]] [--runs N] [--parallel N] [--minutes 20|2] [--output text|json]
   --only CASE[,…]   ENGINE/FAULT, of ${Object.keys(CASES).join(', ')}
   --runs N          of each case (1)
@@ -29,7 +29,7 @@ const WITHIN_MS = 60000;
 const SETTLE_MS = 30000;
 const DEPTH_SETTLE_MS = 240000; // each observer has seen each node pass the depth check
 const STAYS_MS = 45000; // longer than the canary's interval
-const POLL_MS = 200;
+const POLL_MS = 500;
 const NAMES_IT = /results differ|recall/;
 
 /**

@@ -25,7 +25,7 @@ const CONTEXT = 2048;
 // Threads that spin for each other make a server many times slower where cores are shared.
 const NO_SPINNING = 'OMP_WAIT_POLICY=PASSIVE';
 // Each server has a session of its own, and Linux may share the processor by session.
-const NICE = ['sh', '-c', '{ echo 10 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 10 "$@"', 'sh'];
+const NICE = ['sh', '-c', '{ echo 5 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 5 "$@"', 'sh'];
 
 /** @type {(nice?: boolean) => string[]} The last arguments of env(1) before the program. */
 const launcher = (nice) => [NO_SPINNING, ...(nice ? NICE : [])];

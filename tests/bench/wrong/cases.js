@@ -7,6 +7,8 @@
  * @property {string} engine
  * @property {string} text
  * @property {'out' | 'warned' | 'alone'} expected
+ * @property {boolean} [batched] users send bursts, and the second server has Q4_0
+ * @property {number} [threads] of the third server; the others have one
  * @property {Variant} [damage]
  * @property {boolean} [restart] the damage comes with a restart
  * @property {boolean} [enforce] the service has `agreement: enforce`
@@ -23,7 +25,8 @@ const DAMAGES = {
 
 /** @type {Record<string, Omit<Case, 'engine'>>} */
 const FAULTS = {
-  healthy: { text: 'no fault: batched load, one server with two threads, one in Q4_0', expected: 'alone' },
+  healthy_batched: { text: 'no fault: batched load, and one server in Q4_0', batched: true, expected: 'alone' },
+  healthy_threads: { text: 'no fault: one server has two threads', threads: 2, expected: 'alone' },
   long_prompts: { text: 'it loses the beginning of long prompts', relay: 'long_prompts', expected: 'out' },
   cache_hits: { text: 'its prefix cache is corrupt', relay: 'cache_hits', expected: 'out' },
 };

@@ -17,11 +17,11 @@ const { Relay } = require('./relay.js');
 /** @typedef {{node?: string, reason: string, resolved_at: string | null}} Incident */
 
 const FAULTY = 'b';
-const DEPTH_INTERVAL_S = 600;
+const DEPTH_INTERVAL_S = 900;
 const HEALTHY_MS = 120000;
-const EVERY_MS = 1000;
+const EVERY_MS = 2000;
 const BURST = 9; // requests at once, so that each server batches three
-const BURST_EVERY_MS = 3000;
+const BURST_EVERY_MS = 6000;
 
 class Fleet {
   /** @type {Node[]} */
@@ -40,12 +40,11 @@ class Fleet {
   /** @param {string} name */
   async #startNode(name) {
     const { scene, setting, embeds } = this;
-    const mixed = setting.expected === 'alone';
     const plain = writeLayeredModel(path.join(scene.folder, `${name}.gguf`), { embeds });
-    const model = mixed && name === FAULTY ? quantise(plain, 'Q4_0') : plain;
+    const model = setting.batched && name === FAULTY ? quantise(plain, 'Q4_0') : plain;
     let port = await freePort();
     // Two threads that wait for each other on shared cores are ten times as slow, which is a real fault.
-    const threads = mixed && name === 'c' ? 2 : 1;
+    const threads = name === 'c' ? setting.threads ?? 1 : 1;
     const mapped = await startMapped(scene, setting.engine, { name, port, model, embeds, threads, nice: threads === 1 });
     if (setting.relay && name === FAULTY) {
       const relay = new Relay(port);
@@ -93,7 +92,7 @@ ${this.nodes.map(({ name, port }) => `      - {name: ${name}, address: "127.0.0.
     const users = new EngineUsers(scene.bus, haproxy.port, question, EVERY_MS);
     users.start();
     const burst = () => {
-      if (this.setting.expected !== 'alone' || users.waiting().length >= BURST) return;
+      if (!this.setting.batched || users.waiting().length >= BURST) return;
       for (let i = 0; i < BURST; i += 1) users.send(question);
     };
     const timer = setInterval(burst, BURST_EVERY_MS);
