@@ -163,11 +163,14 @@ void pass_time(Applying& ap) {
   }
 }
 
-/// From kGateHostReports on, the nodes' own hosts probe them too.
+/// A new level has other rules, so every node is weighed again. From kGateHostReports on, the
+/// nodes' own hosts probe them too.
 ClientAnswer raise(Applying& ap, const command::RaiseLevel& command) {
-  const bool below = ap.state.level < kGateHostReports;
+  const std::uint32_t before = ap.state.level;
   ClientAnswer answer = raise_level(ap, command);
-  if (below && ap.state.level >= kGateHostReports && !ap.state.nodes.empty()) assign(ap);
+  if (ap.state.level == before || ap.state.nodes.empty()) return answer;
+  if (before < kGateHostReports) assign(ap);
+  renew_all(ap);
   return answer;
 }
 

@@ -175,6 +175,26 @@ TEST(Level, TheHostsDefaultProbesBeginWithTheLevelAndListedOnesWaitForIt) {
   EXPECT_TRUE(check_level(story.engine.state(), spec));
 }
 
+TEST(Level, ANodeThatOnlyAnOldRuleKeptOutReturnsWithTheNewLevel) {
+  Spec spec = story_spec({"a", "b", "c"});
+  spec.services[0].nodes[0].host = "m2";
+  spec.services[0].probes.push_back(spec.services[0].probes.front());
+  spec.services[0].probes.back().name = "local";
+  spec.services[0].probes.back().from = From::Host;
+  EngineStory::level = 1;
+  EngineStory story(spec, {"m1", "m2", "m3"}, kEngineLevel);
+  EngineStory::level = kEngineLevel;
+  story.loses("m2");
+  story.everything_is_healthy();
+  ASSERT_TRUE(story.tell(command::Isolate{.node = "a", .by = "ann"}).ok);
+  story.done("7", "ready", "maint");
+  story.regains("m2");
+  story.tell(command::Restore{.node = "a", .by = "ann"});
+  ASSERT_TRUE(story.acted_on(kRestore).empty()) << "level 1 waits for the host's report";
+  ASSERT_TRUE(story.tell(command::RaiseLevel{kGateHostReports}).ok);
+  EXPECT_EQ(story.acted_on(kRestore), std::vector<std::string>{"a"});
+}
+
 TEST(Level, AContainerWaitsForLevelTwo) {
   const EngineStory story(story_spec({"a"}), {"m1"}, 1);
   Spec spec = story_spec({"a"});
