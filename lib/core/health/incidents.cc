@@ -47,6 +47,15 @@ void describe(Applying& ap, Incident& incident, const NodeState& node) {
   incident.votes = votes_of(ap.state, node);
 }
 
+/// An open run has begun to restart the node.
+bool is_being_restarted(const State& state, const std::string& name) {
+  return std::ranges::any_of(runs_at(state, name), [&](const Run& run) {
+    return std::ranges::any_of(run.steps, [&](const StepProgress& step) {
+      return step.means.does == Does::Restart && step.node == name && step.attempt > 0;
+    });
+  });
+}
+
 /// Keeps since when the fault is as bad as it is, and how often the node went down by itself.
 void count_fall(const State& state, Incident& incident, const NodeState& node, Verdict before) {
   if (node.verdict == Verdict::Healthy) incident.fallen = false;
@@ -242,7 +251,9 @@ void fault_changed(Applying& ap, const std::string& name) {
   if (!node.incident) return;
   Incident& incident = ap.state.incidents.at(*node.incident);
   // The restart of a hung node kills its process. The hang stays the incident's cause.
-  if (node.cause != Outcome::Exited || incident.restarts == 0) describe(ap, incident, node);
+  if (node.cause != Outcome::Exited || !is_being_restarted(ap.state, name)) {
+    describe(ap, incident, node);
+  }
   // People may have been told to restart it.
   if (needs_more_than_restart(node) || node.cause == Outcome::Differs) incident.told = {};
   note(ap, incident.id, "verdict.changed", node.reason);

@@ -10,6 +10,7 @@
 #include "core/health/panic.h"
 #include "core/health/serving.h"
 #include "core/health/standing.h"
+#include "core/health/verdicts.h"
 #include "core/health/votes.h"
 #include "core/repair/attempts.h"
 #include "core/repair/maintenance.h"
@@ -186,6 +187,16 @@ bool answers_badly(const NodeState& node) {
   return node.verdict == Verdict::Degraded || (node.verdict == Verdict::Down && wrong);
 }
 
+/// The node is down for a difference that each observer began to see after `since`.
+bool differs_anew(const State& state, const NodeState& node, Time since) {
+  if (node.verdict != Verdict::Down || node.cause != Outcome::Differs) return false;
+  std::vector<Vote> votes = votes_of(state, node);
+  std::erase_if(votes, [](const Vote& vote) { return !is_bad(vote.opinion); });
+  return !votes.empty() && std::ranges::all_of(votes, [&](const Vote& vote) {
+    return since + std::chrono::milliseconds(vote.age_ms) < state.now;
+  });
+}
+
 }  // namespace
 
 Wait health_wait(const State& state, const Run& run) {
@@ -200,6 +211,10 @@ Wait health_wait(const State& state, const Run& run) {
         .late = name + " is " + std::string(to_string(node.verdict)) + " with it: " + node.reason,
         .in_vain = warm <= state.now,
         .again = warm};
+  }
+  // The model has loaded, so the rest of the start period would only delay the alert.
+  if (run.origin == Origin::Repair && differs_anew(state, node, step.began)) {
+    return {.late = name + " still differs after its restart: " + node.reason, .in_vain = true};
   }
   if (node.verdict != Verdict::Healthy) {
     return {.reason = "waits until " + name + " is healthy",

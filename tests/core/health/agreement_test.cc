@@ -7,6 +7,7 @@
 #include "core/driver/level_policy.h"
 #include "core/health/agreement_hints.h"
 #include "core/health/assignment.h"
+#include "core/paging/to_do.h"
 #include "core/repair/standby.h"
 #include "tests/support/rollout_story.h"
 #include "tests/support/told_story.h"
@@ -346,7 +347,8 @@ TEST(AgreeingAtLevel1, NothingIsComparedAndItsWordsAreRefused) {
   EXPECT_FALSE(check_level(state, spec));
 }
 
-TEST(AgreeingUnits, AnOperatorsRestartDoesNotWaitBehindOneThatWasInVain) {
+/// Node b differed and was restarted. Its run waits until it is healthy.
+EngineStory restarted_for_a_difference() {
   EngineStory story = units_healthy(with_canary(unit_spec({"a", "b", "c"})));
   all_agree(story);
   fails(story, "b");
@@ -358,6 +360,26 @@ TEST(AgreeingUnits, AnOperatorsRestartDoesNotWaitBehindOneThatWasInVain) {
       story.answers(TaskState::Done, "done");
     }
   }
+  return story;
+}
+
+TEST(AgreeingUnits, ARestartHasFailedAsSoonAsTheNewProcessDiffersToo) {
+  EngineStory story = restarted_for_a_difference();
+  story.pass(seconds(5));
+  ASSERT_FALSE(is_over(story.last_run().state)) << "the difference is that of the old process";
+  canaries(story, "b", {});
+  story.pass(seconds(5));
+  ASSERT_FALSE(is_over(story.last_run().state)) << "the new one loads";
+  fails(story, "b");
+  EXPECT_EQ(story.last_run().state, RunState::Failed);
+  EXPECT_TRUE(what_to_do(story.engine.state(), {"b"}).contains("check the weights"));
+  EXPECT_EQ(story.acted_on(kRestore), Names{});
+  passes(story, "b");
+  EXPECT_EQ(story.acted_on(kRestore), Names{"b"});
+}
+
+TEST(AgreeingUnits, AnOperatorsRestartDoesNotWaitBehindOneThatWasInVain) {
+  EngineStory story = restarted_for_a_difference();
   const RunId repair = story.last_run().id;
   ASSERT_EQ(step_of(story.last_run())->id, "healthy");
   ASSERT_TRUE(story.tell(command::Restart{{"b"}, false, "ann", "new weights"}).ok);

@@ -140,6 +140,19 @@ TEST_F(HostReports, AnExitThatTheRestartCausesDoesNotReplaceTheIncidentsCause) {
   EXPECT_TRUE(story.last_incident().reason.starts_with("connection refused"));
 }
 
+TEST_F(HostReports, AnExitAfterTheRestartHasEndedIsTheCauseOfTheRelapse) {
+  story.acts[kRestartUnit] = TaskState::Done;
+  story.dies("a");
+  story.live(minutes(1));
+  story.returns("a");
+  story.live(seconds(20));
+  ASSERT_FALSE(is_out("a"));
+  story.dies("a");
+  exits("a");
+  ASSERT_EQ(story.last_incident().restarts, 1U);
+  EXPECT_TRUE(story.last_incident().reason.contains("signal 9")) << story.last_incident().reason;
+}
+
 TEST_F(HostReports, AnExitLapsesWithTheMemberThatReportedIt) {
   exits("a");
   story.loses("m2");
