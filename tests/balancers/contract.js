@@ -114,7 +114,8 @@ async function killedInChange(site) {
   await site.untilReaches('b c');
   await site.untilAdmin(site.a, 'isolated');
   await site.fettle('restore', site.a.name);
-  await site.untilReaches('a b c'); // the new fettled may not have probed the node yet
+  await site.untilAdmin(site.a, 'in_service'); // the new fettled may not have probed the node yet
+  await site.reaches('a b c');
   await site.assertNothingWasCut();
 }
 

@@ -118,6 +118,9 @@ test('nginx on a host with systemd', { timeout: 900000, skip: skipWithoutRoot(__
       await host.run('fettle', 'isolate', 'chat-a');
       await reaches(NODES.slice(1));
       await host.run('fettle', 'restore', 'chat-a');
+      // A new member raises the engine level and then probes anew. Meanwhile a restore is deferred.
+      await eventually(async () => assert.strictEqual(
+        JSON.parse(await host.run('fettle', '--output', 'json', 'nodes', 'chat-a')).admin, 'in_service'));
       await reaches(NODES);
     });
 

@@ -19,7 +19,8 @@ function story(name, one) {
   test(name, { timeout: 600000, skip: needsRoot || unavailable(one.engine) }, () =>
     Scene.play(async (scene) => {
       const host = await OneSlotHost.boot(scene, one);
-      const { broken } = await host.play();
+      const { broken } = await host.play().catch(async (error) =>
+        ({ broken: [error.stack, `${host.tokens} tokens`, await host.run('journalctl', '-u', 'model@*', '-n', '100')] }));
       if (broken.length > 0) assert.fail(`${broken.join('\n')}\n${await host.log()}`);
     }));
 }
