@@ -102,6 +102,11 @@ AgreementHints ServiceResults::hints(const std::string& node) {
       .generation = own.generation,
       .round = own.round,
       .depth_round = own.depth_round};
+  // A canary passes only after its comparison. Where a difference would merely warn, that must not
+  // delay the node's return. A standing warning would end without the canary's report.
+  const NodeState& known = state_.nodes.at(node);
+  const bool returns = known.verdict == Verdict::Down && known.role == NodeRole::Active;
+  if (returns && !hints.enforced && !own.warned) return {};
   for (const Baseline& baseline : own.baselines) {
     hints.references.push_back(reference_of(&baseline, consensus(node, baseline.result)));
   }

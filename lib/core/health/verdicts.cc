@@ -270,6 +270,7 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   const bool asked = has_canary(service);
   const CanaryHints hints = asked ? hints_for(ap.state, name) : CanaryHints{};
   const bool was_stalled = is_stalled(node);
+  const bool was_down = node.verdict == Verdict::Down;
   watch_silence(ap.state, service, node);
   Witness witness = witness_of(ap.state, name);
   witness.answers = witness.answers && !node.mute;
@@ -320,6 +321,9 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   if (same_verdict && (new_remedy || now_differs)) fault_changed(ap, name);
   count_canary_death(ap, service, name);
   if (asked && hints_for(ap.state, name) != hints) ap.watches_changed = true;
+  if (was_down != (node.verdict == Verdict::Down) && compares_results(ap.state, service)) {
+    ap.watches_changed = true;
+  }
   take_turns(ap, service, name);
 }
 

@@ -168,6 +168,7 @@ void took_over(Applying& ap, const std::string& standby, bool by_person) {
                      have_same_version(ap.state, standby, *place);
   if (swaps) {
     failed.role = NodeRole::Standby;
+    ap.watches_changed = true;  // a standby is compared before it returns
   } else {
     node.stands_for = *place;
   }
@@ -190,6 +191,7 @@ void stand_down(Applying& ap, const std::string& standby) {
   if (!back) return;
   node.stands_for.clear();
   node.role = NodeRole::Standby;
+  ap.watches_changed = true;
 }
 
 }  // namespace fettle::core

@@ -114,6 +114,7 @@ TEST_F(Agreeing, ThePastSurvivesRestartsOfTheNodeAndOfTheGroup) {
   story.returns("b");
   const std::string snapshot = story.engine.save();
   ASSERT_TRUE(story.engine.load(snapshot));
+  passes(story, "b");
   EXPECT_EQ(hints("b").references.at(0).own, result_at(0));
   EXPECT_EQ(hints("b").references.at(0).peers, result_at(0));
 }
@@ -268,6 +269,22 @@ class WithStandby : public Agreeing {
     return spec;
   }
 };
+
+TEST_F(WithStandby, AComparisonDelaysOnlyAReturnThatItCouldPrevent) {
+  all_agree(story);
+  story.dies("s");
+  EXPECT_TRUE(hints("s").enabled);
+  story.dies("a");
+  EXPECT_FALSE(hints("a").enabled);
+  story.returns("a");
+  EXPECT_TRUE(hints("a").enabled);
+  passes(story, "b", difference());
+  story.dies("b");
+  EXPECT_TRUE(hints("b").enabled) << "or its warning would end";
+  applies([](ServiceSpec& service) { service.agreement = Agreement::Enforce; });
+  story.dies("a");
+  EXPECT_TRUE(hints("a").enabled);
+}
 
 TEST_F(WithStandby, OneThatDiffersTakesOverOnlyIfItIsNeeded) {
   all_agree(story);
