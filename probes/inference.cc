@@ -209,6 +209,7 @@ class InferenceProbe final : public Probe {
     Reply reply = is_text(asked_.kind) ? text_reply(status) : numbers_reply(status);
     if (reply.outcome != Outcome::Pass) return failed(std::move(reply));
     record().passed.insert(asked_.kind);
+    if (choice_.server == Server::Ollama) chooser_.ollama().has_responded();
     const auto load = answer_.load_duration();
     const bool first = way_ == 0 && !suspected_after_;
     const bool reloaded =

@@ -253,6 +253,10 @@ void OllamaChooser::settle() {
   chosen_(choice_);
 }
 
+void OllamaChooser::has_responded() {
+  if (loaded_before_) loaded_before_->insert(choice_.model);
+}
+
 bool OllamaChooser::caused_reload(core::Duration load_duration) {
   // Ollama looks at a starting runner every 250 ms. For a loaded model `load_duration` is the time
   // to read its metadata, which /api/show has just done too.

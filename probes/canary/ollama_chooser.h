@@ -32,6 +32,8 @@ class OllamaChooser {
   /// Takes the `load_duration` of the first response. True: the canary made Ollama reload, so its
   /// users set a load option that Ollama does not tell.
   bool caused_reload(core::Duration load_duration);
+  /// The chosen model has responded, so the next canary need not wait for its load.
+  void has_responded();
   /// Takes the result of each probe, and makes it a warning if a model fell back to the CPU.
   void add_cpu_fallback(Look& result);
 

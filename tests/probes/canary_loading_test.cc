@@ -225,6 +225,20 @@ TEST_F(CanaryLoading, ALoadHasTheStartPeriodAndTheLastOptions) {
   EXPECT_EQ(ollama.last_body()["options"]["num_ctx"], 1000);
 }
 
+TEST_F(CanaryLoading, ANewModelIsLeftToLoadUnlessItHasRespondedToTheCanary) {
+  Node& ollama = node("ollama", "ready");
+  ollama.on("POST /api/chat", ollama_chat(1));
+  for (const bool loaded_by_canary : {false, true}) {
+    ollama.on("GET /api/ps", {200, R"({"models":[]})"});
+    hints_.must_prove = loaded_by_canary;
+    const Outcome outcome = loaded_by_canary ? Outcome::Pass : Outcome::Nothing;
+    EXPECT_TRUE(ends(ollama, outcome));
+    ollama.on("GET /api/ps", running(kNever));
+    hints_.must_prove = false;
+    EXPECT_TRUE(ends(ollama, outcome));
+  }
+}
+
 TEST_F(CanaryLoading, ATimeoutDoesNotHangUpOnWhatMayBeALoad) {
   Node& ollama = node("ollama", "ready");
   ollama.on("POST /api/chat", {FakeEngine::kSilence});
