@@ -81,6 +81,7 @@ void remove_node(Applying& ap, const std::string& name) {
 void await_first_pass(State& state, const ServiceSpec& service, NodeState& node) {
   end_for_good(state, node.last_incident);  // its next fault is none of the old address
   node.proven = false;
+  if (state.level >= kGateHostReports && node.verdict_index == Index{}) node.answers.clear();
   node.watched_since = state.wall;
   const Duration start = start_period_of(service);
   if (start.count() > 0) node.start_until = state.now + start;

@@ -300,7 +300,10 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
     node.cause = worst.cause;
     node.cause_of = whole.question;
   }
-  node.proven = node.proven || whole.passed;
+  // Before its first verdict, a remembered answer is of the present spec too. One is needed if an
+  // observer starts anew between two probes, as a node's host does when it begins to report.
+  const bool first = ap.state.level >= kGateHostReports && node.verdict_index == Index{};
+  node.proven = node.proven || whole.passed || (first && worst.verdict == Verdict::Healthy);
   const bool late = worst.verdict == Verdict::Down && worst.cause == Outcome::Timeout;
   // Without a quorum's view of now it stays what it was: absence makes nothing worse.
   if (whole.by_quorum) node.busy = witness.answers;

@@ -195,6 +195,41 @@ TEST(Level, ANodeThatOnlyAnOldRuleKeptOutReturnsWithTheNewLevel) {
   EXPECT_EQ(story.acted_on(kRestore), std::vector<std::string>{"a"});
 }
 
+/// A new group at level 1 with two probes, of which node a has passed only the first.
+EngineStory half_probed_story() {
+  Spec spec = story_spec({"a", "b"});
+  spec.services[0].nodes[0].host = "m1";
+  spec.services[0].probes.push_back(spec.services[0].probes.front());
+  spec.services[0].probes.back().name = "live";
+  spec.services[0].probes.back().fault_class = FaultClass::Service;
+  EngineStory::level = 1;
+  EngineStory story(spec, {"m1"}, kEngineLevel);
+  EngineStory::level = kEngineLevel;
+  story.says("m1", "a", Verdict::Healthy);
+  return story;
+}
+
+TEST(Level, ANodeWhoseFirstProbesPassedAroundTheRaiseIsIsolatedWhenItDies) {
+  EngineStory story = half_probed_story();
+  ASSERT_TRUE(story.tell(command::RaiseLevel{kGateHostReports}).ok);
+  story.says("m1", "a", {.question = {FaultClass::Service}, .grade = Verdict::Healthy});
+  ASSERT_EQ(story.engine.state().nodes.at("a").verdict, Verdict::Healthy);
+  story.says("m1", "a", Verdict::Down, Outcome::Refused);
+  EXPECT_EQ(story.acted_on(kIsolate), std::vector<std::string>{"a"});
+}
+
+TEST(Level, AProbeThatPassedAtAnOldAddressIsNoPartOfTheFirstVerdict) {
+  EngineStory story = half_probed_story();
+  ASSERT_TRUE(story.tell(command::RaiseLevel{kGateHostReports}).ok);
+  Spec spec = story.engine.state().spec;
+  spec.services[0].probes.front().options["port"] = std::int64_t{9};
+  ASSERT_TRUE(story.tell(command::ApplySpec{.spec = spec, .by = "ann"}).ok);
+  story.says("m1", "a", {.question = {FaultClass::Service}, .grade = Verdict::Healthy});
+  EXPECT_EQ(story.engine.state().nodes.at("a").verdict, Verdict::Unknown);
+  story.says("m1", "a", Verdict::Down, Outcome::Refused);
+  EXPECT_TRUE(story.acted_on(kIsolate).empty());
+}
+
 TEST(Level, AContainerWaitsForLevelTwo) {
   const EngineStory story(story_spec({"a"}), {"m1"}, 1);
   Spec spec = story_spec({"a"});
