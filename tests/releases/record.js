@@ -67,7 +67,9 @@ async function record(release, etc) {
   const write = (name, text) => fs.writeFileSync(path.join(release, name), `${text}\n`);
   const list = (name, lines) => write(`${name}.txt`, lines.join('\n'));
   fs.mkdirSync(release); // fails if it exists: a recording is never made anew
-  fs.cpSync(etc, path.join(release, 'etc'), { recursive: true });
+  for (const example of ['site', ...await survey.examples(etc)]) {
+    fs.cpSync(path.join(etc, example), path.join(release, 'etc', example), { recursive: true });
+  }
   await Scene.play(async (scene) => {
     const site = await Site.start(scene);
     const spec = fs.readFileSync(path.join(__dirname, 'spec.yaml'), 'utf8');

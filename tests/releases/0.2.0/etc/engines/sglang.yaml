@@ -1,0 +1,25 @@
+# SGLang. Loading a model takes minutes. /health writes a word itself, and gives that 20 s; while
+# generation is paused that is too short. A question after /release_memory_occupation may crash it,
+# and its /health stays green. The counters are there with --enable-metrics: these two move with
+# each step, in releases of 2026. How many requests run is told too late to go by.
+version: 1
+engines:
+  - name: sglang
+    probes:
+      - {name: live, kind: http, path: /health, timeout: 25s, start_period: 15m}
+      - {name: port, kind: tcp, interval: 500ms, timeout: 2s, fall: 2}
+      - {name: traffic, kind: director, interval: 100ms}
+      - name: progress
+        kind: engine
+        interval: 5s
+        fall: 1
+        rise: 1
+        heartbeat: ["sglang:cuda_graph_passes_total", "sglang:realtime_tokens_total"]
+        kv: "sglang:token_usage"
+      - name: canary
+        kind: inference
+        interval: 15s
+        timeout: 10s
+        fall: 2
+        rise: 1
+        revision: {path: /model_info, json: /weight_version}

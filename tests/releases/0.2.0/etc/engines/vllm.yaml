@@ -1,0 +1,25 @@
+# vLLM. Loading a model takes minutes; until then its port is closed. Its /health says little: 503
+# if its engine has died, and 200 while that hangs, sleeps or is paused. The counters are those of
+# 0.9 and later: 0.9 and 0.10 tell the memory under its old name too (gpu_cache_usage_perc), and
+# both would be added up. In 0.11 to 0.16 a request may crash an engine that sleeps.
+version: 1
+engines:
+  - name: vllm
+    probes:
+      - {name: live, kind: http, path: /health, start_period: 15m}
+      - {name: port, kind: tcp, interval: 500ms, timeout: 2s, fall: 2}
+      - {name: traffic, kind: director, interval: 100ms}
+      - name: progress
+        kind: engine
+        interval: 5s
+        fall: 1
+        rise: 1
+        longest_prefill: 30s
+        heartbeat: "vllm:iteration_tokens_total_count"
+        running: "vllm:num_requests_running"
+        waiting: "vllm:num_requests_waiting"
+        kv: "vllm:kv_cache_usage_perc"
+        asleep:
+          - 'vllm:engine_sleep_state{sleep_state="weights_offloaded"}'
+          - 'vllm:engine_sleep_state{sleep_state="discard_all"}'
+      - {name: canary, kind: inference, interval: 15s, timeout: 10s, fall: 2, rise: 1}
