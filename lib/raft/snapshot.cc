@@ -35,8 +35,14 @@ void Raft::on(const Compact& input) {
   dirty().snapshot = snapshot_;
   history_.compact_to(input.index);
   say("compacts up to " + std::to_string(input.index.value));
-  const Index to =
-      log_.tail_begins_after(input.index, config_.trailing_entries, config_.trailing_bytes);
+  // A follower needs the entries after the snapshot that it is receiving. Without them, one whose
+  // transfers outlast the interval between compactions would get snapshots for ever.
+  std::size_t entries = config_.trailing_entries;
+  for (const auto& [peer, progress] : progress_) {
+    if (!progress.snapshot || !progress.answered_within(config_.election_timeout, now_)) continue;
+    entries = std::max(entries, input.index.value - progress.snapshot->meta.index.value);
+  }
+  const Index to = log_.tail_begins_after(input.index, entries, config_.trailing_bytes);
   if (to <= log_.base()) return;
   log_.compact_to(to);
   dirty().compact_to = to;
@@ -170,8 +176,7 @@ void Raft::receive(const Message& message, const SnapshotReply& reply) {
   while (progress.sent < total && progress.sent - held < window) send_chunk(message.from, progress);
 }
 
-/// The peer agrees up to `match`. If that is compacted here by now, a newer snapshot follows; each
-/// is newer than what the peer had, so this ends.
+/// The peer agrees up to `match`. If that is compacted here by now, a newer snapshot follows.
 void Raft::restored(const ServerId& peer, Progress& progress, Index match) {
   if (progress.state == ProgressState::Snapshot) {
     match = std::min(match, log_.last_index());

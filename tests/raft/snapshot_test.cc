@@ -21,8 +21,8 @@ SnapshotChunk chunk_of(const Snapshot& snapshot, std::uint64_t offset, std::size
 }
 
 /// a and b are far ahead of c, and have compacted what it lacks.
-FewServers with_c_behind(const std::string& data) {
-  FewServers group({"a", "b", "c"}, small_chunks());
+FewServers with_c_behind(const std::string& data, const Config& config = small_chunks()) {
+  FewServers group({"a", "b", "c"}, config);
   group.silent = {"c"};
   group.campaigns("a");
   group.proposes("a", 9);
@@ -241,6 +241,43 @@ TEST(Snapshot, AFollowerInSnapshotStateGetsNoEntriesMeanwhile) {
   group.proposes("a", 5);
   EXPECT_EQ(group.at("a").progress().at("c").state, ProgressState::Snapshot);
   EXPECT_FALSE(entries);
+}
+
+/// c answers heartbeats, and its snapshot of index 10 is still in transfer. a has 15 entries.
+FewServers with_a_slow_transfer(const Config& config) {
+  FewServers group = with_c_behind(std::string(95, 's'), config);
+  group.silent.clear();
+  group.lost = [](const Message& sent) { return std::holds_alternative<SnapshotReply>(sent.body); };
+  group.passes(milliseconds(120));
+  for (int i = 0; i < 5; ++i) group.tell("a", Propose{0, std::string(40, 'x')});
+  group.passes(milliseconds(120));
+  EXPECT_EQ(group.applied("a"), Index{15});
+  return group;
+}
+
+TEST(Snapshot, AFollowerCatchesUpThoughTheLeaderCompactsDuringTheTransfer) {
+  FewServers group = with_a_slow_transfer(small_chunks());
+  group.tell("a", Compact{Index{15}, "fifteen"});
+  group.lost = [](const Message&) { return false; };
+  group.passes(milliseconds(1000));
+  EXPECT_EQ(group.applied("c"), Index{15});
+  EXPECT_EQ(group.at("c").snapshot()->meta.index, Index{10});
+}
+
+TEST(Snapshot, ATransferKeepsNoMoreBytesThanTheTailMay) {
+  Config config = small_chunks();
+  config.trailing_bytes = 100;
+  FewServers group = with_a_slow_transfer(config);
+  group.tell("a", Compact{Index{15}, "fifteen"});
+  EXPECT_EQ(group.at("a").log().base(), Index{13});
+}
+
+TEST(Snapshot, ATransferToASilentFollowerKeepsNothing) {
+  FewServers group = with_a_slow_transfer(small_chunks());
+  group.silent = {"c"};
+  group.passes(small_chunks().election_timeout * 2);
+  group.tell("a", Compact{Index{15}, "fifteen"});
+  EXPECT_EQ(group.at("a").log().base(), Index{15});
 }
 
 }  // namespace snapshot_test

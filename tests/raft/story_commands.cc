@@ -130,6 +130,8 @@ void Group::set_option(const std::string& name, const std::string& value) {
     same_seed_ = true;
   } else if (name == "trailing") {
     config_.trailing_entries = number;
+  } else if (name == "trailing_bytes") {
+    config_.trailing_bytes = number;
   } else if (name == "append") {
     config_.append_bytes_max = number;
   } else if (name == "inflight") {
