@@ -298,7 +298,10 @@ Conviction DivertJudge::find_conviction(const std::string& server, const Node& n
                             canary.says != Says::Late && canary.began >= node.since;
   const bool long_streak =
       many && streak->count >= kWithoutTrials && at - streak->began >= kFirstHold;
-  if (!failed_again && !canary_fails && !long_streak) return Conviction::None;
+  // Errors end at once and good responses late, so at a long queue a few errors make a streak.
+  const bool most_fail = streak->count > node.running + streak->shed;
+  const bool users_fail = most_fail && (failed_again || long_streak);
+  if (!users_fail && !canary_fails) return Conviction::None;
   return streak->unavailable ? Conviction::Unavailable : Conviction::Errors;
 }
 

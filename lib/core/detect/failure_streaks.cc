@@ -77,7 +77,12 @@ bool FailureStreaks::ended(const std::string& server, const EndedRequest& reques
   }
   const auto discounted = discounted_.find(request.client);
   if (discounted != discounted_.end() && at < discounted->second) return false;
-  if (!is_failure(kind, server, request)) return false;
+  if (!is_failure(kind, server, request)) {
+    const auto own = kind.streaks.find(server);
+    const bool within = own != kind.streaks.end() && at - request.took >= own->second.began;
+    if (within && is_overload(request)) ++own->second.shed;
+    return false;
+  }
   failed(kind, server, request, at);
   return true;
 }

@@ -32,6 +32,7 @@ struct Streak {
   bool suspected = false;   // it has led to a suspicion
   Time suspected_at{};      // first
   std::uint32_t whole = 0;  // good responses that were not streamed, since its newest failure
+  std::uint32_t shed = 0;   // requests since it began that found no room, or were given up waiting
   // At the peers, since it began:
   std::uint32_t served = 0;
   bool clients_served = false;  // one of its clients got a good response there

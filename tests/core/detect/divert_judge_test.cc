@@ -263,6 +263,34 @@ TEST(Experiment, ACanaryThatAFullNodeRefusesDoesNotConfirmTwoErrors) {
   EXPECT_FALSE(fleet.ever_convicted);
 }
 
+TEST(Experiment, ErrorsAmongRequestsThatStillRunOrFindTheQueueFullConvictNoNode) {
+  for (const Reply others : {Reply{.takes = minutes(2)}, Reply{.status = 429}}) {
+    for (const bool diverts : {true, false}) {
+      Fleet fleet({.diverts = diverts});
+      std::size_t asked = 0;
+      fleet.fault = [&](const Ask& ask) {
+        if (ask.node != 0 || ask.canary) return Reply{};
+        return ++asked % 5 == 0 ? kFails : others;
+      };
+      fleet.run(seconds(110));
+      EXPECT_FALSE(fleet.ever_convicted) << others.status << " " << diverts;
+    }
+  }
+}
+
+TEST(Experiment, OldResponsesThatStillRunOnlyDelayAConviction) {
+  Fleet fleet;
+  fleet.fault = [](const Ask& ask) {
+    return ask.stream && !ask.canary ? Reply{.takes = seconds(30)} : Reply{};
+  };
+  fleet.run(minutes(1));
+  fleet.fault = for_users_of_first_node(kFails);
+  fleet.bad = 0;
+  fleet.run(seconds(35));
+  EXPECT_EQ(fleet.nodes[0].view.convicted, Conviction::Errors);
+  EXPECT_LE(fleet.bad, 12U);
+}
+
 TEST(Experiment, ASecondSickNodeDoesNotAcquitTheFirst) {
   FailureStreaks streaks;
   streaks.watch({"a", "b", "c", "d", "e", "f"});
