@@ -21,14 +21,14 @@ bool names(const std::vector<Peer>& peers, const std::string& name) {
   return std::ranges::find(peers, name, &Peer::name) != peers.end();
 }
 
-/// The oldest makes room.
-void remember(std::vector<Peer>& peers, const wire::Hello& hello) {
-  std::erase_if(peers, [&](const Peer& one) { return one.name == hello.facts.name; });
-  if (peers.size() >= kServersMax) peers.erase(peers.begin());
-  peers.push_back({hello.facts.name, hello.address});
-}
-
 }  // namespace
+
+/// The oldest makes room.
+void Acquaintance::remember(std::vector<Caller>& callers, const wire::Hello& hello) {
+  std::erase_if(callers, [&](const Peer& one) { return one.name == hello.facts.name; });
+  if (callers.size() >= kServersMax) callers.erase(callers.begin());
+  callers.push_back({{hello.facts.name, hello.address}, hello.facts.incarnation});
+}
 
 /// More than founded: somebody was elected, so something may have been acknowledged.
 bool Acquaintance::has_begun() const {
@@ -121,6 +121,10 @@ Status Acquaintance::meet(const wire::Hello& hello) {
   if (server == nullptr && !ahead) {
     return fail(Code::NotFound, name + " is not a member of this group (fettle member add " + name +
                                     " --address HOST:PORT makes it one)");
+  }
+  // A member may correct its address. A removed daemon of the same name may not.
+  for (Caller& one : ahead_) {
+    if (one.name == name && one.incarnation == hello.facts.incarnation) one.address = hello.address;
   }
   if (!ahead) return is_known_incarnation(hello);
   const bool may_have_moved =

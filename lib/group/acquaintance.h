@@ -53,6 +53,12 @@ class Acquaintance {
   std::vector<Peer> to_link(core::Time now);
 
  private:
+  /// A peer at the address that its hello gave.
+  struct Caller : Peer {
+    std::string incarnation;
+  };
+
+  static void remember(std::vector<Caller>& callers, const wire::Hello& hello);
   const std::string& self() const { return config_.facts.name; }
   bool has_begun() const;
   raft::Configuration first_configuration() const;
@@ -65,14 +71,14 @@ class Acquaintance {
   std::map<std::string, std::string> logged_;
 
   // Of a member whose group has not begun.
-  std::vector<Peer> callers_;       // who called and is not in the file
+  std::vector<Caller> callers_;     // who called and is not in the file
   std::set<std::string> founders_;  // who said that it knows of no group that has begun
   std::set<std::string> settled_;   // who said that it is in one
   std::set<std::string> tried_;     // who answered, or could not be reached, since the start
 
-  bool disowned_ = false;     // a peer said that it is no member, and no leader was heard since
-  std::vector<Peer> ahead_;   // who joined or moved by entries that this member does not hold yet
-  std::vector<Peer> linked_;  // peers(), when to_link() was asked last
+  bool disowned_ = false;      // a peer said that it is no member, and no leader was heard since
+  std::vector<Caller> ahead_;  // who joined or moved by entries that this member does not hold yet
+  std::vector<Peer> linked_;   // peers(), when to_link() was asked last
   std::map<std::string, std::pair<Peer, core::Time>> leaving_;  // by name: until when
 };
 

@@ -131,6 +131,27 @@ TEST_F(Leader, ThatReturnsHearsAReplacedMemberWithTheSameLogButNotWithAnOlderOne
       << "the same log names the same address";
 }
 
+TEST_F(Leader, ThatReturnsFollowsAMemberBackToItsOldAddress) {
+  m1.start();
+  const auto dials = [&](const core::Address& address) {
+    return std::ranges::count(m1.voter->acquaintance().peers(), address, &Peer::address) == 1;
+  };
+  const wire::Hello right = joined(m1, "m3");
+  wire::Hello mistaken = right;
+  mistaken.address = {"nowhere", 7701};
+  ASSERT_TRUE(m1.links().on_hello(mistaken));
+  ASSERT_TRUE(dials(mistaken.address));
+  ASSERT_TRUE(m1.links().on_hello(right));
+  EXPECT_TRUE(dials(right.address));
+
+  wire::Hello successor = right;
+  successor.facts.incarnation = successor.incarnations["m3"] = "another";
+  successor.address = {"elsewhere", 7701};
+  ASSERT_TRUE(m1.links().on_hello(successor));
+  ASSERT_TRUE(m1.links().on_hello(right));
+  EXPECT_TRUE(dials(successor.address)) << "the removed daemon still calls from the old address";
+}
+
 TEST_F(Leader, DoesNotTakeARemovedDaemonForTheNewMemberOfItsName) {
   using Kind = core::MemberChange::Kind;
   m1.loses("m3");

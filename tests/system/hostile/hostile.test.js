@@ -46,7 +46,7 @@ async function stillServes(scene, group, what) {
     assert.strictEqual(scene.processes.started.get(name).ended, false, `${name} lives on after ${what}`);
   }
   await group.ready(...NAMES);
-  await group.fettle('m2', 'kv', 'put', 'alive', JSON.stringify({ what }));
+  for (const name of NAMES) await group.fettle(name, 'kv', 'put', 'alive', JSON.stringify({ what }));
 }
 
 /** HAProxy is asked often enough to reach every server that it uses. */
@@ -111,6 +111,9 @@ test("an agent's key moves nothing but its own reports", { timeout: 200000 }, ()
 test("no frame of a voter's key ends another voter", { timeout: 200000 }, () =>
   Scene.play(async (scene) => {
     const { group } = await startGroup(scene);
+    // The forged hello gives a wrong address, which a follower believes only of its leader.
+    const { cluster } = await group.get('m1', '/v1/status');
+    if (cluster.leader !== 'm3') await group.fettle('m1', 'member', 'transfer', 'm3');
     for (const [at, voter] of ['m1', 'm2'].entries()) {
       await tries(group, 'm3', voter, 'babble', '--agent', 'gpu9', '--seed', String(at + 7), '--frames', '1500');
       await stillServes(scene, group, `noise at ${voter}`);
