@@ -4,8 +4,8 @@
 
 const assert = require('node:assert');
 const fs = require('node:fs');
-const { DONE } = require('../bench/faults/api.js');
-const { Engine } = require('../bench/faults/engine.js');
+const { DONE } = require('../support/js/api.js');
+const { Engine } = require('../support/js/engine.js');
 const { eventually } = require('../support/js/eventually.js');
 const { request } = require('../support/js/http.js');
 const { memberFiles, startLightMember } = require('../support/js/light.js');

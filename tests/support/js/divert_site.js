@@ -4,8 +4,8 @@
 
 const assert = require('node:assert');
 const path = require('node:path');
-const { DONE, MODEL } = require('../../bench/faults/api.js');
-const { Engine } = require('../../bench/faults/engine.js');
+const { DONE, MODEL } = require('./api.js');
+const { Engine } = require('./engine.js');
 const { eventually } = require('./eventually.js');
 const { haproxyAnswers, haproxyConfig, startHaproxy } = require('./haproxy.js');
 const { request, untilAnswers } = require('./http.js');

@@ -7,7 +7,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
 const { examples, withAllow } = require('../../balancers/examples.js');
-const { DONE } = require('../../bench/faults/api.js');
+const { DONE } = require('../../support/js/api.js');
 const { eventually } = require('../../support/js/eventually.js');
 const { NGINX } = require('../../support/js/nginx.js');
 const { ROOT, Scene } = require('../../support/js/scene.js');
@@ -34,7 +34,7 @@ allow: ${allow.replace('{', '{units: ["model@*.service"], ')}
 `,
     'etc/systemd/system/model@.service': `[Service]
 User=nobody
-ExecStart=${process.execPath} /opt/shared/bench/faults/engine.js %i ${TOKEN_MS}
+ExecStart=${process.execPath} /opt/shared/support/js/engine.js %i ${TOKEN_MS}
 `,
     'etc/systemd/system/nginx.service': `[Service]
 Type=forking

@@ -1,25 +1,18 @@
 // A stand-in for vLLM on raw sockets, cheap enough for hundreds in one process. A response takes
-// the time of its tokens. `setFault` starts one of the faults of cases.js, except `standstill`: for
-// that the engine runs as a process of its own, `node engine.js PORT TOKEN_MS`, which gets SIGSTOP.
-// Tests also use the fault `not_found`, with which each completion gets 404.
+// the time of its tokens. `node engine.js PORT TOKEN_MS` runs one as a process of its own.
 'use strict';
 
 const net = require('node:net');
-const { randomOf } = require('../lib/figures.js');
 const api = require('./api.js');
 const { onTick } = require('./ticker.js');
 
 const REQUEST_BYTES_MAX = 64 << 10;
 const TOKENS_DEFAULT = 16;
 const TOKENS_MAX = 1024;
-const SLOW_FACTOR = 20;
 const STALL_AFTER_TOKENS = 2;
-const BURST = { everyMs: 10000, lastsMs: 3000 };
-const PAUSE = { apartMs: [6000, 14000], lastsMs: [2000, 6000] };
-const LONG_RESPONSE = { share: 0.15, extraMs: [8000, 15000] };
 
 /**
- * @typedef {object} Job a completion that waits or runs
+ * @typedef {object} Job a completion that runs
  * @property {net.Socket} socket
  * @property {boolean} close the connection ends with the response
  * @property {boolean} chat
@@ -31,23 +24,13 @@ const LONG_RESPONSE = { share: 0.15, extraMs: [8000, 15000] };
  */
 
 class Engine {
-  /** @param {import('./cases.js').Machine & {tokenMs: number, seed?: number}} machine */
-  constructor({ tokenMs, latency = 1, slots = Infinity, queue = 0, seed = 1 }) {
-    this.tokenMs = tokenMs * latency;
-    this.slots = slots;
-    this.queue = queue;
-    this.pauseRandom = randomOf(seed);
-    this.longRandom = randomOf(seed + 1);
+  /** @param {{tokenMs: number}} machine */
+  constructor({ tokenMs }) {
+    this.tokenMs = tokenMs;
     this.fault = '';
-    this.faultAt = 0;
-    this.pause = { from: Infinity, until: Infinity };
     this.iterations = 0;
     /** @type {Set<Job>} */
     this.running = new Set();
-    /** @type {Set<Job>} */
-    this.waiting = new Set();
-    /** @type {Set<string>} the X-Request-Id of each request that arrived */
-    this.received = new Set();
     /** @type {Set<net.Socket>} */
     this.sockets = new Set();
     this.server = net.createServer({ noDelay: true }, (socket) => this.#accept(socket));
@@ -67,24 +50,13 @@ class Engine {
     for (const socket of this.sockets) socket.destroy();
   }
 
-  /** @param {string} fault */
+  /**
+   * `errors`, `not_found`: each completion gets 500 or 404. `hang`: no token comes. `stall`: streams
+   * stop after two tokens. `truncated`: the connection closes in the middle of each response.
+   * @param {'' | 'errors' | 'not_found' | 'hang' | 'stall' | 'truncated'} fault
+   */
   setFault(fault) {
     this.fault = fault;
-    this.faultAt = performance.now();
-    if (fault === 'long_prompts') this.#planPause(this.faultAt);
-  }
-
-  get model() {
-    return this.fault === 'wrong_model' ? 'another-model' : api.MODEL;
-  }
-
-  get #gapMs() {
-    return this.tokenMs * (this.fault === 'slow' ? SLOW_FACTOR : 1);
-  }
-
-  /** @param {number} from */
-  #planPause(from) {
-    this.pause = { from, until: from + between(this.pauseRandom, PAUSE.lastsMs) };
   }
 
   /** @param {net.Socket} socket */
@@ -96,7 +68,7 @@ class Engine {
     socket.on('error', () => {}); // 'close' follows
     socket.on('close', () => {
       this.sockets.delete(socket);
-      if (job && !this.running.delete(job)) this.waiting.delete(job);
+      if (job) this.running.delete(job);
     });
     socket.on('data', (bytes) => {
       input += bytes.toString('latin1');
@@ -124,8 +96,6 @@ class Engine {
     const respond = (text) => void send({ socket, close }, text);
     const chat = path === '/v1/chat/completions';
     if (method !== 'POST' || !(chat || path === '/v1/completions')) return respond(this.#page(path));
-    const id = /^x-request-id: *(\S+)/im.exec(head)?.[1];
-    if (id) this.received.add(id);
     let asked;
     try {
       asked = { ...JSON.parse(body) };
@@ -133,96 +103,63 @@ class Engine {
       return respond(api.errorResponse(400, 'the body is not JSON'));
     }
     if (this.fault === 'not_found') return respond(api.errorResponse(404, 'no such model'));
-    if (asked.prompt === api.POISON || this.#fails()) {
-      return respond(api.errorResponse(500, 'internal error'));
-    }
-    if (this.running.size + this.waiting.size >= this.slots + this.queue) {
-      return respond(api.errorResponse(503, 'the queue is full'));
-    }
+    if (this.fault === 'errors') return respond(api.errorResponse(500, 'internal error'));
     const tokens = Math.min(Number(asked.max_tokens) || TOKENS_DEFAULT, TOKENS_MAX);
-    const job = { socket, close, chat, stream: !!asked.stream, tokens, made: 0, text: '', dueAt: 0 };
+    const dueAt = performance.now() + this.tokenMs;
+    const job = { socket, close, chat, stream: !!asked.stream, tokens, made: 0, text: '', dueAt };
     if (job.stream) socket.write(api.STREAM_HEAD); // as vLLM does, before the first token
-    const long = this.fault === 'long_prompts' && id && !job.stream;
-    if (long && this.longRandom() < LONG_RESPONSE.share) {
-      job.dueAt = between(this.longRandom, LONG_RESPONSE.extraMs);
-    }
-    this.waiting.add(job);
-    this.#admit(performance.now());
+    this.running.add(job);
     return job;
-  }
-
-  #fails() {
-    if (this.fault !== 'bursts') return this.fault === 'errors';
-    return (performance.now() - this.faultAt) % BURST.everyMs < BURST.lastsMs;
   }
 
   /** @param {string} path */
   #page(path) {
     if (path === '/health') return api.response(200, '');
     if (path === '/v1/models') {
-      const data = [{ id: this.model, object: 'model', owned_by: 'vllm' }];
+      const data = [{ id: api.MODEL, object: 'model', owned_by: 'vllm' }];
       return api.response(200, JSON.stringify({ object: 'list', data }));
     }
     if (path !== '/metrics') return api.errorResponse(404, 'not found');
     const lines = Object.entries({
       iteration_tokens_total_count: this.iterations,
       num_requests_running: this.running.size,
-      num_requests_waiting: this.waiting.size,
+      num_requests_waiting: 0,
       kv_cache_usage_perc: Math.min(0.9, this.running.size / 100),
-    }).map(([name, value]) => `vllm:${name}{engine="0",model_name="${this.model}"} ${value}\n`);
+    }).map(([name, value]) => `vllm:${name}{engine="0",model_name="${api.MODEL}"} ${value}\n`);
     return api.response(200, lines.join(''), 'text/plain; version=0.0.4');
-  }
-
-  /** Gives free slots to waiting jobs, whose `dueAt` is a delay until then. @param {number} now */
-  #admit(now) {
-    for (const job of this.waiting) {
-      if (this.running.size >= this.slots) return;
-      this.waiting.delete(job);
-      this.running.add(job);
-      job.dueAt += now + this.#gapMs;
-    }
   }
 
   /** @param {number} now */
   #step(now) {
     if (this.fault === 'hang') return;
-    if (now >= this.pause.until) {
-      for (const job of this.running) job.dueAt = Math.max(job.dueAt, now);
-      this.#planPause(this.pause.until + between(this.pauseRandom, PAUSE.apartMs));
-    }
-    if (now >= this.pause.from) return;
     for (const job of this.running) {
       if (this.fault === 'stall' && job.stream && job.made >= STALL_AFTER_TOKENS) continue;
       while (job.dueAt <= now && this.running.has(job)) this.#makeToken(job);
     }
-    this.#admit(now);
   }
 
   /** @param {Job} job */
   #makeToken(job) {
-    const token = this.fault === 'nonsense' ? '!' : api.tokenAt(job.made);
+    const token = api.tokenAt(job.made);
     this.iterations += 1;
     job.made += 1;
-    job.dueAt += this.#gapMs;
+    job.dueAt += this.tokenMs;
     job.text += token;
     const last = job.made >= job.tokens;
     const cut = this.fault === 'truncated' && (job.stream ? job.made * 2 >= job.tokens : last);
     if (last || cut) this.running.delete(job);
     if (job.stream) {
-      const event = `data: ${api.completion(job, this.model, token, last && !cut)}\n\n`;
+      const event = `data: ${api.completion(job, api.MODEL, token, last && !cut)}\n\n`;
       if (cut) job.socket.end(api.chunk(event));
       else if (last) send(job, api.chunk(event + api.DONE) + api.LAST_CHUNK);
       else job.socket.write(api.chunk(event));
     } else if (last) {
-      const body = api.completion(job, this.model, job.text, true);
+      const body = api.completion(job, api.MODEL, job.text, true);
       if (cut) job.socket.end(api.response(200, body).slice(0, -Math.floor(body.length / 2)));
       else send(job, api.response(200, body));
     }
   }
 }
-
-/** @type {(random: () => number, range: number[]) => number} */
-const between = (random, [low, high]) => low + random() * (high - low);
 
 /**
  * Writes the last bytes of a response.

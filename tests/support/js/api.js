@@ -4,7 +4,6 @@
 const { STATUS_CODES } = require('node:http');
 
 const MODEL = 'bench-model';
-const POISON = 'poison'; // a prompt that fails at every engine
 const DONE = 'data: [DONE]\n\n';
 const LAST_CHUNK = '0\r\n\r\n';
 const WORDS = (
@@ -53,5 +52,5 @@ function completion({ chat, stream, tokens }, model, text, last) {
 }
 
 module.exports = {
-  MODEL, POISON, DONE, LAST_CHUNK, STREAM_HEAD, tokenAt, chunk, response, errorResponse, completion,
+  MODEL, DONE, LAST_CHUNK, STREAM_HEAD, tokenAt, chunk, response, errorResponse, completion,
 };
