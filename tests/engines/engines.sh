@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# `./dev engines`: gets the real llama.cpp and Ollama, and makes a tiny model for them. The programs
+# `./dev engines`: gets the real llama.cpp, Ollama and vLLM, and models for them. The programs
 # are linked into build/engines/bin, where the trial and the tests look. docs/dev/testing.md explains it.
 set -euo pipefail
 
@@ -7,15 +7,15 @@ here=$(cd "$(dirname "$0")" && pwd)
 folder=${FETTLE_ENGINES_DIR:-$here/../../build/engines}
 readonly install_seconds=900
 
-declare -A program=([llamacpp]=llama-server [ollama]=ollama)
+declare -A program=([llamacpp]=llama-server [ollama]=ollama [vllm]=vllm)
 declare -A package=([llamacpp]=llama.cpp [ollama]=ollama)
 declare -A version=([llamacpp]=9222 [ollama]=0.24.0) # as in docs/guide/engines.md
 
 usage() {
   cat >&2 <<'TEXT'
-usage: ./dev engines [--only llamacpp|ollama] [--from-path] [--if-possible] [--record]
+usage: ./dev engines [--only llamacpp|ollama|vllm] [--from-path] [--if-possible] [--record]
   --only NAME     this engine alone
-  --from-path     use the program in PATH, even where conda-forge is available
+  --from-path     use llama-server and ollama from PATH, even where conda-forge is available
   --if-possible   exit with 0 also if an engine is not available
   --record        record the captures in tests/probes/engines/ from the real programs
 TEXT
@@ -58,7 +58,9 @@ from_path() {
 
 get() {
   local name=$1
-  if [ "$only_path" = yes ]; then
+  if [ "$name" = vllm ]; then
+    "$here/vllm/install.sh" "$folder/vllm" && ln -sfn ../vllm/env/bin/vllm "$folder/bin/vllm"
+  elif [ "$only_path" = yes ]; then
     from_path "$name"
   else
     # A link to a program outside stays: --from-path made it.
@@ -67,13 +69,13 @@ get() {
   fi
 }
 
-names=(llamacpp ollama)
+names=()
 only_path=no optional=no record=no
 while [ $# -gt 0 ]; do
   case $1 in
     --only)
-      [[ ${2:-} == llamacpp || ${2:-} == ollama ]] || {
-        say "'${2:-}' is not an engine that can be run here (expected llamacpp or ollama)"
+      [[ ${2:-} =~ ^(llamacpp|ollama|vllm)$ ]] || {
+        say "'${2:-}' is not an engine that can be run here (expected llamacpp, ollama or vllm)"
         exit 2
       }
       names=("$2")
@@ -87,6 +89,13 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
+if [ "${#names[@]}" = 0 ]; then
+  names=(llamacpp ollama)
+  [ "$only_path" = yes ] || names+=(vllm)
+elif [[ $only_path == yes && ${names[0]} == vllm ]]; then
+  say "--from-path does not apply to vllm: the plug-in that runs it on a CPU fits only one version"
+  exit 2
+fi
 
 mkdir -p "$folder/bin"
 folder=$(cd "$folder" && pwd)
@@ -95,6 +104,8 @@ for name in "${names[@]}"; do
   if get "$name"; then
     available+=("$name")
     say "$name is $(realpath "$folder/bin/${program[$name]}")"
+  elif [ "$name" = vllm ]; then
+    say "$name is not available, so its tests are skipped"
   else
     say "$name is not available, so its tests are skipped. To get it, put micromamba, conda or" \
       "${program[$name]} into PATH and run ./dev engines"

@@ -1,5 +1,5 @@
 // The real engines as processes of a trial or a test: on loopback, with one thread, offline, and with
-// the tiny model. engines.sh has linked their programs into build/engines/bin.
+// a model named `tiny`. engines.sh has linked their programs into build/engines/bin.
 'use strict';
 
 const fs = require('node:fs');
@@ -18,22 +18,28 @@ const { writeModel } = require('./tiny_model.js');
  * @typedef {object} Options
  * @property {string} name
  * @property {number} port
- * @property {string | null} [model] a GGUF file, the tiny model by default; null: none
- * @property {string[]} [flags] more arguments of llama-server
+ * @property {string | null} [model] a GGUF file, or a folder for vLLM; null: none. Each engine has a default
+ * @property {string[]} [flags] more arguments of llama-server or vllm
  * @property {string[]} [env] more variables, as NAME=VALUE
  */
 
 const ROOT = path.join(__dirname, '../..');
 const FOLDER = process.env.FETTLE_ENGINES_DIR || path.join(ROOT, 'build/engines');
 /** @type {Record<string, string>} */
-const PROGRAMS = { llamacpp: 'llama-server', ollama: 'ollama' };
+const PROGRAMS = { llamacpp: 'llama-server', ollama: 'ollama', vllm: 'vllm' };
 const MODEL = 'tiny';
 const READY_MS = 120000;
 const POLL_MS = 20;
 const ONE_THREAD = ['OMP_NUM_THREADS=1', 'MKL_NUM_THREADS=1', 'OPENBLAS_NUM_THREADS=1'];
 const OLLAMA_TEMPLATE = 'user: {{ .Prompt }}\nassistant:';
+const VLLM_MODELS = path.join(FOLDER, 'vllm/models');
+const VLLM_TRAINED = path.join(VLLM_MODELS, 'SmolLM2-135M-Instruct');
+// vLLM opens sockets whose paths may have 107 bytes, hence the relative folder.
+const VLLM_ENV = ['VLLM_NO_USAGE_STATS=1', 'DO_NOT_TRACK=1', 'HF_HUB_OFFLINE=1', 'VLLM_HOST_IP=127.0.0.1',
+  'GLOO_SOCKET_IFNAME=lo', 'VLLM_RPC_BASE_PATH=.', 'VLLM_CPU_OMP_THREADS_BIND=all', 'TORCHDYNAMO_DISABLE=1',
+  'TOKENIZERS_PARALLELISM=false', 'PYTHONDONTWRITEBYTECODE=1', `PYTHONPATH=${path.join(__dirname, 'vllm/plugin')}`];
 
-// Ollama and a router of llama.cpp have children, which outlive them. So a shell leads each server's
+// Ollama, vLLM and a router of llama.cpp have children, which outlive them. So a shell leads each server's
 // process group and kills all of it when the server ends, at SIGTERM, or when the test is killed.
 const SUPERVISOR = ['--pdeathsig', 'TERM', 'sh', '-c', 'trap "kill -KILL 0" TERM EXIT; "$@" & wait', 'sh'];
 
@@ -55,6 +61,7 @@ const programOf = (engine) => fs.realpathSync(linkTo(engine));
  */
 function unavailable(engine) {
   if (fs.existsSync(linkTo(engine))) return false;
+  if (engine === 'vllm') return 'needs vLLM: put micromamba or conda into PATH and run ./dev engines --only vllm';
   return `needs ${PROGRAMS[engine]}: put it, micromamba or conda into PATH and run ./dev engines`;
 }
 
@@ -76,6 +83,7 @@ const chat = (tokens = 8, more = {}) => ({
 
 class EngineServer {
   healthPath = '';
+  startMs = READY_MS;
 
   /**
    * @param {Place} place
@@ -110,7 +118,7 @@ class EngineServer {
   async start() {
     this.spawn();
     const where = { port: this.port, path: this.healthPath };
-    await untilAnswers(this.place.bus, `server ${this.name} responds`, READY_MS, where);
+    await untilAnswers(this.place.bus, `server ${this.name} responds`, this.startMs, where);
   }
 
   /** kill -9 of the server and its children. */
@@ -283,9 +291,60 @@ class OllamaServer extends EngineServer {
   }
 }
 
-/** @type {Record<string, typeof LlamaServer | typeof OllamaServer>} */
-const SERVERS = { llamacpp: LlamaServer, ollama: OllamaServer };
+class VllmServer extends EngineServer {
+  healthPath = '/health';
+  startMs = 5 * READY_MS; // Python imports for half a minute of a core
+
+  /** @returns {boolean} false: vllm/install.sh could not download the model, and has generated one */
+  static hasTrainedModel = () => fs.existsSync(VLLM_TRAINED);
+
+  /** @returns {string} the default model's folder */
+  static model = () => (VllmServer.hasTrainedModel() ? VLLM_TRAINED : path.join(VLLM_MODELS, 'generated'));
+
+  /**
+   * @param {Place} place
+   * @param {Options} options
+   */
+  constructor(place, options) {
+    super(place, { model: VllmServer.model(), ...options });
+  }
+
+  command() {
+    return [`--chdir=${this.home}`, `HOME=${this.home}`, `TMPDIR=${this.home}`, ...ONE_THREAD, ...VLLM_ENV,
+      ...this.env, programOf('vllm'), 'serve', String(this.model), '--served-model-name', MODEL,
+      '--host', '127.0.0.1', '--port', String(this.port), '--enforce-eager', '--dtype', 'float32', ...this.flags];
+  }
+
+  /** @returns {Promise<string>} */
+  async version() {
+    return `vLLM ${JSON.parse((await this.ask('/version')).body).version}`;
+  }
+
+  /** @returns {number} the process that schedules and computes */
+  engineCore() {
+    const isCore = (/** @type {number} */ pid) => fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('EngineCor');
+    const core = childrenOf(this.pid).find(isCore);
+    if (!core) throw new Error(`server ${this.name} has no EngineCore`);
+    return core;
+  }
+
+  /**
+   * Stops EngineCore. The process that serves HTTP goes on.
+   * @returns {Promise<{how: string, release: () => Promise<void>}>}
+   */
+  async hang() {
+    const core = this.engineCore();
+    process.kill(core, 'SIGSTOP');
+    return {
+      how: `SIGSTOP of vLLM's EngineCore (pid ${core})`,
+      release: async () => void process.kill(core, 'SIGCONT'),
+    };
+  }
+}
+
+/** @type {Record<string, typeof LlamaServer | typeof OllamaServer | typeof VllmServer>} */
+const SERVERS = { llamacpp: LlamaServer, ollama: OllamaServer, vllm: VllmServer };
 
 module.exports = {
-  EngineServer, LlamaServer, OllamaServer, SERVERS, MODEL, chat, childrenOf, programOf, unavailable,
+  EngineServer, LlamaServer, OllamaServer, VllmServer, SERVERS, MODEL, chat, childrenOf, programOf, unavailable,
 };
