@@ -22,7 +22,7 @@ function readOptions({ usage, cases, own = {}, take = () => ({}) }) {
       if (Number.isInteger(number) && number >= low && number <= high) return number;
       throw new Error(`--${name} is a whole number from ${low} to ${high}`);
     };
-    const only = values.only?.split(',');
+    const only = cases && values.only.split(',');
     const unknown = only?.find((name) => !Object.hasOwn(cases, name));
     if (unknown !== undefined) throw new Error(`'${unknown}' is not a case`);
     if (!['text', 'json'].includes(values.output)) throw new Error('--output is text or json');

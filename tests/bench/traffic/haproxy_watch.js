@@ -8,7 +8,7 @@ const POLL_MS = 200;
 
 /** @typedef {{at: number, node: string, state: string}} Change `at` is of performance.now() */
 
-class TrafficWatch {
+class HaproxyWatch {
   /** @param {string} socket HAProxy's @param {(error: Error) => void} fail */
   constructor(socket, fail) {
     /** @type {Change[]} */
@@ -46,4 +46,4 @@ class TrafficWatch {
   }
 }
 
-module.exports = { TrafficWatch };
+module.exports = { HaproxyWatch };

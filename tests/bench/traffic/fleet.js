@@ -1,0 +1,140 @@
+// One fleet: three servers, a set-up and its clients. It plays one workload, and records what the clients,
+// the load balancer, Fettle's events and the webhook receiver show.
+'use strict';
+
+const fs = require('node:fs');
+const path = require('node:path');
+const { Events } = require('../../support/js/events.js');
+const { request, untilAnswers } = require('../../support/js/http.js');
+const { runToEnd } = require('../../support/js/processes.js');
+const { Receiver } = require('../../support/js/receiver.js');
+const { READY_MS, Scene, freePort } = require('../../support/js/scene.js');
+const { FETTLE, FETTLED, allHealthy } = require('../../support/js/standalone.js');
+const { memberFile } = require('../beside/configs.js');
+const { send } = require('./clients.js');
+const { Server } = require('./server.js');
+
+const NODES = ['chat-a', 'chat-b', 'chat-c'];
+const HEALTHY_MS = 60000;
+const POLL_MS = 500;
+const KEPT = ['logs', 'etc', 'var', 'haproxy.cfg', 'chat.yaml', 'fettled.yaml'];
+
+class Fleet {
+  scene = new Scene();
+  receiver = new Receiver(this.scene.bus);
+  events = new Events(this.scene.bus);
+  cli = path.join(this.scene.folder, 'cli.sock');
+  port = 0;
+
+  /** @param {import('./cases.js').Case} theCase @param {import('./setups.js').Setup} setup */
+  constructor(theCase, setup) {
+    this.fault = theCase.fault;
+    this.setup = setup;
+    this.servers = theCase.speeds.map((speed) => new Server(theCase.machine, speed));
+  }
+
+  async start() {
+    const { scene, setup } = this;
+    const servers = [];
+    for (const [i, server] of this.servers.entries()) {
+      servers.push({ name: NODES[i], port: await freePort() });
+      await server.listen(servers[i].port);
+    }
+    const [port, hook] = [(this.port = await freePort()), await freePort()];
+    this.front = await setup.start(scene, { port, hook, servers }, setup);
+    await untilAnswers(scene.bus, `${setup.title} responds`, READY_MS, { port, path: '/health' });
+    if (setup.fettle) await this.#startFettle(this.front, hook);
+  }
+
+  /** @param {import('./setups.js').Front} front @param {number} hook */
+  async #startFettle({ spec, allow }, hook) {
+    const { scene, cli } = this;
+    const api = await freePort();
+    await this.receiver.listen(hook);
+    scene.atEnd(() => this.receiver.close());
+    const places = { spec: scene.write('chat.yaml', spec), socket: 'none', data: path.join(scene.folder, 'data'), api, cli };
+    await runToEnd(FETTLE, ['validate', '-f', places.spec]);
+    const member = memberFile(places).replace(/^allow: .*/m, `allow: ${allow}`);
+    scene.processes.start('fettled', FETTLED, ['--config', scene.write('fettled.yaml', member)]);
+    this.events.follow('fettled', api);
+    scene.atEnd(() => this.events.close());
+    for (const end = performance.now() + HEALTHY_MS; performance.now() < end;) {
+      await scene.bus.pass(POLL_MS);
+      const status = await request({ socketPath: cli, path: '/v1/status' }).catch(() => null);
+      // Without the event stream, no verdict would be counted.
+      if (status?.status === 200 && allHealthy(JSON.parse(status.body)) && this.events.first('verdict.changed')) return;
+    }
+    throw new Error(`Fettle did not report the service healthy within ${HEALTHY_MS / 1000} s`);
+  }
+
+  /**
+   * Ends with the last request, so the fault lasts until then.
+   * @param {import('./workload.js').Workload} workload
+   * @returns {Promise<import('./count.js').Recording>}
+   */
+  async play({ requests, seconds, faultAt, target }) {
+    const { bus } = this.scene;
+    const watch = /** @type {import('./setups.js').Front} */ (this.front).watch();
+    const startAt = performance.now();
+    const clock = (at = performance.now()) => (at - startAt) / 1000;
+    const until = (/** @type {number} */ at) => (at > clock() ? bus.pass(1000 * (at - clock())) : undefined);
+    /** @type {import('./count.js').Recording['fault']} */
+    let fault = null;
+    const fail = () => {
+      const streams = this.servers[target].jobs.filter((job) => job.stream && job.id !== '').length;
+      fault = { at: clock(), node: NODES[target], streams };
+      this.servers[target].fail(/** @type {import('./server.js').Fault} */ (this.fault));
+    };
+    const timer = faultAt === null ? undefined : setTimeout(fail, 1000 * faultAt);
+    const sent = [];
+    try {
+      for (const one of requests) {
+        await until(one.at);
+        sent.push(send(this.port, one, clock));
+      }
+      await until(seconds);
+      const outcomes = await Promise.all(sent);
+      if (bus.failure) throw bus.failure;
+      const nodeOf = (/** @type {number} */ id) => NODES.findLast((_, i) => this.servers[i].received.has(String(id))) ?? null;
+      return {
+        seconds, fault, nodes: NODES, startedAt: new Date(performance.timeOrigin + startAt),
+        outcomes: outcomes.map((one) => ({ ...one, node: nodeOf(one.request.id) })),
+        changes: watch.changes.map((one) => ({ ...one, at: clock(one.at) })),
+        ...this.#told(clock),
+      };
+    } finally {
+      clearTimeout(timer);
+      watch.close();
+    }
+  }
+
+  /** Fettle's bad verdicts since the traffic began, and all its alerts. @param {(at: number) => number} clock */
+  #told(clock) {
+    const verdicts = this.events.all
+      .filter(({ kind, node, value }) => kind === 'verdict.changed' && node && ['degraded', 'down'].includes(value))
+      .map(({ arrived, node, value, reason }) => ({ at: clock(arrived), node, verdict: value, reason }));
+    const firing = this.receiver.deliveries.filter((one) => one.status === 'firing');
+    const alerts = [...new Map(firing.map((one) => [one.id, one])).values()];
+    return {
+      verdicts: verdicts.filter(({ at }) => at >= 0),
+      alerts: alerts.map(({ at, severity, text }) => ({ at: clock(at), severity, text })),
+    };
+  }
+
+  /** @param {string} [keep] a folder for the files that explain the run */
+  async close(keep) {
+    const { scene } = this;
+    for (const view of keep && this.setup.fettle ? ['events', 'incidents'] : []) {
+      scene.write(`logs/${view}.txt`, await runToEnd(FETTLE, ['--socket', this.cli, view]).catch(String));
+    }
+    for (const name of KEPT) {
+      const from = path.join(scene.folder, name);
+      if (!keep || !fs.existsSync(from)) continue;
+      fs.cpSync(from, name === 'logs' ? keep : path.join(keep, name), { recursive: true, filter: (file) => !file.endsWith('.sock') });
+    }
+    await scene.clear();
+    for (const server of this.servers) server.close();
+  }
+}
+
+module.exports = { Fleet };

@@ -1,0 +1,108 @@
+// The set-ups: what stands between the clients and the servers. Their files are those of etc/, with
+// other addresses and paths, so the benchmark follows the manual.
+'use strict';
+
+const fs = require('node:fs');
+const path = require('node:path');
+const { examples, withAllow } = require('../../balancers/examples.js');
+const { nginxConfig, startNginx } = require('../../support/js/nginx.js');
+const { NginxWatch } = require('../../support/js/nginx_watch.js');
+const beside = require('../beside/configs.js');
+const { HaproxyWatch } = require('./haproxy_watch.js');
+
+const CONNECTIONS_MAX = 2000;
+const NGINX_POLL_MS = 200;
+
+/**
+ * @typedef {import('../../support/js/scene.js').Scene} Scene
+ * @typedef {{port: number, hook: number, servers: {name: string, port: number}[]}} Places
+ * @typedef {{changes: import('./haproxy_watch.js').Change[], close: () => void}} Watch
+ * @typedef {{spec: string, allow: string, watch: () => Watch}} Front `spec` and `allow` are for Fettle
+ *
+ * @typedef {object} Setup
+ * @property {string} title
+ * @property {(scene: Scene, places: Places, setup: Setup) => Promise<Front>} start
+ * @property {('faults' | 'healthy')[]} plays by default
+ * @property {boolean} [fettle] it runs fettled; the others are the peers
+ * @property {string} [without] the same set-up without Fettle
+ * @property {string} [backend] HAProxy's, in the place of the recommended one
+ */
+
+/** A completion as the health check, and errors of users' requests. @param {string} interval */
+const expertBackend = (interval) => `backend ${beside.BACKEND}
+    balance leastconn
+    option httpchk
+    timeout check 5s
+    http-check send meth POST uri /v1/completions ver HTTP/1.1 hdr host chat hdr content-type application/json body '{"prompt":"count","max_tokens":5}'
+    http-check expect status 200
+    http-check expect ! string !!!
+    default-server check inter ${interval} fastinter 1s fall 2 rise 2 observe layer7 error-limit 3 on-error mark-down
+`;
+
+/** @type {(text: string, pattern: RegExp, by: string) => string} */
+function replaced(text, pattern, by) {
+  if (text.search(pattern) < 0) throw new Error(`nothing in the file of etc/ matches ${pattern}`);
+  return text.replace(pattern, by);
+}
+
+/** @type {(folder: string, places: Places, setup: Setup) => string} */
+function haproxyConfig(folder, { port, servers }, { fettle, backend }) {
+  const socket = path.join(folder, 'haproxy.sock');
+  let text = beside.haproxyConfig('both', { socket, port, servers, log: 'SYSLOG', chroot: folder, asRoot: false });
+  text = replaced(text, /^ *log SYSLOG .*/m, `    nbthread 1\n    maxconn ${CONNECTIONS_MAX}`);
+  if (!fettle) text = replaced(text, /^ *log \S+fettle\.sock .*\n/m, '');
+  return backend ? replaced(text, /^backend [^]*?(?=^ *server )/m, backend) : text;
+}
+
+/** @type {Setup['start']} */
+async function haproxy(scene, places, setup) {
+  const [socket, requests] = ['haproxy.sock', 'fettle.sock'].map((name) => path.join(scene.folder, name));
+  const file = scene.write('haproxy.cfg', haproxyConfig(scene.folder, places, setup));
+  scene.processes.start('haproxy', 'haproxy', ['-db', '-f', file]);
+  return {
+    spec: beside.serviceFile({ ...places, socket, requests }),
+    allow: `{haproxy: [${socket}]}`,
+    watch: () => new HaproxyWatch(socket, (error) => scene.bus.fail(error)),
+  };
+}
+
+/** @type {Setup['start']} */
+async function nginx(scene, { port, hook, servers }, { fettle }) {
+  const config = nginxConfig(scene.folder, port, servers);
+  const example = examples('nginx', scene.folder, servers.map((one) => ({ address: `127.0.0.1:${one.port}` })), {
+    'listen 8080': `listen 127.0.0.1:${port}`,
+    '/run/nginx.pid': config.pidFile,
+    '/run/fettle/': `${scene.folder}/etc/nginx/fettle/`,
+  });
+  const site = fettle ? example('site.conf') : replaced(example('site.conf'), /^.*_log syslog:.*\n/gm, '');
+  config.upstreamFile = scene.write('etc/nginx/fettle/chat.conf', example('upstream.conf'));
+  config.text = replaced(config.text, / {2}log_format.*/s, `  include ${scene.write('etc/nginx/conf.d/chat.conf', site)};\n}\n`);
+  config.text = replaced(config.text, /(worker_connections) \d+/, `$1 ${2 * CONNECTIONS_MAX}`);
+  for (const folder of [config.prefix, 'var/log/nginx']) fs.mkdirSync(path.resolve(scene.folder, folder), { recursive: true });
+  const master = await startNginx(scene.processes, config);
+  const watch = () => {
+    const seen = new NginxWatch(scene.bus, config.upstreamFile, servers);
+    /** @type {Watch['changes']} */
+    const changes = [];
+    seen.onChange = ({ at, server, state, before }) => {
+      if (state !== (before ?? 'ready')) changes.push({ at, node: server, state: state === 'ready' ? 'in' : state });
+    };
+    seen.pace(NGINX_POLL_MS);
+    seen.open(master);
+    return { changes, close: () => seen.close() };
+  };
+  const receiver = `receivers: [{name: oncall, kind: webhook, url: "http://127.0.0.1:${hook}/hook"}]\nroute: {receiver: oncall}\n`;
+  return { ...withAllow(example('chat.yaml') + receiver), watch };
+}
+
+/** @type {Record<string, Setup>} */
+const SETUPS = {
+  fettle: { title: 'Fettle with HAProxy', start: haproxy, plays: ['faults', 'healthy'], fettle: true, without: 'haproxy' },
+  haproxy: { title: 'HAProxy alone', start: haproxy, plays: ['healthy'] },
+  expert: { title: 'expert HAProxy', start: haproxy, plays: ['faults', 'healthy'], backend: expertBackend('5s') },
+  expert_1s: { title: 'expert, checks every 1 s', start: haproxy, plays: [], backend: expertBackend('1s') },
+  fettle_nginx: { title: 'Fettle with nginx', start: nginx, plays: ['faults', 'healthy'], fettle: true, without: 'nginx' },
+  nginx: { title: 'nginx alone', start: nginx, plays: ['healthy'] },
+};
+
+module.exports = { SETUPS, haproxyConfig };
