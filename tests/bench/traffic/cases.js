@@ -11,18 +11,19 @@
  * @property {[number, number][]} pace from that share of the case's time on, that multiple of the shape's rate
  * @property {number} whole the share of requests that are not streamed
  * @property {number} unfit the share of requests that get 500 at every server
+ * @property {number} healthySeconds how long a fleet without a fault gets requests; thin traffic needs longer for a steady p90
  * @property {number} cores what one fleet costs on the machine of the manual, roughly
  */
 
 const GPU = { prefill: 7000, chunk: 2048, step: 0.04, slots: 250, kv: 500_000 };
 /** A larger model: the same traffic keeps four times as many requests running. */
 const LARGE = { ...GPU, step: 0.15 };
-const BASE = { machine: GPU, speeds: [1, 1, 1], pace: [[0, 1]], whole: 0.15, unfit: 0, cores: 0.08 };
+const BASE = { machine: GPU, speeds: [1, 1, 1], pace: [[0, 1]], whole: 0.15, unfit: 0, healthySeconds: 240, cores: 0.08 };
 
 const TRAFFICS = {
   chat: {},
-  code: { pace: [[0, 0.6]], whole: 0.7, cores: 0.02 },
-  long: { pace: [[0, 0.2]], machine: { ...GPU, chunk: 8192 }, cores: 0.03 },
+  code: { pace: [[0, 0.6]], whole: 0.7, healthySeconds: 480, cores: 0.02 },
+  long: { pace: [[0, 0.2]], machine: { ...GPU, chunk: 8192 }, healthySeconds: 720, cores: 0.025 },
 };
 
 /** @type {import('./server.js').Fault[]} */

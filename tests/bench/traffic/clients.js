@@ -101,4 +101,4 @@ function send(port, request, clock, patience = PATIENCE) {
   });
 }
 
-module.exports = { PATIENCE, send };
+module.exports = { send };

@@ -100,9 +100,9 @@ const SETUPS = {
   fettle: { title: 'Fettle with HAProxy', start: haproxy, plays: ['faults', 'healthy'], fettle: true, without: 'haproxy' },
   haproxy: { title: 'HAProxy alone', start: haproxy, plays: ['healthy'] },
   expert: { title: 'expert HAProxy', start: haproxy, plays: ['faults', 'healthy'], backend: expertBackend('5s') },
-  expert_1s: { title: 'expert, checks every 1 s', start: haproxy, plays: [], backend: expertBackend('1s') },
+  expert_1s: { title: 'expert, 1 s checks', start: haproxy, plays: ['faults'], backend: expertBackend('1s') },
   fettle_nginx: { title: 'Fettle with nginx', start: nginx, plays: ['faults', 'healthy'], fettle: true, without: 'nginx' },
   nginx: { title: 'nginx alone', start: nginx, plays: ['healthy'] },
 };
 
-module.exports = { SETUPS, haproxyConfig };
+module.exports = { SETUPS };

@@ -8,7 +8,7 @@ const { SHAPES, draw } = require('./fit.js');
 const { CONTEXT_TOKENS } = require('./model.js');
 
 /** `phase`: the fault comes up to this much later, which is the canary's interval. */
-const SECONDS = { warmUp: 40, phase: 15, fault: 60, healthy: 240 };
+const SECONDS = { warmUp: 40, phase: 15, fault: 60 };
 const CLIENTS = 50;
 const OUTPUT_MAX = 2000;
 /** A response is late after this time, its prompt's time, and so many plain steps for each token. */
@@ -75,10 +75,10 @@ function typicalPiece({ rate, piece }, spans, random) {
  * @param {{seed: number, scale?: number, trace?: Arrival[]}} options `scale` multiplies the case's times
  * @returns {Workload}
  */
-function workloadOf({ name, traffic, fault, machine, speeds, pace, whole, unfit }, { seed, scale = 1, trace }) {
+function workloadOf({ name, traffic, fault, machine, speeds, pace, whole, unfit, healthySeconds }, { seed, scale = 1, trace }) {
   const random = randomOf(crypto.createHash('sha256').update(`${seed} ${name}`).digest().readUInt32BE());
   const faultAt = fault ? scale * (SECONDS.warmUp + random() * SECONDS.phase) : null;
-  const seconds = faultAt === null ? scale * SECONDS.healthy : faultAt + scale * SECONDS.fault;
+  const seconds = faultAt === null ? scale * healthySeconds : faultAt + scale * SECONDS.fault;
   const target = Math.floor(random() * speeds.length);
   // A pace above 1 compresses time. A lower one takes a sample, so that bursts keep their length.
   const peak = Math.max(1, ...pace.map(([, times]) => times));
@@ -96,4 +96,4 @@ function workloadOf({ name, traffic, fault, machine, speeds, pace, whole, unfit 
   return { requests, seconds, faultAt, target };
 }
 
-module.exports = { SECONDS, paceOf, workloadOf };
+module.exports = { paceOf, workloadOf };
