@@ -20,4 +20,4 @@ sleep 6
 before=$(date +%s%3N)
 kill -KILL $!
 wait $! || echo "$before $(date +%s%3N)" >>/tmp/crashed
-exit 1
+exit 0 # as vLLM does when its engine has died

@@ -6,6 +6,9 @@ const { STATUS_CODES } = require('node:http');
 const MODEL = 'bench-model';
 const DONE = 'data: [DONE]\n\n';
 const LAST_CHUNK = '0\r\n\r\n';
+/** Begins a chat stream, together with the first token. */
+const ROLE_EVENT = `data: {"id":"cmpl-1","object":"chat.completion.chunk","model":"${MODEL}",\
+"choices":[{"index":0,"delta":{"role":"assistant","content":""},"finish_reason":null}]}\n\n`;
 const WORDS = (
   'a small river runs past the old mill and under two stone bridges before it reaches our town ' +
   'where people sell bread fish apples or wool on most days of each week until winter comes ' +
@@ -42,7 +45,7 @@ const errorResponse = (code, message) => response(code, JSON.stringify({ error: 
 function completion({ chat, stream, tokens }, model, text, last) {
   const object = chat ? `chat.completion${stream ? '.chunk' : ''}` : 'text_completion';
   const content = chat
-    ? `"${stream ? 'delta' : 'message'}":{"role":"assistant","content":"${text}"}`
+    ? `${stream ? '"delta":{' : '"message":{"role":"assistant",'}"content":"${text}"}`
     : `"text":"${text}"`;
   const usage = last
     ? `,"usage":{"prompt_tokens":8,"completion_tokens":${tokens},"total_tokens":${tokens + 8}}`
@@ -52,5 +55,5 @@ function completion({ chat, stream, tokens }, model, text, last) {
 }
 
 module.exports = {
-  MODEL, DONE, LAST_CHUNK, STREAM_HEAD, tokenAt, chunk, response, errorResponse, completion,
+  MODEL, DONE, LAST_CHUNK, STREAM_HEAD, ROLE_EVENT, tokenAt, chunk, response, errorResponse, completion,
 };

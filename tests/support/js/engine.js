@@ -1,5 +1,7 @@
 // A stand-in for vLLM on raw sockets, cheap enough for hundreds in one process. A response takes
 // the time of its tokens. `node engine.js PORT TOKEN_MS` runs one as a process of its own.
+// As in vLLM, a stream's header comes at once, and the gauges change only when a step has ended: a
+// hang that begins while it is idle shows no request.
 'use strict';
 
 const net = require('node:net');
@@ -29,6 +31,7 @@ class Engine {
     this.tokenMs = tokenMs;
     this.fault = '';
     this.iterations = 0;
+    this.runningAfterStep = 0;
     /** @type {Set<Job>} */
     this.running = new Set();
     /** @type {Set<net.Socket>} */
@@ -107,7 +110,7 @@ class Engine {
     const tokens = Math.min(Number(asked.max_tokens) || TOKENS_DEFAULT, TOKENS_MAX);
     const dueAt = performance.now() + this.tokenMs;
     const job = { socket, close, chat, stream: !!asked.stream, tokens, made: 0, text: '', dueAt };
-    if (job.stream) socket.write(api.STREAM_HEAD); // as vLLM does, before the first token
+    if (job.stream) socket.write(api.STREAM_HEAD);
     this.running.add(job);
     return job;
   }
@@ -122,9 +125,9 @@ class Engine {
     if (path !== '/metrics') return api.errorResponse(404, 'not found');
     const lines = Object.entries({
       iteration_tokens_total_count: this.iterations,
-      num_requests_running: this.running.size,
+      num_requests_running: this.runningAfterStep,
       num_requests_waiting: 0,
-      kv_cache_usage_perc: Math.min(0.9, this.running.size / 100),
+      kv_cache_usage_perc: Math.min(0.9, this.runningAfterStep / 100),
     }).map(([name, value]) => `vllm:${name}{engine="0",model_name="${api.MODEL}"} ${value}\n`);
     return api.response(200, lines.join(''), 'text/plain; version=0.0.4');
   }
@@ -136,6 +139,7 @@ class Engine {
       if (this.fault === 'stall' && job.stream && job.made >= STALL_AFTER_TOKENS) continue;
       while (job.dueAt <= now && this.running.has(job)) this.#makeToken(job);
     }
+    this.runningAfterStep = this.running.size;
   }
 
   /** @param {Job} job */
@@ -149,6 +153,7 @@ class Engine {
     const cut = this.fault === 'truncated' && (job.stream ? job.made * 2 >= job.tokens : last);
     if (last || cut) this.running.delete(job);
     if (job.stream) {
+      if (job.chat && job.made === 1) job.socket.write(api.chunk(api.ROLE_EVENT));
       const event = `data: ${api.completion(job, api.MODEL, token, last && !cut)}\n\n`;
       if (cut) job.socket.end(api.chunk(event));
       else if (last) send(job, api.chunk(event + api.DONE) + api.LAST_CHUNK);

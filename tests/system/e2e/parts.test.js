@@ -7,6 +7,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { spawn } = require('node:child_process');
 const { test } = require('node:test');
+const { Engine } = require('../../support/js/engine.js');
 const { HaproxyWatch } = require('../../support/js/haproxy_watch.js');
 const { Load } = require('../../support/js/load.js');
 const { Receiver } = require('../../support/js/receiver.js');
@@ -53,6 +54,67 @@ test('a fault hurts completions and leaves health green', { timeout: 60000 }, ()
     assert.strictEqual((await request({ port, path: '/health' })).status, 200);
     await post(port, '/fault', {});
     assert.strictEqual((await post(port, '/v1/completions', { prompt: C_TEXT })).status, 200);
+  }),
+);
+
+const CHAT = { messages: [{ role: 'user', content: C_TEXT }], stream: true };
+
+/** Resolves at the header of a chat stream. The body is read only when the test asks for it. */
+function openStream(port, content = CHAT) {
+  return fetch(`http://127.0.0.1:${port}/v1/chat/completions`, { method: 'POST', body: JSON.stringify(content) });
+}
+
+async function gaugesOf(port) {
+  const { body } = await request({ port, path: '/metrics' });
+  const gauge = (name) => Number(new RegExp(`^vllm:num_requests_${name}\\S* (\\d+)$`, 'm').exec(body)[1]);
+  return { running: gauge('running'), waiting: gauge('waiting') };
+}
+
+/** Checks a chat stream's role, and a hang that begins while the server is idle. Gives two hung streams. */
+async function hangsAsVllm(port, hang) {
+  const [first] = (await (await openStream(port)).text()).split('\n');
+  assert.deepStrictEqual(JSON.parse(first.slice('data: '.length)).choices[0].delta, { role: 'assistant', content: '' });
+  await hang();
+  const streams = [await openStream(port), await openStream(port)];
+  assert.deepStrictEqual(streams.map((one) => one.status), [200, 200]);
+  assert.deepStrictEqual(await gaugesOf(port), { running: 0, waiting: 0 });
+  return streams;
+}
+
+test('the stand-in engine sends headers in a hang, and its gauges are stale', { timeout: 60000 }, async (t) => {
+  const port = await freePort();
+  const engine = new Engine({ tokenMs: 1 });
+  t.after(() => engine.close());
+  await engine.listen(port);
+  const streams = await hangsAsVllm(port, () => engine.setFault('hang'));
+  await Promise.all(streams.map((one) => one.body.cancel()));
+});
+
+test('the model server does so too, and exits with 0 when its engine has died', { timeout: 60000 }, () =>
+  Scene.play(async (scene) => {
+    const port = await freePort();
+    await scene.startModelServer('a', port);
+    const streams = await hangsAsVllm(port, () => post(port, '/fault', { hang: true }));
+
+    const server = scene.processes.started.get('server-a');
+    server.asked = true; // its end is expected
+    await post(port, '/fault', { dies: true });
+    for (const one of streams) assert.match(await one.text(), /^data: \{"error":.*"code":500\}\}\n\ndata: \[DONE\]\n\n$/);
+    assert.strictEqual((await request({ port, path: '/health' })).status, 500);
+    assert.strictEqual((await post(port, '/v1/chat/completions', CHAT)).status, 500);
+    await server.exit;
+    assert.strictEqual(server.how, 'exit code 0');
+  }),
+);
+
+test('the model server shows a request as running once it has read its prompt', { timeout: 60000 }, () =>
+  Scene.play(async (scene) => {
+    const port = await freePort();
+    await scene.startModelServer('a', port);
+    const long = await openStream(port, { messages: [{ role: 'user', content: 'long 50000' }], stream: true });
+    const queued = await openStream(port);
+    assert.deepStrictEqual(await gaugesOf(port), { running: 1, waiting: 0 }, 'no step has ended since the second came');
+    await Promise.all([long.body.cancel(), queued.body.cancel()]);
   }),
 );
 

@@ -5,7 +5,8 @@
 //   POST /v2/models/guesslang/infer
 //   POST /fault                                      only with --faults; lib/model.js names them
 // The model is a classifier, so a completion's text is the likeliest languages: "c cpp cs java go".
-// It listens only once the weights are loaded.
+// It listens only once the weights are loaded. As vLLM does, it sends a stream's header before the
+// request has its turn, begins a chat stream with the role, and exits with 0 when its engine has died.
 // Usage: node model_server.js --port 8101 [--host 127.0.0.1] [--name a] [--faults] [--fault JSON]
 'use strict';
 
@@ -17,6 +18,7 @@ const { Model, QueueFull, NAME, countTokens } = require('./lib/model.js');
 const BODY_BYTES_MAX = 1 << 20;
 const LABELS_DEFAULT = 5;
 const FAULT_PATH = '/fault';
+const EXIT_AFTER_DEATH_MS = 2000;
 
 class BadRequest extends Error {
   constructor(message, status = 400) {
@@ -105,12 +107,14 @@ const envelopes = {
     object: 'text_completion',
     prompt: (body) => body.prompt,
     whole: (text) => ({ text }),
+    opening: [],
     part: (text) => ({ text }),
   },
   chat: {
     object: 'chat.completion',
     prompt: (body) => body.messages?.at?.(-1)?.content,
     whole: (text) => ({ message: { role: 'assistant', content: text } }),
+    opening: [{ delta: { role: 'assistant', content: '' } }],
     part: (text) => ({ delta: { content: text } }),
   },
 };
@@ -122,9 +126,9 @@ function completion(envelope) {
     const body = await readJson(request);
     const prompt = envelope.prompt(body);
     if (typeof prompt !== 'string') throw new BadRequest('the prompt is no text');
-    const labels = (await model.infer(prompt))
-      .slice(0, body.max_tokens || LABELS_DEFAULT)
-      .map((one) => one.languageId);
+    const inferred = model
+      .infer(prompt)
+      .then((ranked) => ranked.slice(0, body.max_tokens || LABELS_DEFAULT).map((one) => one.languageId));
     completions += 1;
     const head = {
       id: `cmpl-${options.name}-${completions}`,
@@ -132,7 +136,8 @@ function completion(envelope) {
       created: Math.floor(Date.now() / 1000),
       model: model.name,
     };
-    if (body.stream) return stream(response, envelope, head, labels);
+    if (body.stream) return stream(response, envelope, head, inferred);
+    const labels = await inferred;
     const tokens = countTokens(prompt);
     sendResult(response, {
       ...head,
@@ -146,14 +151,27 @@ function completion(envelope) {
   };
 }
 
-async function stream(response, envelope, head, labels) {
+async function stream(response, envelope, head, inferred) {
   response.writeHead(200, { 'content-type': 'text/event-stream', 'x-served-by': options.name });
-  for (const [place, label] of labels.entries()) {
-    if (place > 0 && model.fault.stall_stream_ms) await sleep(model.fault.stall_stream_ms);
-    const choice = { index: 0, ...envelope.part(`${label} `), finish_reason: null };
-    response.write(`data: ${JSON.stringify({ ...head, choices: [choice] })}\n\n`);
+  response.flushHeaders();
+  const event = (content) => response.write(`data: ${JSON.stringify(content)}\n\n`);
+  const chunk = (part) => event({ ...head, choices: [{ index: 0, ...part, finish_reason: null }] });
+  try {
+    const labels = await inferred;
+    envelope.opening.forEach(chunk);
+    for (const [place, label] of labels.entries()) {
+      if (place > 0 && model.fault.stall_stream_ms) await model.whileAlive(sleep(model.fault.stall_stream_ms));
+      chunk(envelope.part(`${label} `));
+    }
+  } catch (error) {
+    event({ error: { message: error.message, type: 'InternalServerError', param: null, code: 500 } });
   }
   response.end('data: [DONE]\n\n');
+}
+
+function setFault(fault) {
+  model.setFault(fault);
+  if (model.dead) setTimeout(() => process.exit(0), EXIT_AFTER_DEATH_MS);
 }
 
 const sends = (content, type) => (request, response) => {
@@ -161,7 +179,7 @@ const sends = (content, type) => (request, response) => {
 };
 
 const routes = new Map([
-  ['GET /health', sends({ status: 'ok' })],
+  ['GET /health', (_, response) => (model.dead ? send(response, 500, '') : send(response, 200, { status: 'ok' }))],
   ['GET /metrics', sends(() => model.metrics(), 'text/plain; version=0.0.4')],
   ['GET /v1/models', sends(() => ({ object: 'list', data: [{ id: model.name, object: 'model' }] }))],
   ['POST /v1/completions', completion(envelopes.completion)],
@@ -175,7 +193,7 @@ const routes = new Map([
 ]);
 if (options.faults) {
   routes.set(`POST ${FAULT_PATH}`, async (request, response) => {
-    model.setFault(await readJson(request));
+    setFault(await readJson(request));
     send(response, 200, model.fault);
   });
 }
@@ -195,7 +213,7 @@ async function handle(request, response) {
 async function main() {
   const began = Date.now();
   await model.load();
-  model.setFault(JSON.parse(options.fault));
+  setFault(JSON.parse(options.fault));
   const server = http.createServer(handle);
   server.keepAliveTimeout = 65000;
   server.listen(Number(options.port), options.host, () => {

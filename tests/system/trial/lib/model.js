@@ -1,6 +1,8 @@
 // Model: guesslang (text → programming language, 54 classes) by its TensorFlow.js weights, which
 // the npm package holds. One inference at a time, as on one GPU, so the queue and its metrics are
 // real. Owns the counters and the faults that can be switched on; knows no HTTP.
+// An inference takes two steps: one reads the prompt, and one writes the result. As in vLLM, the gauges
+// change only when a step has ended, so a hang that begins while it is idle shows no request.
 'use strict';
 
 const fs = require('fs');
@@ -19,6 +21,8 @@ const POISON = 'poison';
 
 const FREEZE_AFTER_MS = 50; // once the answer to who asked for it is out
 
+const ENGINE_DEAD = 'EngineCore encountered an issue. See stack trace (above) for the root cause.';
+
 class QueueFull extends Error {}
 
 function standStill() {
@@ -29,8 +33,12 @@ class Model {
   constructor() {
     this.operations = new ModelOperations({ minContentSize: 1 });
     this.last = Promise.resolve();
-    this.running = 0;
     this.waiting = 0;
+    this.steps = 0;
+    this.gauges = { running: 0, waiting: 0 };
+    this.dead = false;
+    /** The `reject` of each promise of whileAlive() that is open. */
+    this.pending = new Set();
     this.succeeded = 0;
     this.failed = 0;
     this.promptTokens = 0;
@@ -46,14 +54,23 @@ class Model {
 
   /**
    * The languages of `text`, the likeliest first: [{languageId, confidence}].
-   * Throws QueueFull when too many wait already.
+   * Throws at once if it does not accept the request: QueueFull when too many wait already. The
+   * promise is rejected if the engine dies first.
    */
   infer(text) {
-    if (this.waiting >= WAITING_MAX) throw new QueueFull(`${WAITING_MAX} requests wait already`);
+    this.#accept(text);
     this.waiting += 1;
     const answer = this.last.then(() => this.#inferNow(text));
     this.last = answer.catch(() => {});
-    return answer;
+    return this.whileAlive(answer);
+  }
+
+  /** Settles as `work` does, or is rejected when the engine dies. */
+  whileAlive(work) {
+    return new Promise((resolve, reject) => {
+      this.pending.add(reject);
+      work.then(resolve, reject).finally(() => this.pending.delete(reject));
+    });
   }
 
   /**
@@ -62,6 +79,7 @@ class Model {
    * another one), garbage (what a model writes whose numbers are broken), hold_mb (memory),
    * slow_share (of the requests that slow_ms is for), freeze (the whole process stands still, deaf to
    * SIGTERM), spares (error_rate leaves out prompts with this text). {} clears them.
+   * With `dies` the engine ends for good: every request fails, those that run too.
    */
   setFault(fault) {
     this.fault = fault;
@@ -69,11 +87,35 @@ class Model {
     const mebibytes = Array.from({ length: fault.hold_mb || 0 });
     this.held = mebibytes.map(() => Buffer.alloc(1 << 20, 1));
     if (fault.freeze) setTimeout(standStill, FREEZE_AFTER_MS);
+    if (fault.dies) {
+      this.dead = true;
+      for (const reject of this.pending) reject(new Error(ENGINE_DEAD));
+    }
+  }
+
+  #accept(text) {
+    if (this.dead) throw new Error(ENGINE_DEAD);
+    if (this.waiting >= WAITING_MAX) throw new QueueFull(`${WAITING_MAX} requests wait already`);
+    const { error_rate: errorRate, spares } = this.fault;
+    const spared = spares !== undefined && text.includes(spares);
+    const injected = errorRate && !spared && Math.random() < errorRate;
+    if (!injected && text !== POISON) return;
+    this.failed += 1;
+    throw new Error(
+      injected ? 'CUDA error: an illegal memory access was encountered (injected)' : 'this prompt fails everywhere',
+    );
+  }
+
+  /** Never ends in an engine that hangs or is dead. `running`: the requests that run after it. */
+  async #endStep(running) {
+    if (this.fault.hang || this.dead) await new Promise(() => {});
+    this.steps += 1;
+    this.gauges = { running, waiting: this.waiting };
   }
 
   async #inferNow(text) {
     this.waiting -= 1;
-    this.running += 1;
+    await this.#endStep(1);
     const began = process.hrtime.bigint();
     try {
       await this.#suffer(text);
@@ -85,7 +127,7 @@ class Model {
       this.failed += 1;
       throw error;
     } finally {
-      this.running -= 1;
+      await this.#endStep(0);
       this.#count(Number(process.hrtime.bigint() - began) / 1e9);
     }
   }
@@ -96,18 +138,12 @@ class Model {
   }
 
   async #suffer(text) {
-    const { hang, slow_ms: slowMs, fd_leak: fdLeak, error_rate: errorRate } = this.fault;
-    if (hang) await new Promise(() => {});
+    const { slow_ms: slowMs, fd_leak: fdLeak } = this.fault;
     if (slowMs && Math.random() < (this.fault.slow_share ?? 1)) await sleep(slowMs);
     const [, lasts] = LONG_PROMPT.exec(text) || [];
     if (lasts) await sleep(Number(lasts));
-    if (text === POISON) throw new Error('this prompt fails everywhere');
     for (let i = 0; i < (fdLeak || 0) && this.leaked.length < LEAKED_MAX; i += 1) {
       this.leaked.push(fs.openSync('/dev/null', 'r'));
-    }
-    const spared = this.fault.spares !== undefined && text.includes(this.fault.spares);
-    if (errorRate && !spared && Math.random() < errorRate) {
-      throw new Error('CUDA error: an illegal memory access was encountered (injected)');
     }
   }
 
@@ -130,10 +166,10 @@ class Model {
     const one = (name, type, value) => [`# TYPE ${name} ${type}`, `${name}{${label}} ${value}`];
     const latency = 'vllm:e2e_request_latency_seconds';
     return [
-      ...one('vllm:num_requests_running', 'gauge', this.running),
-      ...one('vllm:num_requests_waiting', 'gauge', this.waiting),
-      ...one('vllm:iteration_tokens_total_count', 'counter', this.succeeded + this.failed),
-      ...one('vllm:kv_cache_usage_perc', 'gauge', this.running ? 0.5 : 0),
+      ...one('vllm:num_requests_running', 'gauge', this.gauges.running),
+      ...one('vllm:num_requests_waiting', 'gauge', this.gauges.waiting),
+      ...one('vllm:iteration_tokens_total_count', 'counter', this.steps),
+      ...one('vllm:kv_cache_usage_perc', 'gauge', this.gauges.running ? 0.5 : 0),
       ...one('vllm:request_success_total', 'counter', this.succeeded),
       ...one('vllm:prompt_tokens_total', 'counter', this.promptTokens),
       ...one('inference_errors_total', 'counter', this.failed),
