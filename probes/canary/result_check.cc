@@ -224,13 +224,15 @@ void ResultCheck::ask_depth(const core::DepthQuestion& question,
       return end();
     }
     const bool recalls = generated->text.contains(question.number);
-    if (!cold) {
-      return ask_depth(question, {{.cold = recalls,
+    if (!cold && recalls) {
+      return ask_depth(question, {{.cold = true,
                                    .prompt_tokens = generated->prompt_tokens,
                                    .latency = io::Loop::now() - sent}});
     }
-    depth_.answered({cold->cold, recalls, cold->prompt_tokens, cold->latency});
-    if (cold->cold && recalls && !depth_.is_open()) recalled_ = load();
+    core::DepthCheck::Result result = cold.value_or(core::DepthCheck::Result{});
+    result.cached = recalls;
+    depth_.answered(result);
+    if (recalls && !depth_.is_open()) recalled_ = load();
     begin_depth();
   };
   post(question.prompt, kTokens, /*logprobs=*/false, responded);

@@ -2,6 +2,7 @@
 #include "probes/canary/result_check.h"
 
 #include <algorithm>
+#include <set>
 
 #include "probes/canary/output_reader.h"
 #include "tests/probes/canary_fixture.h"
@@ -206,6 +207,21 @@ TEST_F(ResultCheckTest, FindsAFaultOfThePrefixCache) {
   EXPECT_TRUE(ends(one, Outcome::Differs, "but not from the prefix cache"));
   agreement_.depth = false;  // nothing could end the fault
   EXPECT_TRUE(ends(one, Outcome::Pass));
+}
+
+TEST_F(ResultCheckTest, ANumberThatHealthyNodesRecallIsMissedInSixDifferentPrompts) {
+  options_.clear();
+  Node& one = known("llamacpp");
+  agreement_.enforced = true;
+  agreement_.references.front().recalled = core::DepthCheck::kFirstTokens;
+  const FakeEngine::Response usual = one.response_to({kCompletions});
+  std::set<std::string> prompts;
+  one.on(kCompletions, [&](const FakeEngine::Request& request) {
+    EXPECT_TRUE(!request.body.contains('#') || prompts.insert(request.body).second);
+    return usual;
+  });
+  EXPECT_TRUE(ends(one, Outcome::Differs, "which healthy nodes do"));
+  EXPECT_EQ(prompts.size(), 6U);
 }
 
 TEST(OutputReader, ReadsTheSameFromListsAndFromMaps) {

@@ -11,7 +11,7 @@ namespace fettle::core {
 namespace {
 
 /// After a check with mixed results, so many must pass before a miss counts again.
-constexpr int kCleanChecks = 8;
+constexpr int kCleanChecks = 16;
 /// The budget holds so many prompts, and the canary's timeout so many cold requests.
 constexpr std::int64_t kRequestsMax = 8;
 
@@ -29,8 +29,9 @@ std::string sentence(Rng& random) {
 }  // namespace
 
 DepthQuestion depth_question(std::int64_t bytes, std::uint64_t seed) {
-  constexpr std::string_view kFact = "The number of the ticket is #";
-  constexpr std::int64_t kUniqueLetters = 10, kDigits = 5, kEndBytes = 64;
+  // Without the question, a small model takes the end for the next of a series, and counts on.
+  constexpr std::string_view kFact = "The pass key is #", kQuestion = "What is the pass key? ";
+  constexpr std::int64_t kUniqueLetters = 10, kDigits = 5, kEndBytes = 72;
   Rng random(seed);
   DepthQuestion question;
   std::string digits = "123456789";
@@ -43,9 +44,9 @@ DepthQuestion depth_question(std::int64_t bytes, std::uint64_t seed) {
   while (std::ssize(prompt) < kUniqueLetters) prompt += char(random.between('a', 'z'));
   prompt += ". ";
   while (std::ssize(prompt) < bytes / 10) prompt += sentence(random);
-  prompt.append(kFact).append(question.number).append(". ");
+  prompt.append(kFact).append(question.number).append(". Remember it. ");
   while (std::ssize(prompt) < bytes - kEndBytes) prompt += sentence(random);
-  prompt += kFact;
+  prompt.append(kQuestion).append(kFact);
   return question;
 }
 
@@ -83,6 +84,7 @@ void DepthCheck::answered(const Result& result) {
     model_.bytes_per_token =
         std::clamp(double(bytes_) / double(result.prompt_tokens), 1.0, kBytesPerTokenMax);
   }
+  if (!result.cold) budget_ += double(tokens_);  // the second request was not sent
   if (result.cold && result.cached) return recalled(result.latency);
   missed(!result.cold);
 }
@@ -110,8 +112,8 @@ void DepthCheck::recalled(Duration latency) {
 void DepthCheck::missed(bool cold) {
   if (std::exchange(model_.recalls, 0) > 0) model_.unreliable_for = kCleanChecks;
   model_.cold_missed = model_.cold_missed || cold;
-  if (++model_.misses < kInARow) return;
   const bool expected = tokens_ <= std::max(asked_.recalled, model_.proven);
+  if (++model_.misses < (model_.cold_missed && expected ? kColdMissesInARow : kInARow)) return;
   if (model_.cold_missed && !expected) {
     model_.too_hard = tokens_;
   } else if (model_.unreliable_for == 0) {

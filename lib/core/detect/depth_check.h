@@ -1,10 +1,11 @@
 // DepthCheck: when one observer sends a node a long prompt with a number to recall, how long it is,
-// and what the responses mean. Each prompt is sent twice: cold, and then from the prefix cache.
+// and what the responses mean. Each prompt is sent cold, and if the number is recalled, once more
+// for the prefix cache.
 //
 // The length begins at kFirstTokens and grows while the node is fast enough, up to three quarters
 // of the context and an eighth of the budget. Three misses in a row are a fault if only the cached
-// response is wrong, or if healthy nodes recall at that length. Otherwise the model is bad at the
-// question, and the length halves. Pure; it has no clock.
+// response is wrong, and six if healthy nodes recall at that length. Otherwise the model is bad at
+// the question, and the length halves. Pure; it has no clock.
 #pragma once
 
 #include <cstdint>
@@ -32,6 +33,8 @@ class DepthCheck {
  public:
   static constexpr std::int64_t kTokensMin = 256, kFirstTokens = 1024, kUnknownContext = 2048;
   static constexpr int kInARow = 3;
+  /// A small model misses some prompts by itself. So many cost the budget of kInARow whole checks.
+  static constexpr int kColdMissesInARow = 2 * kInARow;
 
   struct Situation {
     Time now;
@@ -41,8 +44,8 @@ class DepthCheck {
     std::uint32_t round = 0;    // AgreementHints::depth_round
   };
   struct Result {
-    bool cold = false;  // the response has the number
-    bool cached = false;
+    bool cold = false;               // the response has the number
+    bool cached = false;             // not asked after a cold miss
     std::int64_t prompt_tokens = 0;  // as the engine counts them; 0: it does not
     Duration latency{0};             // of the cold request
   };

@@ -6,6 +6,8 @@
 #include <functional>
 #include <vector>
 
+#include "base/rng.h"
+
 namespace fettle::core {
 namespace depth_check_test {
 
@@ -25,8 +27,8 @@ class DepthCheckTest : public ::testing::Test {
     while (const auto question = check_.next(situation_, ++seed_)) {
       const std::int64_t tokens = std::ssize(question->prompt) / kBytesPerToken;
       lengths.push_back((tokens + 128) / 256);
-      spent_ += 2 * tokens;
       const bool cold = recalls_(tokens);
+      spent_ += cold ? 2 * tokens : tokens;
       check_.answered({cold, cold && cache_works_, tokens, per_token_ * tokens});
     }
     situation_.recalled = std::max(situation_.recalled, check_.proven());
@@ -92,7 +94,7 @@ TEST_F(DepthCheckTest, ABudgetOfZeroTurnsItOff) {
 TEST_F(DepthCheckTest, FindsAFaultOfLongPromptsWhichStandsUntilACheckPasses) {
   after({});
   recalls_ = [](std::int64_t tokens) { return tokens < 3000; };
-  EXPECT_EQ(after(hours(1)), (Lengths{32, 32, 32}));
+  EXPECT_EQ(after(hours(1)), (Lengths{32, 32, 32, 32, 32, 32}));
   EXPECT_EQ(check_.fault(),
             "it does not recall a number from a prompt of 8192 tokens, which healthy nodes do");
   recalls_ = [](std::int64_t) { return true; };
@@ -125,8 +127,25 @@ TEST_F(DepthCheckTest, AModelThatRecallsOnlySometimesIsNoFault) {
   int calls = 0;
   recalls_ = [&](std::int64_t) { return ++calls == 2; };
   EXPECT_EQ(after(hours(1)).size(), 2U);
-  EXPECT_EQ(after(hours(1)).size(), 3U);
+  EXPECT_EQ(after(hours(1)).size(), 6U);
   EXPECT_EQ(check_.fault(), "");
+}
+
+TEST_F(DepthCheckTest, AModelThatMissesAtRandomIsSeldomAFaultWithinAMonth) {
+  constexpr int kNodes = 25, kChecks = 30 * 32;
+  situation_.context = 360;  // one length only
+  Rng random(1);
+  for (const std::uint64_t percent : {50U, 70U, 90U}) {
+    recalls_ = [&](std::int64_t) { return random.between(0, 99) < percent; };
+    int faults = 0;
+    for (int node = 0; node < kNodes; ++node) {
+      check_.start_over();
+      situation_.recalled = 0;
+      for (int i = 0; i < kChecks && check_.fault().empty(); ++i) after(std::chrono::minutes(45));
+      faults += check_.fault().empty() ? 0 : 1;
+    }
+    EXPECT_LE(faults, 1) << "it recalls " << percent << "%";
+  }
 }
 
 TEST_F(DepthCheckTest, ARefusedLengthIsNotTriedAgainAndASlowOneIs) {
