@@ -13,8 +13,8 @@ declare -A version=([llamacpp]=9222 [ollama]=0.24.0) # as in docs/guide/engines.
 
 usage() {
   cat >&2 <<'TEXT'
-usage: ./dev engines [--only llamacpp|ollama|vllm] [--from-path] [--if-possible] [--record]
-  --only NAME     this engine alone
+usage: ./dev engines [--only llamacpp|ollama|vllm|trained] [--from-path] [--if-possible] [--record]
+  --only NAME     this engine alone; trained: the trained models for llama.cpp and Ollama
   --from-path     use llama-server and ollama from PATH, even where conda-forge is available
   --if-possible   exit with 0 also if an engine is not available
   --record        record the captures in tests/probes/engines/ from the real programs
@@ -59,7 +59,7 @@ from_path() {
 get() {
   local name=$1
   if [ "$name" = vllm ]; then
-    "$here/vllm/install.sh" "$folder/vllm" && ln -sfn ../vllm/env/bin/vllm "$folder/bin/vllm"
+    "$here/vllm/install.sh" "$folder" && ln -sfn ../vllm/env/bin/vllm "$folder/bin/vllm"
   elif [ "$only_path" = yes ]; then
     from_path "$name"
   else
@@ -74,8 +74,8 @@ only_path=no optional=no record=no
 while [ $# -gt 0 ]; do
   case $1 in
     --only)
-      [[ ${2:-} =~ ^(llamacpp|ollama|vllm)$ ]] || {
-        say "'${2:-}' is not an engine that can be run here (expected llamacpp, ollama or vllm)"
+      [[ ${2:-} =~ ^(llamacpp|ollama|vllm|trained)$ ]] || {
+        say "'${2:-}' cannot be installed (expected llamacpp, ollama, vllm or trained)"
         exit 2
       }
       names=("$2")
@@ -91,7 +91,7 @@ while [ $# -gt 0 ]; do
 done
 if [ "${#names[@]}" = 0 ]; then
   names=(llamacpp ollama)
-  [ "$only_path" = yes ] || names+=(vllm)
+  [ "$only_path" = yes ] || names+=(vllm trained)
 elif [[ $only_path == yes && ${names[0]} == vllm ]]; then
   say "--from-path does not apply to vllm: the plug-in that runs it on a CPU fits only one version"
   exit 2
@@ -99,14 +99,18 @@ fi
 
 mkdir -p "$folder/bin"
 folder=$(cd "$folder" && pwd)
-available=()
+available=() missing=no
 for name in "${names[@]}"; do
-  if get "$name"; then
+  if [ "$name" = trained ]; then
+    FETTLE_ENGINES_DIR=$folder "$here/trained/models.sh" || missing=yes
+  elif get "$name"; then
     available+=("$name")
     say "$name is $(realpath "$folder/bin/${program[$name]}")"
   elif [ "$name" = vllm ]; then
+    missing=yes
     say "$name is not available, so its tests are skipped"
   else
+    missing=yes
     say "$name is not available, so its tests are skipped. To get it, put micromamba, conda or" \
       "${program[$name]} into PATH and run ./dev engines"
   fi
@@ -117,4 +121,4 @@ if [ "${#available[@]}" -gt 0 ]; then
   node "$here/tiny_model.js" "$folder/tiny-embeddings.gguf" --embeds
   [ "$record" = no ] || FETTLE_ENGINES_DIR=$folder node "$here/record.js" "${available[@]}"
 fi
-[ "$optional" = yes ] || [ "${#available[@]}" = "${#names[@]}" ]
+[ "$optional" = yes ] || [ "$missing" = no ]

@@ -7,6 +7,7 @@ const path = require('node:path');
 const { request, untilAnswers } = require('../support/js/http.js');
 const { runToEnd } = require('../support/js/processes.js');
 const { writeModel } = require('./tiny_model.js');
+const { missingModel, publishedModel } = require('./trained/models.js');
 
 /**
  * @typedef {object} Place a trial or a scene, which owns the servers
@@ -32,8 +33,6 @@ const READY_MS = 120000;
 const POLL_MS = 20;
 const ONE_THREAD = ['OMP_NUM_THREADS=1', 'MKL_NUM_THREADS=1', 'OPENBLAS_NUM_THREADS=1'];
 const OLLAMA_TEMPLATE = 'user: {{ .Prompt }}\nassistant:';
-const VLLM_MODELS = path.join(FOLDER, 'vllm/models');
-const VLLM_TRAINED = path.join(VLLM_MODELS, 'SmolLM2-135M-Instruct');
 // vLLM opens sockets whose paths may have 107 bytes, hence the relative folder.
 const VLLM_ENV = ['VLLM_NO_USAGE_STATS=1', 'DO_NOT_TRACK=1', 'HF_HUB_OFFLINE=1', 'VLLM_HOST_IP=127.0.0.1',
   'GLOO_SOCKET_IFNAME=lo', 'VLLM_RPC_BASE_PATH=.', 'VLLM_CPU_OMP_THREADS_BIND=all', 'TORCHDYNAMO_DISABLE=1',
@@ -296,10 +295,10 @@ class VllmServer extends EngineServer {
   startMs = 5 * READY_MS; // Python imports for half a minute of a core
 
   /** @returns {boolean} false: vllm/install.sh could not download the model, and has generated one */
-  static hasTrainedModel = () => fs.existsSync(VLLM_TRAINED);
+  static hasTrainedModel = () => !missingModel('chat');
 
   /** @returns {string} the default model's folder */
-  static model = () => (VllmServer.hasTrainedModel() ? VLLM_TRAINED : path.join(VLLM_MODELS, 'generated'));
+  static model = () => (VllmServer.hasTrainedModel() ? publishedModel('chat') : path.join(FOLDER, 'vllm/generated'));
 
   /**
    * @param {Place} place

@@ -1,7 +1,7 @@
 """Lets the CUDA build of vLLM 0.10.2 run on a CPU, with PyTorch alone.
 
 Only arithmetic is replaced. The API server, the EngineCore process, the scheduler, the prefix
-cache, the sampler and the metrics are vLLM's own. vLLM finds the two functions below through
+cache, the sampler and the metrics are vLLM's own. vLLM finds the plug-in through
 plain_cpu-1.dist-info.
 """
 
