@@ -1,7 +1,9 @@
-# vLLM. Loading a model takes minutes; until then its port is closed. Its /health says little: 503
-# if its engine has died, and 200 while that hangs, sleeps or is paused. The counters are those of
-# 0.9 and later: 0.9 and 0.10 tell the memory under its old name too (gpu_cache_usage_perc), and
-# both would be added up. In 0.11 to 0.16 a request may crash an engine that sleeps.
+# vLLM. Loading a model takes minutes; until then its port is closed. Its /health says little: 200
+# while its engine hangs, sleeps or is paused. If the engine has died it gives 500 (0.10) or 503
+# (newer), and the server exits with 0. The gauges change only when a step has ended.
+# The counters are those of 0.9 and later: 0.9 and 0.10 tell the memory under its old name too
+# (gpu_cache_usage_perc), and both would be added up. 0.10 has no series for `asleep`. Up to 0.16
+# a request may crash an engine that sleeps.
 version: 1
 engines:
   - name: vllm

@@ -5,7 +5,7 @@
 const fs = require('node:fs');
 const http = require('node:http');
 const path = require('node:path');
-const { MODEL, chat, programOf } = require('./servers.js');
+const { MODEL, VllmServer, chat, programOf } = require('./servers.js');
 
 /** @typedef {import('./servers.js').EngineServer} EngineServer */
 /** @typedef {[target: string, body?: object]} Request */
@@ -16,7 +16,7 @@ const TOKENS = 8;
 /** @type {(target: string, body: object) => Request[]} */
 const bothWays = (target, body) => [true, false].map((stream) => [target, { ...body, stream }]);
 
-/** The requests of OpenAI's API that both engines have, for `model`. */
+/** The requests of OpenAI's API that all engines have, for `model`. */
 const OpenAi = {
   /** @type {(model?: string) => Request[]} */
   chat: (model = MODEL) => bothWays('/v1/chat/completions', chat(TOKENS, { model, temperature: 0 })),
@@ -69,6 +69,7 @@ class Capture {
     const program = programOf(engine);
     const responses = this.#responses.join('')
       .replaceAll(program, `/usr/bin/${path.basename(program)}`)
+      .replaceAll(VllmServer.model(), '/srv/SmolLM2-135M-Instruct')
       .replaceAll(folder, '/srv');
     const head = `# Recorded from ${version} by ./dev engines --record.\n# ${this.comment}\n`;
     fs.writeFileSync(path.join(CAPTURES, engine, `${this.state}.http`), head + responses);

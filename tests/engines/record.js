@@ -1,11 +1,11 @@
 // `./dev engines --record`: writes tests/probes/engines/ENGINE/STATE.http from the real programs.
-// A state is an entry of llamacpp_states.js or ollama_states.js.
+// A state is an entry of ENGINE_states.js.
 // Usage: node record.js ENGINE[/STATE]…
 'use strict';
 
 const { Scene, freePort } = require('../support/js/scene.js');
 const { Capture } = require('./capture.js');
-const { SERVERS } = require('./servers.js');
+const { SERVERS, VllmServer } = require('./servers.js');
 
 /**
  * @template Server
@@ -20,6 +20,7 @@ const { SERVERS } = require('./servers.js');
 const STATES = {
   llamacpp: require('./llamacpp_states.js').STATES,
   ollama: require('./ollama_states.js').STATES,
+  vllm: require('./vllm_states.js').STATES,
 };
 
 /**
@@ -41,6 +42,9 @@ async function record(wanted) {
   const [engine, only] = wanted.split('/');
   const states = Object.entries(STATES[engine] ?? {}).filter(([name]) => !only || name === only);
   if (states.length === 0) throw new Error(`'${wanted}' is no engine, and no state of one`);
+  if (engine === 'vllm' && !VllmServer.hasTrainedModel()) {
+    throw new Error("vLLM's captures need the trained model: run ./dev engines --only vllm with access to huggingface.co");
+  }
   const version = await versionOf(engine);
   for (const [name, state] of states) {
     await Scene.play(async (/** @type {Scene} */ scene) => {

@@ -1,11 +1,13 @@
 // The shipped profiles against the answers of their engines: engines/NAME/STATE.http. Those of
-// llama.cpp and Ollama are recorded from the real programs (docs/dev/testing.md). The others are
-// written down after the engines' public sources, each with the file and version that it follows.
+// llama.cpp, Ollama and vLLM are recorded from the real programs (docs/dev/testing.md). The others
+// are written down after the engines' public sources, each with the file and version that it
+// follows.
 // Another engine is a folder and a line of kEngines.
 #include <gtest/gtest.h>
 
 #include "probes/registry.h"
 #include "spec/parse.h"
+#include "tests/probes/canary_fixture.h"
 #include "tests/probes/fake_engine.h"
 #include "tests/support/heard_once.h"
 
@@ -29,10 +31,15 @@ constexpr const char* kTinyModelsText = " The keeper climbs his narrow stairs be
 const std::vector<Engine> kEngines{
     {.name = "generic", .health = {{"loading", Outcome::BadStatus}}},
     {.name = "vllm",
-     .model = "Qwen/Qwen3-32B",
-     .counters =
-         {{"heartbeat", 4123.0}, {"running", 3.0}, {"waiting", 2.0}, {"kv", 0.25}, {"asleep", 0.0}},
-     .health = {{"dead", Outcome::BadStatus}, {"paused", Outcome::Pass}}},
+     .model = "tiny",
+     .counters = {{"heartbeat", 32.0}, {"running", 0.0}, {"waiting", 0.0}, {"kv", 0.0}},
+     .health = {{"dead", Outcome::BadStatus},
+                {"hung", Outcome::Pass},
+                {"hung_idle", Outcome::Pass},
+                {"sleeping", Outcome::Pass},
+                {"api_key", Outcome::Pass},
+                {"paused", Outcome::Pass}},
+     .text = "hi there! how can i help you"},
     {.name = "sglang",
      .model = "Qwen/Qwen3-32B",
      .revision = "step-400",
@@ -144,11 +151,6 @@ TEST_F(Engines, ACanaryOfAPausedEngineWaitsForItsAnswer) {
   }
 }
 
-TEST_F(Engines, VllmSaysThatItWasPutToSleep) {
-  const Look seen = look(kEngines[1], "progress", "paused");
-  EXPECT_EQ(seen.readings.at("asleep"), core::Value(1.0));
-}
-
 TEST_F(Engines, AnotherModelIsFound) {
   for (const Engine& engine : kEngines) {
     if (engine.model.empty()) continue;
@@ -169,7 +171,8 @@ TEST_F(Engines, AnotherRevisionIsFound) {
 
 TEST_F(Engines, AnErrorInTheMiddleOfAnAnswerIsAFailure) {
   for (const Engine& engine : kEngines) {
-    if (engine.model.empty()) continue;
+    // vLLM's error has the code 400, which the very first canary takes for a refusal.
+    if (engine.model.empty() || engine.name == "vllm") continue;
     SCOPED_TRACE(engine.name);
     const Look seen = look(engine, "canary", "breaks");
     EXPECT_EQ(seen.outcome, Outcome::BadBody) << seen.detail;
@@ -218,9 +221,107 @@ TEST_F(Engines, ACanaryAddedByHandHasTheTimingsOfALanguageModel) {
   EXPECT_EQ(canary(", timeout: 3s, fall: 4"), std::tuple(seconds(30), seconds(3), 4U, 1U));
 }
 
-TEST_F(Engines, MemoryUnderTwoNamesCountsOnce) {
-  const auto vllm = std::ranges::find(kEngines, "vllm", &Engine::name);
-  EXPECT_EQ(look(*vllm, "progress", "older").readings.at("kv"), vllm->counters.at("kv"));
+class Vllm : public Engines {
+ protected:
+  Look at(const std::string& state, const std::string& probe, const std::string& model = "") {
+    return look(*std::ranges::find(kEngines, "vllm", &Engine::name), probe, state, model);
+  }
+};
+
+/// The capture also has the memory under its old name, gpu_cache_usage_perc.
+TEST_F(Vllm, CountsTheRequestsThatRunAndWaitAndItsMemoryOnce) {
+  constexpr double kBlocks = 545;
+  const core::Values seen = at("busy", "progress").readings;
+  EXPECT_EQ(seen.at("running"), core::Value(3.0));
+  EXPECT_EQ(seen.at("waiting"), core::Value(2.0));
+  EXPECT_NEAR(std::get<double>(seen.at("kv")), 4 / kBlocks, 1e-9);
+}
+
+TEST_F(Vllm, TheCountersOfSeveralEnginesAreAddedUp) {
+  const core::Values sums{
+      {"heartbeat", 4123.0}, {"running", 3.0}, {"waiting", 2.0}, {"kv", 0.25}, {"asleep", 0.0}};
+  EXPECT_EQ(at("newer", "progress").readings, sums);
+}
+
+/// It sets its gauges only when a step has ended. In both captures four more requests wait.
+TEST_F(Vllm, ItsGaugesMissTheRequestsThatComeDuringAHang) {
+  for (const auto& [state, running] : {std::pair{"hung", 1.0}, std::pair{"hung_idle", 0.0}}) {
+    SCOPED_TRACE(state);
+    const core::Values seen = at(state, "progress").readings;
+    EXPECT_EQ(seen.at("running"), core::Value(running));
+    EXPECT_EQ(seen.at("waiting"), core::Value(0.0));
+    EXPECT_EQ(at(state, "canary").outcome, Outcome::Timeout);
+  }
+}
+
+TEST_F(Vllm, OnlyANewerReleaseTellsInItsMetricsThatItSleeps) {
+  EXPECT_EQ(at("paused", "progress").readings.at("asleep"), core::Value(1.0));
+  const Look old = at("sleeping", "progress");
+  EXPECT_EQ(old.outcome, Outcome::Pass);
+  EXPECT_FALSE(old.readings.contains("asleep"));
+}
+
+TEST_F(Vllm, ADeadEngineFailsTheCanary) {
+  EXPECT_EQ(at("dead", "canary").outcome, Outcome::BadStatus);
+}
+
+TEST_F(Vllm, WithoutItsKeyOnlyTheCanaryIsInconclusive) {
+  const Look canary = at("api_key", "canary");
+  EXPECT_EQ(canary.outcome, Outcome::CannotProbe);
+  EXPECT_TRUE(canary.detail.contains("set `auth`")) << canary.detail;
+  EXPECT_EQ(at("api_key", "progress").outcome, Outcome::Pass);
+}
+
+TEST_F(Vllm, EachOfItsNamesIsItsModel) {
+  for (const char* name : {"tiny", "assistant"}) {
+    const Look seen = at("aliases", "canary", name);
+    EXPECT_EQ(seen.outcome, Outcome::Pass) << name << ": " << seen.detail;
+  }
+}
+
+using VllmCanary = CanaryTest;
+
+TEST_F(VllmCanary, TheFirstChunkHasOnlyTheRoleAndIsNoToken) {
+  options_["request.stream"] = std::string("true");
+  const Look seen = probe(node("vllm", "ready"));
+  EXPECT_EQ(seen.readings.at("tokens"), core::Value(8.0));
+  EXPECT_EQ(seen.readings.at("text"), core::Value(std::string("hi there! how can i help you")));
+}
+
+TEST_F(VllmCanary, AnEmbeddingServerRefusesTextWithStatus200AndGetsEmbeddingsFromThenOn) {
+  Node& embedder = node("vllm", "embeddings");
+  EXPECT_EQ(probe(embedder).readings.at("dimensions"), core::Value(576.0));
+  EXPECT_EQ(embedder.take_questions().front(), kChatStreamRoute);
+  EXPECT_TRUE(ends(embedder, Outcome::Pass));
+  EXPECT_EQ(embedder.take_questions(), Lines{"POST /v1/embeddings"});
+}
+
+TEST_F(VllmCanary, AnEngineThatDiesInAStreamIsAFailureAlthoughItBlamesTheRequest) {
+  Node& vllm = node("vllm", "ready");
+  EXPECT_TRUE(ends(vllm, Outcome::Pass));
+  vllm.replay("vllm", "breaks");
+  EXPECT_TRUE(ends(vllm, Outcome::BadBody, "EngineCore encountered an issue"));
+}
+
+TEST_F(VllmCanary, TokensWithoutTextRevealNanInTheWeights) {
+  Node& vllm = node("vllm", "ready");
+  for (int i = 0; i < 2; ++i) EXPECT_TRUE(ends(vllm, Outcome::Pass));
+  vllm.replay("vllm", "nan");
+  EXPECT_TRUE(ends(vllm, Outcome::BadBody, "no text"));
+}
+
+TEST_F(VllmCanary, ItsLogProbabilitiesAreReadOfCompletionsAndOfChat) {
+  options_["depth.tokens_per_hour"] = std::int64_t{0};
+  context_.agreement = [](const std::string&) { return core::AgreementHints{.enabled = true}; };
+  for (const char* kind : {"completions", "chat"}) {
+    SCOPED_TRACE(kind);
+    options_["request.kind"] = std::string(kind);
+    Node& vllm = node("vllm", "ready");
+    vllm.replay("vllm", "logprobs");
+    const core::ModelOutput first = probe(vllm).agreement.result.value().outputs.at(0);
+    ASSERT_EQ(first.tokens.size(), 3U);
+    for (const core::TokenChoice& token : first.tokens) EXPECT_EQ(token.candidates.size(), 5U);
+  }
 }
 
 }  // namespace
