@@ -1,5 +1,5 @@
-// The shipped profiles against the real llama.cpp and Ollama: faults are found, and the canary does
-// no harm. docs/dev/testing.md tells how to get the engines.
+// The shipped profiles against the real llama.cpp, Ollama and vLLM: faults are found, and the canary
+// does no harm. docs/dev/testing.md tells how to get the engines.
 'use strict';
 
 const assert = require('node:assert');
@@ -26,6 +26,7 @@ async function killedAndHung(engine, balancer = 'haproxy') {
   assert.deepStrictEqual(result.why, []);
   assert.strictEqual(result.kill.failed_after_isolation, 0);
   assert.strictEqual(result.hang.failed_after_isolation, 0);
+  return result;
 }
 
 /** Starts three healthy servers with users, runs `body(trial)`, and clears up. */
@@ -111,4 +112,11 @@ describe('Ollama', () => {
       await assertLeftAlone(trial);
       assert.deepStrictEqual(logged(trial, 'msg="loaded runners"'), [1, 1, 1]);
     }));
+});
+
+describe('vLLM', () => {
+  test('a killed server and one that hangs in a response leave traffic and return', needs('vllm'), async () => {
+    const { hung_response: tokens } = await killedAndHung('vllm');
+    assert.ok(tokens.before_hang > 0 && tokens.before_hang < tokens.in_all, JSON.stringify(tokens));
+  });
 });

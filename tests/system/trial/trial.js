@@ -17,9 +17,9 @@ const { control, heal, emptyResult } = require('./lib/story.js');
 const USAGE = `usage: ./dev run [--balancer NAME] [--engine NAME [--shipped-timings]] [--once]
                  [--output text|json] [--keep]
   --balancer NAME the load balancer: ${Object.keys(BALANCERS).join(' or ')} (haproxy)
-  --engine NAME   three servers of a real engine: ${Object.keys(SERVERS).join(' or ')}
+  --engine NAME   three servers of a real engine: ${Object.keys(SERVERS).join(', ')}
   --shipped-timings
-                  do not shorten the interval and timeout of that engine's canary
+                  do not shorten the interval and timeout of that engine's canary (vllm never does)
   --once          tell the story and exit: 0 only if all of it held
   --output json   the last line of stdout is one JSON object with the figures
   --keep          keep the temporary folder with files and logs`;

@@ -3,6 +3,7 @@
 'use strict';
 
 const path = require('node:path');
+const { LongResponse } = require('./long_response.js');
 
 /** @typedef {import('./engine_trial.js').EngineTrial} EngineTrial */
 /**
@@ -17,8 +18,10 @@ const path = require('node:path');
  * @property {boolean} ok
  * @property {string} engine
  * @property {string} version
+ * @property {string} model
  * @property {Figures | null} kill
  * @property {Figures | null} hang
+ * @property {{before_hang: number, in_all: number}} [hung_response] its tokens; only with vLLM
  * @property {number} duration_s
  * @property {string[]} why
  */
@@ -28,7 +31,7 @@ const SERVED_MEANWHILE = 4;
 
 /** @type {(engine: string) => Result} */
 const emptyResult = (engine) =>
-  ({ ok: false, engine, version: '', kill: null, hang: null, duration_s: 0, why: [] });
+  ({ ok: false, engine, version: '', model: '', kill: null, hang: null, duration_s: 0, why: [] });
 
 /**
  * Waits until the node has left traffic, ends the fault, and waits until the node serves again.
@@ -72,9 +75,10 @@ async function leavesAndReturns(trial, { node, began, end }, why) {
  * @param {EngineTrial} trial
  * @param {string} node
  * @param {string[]} why
+ * @param {() => void} [beforeRelease]
  * @returns {Promise<Figures>}
  */
-async function hang(trial, node, why) {
+async function hang(trial, node, why, beforeRelease) {
   const { timeline } = trial;
   const server = trial.engines.get(node);
   const { how, release } = await server.hang(path.dirname(trial.binaries.fettled));
@@ -85,9 +89,33 @@ async function hang(trial, node, why) {
     const { status } = await server.ask(server.healthPath);
     if (status !== 200) why.push(`${server.healthPath} of the hung server gave ${status}, not 200`);
     timeline.say('trial', `${server.healthPath} of ${node} still gives ${status}; the hang ends now`, 'bold');
+    beforeRelease?.();
     await release();
   };
   return leavesAndReturns(trial, { node, began, end }, why);
+}
+
+/**
+ * The hang begins while a user gets a response from the node. The response must stand still, and go on
+ * to its end afterwards.
+ * @param {EngineTrial} trial
+ * @param {string} node
+ * @param {Result} result
+ */
+async function hangInResponse(trial, node, result) {
+  const { bus, timeline } = trial;
+  const response = await LongResponse.from(trial, node, FACT_MS);
+  timeline.say('client', `${node} has begun a response of ${LongResponse.TOKENS} tokens`);
+  let before = 0;
+  result.hang = await hang(trial, node, result.why, () => {
+    before = response.tokens();
+    if (response.ended) result.why.push('the long response ended before the hang did');
+    timeline.say('client', `the response stands at token ${before}`);
+  });
+  await bus.until('the long response ends', FACT_MS, () => response.ended);
+  if (!response.isWhole()) result.why.push(`the long response was cut after ${response.tokens()} tokens`);
+  result.hung_response = { before_hang: before, in_all: response.tokens() };
+  timeline.say('client', `the response has ended with token ${response.tokens()}`);
 }
 
 /**
@@ -98,11 +126,14 @@ async function hang(trial, node, why) {
 async function tell(trial, result) {
   const { bus, load } = trial;
   result.version = trial.version;
+  result.model = trial.model;
   await bus.until('each server has served a user', FACT_MS, () =>
     trial.serverNames.every((name) => load.started(0).some((one) => one.ok && one.server === name)));
   const killed = { node: 'a', began: trial.killServer('a'), end: () => trial.startServer('a') };
   result.kill = await leavesAndReturns(trial, killed, result.why);
-  result.hang = await hang(trial, 'b', result.why);
+  // The generated models of the other engines end a response too soon.
+  if (trial.engine === 'vllm') await hangInResponse(trial, 'b', result);
+  else result.hang = await hang(trial, 'b', result.why);
 }
 
 module.exports = { tell, emptyResult };

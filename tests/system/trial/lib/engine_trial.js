@@ -1,13 +1,33 @@
 // The trial with three servers of a real engine. Their probes come from the engine's shipped profile.
 'use strict';
 
-const { SERVERS } = require('../../../engines/servers.js');
+const { SERVERS, VllmServer, chat } = require('../../../engines/servers.js');
 const { EngineUsers, chatQuestion } = require('../../../support/js/engine_users.js');
 const { SECRET_NAME, trafficText } = require('../../../support/js/members.js');
 const { Trial } = require('./trial.js');
 
-const REQUEST_EVERY_MS = 400;
+/** @typedef {import('../../../support/js/engine_users.js').Question} Question */
+
 const SHORT_CANARY = 'interval: 2s, timeout: 5s';
+/** @type {Question} */
+const CAPITAL = {
+  path: '/v1/chat/completions',
+  body: chat(8, { messages: [{ role: 'user', content: 'What is the capital of France?' }], temperature: 0, stream: true }),
+  expected: /"content":" Paris"[^]*"finish_reason":"(length|stop)"[^]*data: \[DONE\]/,
+};
+
+/**
+ * What the engine's model can serve. vLLM's takes 0.1 s of a core for each token, so a user's request
+ * takes 0.8 s and a canary twice that: three servers with a short canary would need more than two cores.
+ * @param {string} engine
+ * @returns {{model: string, question: Question, everyMs: number, shippedTimings: boolean}}
+ */
+function defaultsOf(engine) {
+  const generated = { model: 'a generated model', question: chatQuestion(8), everyMs: 400, shippedTimings: false };
+  if (engine !== 'vllm') return generated;
+  const trained = VllmServer.hasTrainedModel() ? { model: 'SmolLM2-135M-Instruct', question: CAPITAL } : {};
+  return { ...generated, everyMs: 2000, shippedTimings: true, ...trained };
+}
 
 class EngineTrial extends Trial {
   /** @type {Map<string, any>} by name */
@@ -21,24 +41,25 @@ class EngineTrial extends Trial {
    * @param {string} options.engine
    * @param {string} [options.balancer]
    * @param {boolean} [options.shippedTimings] the spec leaves the canary as the profile has it
-   * @param {import('../../../support/js/engine_users.js').Question} [options.question] what users ask
+   * @param {Question} [options.question] what users ask
    * @param {number} [options.everyMs] how often
    * @param {(folder: string) => object} [options.serverOptions] as for tests/engines/servers.js
    */
-  constructor({
-    engine, shippedTimings = false, question = chatQuestion(8), everyMs = REQUEST_EVERY_MS, serverOptions, ...rest
-  }) {
+  constructor({ engine, shippedTimings, question, everyMs, serverOptions, ...rest }) {
     super({ ...rest, serverNames: ['a', 'b', 'c'] });
     this.engine = engine;
-    this.shippedTimings = shippedTimings;
-    this.question = question;
-    this.everyMs = everyMs;
+    const defaults = defaultsOf(engine);
+    this.model = defaults.model;
+    this.shippedTimings = shippedTimings || defaults.shippedTimings;
+    this.question = question ?? defaults.question;
+    this.everyMs = everyMs ?? defaults.everyMs;
     this.serverOptions = serverOptions?.(this.folder);
   }
 
   async start() {
     const shortened = `, and to save you time gives its canary ${SHORT_CANARY}`;
     this.timeline.say('spec', `says engine: ${this.engine}${this.shippedTimings ? '' : shortened}`);
+    this.timeline.say('trial', `starts three servers with ${this.model}`);
     await super.start();
   }
 
