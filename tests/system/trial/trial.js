@@ -19,7 +19,7 @@ const USAGE = `usage: ./dev run [--balancer NAME] [--engine NAME [--shipped-timi
   --balancer NAME the load balancer: ${Object.keys(BALANCERS).join(' or ')} (haproxy)
   --engine NAME   three servers of a real engine: ${Object.keys(SERVERS).join(', ')}
   --shipped-timings
-                  do not shorten the interval and timeout of that engine's canary (vllm never does)
+                  leave the canary as that engine's profile has it
   --once          tell the story and exit: 0 only if all of it held
   --output json   the last line of stdout is one JSON object with the figures
   --keep          keep the temporary folder with files and logs`;

@@ -9,6 +9,7 @@ const { Trial } = require('./trial.js');
 /** @typedef {import('../../../support/js/engine_users.js').Question} Question */
 
 const SHORT_CANARY = 'interval: 2s, timeout: 5s';
+const LIGHT_CANARY = 'timeout: 30s, request: {stream: true, max_tokens: 4}';
 /** @type {Question} */
 const CAPITAL = {
   path: '/v1/chat/completions',
@@ -17,16 +18,16 @@ const CAPITAL = {
 };
 
 /**
- * What the engine's model can serve. vLLM's takes 0.1 s of a core for each token, so a user's request
- * takes 0.8 s and a canary twice that: three servers with a short canary would need more than two cores.
+ * What the engine's model can serve. vLLM's takes 0.1 s of a core for each token, and each of three
+ * members sends canaries to each of three servers: as shipped, these alone take a third of two cores.
  * @param {string} engine
- * @returns {{model: string, question: Question, everyMs: number, shippedTimings: boolean}}
+ * @returns {{model: string, question: Question, everyMs: number, canary: string}}
  */
 function defaultsOf(engine) {
-  const generated = { model: 'a generated model', question: chatQuestion(8), everyMs: 400, shippedTimings: false };
+  const generated = { model: 'a generated model', question: chatQuestion(8), everyMs: 400, canary: SHORT_CANARY };
   if (engine !== 'vllm') return generated;
   const trained = VllmServer.hasTrainedModel() ? { model: 'SmolLM2-135M-Instruct', question: CAPITAL } : {};
-  return { ...generated, everyMs: 2000, shippedTimings: true, ...trained };
+  return { ...generated, everyMs: 2000, canary: LIGHT_CANARY, ...trained };
 }
 
 class EngineTrial extends Trial {
@@ -50,15 +51,14 @@ class EngineTrial extends Trial {
     this.engine = engine;
     const defaults = defaultsOf(engine);
     this.model = defaults.model;
-    this.shippedTimings = shippedTimings || defaults.shippedTimings;
+    this.canary = shippedTimings ? '' : defaults.canary;
     this.question = question ?? defaults.question;
     this.everyMs = everyMs ?? defaults.everyMs;
     this.serverOptions = serverOptions?.(this.folder);
   }
 
   async start() {
-    const shortened = `, and to save you time gives its canary ${SHORT_CANARY}`;
-    this.timeline.say('spec', `says engine: ${this.engine}${this.shippedTimings ? '' : shortened}`);
+    this.timeline.say('spec', `says engine: ${this.engine}${this.canary && `, and gives its canary ${this.canary}`}`);
     this.timeline.say('trial', `starts three servers with ${this.model}`);
     await super.start();
   }
@@ -106,7 +106,7 @@ class EngineTrial extends Trial {
    */
   specText(director) {
     const nodes = this.servers.map(({ name, port }) => `      - {name: ${name}, address: "127.0.0.1:${port}"}\n`);
-    const probes = this.shippedTimings ? '' : `    probes: [{name: canary, kind: inference, ${SHORT_CANARY}}]\n`;
+    const probes = this.canary && `    probes: [{name: canary, kind: inference, ${this.canary}}]\n`;
     return `version: 1
 services:
   - name: chat
