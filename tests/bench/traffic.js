@@ -15,7 +15,7 @@ const { playSideBySide } = require('./traffic/side_by_side.js');
 const { readTrace } = require('./traffic/trace.js');
 const { paceOf, workloadOf } = require('./traffic/workload.js');
 
-const SHARE_OF_CORES = 0.6;
+const SHARE_OF_CORES = 0.65;
 const USAGE = `usage: ./dev bench traffic [--only CASE,…] [--setups SETUP,…] [--runs N] [--seed S] [--trace FILE]
                            [--pace X] [--scale X] [--cores X] [--keep FOLDER] [--output text|json]
   --only CASE,…     TRAFFIC/CONDITION, a traffic, a condition, "faults" or "healthy" (all)
@@ -84,7 +84,7 @@ async function play(options) {
   const jobs = jobsOf(options);
   /** @type {Map<Job, {report: import('./traffic/worker.js').Report, strain: import('./traffic/side_by_side.js').Strain}>} */
   const results = new Map();
-  console.error(`${jobs.length} runs of ${options.cases.length} cases${options.pace ? `, at ${options.pace} times the trace's rate` : ''}; the first take a few minutes`);
+  console.error(`cases: ${options.cases.length}, runs of each: ${options.runs}${options.pace ? `, at ${options.pace} times the trace's rate` : ''}. A run takes some minutes.`);
   const cpuMean = await playSideBySide(jobs, options.cores, (job, report, strain) => {
     results.set(job, { report, strain });
     const said = 'error' in report ? report.error : `bad requests: ${job.setups.map((name) => `${name} ${report.figures[name].bad}`).join(', ')}`;

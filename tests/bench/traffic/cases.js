@@ -32,7 +32,7 @@ const FAULTS = ['kill', 'dead', 'hang', 'keepalive', 'slow', 'garbage', 'errors'
 /** Further healthy fleets, under chat traffic. */
 const HEALTHY_CHAT = {
   unequal: { speeds: [1, 1, 0.25] },
-  overloaded: { machine: LARGE, pace: [[0, 4], [0.17, 1.5], [0.75, 0.5]], cores: 0.12 },
+  overloaded: { machine: LARGE, pace: [[0, 4], [0.17, 1.5], [0.75, 0.5]], cores: 0.14 },
   rare_errors: { machine: LARGE, unfit: 0.01 },
 };
 

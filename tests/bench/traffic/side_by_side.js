@@ -10,7 +10,8 @@ const { round } = require('../lib/figures.js');
 
 const STAGGER_MS = 2000; // starting a job costs more than running it
 const SAMPLE_MS = 5000;
-const OVERLOAD = { lagP99Ms: 50, cpu: 0.95 };
+/** The lag is half of what the first token may lose. One step of 250 streams in five set-ups takes 40 ms. */
+const OVERLOAD = { lagP99Ms: 100, cpu: 0.95 };
 
 /**
  * @typedef {import('./worker.js').Job} Job
@@ -47,14 +48,14 @@ const playInWorker = (job, onQuiet) =>
 const coresOf = (job) => job.case.cores * job.setups.length;
 
 /**
- * A job gives its cores back with its last request; what follows is mostly waiting.
+ * The costliest jobs start first. A job gives its cores back with its last request; what follows is mostly waiting.
  * @param {Job[]} jobs
  * @param {number} cores for all jobs together; a single job may take more
  * @param {(job: Job, report: Report, strain: Strain) => void} onReport
  * @returns {Promise<number>} the busy share of the machine's cores, over the whole time
  */
 async function playSideBySide(jobs, cores, onReport) {
-  const waiting = [...jobs].sort((a, b) => b.workload.seconds - a.workload.seconds);
+  const waiting = [...jobs].sort((a, b) => coresOf(b) * b.workload.seconds - coresOf(a) * a.workload.seconds);
   const [whole, recent] = [cpuMeter(), cpuMeter()];
   /** @type {number[]} */
   const samples = [];
