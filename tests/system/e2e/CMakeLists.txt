@@ -29,7 +29,7 @@ set(serial
 set(slow access agents agreement alertmanager_restart compaction containers cut_off detect director_faults
   divert_group drift files late_reply leases limping litellm_plugin nginx_host no_leader one_slot
   other_balancers package page playbook_tests process real_engines receiver_faults restart rollout setup_podman
-  soak systemd trial_nginx tutorial_containers wan warning_signs)
+  soak systemd trained_models trial_nginx tutorial_containers wan warning_signs)
 
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
