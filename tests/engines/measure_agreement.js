@@ -1,22 +1,36 @@
 // Records what the real engines compute for the agreement check's questions, healthy and damaged.
-// tests/core/detect/agreement_test.cc reads the file, and prints the distances.
-// Usage: node measure_agreement.js [FILE [ROUNDS]]   ROUNDS: how many results to take under load
+// agreement_test.cc and trained_agreement_test.cc in tests/core/detect read the files, and print the distances.
+// Usage: node measure_agreement.js [--trained] [--only SERIES] [FILE [ROUNDS]]
+//   --trained  the models of trained/models.sh instead of the generated ones
+//   SERIES     llamacpp, ollama, llamacpp-embeddings, or with --trained vllm
+//   ROUNDS     how many results to take under load
 'use strict';
 
 const fs = require('node:fs');
 const path = require('node:path');
+const { parseArgs } = require('node:util');
 const { Scene, ROOT, freePort } = require('../support/js/scene.js');
 const { SERVERS, MODEL } = require('./servers.js');
 const { overwriteWeights, quantise, writeLayeredModel } = require('./layered_model.js');
 const { startMapped } = require('./mapped_server.js');
+const { copyModel, damageModel, publishedModel } = require('./trained/models.js');
 
 /** @typedef {import('./servers.js').EngineServer} EngineServer */
 /** @typedef {{token: string, logprob: number, top_logprobs: {token: string, logprob: number}[]}} Choice */
+/**
+ * @typedef {object} Model
+ * @property {(file: string) => string} write
+ * @property {[string, (weights: string) => void | Promise<void>][]} damages by name; each replaces the one before
+ */
 
 const HEADER = fs.readFileSync(path.join(ROOT, 'lib/core/detect/agreement.h'), 'utf8');
 const QUESTIONS = [...HEADER.matchAll(/^ {4}"(.*)",$/gm)].map((match) => match[1]);
 const [TOKENS, CANDIDATES, CLIENTS] = [3, 5, 3];
-const [FILE = path.join(ROOT, 'tests/core/detect/measured_results.txt'), ROUNDS = '3'] = process.argv.slice(2);
+const { values: { trained, only }, positionals } = parseArgs({
+  allowPositionals: true, options: { trained: { type: 'boolean' }, only: { type: 'string' } },
+});
+const RECORDED = path.join(ROOT, `tests/core/detect/${trained ? 'trained' : 'measured'}_results.txt`);
+const [FILE = RECORDED, ROUNDS = '3'] = positionals;
 
 /** @type {string[]} */
 const lines = [];
@@ -41,10 +55,41 @@ const WRITES = {
     prompt, raw: true, stream: false, logprobs: true, top_logprobs: CANDIDATES,
     options: { num_predict: tokens, temperature: 0 },
   })).logprobs,
+  vllm: async (server, prompt, tokens) => {
+    const { logprobs } = (await post(server, '/v1/completions',
+      { prompt, max_tokens: tokens, temperature: 0, logprobs: CANDIDATES })).choices[0];
+    return logprobs.tokens.map((/** @type {string} */ chosen, /** @type {number} */ i) => ({
+      token: chosen,
+      top_logprobs: Object.entries(logprobs.top_logprobs[i]).map(([token, logprob]) => ({ token, logprob })),
+    }));
+  },
 };
 
-/** @type {(token: string) => string} */
-const word = (token) => `_${encodeURIComponent(token.trim())}`;
+/** @type {(embeds: boolean) => Model} */
+function generatedModel(embeds) {
+  /** @type {[string, import('./layered_model.js').Variant][]} */
+  const variants = (embeds ? [0.1, 0.2, 0.5] : [0.01, 0.02, 0.05, 0.1, 0.2, 0.5])
+    .map((noise) => [`noise-${noise}`, { noise }]);
+  variants.push(['other-model', { seed: 2 }]);
+  if (!embeds) variants.push(['letters', { letters: true }]);
+  return {
+    write: (file) => writeLayeredModel(file, { embeds }),
+    damages: variants.map(([name, variant]) => [name, (weights) => overwriteWeights(weights, { embeds, ...variant })]),
+  };
+}
+
+/** @type {(embeds: boolean, seeds: number[]) => Model} Each size of noise is drawn with each seed. */
+function trainedModel(embeds, seeds) {
+  const kind = embeds ? 'embeddings' : 'chat';
+  return {
+    write: (file) => copyModel(kind, file),
+    damages: (embeds ? [0.05, 0.1, 0.2] : [0.01, 0.02, 0.05, 0.1]).flatMap((noise) =>
+      seeds.map((seed) => [`noise-${noise}-${seed}`, (weights) => damageModel(kind, weights, noise, seed)])),
+  };
+}
+
+/** @type {(token: string) => string} A trained model has tokens that differ only in white space. */
+const word = (token) => `_${encodeURIComponent(trained ? token : token.trim())}`;
 
 /** One engine with one kind of model. A line is `NAME QUESTION FORM VALUES…`. */
 class Series {
@@ -55,6 +100,8 @@ class Series {
   constructor(engine, embeds) {
     this.engine = engine;
     this.embeds = embeds;
+    this.name = `${engine}${embeds ? '-embeddings' : ''}`;
+    this.model = trained ? trainedModel(embeds, engine === 'llamacpp' ? [1, 2, 3] : [1]) : generatedModel(embeds);
   }
 
   /**
@@ -81,7 +128,7 @@ class Series {
     for (const [number, question] of QUESTIONS.entries()) {
       if (cached) await this.ask(server, question, TOKENS);
       for (const line of await this.ask(server, question, TOKENS)) {
-        lines.push(`${this.engine}${this.embeds ? '-embeddings' : ''}/${name} ${number} ${line}`);
+        lines.push(`${this.name}/${name} ${number} ${line}`);
       }
     }
   }
@@ -107,7 +154,7 @@ class Series {
    */
   async with({ type, threads, flags }, body) {
     await Scene.play(async (/** @type {Scene} */ scene) => {
-      const plain = writeLayeredModel(path.join(scene.folder, 'model.gguf'), { embeds: this.embeds });
+      const plain = this.model.write(path.join(scene.folder, 'model.gguf'));
       const model = type ? quantise(plain, type) : plain;
       const options = { name: 'a', port: await freePort(), model, threads, flags, embeds: this.embeds };
       const { server, weights } = await startMapped(scene, this.engine, options);
@@ -115,20 +162,20 @@ class Series {
     });
   }
 
+  /** @param {EngineServer} server */
+  async healthy(server) {
+    lines.push(`# ${await /** @type {InstanceType<typeof SERVERS.ollama>} */ (server).version()}`);
+    await this.take('first', server);
+    if (!this.embeds) await this.take('cached', server, true);
+    await this.underLoad(server, 'load');
+  }
+
   async all() {
     const { embeds } = this;
     await this.with({}, async (server, weights) => {
-      lines.push(`# ${await /** @type {InstanceType<typeof SERVERS.ollama>} */ (server).version()}`);
-      await this.take('first', server);
-      if (!embeds) await this.take('cached', server, true);
-      await this.underLoad(server, 'load');
-      /** @type {[string, import('./layered_model.js').Variant][]} */
-      const damages = (embeds ? [0.1, 0.2, 0.5] : [0.01, 0.02, 0.05, 0.1, 0.2, 0.5])
-        .map((noise) => [`noise-${noise}`, { noise }]);
-      damages.push(['other-model', { seed: 2 }]);
-      if (!embeds) damages.push(['letters', { letters: true }]);
-      for (const [name, variant] of damages) {
-        overwriteWeights(weights, { embeds, ...variant });
+      await this.healthy(server);
+      for (const [name, damage] of this.model.damages) {
+        await damage(weights);
         await this.take(name, server);
       }
     });
@@ -145,11 +192,41 @@ class Series {
   }
 }
 
+/** vLLM maps no file that could be damaged. It shows the rounding of bfloat16, in which GPUs compute. */
+class VllmSeries extends Series {
+  /**
+   * Runs `body` with a fresh server.
+   * @param {string} dtype
+   * @param {(server: EngineServer) => Promise<void>} body
+   */
+  async withType(dtype, body) {
+    await Scene.play(async (/** @type {Scene} */ scene) => {
+      const options = { name: 'a', port: await freePort(), model: publishedModel('chat') };
+      const server = new SERVERS.vllm(scene, { ...options, flags: ['--dtype', dtype, '--max-model-len', '512'] });
+      await server.start();
+      await body(server);
+    });
+  }
+
+  async all() {
+    await this.withType('float32', (server) => this.healthy(server));
+    await this.withType('bfloat16', async (server) => {
+      await this.take('bf16', server);
+      await this.underLoad(server, 'bf16-load');
+    });
+  }
+}
+
 async function main() {
-  lines.push('# Recorded by tests/engines/measure_agreement.js, on a CPU, with the model of layered_model.js.');
+  const all = [new Series('llamacpp', false), new Series('ollama', false), new Series('llamacpp', true),
+    ...(trained ? [new VllmSeries('vllm', false)] : [])];
+  const chosen = all.filter(({ name }) => !only || name === only);
+  if (chosen.length === 0) throw new Error(`--only ${only}: expected ${all.map(({ name }) => name).join(', ')}`);
+  if (only && FILE === RECORDED) throw new Error('--only needs a FILE, because the tests read every series');
+  const models = trained ? 'the models of trained/models.sh' : 'the model of layered_model.js';
+  lines.push(`# Recorded by tests/engines/measure_agreement.js, on a CPU, with ${models}.`);
   lines.push(...QUESTIONS.map((question) => `? ${question}`));
-  for (const engine of Object.keys(SERVERS)) await new Series(engine, false).all();
-  await new Series('llamacpp', true).all();
+  for (const series of chosen) await series.all();
   fs.writeFileSync(FILE, `${lines.join('\n')}\n`);
 }
 
