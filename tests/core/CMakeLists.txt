@@ -32,12 +32,16 @@ fettle_test(core_stories_test SOURCES stories_main.cc ${stories} LINKS fettle_co
 set_target_properties(core_stories_test PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 set_property(TEST core_stories_test APPEND PROPERTY LABELS slow)
 add_test(NAME engine_stories_recorded COMMAND core_stories_test --gtest_brief=1
-  --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level2/stories.txt)
-add_test(NAME engine_stories_level_1 COMMAND core_stories_test --gtest_brief=1
-  --level 1 --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level1/stories.txt)
-set_tests_properties(engine_stories_recorded engine_stories_level_1 PROPERTIES LABELS sim TIMEOUT 1800)
+  --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level3/stories.txt)
+set(recorded engine_stories_recorded)
+foreach(level 1 2)
+  add_test(NAME engine_stories_level_${level} COMMAND core_stories_test --gtest_brief=1
+    --level ${level} --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level${level}/stories.txt)
+  list(APPEND recorded engine_stories_level_${level})
+endforeach()
+set_tests_properties(${recorded} PROPERTIES LABELS sim TIMEOUT 1800)
 # The longest tests start first, so that no core is idle at the end.
-set_tests_properties(engine_stories_recorded engine_stories_level_1 core_test PROPERTIES COST 100)
+set_tests_properties(${recorded} core_test PROPERTIES COST 100)
 
 # The same against the simulator's build of the core: --mutant NAME switches on a planted defect, and
 # FETTLE_RENAME=SEED calls every action and own playbook something else.

@@ -11,11 +11,11 @@
 namespace fettle::core {
 
 /// The highest engine level that this version supports (cluster/level.h).
-inline constexpr std::uint32_t kEngineLevel = 2;
+inline constexpr std::uint32_t kEngineLevel = 3;
 
 // Level 1: the release at commit d0984e1. It has no gates.
 
-// Level 2: release 0.2.0.
+// Level 2: release 0.2.0, at commit c504ccb.
 /// A restart needs proof that no response can still come (health/hangs.h).
 inline constexpr std::uint32_t kGateProofOfHang = 2;
 /// A canary asks what users ask, and stops if nodes die of it (health/canary_hints.h).
@@ -39,5 +39,7 @@ inline constexpr std::uint32_t kGateLateRounds = 2;
 inline constexpr std::uint32_t kGateHostReports = 2;
 /// The results of a service's nodes are compared (health/agreement.h).
 inline constexpr std::uint32_t kGateAgreement = 2;
+
+// Level 3: not released yet.
 
 }  // namespace fettle::core

@@ -1,6 +1,7 @@
 // The package of an earlier release, built from the history, is upgraded to today's under load: one
 // member at a time, while nodes fail and return. A voter and the agent go back before the raise.
-// FETTLE_OLD_BUILD names the build folder of that release; `./dev test --long --only upgrade` sets it.
+// FETTLE_OLD_BUILD names the build folder of that release, and FETTLE_OLD_LEVEL its engine level.
+// `./dev test --long --only upgrade` sets both.
 'use strict';
 
 const assert = require('node:assert');
@@ -10,6 +11,8 @@ const { Scene } = require('../../support/js/scene.js');
 const { skipWithoutRoot } = require('../../support/js/systemd_host.js');
 const { Fleet } = require('./fleet.js');
 
+const OLD = Number(process.env.FETTLE_OLD_LEVEL);
+const NEW = 3;
 const HOLD = 'fettle/hold-level';
 const ENTRIES = 3000; // three hashes; four times this is more than a snapshot waits for
 
@@ -60,7 +63,7 @@ async function sameState(fleet, level) {
   return status;
 }
 
-test('a group is upgraded from the previous release', { timeout: 1200000, skip: skipWithoutRoot(__filename) }, (t) =>
+test('a group is upgraded from an earlier release', { timeout: 1200000, skip: skipWithoutRoot(__filename) }, (t) =>
   Scene.play(async (scene) => {
     const fleet = await Fleet.boot(scene, process.env.FETTLE_OLD_BUILD ?? assert.fail('set FETTLE_OLD_BUILD'));
     const { voters: [m1, m2, m3], agent } = fleet;
@@ -83,26 +86,27 @@ test('a group is upgraded from the previous release', { timeout: 1200000, skip: 
       await fleet.makeLeader(m1);
       await Promise.all([fail(fleet, 'a'), fleet.install(m1, 'new')]);
       upgradedAt = (await fleet.status()).cluster.commit_index;
-      await sameState(fleet, 1);
+      await sameState(fleet, OLD);
     });
 
     await step('the new version leads old members', async () => {
       await fleet.makeLeader(m1);
       await recover(fleet, 'a');
-      await assert.rejects(m1.run('fettle', 'apply', '-f', '/srv/level2.yaml'), /needs engine level 2/);
-      await sameState(fleet, 1);
+      const applied = m1.run('fettle', 'apply', '-f', '/srv/level2.yaml');
+      await (OLD < 2 ? assert.rejects(applied, /needs engine level 2/) : applied);
+      await sameState(fleet, OLD);
     });
 
     await step('the old version leads new members', async () => {
       await fleet.install(m2, 'new');
       await fleet.makeLeader(m3);
       await Promise.all([fail(fleet, 'b'), fleet.install(agent, 'new')]);
-      await sameState(fleet, 1);
+      await sameState(fleet, OLD);
     });
 
     await step('all are upgraded, and the level is held', async () => {
       await Promise.all([recover(fleet, 'b'), fleet.install(m3, 'new')]);
-      assert.match((await sameState(fleet, 1)).notes.join(), /an operator holds it back/);
+      assert.match((await sameState(fleet, OLD)).notes.join(), /an operator holds it back/);
     });
 
     await step('a voter and the agent go back while a node fails', async () => {
@@ -113,31 +117,31 @@ test('a group is upgraded from the previous release', { timeout: 1200000, skip: 
       await m1.run('fettle', 'kv', 'delete', HOLD);
       await fleet.makeLeader(m1);
       await recover(fleet, 'c');
-      await sameState(fleet, 1);
+      await sameState(fleet, OLD);
     });
 
     await step('the raise waits for the agent', async () => {
       await fleet.install(m1, 'new');
-      assert.match((await sameState(fleet, 1)).notes.join(), /edge supports only level 1/);
+      assert.match((await sameState(fleet, OLD)).notes.join(), new RegExp(`edge supports only level ${OLD}`));
     });
 
     await step('the level is raised while a node is out', async () => {
       await fail(fleet, 'a');
       await fleet.install(agent, 'new');
-      await eventually(async () => assert.strictEqual((await fleet.status()).cluster.level, 2));
+      await eventually(async () => assert.strictEqual((await fleet.status()).cluster.level, NEW));
       await recover(fleet, 'a');
       await m1.run('fettle', 'apply', '-f', '/srv/level2.yaml');
-      assert.doesNotMatch((await sameState(fleet, 2)).notes.join(), /engine level/);
+      assert.doesNotMatch((await sameState(fleet, NEW)).notes.join(), /engine level/);
     });
 
     await step('after the raise the old package stops, and the new one starts again', async () => {
       await m3.run('dpkg', '-i', '/srv/old.deb');
       await m3.until('it exits', 30000, ['ExecMainStatus'], (unit) => unit.ExecMainStatus === '76');
       await fleet.install(m3, 'new');
-      await sameState(fleet, 2);
+      await sameState(fleet, NEW);
     });
 
     await m1.run('systemctl', 'stop', 'a');
     await eventually(async () => assert.notDeepStrictEqual((await tally()).lost, [], 'users notice a stopped server'));
-    t.diagnostic('the level is 2, and no state differed');
+    t.diagnostic(`the level is ${NEW}, and no state differed`);
   }));
