@@ -71,6 +71,7 @@ find_package(SQLite3 REQUIRED)
 find_package(yaml-cpp CONFIG REQUIRED)
 find_package(nlohmann_json CONFIG REQUIRED)
 find_package(CLI11 CONFIG REQUIRED)
+find_path(FETTLE_SPDLOG_INCLUDE spdlog/async_logger.h REQUIRED) # headers only, as is its fmt
 find_package(GTest CONFIG REQUIRED)
 pkg_check_modules(uv REQUIRED IMPORTED_TARGET libuv)
 pkg_check_modules(websockets REQUIRED IMPORTED_TARGET libwebsockets)

@@ -5,6 +5,9 @@ fettle_library(daemon
   LINKS fettle_group fettle_spec fettle_io fettle_store fettle_directors fettle_probes
         fettle_actions fettle_alerts fettle_api fettle_migration)
 target_compile_definitions(fettle_daemon PUBLIC FETTLE_VERSION="${PROJECT_VERSION}")
+# Debian's shared spdlog and fmt do not run on RHEL 9, so this one file compiles both in.
+set_source_files_properties(common/log_output.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
+  SKIP_PRECOMPILE_HEADERS ON COMPILE_DEFINITIONS "SPDLOG_FMT_EXTERNAL;FMT_HEADER_ONLY")
 
 add_executable(fettled main.cc)
 target_link_libraries(fettled PRIVATE fettle_daemon fettle_manual CLI11::CLI11)

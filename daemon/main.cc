@@ -66,7 +66,10 @@ int run(fettle::daemon::MemberFiles files) {
   for (const std::string& note : files.notes) daemon_log::warn(note);
   const std::string name = files.member.name;
   auto member = fettle::daemon::Member::start(std::move(files));
-  if (!member) return say(member.error());
+  if (!member) {
+    daemon_log::flush();
+    return say(member.error());
+  }
   {
     const fettle::io::Signals signals((*member)->loop(), {SIGTERM, SIGINT, SIGHUP},
                                       [&member](int signal) {
@@ -79,6 +82,7 @@ int run(fettle::daemon::MemberFiles files) {
   }
   member->reset();
   daemon_log::info("fettled ended");
+  daemon_log::flush();
   return 0;
 }
 

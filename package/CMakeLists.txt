@@ -26,7 +26,8 @@ if(NOT FETTLE_SANITIZE)
 endif()
 
 # The licences and versions of the private libraries, and of what is compiled into the programs.
-set(contained libcli11-dev libsqlite3-0 libuv1 libwebsockets17 libyaml-cpp0.7 nlohmann-json3-dev node-llhttp)
+set(contained libcli11-dev libfmt-dev libspdlog-dev libsqlite3-0 libuv1 libwebsockets17 libyaml-cpp0.7
+  nlohmann-json3-dev node-llhttp)
 set(licenses ${CMAKE_INSTALL_DOCDIR}/licenses)
 foreach(name IN LISTS contained)
   install(FILES /usr/share/doc/${name}/copyright DESTINATION ${licenses} RENAME ${name}.txt)

@@ -1,35 +1,29 @@
 #include "daemon/common/log.h"
 
-#include <array>
+#include <unistd.h>
+
 #include <atomic>
-#include <cstdio>
 #include <ctime>
 
+#include "base/check.h"
 #include "base/text.h"
 #include "core/model/time_share.h"
+#include "daemon/common/log_output.h"
 #include "io/loop/loop.h"
 
 namespace fettle::daemon::log {
 namespace {
 
-enum class Level : std::uint8_t { Debug, Info, Warn, Error };
+std::atomic<LogLevel> lowest_level{LogLevel::Info};
 
-std::atomic<Level> lowest_level{Level::Info};
+/// Never destroyed: that would wait for a stalled reader.
+LogOutput& output() {
+  static auto* const one = new LogOutput(STDERR_FILENO);
+  return *one;
+}
 
-/// `2026-01-31T23:59:59.123 info TEXT` in local time. One call writes it, so lines never mix.
-void write_line(Level level, const char* name, std::string_view text) {
-  if (level < lowest_level) return;
-  constexpr long kNanosecondsPerMs = 1'000'000;
-  timespec now{};
-  clock_gettime(CLOCK_REALTIME, &now);
-  tm local{};
-  localtime_r(&now.tv_sec, &local);
-  std::array<char, 64> start{};
-  const std::size_t used = std::strftime(start.data(), start.size(), "%Y-%m-%dT%H:%M:%S", &local);
-  std::snprintf(&start[used], start.size() - used, ".%03ld %s ", now.tv_nsec / kNanosecondsPerMs,
-                name);
-  const std::string line = start.data() + printable(text) + '\n';
-  std::fwrite(line.data(), 1, line.size(), stderr);
+void write_line(LogLevel level, std::string_view text) {
+  if (level >= lowest_level) output().write(level, printable(text));
 }
 
 }  // namespace
@@ -37,19 +31,31 @@ void write_line(Level level, const char* name, std::string_view text) {
 void open(std::string_view level) {
   tzset();
   set_level(level);
+  report_broken_invariants_by([](const char* text) {
+    error(text);
+    flush();
+  });
 }
 
 void set_level(std::string_view level) {
-  lowest_level = level == "trace" || level == "debug" ? Level::Debug
-                 : level == "warn"                    ? Level::Warn
-                 : level == "error"                   ? Level::Error
-                                                      : Level::Info;
+  lowest_level = level == "trace" || level == "debug" ? LogLevel::Debug
+                 : level == "warn"                    ? LogLevel::Warn
+                 : level == "error"                   ? LogLevel::Error
+                                                      : LogLevel::Info;
 }
 
-void debug(std::string_view text) { write_line(Level::Debug, "debug", text); }
-void info(std::string_view text) { write_line(Level::Info, "info", text); }
-void warn(std::string_view text) { write_line(Level::Warn, "warning", text); }
-void error(std::string_view text) { write_line(Level::Error, "error", text); }
+void debug(std::string_view text) { write_line(LogLevel::Debug, text); }
+void info(std::string_view text) { write_line(LogLevel::Info, text); }
+void warn(std::string_view text) { write_line(LogLevel::Warn, text); }
+void error(std::string_view text) { write_line(LogLevel::Error, text); }
+
+void flush() { output().flush(std::chrono::seconds(2)); }
+
+void fatal(std::string_view text, int exit_code) {
+  error(text);
+  flush();
+  _exit(exit_code);
+}
 
 void of_stranger(const std::string& text) {
   constexpr auto kLineEvery = std::chrono::milliseconds(200);

@@ -1,7 +1,5 @@
 #include "daemon/common/log_writer.h"
 
-#include <unistd.h>
-
 #include "base/check.h"
 #include "daemon/common/log.h"
 
@@ -13,8 +11,8 @@ constexpr core::Duration kQuiet = std::chrono::seconds(1);
 
 void end_unless_durable(const Status& saved) {
   if (saved) return;
-  log::error("the log cannot be made durable, this member ends: " + saved.error().what);
-  _exit(kExitDiskFailed);
+  log::fatal("the log cannot be made durable, this member ends: " + saved.error().what,
+             kExitDiskFailed);
 }
 
 }  // namespace

@@ -1,8 +1,6 @@
 // The group loop as a voter's host: its timers, its disk, and its messages to the work loop.
 #include "daemon/voter/group.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 
 #include "base/check.h"
@@ -102,8 +100,7 @@ void Group::log(group::Level level, const std::string& line) {
 }
 
 void Group::halt(const std::string& why) {
-  log::error(why + "; this member ends");
-  _exit(kExitEngineHalted);
+  log::fatal(why + "; this member ends", kExitEngineHalted);
 }
 
 void Group::parse(core::Spec spec, std::function<void(Result<core::Spec>)> done) {

@@ -2,8 +2,6 @@
 // ends the process; an act that outlives its deadline is destroyed and is in doubt.
 #include "daemon/work/performer.h"
 
-#include <unistd.h>
-
 #include "base/check.h"
 #include "daemon/common/log.h"
 #include "daemon/common/log_writer.h"
@@ -16,8 +14,8 @@ namespace {
 
 void end_if_failed(const Status& saved) {
   if (saved) return;
-  log::error("the host's journal cannot be made durable, this member ends: " + saved.error().what);
-  _exit(kExitDiskFailed);
+  log::fatal("the host's journal cannot be made durable, this member ends: " + saved.error().what,
+             kExitDiskFailed);
 }
 
 }  // namespace

@@ -9,6 +9,9 @@
 
 namespace fettle {
 
+/// From now on `report` gets their messages, and not stderr. Call it before any thread starts.
+void report_broken_invariants_by(void (*report)(const char* text));
+
 /// Prints the place, the condition and `what` to stderr and aborts. Never returns.
 [[noreturn]] void assertion_failed(const char* file, int line, const char* condition,
                                    const char* what);
