@@ -139,7 +139,9 @@ int show(const Common& common, const std::string& path, void (*print)(const orde
 int check_status(const Common& common);
 /// Does Fettle see, could it act, do people hear of it? Exit code 1: not all is well. `through`: a
 /// URL of the services' director; a request goes there, and must be heard.
-int doctor(const Common& common, const std::string& through);
+/// `add_local_checks` completes the checks of a member on this host.
+int doctor(const Common& common, const std::string& through,
+           void (*add_local_checks)(ordered_json&));
 int events(const Common& common, const EventOptions& options);
 int apply(const Common& common, const SpecOptions& options);
 int diff(const Common& common, const SpecOptions& options);

@@ -83,13 +83,15 @@ Result<ordered_json> settled_checks(Client& client) {
 
 }  // namespace
 
-int doctor(const Common& common, const std::string& through) {
+int doctor(const Common& common, const std::string& through,
+           void (*add_local_checks)(ordered_json&)) {
   if (!through.empty() && !(through.starts_with("http://") && spec::is_url(through))) {
     return say({Code::Invalid, "--through: '" + through + "' is not a valid http:// address"});
   }
   Client client(common);
   auto answer = settled_checks(client);
   if (!answer) return say(answer.error());
+  if (common.server.empty()) add_local_checks(*answer);
   if (!through.empty()) {
     const ordered_json check = send_through(client, through, (*answer)["checks"]);
     (*answer)["well"] = (*answer)["well"] == true && check["well"] == true;

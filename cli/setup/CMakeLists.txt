@@ -5,7 +5,8 @@ fettle_library(proposal
   LINKS fettle_core fettle_spec nlohmann_json::nlohmann_json)
 fettle_library(setup
   SOURCES ask.cc config_files.cc find_balancers.cc find_containers.cc litellm_config.cc look.cc
-    host_access.cc nginx_config.cc report.cc setup.cc tls_client.cc traefik_config.cc write.cc
+    host_access.cc nginx_config.cc report.cc running_haproxy.cc setup.cc tls_client.cc
+    traefik_config.cc write.cc
   LINKS fettle_proposal fettle_cli)
 fettle_together(fettle_proposal)
 fettle_together(fettle_setup)

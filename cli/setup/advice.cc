@@ -41,7 +41,31 @@ void advise_backend(const Proxy& backend, Words& advice) {
       "model servers may compute one answer twice. Use `retry-on conn-failure` alone.");
 }
 
+/// The option counts at either side of a request.
+bool delays_tokens(const Haproxy& haproxy, const Proxy& backend) {
+  return !backend.no_delay && std::ranges::any_of(haproxy.proxies, [&](const Proxy& proxy) {
+    return !proxy.no_delay && has(proxy.backends, backend.name);
+  });
+}
+
 }  // namespace
+
+Words advise_on_streams(const Haproxy& haproxy, const Words& backends) {
+  Words advice;
+  for (const Proxy& proxy : haproxy.proxies) {
+    if (proxy.frontend || !proxy.http || !has(backends, proxy.name)) continue;
+    if (delays_tokens(haproxy, proxy)) {
+      advice.push_back(proxy.name +
+                       ": streamed tokens come up to 200 ms late. Add `option http-no-delay`.");
+    }
+    if (!proxy.aborts) {
+      advice.push_back(proxy.name +
+                       ": HAProxy before 3.3 does not notice when a waiting client gives up, so "
+                       "Fettle cannot either. Add `option abortonclose`.");
+    }
+  }
+  return advice;
+}
 
 bool reports_requests(const Haproxy& haproxy, const Proxy& backend) {
   return !haproxy.request_log.empty() && silent_frontends(haproxy, backend).empty();
@@ -73,6 +97,7 @@ Words advise(const Haproxy& haproxy, const Words& backends, const std::string& s
     }
     advise_backend(proxy, advice);
   }
+  std::ranges::copy(advise_on_streams(haproxy, backends), std::back_inserter(advice));
   return advice;
 }
 

@@ -28,6 +28,8 @@ defaults
     option redispatch 1
     retry-on conn-failure
     option http-server-close
+    option http-no-delay
+    option abortonclose
     timeout connect 2s
     timeout http-request 10s
     timeout client 1m

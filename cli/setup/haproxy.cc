@@ -107,6 +107,8 @@ void read_option(Proxy& proxy, const Words& words, bool on) {
   if (option == "tcplog") proxy.http_log = false;
   if (option == "dontlog-normal") proxy.errors_only = on;
   if (option == "redispatch") proxy.redispatch = on && !has(words, "0");
+  if (option == "http-no-delay") proxy.no_delay = on;
+  if (option == "abortonclose") proxy.aborts = on;
   if (option == "httpchk") proxy.http_check = on;
 }
 

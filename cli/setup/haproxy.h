@@ -42,6 +42,8 @@ struct Proxy {
   bool redispatch = false;
   bool http_check = false;
   bool leastconn = false;
+  bool no_delay = false;          // option http-no-delay
+  bool aborts = false;            // option abortonclose
   bool repeats_requests = false;  // retry-on names more than conn-failure
   ServerOptions default_server;
   Words backends;  // that it sends to
@@ -68,6 +70,9 @@ void take_servers_state(Haproxy& haproxy, std::string_view answer);
 
 /// True if HAProxy reports each request of this backend to Fettle's log socket.
 bool reports_requests(const Haproxy& haproxy, const Proxy& backend);
+
+/// The part of advise() that is about streamed responses and clients that leave.
+Words advise_on_streams(const Haproxy& haproxy, const Words& backends);
 
 /// The changes that the configuration needs for these backends: each says why, and names the line.
 /// `socket`: the admin socket in use; empty: there is none.

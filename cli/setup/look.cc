@@ -13,6 +13,7 @@
 #include "cli/setup/first_balancer.h"
 #include "cli/setup/listeners.h"
 #include "cli/setup/pools.h"
+#include "cli/setup/running_haproxy.h"
 #include "cli/setup/services.h"
 #include "core/model/ip_range.h"
 #include "io/loop/descriptor.h"
@@ -24,7 +25,6 @@ namespace fettle::cli::setup {
 namespace {
 
 constexpr std::size_t kProcBytesMax = 256U * 1024 * 1024;  // /proc/net/tcp of a busy proxy
-constexpr std::size_t kConfigBytesMax = 8U * 1024 * 1024;
 constexpr std::size_t kAskedMax = 1024;
 constexpr std::size_t kUnnamedMax = 64;
 constexpr std::size_t kSocketsMax = 8;
@@ -51,20 +51,9 @@ Words configs_in_use(const Found& found) {
 }
 
 Status read_configs(const Words& paths, Found& found) {
-  std::string text;
-  Words files;
-  for (const std::string& path : paths) {
-    std::error_code ignored;
-    const bool folder = std::filesystem::is_directory(path, ignored);
-    for (const std::string& file : folder ? io::glob(path + "/*.cfg") : Words{path}) {
-      FETTLE_TRY(const std::string one, io::read_file(file, kConfigBytesMax));
-      text += one + "\n";
-      if (text.size() > kConfigBytesMax) return fail(Code::Invalid, path + " is too large");
-      files.push_back(file);
-    }
-  }
-  found.haproxy_files = files;
-  found.haproxy = parse_haproxy(text);
+  FETTLE_TRY(const HaproxyFiles files, read_haproxy_files(paths));
+  found.haproxy_files = files.names;
+  found.haproxy = parse_haproxy(files.text);
   if (found.haproxy.conditional) {
     found.notes.emplace_back("HAProxy's configuration has `.if`. Setup reads all of its branches.");
   }

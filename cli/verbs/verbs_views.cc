@@ -1,5 +1,6 @@
 // The verbs that show the state, and those about the spec.
 #include "cli/client/tables.h"
+#include "cli/setup/running_haproxy.h"
 #include "cli/verbs/verbs.h"
 
 namespace fettle::cli {
@@ -52,7 +53,9 @@ void add_views(CLI::App& app, Chosen& chosen) {
                    "also send a request to this load balancer URL, and check the request log")
       ->transform(spec::with_lower_case_scheme)
       ->type_name("URL");
-  doctor->callback([&] { chosen.act = [&] { return cli::doctor(chosen.common, chosen.id); }; });
+  doctor->callback([&] {
+    chosen.act = [&] { return cli::doctor(chosen.common, chosen.id, setup::add_haproxy_checks); };
+  });
 
   auto* events = app.add_subcommand("events", "list events");
   events->add_flag("--follow", chosen.events.follow, "stream new events");

@@ -43,6 +43,8 @@ TEST(SetupMutation, EveryProposalIsValidAndKeepsTheModelsName) {
       asked.identity.needs_key = rng.chance(20);
       asked.local = rng.chance(70);
       if (!asked.local || rng.chance(20)) asked.unit.clear();
+      // site() makes it of the server's name. Setup takes only valid ones from the host.
+      if (!core::is_unit(asked.unit)) asked.unit.clear();
     }
     const auto plan = make_plan(found, {});
     if (!plan && plan.error().code == Code::NotFound) continue;

@@ -21,6 +21,22 @@ std::string advice_for(const std::string& config) {
 
 TEST(SetupHaproxy, TheRecommendedFileNeedsNoAdvice) { EXPECT_EQ(advice_for(recommended()), ""); }
 
+TEST(SetupHaproxy, TokensAreLateUnlessTheBackendOrEachOfItsFrontendsSaysOtherwise) {
+  const auto is_late = [](const std::string& in_frontend, const std::string& in_backend,
+                          const std::string& more = "") {
+    return advice_for("defaults\n mode http\nfrontend fe\n default_backend be_chat\n" +
+                      in_frontend + "backend be_chat\n server a a:1\n" + in_backend + more)
+        .contains("`option http-no-delay`");
+  };
+  const std::string option = " option http-no-delay\n";
+  EXPECT_TRUE(is_late("", ""));
+  EXPECT_FALSE(is_late(option, ""));
+  EXPECT_FALSE(is_late("", option));
+  EXPECT_TRUE(is_late(option, "", "frontend other\n use_backend be_chat if TRUE\n"));
+  EXPECT_FALSE(is_late("", " mode tcp\n"));
+  EXPECT_TRUE(advice_for(recommended() + "no option abortonclose").contains("abortonclose`"));
+}
+
 TEST(SetupHaproxy, ABareFileIsToldEachLineThatItLacks) {
   const std::string advice = advice_for("listen be_chat\n server a 10.0.0.1:80\n");
   for (const char* line : {"level admin`", "`log /run/fettle/haproxy.sock ", "`option httplog`",

@@ -176,7 +176,17 @@ ordered_json doctor_view(const Snapshot& snapshot,
   for (const auto& [service, requests] : heard) {
     if (!requests.mark.empty()) marks.push_back(requests.mark);
   }
-  return {{"well", well}, {"marks", std::move(marks)}, {"checks", std::move(checks)}};
+  ordered_json haproxy = ordered_json::array();
+  for (const core::ServiceSpec& service : snapshot.state->spec.services) {
+    if (service.traffic.kind != "haproxy") continue;
+    haproxy.push_back({{"service", service.name},
+                       {"socket", service.traffic.place},
+                       {"backends", core::list_option(service.traffic.options, "backend")}});
+  }
+  return {{"well", well},
+          {"marks", std::move(marks)},
+          {"checks", std::move(checks)},
+          {"haproxy", std::move(haproxy)}};
 }
 
 std::string with_balancer_checks(std::string view,
