@@ -150,4 +150,22 @@ Identity identify(const Answers& answers) {
   return identity;
 }
 
+void identify_by_command(const std::string& command, Identity& identity) {
+  static constexpr std::array<std::pair<const char*, const char*>, 4> kCommands{
+      {{"vllm", " vllm serve "},
+       {"vllm", " vllm.entrypoints.openai.api_server "},
+       {"sglang", " sglang serve "},
+       {"sglang", " sglang.launch_server "}}};
+  if (!identity.hidden_by_key) return;
+  const std::string words = " " + joined(split(command, " /"), " ") + " ";
+  for (const auto& [engine, start] : kCommands) {
+    if (!words.contains(start)) continue;
+    identity.engine = engine;
+    identity.evidence = "the server's command names this engine";
+    identity.hidden_by_key = false;
+    identity.lacks_metrics = true;  // they need no key, and would have named it
+    return;
+  }
+}
+
 }  // namespace fettle::cli::setup

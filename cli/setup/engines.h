@@ -51,4 +51,7 @@ bool asks_for_tls(const Answer& answer);
 
 Identity identify(const Answers& answers);
 
+/// Where a key hides the engine, the command that started the server may name it.
+void identify_by_command(const std::string& command, Identity& identity);
+
 }  // namespace fettle::cli::setup

@@ -148,6 +148,7 @@ bool is_here(const core::Address& numeric) {
 
 void take_listener(const Listener& listener, Asked& asked) {
   asked.local = true;
+  identify_by_command(listener.command, asked.identity);
   const std::string key = key_source_in(listener.command, {});
   if (!key.empty()) asked.identity.key_source = key + " of the server's command";
   if (is_runtime_unit(listener.unit)) {
@@ -161,7 +162,9 @@ void take_listener(const Listener& listener, Asked& asked) {
 
 void take_container(const Container& container, Asked& asked) {
   asked.local = true;
-  const std::string key = key_source_in(joined(container.command, " "), container.variables);
+  const std::string command = joined(container.command, " ");
+  identify_by_command(command, asked.identity);
+  const std::string key = key_source_in(command, container.variables);
   if (!key.empty()) asked.identity.key_source = key + " of the container " + container.name;
   asked.no_restart = reason_not_to_restart(container);
   if (!asked.no_restart.empty()) return;

@@ -30,6 +30,12 @@ bool starts_without_metrics(const json& model) {
          std::ranges::none_of(arguments, [](const json& one) { return one == "--metrics"; });
 }
 
+/// vLLM lists each `--served-model-name`, all with the path of the weights as their `root`.
+bool is_alias(const json& model, const json& other) {
+  const json& root = field(model, "root");
+  return root.is_string() && root == field(other, "root");
+}
+
 }  // namespace
 
 ModelList read_model_list(const std::string& body) {
@@ -37,10 +43,15 @@ ModelList read_model_list(const std::string& body) {
   const json& models = field(document, "data");
   if (!models.is_array() || models.empty()) return {};
   ModelList list{.lacks_metrics = std::ranges::all_of(models, starts_without_metrics)};
-  std::size_t count = 0;
+  const json* first = nullptr;
   for (const json& model : models) {
     if (field(model, "parent").is_string()) continue;  // an adapter
-    list.several = list.several || ++count > 1 || field(model, "status").is_object();
+    list.several = list.several || field(model, "status").is_object();
+    if (first != nullptr) {
+      list.several = list.several || !is_alias(model, *first);
+      continue;
+    }
+    first = &model;
     if (const json& id = field(model, "id"); id.is_string()) list.only = id.get<std::string>();
   }
   if (list.several || !fits_spec(list.only)) list.only.clear();

@@ -6,8 +6,8 @@
 namespace fettle::cli::setup {
 
 struct ModelList {
-  /// The server's only model, apart from its adapters. Empty if there is none or several, if the
-  /// server loads models on demand, or if the ID cannot be written into a spec.
+  /// The server's only model, apart from its adapters and further names. Empty if there is none or
+  /// several, if the server loads models on demand, or if the ID cannot be written into a spec.
   std::string only;
   bool several = false;  // several models, or a router's list of any length
   /// A llama.cpp router that starts all its models without `--metrics`.

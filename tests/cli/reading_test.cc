@@ -56,6 +56,33 @@ TEST(SetupHaproxy, HarmfulLinesAreNamed) {
   EXPECT_TRUE(advice_for(recommended() + cuts).contains("are cut"));
 }
 
+TEST(SetupVllm, SeveralNamesOfOneModelPinTheFirst) {
+  const auto listing = [](const std::string& second_root) {
+    const std::string body = R"({"data":[{"id":"chat","owned_by":"vllm","root":"/m/a"},)"
+                             R"({"id":"other","owned_by":"vllm","root":")" +
+                             second_root + R"("}]})";
+    return identify({{"/v1/models", {200, body}}});
+  };
+  EXPECT_EQ(listing("/m/a").model, "chat");
+  EXPECT_EQ(listing("/m/b").model, "");
+  EXPECT_TRUE(listing("/m/b").several_models);
+}
+
+TEST(SetupVllm, BehindAKeyAndWithoutCountersItsCommandNamesIt) {
+  const auto started_by = [](const std::string& command) {
+    Identity identity = identify({{"/v1/models", {401, R"({"error":"Unauthorized"})"}},
+                                  {"/metrics", {200, "python_info 1\n"}},
+                                  {"/health", {200, ""}}});
+    identify_by_command(command, identity);
+    return identity;
+  };
+  const Identity vllm = started_by("/opt/env/bin/python /opt/env/bin/vllm serve m --api-key k");
+  EXPECT_EQ(vllm.engine, "vllm");
+  EXPECT_TRUE(vllm.needs_key && vllm.lacks_metrics);
+  EXPECT_EQ(started_by("python3 -m sglang.launch_server --api-key k").engine, "sglang");
+  EXPECT_EQ(started_by("/opt/vllm/bin/python my_proxy.py").engine, "");
+}
+
 TEST(SetupHaproxy, OnlySocketsWithLevelAdminCount) {
   const Haproxy haproxy = parse_haproxy(
       "global\n stats socket /a # level admin\n stats socket \"unix@/b\" level admin\r\n"
