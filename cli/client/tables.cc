@@ -129,9 +129,12 @@ void print_status(const ordered_json& status) {
   for (const ordered_json& service : status["services"]) {
     line("");
     const bool nobody = service["serving"] == 0 && service["total"] != 0;
+    const std::string nodes =
+        (nobody ? "NO node" : cell(service["serving"]) + " of " + cell(service["total"])) +
+        " can serve requests, " + cell(service["healthy"]) + " healthy";
+    const bool outage = !nobody && !service.value("outage", "").empty();
     line("service " + bold(cell(service["name"])) + " is " + coloured(cell(service["verdict"])) +
-         ": " + (nobody ? "NO node" : cell(service["serving"]) + " of " + cell(service["total"])) +
-         " can serve requests, " + cell(service["healthy"]) + " healthy");
+         ": " + (outage ? cell(service["outage"]) : nodes));
     if (service["steered"] == false) {
       line("Fettle only watches it: it has no `traffic` in the spec, so nothing is taken out");
     }

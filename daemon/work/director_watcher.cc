@@ -66,6 +66,10 @@ void DirectorWatcher::divert_by(Diverter& diverter, Hurry hurry) {
   hurry_ = std::move(hurry);
 }
 
+core::OutageJudge* DirectorWatcher::outage_judge(const std::string& service) const {
+  return outages_ == nullptr ? nullptr : outages_->of(service);
+}
+
 /// A large service keeps its rest: there a poll is work for the load balancer.
 void DirectorWatcher::hasten(Watched& watched) {
   constexpr std::size_t kSmall = 64;
@@ -94,6 +98,7 @@ void DirectorWatcher::add_abandoned(std::vector<core::DirectorWatch>& watches) c
 
 /// Takes over what is to be looked at; a director whose options stay keeps its past.
 void DirectorWatcher::watch(std::vector<core::DirectorWatch> watches) {
+  if (outages_ != nullptr) outages_->steers(watches);
   if (diverter_ != nullptr) add_abandoned(watches);
   std::map<std::string, Watched> wanted;
   Diverter::Servers diverted;
@@ -135,7 +140,10 @@ void DirectorWatcher::watch(std::vector<core::DirectorWatch> watches) {
 void DirectorWatcher::look_at(const std::string& service, Watched& watched, Index applied) {
   const core::Time now = io::Loop::now();
   const bool closely = watched.watch.closely || watched.requests.suspects();
-  const bool requests = watched.requests.needs_requests(now) && watched.requests_due <= now;
+  const core::OutageJudge* outage = outage_judge(service);
+  const bool needed =
+      watched.requests.needs_requests(now) || (outage != nullptr && outage->needs_requests(now));
+  const bool requests = needed && watched.requests_due <= now;
   watched.looking = true;
   watched.due = now + (closely ? kCloselyEvery : kEvery);
   watched.director->survey(
@@ -176,6 +184,10 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
   } else {
     view = watched.requests.failed(survey.error().what, began);
   }
+  if (core::OutageJudge* outage = outage_judge(service); outage != nullptr) {
+    static const core::DirectorLook kFailed;
+    outage->polled(watched.watch, survey ? *survey : kFailed, watched.is_logged(), began);
+  }
   view.seen = applied;
   call_canaries(watched);
   // The extra polls for diversions need no report, unless they bring news for the group.
@@ -200,8 +212,7 @@ void DirectorWatcher::note_abilities(Watched& watched, directors::Survey& survey
   for (auto& [name, server] : survey.servers) {
     if (!kind.can.weights) server.view.weight = 1;
   }
-  const bool logged = !watched.log.empty() && watched.requests.unheard().empty();
-  watched.limits = directors::lost_guarantees(kind, survey, logged);
+  watched.limits = directors::lost_guarantees(kind, survey, watched.is_logged());
   watched.warnings = survey.warnings;
 }
 
@@ -221,6 +232,8 @@ void DirectorWatcher::heard(const std::string& log, std::string_view line) {
     if (!request) continue;
     if (watched.requests.heard(*request, io::Loop::now())) hasten(watched);
     call_canaries(watched);
+    core::OutageJudge* outage = outage_judge(service);
+    if (outage != nullptr && watched.is_logged()) outage->ended(*request, io::Loop::now());
     if (std::string mark = core::doctors_mark(line); !mark.empty()) watched.mark = std::move(mark);
   }
 }

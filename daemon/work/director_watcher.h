@@ -17,6 +17,7 @@
 #include "core/model/sample.h"
 #include "core/state/command.h"
 #include "daemon/work/diverter.h"
+#include "daemon/work/outage_watch.h"
 #include "daemon/work/request_logs.h"
 #include "directors/director.h"
 #include "directors/held.h"
@@ -53,6 +54,8 @@ class DirectorWatcher {
   /// Carries out diversions by `diverter`, which outlives it, and asks for canaries by `hurry`.
   using Hurry = std::function<void(const std::string& node, core::Duration gap)>;
   void divert_by(Diverter& diverter, Hurry hurry);
+  /// Passes polls and logged requests on to `outages`, which outlives it.
+  void inform(OutageWatch& outages) { outages_ = &outages; }
   /// A canary of this host has found something that looks like nonsense.
   void doubted(const std::string& node);
   /// Looks at all directors now, and from the first call on again and again by itself.
@@ -67,6 +70,7 @@ class DirectorWatcher {
  private:
   struct Watched {
     core::Time next() const { return std::max(due, rested); }
+    bool is_logged() const { return !log.empty() && requests.unheard().empty(); }
 
     core::DirectorWatch watch;
     std::unique_ptr<directors::Director> director;
@@ -87,6 +91,7 @@ class DirectorWatcher {
   void arm();
   void watch(std::vector<core::DirectorWatch> watches);
   void add_abandoned(std::vector<core::DirectorWatch>& watches) const;
+  core::OutageJudge* outage_judge(const std::string& service) const;
   void hasten(Watched& watched);
   void call_canaries(Watched& watched);
   void look_at(const std::string& service, Watched& watched, Index applied);
@@ -101,6 +106,7 @@ class DirectorWatcher {
   Report report_;
   Looked looked_;
   Diverter* diverter_ = nullptr;
+  OutageWatch* outages_ = nullptr;
   Hurry hurry_;
   RequestLogs logs_;
   io::Timer timer_;

@@ -43,6 +43,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
           [this](std::vector<core::Opinion> opinions) { group_->report(std::move(opinions)); },
           [this](const core::Sample& sample, core::Outcome counted) {
             directors_.probed(sample, counted);
+            outages_.probed(sample, counted);
           },
           {[this](const std::string& node) { return directors_.users_say(node); },
            [this](const std::string& name) { return config_.secrets(name); },
@@ -71,6 +72,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
                   }),
       data_disk_(loop, config_.self, config_.data_dir),
       counting_(loop),
+      judging_(loop),
       readying_(loop),
       telling_time_(loop) {
   performer_.on_change(std::bind_front(&HeldFile::changed, &held_));
@@ -81,6 +83,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
            },
        .was_reset = [this](const auto& uuids) { host_.shared<probes::Gpus>()->resume(uuids); }});
   directors_.on_look(std::bind_front(&HeldFile::looked, &held_));
+  directors_.inform(outages_);
   directors_.divert_by(diverter_, std::bind_front(&Observer::hurry, &observer_));
 }
 
@@ -93,6 +96,7 @@ GroupEvents Work::events() {
       .watches =
           [this](const std::vector<core::Watch>& watches) {
             observer_.watch(watches);
+            outages_.probes(watches);
             containers_.watch(watches);
             directors_.look();
           },
@@ -149,6 +153,9 @@ Status Work::start(GroupSide& group, const api::ServerConfig& api) {
     data_disk_.measure();
     tell_lacks();
   });
+  judging_.start_repeating(std::chrono::seconds(1), [this] {
+    if (outages_.judge(io::Loop::now())) tell_lacks();
+  });
   telling_time_.start_repeating(kLogTimeEvery, [this] {
     group_->applied([this](Index, core::Time now) { log_time_ = now; });
   });
@@ -195,6 +202,7 @@ void Work::look_at_hand() {
 void Work::tell_lacks() {
   AtHand::Lacks lacks = lacks_;
   lacks.insert(container_problems_.begin(), container_problems_.end());
+  lacks.insert(outages_.reports().begin(), outages_.reports().end());
   const std::string why = behind_.why(config_.self);
   if (!why.empty()) lacks[core::behind_key(config_.self)] = why;
   if (!data_disk_.problem().empty()) lacks[core::disk_key(config_.self)] = data_disk_.problem();
@@ -208,6 +216,7 @@ void Work::tell_lacks() {
 
 void Work::close() {
   counting_.stop();
+  judging_.stop();
   telling_time_.stop();
   server_.reset();
   diverter_.end_all();

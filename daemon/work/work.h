@@ -104,6 +104,7 @@ class Work final : public api::Backend {
   HeldFile held_;
   Diverter diverter_;
   Performer performer_;
+  OutageWatch outages_;
   Observer observer_;
   DirectorWatcher directors_;
   AtHand at_hand_;
@@ -113,6 +114,7 @@ class Work final : public api::Backend {
   core::Behind behind_;
   DataDisk data_disk_;
   io::Timer counting_;
+  io::Timer judging_;
   io::Timer readying_;
   io::Timer telling_time_;
   core::Time log_time_;  // as of kLogTimeEvery ago at most

@@ -7,6 +7,7 @@
 
 #include "api/exposition.h"
 #include "api/host_metrics.h"
+#include "core/health/outage_reports.h"
 #include "core/repair/diversions.h"
 
 namespace fettle::api {
@@ -300,7 +301,7 @@ StateMetrics state_metrics(const core::State& state) {
   metrics.frozen = frozen("");
   for (const core::ServiceSpec& spec : state.spec.services) {
     StateMetrics::Service service{
-        spec.name, core::service_verdict(state, spec.name), frozen(spec.name), {}, {}, {}};
+        spec.name, core::shown_verdict(state, spec.name), frozen(spec.name), {}, {}, {}};
     service.fared = core::fared(state, spec.name, spec.slo.window);
     if (const auto allowed = core::allowed_loss(spec.slo.availability)) {
       service.spent = service.fared.spent(*allowed);

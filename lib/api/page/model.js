@@ -92,6 +92,8 @@ export function detailPaths(fleet, { view, id }) {
 export function headline(fleet, nodes) {
   const dead = fleet.services.filter((one) => one.total > 0 && one.serving === 0);
   if (dead.length > 0) return ['bad', `No node serves ${few(dead.map((one) => one.name))}`];
+  const failing = fleet.services.filter((one) => one.outage);
+  if (failing.length > 0) return ['bad', `Most requests to ${few(failing.map((one) => one.name))} fail`];
   const say = (state, words) => {
     const found = nodes.filter((node) => node.state === state);
     if (found.length === 0) return '';

@@ -85,12 +85,12 @@ function tilesOf({ nodes }) {
 
 function servicesCard({ fleet, budgets }) {
   const item = (service) => {
-    const { name, verdict, serving, total } = service;
+    const { name, verdict, serving, total, outage } = service;
     const budget = budgets.find((one) => one.service === name)?.budget;
     if (!tiles.has(service)) tiles.set(service, tilesOf(service));
     return h('li.item', { key: name },
       h('div.row', h('h3', h('a', { href: hashOf('nodes', { service: name }) }, name)),
-        badge(verdict), h('span.muted.grow', `${number(serving)} of ${number(total)} serving`),
+        badge(verdict), h('span.muted.grow', outage || `${number(serving)} of ${number(total)} serving`),
         budget && h('small', budgetLeft(budget, 'error budget left'))),
       tiles.get(service));
   };

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "core/detect/signals.h"
 #include "core/health/director_hosts.h"
+#include "core/health/outage_reports.h"
 #include "core/health/troubles.h"
 #include "core/repair/runs.h"
 
@@ -30,6 +31,8 @@ class Doctor {
   ordered_json checks() {
     for (const core::ServiceSpec& service : state_.spec.services) {
       about_ = service.name;
+      const std::string outage = core::reported_outage(state_, service.name);
+      if (!outage.empty()) add(false, "it is down: " + outage);
       sight(service);
       readings(service);
       engine(service);

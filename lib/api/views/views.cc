@@ -8,6 +8,7 @@
 #include "api/views/or_null.h"
 #include "api/views/rollout_views.h"
 #include "core/cluster/lease.h"
+#include "core/health/outage_reports.h"
 #include "core/health/serving.h"
 #include "core/health/verdicts.h"
 #include "core/model/container_name.h"
@@ -100,7 +101,8 @@ ordered_json services_view(const core::State& state) {
       if (state.nodes.at(node.name).verdict == core::Verdict::Healthy) ++healthy;
     }
     list.push_back({{"name", service.name},
-                    {"verdict", to_string(core::service_verdict(state, service.name))},
+                    {"verdict", to_string(core::shown_verdict(state, service.name))},
+                    {"outage", core::reported_outage(state, service.name)},
                     {"steered", !service.traffic.kind.empty()},
                     {"builtin", builtin_of(state, service)},
                     {"diverts", core::diverts(state, service)},

@@ -8,6 +8,7 @@
 #include "core/health/history.h"
 #include "core/health/host_reports.h"
 #include "core/health/observed.h"
+#include "core/health/outage_reports.h"
 #include "core/health/panic.h"
 #include "core/health/serving.h"
 #include "core/health/troubles.h"
@@ -177,7 +178,7 @@ bool may_be_sent_soon(const State& state, const std::string& service) {
 }
 
 /// Nobody answers, for the first time or once more.
-void begin_outage(Applying& ap, const std::string& service, const Serving& serving) {
+void begin_outage(Applying& ap, const std::string& service, const std::string& reason) {
   const auto last = ap.state.outages.find(service);
   Incident* before = nullptr;
   if (last != ap.state.outages.end()) before = to_continue(ap.state, last->second, false);
@@ -189,8 +190,7 @@ void begin_outage(Applying& ap, const std::string& service, const Serving& servi
   incident.since = ap.state.now;
   incident.fault_at = incident.detected_at = ap.state.wall;
   ++incident.falls;
-  incident.reason = serving.down > 0 ? shares(serving, "answers", "does not answer")
-                                     : shares(serving, "gets traffic", "gets no traffic");
+  incident.reason = reason;
   tell_opened(ap, incident, service + " is down: " + incident.reason + times(incident.falls));
 }
 
@@ -324,13 +324,19 @@ Incident* open_outage(State& state, const std::string& service) {
 
 void update_outage(Applying& ap, const std::string& service) {
   Incident* outage = open_outage(ap.state, service);
-  if (outage == nullptr && somebody_serves(ap.state, service)) return;
+  const std::string reported = reported_outage(ap.state, service);
+  if (outage == nullptr && reported.empty() && somebody_serves(ap.state, service)) return;
   const Serving serving = serving_of(ap.state, service);
-  const bool nobody = serving.active > 0 && serving.serving == 0;
+  const bool none_serves = serving.active > 0 && serving.serving == 0;
+  const bool nobody = none_serves || !reported.empty();
   if (outage == nullptr) {
     // Nodes that were never seen to answer may still start: they alone are no outage.
-    if (nobody && serving.gone > 0 && !may_be_sent_soon(ap.state, service)) {
-      begin_outage(ap, service, serving);
+    if (none_serves && serving.gone > 0 && !may_be_sent_soon(ap.state, service)) {
+      begin_outage(ap, service,
+                   serving.down > 0 ? shares(serving, "answers", "does not answer")
+                                    : shares(serving, "gets traffic", "gets no traffic"));
+    } else if (!reported.empty() && !is_outage_expected(ap.state, service)) {
+      begin_outage(ap, service, reported);
     }
     return;
   }
@@ -338,7 +344,9 @@ void update_outage(Applying& ap, const std::string& service) {
     return end_incident(ap, *outage, service + " answers again", kCalm);
   }
   const Verdict now = nobody ? Verdict::Down : Verdict::Degraded;
-  outage->reason = shares(serving, nobody ? "answers" : "answers again", "does not answer");
+  outage->reason = nobody && !none_serves
+                       ? reported
+                       : shares(serving, nobody ? "answers" : "answers again", "does not answer");
   if (now == outage->verdict) return;
   if (nobody && ap.state.now - outage->since >= kCalm) {
     // Only a node that stays down kept the incident open: this outage is not a relapse.

@@ -33,7 +33,8 @@ void count_losses(Applying& ap, const std::string& node, const Losses& more);
 /// Resolves it, if there is one, because the spec changed or a person says so.
 void resolve_at_once(Applying& ap, const std::string& node, const std::string& why);
 
-/// Opens or resolves the incident that nobody of the service answers.
+/// Opens or resolves the incident that nobody of the service answers: by the verdicts, or by a
+/// report that most of its requests fail (health/outage_reports.h).
 void update_outage(Applying& ap, const std::string& service);
 
 /// The open incident that nobody of the service answers, or null.

@@ -41,5 +41,7 @@ inline constexpr std::uint32_t kGateHostReports = 2;
 inline constexpr std::uint32_t kGateAgreement = 2;
 
 // Level 3: not released yet.
+/// A service is down while most of its requests fail or stand still (health/outage_reports.h).
+inline constexpr std::uint32_t kGateOutage = 3;
 
 }  // namespace fettle::core

@@ -131,8 +131,9 @@ std::string nobody_knows(const State& state, const ServiceSpec& service, bool kn
     text += (text.empty() ? "" : "; ") + host + ": " + (heard ? view->problem : "the host is lost");
   }
   // The cause may also be a configuration that a running load balancer rejects.
-  const char* what = state.level >= kGateFreeWording ? "Fettle cannot steer its load balancer"
-                                                     : "its director does not answer";
+  const char* what = state.level >= kGateFreeWording
+                         ? "its load balancer is down, or Fettle cannot steer it"
+                         : "its director does not answer";
   return "users of " + service.name + " may get errors: " + what + " (" + text + ")";
 }
 

@@ -20,6 +20,9 @@ test('the headline says the worst thing, and is green only if all is well', asyn
   assert.equal(said(fleetOf()), 'good: All 2 nodes are healthy');
   assert.equal(said(fleetOf({ verdict: 'down' }, 0)), 'bad: No node serves chat');
   assert.equal(said(fleetOf({ verdict: 'degraded' })), 'warn: a is degraded');
+  const failing = fleetOf();
+  failing.services[0].outage = '7 of 9 requests failed or stood still within a minute';
+  assert.equal(said(failing), 'bad: Most requests to chat fail');
   assert.equal(said(fleetOf({ stale: true })), 'idle: a is without a current verdict');
   assert.equal(said(fleetOf({ gets_traffic: false })), 'busy: a is out of traffic');
   assert.match(said(fleetOf({ gets_traffic: false, role: 'standby' })), /^good/);

@@ -1,0 +1,41 @@
+// OutageWatch: one core::OutageJudge for each service that this host probes or steers. Work loop
+// only.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "core/detect/outage/outage_judge.h"
+
+namespace fettle::daemon {
+
+class OutageWatch {
+ public:
+  /// Each replaces what the last call said.
+  void probes(const std::vector<core::Watch>& watches);
+  void steers(const std::vector<core::DirectorWatch>& watches);
+
+  void probed(const core::Sample& sample, core::Outcome counted);
+  /// Null: this host neither probes nor steers the service.
+  core::OutageJudge* of(const std::string& service);
+
+  /// To be called about once a second. True: reports() has changed.
+  bool judge(core::Time now);
+  /// As entries of MemberFacts::lacks.
+  [[nodiscard]] const std::map<std::string, std::string>& reports() const { return reports_; }
+
+ private:
+  using Services = std::unordered_map<std::string, std::string>;  // by node
+
+  void keep_judges();
+
+  Services probed_;
+  std::map<std::string, std::map<std::string, std::string>> steered_;  // DirectorWatch::servers
+  std::map<std::string, core::OutageJudge> judges_;                    // by service
+  std::map<std::string, std::string> reports_;
+};
+
+}  // namespace fettle::daemon

@@ -1,0 +1,267 @@
+#include "core/detect/outage/outage_judge.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/detect/engine_reading.h"
+#include "core/detect/signals.h"
+
+namespace fettle::core {
+namespace {
+
+/// By how much a counter has grown; 0 if it was reset.
+std::int64_t growth_of(std::uint64_t before, std::uint64_t now) {
+  return static_cast<std::int64_t>(std::max(before, now) - before);
+}
+
+bool is_more_than_comments(std::uint64_t bytes, Duration within) {
+  const auto seconds = static_cast<std::uint64_t>(within / std::chrono::seconds(1));
+  return bytes > OutageJudge::kIdleBytesPerSecond * (seconds + 1);
+}
+
+constexpr std::uint16_t kTooManyRequests = 429;
+
+/// As DirectorLook::unanswered counts it.
+bool is_error(const EndedRequest& request) {
+  constexpr std::uint16_t kFirstServerError = 500;
+  return request.ending == Ending::Failed || request.ending == Ending::Cut ||
+         request.status >= kFirstServerError;
+}
+
+/// Its client waited, got at most a header and comments, and left.
+bool was_given_up(const EndedRequest& request) {
+  constexpr std::uint64_t kHeaderBytes = 1024;
+  const std::uint64_t body = request.bytes - std::min(request.bytes, kHeaderBytes);
+  return request.ending == Ending::Left && request.took >= OutageJudge::kPatienceMin &&
+         !is_more_than_comments(body, request.took);
+}
+
+}  // namespace
+
+void OutageJudge::Node::lives() {
+  silent_since.reset();
+  given_up.clear();
+  late_canaries.clear();
+}
+
+void OutageJudge::Node::rest_unless_abandoned(Time now) {
+  if (given_up.count(now) + late_canaries.count(now) == 0) silent_since.reset();
+}
+
+bool OutageJudge::Node::has_counters(Time now) const {
+  return read_at && now - *read_at < RecentCount::kWindow;
+}
+
+/// Counters prove a standstill only up to when they were read.
+bool OutageJudge::Node::stands_still(Time now) const {
+  const Time known = read_at && has_counters(now) ? *read_at : now;
+  return silent_since && known - *silent_since >= kStandsAfter;
+}
+
+void OutageJudge::keep(const std::set<std::string>& nodes) {
+  std::erase_if(nodes_, [&](const auto& node) { return !nodes.contains(node.first); });
+  for (const std::string& name : nodes) nodes_.try_emplace(name);
+}
+
+OutageJudge::Node* OutageJudge::node_at(const std::string& server) {
+  const auto name = names_.find(server);
+  const auto node = name == names_.end() ? nodes_.end() : nodes_.find(name->second);
+  return node == nodes_.end() ? nullptr : &node->second;
+}
+
+void OutageJudge::probed(const Sample& sample, Outcome counted) {
+  const auto node = nodes_.find(sample.node);
+  if (node == nodes_.end()) return;
+  if (!sample.canary) return take_counters(node->second, sample);
+  if (counted == Outcome::CannotProbe || counted == Outcome::Nothing) return;
+  take_canary(node->second, sample.outcome, sample.at + sample.latency);
+}
+
+/// While an engine reads a long prompt its heartbeat may rest, and its memory grows. A hung one may
+/// still reserve memory for new requests, and free it for those that leave.
+void OutageJudge::take_counters(Node& node, const Sample& sample) {
+  const auto heartbeat = engine_reading(sample, kHeartbeat);
+  if (!heartbeat) return;
+  const Counters now{.heartbeat = *heartbeat,
+                     .memory = engine_reading(sample, kMemory),
+                     .running = engine_reading(sample, kRunning)};
+  const Counters before = std::exchange(node.counters, now);
+  const bool reads_prompt = now.memory > before.memory && now.running == before.running;
+  if (now.heartbeat != before.heartbeat || reads_prompt) node.lives();
+  node.read_at = sample.at;
+}
+
+void OutageJudge::take_canary(Node& node, Outcome outcome, Time at) {
+  const bool passed = outcome == Outcome::Pass || outcome == Outcome::Slow ||
+                      outcome == Outcome::Warned || outcome == Outcome::Differs;
+  node.canary_fails = !passed && node.canary_has_passed;
+  if (passed) {
+    node.canary_has_passed = posts_ = true;
+    node.lives();
+    if (!node.gets_traffic) return;
+    passed_canaries_.add(at);
+    canary_passed_at_ = at;
+  } else if (node.canary_fails && !is_slowness(outcome) && outcome != Outcome::Full) {
+    node.failed_canaries.add(at);
+    canary_failed_at_ = at;
+  } else if (node.canary_fails && (node.counted ? node.running == 0 : node.has_counters(at))) {
+    // It waited behind no user. Where users cannot be counted, the counters tell if it stood still.
+    node.has_work(at);
+    node.late_canaries.add(at);
+  }
+}
+
+void OutageJudge::polled(const DirectorWatch& watch, const DirectorLook& look, bool logged,
+                         Time at) {
+  hang_after_ = watch.hang_after > Duration{0} ? watch.hang_after : kHangAfter;
+  if (servers_ != watch.servers) {
+    servers_ = watch.servers;
+    names_.clear();
+    for (const auto& [name, server] : servers_) names_[server] = name;
+  }
+  const bool same_process = std::exchange(process_, look.process) == look.process;
+  const std::int64_t errors = growth_of(std::exchange(errors_, look.unanswered), look.unanswered);
+  if (same_process && errors > 0) {
+    unlogged_.add(at, errors);
+    if (!logged || unlogged_.count(at) >= kFailedMin) failed_at_ = at;
+  }
+  for (const auto& [name, server] : servers_) {
+    Node* node = node_at(server);
+    if (node == nullptr) continue;
+    const auto seen = look.servers.find(server);
+    if (!same_process) node->counts.reset();
+    const bool shown = seen != look.servers.end();
+    node->counted = shown && look.counts_running && !seen->second.may_run;
+    node->running = shown ? static_cast<std::int64_t>(seen->second.running) : 0;
+    node->waiting = std::min(node->waiting, node->running);
+    if (!shown) continue;
+    const ServerLook& there = seen->second;
+    node->gets_traffic = there.view.sends && !there.view.diverted &&
+                         there.view.admin != ServerAdmin::Drain &&
+                         there.view.admin != ServerAdmin::Maint;
+    take_counts(*node, there.counts, logged, at);
+    if (there.running > 0) node->has_work(at);
+  }
+  if (look.requests && at - listed_ >= kListEvery) take_running(*look.requests, at);
+}
+
+void OutageJudge::take_counts(Node& node, const ServerCounts& counts, bool logged, Time at) {
+  const auto before = std::exchange(node.counts, counts);
+  if (logged || !before) return;
+  const std::int64_t began = growth_of(before->answers, counts.answers);
+  const std::int64_t left = growth_of(before->given_up, counts.given_up);
+  node.headers.add(at, began - growth_of(before->broken_off, counts.broken_off));
+  // Without a log and without counters, a header cannot be told from a response.
+  if (began > 0 && !node.has_counters(at)) node.lives();
+  if (began > 0 && !node.stands_still(at)) served_at_ = at;
+  if (left > 0) node.has_work(at);
+  node.given_up.add(at, left);
+}
+
+void OutageJudge::take_running(const RequestsLook& requests, Time at) {
+  const Duration between = at - std::exchange(listed_, at);
+  const auto before = std::exchange(bytes_, {});
+  for (auto& [name, node] : nodes_) node.waiting = 0;
+  for (const RequestLook& request : requests.running) {
+    Node* node = node_at(request.server);
+    if (node == nullptr || !request.speaks) continue;
+    if (!request.client_paced) ++node->waiting;
+    if (request.answered == 0) continue;  // its first bytes are the header
+    bytes_[request.id] = request.answered;
+    const auto known = before.find(request.id);
+    if (known == before.end()) continue;
+    const auto more = static_cast<std::uint64_t>(growth_of(known->second, request.answered));
+    if (is_more_than_comments(more, between)) node->lives();
+  }
+  for (auto& [name, node] : nodes_) {
+    if (!requests.whole) node.waiting = node.running;
+    if (node.waiting == 0) node.rest_unless_abandoned(at);
+  }
+}
+
+void OutageJudge::ended(const EndedRequest& request, Time at) {
+  Node* node = node_at(request.server);
+  const bool error = is_error(request);
+  if (error) unlogged_.add(at, -1);
+  posts_ = posts_ || request.speaks;
+  if (posts_ && !request.speaks) return;
+  if (error || request.status == kTooManyRequests) {
+    failed_.add(at);
+    failed_at_ = at;
+  } else if (request.ending == Ending::Whole) {
+    served_.add(at);
+    served_at_ = at;
+    if (node != nullptr) node->lives();
+  } else if (node != nullptr && was_given_up(request)) {
+    node->has_work(at - request.took);
+    node->given_up.add(at);
+  }
+}
+
+bool OutageJudge::needs_requests(Time now) const {
+  return now - listed_ >= kListEvery && std::ranges::any_of(nodes_, [now](const auto& entry) {
+           const Node& node = entry.second;
+           return node.silent_since && now - *node.silent_since >= 2 * kListEvery;
+         });
+}
+
+OutageJudge::Tally OutageJudge::tally(Time now) const {
+  Tally all{.served = served_.count(now) + passed_canaries_.count(now)};
+  const auto add_failed = [&](const RecentCount& failed) {
+    all.failed += failed.count(now);
+    all.old = all.old || failed.count(now) > failed.count(now, kTimeToRepair);
+  };
+  add_failed(failed_);
+  add_failed(unlogged_);
+  // A failing node gets extra canaries, so these count only while they fail at most nodes.
+  int failing = 0;
+  for (const auto& [name, node] : nodes_) {
+    if (node.gets_traffic) failing += node.canary_fails ? 1 : -1;
+  }
+  for (const auto& [name, node] : nodes_) {
+    const bool still = node.stands_still(now);
+    if (!still) all.served += node.headers.count(now);
+    if (!node.gets_traffic) continue;
+    if (failing > 0) add_failed(node.failed_canaries);
+    if (!still) continue;
+    const bool hung =
+        node.has_counters(now) || now - node.silent_since.value_or(now) >= hang_after_;
+    if (hung) all.still += node.waiting;
+    all.still += node.given_up.count(now) + (failing > 0 ? node.late_canaries.count(now) : 0);
+  }
+  return all;
+}
+
+const std::string& OutageJudge::judge(Time now) {
+  for (auto& [name, node] : nodes_) {
+    if (node.running == 0) node.rest_unless_abandoned(now);
+  }
+  const Tally all = tally(now);
+  const std::int64_t bad = all.failed + all.still;
+  const bool users_failed = now - failed_at_ < RecentCount::kWindow;
+  bad_at_ = all.still > 0
+                ? now
+                : std::max({bad_at_, failed_at_, users_failed ? Time{} : canary_failed_at_});
+  if (outage_.empty()) {
+    // A canary that passes speaks for the users only if it saw their fault.
+    const bool canary_saw = now - canary_failed_at_ < RecentCount::kWindow;
+    const Time good_at = std::max(served_at_, canary_saw ? canary_passed_at_ : Time{});
+    const bool goes_on = good_at - bad_at_ < std::chrono::seconds(1);
+    if (bad >= kFailedMin && bad > all.served && (all.still > 0 || all.old) && goes_on) {
+      outage_ = std::to_string(bad) + " of " + std::to_string(bad + all.served) +
+                " requests failed or stood still within a minute";
+    }
+    return outage_;
+  }
+  const Time good_at = std::max(served_at_, users_failed ? Time{} : canary_passed_at_);
+  const bool few_fail = good_at > bad_at_ - kOverAfter && all.served > 0 && all.served >= 2 * bad;
+  if (few_fail || good_at - bad_at_ >= kOverAfter) {
+    outage_.clear();
+    failed_.clear();
+    unlogged_.clear();
+    for (auto& [name, node] : nodes_) node.failed_canaries.clear();
+  }
+  return outage_;
+}
+
+}  // namespace fettle::core

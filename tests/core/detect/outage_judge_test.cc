@@ -1,0 +1,297 @@
+// When most requests fail or stand still, and when they only seem to.
+#include "core/detect/outage/outage_judge.h"
+
+#include <gtest/gtest.h>
+
+#include <functional>
+
+#include "core/detect/signals.h"
+
+namespace fettle::core {
+namespace outage_judge_test {
+
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+constexpr std::uint64_t kHeader = 150, kToken = 200, kComment = 20;
+
+/// A load balancer with its servers, second by second.
+class Site {
+ public:
+  explicit Site(const std::set<std::string>& nodes = {"a"}) {
+    judge.keep(nodes);
+    for (const std::string& node : nodes) {
+      watch.servers[node] = node;
+      look.servers[node] = {};
+      canary(node, Outcome::Pass);
+    }
+  }
+
+  void ends(const std::string& node, Ending ending, std::uint16_t status,
+            Duration took = seconds(1), std::uint64_t bytes = kHeader, bool post = true) {
+    if (status >= 500 || ending == Ending::Cut) ++look.unanswered;
+    judge.ended({.server = node,
+                 .ending = ending,
+                 .speaks = post,
+                 .took = took,
+                 .bytes = bytes,
+                 .status = status},
+                now);
+  }
+  void serves(const std::string& node) { ends(node, Ending::Whole, 200); }
+  void fails(const std::string& node) { ends(node, Ending::Failed, 500); }
+  void canary(const std::string& node, Outcome outcome) {
+    judge.probed({.node = node, .outcome = outcome, .at = now, .from = From::Turn, .canary = true},
+                 outcome);
+  }
+  /// Streams that have their header.
+  void begin(const std::string& node, int count) {
+    for (int i = 0; i < count; ++i) {
+      running.push_back(
+          {.id = running.size() + 1, .server = node, .answered = kHeader, .speaks = true});
+    }
+    look.servers.at(node).running += static_cast<std::uint64_t>(count);
+  }
+  void each_response_grows(std::uint64_t bytes) {
+    for (RequestLook& request : running) request.answered += bytes;
+  }
+  [[nodiscard]] bool every(int period) const { return second % period == 0; }
+
+  /// The seconds until the judge's answer changes; 0: it does not within `limit`.
+  int until_change(Duration limit, const std::function<void()>& each_second = [] {}) {
+    const bool before = !judge.judge(now).empty();
+    for (int passed = 1; seconds(passed) <= limit; ++passed) {
+      now = now + seconds(1);
+      ++second;
+      each_second();
+      if (every(5)) read_counters();
+      look.requests.reset();
+      if (judge.needs_requests(now)) look.requests = RequestsLook{.running = running};
+      if (balanced) judge.polled(watch, look, logged, now);
+      if (judge.judge(now).empty() == before) return passed;
+    }
+    return 0;
+  }
+
+  OutageJudge judge;
+  DirectorWatch watch;
+  DirectorLook look{.process = "7"};
+  std::vector<RequestLook> running;
+  std::optional<double> heartbeat = 1;  // of every engine; nothing: they have no counters
+  double memory = 0;
+  bool balanced = true;
+  bool logged = true;
+  Time now = Time{} + minutes(10);
+  int second = 0;
+
+ private:
+  void read_counters() {
+    for (const auto& [node, server] : watch.servers) {
+      if (!heartbeat) return;
+      judge.probed({.node = node,
+                    .outcome = Outcome::Pass,
+                    .at = now,
+                    .readings = {{kHeartbeat, *heartbeat},
+                                 {kMemory, memory},
+                                 {kRunning, double(running.size())}},
+                    .from = From::Turn},
+                   Outcome::Pass);
+    }
+  }
+};
+
+testing::AssertionResult within(int took, int least, int most) {
+  if (took >= least && took <= most) return testing::AssertionSuccess();
+  return testing::AssertionFailure() << "after " << took << " s (0: never)";
+}
+
+TEST(Outage, HeadersAndCommentsAreNotService) {
+  Site site({"a", "b", "c"});
+  site.until_change(minutes(1), [&] {
+    site.serves("a");
+    site.heartbeat = site.second;
+  });
+  const int took = site.until_change(minutes(2), [&] {
+    site.begin(site.every(2) ? "a" : "b", 1);
+    site.memory += 0.001;
+    site.each_response_grows(kComment);
+    site.ends("c", Ending::Whole, 200, seconds(0), kHeader, false);  // a monitor's GET /health
+  });
+  EXPECT_TRUE(within(took, 45, 60));
+  EXPECT_TRUE(
+      site.judge.judge(site.now).ends_with("requests failed or stood still within a minute"));
+}
+
+TEST(Outage, ThreeClientsThatWaitForEverOutweighABusyPast) {
+  Site site;
+  site.until_change(minutes(1), [&] {
+    for (int i = 0; i < 50; ++i) site.serves("a");
+  });
+  site.begin("a", 3);
+  EXPECT_TRUE(within(site.until_change(minutes(2)), 55, 65));
+  EXPECT_EQ(site.until_change(minutes(30)), 0);
+}
+
+TEST(Outage, TwoRequestsAreNone) {
+  Site site;
+  site.begin("a", 2);
+  EXPECT_EQ(site.until_change(minutes(30), [&] { site.canary("a", Outcome::Timeout); }), 0)
+      << "the canaries wait behind them";
+}
+
+TEST(Outage, LongResponsesAreNoneWhileTheEngineOrTheirBytesMove) {
+  Site counted;
+  counted.begin("a", 9);
+  EXPECT_EQ(counted.until_change(minutes(30), [&] { counted.heartbeat = counted.second / 30; }), 0);
+  EXPECT_EQ(counted.until_change(minutes(30), [&] { counted.memory += 1e-4; }), 0) << "a prompt";
+
+  Site streamed;
+  streamed.heartbeat.reset();
+  streamed.begin("a", 9);
+  EXPECT_EQ(streamed.until_change(minutes(30), [&] { streamed.each_response_grows(kToken); }), 0);
+}
+
+TEST(Outage, WithoutCountersWaitingCountsAfterHangAfter) {
+  Site site;
+  site.heartbeat.reset();
+  site.watch.hang_after = minutes(4);
+  site.begin("a", 5);
+  EXPECT_TRUE(
+      within(site.until_change(minutes(9), [&] { site.each_response_grows(kComment); }), 240, 245));
+}
+
+TEST(Outage, WithoutCountersRequestsCountOnceTheirClientsGiveUp) {
+  Site site;
+  site.heartbeat.reset();
+  site.begin("a", 60);
+  const auto gives_up = [&] {
+    if (site.second > 60) site.ends("a", Ending::Left, 200, seconds(60), kHeader + 60 * kComment);
+  };
+  EXPECT_TRUE(within(site.until_change(minutes(2), gives_up), 61, 65));
+}
+
+TEST(Outage, ClientsThatCancelAreNone) {
+  Site site;
+  site.heartbeat.reset();
+  EXPECT_EQ(site.until_change(minutes(5),
+                              [&] {
+                                site.ends("a", Ending::Left, 0, std::chrono::milliseconds(300), 0);
+                                site.ends("a", Ending::Left, 200, seconds(9), 200 * kToken);
+                              }),
+            0);
+}
+
+TEST(Outage, IdleConnectionsAreNone) {
+  Site site;
+  site.begin("a", 9);
+  for (RequestLook& request : site.running) request.client_paced = true;
+  EXPECT_EQ(site.until_change(minutes(30)), 0);
+}
+
+TEST(Outage, RequestsThatAreStuckAtAnIsolatedNodeAreNone) {
+  Site site({"a", "b"});
+  site.begin("a", 25);
+  site.look.servers.at("a").view = {.admin = ServerAdmin::Maint, .sends = false};
+  EXPECT_EQ(site.until_change(minutes(5), [&] { site.canary("a", Outcome::Refused); }), 0);
+}
+
+TEST(Outage, MostRequestsMustFail) {
+  const auto took_with = [](int failing, std::uint16_t status) {
+    Site site;
+    return site.until_change(minutes(5), [&] {
+      for (int i = 0; i < 10; ++i) {
+        i < failing ? site.ends("a", Ending::Refused, status) : site.serves("a");
+      }
+    });
+  };
+  EXPECT_EQ(took_with(4, 503), 0);
+  EXPECT_TRUE(within(took_with(6, 503), 30, 32));
+  EXPECT_TRUE(within(took_with(6, 429), 30, 32));
+  EXPECT_EQ(took_with(10, 400), 0);
+}
+
+TEST(Outage, ClientErrorsHideNone) {
+  Site site;
+  const int took = site.until_change(minutes(2), [&] {
+    site.ends("a", Ending::Refused, 404);
+    if (site.every(10)) site.fails("a");
+  });
+  EXPECT_TRUE(within(took, 40, 45));
+}
+
+TEST(Outage, FailuresThatFettleHasEndedAreNone) {
+  Site site({"a", "b"});
+  for (int i = 0; i < 25; ++i) site.ends("a", Ending::Cut, 200);
+  EXPECT_EQ(site.until_change(minutes(5),
+                              [&] {
+                                if (site.every(20)) site.serves("b");
+                              }),
+            0);
+}
+
+TEST(Outage, ErrorsOfTheLoadBalancersOwnCount) {
+  Site site;
+  EXPECT_TRUE(within(site.until_change(minutes(2), [&] { ++site.look.unanswered; }), 30, 35));
+}
+
+TEST(Outage, IsSeenWithoutTheRequestLog) {
+  Site site;
+  site.logged = false;
+  ServerCounts& counts = site.look.servers.at("a").counts;
+  EXPECT_EQ(site.until_change(minutes(2),
+                              [&] {
+                                counts.answers += 2;
+                                ++site.look.unanswered;
+                                site.heartbeat = site.second;
+                              }),
+            0);
+  const int took = site.until_change(minutes(2), [&] {
+    ++counts.answers;
+    site.begin("a", 1);
+  });
+  EXPECT_TRUE(within(took, 45, 60));
+}
+
+TEST(Outage, AServiceOfGetsIsJudgedByThem) {
+  Site site({});
+  EXPECT_TRUE(
+      within(site.until_change(minutes(2),
+                               [&] { site.ends("a", Ending::Failed, 502, seconds(1), 0, false); }),
+             30, 32));
+}
+
+TEST(Outage, CanariesTellOfItWithoutUsersOrALoadBalancer) {
+  for (const Outcome outcome : {Outcome::Timeout, Outcome::BadStatus}) {
+    Site site({"a", "b", "c"});
+    site.balanced = false;
+    const auto fail_at = [&](const std::set<std::string>& bad) {
+      for (const auto& [node, server] : site.watch.servers) {
+        if (site.every(bad.contains(node) ? 3 : 15))
+          site.canary(node, bad.contains(node) ? outcome : Outcome::Pass);
+      }
+    };
+    EXPECT_EQ(site.until_change(minutes(5), [&] { fail_at({"a"}); }), 0);
+    EXPECT_TRUE(within(site.until_change(minutes(2), [&] { fail_at({"a", "b", "c"}); }), 1, 60));
+    EXPECT_TRUE(within(site.until_change(minutes(2), [&] { fail_at({}); }), 1, 30));
+  }
+}
+
+TEST(Outage, ACanaryThatNeverPassedCountsForNothing) {
+  Site site({});
+  site.judge.keep({"a"});
+  EXPECT_EQ(site.until_change(minutes(5), [&] { site.canary("a", Outcome::BadStatus); }), 0);
+}
+
+TEST(Outage, EndsOnlyWhenRequestsAreServedAndStaysEnded) {
+  Site site;
+  ASSERT_GT(site.until_change(minutes(2), [&] { site.fails("a"); }), 0);
+  EXPECT_EQ(site.until_change(minutes(30)), 0) << "that users have gone away is no good news";
+  EXPECT_EQ(site.until_change(minutes(2), [&] { site.fails("a"); }), 0);
+  EXPECT_TRUE(within(site.until_change(minutes(2), [&] { site.serves("a"); }), 10, 11));
+  EXPECT_EQ(
+      site.until_change(minutes(5), [&] { site.every(9) ? site.fails("a") : site.serves("a"); }),
+      0);
+}
+
+}  // namespace outage_judge_test
+}  // namespace fettle::core
