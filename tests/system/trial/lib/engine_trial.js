@@ -10,12 +10,13 @@ const { Trial } = require('./trial.js');
 
 const SHORT_CANARY = 'interval: 2s, timeout: 5s';
 const LIGHT_CANARY = 'timeout: 30s, request: {stream: true, max_tokens: 4}';
-/** @type {Question} */
-const CAPITAL = {
+
+/** @type {(word: string) => Question} The stream must have this word, which is one token. */
+const capitalQuestion = (word) => ({
   path: '/v1/chat/completions',
   body: chat(8, { messages: [{ role: 'user', content: 'What is the capital of France?' }], temperature: 0, stream: true }),
-  expected: /"content":" Paris"[^]*"finish_reason":"(length|stop)"[^]*data: \[DONE\]/,
-};
+  expected: new RegExp(`${word}[^]*"finish_reason":"(length|stop)"[^]*data: \\[DONE\\]`),
+});
 
 /**
  * What the engine's model can serve. vLLM's takes 0.1 s of a core for each token, and each of three
@@ -24,10 +25,10 @@ const CAPITAL = {
  * @returns {{model: string, question: Question, everyMs: number, canary: string}}
  */
 function defaultsOf(engine) {
-  const generated = { model: 'a generated model', question: chatQuestion(8), everyMs: 400, canary: SHORT_CANARY };
-  if (engine !== 'vllm') return generated;
-  const trained = VllmServer.hasTrainedModel() ? { model: 'SmolLM2-135M-Instruct', question: CAPITAL } : {};
-  return { ...generated, everyMs: 2000, canary: LIGHT_CANARY, ...trained };
+  const generated = 'a generated model';
+  if (engine !== 'vllm') return { model: generated, question: chatQuestion(8), everyMs: 400, canary: SHORT_CANARY };
+  const [model, word] = VllmServer.hasTrainedModel() ? ['SmolLM2-135M-Instruct', 'Paris'] : [generated, 'keeper'];
+  return { model, question: capitalQuestion(word), everyMs: 2000, canary: LIGHT_CANARY };
 }
 
 class EngineTrial extends Trial {
