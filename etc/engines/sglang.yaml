@@ -1,7 +1,9 @@
-# SGLang. Loading a model takes minutes. /health writes a word itself, and gives that 20 s; while
-# generation is paused that is too short. A question after /release_memory_occupation may crash it,
-# and its /health stays green. The counters are there with --enable-metrics: these two move with
-# each step, in releases of 2026. How many requests run is told too late to go by.
+# SGLang. Loading a model takes minutes; its port is closed, and then /health gives 503 while it
+# warms up. /health takes a second at least: an idle server writes a token for it. It gives 503
+# after 20 s without any output, so also while generation is paused. A request after
+# /release_memory_occupation may crash it, and its /health stays green. The counters are there with
+# --enable-metrics: in 1.0 these two move with each step, also without CUDA graphs. How many
+# requests run is told only every 40 steps, which is too late to go by.
 version: 1
 engines:
   - name: sglang
