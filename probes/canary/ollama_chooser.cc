@@ -196,7 +196,9 @@ void OllamaChooser::describe(RunningModel model, bool loads) {
   if (const ListedModel* listed = on_disk_.find(model.name)) choice_.created = listed->created;
   const bool as_before = loads && is_same_ollama_model(model.name, last_.model);
   if (as_before) choice_.load_options = last_.load_options;
-  const std::string body = dump_json({{"model", model.name}});
+  // caused_reload() needs the time that Ollama takes to read the model's metadata. `system` only
+  // changes this response, and keeps Ollama from serving it from a cache.
+  const std::string body = dump_json({{"model", model.name}, {"system", "-"}});
   const auto described = [this, model = std::move(model),
                           asked = io::Loop::now()](const io::HttpAnswer& answer) {
     describing_took_ = io::Loop::now() - asked;

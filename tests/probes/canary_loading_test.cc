@@ -211,6 +211,21 @@ TEST_F(CanaryLoading, AReloadThatTheCanaryCausedIsNotRepeated) {
   EXPECT_TRUE(rests(ollama));
 }
 
+TEST_F(CanaryLoading, ReadingTheMetadataOfATrainedModelIsNoReload) {
+  Node& ollama = node("ollama", "ready");
+  ollama.on("GET /api/ps", running(kNever));
+  ollama.on("POST /api/chat", ollama_chat(400));
+  const std::string facts = ollama.response_to({"POST /api/show"}).body;
+  ollama.on("POST /api/show", [&](const FakeEngine::Request& request) {
+    const bool cached = !request.body.contains("system");
+    return FakeEngine::Response{200, facts, milliseconds(cached ? 0 : 100)};
+  });
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_TRUE(ends(ollama, Outcome::Pass));
+    EXPECT_EQ(ollama.take_questions().size(), 2U);
+  }
+}
+
 TEST_F(CanaryLoading, ALoadHasTheStartPeriodAndTheLastOptions) {
   Node& ollama = node("ollama", "ready");
   ollama.on("GET /api/ps", running(kNever, 1000));
