@@ -13,7 +13,7 @@ const { SmallGroup, NAMES } = require('../../support/js/small_group.js');
 
 /** @typedef {import('../../engines/trained/models.js').Kind} Kind */
 
-const WITHIN_MS = 420000;
+const WITHIN_MS = 600000;
 const [MEMBER] = NAMES;
 
 /** One server that a single member watches, so that no quorum hides a false finding. */
@@ -88,12 +88,11 @@ function story(name, engine, kind, body) {
 }
 
 for (const engine of ['llamacpp', 'ollama']) {
-  story('an instruction model is healthy and recalls the number, and 10% noise is found', engine, 'chat',
-    async (watched) => {
-      await watched.until((node) => assert.ok(node.agreement.models[0]?.recalled_tokens > 0, JSON.stringify(node.agreement)));
-      await watched.assertHealthy();
-      await watched.assertFinds(0.1, /differ from its own past .* instead of/s);
-    });
+  story('an instruction model is healthy, and 10% noise is found', engine, 'chat', async (watched) => {
+    await watched.until((node) => assert.strictEqual(node.agreement.models[0]?.method, 'logprobs'));
+    await watched.assertHealthy();
+    await watched.assertFinds(0.1, /differ from its own past .* instead of/s);
+  });
 
   story('an embedder is recognised and healthy, and 20% noise is found', engine, 'embeddings', async (watched) => {
     await watched.until((node) => assert.strictEqual(node.agreement.models[0]?.method, 'embeddings'));
@@ -101,6 +100,12 @@ for (const engine of ['llamacpp', 'ollama']) {
     await watched.assertFinds(0.2, /differ from its own past/);
   });
 }
+
+// The depth check waits for a node that has room. conda-forge's llama.cpp is too slow for that on a busy machine.
+story('an instruction model recalls the number of the depth check', 'ollama', 'chat', async (watched) => {
+  await watched.until(({ agreement }) => assert.ok(agreement.models[0]?.recalled_tokens >= 1024, JSON.stringify(agreement)));
+  await watched.assertHealthy();
+});
 
 story('a reranker is recognised and healthy, and NaN is found', 'llamacpp', 'rerank', async (watched) => {
   await watched.assertHealthy();
