@@ -13,7 +13,15 @@ endforeach()
 
 target_link_libraries(fettle_group_mutants PUBLIC fettle_core_mutants fettle_raft_mutants)
 
+# The cases of --profile traffic are the benchmark's own.
+set(bench_traffic ${CMAKE_SOURCE_DIR}/tests/bench/traffic)
+add_custom_command(OUTPUT llm_case_list.cc
+  COMMAND ${FETTLE_NODE} ${CMAKE_CURRENT_SOURCE_DIR}/noise/llm_cases.js > llm_case_list.cc
+  DEPENDS noise/llm_cases.js ${bench_traffic}/cases.js ${bench_traffic}/shapes.json)
+
 file(GLOB noise_sources CONFIGURE_DEPENDS noise/*.cc)
+list(FILTER noise_sources EXCLUDE REGEX "_test\\.cc$")
+list(APPEND noise_sources ${CMAKE_CURRENT_BINARY_DIR}/llm_case_list.cc)
 add_library(fettle_noise OBJECT ${noise_sources})
 target_link_libraries(fettle_noise PRIVATE fettle_core_mutants)
 
@@ -57,6 +65,12 @@ foreach(target fettle_noise_plain fettle-sim-plain)
   fettle_together(${target})
   set_target_properties(${target} PROPERTIES EXPORT_COMPILE_COMMANDS OFF) # or lint checks each file twice
 endforeach()
+
+# Tests the model of LLM traffic, and not the judges.
+fettle_test(sim_traffic_model_test
+  SOURCES noise/traffic_model_test.cc $<TARGET_OBJECTS:fettle_noise_plain>
+    ${CMAKE_SOURCE_DIR}/directors/haproxy_log.cc ${CMAKE_SOURCE_DIR}/directors/request_lines.cc
+  LINKS fettle_core fettle_spec)
 
 # fettle_sim_test(NAME ARGUMENTS ...): a slow test that runs fettle-sim.
 function(fettle_sim_test name)

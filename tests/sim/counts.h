@@ -80,7 +80,9 @@ enum class Count : std::uint8_t {
   DivertedMs,
   FalseDowns,
   FalseActs,
-  Outages,  // days that ended so: no user got any answer for a minute
+  Alerts,
+  RequestMs,  // the sum of the requests' times
+  Outages,    // days that ended so: no user got any answer for a minute
 };
 
 inline constexpr std::array kCountNames = std::to_array<std::string_view>({"events",
@@ -151,6 +153,8 @@ inline constexpr std::array kCountNames = std::to_array<std::string_view>({"even
                                                                            "diverted_ms",
                                                                            "false_downs",
                                                                            "false_acts",
+                                                                           "alerts",
+                                                                           "request_ms",
                                                                            "outages"});
 
 class Counts {

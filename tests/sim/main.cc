@@ -5,6 +5,8 @@
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <array>
 #include <climits>
 #include <cstdio>
 #include <cstring>
@@ -36,10 +38,13 @@ struct Options {
   std::optional<double> degraded_max;  // verdicts for each node-day
 };
 
-constexpr const char* kNoise = "noise";  // its worlds are of another kind
+constexpr const char* kNoise = "noise";      // its worlds are of another kind
+constexpr const char* kTraffic = "traffic";  // those worlds, under the cases of LLM traffic
+
+bool is_fleet(const Options& order) { return order.profile == kNoise || order.profile == kTraffic; }
 
 std::vector<std::size_t> sizes(const Options& order, std::uint64_t seed) {
-  if (order.profile == kNoise) return {3};
+  if (is_fleet(order)) return {3};
   if (order.members == "3") return {3};
   if (order.members == "5") return {5};
   return {seed % 2 == 0 ? std::size_t{5} : std::size_t{3}};
@@ -52,7 +57,7 @@ std::string profile_of(const Options& order, std::uint64_t seed) {
 }
 
 Outcome run_seed(const Options& order, std::uint64_t seed, std::size_t members) {
-  if (order.profile == kNoise) return noise::Fleet(seed, order.noise).run();
+  if (is_fleet(order)) return noise::Fleet(seed, order.noise).run();
   return World(seed, members, profile_of(order, seed), order.trace).run();
 }
 
@@ -173,7 +178,8 @@ class Run {
       total_.failures[word.seed] = word.what;
       const std::string members = order_.members == "both" ? "" : " --members " + order_.members;
       const std::string hunted = profile_of(order_, word.seed);
-      const std::string profile = hunted == "default" ? "" : " --profile " + hunted;
+      std::string profile = hunted == "default" ? "" : " --profile " + hunted;
+      if (hunted == kTraffic) profile += " --case " + order_.noise.llm_case;
       const std::string mutant = order_.mutant.empty() ? "" : " --mutant " + order_.mutant;
       std::fprintf(stderr,
                    "seed %llu: %s\n  repeat: ./dev sim --first-seed %llu --seeds 1%s%s%s --trace\n",
@@ -181,7 +187,7 @@ class Run {
                    static_cast<unsigned long long>(word.seed), members.c_str(), profile.c_str(),
                    mutant.c_str());
     }
-    if (total_.done % (order_.profile == kNoise ? 50 : 500) == 0) {
+    if (total_.done % (is_fleet(order_) ? 50 : 500) == 0) {
       std::fprintf(stderr, "%llu of %llu seeds, %llu failed\n",
                    static_cast<unsigned long long>(total_.done),
                    static_cast<unsigned long long>(order_.seeds),
@@ -214,6 +220,7 @@ void print(const Options& order, const Total& total) {
   for (std::size_t i = 0; i < kCountNames.size(); ++i) {
     out[std::string(kCountNames[i])] = total.counts.at(i);
   }
+  if (order.profile == kTraffic) out["case"] = order.noise.llm_case;
   if (any) {
     out["first_failure"] = {{"seed", total.failures.begin()->first},
                             {"what", total.failures.begin()->second}};
@@ -230,13 +237,71 @@ bool is_steady(const Options& order, const Total& total) {
   return false;
 }
 
+double per_node_ms(const Total& total, Count milliseconds) {
+  constexpr double kMsPerDay = 86'400'000;
+  return noise::per_node_day(total.counts, milliseconds) / kMsPerDay;
+}
+
 /// Reports it if healthy nodes were diverted for half a percent of their time.
 bool is_seldom_diverted(const Options& order, const Total& total) {
-  constexpr double kMsPerDay = 86'400'000, kShareMax = 0.005;
-  const double share = noise::per_node_day(total.counts, Count::DivertedMs) / kMsPerDay;
+  constexpr double kShareMax = 0.005;
+  const double share = per_node_ms(total, Count::DivertedMs);
   if (share < kShareMax || order.noise.slower != 1 || order.noise.errors != 0) return true;
   std::fprintf(stderr, "healthy nodes were diverted for %.2f %% of the time\n", share * 100);
   return false;
+}
+
+/// Reports it if a fleet without a faulty node raised an alert.
+bool is_quiet(const Options& order, const Total& total) {
+  const auto alerts = static_cast<unsigned long long>(total.counts[Count::Alerts]);
+  if (alerts == 0 || order.noise.slower != 1 || order.noise.errors != 0) return true;
+  std::fprintf(stderr, "healthy fleets raised %llu alerts\n", alerts);
+  return false;
+}
+
+bool holds(const Options& order, const Total& total) {
+  const bool steady = is_steady(order, total);
+  const bool seldom = is_seldom_diverted(order, total);
+  return is_quiet(order, total) && steady && seldom && total.failed == 0;
+}
+
+std::string traffic_row(const std::string& name, const Total& total, bool held) {
+  const auto daily = [&](Count count) { return noise::per_node_day(total.counts, count); };
+  const auto requests = double(std::max<std::uint64_t>(total.counts[Count::Requests], 1));
+  std::array<char, 200> row{};
+  std::snprintf(
+      row.data(), row.size(),
+      "| %s | %.1f | %.0f | %.1f%% | %.2f%% | %.0f | %.0f | %.0f | %llu of %llu | %s |\n",
+      name.c_str(), double(total.counts[Count::NodeMinutes]) / 60,
+      per_node_ms(total, Count::RequestMs), 100 * double(total.counts[Count::GivenUp]) / requests,
+      100 * per_node_ms(total, Count::DivertedMs), daily(Count::Diversions), daily(Count::Degraded),
+      daily(Count::Alerts), static_cast<unsigned long long>(total.failed),
+      static_cast<unsigned long long>(total.done), held ? "yes" : "no");
+  return row.data();
+}
+
+/// Runs all seeds for each case, and judges each by itself, so that a quiet one hides no other.
+bool run_traffic(Options order) {
+  constexpr double kDegradedMax = 2;  // as the tests sim_noise_steady_* have it
+  if (!order.degraded_max) order.degraded_max = kDegradedMax;
+  const std::string only = order.noise.llm_case;
+  std::string table =
+      "| case | node-hours | requests at a node | given up | diverted | diversions a day | "
+      "degraded a day | alerts a day | seeds failed | holds |\n"
+      "|---|---|---|---|---|---|---|---|---|---|\n";
+  bool all_hold = true;
+  for (const noise::LlmCase& one : noise::llm_cases()) {
+    if (!only.empty() && one.name != only) continue;
+    std::fprintf(stderr, "%s\n", one.name.c_str());
+    order.noise.llm_case = one.name;
+    const Total total = Run(order).all();
+    const bool held = holds(order, total);
+    all_hold = all_hold && held;
+    table += traffic_row(one.name, total, held);
+    if (order.output == "json") print(order, total);
+  }
+  if (order.output != "json") std::fputs(table.c_str(), stdout);
+  return all_hold;
 }
 
 }  // namespace
@@ -249,15 +314,22 @@ int run(int argc, char** argv) {
   app.add_option("--members", order.members, "3, 5 or both")
       ->check(CLI::IsMember({"3", "5", "both"}));
   std::vector<std::string> profiles = profile_names();
-  profiles.insert(profiles.end(), {"all", kNoise});
-  app.add_option("--profile", order.profile, "what to hunt for; all: each in turn, but for noise")
+  profiles.insert(profiles.end(), {"all", kNoise, kTraffic});
+  app.add_option("--profile", order.profile,
+                 "what to hunt for; all: each in turn, but for noise and traffic")
       ->check(CLI::IsMember(profiles));
   app.add_option("--mutant", order.mutant, "switch on a planted defect; ends when it is found");
   app.add_option("--jobs", order.jobs, "worker processes")->check(CLI::Range(1, 256));
   app.add_flag("--trace", order.trace, "show what happens, on stderr");
   app.add_flag("--keep-going", order.keep_going, "with --mutant: run every seed");
   app.add_option("--output", order.output, "json")->check(CLI::IsMember({"json"}));
-  app.add_option("--load", order.noise.load, "noise: times what the fleet can do");
+  std::vector<std::string> cases;
+  for (const noise::LlmCase& one : noise::llm_cases()) cases.push_back(one.name);
+  app.add_option("--case", order.noise.llm_case, "traffic: only this one")
+      ->check(CLI::IsMember(cases));
+  app.add_option("--load", order.noise.load,
+                 "noise: times what the fleet can do; traffic: times the case's rate")
+      ->check(CLI::Range(0.01, 100.0));
   app.add_option("--slower", order.noise.slower, "noise: the first node is so many times slower")
       ->check(CLI::PositiveNumber);
   app.add_option("--errors", order.noise.errors,
@@ -270,6 +342,9 @@ int run(int argc, char** argv) {
   app.add_option("--divert", order.noise.divert, "noise: false turns diversions off");
   app.add_flag("--sweep", order.sweep, "noise: from what load, slowness and errors on is it seen?");
   CLI11_PARSE(app, argc, argv);
+  if (!order.noise.llm_case.empty() && (order.profile != kTraffic || order.sweep)) {
+    return app.exit(CLI::ValidationError("--case", "needs --profile traffic, without --sweep"));
+  }
   if (order.trace) order.jobs = 1;
   order.noise.tracing = order.trace;
   enable_mutant(order.mutant.c_str());
@@ -281,10 +356,11 @@ int run(int argc, char** argv) {
     });
     return 0;
   }
+  if (order.profile == kTraffic) return run_traffic(order) ? 0 : 1;
   const Total total = Run(order).all();
-  const bool steady = is_steady(order, total) && is_seldom_diverted(order, total);
+  const bool held = holds(order, total);
   print(order, total);
-  return total.failed == 0 && steady ? 0 : 1;
+  return held ? 0 : 1;
 }
 
 }  // namespace fettle::sim

@@ -10,6 +10,7 @@
 #include "core/repair/drift.h"
 #include "directors/haproxy_log.h"
 #include "spec/parse.h"
+#include "tests/sim/noise/llm_demand.h"
 
 namespace fettle::sim::noise {
 namespace {
@@ -38,22 +39,51 @@ Fleet::Fleet(std::uint64_t seed, const Order& order)
     : order_(order),
       rng_(seed * 0x9e3779b97f4a7c15ULL ^ stable_hash("noise")),
       logged_(seed % kUnlogged != 0) {
-  if (order_.load == 0) order_.load = kLoads.at(seed % kLoads.size());
-  const std::size_t nodes = rng_.between(3, 8);
-  draw_engine();
-  for (std::size_t i = 0; i < nodes; ++i) {
-    // No two machines are equally fast.
-    ModelServer::Flaws flaws{.slower = 0.9 + 0.2 * chance_of(rng_)};
-    if (i == 0) flaws = {.slower = flaws.slower * order_.slower, .errors = order_.errors};
-    servers_by_name_.emplace("s" + std::to_string(i), i);
-    servers_.push_back(std::make_unique<ModelServer>(clock_, rng_.split(), engine_kind_, flaws));
+  if (order_.llm_case.empty()) {
+    if (order_.load == 0) order_.load = kLoads.at(seed % kLoads.size());
+    draw_fleet();
+  } else {
+    if (order_.load == 0) order_.load = 1;
+    set_up(llm_case(order_.llm_case));
   }
-  const UsersKind users = draw_users();
-  users_ = std::make_unique<Users>(clock_, rng_.split(), users, servers_,
-                                   [this](std::string_view line) { heard(line); });
+  for (std::size_t i = 0; i < servers_.size(); ++i)
+    servers_by_name_.emplace("s" + std::to_string(i), i);
   for (const char* name : {kAtDirector, "m2", "m3"}) {
     observers_.push_back(std::make_unique<Observer>(*this, name, rng_.split()));
   }
+}
+
+void Fleet::draw_fleet() {
+  const std::size_t nodes = rng_.between(3, 8);
+  draw_engine();
+  for (std::size_t i = 0; i < nodes; ++i) {
+    const Flaws flaws = flaws_of_next(0.9 + 0.2 * chance_of(rng_));  // no two are equally fast
+    servers_.push_back(std::make_unique<ModelServer>(clock_, rng_.split(), engine_kind_, flaws));
+  }
+  const UsersKind users = draw_users();
+  add_users(std::make_unique<DailyDemand>(clock_, rng_.split(), users), users.least_connections);
+  lasts_ = std::chrono::hours(24) / nodes;
+}
+
+void Fleet::set_up(const LlmCase& llm) {
+  rng_ = Rng(rng_.next() ^ stable_hash(llm.name));
+  for (const double speed : llm.speeds) {
+    const Flaws flaws = flaws_of_next(1 / speed);
+    servers_.push_back(std::make_unique<BatchingServer>(clock_, rng_.split(), llm.machine, flaws));
+  }
+  add_users(std::make_unique<LlmDemand>(clock_, rng_.split(), llm, order_.load), true);
+  lasts_ = std::chrono::hours(1);
+}
+
+/// The first server also has the flaws of the order.
+Flaws Fleet::flaws_of_next(double slower) const {
+  if (!servers_.empty()) return {.slower = slower};
+  return {.slower = slower * order_.slower, .errors = order_.errors};
+}
+
+void Fleet::add_users(std::unique_ptr<Demand> demand, bool least_connections) {
+  users_ = std::make_unique<Users>(clock_, std::move(demand), least_connections, servers_,
+                                   [this](std::string_view line) { heard(line); });
 }
 
 /// Half of the fleets run what was recorded: one request after the other, and whoever asks for its
@@ -98,6 +128,11 @@ core::Spec Fleet::spec() const {
       "    traffic: {kind: haproxy, hosts: [m1], socket: /run/haproxy/admin.sock, "
       "backend: be_chat, requests: /var/lib/haproxy/fettle.sock}\n";
   if (!order_.divert) text += "    divert: false\n";
+  if (!order_.llm_case.empty()) {
+    text +=
+        "receivers: [{name: oncall, kind: webhook, url: \"http://127.0.0.1/hook\"}]\n"
+        "route: {receiver: oncall}\n";
+  }
   const spec::Parsed parsed = spec::parse({{"chat.yaml", text}}, spec::Strictness::Apply);
   FETTLE_ASSERT(parsed.spec);
   return *parsed.spec;
@@ -121,8 +156,7 @@ Outcome Fleet::run() {
   found();
   clock_.after(kCalm, [this] { users_->start(); });
   look_at_director();
-  const Instant day = std::chrono::hours(24) / servers_.size();
-  while (violation_.empty() && !outage_ && clock_.step(day)) {
+  while (violation_.empty() && !outage_ && clock_.step(lasts_)) {
   }
   divert({});
   counts_[Count::Events] += clock_.events();
@@ -132,6 +166,7 @@ Outcome Fleet::run() {
   counts_[Count::Requests] += users_->asked();
   counts_[Count::Refused] += users_->refused();
   counts_[Count::GivenUp] += users_->given_up();
+  counts_[Count::RequestMs] += std::uint64_t(users_->waited() / milliseconds(1));
   return {order_.measures ? "" : violation_, hash_, counts_};
 }
 
@@ -147,6 +182,9 @@ void Fleet::apply(core::Command command) {
   for (const core::Effect& effect : applied.effects) {
     if (const auto* told = std::get_if<core::effect::Happened>(&effect)) take(told->event);
     if (std::holds_alternative<core::effect::WatchesChanged>(effect)) again = true;
+    if (const auto* due = std::get_if<core::effect::Deliver>(&effect)) {
+      clock_.after(kReportTakes, [this, key = due->key] { deliver(key); });
+    }
     const auto* perform = std::get_if<core::effect::Perform>(&effect);
     if (perform != nullptr && violation_.empty() && !outage_) {
       ++counts_[Count::FalseActs];
@@ -170,9 +208,19 @@ void Fleet::take(const core::Event& event) {
     return;
   }
   ++counts_[Count::FalseDowns];
+  const std::string setting =
+      order_.llm_case.empty() ? std::to_string(engine_kind_.slots) + " at once" : order_.llm_case;
   violation_ = event.node + " works and is called down: " + event.reason + "; load " +
-               fixed(order_.load) + ", " + std::to_string(engine_kind_.slots) +
-               " at once, requests:" + busy_nodes();
+               fixed(order_.load) + ", " + setting + ", requests:" + busy_nodes();
+}
+
+/// The receiver takes every message.
+void Fleet::deliver(const std::string& key) {
+  const auto alert = engine_.state().outbox.find(key);
+  if (alert == engine_.state().outbox.end()) return;
+  if (alert->second.status == core::AlertStatus::Firing) ++counts_[Count::Alerts];
+  trace("", "alert: " + alert->second.text);
+  apply(core::command::AlertFinished{.key = key, .by = kAtDirector, .reason = ""});
 }
 
 std::string Fleet::busy_nodes() const {

@@ -1,6 +1,7 @@
-// Fleet: a service whose nodes are all well, but busy, for one node-day; three members watch it,
-// and one of them has the director. Whatever is decided is decided by the daemon's own code: Judge,
-// UserRequests and the Engine. No node may be called down, and none taken out.
+// Fleet: a service whose nodes are all well, but busy; three members watch it, and one of them has
+// the director. Whatever is decided is decided by the daemon's own code: Judge, UserRequests and
+// the Engine. No node may be called down, and none taken out. The seed draws a fleet for one
+// node-day, or the order names a case of LLM traffic, which runs for an hour.
 #pragma once
 
 #include <cstdint>
@@ -14,13 +15,17 @@
 #include "core/detect/user_requests.h"
 #include "core/engine/engine.h"
 #include "tests/sim/counts.h"
+#include "tests/sim/noise/daily_demand.h"
+#include "tests/sim/noise/llm_cases.h"
+#include "tests/sim/noise/model_server.h"
 #include "tests/sim/noise/observer.h"
 #include "tests/sim/noise/users.h"
 
 namespace fettle::sim::noise {
 
 struct Order {
-  double load = 0;          // times what the fleet can do, on average; 0: 0.5, 1 or 2, by the seed
+  std::string llm_case{};   // empty: none
+  double load = 0;          // times what the fleet can do, or the case's rate; 0: by the seed, or 1
   double slower = 1;        // so much slower is the first node than the others
   double errors = 0;        // share of its answers that are errors
   bool every_look = false;  // also those that can change nothing
@@ -41,8 +46,7 @@ class Fleet {
   Clockwork& clock() { return clock_; }
   Counts& counts() { return counts_; }
   const Order& order() const { return order_; }
-  const EngineKind& engine_kind() const { return engine_kind_; }
-  ModelServer& server(const std::string& node) { return *servers_[servers_by_name_.at(node)]; }
+  Server& server(const std::string& node) { return *servers_[servers_by_name_.at(node)]; }
   core::UsersSay users_say(const std::string& node) const;
   core::Time time_of(Instant when) const;
   Instant instant_of(core::Time time) const { return Instant(time.ns - time_of({}).ns); }
@@ -52,12 +56,17 @@ class Fleet {
   void trace(const std::string& who, const std::string& what) const;
 
  private:
+  void draw_fleet();
+  void set_up(const LlmCase& llm);
+  Flaws flaws_of_next(double slower) const;
+  void add_users(std::unique_ptr<Demand> demand, bool least_connections);
   void draw_engine();
   UsersKind draw_users();
   core::Spec spec() const;
   void found();
   void apply(core::Command command);
   void take(const core::Event& event);
+  void deliver(const std::string& key);
   void count_bad(const std::string& observer, const core::Opinion& opinion);
   void watch();
   void wake();
@@ -73,7 +82,8 @@ class Fleet {
   Clockwork clock_;
   Counts counts_;
   EngineKind engine_kind_;
-  Users::Servers servers_;
+  Servers servers_;
+  Instant lasts_{0};
   std::map<std::string, std::size_t> servers_by_name_;
   std::unique_ptr<Users> users_;
   std::vector<std::unique_ptr<Observer>> observers_;

@@ -13,9 +13,9 @@ constexpr Instant kStep = milliseconds(50);
 
 }  // namespace
 
-bool ModelServer::ask(Asker& asker, std::uint64_t ticket, double size) {
+bool ModelServer::ask(Asker& asker, std::uint64_t ticket, const Work& work) {
   if (waiting_.size() >= kind_.waiting_max) return false;
-  waiting_.push_back({++number_, &asker, ticket, size});
+  waiting_.push_back({++number_, &asker, ticket, work.size});
   begin_next();
   return true;
 }

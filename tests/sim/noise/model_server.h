@@ -8,9 +8,8 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "core/model/value.h"
-#include "tests/sim/clockwork.h"
 #include "tests/sim/noise/recorded.h"
+#include "tests/sim/noise/server.h"
 
 namespace fettle::sim::noise {
 
@@ -24,37 +23,20 @@ struct EngineKind {
   double beside = 1;
   /// It writes word by word, and its heartbeat counts each step of that; else each answer.
   bool steps = false;
-  double question = 0.05;  // the work of a canary's, beside a usual request: 8 words
 };
 
-/// Who asked. `ticket` is the asker's own.
-class Asker {
+class ModelServer final : public Server {
  public:
-  virtual ~Asker() = default;
-  virtual void answer_begins(std::uint64_t ticket) = 0;
-  virtual void answer_ends(std::uint64_t ticket, bool ok) = 0;
-};
-
-class ModelServer {
- public:
-  struct Flaws {
-    double slower = 1;  // times as slow as its peers
-    double errors = 0;  // share of its answers that are errors
-  };
-
   ModelServer(Clockwork& clock, Rng rng, const EngineKind& kind, Flaws flaws)
       : clock_(clock), rng_(rng), kind_(kind), flaws_(flaws) {}
 
-  /// `size`: times the work of a usual request. False: it is full.
-  bool ask(Asker& asker, std::uint64_t ticket, double size);
-  /// The asker hung up and is told nothing more.
-  void give_up(const Asker& asker, std::uint64_t ticket);
-
-  Instant health_takes() { return beside_takes(&Recorded::health); }
-  Instant metrics_take() { return beside_takes(&Recorded::metrics); }
-  /// As the probe `engine` reads them.
-  core::Values counters() const;
-  std::size_t requests() const { return waiting_.size() + running_.size(); }
+  bool ask(Asker& asker, std::uint64_t ticket, const Work& work) override;
+  void give_up(const Asker& asker, std::uint64_t ticket) override;
+  Instant health_takes() override { return beside_takes(&Recorded::health); }
+  Instant metrics_take() override { return beside_takes(&Recorded::metrics); }
+  core::Values counters() const override;
+  std::size_t requests() const override { return waiting_.size() + running_.size(); }
+  bool batches() const override { return kind_.steps; }
 
  private:
   struct Job {

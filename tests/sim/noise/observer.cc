@@ -18,6 +18,7 @@ using core::Outcome;
 constexpr Instant kLagEvery = milliseconds(100);
 /// Requests for each canary, at an engine with several slots.
 constexpr std::uint32_t kPace = 10;
+constexpr Work kCanary{.size = 0.05, .prompt_tokens = 30, .output_tokens = 8};
 
 }  // namespace
 
@@ -87,7 +88,7 @@ void Observer::look(Target& target) {
   target.began = fleet_.clock().now();
   ++target.looks;
   ++fleet_.counts()[Count::Looks];
-  ModelServer& server = fleet_.server(target.node());
+  Server& server = fleet_.server(target.node());
   switch (target.kind) {
     case Kind::Port:
       return answer_after(target, way());
@@ -139,14 +140,22 @@ void Observer::later(Target& target, Instant when, Outcome outcome) {
 
 /// A canary is asked as a stream, and then whole.
 void Observer::ask(Target& target) {
-  const double size = fleet_.engine_kind().question;
-  if (!fleet_.server(target.node()).ask(target, target.looks, size)) {
+  if (!fleet_.server(target.node()).ask(target, target.looks, kCanary)) {
     arrives(target, target.looks, Outcome::Full);
   }
 }
 
+/// As the real probe does, it ends a stream that stands still for half the timeout.
+void Observer::heard_token(Target& target, std::uint64_t number) {
+  if (target.questions > 0) return;
+  fleet_.clock().after(target.spec().timeout / 2, [&target, number, token = ++target.tokens] {
+    if (target.tokens == token) target.by.arrives(target, number, Outcome::Crawls);
+  });
+}
+
 void Observer::answered(Target& target, std::uint64_t number, bool ok) {
   if (!target.in_flight || target.looks != number) return;
+  ++target.tokens;
   if (!ok) return arrives(target, number, Outcome::BadStatus);
   constexpr int kQuestions = 2;
   if (++target.questions < kQuestions) return ask(target);
@@ -170,7 +179,7 @@ void Observer::arrives(Target& target, std::uint64_t number, Outcome outcome) {
 
 void Observer::finished(Target& target, Outcome outcome, Instant latency, core::Duration lag) {
   target.in_flight = false;
-  if (target.kind == Kind::Canary && outcome == Outcome::Timeout) {
+  if (target.kind == Kind::Canary && (outcome == Outcome::Timeout || outcome == Outcome::Crawls)) {
     ++fleet_.counts()[Count::LateCanaries];
     fleet_.server(target.node()).give_up(target, target.looks);
   }
@@ -181,7 +190,7 @@ void Observer::finished(Target& target, Outcome outcome, Instant latency, core::
                       .latency = latency,
                       .from = target.spec().from,
                       .canary = target.kind == Kind::Canary,
-                      .pace = fleet_.engine_kind().steps ? kPace : 0};
+                      .pace = fleet_.server(target.node()).batches() ? kPace : 0};
   if (target.kind == Kind::Counters) {
     sample.outcome = outcome == Outcome::Pass ? outcome : Outcome::Nothing;
     if (outcome == Outcome::Pass) sample.readings = fleet_.server(target.node()).counters();

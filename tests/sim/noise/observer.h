@@ -8,7 +8,7 @@
 
 #include "core/detect/judge.h"
 #include "core/detect/look_times.h"
-#include "tests/sim/noise/model_server.h"
+#include "tests/sim/noise/server.h"
 
 namespace fettle::sim::noise {
 
@@ -28,6 +28,7 @@ class Observer {
   struct Target final : Asker {
     explicit Target(Observer& observer, const core::LookTimes::Target& of) : by(observer), at(of) {}
     void answer_begins(std::uint64_t) override {}
+    void answer_grows(std::uint64_t number) override { by.heard_token(*this, number); }
     void answer_ends(std::uint64_t number, bool ok) override { by.answered(*this, number, ok); }
     const std::string& node() const { return at.node; }
     const core::ProbeSpec& spec() const { return at.spec; }
@@ -36,8 +37,9 @@ class Observer {
     const core::LookTimes::Target& at;
     Kind kind = Kind::Port;
     Instant began{0};
-    std::uint64_t looks = 0;  // numbers them: an older one is void
-    int questions = 0;        // of a canary, answered so far
+    std::uint64_t looks = 0;   // numbers them: an older one is void
+    int questions = 0;         // of a canary, answered so far
+    std::uint64_t tokens = 0;  // numbers those of all its canaries, and their ends
     bool in_flight = false;
     std::uint32_t passes = 0;  // in a row
   };
@@ -49,6 +51,7 @@ class Observer {
   void answer_after(Target& target, Instant latency);
   void later(Target& target, Instant when, core::Outcome outcome);
   void ask(Target& target);
+  void heard_token(Target& target, std::uint64_t number);
   void answered(Target& target, std::uint64_t number, bool ok);
   void arrives(Target& target, std::uint64_t number, core::Outcome outcome);
   void finished(Target& target, core::Outcome outcome, Instant latency, core::Duration lag);

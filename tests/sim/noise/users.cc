@@ -3,69 +3,49 @@
 #include "tests/sim/noise/users.h"
 
 #include <algorithm>
-#include <cmath>
+#include <array>
 #include <cstdio>
-#include <numbers>
 
 namespace fettle::sim::noise {
 namespace {
 
-constexpr double kAnswerBytes = 2000;   // of a usual one
-constexpr std::uint64_t kPoisoned = 1;  // this client asks what no server can answer
-
-/// A number around 0, as often as a normal distribution of width 1 has it.
-double normal(Rng& rng) {
-  const double u = 1 - chance_of(rng);
-  return std::sqrt(-2 * std::log(u)) * std::cos(2 * std::numbers::pi * chance_of(rng));
-}
-
-Instant seconds(double count) { return Instant(static_cast<std::int64_t>(count * 1e9)); }
+constexpr double kAnswerBytes = 2000;  // of a usual one
+constexpr std::uint64_t kErrorBytes = 150;
+// Of vLLM's chat completions.
+constexpr std::uint64_t kHeaderBytes = 170;
+constexpr std::uint64_t kEventBytes = 230;  // a token of a stream
+constexpr std::uint64_t kEnvelopeBytes = 550;
+constexpr std::uint64_t kTokenBytes = 4;
 
 }  // namespace
 
-Users::Users(Clockwork& clock, Rng rng, const UsersKind& kind, Servers& servers, Log log)
+Users::Users(Clockwork& clock, std::unique_ptr<Demand> demand, bool least_connections,
+             Servers& servers, Log log)
     : clock_(clock),
-      rng_(rng),
-      kind_(kind),
+      demand_(std::move(demand)),
+      least_connections_(least_connections),
       servers_(servers),
       log_(std::move(log)),
-      noon_(seconds(chance_of(rng_) * 86400)),
       counts_(servers.size()),
       running_(servers.size()),
       diverted_(servers.size()) {}
 
 void Users::start() {
-  change_mood();
+  demand_->start();
   next();
 }
 
-/// By day three times as many as by night, and what the moment brings.
-double Users::rate() const {
-  const double day = double((clock_.now() - noon_).count()) / 86400e9;
-  return kind_.per_second * mood_ * (1 + 0.5 * std::cos(2 * std::numbers::pi * day));
-}
-
 void Users::next() {
-  const double gap = -std::log(1 - chance_of(rng_)) / rate();
-  clock_.after(seconds(gap), [this] {
+  clock_.after(demand_->gap(), [this] {
     if (clock_.now() >= paused_until_) send();
     next();
   });
 }
 
-/// Mostly as usual; then a burst, or hardly anybody.
-void Users::change_mood() {
-  constexpr double kQuiet = 0.01;
-  const bool calms_down = mood_ != 1;
-  mood_ = calms_down ? 1 : rng_.chance(25) ? kQuiet : 1.5 + 2.5 * chance_of(rng_);
-  const double lasts = calms_down ? 1800 * chance_of(rng_) : 10 + 200 * chance_of(rng_);
-  clock_.after(seconds(lasts), [this] { change_mood(); });
-}
-
 std::size_t Users::choose() {
   std::size_t first = turn_++ % servers_.size();
   while (diverted_[first]) first = turn_++ % servers_.size();  // the limits leave one
-  if (!kind_.least_connections) return first;
+  if (!least_connections_) return first;
   std::size_t best = first;
   for (std::size_t i = 0; i < servers_.size(); ++i) {
     const std::size_t one = (first + i) % servers_.size();
@@ -76,29 +56,20 @@ std::size_t Users::choose() {
 
 void Users::send() {
   const std::size_t server = choose();
-  const double popular = chance_of(rng_);  // some clients ask far more than others
-  const auto client = static_cast<std::uint64_t>(popular * popular * double(kind_.clients));
-  constexpr std::uint64_t kModelsPercent = 5;
-  if (rng_.chance(kModelsPercent)) return ask_for_models(server, client);
-  Request request{.server = server, .client = client, .began = clock_.now()};
-  // The mean of the sizes is 1, however much they differ.
-  request.size = std::exp(kind_.sizes * normal(rng_) - kind_.sizes * kind_.sizes / 2);
-  request.stream = rng_.chance(50);
-  const double patience = 0.2 + 0.8 * chance_of(rng_);
-  const double bad = client == kPoisoned ? std::max(kind_.poison, kind_.errors) : kind_.errors;
-  if (chance_of(rng_) < bad) return ended(request, End::Failed);
+  const Request request{.server = server, .ask = demand_->draw(), .began = clock_.now()};
+  if (request.ask.models) return ask_for_models(server, request.ask.client);
+  if (request.ask.fails) return ended(request, End::Failed);
   const std::uint64_t ticket = ++ticket_;
   if (requests_.empty()) busy_since_ = clock_.now();
   requests_.emplace(ticket, request);
   ++running_[server];
-  if (!servers_[server]->ask(*this, ticket, request.size)) {
+  if (!servers_[server]->ask(*this, ticket, request.ask.work)) {
     requests_.erase(ticket);
     --running_[server];
     ++refused_;
     return ended(request, End::Full);
   }
-  const Instant leaves = seconds(patience * double(kind_.patience.count()) / 1e9);
-  clock_.after(leaves, [this, ticket] { leave(ticket); });
+  clock_.after(request.ask.patience, [this, ticket] { leave(ticket); });
 }
 
 /// A question that is answered beside the engine's work.
@@ -119,9 +90,17 @@ void Users::ask_for_models(std::size_t server, std::uint64_t client) {
 
 void Users::answer_begins(std::uint64_t ticket) {
   const auto found = requests_.find(ticket);
-  if (found == requests_.end() || !found->second.stream) return;
-  answered_ = found->second.answered = clock_.now();
+  if (found == requests_.end() || !found->second.ask.stream) return;
+  found->second.answered = clock_.now();
+  if (!found->second.by_tokens()) answered_ = clock_.now();
   ++counts_[found->second.server].answers;
+}
+
+void Users::answer_grows(std::uint64_t ticket) {
+  Request& request = requests_.at(ticket);
+  if (!request.ask.stream) return;
+  ++request.tokens;
+  answered_ = request.heard = clock_.now();
 }
 
 void Users::answer_ends(std::uint64_t ticket, bool ok) {
@@ -135,14 +114,34 @@ void Users::answer_ends(std::uint64_t ticket, bool ok) {
 }
 
 void Users::leave(std::uint64_t ticket) {
-  const auto found = requests_.extract(ticket);
-  if (found.empty()) return;
-  const Request& request = found.mapped();
+  const auto found = requests_.find(ticket);
+  if (found == requests_.end()) return;
+  const Request request = found->second;
+  if (const Instant due = request.heard + request.ask.pause;
+      request.tokens > 0 && due > clock_.now()) {
+    return clock_.at(due, [this, ticket] { leave(ticket); });
+  }
+  requests_.erase(found);
   --running_[request.server];
   ++given_up_;
   ++counts_[request.server].given_up;
   servers_[request.server]->give_up(*this, ticket);
   ended(request, End::Left);
+}
+
+std::uint64_t Users::bytes_so_far(const Request& request) const {
+  if (request.answered == Instant{0}) return 0;
+  if (request.by_tokens()) return kHeaderBytes + kEventBytes * request.tokens;
+  return std::uint64_t(1 + (clock_.now() - request.answered) / milliseconds(10));
+}
+
+std::uint64_t Users::bytes_of(const Request& request, End end) {
+  if (request.by_tokens() && request.answered != Instant{0}) {
+    return kHeaderBytes + kEventBytes * request.tokens;
+  }
+  if (end != End::Whole) return kErrorBytes;
+  if (!request.by_tokens()) return static_cast<std::uint64_t>(kAnswerBytes * request.ask.work.size);
+  return kHeaderBytes + kEnvelopeBytes + kTokenBytes * request.ask.work.output_tokens;
 }
 
 void Users::ended(const Request& request, End end) {
@@ -162,15 +161,15 @@ void Users::ended(const Request& request, End end) {
   const long long first = begun              ? (request.answered - request.began) / milliseconds(1)
                           : end == End::Left ? -1
                                              : took;
-  const auto bytes =
-      static_cast<unsigned long>(end == End::Whole ? kAnswerBytes * request.size : 150);
+  const auto bytes = static_cast<unsigned long>(bytes_of(request, end));
+  waited_ += clock_.now() - request.began;
   std::array<char, 250> line{};
   const int size = std::snprintf(
       line.data(), line.size(),
       "10.0.1.%lu:40000 [01/Jan/2026:00:00:00.000] fe_chat be_chat/s%zu 0/0/0/%lld/%lld %d %lu - - "
       "%s 1/1/1/1/0 0/0 \"POST /v1/chat/completions HTTP/1.1\"",
-      static_cast<unsigned long>(request.client), request.server, first, took, words.status, bytes,
-      words.how);
+      static_cast<unsigned long>(request.ask.client), request.server, first, took, words.status,
+      bytes, words.how);
   log_({line.data(), static_cast<std::size_t>(size)});
 }
 
@@ -187,13 +186,10 @@ core::DirectorLook Users::look(bool requests) const {
   look.requests.emplace();
   look.requests->running.reserve(requests_.size());
   for (const auto& [ticket, request] : requests_) {
-    const Instant writes = clock_.now() - request.answered;
-    const bool begun = request.answered != Instant{0};
-    look.requests->running.push_back(
-        {.id = ticket,
-         .server = "s" + std::to_string(request.server),
-         .answered = begun ? std::uint64_t(1 + writes / milliseconds(10)) : 0,
-         .speaks = true});
+    look.requests->running.push_back({.id = ticket,
+                                      .server = "s" + std::to_string(request.server),
+                                      .answered = bytes_so_far(request),
+                                      .speaks = true});
   }
   return look;
 }
