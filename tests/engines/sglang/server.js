@@ -16,7 +16,7 @@ class Server extends PypiServer {
       'python', '-m', 'sglang.launch_server', '--model-path', String(this.model), '--served-model-name', MODEL,
       '--host', '127.0.0.1', '--port', String(this.port), '--device', 'cpu', '--dtype', 'float32',
       '--attention-backend', 'torch_native', '--sampling-backend', 'pytorch', '--grammar-backend', 'none',
-      '--max-total-tokens', '8192', '--context-length', '2048', '--weight-version', 'step-400',
+      '--max-total-tokens', '4096', '--context-length', '2048', '--weight-version', 'step-400',
       '--enable-metrics', ...this.flags];
   }
 

@@ -19,14 +19,18 @@ const RUN = {
     },
     ready_cpu: {
       comment: 'SmolLM2-135M-Instruct, with --enable-metrics --weight-version step-400.',
-      record: (server, capture) =>
-        capture.ask(server, [['/health'], ['/model_info'], ['/v1/models'], ...TEXT, ['/metrics']]),
+      async record(server, capture) {
+        // The first request starts a process that writes the page, and may get 503.
+        await server.until('it has metrics', async () => (await server.ask('/metrics')).status === 200);
+        await capture.ask(server, [['/health'], ['/model_info'], ['/v1/models'], ...TEXT, ['/metrics']]);
+      },
     },
     busy: {
       comment: 'The same server, in the middle of one long response.',
       async record(server, capture) {
         const [stream] = await writing(server, [LONG_STREAMS[0]]);
-        await server.until('ten chunks have come', () => stream.received.body.split('data:').length > 10);
+        await server.until('the memory in use shows', async () =>
+          /^sglang:token_usage\{.*\} 0\.0*[1-9]/m.test((await server.ask('/metrics')).body));
         await capture.ask(server, [['/metrics']]);
         stream.cancel();
       },
