@@ -109,3 +109,8 @@ foreach(load 0.5 0.8)
   fettle_sim_test(sim_noise_steady_${load} ${steady} --seeds 2)
   fettle_sim_test(sim_noise_steady_${load}_more ${steady} --first-seed 3 --seeds 6)
 endforeach()
+
+# The cases of LLM traffic in which the judges keep the bounds. docs/dev/simulator.md lists the others.
+foreach(traffic chat code long)
+  fettle_sim_test(sim_traffic_${traffic} --profile traffic --case ${traffic}/equal --seeds 4)
+endforeach()
