@@ -188,6 +188,9 @@ void Completion::failed(const json& error) {
   if (error_.empty()) error_ = "no reason given";
   const json* code = at(error, {"code"});
   if (code != nullptr && code->is_number_integer()) error_code_ = code->get<int>();
+  // A request that got tokens was not refused. vLLM 0.10 gives 400 when its engine dies in a
+  // stream.
+  if (first_ && outcome_of_status(error_code_) != core::Outcome::Full) error_code_ = 0;
   const bool says_full = error_.find("overloaded") != std::string::npos ||
                          error_.find("server busy") != std::string::npos;
   if (error_code_ == 0 && says_full) error_code_ = kOverloaded;  // TGI and Ollama have no code

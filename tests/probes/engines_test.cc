@@ -171,8 +171,7 @@ TEST_F(Engines, AnotherRevisionIsFound) {
 
 TEST_F(Engines, AnErrorInTheMiddleOfAnAnswerIsAFailure) {
   for (const Engine& engine : kEngines) {
-    // vLLM's error has the code 400, which the very first canary takes for a refusal.
-    if (engine.model.empty() || engine.name == "vllm") continue;
+    if (engine.model.empty()) continue;
     SCOPED_TRACE(engine.name);
     const Look seen = look(engine, "canary", "breaks");
     EXPECT_EQ(seen.outcome, Outcome::BadBody) << seen.detail;
