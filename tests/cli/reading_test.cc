@@ -151,7 +151,10 @@ INSTANTIATE_TEST_SUITE_P(Each, SetupEngine,
                          [](const auto& one) { return one.param; });
 
 TEST(SetupEngines, TheModelIsNeitherAnAdapterNorOneOnOllamasDisk) {
-  EXPECT_EQ(identify(recorded("vllm")).model, "Qwen/Qwen3-32B");
+  EXPECT_EQ(identify(recorded("vllm")).model, "tiny");
+  const std::string with_adapter = R"({"data":[{"id":"base","owned_by":"vllm","root":"/m"},)"
+                                   R"({"id":"sql","root":"/lora","parent":"base"}]})";
+  EXPECT_EQ(identify({{"/v1/models", {200, with_adapter}}}).model, "base");
   EXPECT_EQ(identify(recorded("ollama")).model, "");
 }
 

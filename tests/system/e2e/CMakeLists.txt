@@ -17,6 +17,7 @@ set(serial
   group_faults     # an alert arrives within 5 s, and a handover raises none
   late_reply       # over 100 requests in a window of 300 ms
   limping          # no election by timeout
+  real_engines     # three vLLM servers need both cores
   receiver_faults  # an alert arrives within 5 s
   restart          # no request is lost under load
   rollout          # versions are compared by their requests
