@@ -37,9 +37,10 @@ class Doctor : public testing::Test {
 };
 
 TEST_F(Doctor, AProfileThatNeverMetItsEngineSaysSo) {
+  state.spec.services[0].engine = "tgi";
   EXPECT_EQ(finds("has not met a real one yet")["well"], nullptr);
   EXPECT_EQ(answer["well"], true) << "that is no fault";
-  state.spec.services[0].engine = "generic";
+  state.spec.services[0].engine = "vllm";
   EXPECT_EQ(finds("has not met a real one yet")["well"], "it does not say that");
 }
 

@@ -99,8 +99,7 @@ class Doctor {
   }
 
   void engine(const core::ServiceSpec& service) {
-    const bool met = service.engine == "llamacpp" || service.engine == "ollama";
-    if (service.engine != "generic" && !met) {
+    if (service.engine == "tgi") {
       add(std::nullopt, "the profile " + service.engine +
                             " was written after the engine's public sources, and has not met a "
                             "real one yet. Compare: fettle nodes " +
