@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "core/health/outage_reports.h"
 #include "core/repair/drift.h"
 #include "directors/haproxy_log.h"
 #include "spec/parse.h"
@@ -256,6 +257,7 @@ void Fleet::heard(std::string_view line) {
   if (!logged_) return;
   const auto request = directors::haproxy::read_log_line(line, 1);
   FETTLE_ASSERT(request);
+  outage_judge_.ended(*request, time_of(clock_.now()));
   if (requests_.heard(*request, time_of(clock_.now()))) {
     clock_.after(Instant{0}, [this] { look_at_director(); });
   }
@@ -263,7 +265,9 @@ void Fleet::heard(std::string_view line) {
 }
 
 void Fleet::probed(const std::string& observer, const core::Sample& sample, core::Outcome counted) {
-  if (observer == kAtDirector && requests_.probed(sample, counted)) look_at_director();
+  if (observer != kAtDirector) return;
+  outage_judge_.probed(sample, counted);
+  if (requests_.probed(sample, counted)) look_at_director();
 }
 
 void Fleet::report(const std::string& observer, core::Opinion opinion) {
@@ -313,7 +317,9 @@ void Fleet::look_at_director() {
   requests_.watch(watch, now);
   const core::UserRequests::Log log{.path = logged_ ? "requests.sock" : "", .problem = {}};
   divert(watch.diverted);
-  const core::DirectorLook seen = users_->look(requests_.needs_requests(now));
+  const core::DirectorLook seen =
+      users_->look(requests_.needs_requests(now) || outage_judge_.needs_requests(now));
+  if (!order_.llm_case.empty()) judge_outage(watch, seen);
   core::DirectorView view = requests_.take(seen, log, now, now);
   call_canaries();
   view.seen = Index{index_};
@@ -328,6 +334,20 @@ void Fleet::look_at_director() {
   const bool closely = watch.closely || requests_.suspects();
   const core::Time due = now + (closely ? kLookCloselyEvery : kLookEvery);
   clock_.at(instant_of(std::min(due, requests_.poll_due(now))), again);
+}
+
+/// Only for LLM traffic: a fleet that the seed draws may really turn most requests away.
+void Fleet::judge_outage(const core::DirectorWatch& watch, const core::DirectorLook& seen) {
+  const core::Time now = time_of(clock_.now());
+  const auto nodes = std::views::keys(watch.servers);
+  outage_judge_.keep({nodes.begin(), nodes.end()});
+  outage_judge_.polled(watch, seen, logged_, now);
+  core::MemberFacts facts = engine_.state().members.at(kAtDirector);
+  const std::string& outage = outage_judge_.judge(now);
+  if (outage.empty() == facts.lacks.empty()) return;
+  facts.lacks.clear();
+  if (!outage.empty()) facts.lacks[core::outage_key(watch.service)] = outage;
+  apply(core::command::UpdateMembers{.facts = {std::move(facts)}});
 }
 
 void Fleet::divert(const std::set<std::string>& nodes) {

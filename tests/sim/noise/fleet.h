@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/detect/outage/outage_judge.h"
 #include "core/detect/user_requests.h"
 #include "core/engine/engine.h"
 #include "tests/sim/counts.h"
@@ -71,6 +72,7 @@ class Fleet {
   void watch();
   void wake();
   void look_at_director();
+  void judge_outage(const core::DirectorWatch& watch, const core::DirectorLook& seen);
   void divert(const std::set<std::string>& nodes);
   void call_canaries();
   void heard(std::string_view line);
@@ -89,6 +91,7 @@ class Fleet {
   std::vector<std::unique_ptr<Observer>> observers_;
   bool logged_;  // the director has a log of its requests; else its counters must do
   core::UserRequests requests_;
+  core::OutageJudge outage_judge_;
   core::Engine engine_;
   std::uint64_t index_ = 0;
   std::uint64_t looks_ = 0;  // at the director, numbered: an older one is void

@@ -181,6 +181,7 @@ core::DirectorLook Users::look(bool requests) const {
                                           .weight = 1,
                                           .running = running_[i],
                                           .counts = counts_[i]});
+    look.unanswered += counts_[i].errors;
   }
   if (!requests) return look;
   look.requests.emplace();
