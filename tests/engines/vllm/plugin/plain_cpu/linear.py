@@ -10,6 +10,9 @@ USUAL_BATCH = 4
 
 
 def pack(layer: torch.nn.Module, remove_weight: bool) -> None:
+    if layer.weight.dtype != torch.float32:  # oneDNN has no bf16 for a CPU with only AVX2
+        layer.cpu_linear = torch.nn.functional.linear
+        return
     packed = torch.ops.mkldnn._reorder_linear_weight(layer.weight.data, USUAL_BATCH)
     layer.cpu_linear = lambda x, _, bias: torch.ops.mkldnn._linear_pointwise(
         x, packed, bias, "none", [], "")
