@@ -59,4 +59,12 @@ void print_agreement(const ordered_json& node) {
   std::printf("\n");
 }
 
+void print_diversion(const ordered_json& node) {
+  const ordered_json one = node.value("diversion", ordered_json());
+  if (!one.is_object()) return;
+  line("suspect:  " + cell(one["reason"]) + " (witness: " + cell(one["witness"]) + ")");
+  if (!one["since"].is_null()) line("diverted: since " + time_cell(one["since"]));
+  if (!one["blocked_by"].is_null()) line("not diverted: " + cell(one["blocked_by"]));
+}
+
 }  // namespace fettle::cli

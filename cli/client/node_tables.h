@@ -10,4 +10,7 @@ void print_gpus(const ordered_json& node);
 /// The same for its distance from its peers; nothing while no result is known.
 void print_agreement(const ordered_json& node);
 
+/// Why the node is suspected, and whether it is diverted.
+void print_diversion(const ordered_json& node);
+
 }  // namespace fettle::cli

@@ -139,4 +139,12 @@ std::string time_cell(const ordered_json& value) {
   return text;
 }
 
+void line(const std::string& text) { std::printf("%s\n", text.c_str()); }
+
+std::string list_of(const ordered_json& names) {
+  std::string text;
+  for (const ordered_json& name : names) text += (text.empty() ? "" : ", ") + cell(name);
+  return text;
+}
+
 }  // namespace fettle::cli

@@ -18,6 +18,9 @@ void print_document(Format format, const ordered_json& document);
 /// Prints one of many, as they come: JSON on a line of its own, or a YAML document of a stream.
 void print_item(Format format, const std::string& json);
 
+/// Prints the text and a newline.
+void line(const std::string& text);
+
 /// Columns padded to their widest cell; the first row is the heading.
 class Table {
  public:
@@ -35,6 +38,8 @@ std::string bold(const std::string& text);
 
 /// A value as a cell: text as it is, null as `-`.
 std::string cell(const ordered_json& value);
+/// The cells of an array, with commas between them.
+std::string list_of(const ordered_json& names);
 /// About so long: `850ms`, `12.5s`, `34m`, `5.2h`.
 std::string rough_time(double milliseconds);
 /// An API time as `2026-01-01 00:00:00`, or `-`.

@@ -19,8 +19,6 @@ std::string ms_text(const ordered_json& value) {
   return text.data();
 }
 
-void line(const std::string& text) { std::printf("%s\n", text.c_str()); }
-
 Table members_table(const ordered_json& members) {
   Table table({"MEMBER", "ROLE", "STATE", "ZONE", "RTT", "VERSION", "ADDRESS"});
   for (const ordered_json& one : members) {
@@ -31,24 +29,10 @@ Table members_table(const ordered_json& members) {
   return table;
 }
 
-std::string list_of(const ordered_json& names) {
-  std::string text;
-  for (const ordered_json& name : names) text += (text.empty() ? "" : ", ") + cell(name);
-  return text;
-}
-
 /// The reason of its verdict, or else of its diversion.
 std::string reason_cell(const ordered_json& node) {
   const bool only_diverted = node.value("diverted", false) && node["reason"] == "";
   return cell(only_diverted ? node["diversion"]["reason"] : node["reason"]);
-}
-
-void print_diversion(const ordered_json& node) {
-  const ordered_json one = node.value("diversion", ordered_json());
-  if (!one.is_object()) return;
-  line("suspect:  " + cell(one["reason"]) + " (witness: " + cell(one["witness"]) + ")");
-  if (!one["since"].is_null()) line("diverted: since " + time_cell(one["since"]));
-  if (!one["blocked_by"].is_null()) line("not diverted: " + cell(one["blocked_by"]));
 }
 
 /// `yes`, or why not: `isolated`, `HAProxy does not send`.
@@ -412,66 +396,6 @@ void print_run(const ordered_json& run) {
     }
   }
   table.print();
-}
-
-namespace {
-
-/// Whether it gets traffic, and who decided that.
-std::string place_of(const ordered_json& why) {
-  if (why.value("diverted", false)) return "diverted: gets no new requests";
-  if (why["admin"] == "in_service") return "gets traffic";
-  return coloured(cell(why["admin"])) + " by " + cell(why["kept_out_by"]) + ": gets no traffic";
-}
-
-/// Nothing is to be done now: what Fettle waits for.
-std::string idle_text(const ordered_json& why) {
-  if (why.value("diverted", false)) {
-    return "the diversion ends by itself once the node works. To overrule it: fettle restore " +
-           cell(why["node"]);
-  }
-  if (why["admin"] == "in_service" && why["verdict"] == "degraded") {
-    return "it stays in traffic: only what is down leaves it. What speaks for it: fettle nodes " +
-           cell(why["node"]);
-  }
-  if (why["admin"] == "in_service") return "nothing to do";
-  if (why["admin"] == "maintenance") return "waits for the end of the planned work";
-  const std::string back = "fettle restore " + cell(why["node"]);
-  for (const ordered_json& block : why["blocked_by"]) {
-    if (!block["until"].is_null()) return "returns by itself once that time is over; now: " + back;
-  }
-  if (why["kept_out_by"] == "a person") return "a person puts it back: " + back;
-  if (why["owner"] == "person") return "waits for " + cell(why["kept_out_by"]);
-  return why["verdict"] == "healthy" ? "nothing to do"
-                                     : "waits until it is healthy, then gives its traffic back";
-}
-
-}  // namespace
-
-void print_why(const ordered_json& why) {
-  line(bold(cell(why["node"])) + " of " + cell(why["service"]) + ": " +
-       coloured(cell(why["verdict"])) +
-       (why["reason"] == "" ? "" : " (" + cell(why["reason"]) + ")") + ", " + place_of(why));
-  print_diversion(why);
-  for (const ordered_json& run : why["runs"]) {
-    line("at it:    run " + cell(run["id"]) + " of " + cell(run["playbook"]) + ", step " +
-         cell(run["step"]) + ": " + cell(run["reason"]));
-  }
-  if (why["would"].is_null()) {
-    if (why["runs"].empty()) line(idle_text(why));
-  } else {
-    const std::string steps = list_of(why["would"]["steps"]);
-    line("would do: " + cell(why["would"]["playbook"]) + " (" + cell(why["would"]["mode"]) +
-         "): " + steps + ". " + cell(why["would"]["reason"]));
-  }
-  for (const ordered_json& block : why["blocked_by"]) {
-    line("held by:  " + cell(block["rule"]) + ": " + cell(block["reason"]) +
-         (block["until"].is_null() ? "" : ", until " + cell(block["until"])));
-  }
-  for (const ordered_json& other : why["others"]) line("also:     " + cell(other));
-  for (const ordered_json& other : why["unmet"]) line("not now:  " + cell(other));
-  for (const ordered_json& host : why["pending_hosts"]) {
-    line("pending:  the director on " + cell(host) + " is not in the wanted state");
-  }
 }
 
 void print_event(const ordered_json& event) {

@@ -1,0 +1,67 @@
+// What `fettle why` prints.
+#include "cli/client/node_tables.h"
+#include "cli/client/output.h"
+#include "cli/client/tables.h"
+
+namespace fettle::cli {
+namespace {
+
+/// Whether it gets traffic, and who decided that.
+std::string place_of(const ordered_json& why) {
+  if (why.value("diverted", false)) return "diverted: gets no new requests";
+  if (why["admin"] == "in_service") return "gets traffic";
+  return coloured(cell(why["admin"])) + " by " + cell(why["kept_out_by"]) + ": gets no traffic";
+}
+
+/// Nothing is to be done now: what Fettle waits for.
+std::string idle_text(const ordered_json& why) {
+  if (why.value("diverted", false)) {
+    return "the diversion ends by itself once the node works. To overrule it: fettle restore " +
+           cell(why["node"]);
+  }
+  if (why["admin"] == "in_service" && why["verdict"] == "degraded") {
+    return "it stays in traffic: only what is down leaves it. What speaks for it: fettle nodes " +
+           cell(why["node"]);
+  }
+  if (why["admin"] == "in_service") return "nothing to do";
+  if (why["admin"] == "maintenance") return "waits for the end of the planned work";
+  const std::string back = "fettle restore " + cell(why["node"]);
+  for (const ordered_json& block : why["blocked_by"]) {
+    if (!block["until"].is_null()) return "returns by itself once that time is over; now: " + back;
+  }
+  if (why["kept_out_by"] == "a person") return "a person puts it back: " + back;
+  if (why["owner"] == "person") return "waits for " + cell(why["kept_out_by"]);
+  return why["verdict"] == "healthy" ? "nothing to do"
+                                     : "waits until it is healthy, then gives its traffic back";
+}
+
+}  // namespace
+
+void print_why(const ordered_json& why) {
+  line(bold(cell(why["node"])) + " of " + cell(why["service"]) + ": " +
+       coloured(cell(why["verdict"])) +
+       (why["reason"] == "" ? "" : " (" + cell(why["reason"]) + ")") + ", " + place_of(why));
+  print_diversion(why);
+  for (const ordered_json& run : why["runs"]) {
+    line("at it:    run " + cell(run["id"]) + " of " + cell(run["playbook"]) + ", step " +
+         cell(run["step"]) + ": " + cell(run["reason"]));
+  }
+  if (why["would"].is_null()) {
+    if (why["runs"].empty()) line(idle_text(why));
+  } else {
+    const std::string steps = list_of(why["would"]["steps"]);
+    line("would do: " + cell(why["would"]["playbook"]) + " (" + cell(why["would"]["mode"]) +
+         "): " + steps + ". " + cell(why["would"]["reason"]));
+  }
+  for (const ordered_json& block : why["blocked_by"]) {
+    line("held by:  " + cell(block["rule"]) + ": " + cell(block["reason"]) +
+         (block["until"].is_null() ? "" : ", until " + cell(block["until"])));
+  }
+  for (const ordered_json& other : why["others"]) line("also:     " + cell(other));
+  for (const ordered_json& other : why["unmet"]) line("not now:  " + cell(other));
+  for (const ordered_json& host : why["pending_hosts"]) {
+    line("pending:  the director on " + cell(host) + " is not in the wanted state");
+  }
+}
+
+}  // namespace fettle::cli
