@@ -188,11 +188,16 @@ TEST(Outage, IdleConnectionsAreNone) {
   EXPECT_EQ(site.until_change(minutes(30)), 0);
 }
 
-TEST(Outage, RequestsThatAreStuckAtAnIsolatedNodeAreNone) {
+TEST(Outage, RequestsThatAreStuckAtAnIsolatedNodeCountOnlyIfNothingIsServed) {
   Site site({"a", "b"});
   site.begin("a", 25);
   site.look.servers.at("a").view = {.admin = ServerAdmin::Maint, .sends = false};
-  EXPECT_EQ(site.until_change(minutes(5), [&] { site.canary("a", Outcome::Refused); }), 0);
+  const auto peer_serves = [&] {
+    site.canary("a", Outcome::Refused);
+    if (site.every(15)) site.canary("b", Outcome::Pass);
+  };
+  EXPECT_EQ(site.until_change(minutes(5), peer_serves), 0);
+  EXPECT_TRUE(within(site.until_change(minutes(5)), 55, 65));
 }
 
 TEST(Outage, MostRequestsMustFail) {

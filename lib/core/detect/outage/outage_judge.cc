@@ -217,17 +217,17 @@ OutageJudge::Tally OutageJudge::tally(Time now) const {
   int failing = 0;
   for (const auto& [name, node] : nodes_) {
     if (node.gets_traffic) failing += node.canary_fails ? 1 : -1;
+    if (!node.stands_still(now)) all.served += node.headers.count(now);
   }
   for (const auto& [name, node] : nodes_) {
-    const bool still = node.stands_still(now);
-    if (!still) all.served += node.headers.count(now);
-    if (!node.gets_traffic) continue;
-    if (failing > 0) add_failed(node.failed_canaries);
-    if (!still) continue;
+    const bool canaries_count = node.gets_traffic && failing > 0;
+    if (canaries_count) add_failed(node.failed_canaries);
+    // What is left at an isolated node is no outage while the others serve.
+    if (!node.stands_still(now) || (!node.gets_traffic && all.served > 0)) continue;
     const bool hung =
         node.has_counters(now) || now - node.silent_since.value_or(now) >= hang_after_;
     if (hung) all.still += node.waiting;
-    all.still += node.given_up.count(now) + (failing > 0 ? node.late_canaries.count(now) : 0);
+    all.still += node.given_up.count(now) + (canaries_count ? node.late_canaries.count(now) : 0);
   }
   return all;
 }
