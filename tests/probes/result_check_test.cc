@@ -214,7 +214,7 @@ TEST_F(ResultCheckTest, ANumberThatHealthyNodesRecallIsMissedInSixDifferentPromp
   Node& one = known("llamacpp");
   agreement_.enforced = true;
   agreement_.references.front().recalled = core::DepthCheck::kFirstTokens;
-  const FakeEngine::Response usual = one.response_to({kCompletions});
+  FakeEngine::Response usual = one.response_to({kCompletions});
   std::set<std::string> prompts;
   one.on(kCompletions, [&](const FakeEngine::Request& request) {
     EXPECT_TRUE(!request.body.contains('#') || prompts.insert(request.body).second);
