@@ -170,6 +170,17 @@ TEST(Outage, WithoutCountersRequestsCountOnceTheirClientsGiveUp) {
   EXPECT_TRUE(within(site.until_change(minutes(2), gives_up), 61, 65));
 }
 
+TEST(Outage, AClientThatGivesUpInALongQueueDoesNotMakeAWorkingNodeStand) {
+  Site site;
+  site.begin("a", 400);
+  ASSERT_EQ(site.until_change(seconds(20)), 0);
+  const auto works = [&] {
+    site.serves("a");
+    site.ends("a", Ending::Left, 200, seconds(60));
+  };
+  EXPECT_EQ(site.until_change(minutes(5), works), 0);
+}
+
 TEST(Outage, ClientsThatCancelAreNone) {
   Site site;
   site.heartbeat.reset();

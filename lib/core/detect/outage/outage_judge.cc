@@ -38,7 +38,8 @@ bool was_given_up(const EndedRequest& request) {
 
 }  // namespace
 
-void OutageJudge::Node::lives() {
+void OutageJudge::Node::lives(Time at) {
+  lived_at = at;
   silent_since.reset();
   given_up.clear();
   late_canaries.clear();
@@ -87,7 +88,7 @@ void OutageJudge::take_counters(Node& node, const Sample& sample) {
                      .running = engine_reading(sample, kRunning)};
   const Counters before = std::exchange(node.counters, now);
   const bool reads_prompt = now.memory > before.memory && now.running == before.running;
-  if (now.heartbeat != before.heartbeat || reads_prompt) node.lives();
+  if (now.heartbeat != before.heartbeat || reads_prompt) node.lives(sample.at);
   node.read_at = sample.at;
 }
 
@@ -97,7 +98,7 @@ void OutageJudge::take_canary(Node& node, Outcome outcome, Time at) {
   node.canary_fails = !passed && node.canary_has_passed;
   if (passed) {
     node.canary_has_passed = posts_ = true;
-    node.lives();
+    node.lives(at);
     if (!node.gets_traffic) return;
     passed_canaries_.add(at);
     canary_passed_at_ = at;
@@ -152,7 +153,7 @@ void OutageJudge::take_counts(Node& node, const ServerCounts& counts, bool logge
   const std::int64_t left = growth_of(before->given_up, counts.given_up);
   node.headers.add(at, began - growth_of(before->broken_off, counts.broken_off));
   // Without a log and without counters, a header cannot be told from a response.
-  if (began > 0 && !node.has_counters(at)) node.lives();
+  if (began > 0 && !node.has_counters(at)) node.lives(at);
   if (began > 0 && !node.stands_still(at)) served_at_ = at;
   if (left > 0) node.has_work(at);
   node.given_up.add(at, left);
@@ -171,7 +172,7 @@ void OutageJudge::take_running(const RequestsLook& requests, Time at) {
     const auto known = before.find(request.id);
     if (known == before.end()) continue;
     const auto more = static_cast<std::uint64_t>(growth_of(known->second, request.answered));
-    if (is_more_than_comments(more, between)) node->lives();
+    if (is_more_than_comments(more, between)) node->lives(at);
   }
   for (auto& [name, node] : nodes_) {
     if (!requests.whole) node.waiting = node.running;
@@ -191,7 +192,7 @@ void OutageJudge::ended(const EndedRequest& request, Time at) {
   } else if (request.ending == Ending::Whole) {
     served_.add(at);
     served_at_ = at;
-    if (node != nullptr) node->lives();
+    if (node != nullptr) node->lives(at);
   } else if (node != nullptr && was_given_up(request)) {
     node->has_work(at - request.took);
     node->given_up.add(at);

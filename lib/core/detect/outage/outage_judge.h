@@ -7,6 +7,7 @@
 // a canary passes. What waits at such a node, or was given up there, counts as failed.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -72,12 +73,13 @@ class OutageJudge {
     bool canary_fails = false;
     RecentCount failed_canaries;
     // Since its last sign of life.
+    Time lived_at;
     std::optional<Time> silent_since;  // with work
     RecentCount given_up;
     RecentCount late_canaries;
 
-    void has_work(Time at) { silent_since = silent_since.value_or(at); }
-    void lives();
+    void has_work(Time at) { silent_since = silent_since.value_or(std::max(at, lived_at)); }
+    void lives(Time at);
     /// No request waits there. It has no work, unless some were given up lately.
     void rest_unless_abandoned(Time now);
     [[nodiscard]] bool has_counters(Time now) const;
