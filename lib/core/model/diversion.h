@@ -1,6 +1,6 @@
 // The words of diversions. A diverted node gets no new requests for a while, on a suspicion and
-// without a verdict. A load balancer's host suspects (detect/divert_judge.h), and the group decides
-// (repair/diversions.h).
+// without a verdict. A load balancer's host suspects (detect/requests/breaker.h), and the group
+// decides (repair/diversions.h).
 #pragma once
 
 #include <array>
@@ -28,7 +28,7 @@ constexpr std::string_view to_string(DivertCause cause) {
 constexpr std::string_view in_plain_words(DivertCause cause) {
   constexpr std::array<std::string_view, 5> kWords{
       "nothing is suspected", "requests fail there, and its peers serve them",
-      "requests stand still there", "its responses take ten times as long as its peers'",
+      "requests stand still there", "its responses take ten times as long as usual",
       "its canary got an error or a wrong response"};
   return kWords.at(static_cast<std::size_t>(cause));
 }
@@ -37,7 +37,7 @@ constexpr std::string_view in_plain_words(DivertCause cause) {
 enum class Conviction : std::uint8_t {
   None,
   Stalled,      // they have stood still for long, and so does a canary: no proof of a hang
-  Unavailable,  // nearly all fail with 503 or 404, which a restart is not known to repair
+  Unavailable,  // nearly all fail with 503 or a 4xx, which a restart is not known to repair
   Errors        // nearly all fail
 };
 constexpr Conviction enum_last(Conviction /*any*/) { return Conviction::Errors; }

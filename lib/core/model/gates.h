@@ -28,7 +28,7 @@ inline constexpr std::uint32_t kGateFreeWording = 2;
 /// Nodes are diverted on a suspicion, and users' requests alone can make a node down
 /// (repair/diversions.h).
 inline constexpr std::uint32_t kGateDivert = 2;
-/// A load balancer may be unable to count running requests (detect/unseen_requests.h).
+/// A load balancer may be unable to count running requests (detect/requests/pending.h).
 inline constexpr std::uint32_t kGateAnyBalancer = 2;
 /// A node or a step may name a container (model/container_name.h), and an operator's stop does not
 /// use up the built-in restart (repair/run_history.h).
@@ -43,5 +43,10 @@ inline constexpr std::uint32_t kGateAgreement = 2;
 // Level 3: not released yet.
 /// A service is down while most of its requests fail or stand still (health/outage_reports.h).
 inline constexpr std::uint32_t kGateOutage = 3;
+/// A service in `mode: observe` reports what Fettle would do, and Fettle changes nothing.
+inline constexpr std::uint32_t kGateObserve = 3;
+/// Slowness is judged against a node's own past, and load or a blocked health path is no fault
+/// (detect/requests/request_judge.h).
+inline constexpr std::uint32_t kGateRequestJudge = 3;
 
 }  // namespace fettle::core

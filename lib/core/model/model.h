@@ -163,9 +163,9 @@ struct ServiceSpec {
   Duration hang_after{0};  // 0: the load balancer's response timeout, else kHangAfter
   Divert divert = Divert::Auto;
   Agreement agreement = Agreement::Warn;
+  bool observes = false;  // `mode: observe`
 };
 inline constexpr Duration kHangAfter = std::chrono::minutes(10);
-
 /// The longest time that a node of the service may take to start.
 Duration start_period_of(const ServiceSpec& service);
 Duration start_period_of(const std::vector<ProbeSpec>& probes);
@@ -401,6 +401,7 @@ void fields(Archive& ar, ServiceSpec& v) {
   since(ar, kGateProofOfHang, v.hang_after);
   since(ar, kGateDivert, v.divert);
   since(ar, kGateAgreement, v.agreement);
+  since(ar, kGateObserve, v.observes);
 }
 template <typename Archive>
 void fields(Archive& ar, TriggerSpec& v) {

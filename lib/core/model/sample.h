@@ -93,8 +93,10 @@ struct Watch {
 
 /// From what difference on a node serves its users worse than its peers do.
 struct Outlier {
-  double latency = 3.0;  // times as long
-  double errors = 0.2;   // more of its answers
+  double latency = 3.0;                            // times as long
+  double errors = 0.2;                             // more of its answers
+  Duration pause{std::chrono::milliseconds(500)};  // no shorter silence diverts a node
+  std::uint32_t failures = 2;                      // no fewer failed requests divert it
   friend bool operator==(const Outlier&, const Outlier&) = default;
 };
 
@@ -116,6 +118,8 @@ struct DirectorWatch {
   bool diverts = false;                    // the service allows diversions
   std::set<std::string> diverted{};        // the nodes that are to get no new requests
   Duration drain_timeout = TrafficSpec{}.drain_timeout;
+  /// By node. A new number means that it serves something else, so its usual speed is void.
+  std::map<std::string, std::uint64_t> versions{};
   friend bool operator==(const DirectorWatch&, const DirectorWatch&) = default;
 };
 
@@ -145,8 +149,7 @@ constexpr bool users_can_tell(Outcome fault) {
          fault != Outcome::Differs;
 }
 
-/// Its nodes whose requests are to be looked at closely, and why: EvidenceJudge::judged() takes
-/// them.
+/// Its nodes whose requests are to be looked at closely, and why.
 inline std::map<std::string, Outcome> suspects_of(const DirectorWatch& watch) {
   std::map<std::string, Outcome> suspects = watch.bad;
   std::erase_if(suspects, [](const auto& node) { return !users_can_tell(node.second); });

@@ -1,5 +1,5 @@
 // ServerView: how a director treats one of its servers, and what the requests that it sends there
-// say of the node behind it. A host makes it of several looks at its director (core/evidence.h);
+// say of the node behind it. A host makes it of several looks at its director (detect/requests/);
 // the engine decides by it.
 #pragma once
 
@@ -20,7 +20,7 @@ enum class Evidence : std::uint8_t {
   None,
   Answers,  // it answers, or its peers or its own past explain that it is silent
   Fails,    // requests failed or were retried, or the director's check failed; none was answered
-  Waits     // a request waits there three times as long as its peers' answers take now
+  Waits     // requests wait there far longer than usual, while a peer answers
 };
 constexpr Evidence enum_last(Evidence) { return Evidence::Waits; }
 constexpr std::string_view to_string(Evidence evidence) {
@@ -31,7 +31,7 @@ constexpr std::string_view to_string(Evidence evidence) {
 }
 
 /// Whether a restart would cut a user's request, at a node whose verdict is bad
-/// (core/pending_requests.h).
+/// (detect/requests/pending.h).
 enum class Pending : std::uint8_t {
   Unknown,
   None,     // no request runs there, and the node has failed a probe since the last one ended

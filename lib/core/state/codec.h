@@ -233,6 +233,7 @@ void fields(Archive& ar, Watch& v) {
 template <typename Archive>
 void fields(Archive& ar, Outlier& v) {
   ar(v.latency, v.errors);
+  since(ar, kGateRequestJudge, v.pause, v.failures);
 }
 template <typename Archive>
 void fields(Archive& ar, DirectorWatch& v) {
@@ -241,6 +242,7 @@ void fields(Archive& ar, DirectorWatch& v) {
   since(ar, kGateProofOfHang, v.unfit, v.hang_after);
   since(ar, kGateDivert, v.diverts, v.diverted);
   since(ar, kGateAnyBalancer, v.drain_timeout);
+  since(ar, kGateRequestJudge, v.versions);
 }
 
 namespace command {

@@ -4,7 +4,9 @@
 #include <set>
 #include <string>
 
+#include "base/bytes.h"
 #include "core/model/diversion.h"
+#include "core/model/gates.h"
 #include "core/model/time.h"
 
 namespace fettle::core {
@@ -19,12 +21,14 @@ struct Diversion {
   Time alert_at = kNever;
   Time forget_at = kNever;  // a diversion before then continues the row
   Time spared_until;        // an operator gave the node its traffic back
+  bool observed = false;    // it would be `active`, but its service is in observe mode
 };
 
 template <typename Archive>
 void fields(Archive& archive, Diversion& one) {
   archive(one.service, one.cause, one.witnesses, one.active, one.since, one.began, one.alert_at,
           one.forget_at, one.spared_until);
+  since(archive, kGateObserve, one.observed);
 }
 
 }  // namespace fettle::core

@@ -118,8 +118,9 @@ enum class Trouble : std::uint8_t {
   Diverted,    // a node has been diverted for long, and has no incident of its own
   Host,        // a node's host reports a warning sign, or most hosts of a service do
   Differs,     // a node's results differ, or those of most nodes of a service do
+  Slow,        // a node has always been far slower than its peers, or all nodes have become slow
 };
-constexpr Trouble enum_last(Trouble) { return Trouble::Differs; }
+constexpr Trouble enum_last(Trouble) { return Trouble::Slow; }
 std::string to_string(Trouble trouble);
 struct Concern {
   Trouble trouble = Trouble::Member;
