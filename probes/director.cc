@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "core/detect/gray.h"
+#include "core/detect/requests/users_say.h"
 #include "io/loop/one_answer.h"
 #include "probes/probe.h"
 

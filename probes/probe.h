@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "core/detect/gray.h"
+#include "core/detect/requests/users_say.h"
 #include "core/model/fingerprint.h"
 #include "core/model/host_report.h"
 #include "core/model/model.h"

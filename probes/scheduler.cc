@@ -88,8 +88,8 @@ std::vector<std::string> Scheduler::watch(const std::vector<core::Watch>& watche
   return problems;
 }
 
-void Scheduler::hurry(const std::string& node, core::Duration gap) {
-  times_.hurry(node, gap, now());
+void Scheduler::hurry(const std::string& node, core::Duration gap, core::Question which) {
+  times_.hurry(node, gap, now(), which);
   arm();
 }
 

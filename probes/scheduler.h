@@ -34,7 +34,7 @@ class Scheduler {
   std::vector<std::string> watch(const std::vector<core::Watch>& watches);
 
   /// See core::LookTimes::hurry().
-  void hurry(const std::string& node, core::Duration gap);
+  void hurry(const std::string& node, core::Duration gap, core::Question which = core::kCanary);
 
   /// Of every look since the start.
   const core::LookCounts& counts() const { return counts_; }

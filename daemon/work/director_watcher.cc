@@ -78,9 +78,9 @@ void DirectorWatcher::hasten(Watched& watched) {
   arm();
 }
 
-void DirectorWatcher::call_canaries(Watched& watched) {
-  for (const auto& [node, gap] : watched.requests.take_canaries()) {
-    if (hurry_) hurry_(node, gap);
+void DirectorWatcher::call_probes(Watched& watched) {
+  for (const auto& [probe, gap] : watched.requests.take_calls()) {
+    if (hurry_) hurry_(probe.first, gap, probe.second);
   }
 }
 
@@ -189,7 +189,7 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
     outage->polled(watched.watch, survey ? *survey : kFailed, watched.is_logged(), began);
   }
   view.seen = applied;
-  call_canaries(watched);
+  call_probes(watched);
   // The extra polls for diversions need no report, unless they bring news for the group.
   const bool extra = began - watched.reported_at < kEvery && watched.watch.diverts &&
                      !watched.watch.closely && !watched.requests.suspects() &&
@@ -231,7 +231,7 @@ void DirectorWatcher::heard(const std::string& log, std::string_view line) {
     const auto request = watched.director->read_request(line);
     if (!request) continue;
     if (watched.requests.heard(*request, io::Loop::now())) hasten(watched);
-    call_canaries(watched);
+    call_probes(watched);
     core::OutageJudge* outage = outage_judge(service);
     if (outage != nullptr && watched.is_logged()) outage->ended(*request, io::Loop::now());
     if (std::string mark = core::doctors_mark(line); !mark.empty()) watched.mark = std::move(mark);

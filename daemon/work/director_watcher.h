@@ -51,8 +51,9 @@ class DirectorWatcher {
   void only_look() { context_.only_reads = true; }
   /// `listener` gets each look that succeeded.
   void on_look(Looked listener) { looked_ = std::move(listener); }
-  /// Carries out diversions by `diverter`, which outlives it, and asks for canaries by `hurry`.
-  using Hurry = std::function<void(const std::string& node, core::Duration gap)>;
+  /// Carries out diversions by `diverter`, which outlives it, and asks for probes by `hurry`.
+  using Hurry =
+      std::function<void(const std::string& node, core::Duration gap, core::Question which)>;
   void divert_by(Diverter& diverter, Hurry hurry);
   /// Passes polls and logged requests on to `outages`, which outlives it.
   void inform(OutageWatch& outages) { outages_ = &outages; }
@@ -93,7 +94,7 @@ class DirectorWatcher {
   void add_abandoned(std::vector<core::DirectorWatch>& watches) const;
   core::OutageJudge* outage_judge(const std::string& service) const;
   void hasten(Watched& watched);
-  void call_canaries(Watched& watched);
+  void call_probes(Watched& watched);
   void look_at(const std::string& service, Watched& watched, Index applied);
   void seen(const std::string& service, Index applied, core::Time began,
             Result<directors::Survey> survey);

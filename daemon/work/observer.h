@@ -36,7 +36,11 @@ class Observer {
   Observer& operator=(const Observer&) = delete;
 
   void watch(const std::vector<core::Watch>& watches);
-  void hurry(const std::string& node, core::Duration gap) { scheduler_.hurry(node, gap); }
+  void hurry(const std::string& node, core::Duration gap, core::Question which) {
+    scheduler_.hurry(node, gap, which);
+  }
+  /// Of nodes and services that are slow, as entries of MemberFacts::lacks.
+  std::map<std::string, std::string> warnings() const { return judge_.warnings(); }
   /// For a new leader.
   void tell_all();
   const core::LookCounts& counts() const { return scheduler_.counts(); }

@@ -154,7 +154,9 @@ Status Work::start(GroupSide& group, const api::ServerConfig& api) {
     tell_lacks();
   });
   judging_.start_repeating(std::chrono::seconds(1), [this] {
-    if (outages_.judge(io::Loop::now())) tell_lacks();
+    const bool outage_news = outages_.judge(io::Loop::now());
+    const AtHand::Lacks before = std::exchange(slow_, observer_.warnings());
+    if (outage_news || slow_ != before) tell_lacks();
   });
   telling_time_.start_repeating(kLogTimeEvery, [this] {
     group_->applied([this](Index, core::Time now) { log_time_ = now; });
@@ -203,6 +205,7 @@ void Work::tell_lacks() {
   AtHand::Lacks lacks = lacks_;
   lacks.insert(container_problems_.begin(), container_problems_.end());
   lacks.insert(outages_.reports().begin(), outages_.reports().end());
+  lacks.insert(slow_.begin(), slow_.end());
   const std::string why = behind_.why(config_.self);
   if (!why.empty()) lacks[core::behind_key(config_.self)] = why;
   if (!data_disk_.problem().empty()) lacks[core::disk_key(config_.self)] = data_disk_.problem();

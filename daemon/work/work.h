@@ -109,6 +109,7 @@ class Work final : public api::Backend {
   DirectorWatcher directors_;
   AtHand at_hand_;
   AtHand::Lacks lacks_;  // as at_hand_ found them
+  AtHand::Lacks slow_;   // as observer_ warns of them
   ContainerCheck containers_;
   ContainerCheck::Problems container_problems_;
   core::Behind behind_;

@@ -79,6 +79,8 @@ enum class Count : std::uint8_t {
   Diversions,
   DivertedMs,
   FalseDowns,
+  Misled,   // requests that went to a server after its fault
+  FoundMs,  // until a faulty server was first out of traffic
   FalseActs,
   Alerts,
   RequestMs,  // the sum of the requests' times
@@ -152,6 +154,8 @@ inline constexpr std::array kCountNames = std::to_array<std::string_view>({"even
                                                                            "diversions",
                                                                            "diverted_ms",
                                                                            "false_downs",
+                                                                           "misled",
+                                                                           "found_ms",
                                                                            "false_acts",
                                                                            "alerts",
                                                                            "request_ms",

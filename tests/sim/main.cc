@@ -61,6 +61,11 @@ Outcome run_seed(const Options& order, std::uint64_t seed, std::size_t members) 
   return World(seed, members, profile_of(order, seed), order.trace).run();
 }
 
+std::string fault_option(const noise::Order& order) {
+  if (order.fault == noise::Fault::None) return " --minutes " + std::to_string(order.minutes);
+  return std::string(" --fault ") + noise::kFaultNames.at(std::size_t(order.fault));
+}
+
 /// What a worker says on its pipe: one before a seed, one after it.
 struct Word {
   std::uint64_t seed = 0;
@@ -179,7 +184,8 @@ class Run {
       const std::string members = order_.members == "both" ? "" : " --members " + order_.members;
       const std::string hunted = profile_of(order_, word.seed);
       std::string profile = hunted == "default" ? "" : " --profile " + hunted;
-      if (hunted == kTraffic) profile += " --case " + order_.noise.llm_case;
+      if (hunted == kTraffic)
+        profile += " --case " + order_.noise.llm_case + fault_option(order_.noise);
       const std::string mutant = order_.mutant.empty() ? "" : " --mutant " + order_.mutant;
       std::fprintf(stderr,
                    "seed %llu: %s\n  repeat: ./dev sim --first-seed %llu --seeds 1%s%s%s --trace\n",
@@ -242,9 +248,9 @@ double per_node_ms(const Total& total, Count milliseconds) {
   return noise::per_node_day(total.counts, milliseconds) / kMsPerDay;
 }
 
-/// Reports it if healthy nodes were diverted for half a percent of their time.
+/// Reports it if healthy nodes were diverted for 0.2% of their time.
 bool is_seldom_diverted(const Options& order, const Total& total) {
-  constexpr double kShareMax = 0.005;
+  constexpr double kShareMax = 0.002;
   const double share = per_node_ms(total, Count::DivertedMs);
   if (share < kShareMax || order.noise.slower != 1 || order.noise.errors != 0) return true;
   std::fprintf(stderr, "healthy nodes were diverted for %.2f %% of the time\n", share * 100);
@@ -254,7 +260,9 @@ bool is_seldom_diverted(const Options& order, const Total& total) {
 /// Reports it if a fleet without a faulty node raised an alert.
 bool is_quiet(const Options& order, const Total& total) {
   const auto alerts = static_cast<unsigned long long>(total.counts[Count::Alerts]);
-  if (alerts == 0 || order.noise.slower != 1 || order.noise.errors != 0) return true;
+  if (alerts == 0 || order.noise.fault != noise::Fault::None || order.noise.slower != 1 ||
+      order.noise.errors != 0)
+    return true;
   std::fprintf(stderr, "healthy fleets raised %llu alerts\n", alerts);
   return false;
 }
@@ -327,6 +335,13 @@ int run(int argc, char** argv) {
   for (const noise::LlmCase& one : noise::llm_cases()) cases.push_back(one.name);
   app.add_option("--case", order.noise.llm_case, "traffic: only this one")
       ->check(CLI::IsMember(cases));
+  std::map<std::string, noise::Fault> faults;
+  for (std::size_t i = 1; i < noise::kFaultNames.size(); ++i)
+    faults[noise::kFaultNames.at(i)] = noise::Fault(i);
+  app.add_option("--fault", order.noise.fault, "traffic: one node gets this fault")
+      ->transform(CLI::CheckedTransformer(faults));
+  app.add_option("--minutes", order.noise.minutes, "traffic: of each seed, without a fault")
+      ->check(CLI::Range(1, 1440));
   app.add_option("--load", order.noise.load,
                  "noise: times what the fleet can do; traffic: times the case's rate")
       ->check(CLI::Range(0.01, 100.0));

@@ -1,6 +1,6 @@
 // DirectorLook: what one look at a director shows, as one host read it: each server with what the
 // director counted of it, and the requests that run there. What that means of a node is decided in
-// core/evidence.h.
+// detect/requests/.
 #pragma once
 
 #include <cstdint>

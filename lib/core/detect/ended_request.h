@@ -1,5 +1,5 @@
 // EndedRequest: one request of a user, as the director's own log tells its end. What many of them
-// say of a node is decided in core/gray.h.
+// say of a node is decided in detect/requests/.
 #pragma once
 
 #include <cstdint>

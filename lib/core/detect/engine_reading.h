@@ -8,6 +8,15 @@
 
 namespace fettle::core {
 
+/// Readings of an engine's counters.
+inline constexpr const char* kHeartbeat = "heartbeat";
+inline constexpr const char* kRunning = "running";
+inline constexpr const char* kWaiting = "waiting";
+inline constexpr const char* kMemory = "kv";
+inline constexpr const char* kAsleep = "asleep";
+/// Requests that the director on this host has there, if the node answers none of them.
+inline constexpr const char* kGiven = "given";
+
 /// Nothing: the sample is of another probe, or the engine has no such number.
 inline std::optional<double> engine_reading(const Sample& sample, const char* name) {
   const auto reading = sample.readings.find(name);

@@ -47,9 +47,7 @@ void Judge::watch(const std::vector<Watch>& watches) {
     kept.insert_or_assign(watch.node, std::move(node));
   }
   nodes_ = std::move(kept);
-  std::set<std::string> names;
-  for (const auto& [name, node] : nodes_) names.insert(name);
-  signals_.keep(names);
+  signals_.watch(watches);
   load_.watch(watches);
   std::erase_if(turns_, [this](const Turned& turn) { return !nodes_.contains(turn.node); });
 }

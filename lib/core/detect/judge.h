@@ -93,6 +93,8 @@ class Judge {
   /// Every opinion as it stands, with the sequence it was returned under, ages taken at `now`; for
   /// a new leader or a new link; by node. Nodes that nothing was returned about are left out.
   std::vector<Opinion> table(Time now) const;
+  /// See Signals::warnings().
+  std::map<std::string, std::string> warnings() const { return signals_.warnings(); }
 
  private:
   struct ProbeState {

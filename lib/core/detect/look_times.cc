@@ -253,9 +253,10 @@ void LookTimes::send_canaries(const std::string& node, bool following, Time now)
   }
 }
 
-void LookTimes::hurry(const std::string& node, Duration gap, const Now& now) {
+void LookTimes::hurry(const std::string& node, Duration gap, const Now& now, Question which) {
   for (auto& [key, target] : of_node(node)) {
-    const bool decides = is_canary(target.spec.question()) && target.spec.affects == Affects::Down;
+    const bool decides = target.spec.question() == which &&
+                         (which != kCanary || target.spec.affects == Affects::Down);
     if (!decides || target.in_flight || target.follows) continue;
     target.hurried = true;
     set_due(target, std::min(target.due, std::max(now.at, target.began + gap)));

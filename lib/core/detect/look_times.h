@@ -103,9 +103,9 @@ class LookTimes {
   void finished(const Target& target, const Judgement& judgement, const Now& now);
   /// A kept connection to the node was closed.
   void alarm(const std::string& node, const Now& now);
-  /// The node's traffic calls for a canary, at least `gap` after the start of the last one. One in
-  /// flight will do. DivertJudge bounds how often it calls.
-  void hurry(const std::string& node, Duration gap, const Now& now);
+  /// The node's traffic calls for a canary or for the engine's counters, at least `gap` after the
+  /// start of the last such probe. One in flight will do. RequestJudge bounds how often it calls.
+  void hurry(const std::string& node, Duration gap, const Now& now, Question which = kCanary);
 
  private:
   using Key = std::pair<std::string, std::string>;  // node, probe

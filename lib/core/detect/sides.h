@@ -1,5 +1,5 @@
-// Sides: the ended requests of two sides of a service, one node beside its peers, or a new version
-// beside the old one, as GrayJudge and VersionJudge weigh them.
+// Sides: the ended requests of two sides of a service, a new version beside the old one,
+// as VersionJudge weighs them.
 #pragma once
 
 #include <algorithm>

@@ -1,9 +1,8 @@
 #include "core/detect/signals.h"
 
 #include <algorithm>
-#include <cmath>
+#include <set>
 #include <utility>
-#include <vector>
 
 namespace fettle::core {
 namespace {
@@ -25,14 +24,28 @@ void follow(std::optional<Time>& since, bool is_so, Time at) {
 
 }  // namespace
 
-void Signals::keep(const std::set<std::string>& nodes) {
+void Signals::watch(const std::vector<Watch>& watches) {
+  std::set<std::string> nodes;
+  std::map<std::string, std::map<std::string, std::uint64_t>> versions;  // by service and node
+  for (const Watch& watch : watches) {
+    nodes.insert(watch.node);
+    versions[watch.service][watch.node] = watch.version;
+  }
   std::erase_if(engines_, [&](const auto& engine) { return !nodes.contains(engine.first); });
-  std::erase_if(canaries_, [&](const auto& canary) { return !nodes.contains(canary.first); });
+  std::erase_if(in_vain_, [&](const auto& canary) { return !nodes.contains(canary.first); });
+  std::erase_if(speeds_, [&](const auto& speed) { return !versions.contains(speed.first); });
+  for (const auto& [service, of_nodes] : versions) speeds_[service].keep(of_nodes);
 }
 
 Outcome Signals::outcome(const std::string& service, const Question& question, const Sample& sample,
                          Outcome seen) {
-  if (is_progress(question) && seen == Outcome::Pass) return progress(sample);
+  if (is_progress(question) && seen == Outcome::Pass) {
+    if (const auto running = number(sample.readings, kRunning)) {
+      speeds_[service].loaded(sample.node,
+                              *running + number(sample.readings, kWaiting).value_or(0));
+    }
+    return progress(sample);
+  }
   if (is_progress(question)) engines_[sample.node].asleep = false;  // it is not known any more
   if (is_progress(question) && seen == Outcome::Nothing && still_stands(sample.node)) {
     return Outcome::NoProgress;
@@ -46,11 +59,11 @@ Outcome Signals::outcome(const std::string& service, const Question& question, c
 }
 
 Outcome Signals::canary(const std::string& service, const Sample& sample, Outcome seen) {
-  canaries_[sample.node].in_vain = seen == Outcome::Timeout;
-  if (seen == Outcome::Pass) return crawls(service, sample) ? Outcome::Crawls : seen;
+  in_vain_[sample.node] = seen == Outcome::Timeout;
+  if (seen == Outcome::Pass) return speeds_[service].crawls(sample) ? Outcome::Crawls : seen;
   if (seen != Outcome::CannotProbe && sleeps(sample.node)) return Outcome::Nothing;
   if (seen != Outcome::Timeout || !moves(sample)) return seen;
-  return is_slow(service, sample) ? Outcome::Crawls : Outcome::Full;
+  return speeds_[service].crawls(sample) ? Outcome::Crawls : Outcome::Full;
 }
 
 Outcome Signals::progress(const Sample& sample) {
@@ -153,12 +166,12 @@ bool Signals::works(const std::string& node, Time at) const {
 /// Without a canary nothing would end this at a node that is out of traffic.
 bool Signals::still_stands(const std::string& node) const {
   const auto engine = engines_.find(node);
-  return engine != engines_.end() && engine->second.stood && canaries_.contains(node);
+  return engine != engines_.end() && engine->second.stood && in_vain_.contains(node);
 }
 
 bool Signals::asked_in_vain(const std::string& node) const {
-  const auto canary = canaries_.find(node);
-  return canary != canaries_.end() && canary->second.in_vain;
+  const auto canary = in_vain_.find(node);
+  return canary != in_vain_.end() && canary->second;
 }
 
 bool Signals::sleeps(const std::string& node) const {
@@ -173,42 +186,13 @@ bool Signals::moves(const Sample& canary) const {
          *engine->second.moves_since >= canary.at;
 }
 
-bool Signals::is_slow(const std::string& service, const Sample& canary) {
-  const auto usual = expected(service, canary.node);
-  std::optional<Crawl>& crawl = canaries_[canary.node].crawl;
-  const auto exceeds = [&](double pace, double times) {
-    return canary.latency >= kSlowMin && log2_of(canary.latency) - pace > std::log2(times);
-  };
-  const bool lasts = crawl && canary.at - crawl->since >= kCrawlsFor;
-  const bool slow = usual && (exceeds(*usual, kCrawls) ||
-                              (lasts && exceeds(crawl->usual, kCrawls) && exceeds(*usual, kAlike)));
-  if (!slow) crawl.reset();
-  if (slow && !crawl) crawl = Crawl{canary.at, *usual};
-  return slow;
-}
-
-bool Signals::crawls(const std::string& service, const Sample& sample) {
-  const bool slow = is_slow(service, sample);
-  Canary& canary = canaries_[sample.node];
-  if (canary.service != service) canary = {.service = service, .pace = {}, .in_vain = false};
-  constexpr std::size_t kNewest = 3, kOldest = 100;
-  canary.pace.follow(log2_of(sample.latency), slow, kNewest, kOldest);
-  return slow;
-}
-
-std::optional<double> Signals::expected(const std::string& service, const std::string& node) const {
-  constexpr std::size_t kKnown = 2;
-  std::vector<double> peers;
-  const Pace* own = nullptr;
-  for (const auto& [name, canary] : canaries_) {
-    if (canary.service != service || canary.pace.count < kKnown) continue;
-    if (name == node) {
-      own = &canary.pace;
-    } else {
-      peers.push_back(canary.pace.now);
-    }
+std::map<std::string, std::string> Signals::warnings() const {
+  std::map<std::string, std::string> all;
+  for (const auto& [service, speed] : speeds_) {
+    for (auto& [node, text] : speed.warnings(service))
+      all[slow_key(service, node)] = std::move(text);
   }
-  return usual_pace(std::move(peers), own);
+  return all;
 }
 
 }  // namespace fettle::core

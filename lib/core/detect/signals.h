@@ -13,11 +13,10 @@
 //   one rank that stands still beside others that move is no progress too.
 //
 // - Full: a canary was not answered in time, but the heartbeat moved meanwhile. That says nothing
-//   against the node, unless its peers answer a canary at once: then it crawls. It takes two looks
+//   against the node, unless its load does not explain that: then it crawls. It takes two looks
 //   at the counters within one canary.
 //
-// - Crawls: a canary took kCrawls times as long as at the peers of its service, and kSlowMin at
-//   least. After kCrawlsFor it lasts until the node is faster, or its peers are about as slow.
+// - Crawls: a canary took far longer than it used to, and the peers' did not (CanarySpeed).
 //
 // - Nothing to see: the engine has no work, and the node's canary got no answer. The engine may be
 //   well, and what is in front of it may hang: it does not speak for the node, as one that works
@@ -31,38 +30,27 @@
 #include <cstddef>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
+#include <vector>
 
-#include "core/detect/pace.h"
+#include "core/detect/engine_reading.h"
+#include "core/detect/requests/canary_speed.h"
 #include "core/model/sample.h"
 #include "core/model/time.h"
 
 namespace fettle::core {
-
-/// Readings of an engine's counters.
-inline constexpr const char* kHeartbeat = "heartbeat";
-inline constexpr const char* kRunning = "running";
-inline constexpr const char* kWaiting = "waiting";
-inline constexpr const char* kMemory = "kv";
-inline constexpr const char* kAsleep = "asleep";
-/// Requests that the director on this host has there, if the node answers none of them.
-inline constexpr const char* kGiven = "given";
 
 class Signals {
  public:
   static constexpr Duration kStill = std::chrono::seconds(10);
   static constexpr Duration kStuck = std::chrono::seconds(30);
   static constexpr Duration kLongestPrefill = std::chrono::minutes(1);  // unless the probe says
-  static constexpr Duration kSlowMin = std::chrono::milliseconds(500);
   /// A node that crawls must do so for this long: a batch of long requests looks the same.
   static constexpr Duration kCrawlsFor = std::chrono::seconds(30);
-  /// Peers are about as slow as a node that takes less than so many times as long.
-  static constexpr double kAlike = 3;
   static constexpr Duration kWorksFor = std::chrono::minutes(1);
 
   /// Forgets all other nodes.
-  void keep(const std::set<std::string>& nodes);
+  void watch(const std::vector<Watch>& watches);
   /// What the look counts as; `seen`: what it is by itself.
   Outcome outcome(const std::string& service, const Question& question, const Sample& sample,
                   Outcome seen);
@@ -70,6 +58,8 @@ class Signals {
   Findings frozen(const std::string& node, const Options& options) const;
   /// Its heartbeat has moved within kWorksFor.
   bool works(const std::string& node, Time at) const;
+  /// See CanarySpeed::warnings(); by slow_key().
+  std::map<std::string, std::string> warnings() const;
 
  private:
   struct Rank {
@@ -90,16 +80,6 @@ class Signals {
     bool asleep = false;
     std::map<std::string, Rank> ranks;
   };
-  struct Crawl {
-    Time since;
-    double usual = 0;  // the peers' pace then
-  };
-  struct Canary {
-    std::string service;
-    Pace pace;
-    bool in_vain = false;  // the newest one got no answer in time
-    std::optional<Crawl> crawl{};
-  };
 
   Outcome progress(const Sample& sample);
   Outcome canary(const std::string& service, const Sample& sample, Outcome seen);
@@ -109,12 +89,10 @@ class Signals {
   bool asked_in_vain(const std::string& node) const;
   bool sleeps(const std::string& node) const;
   bool moves(const Sample& canary) const;
-  bool is_slow(const std::string& service, const Sample& canary);
-  bool crawls(const std::string& service, const Sample& canary);
-  std::optional<double> expected(const std::string& service, const std::string& node) const;
 
-  std::map<std::string, Engine> engines_;   // by node
-  std::map<std::string, Canary> canaries_;  // by node
+  std::map<std::string, Engine> engines_;      // by node
+  std::map<std::string, bool> in_vain_;        // by node: its newest canary got no answer in time
+  std::map<std::string, CanarySpeed> speeds_;  // by service
 };
 
 }  // namespace fettle::core

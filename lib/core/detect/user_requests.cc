@@ -9,63 +9,46 @@ namespace fettle::core {
 
 void UserRequests::watch(const DirectorWatch& watch, Time at) {
   source_ = stable_hash(encode(watch.options));
-  if (outlier_ != watch.outlier) {
-    outlier_ = watch.outlier;
-    begin_anew();
-  }
   if (servers_ != watch.servers) {
     servers_ = watch.servers;
-    evidence_.watch(servers_);
-    gray_.watch(servers_);
     losses_.clear();
   }
   std::map<std::string, bool> fresh;
   for (const auto& [node, server] : servers_) fresh[server] = watch.fresh.contains(node);
   versions_.watch(fresh, watch.compare, at);
-  pending_.watch(watch, at);
-  unseen_.watch(watch);
   diverts_ = watch.diverts;
-  divert_.watch(servers_, diverts_);
-  evidence_.judged(suspects_of(watch), at);
+  judge_.watch(watch, at);
   for (const auto& [node, server] : servers_) losses_[server].judged(watch.bad.contains(node), at);
 }
 
-/// What the log told of is judged apart from what counters tell, and only more of the same would
-/// end a suspicion.
-void UserRequests::begin_anew() {
-  gray_ = GrayJudge(outlier_.value_or(Outlier{}));
-  gray_.watch(servers_);
-  versions_.begin_anew();
-}
-
 bool UserRequests::probed(const Sample& sample, Outcome counted) {
-  if (sample.from == From::Host) return false;  // it is no request, and a fault comes as a verdict
-  pending_.probed(sample, counted);
-  unseen_.probed(sample);
   const auto server = servers_.find(sample.node);
-  if (server != servers_.end()) divert_.probed(server->second, sample, counted);
-  const bool news = divert_.take_news();
-  return evidence_.probed(sample.node, sample.probe, counted, sample.at + sample.latency) || news;
+  // What a node's host reports is no request, and comes as a verdict.
+  if (sample.from == From::Host || server == servers_.end()) return false;
+  judge_.probed(server->second, sample, counted);
+  return judge_.take_news();
 }
 
 bool UserRequests::doubted(const std::string& node, Time at) {
   const auto server = servers_.find(node);
-  if (server != servers_.end()) divert_.doubted(server->second, at);
-  return divert_.take_news();
+  if (server != servers_.end()) judge_.doubted(server->second, at);
+  return judge_.take_news();
 }
 
 bool UserRequests::needs_requests(Time now) const {
-  const bool affordable =
-      running_ <= kListedMax && now - listed_ >= kListingPerRequest * std::int64_t(running_);
-  return evidence_.needs_requests() || (poll_due(now) != kNever && affordable);
+  const bool affordable = now - listed_ >= kListingPerRequest * std::int64_t(running_);
+  return judge_.doubts_probes() || judge_.has_pause() || (is_busy(now) && affordable);
+}
+
+bool UserRequests::is_busy(Time now) const {
+  constexpr Duration kIdleAfter = std::chrono::seconds(10);
+  return counts_running_ && busy_ && now - *busy_ < kIdleAfter;
 }
 
 Time UserRequests::poll_due(Time began) const {
-  constexpr Duration kIdleAfter = std::chrono::seconds(10);
-  const bool busy = counts_running_ && busy_ && began - *busy_ < kIdleAfter;
-  if (!diverts_ || servers_.size() < 2 || !(busy || divert_.suspects())) return kNever;
-  const Time due = began + (logged_ ? kPollLogged : kPollUnlogged);
-  return std::clamp(divert_.due(), began + kPollUnlogged, due);
+  const bool needed = is_busy(began) || judge_.has_open_breaker();
+  if (!diverts_ || servers_.size() < 2 || !needed) return kNever;
+  return began + (logged_ ? kPollLogged : kPollUnlogged);
 }
 
 DirectorView UserRequests::take(const DirectorLook& look, const Log& log, Time began, Time now) {
@@ -81,25 +64,14 @@ DirectorView UserRequests::take(const DirectorLook& look, const Log& log, Time b
   deaf_ = missed && !log.path.empty() && log.problem.empty();
   unheard_ = deaf_ ? log.path + ": requests are answered, and few are written there" : log.problem;
   const bool logged = !log.path.empty() && unheard_.empty();
-  if (std::exchange(logged_, logged) != logged) begin_anew();
+  // What the log told of a version cannot be compared with what counters tell.
+  if (std::exchange(logged_, logged) != logged) versions_.begin_anew();
   counts_running_ = look.counts_running;
   count(look, logged, now);
-  divert_.take(look, logged, began, now);
-  divert_.take_news();  // the view carries it
   if (look.requests) listed_ = began;
-  DirectorView view{.process = look.process, .servers = evidence_.take(look, began, logged)};
-  if (look.requests) pending_.learn_timeout(look.process, *look.requests);
-  if (look.requests && !look.requests->whole) pending_.missed(began);
-  for (auto& [node, server] : view.servers) {
-    const ServerLook& seen = look.servers.at(servers_.at(node));
-    const auto unseen = unseen_.take(node, seen.may_run || !look.counts_running, server.admin, now);
-    const bool runs = look.older_runs || seen.running > 0 || unseen != UnseenRequests::Runs::None;
-    server.idle = server.idle && unseen != UnseenRequests::Runs::Maybe;
-    server.pending = pending_.take(node, runs, evidence_.last_response(node), began);
-    divert_.describe(servers_.at(node), server, now);
-  }
+  DirectorView view{.process = look.process, .servers = judge_.polled(look, logged, now)};
   view.kind = kind_.kind();
-  view.backup = evidence_.has_backup(look);
+  view.backup = has_backup(look);
   view.lost = losses(now);
   view.compared = versions_.said(now);
   view.asked = {.source = source_,
@@ -111,29 +83,33 @@ DirectorView UserRequests::take(const DirectorLook& look, const Log& log, Time b
 
 DirectorView UserRequests::failed(const std::string& why, Time now) {
   unheard_ = why;
-  pending_.missed(now);
+  judge_.poll_failed(now);
   DirectorView view{.problem = why};
   view.lost = losses(now);
   return view;
 }
 
+/// A `backup` server that is no node of the service would take the requests if no node did.
+bool UserRequests::has_backup(const DirectorLook& look) const {
+  return std::ranges::any_of(look.servers, [&](const auto& server) {
+    const auto& [name, at] = server;
+    return at.view.backup && at.view.sends && !at.check_fails && !losses_.contains(name);
+  });
+}
+
 /// What the counters of a look tell of requests.
 void UserRequests::count(const DirectorLook& look, bool logged, Time now) {
-  std::map<std::string, std::uint64_t> running;  // by server
+  running_ = 0;
   for (const auto& [node, name] : servers_) {
     const auto server = look.servers.find(name);
     if (server == look.servers.end()) continue;
-    gray_.serves(name, server->second.view.sends, now);
     versions_.serves(name, server->second.view.sends, now);
-    running[name] = server->second.running;
+    running_ += server->second.running;
   }
-  running_ = 0;
-  for (const auto& [server, count] : running) running_ += count;
   if (std::exchange(asked_, look.asked) != look.asked || running_ > 0) busy_ = now;
-  gray_.holds(std::move(running));
   for (const auto& [server, request] : counted_.take(look, logged)) {
-    if (!logged) divert_.ended(server, request, std::nullopt, now);
-    if (request.ending != Ending::Refused) ended(server, request, now);
+    if (request.ending != Ending::Refused) versions_.ended(server, request, now);
+    ended(server, request, now);
   }
 }
 
@@ -144,15 +120,13 @@ bool UserRequests::heard(const EndedRequest& request, Time at) {
   // A log that leaves out what went well would speak against every node.
   if (!logged_) return false;
   busy_ = at;
-  evidence_.ended(request.server, request, at);
-  divert_.ended(request.server, request, gray_.crawled(request.server, request, at), at);
+  versions_.ended(request.server, request, at);
   ended(request.server, request, at);
-  return divert_.take_news();
+  return judge_.take_news();
 }
 
 void UserRequests::ended(const std::string& server, const EndedRequest& request, Time at) {
-  versions_.ended(server, request, at);
-  const auto loss = gray_.ended(server, request, at);
+  const auto loss = judge_.ended(server, request, logged_, at);
   const auto losses = losses_.find(server);
   if (loss && losses != losses_.end()) losses->second.lost(*loss, at);
 }
@@ -171,8 +145,7 @@ std::map<std::string, Losses> UserRequests::losses(Time now) {
 UsersSay UserRequests::say(const std::string& node, Time at) const {
   const auto server = servers_.find(node);
   if (server == servers_.end()) return {.why = "the director has no part in its traffic"};
-  if (auto diverted = divert_.say(server->second, at)) return *std::move(diverted);
-  UsersSay users = gray_.say(server->second, at);
+  UsersSay users = judge_.say(server->second, at);
   // While the log is silent, the counters can still show that the node is worse than its peers.
   const bool speaks_for = users.outcome == Outcome::Pass || users.outcome == Outcome::Nothing;
   if (speaks_for && !unheard_.empty()) {

@@ -1,8 +1,7 @@
 // UserRequests: how the requests of a service's users fare at one director of it. Its looks and the
 // lines of its log go in; what the group is told comes out, and a word on each node for the probe
-// `traffic`. EvidenceJudge tells a busy node from a hung one, GrayJudge a sick one from its peers,
-// DivertJudge who should get no new requests; LossCount counts what a fault costs. Pure; it has no
-// clock.
+// `traffic`. RequestJudge judges the nodes, VersionJudge a rollout; LossCount counts what a fault
+// costs. Pure; it has no clock.
 //
 // Without a log, or while few requests are written there, the director's counters must do.
 #pragma once
@@ -13,12 +12,8 @@
 #include <string>
 
 #include "core/detect/counted_requests.h"
-#include "core/detect/divert_judge.h"
-#include "core/detect/evidence.h"
-#include "core/detect/gray.h"
 #include "core/detect/log_hearing.h"
-#include "core/detect/pending_requests.h"
-#include "core/detect/unseen_requests.h"
+#include "core/detect/requests/request_judge.h"
 #include "core/detect/usual_kind.h"
 #include "core/detect/versions.h"
 #include "core/model/director_view.h"
@@ -35,10 +30,8 @@ class UserRequests {
   /// request log only a poll shows a failure.
   static constexpr Duration kPollLogged = std::chrono::milliseconds(200);
   static constexpr Duration kPollUnlogged = std::chrono::milliseconds(100);
-  /// For DivertJudge, the running requests are listed at most once in this time for each of them.
+  /// While all is well, the running requests are listed at most once in this time for each of them.
   static constexpr Duration kListingPerRequest = std::chrono::milliseconds(1);
-  /// A longer list would be cut off.
-  static constexpr std::uint64_t kListedMax = 2000;
   /// How the director's log of requests is read.
   struct Log {
     std::string path;     // empty: the spec names none, or its place is not allowed
@@ -49,19 +42,20 @@ class UserRequests {
   void watch(const DirectorWatch& watch, Time at);
   /// What a probe of this host's observer counted as. True: a look is due at once.
   bool probed(const Sample& sample, Outcome counted);
-  /// See EvidenceJudge.
-  bool suspects() const { return evidence_.suspects(); }
+  /// Probes fail at a node, or its verdict is bad.
+  bool suspects() const { return judge_.doubts_probes(); }
+  /// The next poll should list the running requests.
   bool needs_requests(Time now) const;
   /// This host wants a node diverted.
-  bool is_diverting() const { return diverts_ && divert_.suspects(); }
+  bool is_diverting() const { return diverts_ && judge_.has_open_breaker(); }
   /// When diversions need the next poll, after one that began at `began`. kNever: they need none.
   Time poll_due(Time began) const;
-  /// See CanaryResults::doubted(). True: a poll is due at once.
+  /// See RequestJudge::doubted(). True: a poll is due at once.
   bool doubted(const std::string& node, Time at);
   /// An operator ended the server's diversion.
-  void overruled(const std::string& server, Time at) { divert_.overruled(server, at); }
-  /// The canaries that traffic or a suspicion has called for since the last call.
-  DivertJudge::Canaries take_canaries() { return divert_.take_canaries(); }
+  void overruled(const std::string& server, Time at) { judge_.overruled(server, at); }
+  /// The probes that traffic or a suspicion has called for since the last call.
+  RequestJudge::Calls take_calls() { return judge_.take_calls(); }
 
   /// A look that began at `began` and is here at `now`. `log`: how the log is read now.
   DirectorView take(const DirectorLook& look, const Log& log, Time began, Time now);
@@ -78,19 +72,15 @@ class UserRequests {
   bool is_deaf() const { return deaf_; }
 
  private:
-  void begin_anew();
   void count(const DirectorLook& look, bool logged, Time now);
   void ended(const std::string& server, const EndedRequest& request, Time at);
+  bool has_backup(const DirectorLook& look) const;
+  bool is_busy(Time now) const;
   std::map<std::string, Losses> losses(Time now);
 
   std::map<std::string, std::string> servers_;  // by node
-  std::optional<Outlier> outlier_;
-  EvidenceJudge evidence_;
-  PendingRequests pending_;
-  UnseenRequests unseen_;
   UsualKind kind_;
-  GrayJudge gray_;
-  DivertJudge divert_;
+  RequestJudge judge_;
   bool diverts_ = false;
   bool counts_running_ = true;
   std::uint64_t running_ = 0;  // at the newest poll

@@ -169,10 +169,9 @@ void VersionJudge::learn(Server& server, const EndedRequest& request, Time at) {
     Pace& beside = server.beside[size == kAnySize ? 1 : 0];
     const double took = noticed(request.took);
     const double usual = thing.took.now;
-    thing.took.follow(took - (beside.count < kComparable ? 0 : beside.now), false, kNewest,
-                      kOldest);
-    if (thing.took.count > kKnown) beside.follow(took - usual, false, kOldest, kOldest);
-    thing.bytes.follow(std::log2(double(request.bytes) + 1), false, kOldest, kOldest);
+    thing.took.follow(took - (beside.count < kComparable ? 0 : beside.now), kNewest);
+    if (thing.took.count > kKnown) beside.follow(took - usual, kOldest);
+    thing.bytes.follow(std::log2(double(request.bytes) + 1), kOldest);
   }
 }
 

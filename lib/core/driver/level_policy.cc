@@ -100,6 +100,11 @@ Status check_level(const State& state, const Spec& spec) {
       if (state.level < kGateHostReports && is_host_kind(probe.kind)) {
         return refusal("kind: " + probe.kind, service.name, kGateHostReports);
       }
+      for (const char* key : {"outlier.failures", "outlier.pause"}) {
+        if (state.level < kGateRequestJudge && probe.options.contains(key)) {
+          return refusal(key, service.name, kGateRequestJudge);
+        }
+      }
     }
     for (const NodeSpec& node : service.nodes) {
       if (state.level < kGateHostReports && !node.gpus.empty()) {

@@ -34,6 +34,13 @@ const NodeAgreement& agreement_of(const State& state, const std::string& node) {
   return found == state.agreements.nodes.end() ? kNone : found->second;
 }
 
+std::uint64_t version_of(const State& state, const ServiceSpec& service, const NodeSpec& node) {
+  if (state.level < kGateRequestJudge) return 0;
+  return stable_hash(to_string(node.address) + "/" + service.model.id + "/" +
+                     service.model.revision) +
+         agreement_of(state, node.name).generation;
+}
+
 const ServiceAgreement& agreement_of(const State& state, const ServiceSpec& service) {
   static const ServiceAgreement kNone;
   const auto found = state.agreements.services.find(service.name);

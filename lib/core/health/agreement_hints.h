@@ -18,6 +18,8 @@ bool compares_results(const State& state, const ServiceSpec& service);
 /// An empty one if the state has none.
 const NodeAgreement& agreement_of(const State& state, const std::string& node);
 const ServiceAgreement& agreement_of(const State& state, const ServiceSpec& service);
+/// Changes with the node's address or model, in a rollout, and with `fettle accept`.
+std::uint64_t version_of(const State& state, const ServiceSpec& service, const NodeSpec& node);
 
 /// The opinion of an observer that finds a difference since the node's past was last dropped; or
 /// null. A model may miss a number by chance, so a fault at depth needs a quorum.

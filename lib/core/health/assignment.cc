@@ -232,6 +232,7 @@ std::map<std::string, std::vector<Watch>> watches_of(const State& state,
           watch.parts = spec.parts;
           if (spec.parts.empty()) watch.parts = {{spec.host, spec.unit, spec.gpus}};
         }
+        watch.version = version_of(state, service, spec);
         watch.turn = turn_of(state, node, member);
         if (has_canary(service)) watch.hints = hints_for(state, spec.name);
         if (std::ranges::count(node.observers, member) > 0) {

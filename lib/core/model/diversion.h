@@ -28,7 +28,7 @@ constexpr std::string_view to_string(DivertCause cause) {
 constexpr std::string_view in_plain_words(DivertCause cause) {
   constexpr std::array<std::string_view, 5> kWords{
       "nothing is suspected", "requests fail there, and its peers serve them",
-      "requests stand still there", "its responses take ten times as long as usual",
+      "requests stand still there", "its responses take far longer than usual",
       "its canary got an error or a wrong response"};
   return kWords.at(static_cast<std::size_t>(cause));
 }

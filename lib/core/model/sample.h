@@ -84,6 +84,7 @@ struct Watch {
   CanaryHints hints{};
   std::vector<PartSpec> parts{};  // of the node, on all hosts; only if this member's is one of them
   AgreementHints agreement{};
+  std::uint64_t version = 0;  // as DirectorWatch::versions has it
 
   /// From one look of this member to its next.
   Duration interval_of(const ProbeSpec& probe) const {
@@ -141,6 +142,12 @@ void fields(Archive& ar, ClassOpinion& v) {
 template <typename Archive>
 void fields(Archive& ar, Opinion& v) {
   ar(v.node, v.watch_revision, v.sequence, v.classes);
+}
+
+/// The key in MemberFacts::lacks of a warning that a node is slow; without a node, that all are.
+inline constexpr std::string_view kSlowKey = "slow/";
+inline std::string slow_key(const std::string& service, const std::string& node) {
+  return std::string(kSlowKey) + service + "/" + node;
 }
 
 /// False: requests of its users go well all the same.

@@ -5,6 +5,7 @@
 
 #include "core/cluster/member_keys.h"
 #include "core/health/assignment.h"
+#include "core/health/liveness.h"
 #include "core/health/troubles.h"
 #include "core/model/allow.h"
 #include "core/model/container_name.h"
@@ -143,11 +144,15 @@ void tell_lacks(Applying& ap) {
       const bool matters = needed.contains(thing) || thing == behind_key(name) ||
                            thing == certificate_key(name) || disk;
       if (matters) lacks[{.trouble = Trouble::Lacks, .thing = thing}].push_back(why);
+      if (ap.state.level >= kGateRequestJudge && thing.starts_with(kSlowKey) &&
+          is_live(ap.state, name)) {
+        lacks[{.trouble = Trouble::Slow, .thing = thing}].push_back(why);
+      }
     }
   }
   std::vector<Concern> over;
   for (const auto& [about, id] : ap.state.troubles) {
-    if (about.trouble != Trouble::Lacks) continue;
+    if (about.trouble != Trouble::Lacks && about.trouble != Trouble::Slow) continue;
     const auto now = lacks.find(about);
     // The sentence on a unit is the engine's own, and another version may have written it.
     const bool own_words = ap.state.level >= kGateFreeWording && about.thing.starts_with("unit/");

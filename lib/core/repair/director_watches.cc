@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "core/health/agreement_hints.h"
 #include "core/health/director_hosts.h"
 #include "core/health/hangs.h"
 #include "core/repair/diversions.h"
@@ -20,8 +21,14 @@ Outlier outlier_of(const ServiceSpec& service) {
     return double(integer_option(probe->options, option, std::llround(standard * unit))) / unit;
   };
   constexpr Outlier kStandard;
+  const auto pause = probe->options.find("outlier.pause");
+  const auto* declared =
+      pause == probe->options.end() ? nullptr : std::get_if<Duration>(&pause->second);
   return {.latency = number("outlier.latency", 1000, kStandard.latency),
-          .errors = number("outlier.errors", 100, kStandard.errors)};
+          .errors = number("outlier.errors", 100, kStandard.errors),
+          .pause = declared == nullptr ? kStandard.pause : *declared,
+          .failures = std::uint32_t(
+              integer_option(probe->options, "outlier.failures", kStandard.failures))};
 }
 
 }  // namespace
@@ -54,6 +61,8 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
     }
     for (const NodeSpec& spec : service.nodes) {
       watch.servers.emplace(spec.name, server_of(spec));
+      if (state.level >= kGateRequestJudge)
+        watch.versions[spec.name] = version_of(state, service, spec);
       const NodeState& node = state.nodes.at(spec.name);
       const bool bad = is_bad(node.verdict);
       const bool late = !bad && is_late(state, node);

@@ -229,6 +229,7 @@ void fields(Archive& ar, Watch& v) {
   since(ar, kGateCanaryHints, v.hints);
   since(ar, kGateHostReports, v.parts);
   since(ar, kGateAgreement, v.agreement);
+  since(ar, kGateRequestJudge, v.version);
 }
 template <typename Archive>
 void fields(Archive& ar, Outlier& v) {

@@ -12,6 +12,7 @@ namespace {
 /// Its web server is a process of its own, so the load does not slow it: some milliseconds.
 constexpr double kWebStretch = 0.1;
 constexpr double kSecondsPerToken = 0.0002;  // what each token that it writes adds to a step
+constexpr double kSlowFactor = 15;
 
 std::uint64_t tokens_of(const Work& work) {
   return std::uint64_t{work.prompt_tokens} + work.output_tokens;
@@ -20,7 +21,7 @@ std::uint64_t tokens_of(const Work& work) {
 }  // namespace
 
 bool BatchingServer::ask(Asker& asker, std::uint64_t ticket, const Work& work) {
-  if (chance_of(rng_) < flaws_.errors) {
+  if (chance_of(rng_) < flaws_.errors || fault() == Fault::Errors) {
     clock_.after(milliseconds(1), [&asker, ticket] { asker.answer_ends(ticket, false); });
     return true;
   }
@@ -62,11 +63,13 @@ void BatchingServer::begin_step() {
   if (!stepping_) return;
   const double lasts = machine_.step_s + kSecondsPerToken * double(writing) +
                        (machine_.chunk - budget) / machine_.prefill;
-  clock_.after(seconds(lasts * flaws_.slower), [this] { end_step(); });
+  clock_.after(seconds(lasts * flaws_.slower * (fault() == Fault::Slow ? kSlowFactor : 1)),
+               [this] { end_step(); });
 }
 
 /// The step that reads the end of a prompt also writes its first token.
 void BatchingServer::end_step() {
+  if (fault() == Fault::Hang || fault() == Fault::KeepAlive) return;
   Metrics after{.heartbeat = metrics_.heartbeat, .waiting = waiting_.size()};
   std::vector<Job> ended;
   const auto is_over = [](const Job& job) { return job.written >= job.work.output_tokens; };

@@ -73,7 +73,36 @@ void Fleet::set_up(const LlmCase& llm) {
     servers_.push_back(std::make_unique<BatchingServer>(clock_, rng_.split(), llm.machine, flaws));
   }
   add_users(std::make_unique<LlmDemand>(clock_, rng_.split(), llm, order_.load), true);
-  lasts_ = std::chrono::hours(1);
+  lasts_ = kCalm + std::chrono::minutes(order_.minutes);
+  if (order_.fault == Fault::None) return;
+  const Instant fails_at = kCalm + milliseconds(rng_.between(40'000, 55'000));
+  clock_.at(fails_at, [this] { fail(); });
+  lasts_ = fails_at + std::chrono::minutes(1);
+}
+
+void Fleet::fail() {
+  servers_.front()->fail(order_.fault, clock_.now());
+  requests_at_fault_ = servers_.front()->requests();
+  trace("s0", "fails");
+}
+
+bool Fleet::is_faulty(const std::string& node) const {
+  return node == "s0" && servers_.front()->fault() != Fault::None;
+}
+
+/// A hang with many requests is found at once, and no fault takes many more of them.
+void Fleet::check_found() {
+  constexpr std::size_t kMany = 25;
+  constexpr std::uint64_t kMisledMax = 40;
+  const Instant took = found_at_.value_or(clock_.now()) - servers_.front()->failed_at();
+  counts_[Count::FoundMs] += std::uint64_t(took / milliseconds(1));
+  counts_[Count::Misled] += users_->misled();
+  const bool hangs = order_.fault == Fault::Hang || order_.fault == Fault::KeepAlive;
+  if (hangs && requests_at_fault_ >= kMany && took > std::chrono::seconds(3)) {
+    violation_ = "a hang with many requests kept its traffic for " + core::to_string(took);
+  } else if (users_->misled() > kMisledMax) {
+    violation_ = std::to_string(users_->misled()) + " requests went to the faulty node";
+  }
 }
 
 /// The first server also has the flaws of the order.
@@ -157,7 +186,13 @@ Outcome Fleet::run() {
   found();
   clock_.after(kCalm, [this] { users_->start(); });
   look_at_director();
-  while (violation_.empty() && !outage_ && clock_.step(lasts_)) {
+  while (violation_.empty() && !outage_ && !isolated_ && clock_.step(lasts_)) {
+  }
+  if (order_.fault != Fault::None && violation_.empty()) check_found();
+  if (std::getenv("FETTLE_COMPARE") != nullptr) {
+    for (const auto& [what, count] : compared_)
+      std::fprintf(stderr, "compared %s %llu\n", what.c_str(),
+                   static_cast<unsigned long long>(count));
   }
   divert({});
   counts_[Count::Events] += clock_.events();
@@ -187,7 +222,10 @@ void Fleet::apply(core::Command command) {
       clock_.after(kReportTakes, [this, key = due->key] { deliver(key); });
     }
     const auto* perform = std::get_if<core::effect::Perform>(&effect);
-    if (perform != nullptr && violation_.empty() && !outage_) {
+    if (perform != nullptr && is_faulty("s0") && is_bad(engine_.state().nodes.at("s0").verdict)) {
+      found_at_ = found_at_.value_or(clock_.now());
+      isolated_ = true;
+    } else if (perform != nullptr && violation_.empty() && !outage_) {
       ++counts_[Count::FalseActs];
       violation_ = "acts on a node that works: " + perform->task.action;
     }
@@ -200,7 +238,7 @@ void Fleet::apply(core::Command command) {
 
 void Fleet::take(const core::Event& event) {
   note(event.node, event.kind + " " + event.value + " " + event.reason);
-  if (event.kind != "verdict.changed") return;
+  if (event.kind != "verdict.changed" || is_faulty(event.node)) return;
   if (event.value == to_string(core::Verdict::Degraded)) ++counts_[Count::Degraded];
   if (event.value != to_string(core::Verdict::Down)) return;
   if (users_->silence() >= kOutage) {
@@ -257,16 +295,19 @@ void Fleet::heard(std::string_view line) {
   if (!logged_) return;
   const auto request = directors::haproxy::read_log_line(line, 1);
   FETTLE_ASSERT(request);
+  old_evidence_.ended(request->server, *request, time_of(clock_.now()));
   outage_judge_.ended(*request, time_of(clock_.now()));
   if (requests_.heard(*request, time_of(clock_.now()))) {
     clock_.after(Instant{0}, [this] { look_at_director(); });
   }
-  call_canaries();
+  call_probes();
 }
 
 void Fleet::probed(const std::string& observer, const core::Sample& sample, core::Outcome counted) {
   if (observer != kAtDirector) return;
   outage_judge_.probed(sample, counted);
+  old_evidence_.probed(sample.node, sample.probe, counted, sample.at + sample.latency);
+  old_pending_.probed(sample, counted);
   if (requests_.probed(sample, counted)) look_at_director();
 }
 
@@ -321,7 +362,20 @@ void Fleet::look_at_director() {
       users_->look(requests_.needs_requests(now) || outage_judge_.needs_requests(now));
   if (!order_.llm_case.empty()) judge_outage(watch, seen);
   core::DirectorView view = requests_.take(seen, log, now, now);
-  call_canaries();
+  call_probes();
+  old_evidence_.watch(watch.servers);
+  old_evidence_.judged(core::suspects_of(watch), now);
+  old_pending_.watch(watch, now);
+  for (const auto& [name, old] : old_evidence_.take(seen, now, logged_)) {
+    const core::ServerView& is = view.servers.at(name);
+    const core::Pending pending = old_pending_.take(name, seen.servers.at(name).running > 0,
+                                                    old_evidence_.last_response(name), now);
+    const std::string of = is_faulty(name) ? "faulty " : "healthy ";
+    ++compared_[of + "evidence " + std::string(to_string(old.evidence)) + ">" +
+                std::string(to_string(is.evidence))];
+    ++compared_[of + "pending " + std::to_string(int(pending)) + ">" +
+                std::to_string(int(is.pending))];
+  }
   view.seen = Index{index_};
   auto news = core::news_of(engine_.state(), {kAtDirector, {{watch.service, std::move(view)}}});
   if (!news.views.empty()) {
@@ -344,28 +398,34 @@ void Fleet::judge_outage(const core::DirectorWatch& watch, const core::DirectorL
   outage_judge_.polled(watch, seen, logged_, now);
   core::MemberFacts facts = engine_.state().members.at(kAtDirector);
   const std::string& outage = outage_judge_.judge(now);
-  if (outage.empty() == facts.lacks.empty()) return;
-  facts.lacks.clear();
-  if (!outage.empty()) facts.lacks[core::outage_key(watch.service)] = outage;
+  auto lacks = observers_.front()->warnings();
+  if (!outage.empty()) lacks[core::outage_key(watch.service)] = outage;
+  if (std::exchange(facts.lacks, lacks) == lacks) return;
   apply(core::command::UpdateMembers{.facts = {std::move(facts)}});
 }
 
 void Fleet::divert(const std::set<std::string>& nodes) {
   std::erase_if(diverted_, [&](const auto& one) {
     if (nodes.contains(one.first)) return false;
-    counts_[Count::DivertedMs] += std::uint64_t((clock_.now() - one.second) / milliseconds(1));
+    const Instant healthy_until =
+        is_faulty(one.first) ? servers_.front()->failed_at() : clock_.now();
+    counts_[Count::DivertedMs] +=
+        std::uint64_t(std::max(healthy_until - one.second, Instant{0}) / milliseconds(1));
     users_->divert(servers_by_name_.at(one.first), false);
     return true;
   });
   for (const std::string& node : nodes) {
+    if (is_faulty(node)) found_at_ = found_at_.value_or(clock_.now());
     if (!diverted_.try_emplace(node, clock_.now()).second) continue;
-    ++counts_[Count::Diversions];
+    if (!is_faulty(node)) ++counts_[Count::Diversions];
     users_->divert(servers_by_name_.at(node), true);
   }
 }
 
-void Fleet::call_canaries() {
-  for (const auto& [node, gap] : requests_.take_canaries()) observers_.front()->hurry(node, gap);
+void Fleet::call_probes() {
+  for (const auto& [probe, gap] : requests_.take_calls()) {
+    observers_.front()->hurry(probe.first, gap, probe.second);
+  }
 }
 
 void Fleet::note(const std::string& who, const std::string& what) {

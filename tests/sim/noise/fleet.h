@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -20,6 +21,8 @@
 #include "tests/sim/noise/llm_cases.h"
 #include "tests/sim/noise/model_server.h"
 #include "tests/sim/noise/observer.h"
+#include "tests/sim/noise/old/evidence.h"
+#include "tests/sim/noise/old/pending_requests.h"
 #include "tests/sim/noise/users.h"
 
 namespace fettle::sim::noise {
@@ -33,6 +36,8 @@ struct Order {
   bool measures = false;    // a node that is called down is counted, and no violation
   bool tracing = false;
   bool divert = true;
+  Fault fault = Fault::None;   // of the first node of an LLM case; the run ends a minute later
+  std::uint32_t minutes = 60;  // of traffic in an LLM case without a fault
 };
 
 class Fleet {
@@ -74,7 +79,10 @@ class Fleet {
   void look_at_director();
   void judge_outage(const core::DirectorWatch& watch, const core::DirectorLook& seen);
   void divert(const std::set<std::string>& nodes);
-  void call_canaries();
+  void call_probes();
+  void fail();
+  bool is_faulty(const std::string& node) const;
+  void check_found();
   void heard(std::string_view line);
   void note(const std::string& who, const std::string& what);
   std::string busy_nodes() const;
@@ -91,6 +99,9 @@ class Fleet {
   std::vector<std::unique_ptr<Observer>> observers_;
   bool logged_;  // the director has a log of its requests; else its counters must do
   core::UserRequests requests_;
+  core::old::EvidenceJudge old_evidence_;
+  core::old::PendingRequests old_pending_;
+  std::map<std::string, std::uint64_t> compared_;
   core::OutageJudge outage_judge_;
   core::Engine engine_;
   std::uint64_t index_ = 0;
@@ -101,7 +112,10 @@ class Fleet {
   using Asked =
       std::pair<std::pair<std::string, std::string>, core::Question>;  // who, of which node
   std::set<Asked> bad_;
-  bool outage_ = false;  // nothing was called down wrongly, but the day ends
+  std::optional<Instant> found_at_;  // the faulty node was first diverted or isolated
+  std::size_t requests_at_fault_ = 0;
+  bool isolated_ = false;  // it is, and the run ends
+  bool outage_ = false;    // nothing was called down wrongly, but the day ends
   std::uint64_t hash_ = 0;
   std::string violation_;
 };

@@ -6,7 +6,7 @@
 #include <cmath>
 
 #include "base/check.h"
-#include "core/detect/gray.h"
+#include "core/detect/requests/users_say.h"
 #include "tests/sim/noise/fleet.h"
 
 namespace fettle::sim::noise {
@@ -49,8 +49,8 @@ void Observer::watch(const std::vector<core::Watch>& watches) {
   arm();
 }
 
-void Observer::hurry(const std::string& node, core::Duration gap) {
-  times_.hurry(node, gap, now());
+void Observer::hurry(const std::string& node, core::Duration gap, core::Question which) {
+  times_.hurry(node, gap, now(), which);
   arm();
 }
 
@@ -103,6 +103,7 @@ void Observer::look(Target& target) {
     }
     case Kind::Canary:
       target.questions = 0;
+      target.token_at = target.gap = Instant{0};
       later(target, target.began + target.spec().timeout, Outcome::Timeout);
       fleet_.clock().after(way() + server.health_takes(), [&target, number = target.looks] {
         if (target.in_flight && target.looks == number) target.by.ask(target);
@@ -148,6 +149,8 @@ void Observer::ask(Target& target) {
 /// As the real probe does, it ends a stream that stands still for half the timeout.
 void Observer::heard_token(Target& target, std::uint64_t number) {
   if (target.questions > 0) return;
+  const Instant before = std::exchange(target.token_at, fleet_.clock().now());
+  if (before != Instant{0}) target.gap = std::max(target.gap, target.token_at - before);
   fleet_.clock().after(target.spec().timeout / 2, [&target, number, token = ++target.tokens] {
     if (target.tokens == token) target.by.arrives(target, number, Outcome::Crawls);
   });
@@ -157,6 +160,8 @@ void Observer::answered(Target& target, std::uint64_t number, bool ok) {
   if (!target.in_flight || target.looks != number) return;
   ++target.tokens;
   if (!ok) return arrives(target, number, Outcome::BadStatus);
+  if (fleet_.server(target.node()).fault() == Fault::Garbage)
+    return arrives(target, number, Outcome::Nonsense);
   constexpr int kQuestions = 2;
   if (++target.questions < kQuestions) return ask(target);
   arrives(target, number, Outcome::Pass);
@@ -191,6 +196,7 @@ void Observer::finished(Target& target, Outcome outcome, Instant latency, core::
                       .from = target.spec().from,
                       .canary = target.kind == Kind::Canary,
                       .pace = fleet_.server(target.node()).batches() ? kPace : 0};
+  if (target.kind == Kind::Canary) sample.readings["gap"] = core::Duration(target.gap);
   if (target.kind == Kind::Counters) {
     sample.outcome = outcome == Outcome::Pass ? outcome : Outcome::Nothing;
     if (outcome == Outcome::Pass) sample.readings = fleet_.server(target.node()).counters();

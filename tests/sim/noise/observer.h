@@ -19,9 +19,10 @@ class Observer {
   Observer(Fleet& fleet, std::string name, Rng rng);
 
   void watch(const std::vector<core::Watch>& watches);
-  void hurry(const std::string& node, core::Duration gap);
+  void hurry(const std::string& node, core::Duration gap, core::Question which);
   const std::string& name() const { return name_; }
   bool stands_still() const;
+  std::map<std::string, std::string> warnings() const { return judge_.warnings(); }
 
  private:
   enum class Kind : std::uint8_t { Port, Health, Users, Counters, Canary };
@@ -40,6 +41,8 @@ class Observer {
     std::uint64_t looks = 0;   // numbers them: an older one is void
     int questions = 0;         // of a canary, answered so far
     std::uint64_t tokens = 0;  // numbers those of all its canaries, and their ends
+    Instant token_at{0};       // of its stream's newest token
+    Instant gap{0};            // the longest pause between two
     bool in_flight = false;
     std::uint32_t passes = 0;  // in a row
   };

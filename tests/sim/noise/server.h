@@ -1,6 +1,7 @@
 // Server: what users and observers see of a simulated inference server.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <vector>
@@ -22,6 +23,10 @@ struct Flaws {
   double slower = 1;  // times as slow
   double errors = 0;  // share of its responses that are errors
 };
+
+/// What may happen to a BatchingServer, as in `./dev bench traffic`.
+enum class Fault : std::uint8_t { None, Hang, KeepAlive, Slow, Garbage, Errors };
+inline constexpr std::array kFaultNames{"none", "hang", "keepalive", "slow", "garbage", "errors"};
 
 /// Who sent a request. `ticket` is the asker's own.
 class Asker {
@@ -50,6 +55,18 @@ class Server {
   virtual std::size_t requests() const = 0;
   /// It writes several responses at once.
   virtual bool batches() const = 0;
+
+  /// A fault never ends.
+  void fail(Fault fault, Instant now) {
+    fault_ = fault;
+    failed_at_ = now;
+  }
+  Fault fault() const { return fault_; }
+  Instant failed_at() const { return failed_at_; }
+
+ private:
+  Fault fault_ = Fault::None;
+  Instant failed_at_{0};
 };
 
 using Servers = std::vector<std::unique_ptr<Server>>;

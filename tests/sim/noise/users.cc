@@ -13,7 +13,8 @@ constexpr double kAnswerBytes = 2000;  // of a usual one
 constexpr std::uint64_t kErrorBytes = 150;
 // Of vLLM's chat completions.
 constexpr std::uint64_t kHeaderBytes = 170;
-constexpr std::uint64_t kEventBytes = 230;  // a token of a stream
+constexpr std::uint64_t kEventBytes = 230;   // a token of a stream
+constexpr std::uint64_t kCommentBytes = 20;  // that keeps a stream alive
 constexpr std::uint64_t kEnvelopeBytes = 550;
 constexpr std::uint64_t kTokenBytes = 4;
 
@@ -57,6 +58,7 @@ std::size_t Users::choose() {
 void Users::send() {
   const std::size_t server = choose();
   const Request request{.server = server, .ask = demand_->draw(), .began = clock_.now()};
+  if (servers_[server]->fault() != Fault::None) ++misled_;
   if (request.ask.models) return ask_for_models(server, request.ask.client);
   if (request.ask.fails) return ended(request, End::Failed);
   const std::uint64_t ticket = ++ticket_;
@@ -131,7 +133,14 @@ void Users::leave(std::uint64_t ticket) {
 
 std::uint64_t Users::bytes_so_far(const Request& request) const {
   if (request.answered == Instant{0}) return 0;
-  if (request.by_tokens()) return kHeaderBytes + kEventBytes * request.tokens;
+  const Server& server = *servers_[request.server];
+  const Instant comments = server.fault() == Fault::KeepAlive
+                               ? clock_.now() - std::max(server.failed_at(), request.began)
+                               : Instant{0};
+  if (request.by_tokens()) {
+    return kHeaderBytes + kEventBytes * request.tokens +
+           kCommentBytes * std::uint64_t(comments / std::chrono::seconds(1));
+  }
   return std::uint64_t(1 + (clock_.now() - request.answered) / milliseconds(10));
 }
 

@@ -31,6 +31,8 @@ class Users final : public Asker {
   std::uint64_t asked() const { return ticket_; }
   std::uint64_t refused() const { return refused_; }
   std::uint64_t given_up() const { return given_up_; }
+  /// Requests that went to a server after its fault.
+  std::uint64_t misled() const { return misled_; }
   /// The sum of the times of all requests that have ended.
   Instant waited() const { return waited_; }
   /// How long they have waited without any answer, or part of one, to any of them.
@@ -74,6 +76,7 @@ class Users final : public Asker {
   std::uint64_t ticket_ = 0;
   std::uint64_t refused_ = 0;
   std::uint64_t given_up_ = 0;
+  std::uint64_t misled_ = 0;
   Instant waited_{0};
   Instant answered_{0};
   Instant busy_since_{0};  // at least one of them waits since then

@@ -41,7 +41,7 @@
 #include "core/model/time.h"
 #include "core/model/words.h"
 
-namespace fettle::core {
+namespace fettle::core::old {
 
 class EvidenceJudge {
  public:
@@ -213,4 +213,4 @@ class EvidenceJudge {
   std::uint64_t all_gave_ = 0;                 // whole answers
 };
 
-}  // namespace fettle::core
+}  // namespace fettle::core::old

@@ -1,8 +1,8 @@
-#include "core/detect/pending_requests.h"
+#include "tests/sim/noise/old/pending_requests.h"
 
 #include <algorithm>
 
-namespace fettle::core {
+namespace fettle::core::old {
 
 void PendingRequests::watch(const DirectorWatch& watch, Time at) {
   declared_ = watch.hang_after;
@@ -74,4 +74,4 @@ Pending PendingRequests::take(const std::string& name, bool runs, std::optional<
   return waits && at - still >= hang_after() ? Pending::Hung : Pending::Running;
 }
 
-}  // namespace fettle::core
+}  // namespace fettle::core::old

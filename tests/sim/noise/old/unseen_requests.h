@@ -10,7 +10,7 @@
 
 #include "core/model/sample.h"
 
-namespace fettle::core {
+namespace fettle::core::old {
 
 class UnseenRequests {
  public:
@@ -43,4 +43,4 @@ class UnseenRequests {
   Duration timeout_{0};
 };
 
-}  // namespace fettle::core
+}  // namespace fettle::core::old

@@ -1,11 +1,11 @@
-#include "core/detect/evidence.h"
+#include "tests/sim/noise/old/evidence.h"
 
 #include <algorithm>
 #include <cmath>
 #include <utility>
 #include <vector>
 
-namespace fettle::core {
+namespace fettle::core::old {
 namespace {
 
 /// Requests that failed at the server, or had to be repeated.
@@ -435,4 +435,4 @@ EvidenceJudge::Node* EvidenceJudge::node_at(const std::string& server) {
   return name == by_server_.end() ? nullptr : &nodes_.at(name->second);
 }
 
-}  // namespace fettle::core
+}  // namespace fettle::core::old

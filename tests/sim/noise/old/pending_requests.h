@@ -16,7 +16,7 @@
 #include "core/model/server_view.h"
 #include "core/model/time.h"
 
-namespace fettle::core {
+namespace fettle::core::old {
 
 class PendingRequests {
  public:
@@ -62,4 +62,4 @@ class PendingRequests {
   std::optional<Time> missed_;
 };
 
-}  // namespace fettle::core
+}  // namespace fettle::core::old

@@ -1,11 +1,11 @@
-#include "core/detect/unseen_requests.h"
+#include "tests/sim/noise/old/unseen_requests.h"
 
 #include <algorithm>
 
 #include "core/detect/engine_reading.h"
 #include "core/detect/signals.h"
 
-namespace fettle::core {
+namespace fettle::core::old {
 
 void UnseenRequests::watch(const DirectorWatch& watch) {
   timeout_ = watch.drain_timeout - std::min(kBeforeTimeout, watch.drain_timeout / 2);
@@ -35,4 +35,4 @@ UnseenRequests::Runs UnseenRequests::take(const std::string& node, bool uncounte
   return now - out.since < timeout_ || now < out.busy_until ? Runs::Maybe : Runs::Overdue;
 }
 
-}  // namespace fettle::core
+}  // namespace fettle::core::old

@@ -1,0 +1,64 @@
+#include "core/detect/requests/breaker.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+
+namespace fettle::core {
+
+void Breaker::review(const Signs& signs, Time now) {
+  if (!is_open()) {
+    const bool proved_itself = now - since_ >= kProbation && signs.served_at > since_;
+    if (state_ == State::HalfOpen && proved_itself) state_ = State::Closed;
+    if (signs.suspicion != DivertCause::None && now >= suspended_until_) open(signs.suspicion, now);
+    return;
+  }
+  was_spared_ = was_spared_ || !signs.gets_requests;
+  canary_objected_ = canary_objected_ || signs.canary == Canary::Objects;
+  // Users' failures say more than a canary's, for they can convict.
+  if (cause_ == DivertCause::Canary && signs.suspicion == DivertCause::Failures)
+    cause_ = signs.suspicion;
+  if (state_ == State::Open && signs.common) return leave(State::Closed, now);
+  if (state_ == State::Open && signs.proof != Conviction::None && !signs.recovered) {
+    state_ = State::Failed;
+    conviction_ = signs.proof;
+    doublings_ += kFailedDoublings;
+  } else if (may_try(signs, now)) {
+    leave(State::HalfOpen, now);
+  }
+}
+
+bool Breaker::may_try(const Signs& signs, Time now) const {
+  if (signs.recovered) return true;
+  // A canary that has passed all along did not see the fault. It is believed only the first time.
+  if (signs.canary == Canary::Passes && (canary_objected_ || doublings_ == 0)) return true;
+  if (signs.canary == Canary::Awaited || signs.canary == Canary::Objects) return false;
+  const Duration hold =
+      std::min(kFirstHold * (std::int64_t{1} << std::min(doublings_, 16U)), kHoldMax);
+  // A node that still gets requests is being tried all the time.
+  return !signs.gets_requests && now - since_ >= hold && !FETTLE_MUTANT(judge_no_trial);
+}
+
+void Breaker::open(DivertCause cause, Time now) {
+  const bool relapse = state_ == State::HalfOpen;
+  doublings_ = relapse && !FETTLE_MUTANT(judge_no_back_off) ? doublings_ + 1 : 0;
+  was_spared_ = failed_trial_ = relapse && was_spared_;
+  canary_objected_ = false;
+  state_ = State::Open;
+  cause_ = cause;
+  since_ = now;
+}
+
+void Breaker::leave(State next, Time now) {
+  state_ = next;
+  cause_ = DivertCause::None;
+  conviction_ = Conviction::None;
+  since_ = now;
+}
+
+void Breaker::suspend(Duration length, Time now) {
+  leave(State::Closed, now);
+  suspended_until_ = now + length;
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,74 @@
+#include "core/detect/requests/canary_record.h"
+
+#include <utility>
+
+#include "base/check.h"
+
+namespace fettle::core {
+namespace {
+
+CanaryRecord::Says says_of(const Sample& sample, Outcome counted, bool has_passed) {
+  using Says = CanaryRecord::Says;
+  if (sample.outcome == Outcome::Timeout && counted != Outcome::Nothing) return Says::Late;
+  switch (counted) {
+    case Outcome::Pass:
+    case Outcome::Slow:
+    case Outcome::Differs:  // only the group can tell whether that is this node's fault
+      return Says::Passes;
+    case Outcome::Warned:  // a model on the CPU may not have been asked at all
+      return sample.host.text.empty() ? Says::Passes : Says::Nothing;
+    case Outcome::Nothing:
+      return Says::Nothing;
+    case Outcome::Crawls:
+      return Says::Late;
+    case Outcome::Nonsense:
+    case Outcome::WrongModel:
+    case Outcome::BadBody:
+      return Says::Wrong;
+    case Outcome::BadStatus:
+    case Outcome::Reset:
+      return has_passed ? Says::Error : Says::Nothing;
+    default:
+      return has_passed ? Says::Rejected : Says::Nothing;
+  }
+}
+
+}  // namespace
+
+void CanaryRecord::take(const Sample& sample, Outcome counted) {
+  // An observer that is overloaded itself does not count what it saw.
+  if (counted == Outcome::CannotProbe && sample.outcome != counted) return;
+  Result& result = results_[sample.probe];
+  Says says = says_of(sample, counted, result.has_passed);
+  if (says == Says::Passes || says == Says::Wrong || FETTLE_MUTANT(judge_nonsense_is_forgotten)) {
+    doubted_.reset();
+  } else if (result.says == Says::Wrong) {
+    says = Says::Wrong;
+  }
+  result = {.says = says,
+            .began = sample.at,
+            .ended = sample.at + sample.latency,
+            .since = says == result.says ? result.since : sample.at,
+            .has_passed = result.has_passed || says == Says::Passes};
+  pace_ = says == Says::Passes ? sample.pace : 0;
+  if (responses_ < pace_) responses_ = 0;
+}
+
+std::optional<CanaryRecord::Result> CanaryRecord::newest(Time now) const {
+  std::optional<Result> worst;
+  for (const auto& [probe, result] : results_) {
+    if (now - result.ended > kValidFor) continue;
+    if (!worst || std::pair(result.says, result.began) > std::pair(worst->says, worst->began))
+      worst = result;
+  }
+  if (worst && doubted_) worst->says = Says::Wrong;
+  return worst;
+}
+
+bool CanaryRecord::count_response() {
+  if (pace_ == 0 || ++responses_ < pace_) return false;
+  responses_ = 0;
+  return true;
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,53 @@
+// CanaryRecord: what this host's newest canaries found at one node. Pure; it has no clock.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "core/model/sample.h"
+
+namespace fettle::core {
+
+class CanaryRecord {
+ public:
+  /// An older result says nothing: this host no longer sends that canary.
+  static constexpr Duration kValidFor = std::chrono::minutes(5);
+
+  /// In the order of severity.
+  enum class Says : std::uint8_t {
+    Nothing,  // it rests, or has never passed here
+    Passes,
+    Late,      // it timed out, or crawled
+    Rejected,  // the node is full, or turns it away
+    Error,     // of a kind that users' requests would show too
+    Wrong      // under status 200, which no load balancer sees. Only a good response ends this
+  };
+  struct Result {
+    Says says = Says::Nothing;
+    Time began{};
+    Time ended{};
+    Time since{};  // when it began to say so
+    bool has_passed = false;
+  };
+
+  /// `counted`: Judgement::counted.
+  void take(const Sample& sample, Outcome counted);
+  /// A response looks like nonsense, and a longer one is to confirm that.
+  void doubt(Time at) { doubted_ = doubted_.value_or(at); }
+  [[nodiscard]] bool is_doubted() const { return doubted_.has_value(); }
+  /// The worst of the node's canaries. Nothing: this host sends none.
+  [[nodiscard]] std::optional<Result> newest(Time now) const;
+
+  /// Counts a user's response. True: the traffic calls for a canary (`every_requests`).
+  bool count_response();
+
+ private:
+  std::map<std::string, Result> results_;  // by probe
+  std::optional<Time> doubted_;
+  std::uint32_t pace_ = 0;  // Sample::pace
+  std::uint32_t responses_ = 0;
+};
+
+}  // namespace fettle::core

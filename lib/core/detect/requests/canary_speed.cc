@@ -1,0 +1,106 @@
+#include "core/detect/requests/canary_speed.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "core/detect/requests/finding.h"
+
+namespace fettle::core {
+
+std::uint64_t canary_kind(const Sample& sample) {
+  const auto model = sample.readings.find("model");
+  return stable_hash(sample.probe + "/" +
+                     (model == sample.readings.end() ? "" : to_string(model->second)));
+}
+
+void CanarySpeed::keep(const std::map<std::string, std::uint64_t>& versions) {
+  std::erase_if(nodes_, [&](const auto& node) {
+    const auto stays = versions.find(node.first);
+    return stays == versions.end() || stays->second != node.second.version;
+  });
+  for (const auto& [name, version] : versions) nodes_[name].version = version;
+}
+
+std::vector<const CanarySpeed::Node*> CanarySpeed::peers_of(const std::string& node) const {
+  std::vector<const Node*> peers;
+  auto next = nodes_.upper_bound(node);
+  for (std::size_t left = std::min(nodes_.size() - 1, kPeersMax); left > 0; --left, ++next) {
+    if (next == nodes_.end()) next = nodes_.begin();
+    if (next->second.passed > 0) peers.push_back(&next->second);
+  }
+  return peers;
+}
+
+bool CanarySpeed::crawls(const Sample& sample) {
+  Node& node = nodes_[sample.node];
+  const bool passed = sample.outcome == Outcome::Pass;
+  if (passed) node.kind = canary_kind(sample);
+  const Timing timing{.kind = node.kind, .began = sample.at, .took = sample.latency};
+  const std::vector<const Node*> peers = peers_of(sample.node);
+  const double load = explaining_load(
+      node.load.value_or(0), most_peers_reach(peers, [](const Node& peer) { return peer.load; }));
+  const double took = seconds_in(sample.latency);
+  node.slowdown = took / std::max(node.usual.expected(timing, load).value_or(took), 1e-3);
+  if (passed) {
+    if (node.slowdown < kSlowAt) node.usual.learn(timing, load);
+    node.fastest = node.passed++ == 0 ? took : std::min(node.fastest, took);
+    time_tokens(node, sample);
+    const auto is_slow = [](const auto& one) { return one.second.slow_tokens >= kWarnAfter; };
+    const auto is_quick = [](const auto& one) { return one.second.slow_tokens == 0; };
+    all_slow_ = all_slow_ ? std::ranges::count_if(nodes_, is_quick) * 2 <= std::ssize(nodes_)
+                          : std::ranges::all_of(nodes_, is_slow);
+  }
+  const std::optional<double> theirs =
+      most_peers_reach(peers, [](const Node& peer) { return peer.slowdown; });
+  double times = node.slowdown / std::max(theirs.value_or(1), 1.0);
+  if (FETTLE_MUTANT(judge_slower_gpu_crawls)) {
+    times = took /
+            most_peers_reach(peers, [](const Node& peer) { return peer.fastest; }).value_or(took);
+  }
+  node.crawls =
+      theirs && sample.latency >= kCrawlsFrom && times >= (node.crawls ? kSlowAt : kCrawlsAt);
+  return node.crawls;
+}
+
+/// The pause between two tokens leaves out the time in a queue. A canary without tokens has only
+/// its whole time, which counts while the node has no other work.
+void CanarySpeed::time_tokens(Node& node, const Sample& sample) {
+  const auto reading = sample.readings.find("gap");
+  const auto* gap =
+      reading == sample.readings.end() ? nullptr : std::get_if<Duration>(&reading->second);
+  const bool has_gap = gap != nullptr && *gap > Duration{0};
+  if (!node.load || (!has_gap && *node.load > 0)) return;
+  constexpr Duration kJitter = std::chrono::milliseconds(10);
+  const Timing timing{.kind = node.kind + (has_gap ? 1 : 2),
+                      .began = sample.at,
+                      .took = std::max(has_gap ? *gap : sample.latency, kJitter)};
+  const std::optional<double> usual = node.usual.expected(timing, *node.load);
+  const bool slow =
+      usual && seconds_in(timing.took) >= kSlowAt * *usual && sample.latency >= kCrawlsFrom;
+  node.slow_tokens = slow ? node.slow_tokens + 1 : 0;
+  if (!slow) node.usual.learn(timing, *node.load);
+}
+
+std::map<std::string, std::string> CanarySpeed::warnings(const std::string& service) const {
+  std::map<std::string, std::string> found;
+  if (all_slow_ && !FETTLE_MUTANT(judge_all_slow_is_untold)) {
+    found[""] = "every node of " + service +
+                " has become at least three times slower, and load does not explain it. " +
+                "Restart one to see if that helps. If the new speed is right: fettle accept " +
+                service;
+  }
+  for (const auto& [name, node] : nodes_) {
+    if (node.passed < 2 * kWarnAfter || node.fastest < seconds_in(kCrawlsFrom)) continue;
+    const auto theirs =
+        most_peers_reach(peers_of(name), [](const Node& peer) { return -peer.fastest; });
+    if (!theirs || node.fastest < kCrawlsAt * -*theirs) continue;
+    found[name] = name + " of " + service +
+                  " has always been over ten times slower than its peers. " +
+                  "It keeps its traffic. Check that it uses its GPU";
+  }
+  return found;
+}
+
+}  // namespace fettle::core

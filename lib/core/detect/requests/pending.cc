@@ -1,0 +1,71 @@
+#include "core/detect/requests/pending.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/detect/engine_reading.h"
+#include "core/detect/requests/probe_check.h"
+
+namespace fettle::core {
+
+void PendingRequests::judged(std::optional<Outcome> cause, Time at) {
+  if (std::exchange(cause_, cause) != cause) cause_since_ = at;
+}
+
+void PendingRequests::probed(const Sample& sample, Outcome counted) {
+  if (is_on_site(sample.from)) return;
+  const Time ended = sample.at + sample.latency;
+  probed_ = ended;
+  if (is_slowness(counted)) failed_[counted] = sample.at;
+  if (counted == Outcome::Timeout) {
+    timeouts_.try_emplace(sample.probe, Timeouts{ended, ended}).first->second.newest = ended;
+  } else {
+    timeouts_.erase(sample.probe);
+  }
+  if (!drain_ || sample.at < drain_->since + kReachesGauges) return;
+  const std::optional<double> running = engine_reading(sample, kRunning);
+  if (running.value_or(0) > 0 || engine_reading(sample, kWaiting).value_or(0) > 0) {
+    drain_->busy_until = sample.at + kGaugesLastFor;
+  } else if (running) {
+    drain_->empty = true;
+  }
+}
+
+/// Its verdict does not rest on probes that waited behind a user's request.
+bool PendingRequests::is_confirmed(Time at) const {
+  if (!is_slowness(*cause_) || !ran_) return true;
+  if (!probed_ || at - *probed_ >= ProbeCheck::kProbeGoneAfter)
+    return at - *ran_ >= kOthersAskWithin;
+  const auto failed = failed_.find(*cause_);
+  return failed != failed_.end() && failed->second > *ran_;
+}
+
+void PendingRequests::describe(const Poll& poll, ServerView& view) {
+  const Time at = poll.at;
+  const bool in_traffic = view.admin == ServerAdmin::Ready || view.admin == ServerAdmin::Mixed;
+  drain_ = in_traffic ? std::nullopt : std::optional(drain_.value_or(Drain{at, at}));
+  const bool may_run = poll.uncounted && !(drain_ && drain_->empty);
+  const Duration drains_for = poll.drain_timeout - std::min(kBeforeTimeout, poll.drain_timeout / 2);
+  const bool overdue = drain_ && at - drain_->since >= drains_for && at >= drain_->busy_until;
+  view.idle = view.admin != ServerAdmin::Ready && !poll.runs && (!may_run || overdue);
+
+  const bool runs = poll.runs || may_run;
+  if (runs) ran_ = at;
+  std::erase_if(timeouts_, [at](const auto& probe) {
+    return at - probe.second.newest >= ProbeCheck::kProbeGoneAfter;
+  });
+  const auto lately = [at](Time when) { return when != Time{} && at - when < kUnseenFor; };
+  view.pending = Pending::Unknown;
+  if (!cause_) return;
+  if (!runs && is_confirmed(at)) {
+    view.pending = Pending::None;
+  } else if (!lately(poll.missed_at) || lately(poll.served_at)) {
+    Time silent_since = cause_since_;
+    for (const auto& [probe, row] : timeouts_) silent_since = std::min(silent_since, row.first);
+    const Time still = std::max({silent_since, poll.served_at, poll.missed_at});
+    const bool waits = cause_ == Outcome::Timeout || cause_ == Outcome::NoProgress;
+    view.pending = waits && at - still >= poll.hang_after ? Pending::Hung : Pending::Running;
+  }
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,73 @@
+// PendingRequests: would a restart of a sick node cut a user's request at this load balancer? It
+// makes ServerView::pending. Pure; it has no clock.
+//
+// A node that was slow or silent may only have been busy, so it is not enough that its last request
+// has ended. One of this host's own probes must have begun after that, and have failed in the same
+// way. A host that does not probe the node waits kOthersAskWithin instead.
+//
+// Where the load balancer cannot count requests, they may always run at a node in traffic. Out of
+// traffic they have ended once the engine's gauges show none. Without gauges a drain ends after
+// `drain_timeout`, which is no proof of a hang.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "core/model/sample.h"
+#include "core/model/server_view.h"
+
+namespace fettle::core {
+
+class PendingRequests {
+ public:
+  /// By then a canary has passed at a node that was only busy.
+  static constexpr Duration kOthersAskWithin = std::chrono::minutes(2);
+  /// For so long after a poll that missed requests, nothing is known of those that do not move.
+  static constexpr Duration kUnseenFor = std::chrono::seconds(10);
+  /// A request that was sent just before the node left may take so long to reach the gauges.
+  static constexpr Duration kReachesGauges = std::chrono::seconds(1);
+  static constexpr Duration kGaugesLastFor = std::chrono::minutes(1);
+  /// A step that waits for a drain fails at `drain_timeout`, so the drain ends this much earlier.
+  static constexpr Duration kBeforeTimeout = std::chrono::seconds(2);
+
+  struct Poll {
+    Time at;
+    bool runs = false;       // the load balancer has a request there
+    bool uncounted = false;  // it cannot rule out others
+    Time served_at{};        // RequestTable::served_at()
+    Time missed_at{};        // when a poll last failed to show all requests
+    Duration hang_after = kHangAfter;
+    Duration drain_timeout{0};
+  };
+
+  /// The fault for which the group wants to know (DirectorWatch::unfit). Nothing: it does not.
+  void judged(std::optional<Outcome> cause, Time at);
+  /// Any sample of this host. `counted`: Judgement::counted.
+  void probed(const Sample& sample, Outcome counted);
+  /// Sets `pending` and `idle`, by `view.admin`.
+  void describe(const Poll& poll, ServerView& view);
+
+ private:
+  struct Timeouts {
+    Time first;
+    Time newest;
+  };
+  struct Drain {
+    Time since;
+    Time busy_until;     // the gauges have shown requests, and speak until then
+    bool empty = false;  // it stays so, since a later canary shows in the gauges too
+  };
+
+  [[nodiscard]] bool is_confirmed(Time at) const;
+
+  std::optional<Outcome> cause_;
+  Time cause_since_;
+  std::optional<Time> probed_;                // the end of this host's newest probe
+  std::optional<Time> ran_;                   // the newest poll that found a request
+  std::map<Outcome, Time> failed_;            // when the newest probe with that outcome began
+  std::map<std::string, Timeouts> timeouts_;  // by probe: in a row
+  std::optional<Drain> drain_;                // it is out of traffic
+};
+
+}  // namespace fettle::core

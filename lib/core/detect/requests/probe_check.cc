@@ -1,0 +1,71 @@
+#include "core/detect/requests/probe_check.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+
+namespace fettle::core {
+
+bool ProbeCheck::probed(const std::string& probe, Outcome counted, Time at) {
+  if (counted == Outcome::CannotProbe) return false;
+  if (counted == Outcome::Pass || counted == Outcome::Nothing) {
+    failing_.erase(probe);
+    end_if_over();
+    return false;
+  }
+  failing_[probe] = at;
+  return doubt(counted, at);
+}
+
+void ProbeCheck::judged(std::optional<Outcome> cause, Time at) {
+  bad_verdict_ = cause.has_value();
+  if (cause) doubt(*cause, at);
+  end_if_over();
+}
+
+bool ProbeCheck::doubt(Outcome outcome, Time at) {
+  if (since_ && (refuses_ || !is_death(outcome))) return false;
+  since_ = at;
+  refuses_ = is_death(outcome);
+  return true;
+}
+
+void ProbeCheck::end_if_over() {
+  if (failing_.empty() && !bad_verdict_) since_.reset();
+}
+
+Evidence ProbeCheck::evidence(const RequestTable& table, const Silence& silence,
+                              Silence::Others peers, bool silent, Time peer_served_at, Time now) {
+  std::erase_if(failing_,
+                [now](const auto& probe) { return now - probe.second > kProbeGoneAfter; });
+  end_if_over();
+  if (!since_) return Evidence::None;
+  const Silence::Pause& pause = silence.for_users();
+  // Load explains a pause that most peers have too, but not that nobody is served at all.
+  const double theirs =
+      most_peers_reach(peers, [now](const Silence& peer) {
+        return std::max(peer.for_users().seconds, peer.for_users().longest.at(now));
+      }).value_or(0);
+  const bool peers_serve = now - peer_served_at < 2 * kSpeaksFor;
+  const double usual = std::max(pause.longest.at(now), peers_serve ? theirs : 0);
+  const double patience = std::min(kPauses * usual, seconds_in(kPatienceMax));
+  const Duration ago = now - table.served_at();
+  const bool lately = ago < (pause.seconds > 0 ? kPatienceMax : kSpeaksFor);
+  const bool served_since = table.served_at() >= *since_ && lately &&
+                            pause.seconds < std::max(patience, seconds_in(kPatienceMin));
+  const bool broke = table.broke_at() >= *since_;
+  const bool served_new = table.served_began() >= *since_;
+  // A server that stops politely still finishes its responses.
+  if (served_since && (served_new || !(refuses_ && broke))) return Evidence::Answers;
+  if (broke && (!served_new || table.broke_at() > table.served_at())) return Evidence::Fails;
+  const bool usual_pause =
+      lately && (pause.seconds > 0 ? pause.seconds : seconds_in(ago)) < patience;
+  if (!refuses_ && usual_pause && !FETTLE_MUTANT(judge_no_pause_explained))
+    return Evidence::Answers;
+  const bool peer_served = seconds_in(now - peer_served_at) < pause.seconds;
+  const bool waits = table.waiting() > 0 && peer_served && pause.seconds >= std::max(1.0, patience);
+  return waits && (silent || pause.seconds >= seconds_in(kPatienceMin)) ? Evidence::Waits
+                                                                        : Evidence::None;
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,48 @@
+// ProbeCheck: probes fail at a node; what do users' requests say of that? It makes
+// ServerView::evidence, by which the group tells a busy node from a dead one, and lifts its limits
+// for a dead one. Pure; it has no clock.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "core/detect/requests/request_table.h"
+#include "core/detect/requests/silence.h"
+#include "core/model/server_view.h"
+
+namespace fettle::core {
+
+class ProbeCheck {
+ public:
+  /// A node answers until users have waited kPauses times as long as usual, within these bounds.
+  static constexpr double kPauses = 5;
+  static constexpr Duration kPatienceMin = std::chrono::seconds(5);
+  static constexpr Duration kPatienceMax = std::chrono::minutes(2);
+  /// A response speaks for so long while no request waits.
+  static constexpr Duration kSpeaksFor = std::chrono::seconds(30);
+  /// A probe that has had no result for so long is not sent from here any more.
+  static constexpr Duration kProbeGoneAfter = std::chrono::minutes(5);
+
+  /// A probe of this host. True: the node has come into doubt, or has died since.
+  bool probed(const std::string& probe, Outcome counted, Time at);
+  /// The cause of its bad verdict. Nothing: that is good.
+  void judged(std::optional<Outcome> cause, Time at);
+  /// A probe fails there, or its verdict is bad.
+  [[nodiscard]] bool doubts() const { return since_.has_value(); }
+
+  /// `peer_served_at`: the newest progress of a user's response at any peer.
+  Evidence evidence(const RequestTable& table, const Silence& silence, Silence::Others peers,
+                    bool silent, Time peer_served_at, Time now);
+
+ private:
+  bool doubt(Outcome outcome, Time at);
+  void end_if_over();
+
+  std::map<std::string, Time> failing_;  // by probe: its newest failure
+  bool bad_verdict_ = false;
+  std::optional<Time> since_;
+  bool refuses_ = false;  // connections are refused or reset
+};
+
+}  // namespace fettle::core

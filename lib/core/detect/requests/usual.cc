@@ -1,0 +1,58 @@
+#include "core/detect/requests/usual.h"
+
+#include <bit>
+#include <cmath>
+
+#include "base/check.h"
+
+namespace fettle::core {
+namespace {
+
+int load_class(double load) { return int(std::bit_width(std::uint64_t(load))); }
+
+}  // namespace
+
+void Longest::add(double seconds, Time now) {
+  seconds_ = std::max(seconds, at(now));
+  added_ = now;
+}
+
+double Longest::at(Time now) const {
+  return seconds_ * std::exp2(-seconds_in(now - added_) / seconds_in(kHalvesIn));
+}
+
+void UsualSpeed::learn(const Timing& timing, double load) {
+  const Key key{timing.kind, load_class(load)};
+  if (entries_.size() >= kEntriesMax && !entries_.contains(key)) {
+    // A path can be spelled in many ways, so what is rare goes first.
+    entries_.erase(std::ranges::min_element(entries_, {}, [](const auto& one) {
+      return std::pair(one.second.count, one.second.learned);
+    }));
+  }
+  Entry& entry = entries_[key];
+  entry.count = std::min(entry.count + 1, kTimings);
+  entry.seconds += (seconds_in(timing.took) - entry.seconds) / entry.count;
+  entry.work += (timing.work - entry.work) / entry.count;
+  entry.load += (load - entry.load) / entry.count;
+  const Time now = timing.began + timing.took;
+  const double age = seconds_in(now - std::exchange(entry.learned, now));
+  const double mean = entry.seconds / entry.work;
+  const bool follows = entry.count <= needed_ || FETTLE_MUTANT(judge_past_follows_decline);
+  entry.best =
+      follows ? mean : std::min(mean, entry.best * std::exp2(age / seconds_in(kMayDoubleIn)));
+}
+
+std::optional<double> UsualSpeed::expected(const Timing& timing, double load) const {
+  const Entry* nearest = nullptr;  // the highest load up to this one, or else the lowest
+  for (auto one = entries_.lower_bound({timing.kind, 0});
+       one != entries_.end() && one->first.first == timing.kind; ++one) {
+    if (nearest != nullptr && one->first.second > load_class(load)) break;
+    if (one->second.count >= needed_) nearest = &one->second;
+  }
+  if (nearest == nullptr) return std::nullopt;
+  const double more_load =
+      FETTLE_MUTANT(judge_load_is_slowness) ? 1 : (load + 1) / (nearest->load + 1);
+  return nearest->best * timing.work * std::max(1.0, more_load);
+}
+
+}  // namespace fettle::core
