@@ -180,14 +180,18 @@ TEST(Rehearsal, AStoppedNodeIsDownUntilItIsStarted) {
   EXPECT_EQ(started.wrong, Texts{});
 }
 
-TEST(Rehearsal, ABusyNodeIsToldAndKeepsItsTraffic) {
+TEST(Rehearsal, ABusyNodeStaysHealthyUntilItStopsAnswering) {
   const Rehearsed played = play(
       "{name: t, sees: {0s: {chat-a: busy}}, expect: [{never: traffic.isolate}, {never: "
       "exec.run}]}");
   EXPECT_EQ(played.wrong, Texts{});
-  const auto verdict = std::ranges::find(played.timeline, "degraded", &Happening::value);
-  ASSERT_NE(verdict, played.timeline.end());
-  EXPECT_EQ(verdict->reason.find("busy: "), 0U) << verdict->reason;
+  for (const char* verdict : {"degraded", "down"}) {
+    EXPECT_EQ(std::ranges::count(played.timeline, verdict, &Happening::value), 0) << verdict;
+  }
+  const Rehearsed hung = play(
+      "{name: t, sees: {0s: {chat-a: busy}, 2m: {chat-a: timeout}}, expect: [{within: 3m, action: "
+      "traffic.isolate}]}");
+  EXPECT_EQ(hung.wrong, Texts{});
 }
 
 TEST(Rehearsal, APlaybookWaitsForTheApprovalThatTheTestGives) {

@@ -25,19 +25,22 @@ bool a_canary_waits(const NodeState& node) {
   });
 }
 
-/// The node is healthy and serves its users. No quorum has more against it than queued probes.
-bool waits_as_its_peers(const State& state, const ServiceSpec& service, const std::string& name) {
+/// The node is healthy and serves its users. No quorum has more against it than probes that are
+/// queued, or a health path that blocks.
+bool only_probes_wait(const State& state, const ServiceSpec& service, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   const bool well =
       node.verdict == Verdict::Healthy && node.admin == Admin::InService && !node.incident;
   if (state.level < kGateFindings || !well || !witness_of(state, name).answers) return false;
   return std::ranges::all_of(node.answers, [&](const auto& entry) {
     const Question& question = entry.first;
+    const bool may_block =
+        may_block_in_requests(state, question) && node.convicted == Conviction::None;
     if (!is_bad(entry.second.verdict)) return true;
     const auto against = std::ranges::count_if(voters_on(node, question), [&](const auto& member) {
       const ClassOpinion* said = said_by(node, member, question);
       return said != nullptr && is_bad(said->grade) &&
-             !(said->outcome == Outcome::Timeout && said->findings.queued);
+             !(said->outcome == Outcome::Timeout && (said->findings.queued || may_block));
     });
     return static_cast<std::size_t>(against) < quorum_of(state, service, node, question);
   });
@@ -47,6 +50,10 @@ bool waits_as_its_peers(const State& state, const ServiceSpec& service, const st
 
 bool is_hung(const State& state, const ServiceSpec& service, const std::string& name) {
   return !proof_of_hang(state, service, name).empty();
+}
+
+bool may_block_in_requests(const State& state, const Question& question) {
+  return state.level >= kGateRequestJudge && question.from == From::Each;
 }
 
 bool is_gone(const NodeState& node) {
@@ -87,7 +94,7 @@ Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string
   if (stalled && !is_stalled(node)) node.stalled_at = state.now;
   if (stalled) {
     worst.verdict = Verdict::Degraded;
-  } else if (worst.verdict == Verdict::Degraded && waits_as_its_peers(state, service, name)) {
+  } else if (worst.verdict == Verdict::Degraded && only_probes_wait(state, service, name)) {
     worst.verdict = Verdict::Healthy;
   }
   if (worst.verdict == Verdict::Degraded && node.waits_until.ns == 0 &&

@@ -7,7 +7,7 @@
 // before its restart.
 //
 // Load is no verdict: a healthy node that serves its users stays healthy while its probes time out
-// as they do at its peers (Findings::queued).
+// as they do at its peers (Findings::queued), or while only its health path does.
 #pragma once
 
 #include <optional>
@@ -22,6 +22,9 @@ namespace fettle::core {
 /// NodeState::stalled_at, hung_at and waits_until.
 Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string& name,
                      const Question& question, Answer worst);
+/// A timeout of these probes is no fault while responses complete: some engines answer their health
+/// path only between requests.
+bool may_block_in_requests(const State& state, const Question& question);
 /// A canary or users' requests wait there in vain.
 bool has_waiting_work(const NodeState& node);
 /// A quorum's canaries time out, and users' requests have stood still there for `hang_after`.

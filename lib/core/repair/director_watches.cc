@@ -33,7 +33,9 @@ bool is_late(const State& state, const NodeState& node) {
     return std::ranges::any_of(held.second.classes, [&](const ClassOpinion& said) {
       const bool silent = is_bad(said.grade) && said.outcome == Outcome::Timeout;
       // Under load the node stays healthy only while its requests show that it works.
-      return recent ? said.late || silent : silent && said.findings.queued;
+      const bool blocks = may_block_in_requests(state, said.question) &&
+                          is_bad(answer_to(node, said.question).verdict);
+      return recent ? said.late || silent : silent && (said.findings.queued || blocks);
     });
   });
 }

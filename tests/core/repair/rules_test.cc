@@ -15,10 +15,47 @@ namespace rules_test {
 using std::chrono::minutes;
 using std::chrono::seconds;
 
-TEST(Busy, AServerThatAnswersRequestsKeepsItsTraffic) {
+/// Its health checks time out while it answers requests. From kGateRequestJudge on, that degrades
+/// only a node that was not healthy.
+void is_busy(EngineStory& story, const std::string& node) {
+  if (EngineStory::level >= kGateRequestJudge)
+    story.all_say(node, Verdict::Degraded, Outcome::Full);
+  story.shows("m1", {{node, ServerView{.evidence = Evidence::Answers}}});
+  story.all_say(node, Verdict::Down, Outcome::Timeout);
+}
+
+TEST(BlockedHealthPath, IsNoFaultWhileResponsesComplete) {
   EngineStory story = healthy({"a", "b", "c"});
   story.shows("m1", {{"a", ServerView{.evidence = Evidence::Answers}}});
   story.all_say("a", Verdict::Down, Outcome::Timeout);
+  story.pass(minutes(30));
+  EXPECT_EQ(story.node("a").verdict, Verdict::Healthy);
+  EXPECT_TRUE(story.engine.state().incidents.empty());
+  const DirectorWatch watch = story.engine.director_watches("m1").at(0);
+  EXPECT_TRUE(watch.closely && watch.late.contains("a")) << "the evidence must stay up to date";
+  story.shows("m1", {{"a", ServerView{.evidence = Evidence::None}}});
+  EXPECT_EQ(story.node("a").verdict, Verdict::Down);
+  EXPECT_EQ(story.acted_on(kIsolate), Names{"a"});
+}
+
+TEST(BlockedHealthPath, ExcusesNoOtherFailure) {
+  EngineStory story = healthy({"a", "b", "c"});
+  story.shows("m1", {{"a", ServerView{.evidence = Evidence::Answers}}});
+  story.all_say("a", Verdict::Down, Outcome::Timeout);
+  story.all_say("a", Verdict::Degraded, Outcome::Slow);
+  EXPECT_EQ(story.node("a").verdict, Verdict::Degraded);
+}
+
+TEST(BlockedHealthPath, OfOneObserverIsNotWatchedForLong) {
+  EngineStory story = healthy({"a", "b", "c"});
+  story.says("m2", "a", Verdict::Down, Outcome::Timeout);
+  story.pass(minutes(1));
+  EXPECT_TRUE(story.engine.director_watches("m1").at(0).late.empty());
+}
+
+TEST(Busy, AServerThatAnswersRequestsKeepsItsTraffic) {
+  EngineStory story = healthy({"a", "b", "c"});
+  is_busy(story, "a");
   EXPECT_EQ(story.node("a").verdict, Verdict::Degraded);
   EXPECT_TRUE(story.node("a").busy);
   EXPECT_TRUE(story.performed.empty()) << "busy is told, never taken out";
@@ -28,8 +65,7 @@ TEST(Busy, NoPlaybookOfADegradedVerdictTouchesIt) {
   PlaybookSpec restart = playbook("restart", {{.id = "out", .action = kIsolate}, program()});
   restart.trigger.verdict = Trigger::Degraded;
   EngineStory story = healthy({"a", "b", "c"}, {restart});
-  story.shows("m1", {{"a", ServerView{.evidence = Evidence::Answers}}});
-  story.all_say("a", Verdict::Down, Outcome::Timeout);
+  is_busy(story, "a");
   EXPECT_TRUE(story.performed.empty());
   EXPECT_EQ(story.held_by("a"), Names{"busy"});
 }
@@ -45,8 +81,7 @@ TEST(Busy, AServerThatNoLongerAnswersAnyRequestLeaves) {
 
 TEST(Busy, AServerStaysBusyWhileNoQuorumHasAViewOfIt) {
   EngineStory story = healthy({"a", "b", "c"});
-  story.shows("m1", {{"a", ServerView{.evidence = Evidence::Answers}}});
-  story.all_say("a", Verdict::Down, Outcome::Timeout);
+  is_busy(story, "a");
   ASSERT_TRUE(story.node("a").busy);
   story.loses("m2");
   story.loses("m3");
