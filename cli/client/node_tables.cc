@@ -64,6 +64,9 @@ void print_diversion(const ordered_json& node) {
   if (!one.is_object()) return;
   line("suspect:  " + cell(one["reason"]) + " (witness: " + cell(one["witness"]) + ")");
   if (!one["since"].is_null()) line("diverted: since " + time_cell(one["since"]));
+  if (const ordered_json since = one.value("would_since", ordered_json()); !since.is_null()) {
+    line("would be diverted: since " + time_cell(since));
+  }
   if (!one["blocked_by"].is_null()) line("not diverted: " + cell(one["blocked_by"]));
 }
 

@@ -29,16 +29,28 @@ Table members_table(const ordered_json& members) {
   return table;
 }
 
+bool would_be_diverted(const ordered_json& node) {
+  const ordered_json one = node.value("diversion", ordered_json());
+  return one.is_object() && !one.value("would_since", ordered_json()).is_null();
+}
+
+/// `isolated, restarted`: what was only recorded for the incident.
+std::string would_have_been(const ordered_json& incident) {
+  const ordered_json words = incident.value("would_have_been", ordered_json::array());
+  return words.empty() ? "" : list_of(words);
+}
+
 /// The reason of its verdict, or else of its diversion.
 std::string reason_cell(const ordered_json& node) {
-  const bool only_diverted = node.value("diverted", false) && node["reason"] == "";
+  const bool only_diverted =
+      (node.value("diverted", false) || would_be_diverted(node)) && node["reason"] == "";
   return cell(only_diverted ? node["diversion"]["reason"] : node["reason"]);
 }
 
 /// `yes`, or why not: `isolated`, `HAProxy does not send`.
 std::string traffic_of(const ordered_json& node) {
   if (node.value("diverted", false)) return "diverted";
-  if (node["gets_traffic"] == true) return "yes";
+  if (node["gets_traffic"] == true) return would_be_diverted(node) ? "yes (would divert)" : "yes";
   if (node["admin"] == "in_service") return "not sent";
   return coloured(cell(node["admin"])) + (node["by_person"] == true ? " by a person" : "");
 }
@@ -51,6 +63,33 @@ std::string answers_to(const ordered_json& run) {
   return std::string("To let it ") + (begins ? "begin: fettle approve " : "go on: fettle resume ") +
          number + ". To stop it: fettle cancel " + number;
 }
+
+namespace {
+
+void print_service(const ordered_json& service) {
+  const bool nobody = service["serving"] == 0 && service["total"] != 0;
+  const std::string nodes =
+      (nobody ? "NO node" : cell(service["serving"]) + " of " + cell(service["total"])) +
+      " can serve requests, " + cell(service["healthy"]) + " healthy";
+  const bool outage = !nobody && !service.value("outage", "").empty();
+  line("service " + bold(cell(service["name"])) + " is " + coloured(cell(service["verdict"])) +
+       ": " + (outage ? cell(service["outage"]) : nodes));
+  if (service["steered"] == false) {
+    line("Fettle only watches it: it has no `traffic` in the spec, so nothing is taken out");
+  }
+  if (service.value("mode", "") == "observe") {
+    line("It only observes: Fettle changes nothing. What it would have done: fettle incidents");
+  }
+  Table table({"NODE", "ADDRESS", "ROLE", "VERDICT", "TRAFFIC", "SINCE", "REASON"});
+  for (const ordered_json& node : service["nodes"]) {
+    table.row({cell(node["name"]), cell(node["address"]), cell(node["role"]),
+               coloured(cell(node["verdict"])), traffic_of(node), time_cell(node["since"]),
+               reason_cell(node)});
+  }
+  table.print();
+}
+
+}  // namespace
 
 void print_status(const ordered_json& status) {
   const ordered_json& cluster = status["cluster"];
@@ -112,23 +151,7 @@ void print_status(const ordered_json& status) {
   members_table(cluster["members"]).print();
   for (const ordered_json& service : status["services"]) {
     line("");
-    const bool nobody = service["serving"] == 0 && service["total"] != 0;
-    const std::string nodes =
-        (nobody ? "NO node" : cell(service["serving"]) + " of " + cell(service["total"])) +
-        " can serve requests, " + cell(service["healthy"]) + " healthy";
-    const bool outage = !nobody && !service.value("outage", "").empty();
-    line("service " + bold(cell(service["name"])) + " is " + coloured(cell(service["verdict"])) +
-         ": " + (outage ? cell(service["outage"]) : nodes));
-    if (service["steered"] == false) {
-      line("Fettle only watches it: it has no `traffic` in the spec, so nothing is taken out");
-    }
-    Table table({"NODE", "ADDRESS", "ROLE", "VERDICT", "TRAFFIC", "SINCE", "REASON"});
-    for (const ordered_json& node : service["nodes"]) {
-      table.row({cell(node["name"]), cell(node["address"]), cell(node["role"]),
-                 coloured(cell(node["verdict"])), traffic_of(node), time_cell(node["since"]),
-                 reason_cell(node)});
-    }
-    table.print();
+    print_service(service);
   }
   if (status["services"].empty()) line("no spec yet: fettle apply -f DIR");
 }
@@ -223,6 +246,8 @@ void print_incidents(const ordered_json& answer) {
   Table table({"ID", "NODE", "VERDICT", "DETECTED", "MTTD", "MTTR", "STATE", "REASON"});
   for (const ordered_json& one : answer["incidents"]) {
     const bool open = one["resolved_at"].is_null();
+    // The reason of a record of diversions says it already.
+    const std::string would = one["node"] == "" ? "" : would_have_been(one);
     table.row({cell(one["id"]), cell(one["service"]) + "/" + cell(one["node"]),
                coloured(cell(one["verdict"])), time_cell(one["detected_at"]),
                ms_text(one["mttd_ms"]), ms_text(one["mttr_ms"]),
@@ -230,7 +255,7 @@ void print_incidents(const ordered_json& answer) {
                : one["acknowledged"].is_null()
                    ? "open"
                    : "open, " + cell(one["acknowledged"]["by"]) + " is at it",
-               cell(one["reason"])});
+               cell(one["reason"]) + (would.empty() ? "" : "; would have been " + would)});
   }
   table.print();
 }
@@ -252,6 +277,9 @@ void print_incident(const ordered_json& incident) {
        ", resolved " + time_cell(incident["resolved_at"]));
   if (const ordered_json& word = incident["acknowledged"]; !word.is_null()) {
     line(cell(word["by"]) + " is at it since " + time_cell(word["at"]));
+  }
+  if (const std::string would = would_have_been(incident); !would.empty()) {
+    line("would have been: " + would);
   }
   line("its users lost: " + losses_text(incident["lost"]));
   for (const ordered_json& reason : incident["blocked_by"]) line("blocked by: " + cell(reason));

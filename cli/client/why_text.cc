@@ -41,6 +41,9 @@ void print_why(const ordered_json& why) {
   line(bold(cell(why["node"])) + " of " + cell(why["service"]) + ": " +
        coloured(cell(why["verdict"])) +
        (why["reason"] == "" ? "" : " (" + cell(why["reason"]) + ")") + ", " + place_of(why));
+  if (why.value("mode", "") == "observe") {
+    line("mode:     " + cell(why["service"]) + " only observes: Fettle changes nothing by itself");
+  }
   print_diversion(why);
   for (const ordered_json& run : why["runs"]) {
     line("at it:    run " + cell(run["id"]) + " of " + cell(run["playbook"]) + ", step " +

@@ -66,7 +66,7 @@ void draw_phases(const ordered_json& incident) {
   const auto at = [&](const char* key) { return ms_of(incident[key]); };
   const std::int64_t begin = at("fault_at");
   const std::int64_t seen = at("detected_at");
-  const std::int64_t out = incident["isolated_at"].is_null() ? seen : at("isolated_at");
+  const std::int64_t out = at(incident["isolated_at"].is_null() ? "resolved_at" : "isolated_at");
   const std::int64_t end = at("resolved_at");
   if (end <= begin) return;
   const std::array<Phase, 3> phases{

@@ -10,8 +10,9 @@ set(stories
   paging/follow_up paging/outbox paging/pages paging/pages_later paging/route
   planned/drill planned/rollout planned/rollout_trouble planned/strategies
   repair/at_hand repair/diversions repair/drift repair/entangled repair/exec_run_story
-  repair/memory repair/menders repair/orders repair/parts repair/planned repair/repair
-  repair/restart repair/rollback repair/rules repair/rungs repair/runs repair/spec_files repair/standby)
+  repair/memory repair/menders repair/observe_mode repair/orders repair/parts repair/planned
+  repair/repair repair/restart repair/rollback repair/rules repair/rungs repair/runs
+  repair/spec_files repair/standby)
 list(TRANSFORM stories APPEND _test.cc)
 
 fettle_folder_test(core_test LINKS fettle_core fettle_spec

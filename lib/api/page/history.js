@@ -1,6 +1,6 @@
 // Views of what happened: incidents with their timelines, and runs with their steps.
 import { h } from './dom.js';
-import { distinct, gravityOf, toneOf } from './model.js';
+import { distinct, gravityOf, toneOf, wouldHaveBeen } from './model.js';
 import { incidentOrders, runOrders } from './orders.js';
 import {
   badge, card, empty, facts, heading, link, mark, muted, prose, since, table, time, withDetail,
@@ -13,7 +13,7 @@ const MILESTONES_MAX = 6;
 const ENTRY_TONES = {
   'incident.opened': 'bad', 'incident.resolved': 'good', 'alert.failed': 'bad', blocked: 'warn',
   'node.admin_changed': 'busy', 'standby.promoted': 'busy', 'incident.acknowledged': 'busy',
-  'node.diverted': 'busy',
+  'node.diverted': 'busy', 'node.would_divert': 'busy',
 };
 
 const between = (from, to) => span(Math.max(0, Date.parse(to) - Date.parse(from)));
@@ -46,6 +46,7 @@ export function incidentFacts(one, more = []) {
     ['Detected in', one.node && span(one.mttd_ms)],
     ['Isolated in', one.isolated_at && between(one.fault_at, one.isolated_at)],
     ['Requests', failed + cut + late > 0 && `${failed} failed, ${cut} cut, ${late} late`],
+    ['Would have been', one.would_have_been?.join(', ')],
     ['Acknowledged by', one.acknowledged?.by], ...more]);
 }
 
@@ -65,7 +66,7 @@ export function incidentsView({ fleet }) {
     State: (one) => [incidentBadge(one),
       one.acknowledged && h('small', `acknowledged by ${one.acknowledged.by}`)],
     Where: where,
-    Reason: (one) => prose(one.reason),
+    Reason: (one) => [prose(one.reason), wouldHaveBeen(one) && h('small', wouldHaveBeen(one))],
     Began: (one) => time(one.fault_at),
     Duration: (one) => lasted(one.fault_at, one.resolved_at),
   });

@@ -70,6 +70,23 @@ export function trendPaths(nodes) {
 export const openIncidents = (fleet) => fleet.incidents.filter((one) => !one.resolved_at);
 export const gravityOf = (incident) => (incident.node ? incident.verdict : incident.severity);
 
+/**
+ * The names of the services in observe mode.
+ * @param {{services: {name: string, mode?: string}[]}} fleet
+ * @returns {string[]}
+ */
+export const observing = (fleet) =>
+  fleet.services.filter(({ mode }) => mode === 'observe').map(({ name }) => name);
+
+/**
+ * What was only recorded for a node's incident, as a sentence. Empty if nothing was.
+ * @param {{node: string, would_have_been?: string[]}} incident
+ * @returns {string}
+ */
+export function wouldHaveBeen({ node, would_have_been: words = [] }) {
+  return node && words.length > 0 ? `${node} would have been ${words.join(' and ')}.` : '';
+}
+
 /** One rule may hold back both the isolation and the repair. */
 export const distinct = (holds) => [...new Map(holds.map((one) => [one.reason, one])).values()];
 

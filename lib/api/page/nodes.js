@@ -15,6 +15,9 @@ export const stateWords = (state) => (state === 'out' ? 'out of traffic' : state
 function traffic(node) {
   if (!node.steered) return muted('Only watched');
   if (node.diverted) return [h('b', 'Diverted'), h('small', node.diversion.reason)];
+  if (node.diversion?.would_since && node.verdict !== 'down') {
+    return [h('b', 'Would be diverted'), h('small', node.diversion.reason)];
+  }
   if (node.gets_traffic) {
     return node.verdict === 'down' ? h('b.ink.bad', 'Still in traffic') : 'In traffic';
   }

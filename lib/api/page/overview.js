@@ -2,7 +2,7 @@
 import { h } from './dom.js';
 import { blocks, incidentBadge, incidentFacts, timeline } from './history.js';
 import {
-  NODE_STATES, headline, impact, leadIncident, openIncidents, rowsOf, stateOf, toneOf,
+  NODE_STATES, headline, impact, leadIncident, observing, openIncidents, rowsOf, stateOf, toneOf,
 } from './model.js';
 import { nodeTable, stateWords } from './nodes.js';
 import { incidentOrders, runOrders } from './orders.js';
@@ -55,6 +55,8 @@ function notices(app) {
     some(fleet.awaiting, waits),
     some(fleet.freezes, (one) =>
       notice('warn', 'Frozen', [one.service || 'all services', term(one)])),
+    observing(fleet).length > 0 && notice('idle', 'Observe mode',
+      [`${few(observing(fleet))}: Fettle changes nothing. `, more('incidents', 'What it would have done')]),
     some(drills, (one) => notice('busy', 'Drill',
       [more('drills', one.drill), ` breaks ${one.node} on purpose`])),
     some(fleet.doubts, (one) => notice('warn', 'Drill failed', `${one.playbook}: ${one.reason}`)),

@@ -35,6 +35,7 @@ void add_diversion(nlohmann::ordered_json& view, const core::State& state,
       {"reason", in_plain_words(one.cause)},
       {"witness", *one.witnesses.begin()},
       {"since", one.active ? nlohmann::ordered_json(to_string(one.since)) : nullptr},
+      {"would_since", one.observed ? nlohmann::ordered_json(to_string(one.since)) : nullptr},
       {"confirmed_by", confirmed_by(state, one.service, node)},
       {"blocked_by", hold ? nlohmann::ordered_json(to_string(*hold)) : nullptr}};
 }

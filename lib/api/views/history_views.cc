@@ -3,6 +3,7 @@
 
 #include "api/views/or_null.h"
 #include "api/views/views.h"
+#include "core/repair/observe_mode.h"
 
 namespace fettle::api {
 
@@ -44,6 +45,7 @@ ordered_json incident_view(const core::Incident& incident) {
           {"verdict", to_string(incident.verdict)},
           {"reason", incident.reason},
           {"blocked_by", incident.blocked_by},
+          {"would_have_been", core::would_have_been(incident)},
           {"votes", std::move(votes)},
           {"fault_at", to_string(incident.fault_at)},
           {"detected_at", to_string(incident.detected_at)},

@@ -44,6 +44,10 @@ std::string_view builtin_of(const core::State& state, const core::ServiceSpec& s
   return to_string(restarts ? core::BuiltIn::Restart : core::BuiltIn::Isolate);
 }
 
+std::string_view mode_of(const core::ServiceSpec& service) {
+  return to_string(service.observes ? core::Mode::Observe : core::Mode::Enforce);
+}
+
 ordered_json node_brief(const core::State& state, const core::NodeSpec& spec) {
   const core::NodeState& node = state.nodes.at(spec.name);
   ordered_json view = {
@@ -104,6 +108,7 @@ ordered_json services_view(const core::State& state) {
                     {"verdict", to_string(core::shown_verdict(state, service.name))},
                     {"outage", core::reported_outage(state, service.name)},
                     {"steered", !service.traffic.kind.empty()},
+                    {"mode", mode_of(service)},
                     {"builtin", builtin_of(state, service)},
                     {"diverts", core::diverts(state, service)},
                     {"healthy", healthy},
@@ -322,7 +327,7 @@ ordered_json why_view(const core::State& state, const std::string& name) {
     ordered_json steps = ordered_json::array();
     for (const core::StepSpec& step : wanted->playbook.steps) steps.push_back(step.id);
     would = {{"playbook", wanted->playbook.name},
-             {"mode", to_string(wanted->playbook.mode)},
+             {"mode", to_string(wanted->mode())},
              {"first_action", wanted->playbook.steps.front().action},
              {"steps", std::move(steps)},
              {"reason", wanted->reason}};
@@ -330,6 +335,7 @@ ordered_json why_view(const core::State& state, const std::string& name) {
   ordered_json view = {
       {"node", name},
       {"service", node.service},
+      {"mode", mode_of(*core::find_service(state.spec, node.service))},
       {"verdict", to_string(node.verdict)},
       {"reason", node.reason},
       {"admin", to_string(node.admin)},

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/engine/usable.h"
+#include "core/health/observed.h"
 #include "core/repair/attempts.h"
 #include "core/repair/orders.h"
 #include "core/repair/runs.h"
@@ -22,6 +23,8 @@ std::vector<std::string> why_not_by_itself(const State& state, const PlaybookSpe
                                            Mode mode, const std::string& name) {
   std::vector<std::string> reasons;
   if (mode == Mode::Observe) reasons.emplace_back("its mode is observe: it only writes down");
+  const std::string& service = state.nodes.at(name).service;
+  if (only_observes(state, service)) reasons.push_back(service + " is in observe mode");
   const Plan plan = plan_for(state, name);
   if (plan.repair && plan.repair->playbook.name == playbook.name) {
     for (const Hold& hold : plan.repair->holds) reasons.push_back(to_string(hold));

@@ -32,7 +32,7 @@ void about_playbooks(const State& state, const Incident& incident, Lessons& less
   for (const RunId id : incident.runs) {
     const auto run = state.runs.find(id);
     if (run == state.runs.end() || run->second.mode == Mode::Enforce) continue;
-    if (!told.insert(run->second.playbook).second) continue;
+    if (run->second.origin != Origin::File || !told.insert(run->second.playbook).second) continue;
     const bool asks = run->second.mode == Mode::Approve;
     lessons.push_back("The playbook `" + run->second.playbook + "` " +
                       (asks ? "asked first" : "only watched") +
@@ -85,7 +85,11 @@ std::vector<std::string> lessons(const State& state, const Incident& incident) {
   const ServiceSpec* service = find_service(state.spec, incident.service);
   if (service == nullptr || !state.nodes.contains(incident.node)) return found;
   lesson_of_restart(state, incident, *service, found);
-  about_playbooks(state, incident, found);
+  if (service->observes && !incident.observed.empty()) {
+    found.push_back(service->name + " is in observe mode: with `mode: enforce` Fettle acts");
+  } else {
+    about_playbooks(state, incident, found);
+  }
   about_users(incident, *service, found);
   about_limits(incident, found);
   about_people(state, incident, found);

@@ -172,6 +172,7 @@ void play_story(VirtualGroup& group, Chronicler& chronicler, const PlaybookTest&
 /// Observing playbooks act: at once, or once a person approves it if the test has one do that.
 Spec armed(Spec spec, const PlaybookTest& test, std::map<std::string, Mode>& observing) {
   spec.sources.clear();  // the engine has no use for them
+  for (ServiceSpec& service : spec.services) service.observes = false;
   std::set<std::string> approved;
   for (const auto& [at, playbooks] : test.approves) {
     for (const auto& [playbook, nodes] : playbooks) approved.insert(playbook);

@@ -25,6 +25,7 @@
 #include "core/planned/strategies.h"
 #include "core/repair/at_hand.h"
 #include "core/repair/limits.h"
+#include "core/repair/observe_mode.h"
 #include "core/repair/orders.h"
 #include "core/repair/rungs.h"
 #include "core/repair/runs.h"
@@ -340,6 +341,7 @@ void take_spec(Applying& ap, Spec next, const std::string& by) {
     return spec_of(state, name)->address == named.at(name)->address;
   });
   const ServerMoves moves = server_moves(state, next);
+  for (const std::string& service : begin_to_observe(state, next)) cancel_own_runs(ap, service);
   forget_results(ap, next);
   for (const std::string& name : removed) remove_node(ap, name);
   ap.counted.clear();  // each census refers to the old spec

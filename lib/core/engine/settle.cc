@@ -151,9 +151,7 @@ void touch(Applying& ap, const News& news) {
 
 /// Whoever is left alone needs nothing.
 void prove_rest(Applying& ap) {
-  const auto acts = [](const std::optional<Intent>& intent) {
-    return intent && intent->holds.empty();
-  };
+  const auto acts = [](const std::optional<Intent>& intent) { return intent && intent->starts(); };
   for (const auto& [name, node] : ap.state.nodes) {
     if (ap.state.queues.contains(node.service)) continue;
     const Plan plan = plan_for(ap.state, name, ap.census());

@@ -228,6 +228,10 @@ ClientAnswer accept(Applying& ap, const command::Accept& command) {
   const ServiceSpec* service = ap.service(one ? node->second.service : command.name);
   if (service == nullptr)
     return refused(Code::NotFound, "no node or service named " + command.name);
+  if (service->observes) {
+    return refused(Code::Invalid,
+                   "the results of " + service->name + " are not compared in observe mode");
+  }
   if (!compares_results(ap.state, *service)) {
     return refused(Code::Invalid, "the results of " + service->name +
                                       " are not compared: it has no canary, or `agreement: off`");

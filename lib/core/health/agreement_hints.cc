@@ -25,7 +25,7 @@ std::string first_to_ask(const State& state, const ServiceSpec& service) {
 
 bool compares_results(const State& state, const ServiceSpec& service) {
   return state.level >= kGateAgreement && service.agreement != Agreement::Off &&
-         has_canary(service);
+         !service.observes && has_canary(service);
 }
 
 const NodeAgreement& agreement_of(const State& state, const std::string& node) {

@@ -97,7 +97,8 @@ void reopen(const Applying& ap, Incident& incident) {
   while (earlier.size() > ap.bounds.incident_runs) earlier.erase(earlier.begin());
   incident.runs.clear();
   incident.tried.clear();
-  incident.observed.clear();
+  // Nothing repairs a node in observe mode, so it may fall for days: one record is enough.
+  if (!only_observes(ap.state, incident.service)) incident.observed.clear();
   incident.isolation = {};
   incident.blocked_by.clear();
   incident.isolated_at.reset();

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "core/health/history.h"
+#include "core/health/observed.h"
 #include "core/health/quiet.h"
 #include "core/health/troubles.h"
 
@@ -38,6 +39,7 @@ bool is_explained(const State& state, const std::string& service) {
   return std::ranges::any_of(state.incidents, [&](const auto& entry) {
     const Incident& incident = entry.second;
     if (incident.service != service || is_hushed(state, incident)) return false;
+    if (is_diversion_record(incident)) return false;  // nobody was told of it
     return !incident.resolved_at || state.wall.ms - incident.resolved_at->ms < kNewestMs;
   });
 }

@@ -186,6 +186,12 @@ void describe(Visitor& v, ServiceSpec& service) {
   using std::chrono::seconds;
   v.key({.name = "engine", .doc = "engine profile: a ready set of probes (etc/engines/)"},
         service.engine);
+  Mode mode = service.observes ? Mode::Observe : Mode::Enforce;
+  v.key({.name = "mode",
+         .doc = "observe: alert and record what Fettle would do, and change nothing",
+         .words = {"observe", "enforce"}},
+        mode);
+  service.observes = mode == Mode::Observe;
   v.part("model", "the served model", service.model, false);
   v.part("auth", "authentication of probes", service.access.auth, false);
   v.part("tls", "probe the nodes over TLS", service.access.tls, false);

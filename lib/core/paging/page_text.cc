@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
+#include "core/health/observed.h"
 #include "core/health/serving.h"
 #include "core/health/standing.h"
 #include "core/health/troubles.h"
@@ -18,6 +19,7 @@
 #include "core/paging/to_do.h"
 #include "core/repair/limits.h"
 #include "core/repair/menders.h"
+#include "core/repair/observe_mode.h"
 #include "core/repair/weigh.h"
 #include "core/state/hold.h"
 
@@ -72,6 +74,7 @@ std::string why_in_traffic(const State& state, const Incident& incident) {
   const bool steered = service != nullptr && !service->traffic.kind.empty();
   const char* unsteered = "Fettle does not steer this service's traffic";
   if (!steered && state.level >= kGateFreeWording) return unsteered;
+  if (steered && service->observes) return incident.service + " is in observe mode";
   for (auto id = incident.runs.rbegin(); id != incident.runs.rend(); ++id) {
     const auto run = state.runs.find(*id);
     if (run == state.runs.end() || run->second.mode == Mode::Observe) continue;
@@ -96,6 +99,13 @@ std::string in_vain(const State& state, const Incident& incident) {
   if (run == nullptr) return "";
   if (run->origin != Origin::File) return " Fettle tried to restart it: " + run->reason + ".";
   return " The playbook `" + run->playbook + "` failed: " + run->reason + ".";
+}
+
+/// What Fettle would have done so far, if the service is in observe mode.
+std::string observed_sentence(const State& state, const Incident& incident) {
+  if (!only_observes(state, incident.service) || incident.observed.empty()) return "";
+  return " With `mode: enforce`, " + incident.node + " would have been " +
+         joined(would_have_been(incident), " and ") + ".";
 }
 
 /// `GPU 3 of gpu2 fell off the bus (Xid 79). chat-b left traffic after 40 ms. A restart will …`.
@@ -191,7 +201,7 @@ std::string node_text(const State& state, const Incident& incident, bool outage,
     const bool ends = one.ends_with('.') || one.ends_with('!') || one.ends_with('?');
     text += (text.empty() ? "" : " ") + one + (ends ? "" : ".");
   }
-  text += in_vain(state, incident);
+  text += in_vain(state, incident) + observed_sentence(state, incident);
   const std::string stopped = breaker_sentence(state, incident);
   return said.insert(stopped).second ? text + stopped : text;
 }

@@ -61,7 +61,7 @@ std::string sequel(const State& state, const std::vector<std::string>& down) {
   const std::string& service = state.nodes.at(down.front()).service;
   const ServiceSpec* spec = find_service(state.spec, service);
   const bool steered = spec != nullptr && !spec->traffic.kind.empty();
-  if (!steered || freeze_hold(state, service)) return ".";
+  if (!steered || spec->observes || freeze_hold(state, service)) return ".";
   const bool stand_by = std::ranges::all_of(down, [&](const std::string& name) {
     return state.nodes.at(name).role == NodeRole::Standby;
   });

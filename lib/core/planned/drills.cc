@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "core/health/history.h"
 #include "core/health/incidents.h"
+#include "core/health/observed.h"
 #include "core/model/container_name.h"
 #include "core/model/faults.h"
 #include "core/model/gates.h"
@@ -247,6 +248,11 @@ ClientAnswer drill_due(Applying& ap, const command::DrillDue& command) {
   const auto book = ap.state.drills.find(command.drill);
   const bool known = spec != nullptr && book != ap.state.drills.end();
   if (!known || book->second.handled >= command.at) return {};
+  if (only_observes(ap.state, spec->service)) {  // nobody expects it, so nobody is alerted
+    book->second.handled = command.at;
+    book->second.refused = spec->service + " is in observe mode";
+    return {};
+  }
   if (command.last) {  // not at a time that nobody expects
     const std::string& why = book->second.refused;
     book->second.handled = command.at;

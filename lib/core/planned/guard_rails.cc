@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
+#include "core/health/observed.h"
 #include "core/health/quiet.h"
 #include "core/health/slo.h"
 #include "core/health/troubles.h"
@@ -126,6 +127,7 @@ std::string why_no_drill(const State& state, const DrillSpec& drill, const std::
   if (service.traffic.kind.empty()) {
     return "Fettle does not steer the traffic of " + service.name + ": its users would get errors";
   }
+  if (service.observes) return service.name + " is in observe mode: its users would get errors";
   const bool closed = service.access.auth.type != AuthType::None || !service.access.tls.ca.empty();
   if (drill.fault == Fault::Load && closed)
     return "the fault `load` cannot ask a service that needs a key or TLS";
@@ -159,6 +161,9 @@ std::string why_no_drill(const State& state, const DrillSpec& drill, const std::
 std::string touched_rail(const State& state, const Drill& drill) {
   if (FETTLE_MUTANT(core_drill_guards_nothing)) return "";
   if (auto freeze = freeze_hold(state, drill.spec.service)) return freeze->reason;
+  if (only_observes(state, drill.spec.service)) {
+    return drill.spec.service + " is in observe mode now";
+  }
   if (kept_out_by_person(state.nodes.at(drill.node))) return "a person took " + drill.node + " out";
   for (const Run& run : open_runs(state)) {
     const bool works = run.planned && run.service == drill.spec.service;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/health/liveness.h"
+#include "core/health/observed.h"
 #include "core/health/serving.h"
 #include "core/health/troubles.h"
 #include "core/repair/limits.h"
@@ -18,6 +19,9 @@ constexpr Duration kRowGap = std::chrono::seconds(30);
 Concern about_diversion(const std::string& node) {
   return {.trouble = Trouble::Diverted, .node = node};
 }
+
+/// It is diverted, or would be. Either takes room.
+bool is_in_force(const Diversion& one) { return one.active || one.observed; }
 
 bool asks_before_isolating(const PlaybookSpec& playbook, const std::string& service) {
   const auto& services = playbook.trigger.services;
@@ -97,7 +101,7 @@ std::optional<Hold> hold_of(const State& state, const std::string& name, const D
   if (compared || !node.shares.empty()) {
     return Hold{Rule::DivertLimit, "a rollout judges " + name + " by its requests"};
   }
-  return one.active ? std::nullopt : freeze_hold(state, node.service);
+  return is_in_force(one) ? std::nullopt : freeze_hold(state, node.service);
 }
 
 void announce(Applying& ap, const std::string& name, Event event) {
@@ -114,23 +118,27 @@ void begin_diversion(Applying& ap, const ServiceSpec& service, const std::string
                      Diversion& one) {
   const bool fails = one.cause == DivertCause::Failures || one.cause == DivertCause::Canary;
   const Duration hang_after = service.hang_after > Duration{0} ? service.hang_after : kHangAfter;
-  one.active = true;
+  one.active = !service.observes;
+  one.observed = service.observes;
   one.since = ap.state.wall;
   if (one.began.ns == 0) one.began = ap.state.now;
   one.alert_at = one.began + (fails ? kDivertedAlertAfter : hang_after);
   one.forget_at = kNever;
   announce(ap, name,
-           {.kind = "node.diverted",
+           {.kind = one.observed ? "node.would_divert" : "node.diverted",
             .value = std::string(to_string(one.cause)),
             .reason = std::string(in_plain_words(one.cause)) +
                       " (witness: " + *one.witnesses.begin() + ")"});
 }
 
 void end_diversion(Applying& ap, const std::string& name, Diversion& one, std::string reason) {
-  if (!std::exchange(one.active, false)) return;
+  if (!is_in_force(one)) return;
+  if (one.observed) record_diversion(ap, name, one);
+  const char* kind = one.observed ? "node.would_divert_ended" : "node.diversion_ended";
+  one.active = one.observed = false;
   one.alert_at = kNever;
   one.forget_at = ap.state.now + kRowGap;
-  announce(ap, name, {.kind = "node.diversion_ended", .reason = std::move(reason)});
+  announce(ap, name, {.kind = kind, .reason = std::move(reason)});
 }
 
 /// An incident of the node itself alerts by its own rules.
@@ -139,8 +147,9 @@ void alert_if_due(Applying& ap, const std::string& name, const Diversion& one) {
   const bool due = one.alert_at <= ap.state.now && !ap.state.nodes.at(name).incident;
   if (!due || ap.state.troubles.contains(about)) return;
   const Duration lasted = std::chrono::floor<std::chrono::seconds>(ap.state.now - one.began);
+  const char* is = one.observed ? " (observe mode) would have been" : " has been";
   open_trouble(ap, about,
-               name + " of " + one.service + " has been diverted for " + to_string(lasted) + ": " +
+               name + " of " + one.service + is + " diverted for " + to_string(lasted) + ": " +
                    std::string(in_plain_words(one.cause)) + ". See: fettle why " + name);
   // The route's `warn_after` has been waited for already.
   ap.state.incidents.at(ap.state.troubles.at(about)).since = one.began;
@@ -154,17 +163,22 @@ void follow_hosts(Applying& ap, const ServiceSpec& service, const std::string& n
   if (one.active && (one.cause != now.cause || one.witnesses != now.witnesses)) {
     ap.watches_changed = true;
   }
-  one.cause = now.cause;
-  one.witnesses = std::move(now.witnesses);
-  if (one.cause == DivertCause::None) {
+  if (is_in_force(one) && one.observed != service.observes) {
+    end_diversion(ap, name, one, "the `mode` of " + service.name + " has changed");
+    one.forget_at = ap.state.now;  // what follows does not continue it
+  }
+  if (now.cause == DivertCause::None) {
     const bool out = ap.state.nodes.at(name).admin != Admin::InService;
     const char* why = out ? "it is out of traffic" : "the suspicion has ended";
     end_diversion(ap, name, one, allowed ? why : "`divert` is off");
   }
+  one.cause = now.cause;
+  one.witnesses = std::move(now.witnesses);
   if (one.forget_at > ap.state.now) return;
   one.began = Time{};
   one.forget_at = kNever;
-  close_trouble(ap, about_diversion(name), name + " is not diverted any more");
+  close_trouble(ap, about_diversion(name),
+                name + (service.observes ? " would not be" : " is not") + " diverted any more");
 }
 
 /// Diversions in force come first, so that a new suspicion displaces none.
@@ -173,7 +187,7 @@ void apply_limits(Applying& ap, const ServiceSpec& service) {
   for (const bool active : {true, false}) {
     for (auto& [name, one] : ap.state.diversions) {
       const bool suspected = one.service == service.name && one.cause != DivertCause::None;
-      if (!suspected || one.active != active) continue;
+      if (!suspected || is_in_force(one) != active) continue;
       if (!room) room.emplace(ap.state, service);
       auto hold = hold_of(ap.state, name, one);
       if (!hold) hold = room->hold_for(name);
@@ -183,6 +197,8 @@ void apply_limits(Applying& ap, const ServiceSpec& service) {
       }
       room->add(name);
       if (!active) begin_diversion(ap, service, name, one);
+      const auto incident = std::as_const(ap.state.nodes).at(name).incident;
+      if (one.observed && incident) ap.state.incidents.at(*incident).observed.insert(kWouldDivert);
       alert_if_due(ap, name, one);
     }
   }
@@ -214,11 +230,11 @@ std::optional<Hold> why_not_diverted(const State& state, const std::string& node
   const auto found = state.diversions.find(node);
   if (found == state.diversions.end()) return std::nullopt;
   const Diversion& own = found->second;
-  if (own.active || own.cause == DivertCause::None) return std::nullopt;
+  if (is_in_force(own) || own.cause == DivertCause::None) return std::nullopt;
   if (auto hold = hold_of(state, node, own)) return hold;
   Room room(state, *find_service(state.spec, own.service));
   for (const auto& [name, other] : state.diversions) {
-    if (other.active && other.service == own.service) room.add(name);
+    if (is_in_force(other) && other.service == own.service) room.add(name);
   }
   return room.hold_for(node);
 }
@@ -247,6 +263,7 @@ void forget_removed_diversions(Applying& ap) {
     if (node != std::as_const(ap.state.nodes).end() && node->second.service == one.service) {
       return false;
     }
+    if (one.observed) record_diversion(ap, name, one);
     close_trouble(ap, about_diversion(name), name + " has left its service");
     ap.watches_changed = true;
     return true;

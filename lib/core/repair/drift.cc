@@ -10,6 +10,7 @@
 #include "core/health/history.h"
 #include "core/health/incidents.h"
 #include "core/health/liveness.h"
+#include "core/health/observed.h"
 #include "core/health/slo.h"
 #include "core/health/troubles.h"
 #include "core/health/verdicts.h"
@@ -127,6 +128,28 @@ bool was_forgotten(const State& state, const std::string& name, const std::strin
          spec != nullptr && spec->role == NodeRole::Standby;
 }
 
+/// In observe mode a server is taken out again only for an operator's order to Fettle. Any other
+/// that a director has in its traffic stays there.
+bool stays_in_traffic(Applying& ap, const std::string& name, const std::string& host,
+                      const DirectorView& view) {
+  NodeState& node = ap.state.nodes.at(name);
+  if (!only_observes(ap.state, node.service) || node.admin == Admin::InService) return false;
+  if (view.servers.at(name).admin != ServerAdmin::Ready || node.pending_hosts.contains(host)) {
+    return false;
+  }
+  const auto by_fettle = [](const auto& held) { return is_fettles(held.second); };
+  if (node.owner == Owner::Person && (node.work || std::ranges::any_of(node.holds, by_fettle))) {
+    return false;
+  }
+  node.holds[host] = {view.process, ServerAdmin::Ready, ServerAdmin::Ready};
+  const auto is_ready = [](const auto& held) { return held.second.set == ServerAdmin::Ready; };
+  if (std::ranges::all_of(node.holds, is_ready)) {
+    set_admin(ap, name, Admin::InService, Owner::Nobody,
+              "external: the director on " + host + " has " + name + " in its traffic");
+  }
+  return true;
+}
+
 void reconcile_host(Applying& ap, const std::string& name, const std::string& host,
                     const DirectorView& view) {
   NodeState& node = ap.state.nodes.at(name);
@@ -134,7 +157,7 @@ void reconcile_host(Applying& ap, const std::string& name, const std::string& ho
   if (seen == view.servers.end()) return;
   const ServerView& server = seen->second;
   const ServerAdmin now = server.admin;
-  if (stands_by_already(ap, name, host, view)) return;
+  if (stands_by_already(ap, name, host, view) || stays_in_traffic(ap, name, host, view)) return;
   if (was_forgotten(ap.state, name, host, view)) return void(node.pending_hosts.insert(host));
   const bool stands_by = node.role == NodeRole::Standby && node.admin != Admin::InService;
   if (server.disabled && node.owner != Owner::Person && !stands_by) {

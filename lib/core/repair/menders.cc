@@ -44,7 +44,7 @@ bool was_refused(const Run& run) {
 bool is_repaired_soon(const State& state, const Incident& incident) {
   const std::string& node = incident.node;
   const auto next = next_repair(state, node);
-  if (!next || next->playbook.mode != Mode::Enforce) return false;
+  if (!next || next->mode() != Mode::Enforce) return false;
   const Run* last = repaired_in_vain(state, incident);
   const bool same = last != nullptr && last->playbook == next->playbook.name;
   if (same && was_refused(*last)) return false;

@@ -34,6 +34,7 @@ bool is_reserved(std::string_view name) {
 std::string own_name(Origin origin, Does does) {
   const bool out = does == Does::TakeOut;
   if (origin == Origin::Reassertion) return FETTLE_WORD("builtin-reassert");
+  if (origin == Origin::Repair) return FETTLE_WORD("builtin-restart");
   if (origin == Origin::Order) return FETTLE_WORD(out ? "operator-isolate" : "operator-restore");
   return FETTLE_WORD(out ? "builtin-isolate" : "builtin-restore");
 }
@@ -53,8 +54,9 @@ PlaybookSpec own_playbook(const Spec& spec, Origin origin, Does does) {
 }
 
 PlaybookSpec repair_playbook(const Spec& spec) {
-  PlaybookSpec playbook{
-      .name = FETTLE_WORD("builtin-restart"), .origin = Origin::Repair, .mode = Mode::Enforce};
+  PlaybookSpec playbook{.name = own_name(Origin::Repair, Does::Restart),
+                        .origin = Origin::Repair,
+                        .mode = Mode::Enforce};
   StepSpec explain = own_step(spec, Does::Explain, "evidence", kExplainWithin);
   explain.on_failure = OnFailure::Continue;
   playbook.steps.push_back(std::move(explain));

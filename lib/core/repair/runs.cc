@@ -359,7 +359,7 @@ RunId start_run(Applying& ap, RunOrder order) {
   run.id = RunId{ap.state.next_run++};
   const NodeState& node = ap.state.nodes.at(order.node);
   run.revision = ap.state.revision;
-  run.incident = node.incident;
+  run.incident = order.incident ? order.incident : node.incident;
   run.service = node.service;
   run.node = std::move(order.node);
   run.mode = order.mode;

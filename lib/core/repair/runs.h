@@ -4,6 +4,7 @@
 // passed.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "core/state/applying.h"
@@ -25,9 +26,10 @@ struct RunOrder {
   bool planned = false;  // it waits for the limits, for as long as that takes
   bool force = false;
   std::string reason;
-  std::vector<std::string> hosts{};  // only these director hosts; empty: all of them
-  std::uint32_t first_step = 0;      // those before it are skipped: an earlier run did them
-  Duration out_for{0};               // it takes the node out for so long; 0: without an end
+  std::vector<std::string> hosts{};      // only these director hosts; empty: all of them
+  std::uint32_t first_step = 0;          // those before it are skipped: an earlier run did them
+  Duration out_for{0};                   // it takes the node out for so long; 0: without an end
+  std::optional<IncidentId> incident{};  // that lists it; nothing: that of its node
 };
 
 /// Decides a run and takes it as far as it goes in this entry. Observe mode writes down what would

@@ -14,6 +14,7 @@
 #include "core/repair/failures.h"
 #include "core/repair/matching.h"
 #include "core/repair/node_version.h"
+#include "core/repair/observe_mode.h"
 #include "core/repair/own_playbooks.h"
 #include "core/repair/playbook_values.h"
 #include "core/repair/restarts.h"
@@ -312,7 +313,7 @@ std::optional<Intent> traffic_intent(const Weighed& at, const ServiceSpec& servi
                     name + (is_stalled(node) ? " is " : " is down: ") + node.reason};
   } else if (node.verdict == Verdict::Healthy && out && node.owner == Owner::Fettle &&
              may_return(state, node, open) && !keeps_out(state, name) &&
-             !(repair && repair->holds.empty())) {
+             !(repair && repair->holds.empty() && !repair->observed)) {
     wanted =
         Intent{own_playbook(state.spec, Origin::Reflex, Does::PutBack), name + " is healthy again"};
   }
@@ -407,12 +408,13 @@ void note_others(Applying& ap, const NodeState& node, const Plan& plan) {
 }
 
 void start(Applying& ap, const std::string& name, Intent intent) {
-  const Mode mode = intent.playbook.mode;
+  const Mode mode = intent.mode();
   start_run(ap, {.playbook = std::move(intent.playbook),
                  .node = name,
                  .mode = mode,
                  .reason = std::move(intent.reason),
-                 .hosts = std::move(intent.hosts)});
+                 .hosts = std::move(intent.hosts),
+                 .incident = intent.record_for});
 }
 
 bool is_held(const std::optional<Intent>& intent) { return intent && !intent->holds.empty(); }
@@ -443,8 +445,8 @@ Plan plan_for(const State& state, const std::string& name, const TakeCensus& cen
   Plan plan;
   if (service == nullptr) return plan;
   const OpenRuns open = look_at_runs(state, name);
-  plan.repair = repair_intent(at, open);
-  plan.traffic = traffic_intent(at, *service, open, plan.repair);
+  plan.repair = as_observed(state, name, repair_intent(at, open));
+  plan.traffic = as_observed(state, name, traffic_intent(at, *service, open, plan.repair));
   for (const PlaybookSpec& playbook : state.spec.playbooks) {
     const std::string* condition = takes(playbook, node) ? unmet(state, name, playbook) : nullptr;
     if (condition == nullptr) continue;
@@ -458,7 +460,8 @@ Plan plan_for(const State& state, const std::string& name, const TakeCensus& cen
 }
 
 std::optional<Intent> next_repair(const State& state, const std::string& name) {
-  return repair_intent({state, name, state.nodes.at(name), nullptr}, OpenRuns{});
+  const Weighed at{state, name, state.nodes.at(name), nullptr};
+  return as_observed(state, name, repair_intent(at, OpenRuns{}));
 }
 
 void weigh(Applying& ap, const std::string& name) {
@@ -472,10 +475,10 @@ void weigh(Applying& ap, const std::string& name) {
   node.waits = !plan.unmet.empty() || is_held(plan.traffic) || is_held(plan.repair) ||
                keeps_out(ap.state, name) || may_be_of_version(ap.state, name);
   if (plan.traffic || plan.repair) record_holds(ap, node, plan);
-  if (plan.repair && plan.repair->holds.empty()) note_others(ap, node, plan);
+  if (plan.repair && plan.repair->starts()) note_others(ap, node, plan);
   // Traffic first: what is repaired has left it, as far as it can.
-  if (plan.traffic && plan.traffic->holds.empty()) start(ap, name, *plan.traffic);
-  if (plan.repair && plan.repair->holds.empty()) start(ap, name, *plan.repair);
+  if (plan.traffic && plan.traffic->starts()) start(ap, name, *plan.traffic);
+  if (plan.repair && plan.repair->starts()) start(ap, name, *plan.repair);
 }
 
 }  // namespace fettle::core

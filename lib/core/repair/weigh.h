@@ -19,6 +19,12 @@ struct Intent {
   std::string reason;
   std::vector<std::string> hosts{};  // only these director hosts; empty: all of them
   std::vector<Hold> holds{};
+  /// Its service is in observe mode, so its run is only recorded, for the incident `record_for`.
+  bool observed = false;
+  std::optional<IncidentId> record_for{};  // nothing: it is recorded already, or there is no fault
+
+  [[nodiscard]] Mode mode() const { return observed ? Mode::Observe : playbook.mode; }
+  [[nodiscard]] bool starts() const { return holds.empty() && (!observed || record_for); }
 };
 /// What is to be done with a node now. Taking a node out of traffic or putting it back waits for no
 /// repair, so both can be wanted at once.

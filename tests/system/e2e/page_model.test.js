@@ -37,6 +37,16 @@ test('a node that is down and still gets traffic is named first', async () => {
     'Still in traffic: b. Out of traffic: a.');
 });
 
+test('observe mode is named, with what Fettle would have done', async () => {
+  const { observing, wouldHaveBeen } = await load('model');
+  const services = [{ name: 'chat', mode: 'observe' }, { name: 'embed', mode: 'enforce' }];
+  assert.deepEqual(observing({ services }), ['chat']);
+  assert.equal(wouldHaveBeen({ node: 'a', would_have_been: ['isolated', 'restarted'] }),
+    'a would have been isolated and restarted.');
+  assert.equal(wouldHaveBeen({ node: 'a', would_have_been: [] }), '');
+  assert.equal(wouldHaveBeen({ node: '', would_have_been: ['diverted'] }), '', 'its reason says that');
+});
+
 test('old data is stale even while the stream is open', async () => {
   const { freshness } = await load('model');
   const state = { fleet: fleetOf(), readAt: 0, streaming: true };
