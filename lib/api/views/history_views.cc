@@ -45,7 +45,6 @@ ordered_json incident_view(const core::Incident& incident) {
           {"verdict", to_string(incident.verdict)},
           {"reason", incident.reason},
           {"blocked_by", incident.blocked_by},
-          {"would_have_been", core::would_have_been(incident)},
           {"votes", std::move(votes)},
           {"fault_at", to_string(incident.fault_at)},
           {"detected_at", to_string(incident.detected_at)},
@@ -59,7 +58,8 @@ ordered_json incident_view(const core::Incident& incident) {
           {"lost",
            {{"failed", incident.lost.failed},
             {"cut", incident.lost.cut},
-            {"late", incident.lost.late}}}};
+            {"late", incident.lost.late}}},
+          {"would_have_been", core::would_have_been(incident)}};
 }
 
 ordered_json incidents_view(const core::State& state) {

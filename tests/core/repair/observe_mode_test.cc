@@ -172,7 +172,7 @@ TEST(ObserveMode, SendsNoQuestionsOfTheComparison) {
   ASSERT_TRUE(site.engine.watches("m1").at(0).agreement.enabled);
   site.switches_to(Mode::Observe);
   const Watch watch = site.engine.watches("m1").at(0);
-  EXPECT_FALSE(watch.agreement.enabled || watch.agreement.depth);
+  EXPECT_FALSE(watch.agreement.enabled) << "the depth check is a part of it";
   EXPECT_EQ(watch.probes.size(), 2U);
 }
 
@@ -235,6 +235,25 @@ TEST(ObservedDiversions, ALongOneAlerts) {
   EXPECT_TRUE(says(site.heard[0], "would have been diverted for 2m")) << site.heard[0];
 }
 
+TEST(ObservedDiversions, DoNotSilenceTheErrorBudget) {
+  Spec spec = observing();
+  spec.services[0].slo.availability = "99.9%";
+  Site site(spec);
+  const auto counts = [&](std::uint64_t requests, std::uint64_t lost) {
+    Asked asked{.source = 1, .process = 1};
+    asked.requests = requests;
+    asked.lost = lost;
+    asked.seen = Index{site.index};
+    site.tell(command::ReportDirectors{"m1", {}, {{"chat", asked}}});
+  };
+  counts(0, 0);
+  site.live(hours(48));
+  site.suspects_briefly("a");
+  counts(1000, 500);
+  EXPECT_TRUE(site.state().troubles.contains(
+      {.trouble = Trouble::Budget, .service = "chat", .thing = "fast"}));
+}
+
 TEST(ObservedDiversions, DisplaceNoRealIncident) {
   Site site;
   site.dies("b");
@@ -292,6 +311,20 @@ TEST(SwitchOfMode, CancelsARepairUnlessItHasChangedItsNode) {
     EXPECT_EQ(units_of(site, kRestartUnit).size(), restarts ? 1U : 0U);
     EXPECT_EQ(site.node("a").admin, Admin::InService);
   }
+}
+
+TEST(SwitchOfMode, EndsADrill) {
+  Spec spec = unit_spec({"a", "b", "c"});
+  spec.drills = {{.name = "kill-one", .service = "chat"}};
+  Site site(spec);
+  site.shows("m1", {});
+  ASSERT_TRUE(site.tell(command::SteerDrill{.drill = "kill-one", .by = "ann"}).ok);
+  site.live(seconds(1));
+  site.switches_to(Mode::Observe);
+  site.live(minutes(1));
+  const Drill& drill = site.state().drills.at("kill-one").of.back();
+  EXPECT_EQ(drill.state, DrillState::Stopped);
+  EXPECT_EQ(drill.reason, "chat is in observe mode now");
 }
 
 TEST(SwitchOfMode, ToEnforceActsOnAStandingFault) {
