@@ -8,6 +8,7 @@
 #include "core/health/serving.h"
 #include "core/health/troubles.h"
 #include "core/repair/limits.h"
+#include "core/repair/observe_mode.h"
 #include "core/state/planned_facts.h"
 
 namespace fettle::core {
@@ -39,7 +40,7 @@ struct Suspected {
 
 Suspected suspicion_of(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
-  if (node.admin != Admin::InService) return {};
+  if (node.admin != Admin::InService || would_be_isolated(state, name)) return {};
   Suspected found;
   for (const auto& [host, views] : state.directors) {
     const auto view = views.find(node.service);
@@ -170,6 +171,7 @@ void follow_hosts(Applying& ap, const ServiceSpec& service, const std::string& n
   if (now.cause == DivertCause::None) {
     const bool out = ap.state.nodes.at(name).admin != Admin::InService;
     const char* why = out ? "it is out of traffic" : "the suspicion has ended";
+    if (would_be_isolated(ap.state, name)) why = "it would be out of traffic";
     end_diversion(ap, name, one, allowed ? why : "`divert` is off");
   }
   one.cause = now.cause;

@@ -57,6 +57,14 @@ std::vector<std::string> would_have_been(const Incident& incident) {
   return words;
 }
 
+bool would_be_isolated(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  if (!node.incident || !is_unfit(node)) return false;
+  return only_observes(state, node.service) &&
+         state.incidents.at(*node.incident)
+             .observed.contains(own_name(Origin::Reflex, Does::TakeOut));
+}
+
 std::vector<std::string> begin_to_observe(const State& state, const Spec& next) {
   std::vector<std::string> names;
   for (const ServiceSpec& service : next.services) {

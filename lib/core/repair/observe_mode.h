@@ -20,6 +20,9 @@ std::optional<Intent> as_observed(const State& state, const std::string& name,
 /// What was recorded for the incident in the place of an action: `diverted`, `isolated`.
 std::vector<std::string> would_have_been(const Incident& incident);
 
+/// The node is unfit, and its isolation was only recorded.
+bool would_be_isolated(const State& state, const std::string& name);
+
 /// The services that `next` switches to observe mode.
 std::vector<std::string> begin_to_observe(const State& state, const Spec& next);
 /// Cancels the runs that Fettle began there by itself, except those that would leave a node stopped

@@ -235,6 +235,17 @@ TEST(ObservedDiversions, ALongOneAlerts) {
   EXPECT_TRUE(says(site.heard[0], "would have been diverted for 2m")) << site.heard[0];
 }
 
+TEST(ObservedDiversions, EndWhereTheNodeWouldBeIsolated) {
+  Site site;
+  site.suspects({"a"});
+  site.live(seconds(5));
+  site.dies("a");
+  site.live(hours(1));
+  ASSERT_EQ(site.records().size(), 1U);
+  EXPECT_TRUE(site.records()[0]->reason.contains("a would have been diverted for 5s"));
+  EXPECT_TRUE(site.state().diversions.empty());
+}
+
 TEST(ObservedDiversions, DoNotSilenceTheErrorBudget) {
   Spec spec = observing();
   spec.services[0].slo.availability = "99.9%";
