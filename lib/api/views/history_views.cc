@@ -3,6 +3,7 @@
 
 #include "api/views/or_null.h"
 #include "api/views/views.h"
+#include "core/repair/observe_mode.h"
 
 namespace fettle::api {
 
@@ -57,7 +58,8 @@ ordered_json incident_view(const core::Incident& incident) {
           {"lost",
            {{"failed", incident.lost.failed},
             {"cut", incident.lost.cut},
-            {"late", incident.lost.late}}}};
+            {"late", incident.lost.late}}},
+          {"would_have_been", core::would_have_been(incident)}};
 }
 
 ordered_json incidents_view(const core::State& state) {
