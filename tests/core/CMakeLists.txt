@@ -19,7 +19,7 @@ fettle_folder_test(core_test LINKS fettle_core fettle_spec
   EXCEPT ${stories} act/executor_random_test.cc cluster/level_test.cc)
 # Statistics over thousands of nodes or many runs.
 fettle_slow_cases(core_test Assignment.*MovesAtMostItsShareAndTwoPoints Ring/LeavingMember.*
-  Gray.WhatFailsOrIsSlowEverywhereSuspectsNobody Versions.ThatAreAlikeAreSeldomTakenForWorse)
+  Slow.ThePastDoesNotFollowADecline  Versions.ThatAreAlikeAreSeldomTakenForWorse)
 fettle_test(level_test SOURCES cluster/level_test.cc LINKS fettle_core)
 
 # The random test proves that it finds planted defects, so it compiles its own executor.
@@ -50,6 +50,11 @@ add_executable(core_stories_mutants stories_main.cc ${stories})
 target_link_libraries(core_stories_mutants PRIVATE fettle_core_mutants GTest::gtest)
 set_target_properties(core_stories_mutants PROPERTIES UNITY_BUILD ${FETTLE_TOGETHER} UNITY_BUILD_BATCH_SIZE 0)
 fettle_slow(core_stories_mutants)
+# The tests of the request judge, with the same planted defects.
+file(GLOB judge_tests CONFIGURE_DEPENDS detect/requests/*_test.cc)
+add_executable(core_judge_mutants stories_main.cc ${judge_tests})
+target_link_libraries(core_judge_mutants PRIVATE fettle_core_mutants GTest::gtest)
+fettle_slow(core_judge_mutants)
 foreach(seed 1 2 3)
   add_test(NAME engine_stories_renamed_${seed} COMMAND core_stories_mutants)
   set_tests_properties(engine_stories_renamed_${seed} PROPERTIES

@@ -1,5 +1,5 @@
 // A real HAProxy between a client and two engines that this test plays by hand: what it tells of
-// them, and what core::EvidenceJudge makes of that.
+// them, and what core::RequestJudge makes of that.
 #include <gtest/gtest.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "actions/action.h"
-#include "core/detect/evidence.h"
+#include "core/detect/requests/request_judge.h"
 #include "directors/director.h"
 #include "directors/shared.h"
 #include "tests/actions/programs.h"
@@ -100,7 +100,7 @@ class Haproxy : public testing::Test {
         << server("b", b.port()) << " weight 50\n"
         << server("off", b.port()) << " disabled\n";
     start();
-    judge.watch({{"chat-a", "a"}, {"chat-b", "b"}});
+    judge.watch({.servers = {{"chat-a", "a"}, {"chat-b", "b"}}}, now);
   }
   void TearDown() override { stop(); }
 
@@ -150,7 +150,10 @@ class Haproxy : public testing::Test {
   /// What the next looks make of `node`, each a second of the judge's time after the one before.
   Evidence evidence(const std::string& node = "chat-a") {
     now = now + seconds(1);
-    return judge.take(look(), now, false).at(node).evidence;
+    return judge.polled(look(), false, now).at(node).evidence;
+  }
+  void probed(const char* probe, Outcome outcome) {
+    judge.probed("a", {.node = "chat-a", .probe = probe, .outcome = outcome, .at = now}, outcome);
   }
   /// Looks until the evidence is as expected: HAProxy takes a moment to see what its wires say.
   bool comes_to(Evidence expected) {
@@ -177,7 +180,7 @@ class Haproxy : public testing::Test {
   std::unique_ptr<Director> director =
       *make("haproxy", {{"socket", folder.path("admin.sock")}, {"backend", std::string("be_chat")}},
             {loop, resolver, files});
-  core::EvidenceJudge judge;
+  core::RequestJudge judge;
   core::Time now{1};
   bool asked = false;
   bool answers = false;
@@ -186,14 +189,17 @@ class Haproxy : public testing::Test {
 TEST_F(Haproxy, AnAnswerThatMovesSpeaksForASlowNode) {
   const Wire user = client("POST /a");
   const Wire engine = a->request();
-  judge.probed("chat-a", "live", Outcome::Timeout, now);
+  probed("live", Outcome::Timeout);
   EXPECT_EQ(evidence(), Evidence::None);
-  engine.say(kBegun);
+  engine.say("HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\ntoken");
+  user.hear("token");
+  EXPECT_EQ(evidence(), Evidence::None) << "a header is no service";
+  engine.say(std::string(200, 't').c_str());
   EXPECT_TRUE(comes_to(Evidence::Answers));
 }
 
 TEST_F(Haproxy, ARequestThatEndedWholeSpeaksForASlowNode) {
-  judge.probed("chat-a", "live", Outcome::Timeout, now);
+  probed("live", Outcome::Timeout);
   evidence();
   const Wire user = client("POST /a");
   const Wire engine = a->request();
@@ -204,7 +210,7 @@ TEST_F(Haproxy, ARequestThatEndedWholeSpeaksForASlowNode) {
 }
 
 TEST_F(Haproxy, AnAnswerThatBreaksOffIsAFailure) {
-  judge.probed("chat-a", "live", Outcome::Timeout, now);
+  probed("live", Outcome::Timeout);
   evidence();
   const Wire user = client("POST /a");
   {
@@ -218,7 +224,7 @@ TEST_F(Haproxy, AnAnswerThatBreaksOffIsAFailure) {
 
 TEST_F(Haproxy, AConnectionThatIsRefusedIsAFailure) {
   a.reset();
-  judge.probed("chat-a", "port", Outcome::Refused, now);
+  probed("port", Outcome::Refused);
   EXPECT_EQ(evidence(), Evidence::None);
   EXPECT_TRUE(client("POST /a").hear("\r\n\r\n").starts_with("HTTP/1.1 503"));
   EXPECT_EQ(evidence(), Evidence::Fails);
@@ -226,11 +232,13 @@ TEST_F(Haproxy, AConnectionThatIsRefusedIsAFailure) {
 
 TEST_F(Haproxy, ARequestWaitsLongerThanItsPeersTake) {
   const Wire user = client("POST /a");
-  judge.probed("chat-a", "live", Outcome::Timeout, now);
+  probed("live", Outcome::Timeout);
   EXPECT_EQ(evidence(), Evidence::None);
   EXPECT_EQ(evidence(), Evidence::None) << "nobody else answers, so nothing can be compared";
   const Wire other = client("POST /b");
-  b.request().say(kWhole);
+  const Wire engine = b.request();
+  evidence();
+  engine.say(kWhole);
   other.hear("ok");
   EXPECT_TRUE(comes_to(Evidence::Waits));
 }

@@ -19,7 +19,7 @@ add_custom_command(OUTPUT llm_case_list.cc
   COMMAND ${FETTLE_NODE} ${CMAKE_CURRENT_SOURCE_DIR}/noise/llm_cases.js > llm_case_list.cc
   DEPENDS noise/llm_cases.js ${bench_traffic}/cases.js ${bench_traffic}/shapes.json)
 
-file(GLOB noise_sources CONFIGURE_DEPENDS noise/*.cc noise/old/*.cc)
+file(GLOB noise_sources CONFIGURE_DEPENDS noise/*.cc)
 list(FILTER noise_sources EXCLUDE REGEX "_test\\.cc$")
 list(APPEND noise_sources ${CMAKE_CURRENT_BINARY_DIR}/llm_case_list.cc)
 add_library(fettle_noise OBJECT ${noise_sources})

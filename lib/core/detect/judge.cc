@@ -110,7 +110,7 @@ bool Judge::is_under_load(const NodeState& node, const ProbeState& probe, const 
   if (is_on_site(probe.spec.from)) return false;
   const bool waited = seen == Outcome::Timeout || seen == Outcome::Full || seen == Outcome::Crawls;
   if (!waited && !is_bad(probe.grade)) return false;
-  if (!probe.passed || sample.at - *probe.passed >= kLoadMax) return false;
+  if (!probe.passed) return false;
   if (waited && loop_lag <= kLoopLagMax) load_.waited(node.service, sample.node, ended(sample));
   return load_.affects_peers_of(node.service, sample.node, ended(sample));
 }

@@ -16,7 +16,7 @@
 //
 // Load: while probes wait at half of a node's peers too (SharedLoad), the node does not begin to
 // crawl, Full is no failure if its engine works, and a timeout is reported as `queued`: users'
-// requests then decide (health/hangs.h). This ends when the probe has not passed for kLoadMax.
+// requests then decide (health/hangs.h).
 //
 // A question (a class of fault, seen from one place): the worst of its probes, Unknown while none
 // is bad and one has no grade yet. An opinion holds the questions that have a grade, and as Unknown
@@ -76,8 +76,6 @@ class Judge {
   static constexpr std::size_t kMassNodesMin = 4;
   static constexpr Duration kFullMax = std::chrono::seconds(60);
   static constexpr Duration kCrawlsFor = Signals::kCrawlsFor;
-  /// Load explains for so long that a probe does not pass.
-  static constexpr Duration kLoadMax = std::chrono::minutes(15);
   /// One whose canaries fail calls the others for so long; what they see by then stands beside it.
   static constexpr Duration kCallsFor = std::chrono::seconds(60);
   /// A node that dies so soon after a canary may have died of it.

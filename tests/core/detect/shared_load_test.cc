@@ -81,15 +81,13 @@ TEST_F(SharedLoads, ATimeoutIsQueuedOnlyWhileHalfOfThePeersWaitToo) {
   EXPECT_FALSE(of_a(kHealth).findings.queued) << "its peers have not waited for a minute";
 }
 
-TEST_F(SharedLoads, ExplainNoProbeThatNeverPasses) {
+TEST_F(SharedLoads, ExplainAProbeThatWaitsForAsLongAsTheyLast) {
   const auto all_time_out = [this] {
     peers_time_out();
     sees("a", "live", Outcome::Timeout);
   };
-  during(Judge::kLoadMax, all_time_out);
+  during(std::chrono::hours(1), all_time_out);
   EXPECT_TRUE(of_a(kHealth).findings.queued);
-  during(seconds(10), all_time_out);
-  EXPECT_FALSE(of_a(kHealth).findings.queued);
 }
 
 TEST_F(SharedLoads, ANodeDoesNotBeginToCrawlBesidePeersThatTimeOut) {

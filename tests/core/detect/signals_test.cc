@@ -126,47 +126,15 @@ TEST(Signals, ACanaryWithoutAnAnswerFoundAFullEngineIfThatMovesMeanwhile) {
   EXPECT_EQ(story.asks("a", seconds(20), Outcome::Timeout), Outcome::Timeout) << "moved before";
 }
 
-TEST(Signals, AFullEngineCrawlsIfItsPeersAnswerAtOnce) {
+TEST(Signals, AFullEngineCrawlsIfItsLoadDoesNotExplainTheWait) {
   Story story;
   for (int i = 0; i < 3; ++i) {
     for (const char* node : {"a", "b", "c"}) story.asks(node, milliseconds(100));
   }
   const Time asked = story.now;
-  for (int i = 0; i < 3; ++i) story.reads(engine(i, 8, 20));
+  for (int i = 0; i < 3; ++i) story.reads(engine(i, 2, 2));
   story.now = asked;
   EXPECT_EQ(story.asks("a", seconds(20), Outcome::Timeout), Outcome::Crawls);
-}
-
-TEST(Signals, ACanaryCrawlsIfItsPeersTakeATenthOfTheTime) {
-  for (const std::vector<std::string>& peers : {std::vector<std::string>{"b"}, {"b", "c"}}) {
-    Story story;
-    for (int i = 0; i < 5; ++i) {
-      EXPECT_EQ(story.asks("a", milliseconds(120)), Outcome::Pass);
-      for (const std::string& peer : peers) story.asks(peer, milliseconds(100));
-    }
-    EXPECT_EQ(story.asks("a", milliseconds(900)), Outcome::Pass);
-    EXPECT_EQ(story.asks("a", milliseconds(2000)), Outcome::Crawls);
-    EXPECT_EQ(story.asks("b", milliseconds(100)), Outcome::Pass);
-  }
-}
-
-TEST(Signals, ANodeCrawlsUntilItIsFasterOrItsPeersAreAboutAsSlow) {
-  for (const bool recovers : {true, false}) {
-    Story story;
-    story.asks("a", milliseconds(100));
-    const auto beside_peers = [&story](Duration own, Duration theirs) {
-      for (int i = 0; i < 20; ++i) {
-        for (const char* peer : {"b", "c"}) story.asks(peer, theirs);
-      }
-      story.now = story.now + Signals::kCrawlsFor;
-      return story.asks("a", own);
-    };
-    EXPECT_EQ(beside_peers(seconds(2), milliseconds(100)), Outcome::Crawls);
-    EXPECT_EQ(beside_peers(seconds(2), milliseconds(400)), Outcome::Crawls) << "they took its load";
-    EXPECT_EQ(recovers ? beside_peers(milliseconds(900), milliseconds(100))
-                       : beside_peers(seconds(2), seconds(1)),
-              Outcome::Pass);
-  }
 }
 
 TEST(Signals, AQuickModelDoesNotCrawlByMilliseconds) {

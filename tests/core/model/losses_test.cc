@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "core/detect/counted_requests.h"
-#include "core/detect/gray.h"
+#include "core/detect/requests/request_judge.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
@@ -96,8 +96,8 @@ TEST(CountedRequests, ALogTellsAllButWhatARetrySaved) {
 
 TEST(CountedRequests, RetriesAtAllNodesAlikeSuspectNone) {
   CountedRequests counted;
-  GrayJudge judge;
-  judge.watch({{"a", "a"}, {"b", "b"}, {"c", "c"}});
+  RequestJudge judge;
+  judge.watch({.servers = {{"a", "a"}, {"b", "b"}, {"c", "c"}}, .diverts = true}, Time{});
   DirectorLook seen{.process = "7"};
   for (int second = 1; second < 300; ++second) {
     for (const char* name : {"a", "b", "c"}) {
@@ -107,8 +107,10 @@ TEST(CountedRequests, RetriesAtAllNodesAlikeSuspectNone) {
     }
     const Time now{second * 1'000'000'000LL};
     for (const auto& [server, request] : counted.take(seen, false))
-      judge.ended(server, request, now);
-    for (const char* name : {"a", "b", "c"}) ASSERT_EQ(judge.suspicion(name, now), std::nullopt);
+      judge.ended(server, request, false, now);
+    for (const auto& [name, view] : judge.polled(seen, false, now)) {
+      ASSERT_EQ(view.suspected, DivertCause::None);
+    }
   }
 }
 

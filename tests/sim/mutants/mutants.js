@@ -10,7 +10,7 @@ const path = require('node:path');
 
 const SEEDS_MAX = 2000;
 /** Ways to find a defect that are no profile of the simulator: programs of stories. */
-const STORIES = { story: 'raft_stories_mutants', rule: 'core_stories_mutants' };
+const STORIES = { story: 'raft_stories_mutants', rule: 'core_stories_mutants', judge: 'core_judge_mutants' };
 const STORY_MS = 60_000;
 const ROOT = path.join(__dirname, '../../..');
 

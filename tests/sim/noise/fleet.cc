@@ -189,11 +189,6 @@ Outcome Fleet::run() {
   while (violation_.empty() && !outage_ && !isolated_ && clock_.step(lasts_)) {
   }
   if (order_.fault != Fault::None && violation_.empty()) check_found();
-  if (std::getenv("FETTLE_COMPARE") != nullptr) {
-    for (const auto& [what, count] : compared_)
-      std::fprintf(stderr, "compared %s %llu\n", what.c_str(),
-                   static_cast<unsigned long long>(count));
-  }
   divert({});
   counts_[Count::Events] += clock_.events();
   counts_[Count::Entries] += index_;
@@ -295,7 +290,6 @@ void Fleet::heard(std::string_view line) {
   if (!logged_) return;
   const auto request = directors::haproxy::read_log_line(line, 1);
   FETTLE_ASSERT(request);
-  old_evidence_.ended(request->server, *request, time_of(clock_.now()));
   outage_judge_.ended(*request, time_of(clock_.now()));
   if (requests_.heard(*request, time_of(clock_.now()))) {
     clock_.after(Instant{0}, [this] { look_at_director(); });
@@ -306,8 +300,6 @@ void Fleet::heard(std::string_view line) {
 void Fleet::probed(const std::string& observer, const core::Sample& sample, core::Outcome counted) {
   if (observer != kAtDirector) return;
   outage_judge_.probed(sample, counted);
-  old_evidence_.probed(sample.node, sample.probe, counted, sample.at + sample.latency);
-  old_pending_.probed(sample, counted);
   if (requests_.probed(sample, counted)) look_at_director();
 }
 
@@ -363,19 +355,6 @@ void Fleet::look_at_director() {
   if (!order_.llm_case.empty()) judge_outage(watch, seen);
   core::DirectorView view = requests_.take(seen, log, now, now);
   call_probes();
-  old_evidence_.watch(watch.servers);
-  old_evidence_.judged(core::suspects_of(watch), now);
-  old_pending_.watch(watch, now);
-  for (const auto& [name, old] : old_evidence_.take(seen, now, logged_)) {
-    const core::ServerView& is = view.servers.at(name);
-    const core::Pending pending = old_pending_.take(name, seen.servers.at(name).running > 0,
-                                                    old_evidence_.last_response(name), now);
-    const std::string of = is_faulty(name) ? "faulty " : "healthy ";
-    ++compared_[of + "evidence " + std::string(to_string(old.evidence)) + ">" +
-                std::string(to_string(is.evidence))];
-    ++compared_[of + "pending " + std::to_string(int(pending)) + ">" +
-                std::to_string(int(is.pending))];
-  }
   view.seen = Index{index_};
   auto news = core::news_of(engine_.state(), {kAtDirector, {{watch.service, std::move(view)}}});
   if (!news.views.empty()) {

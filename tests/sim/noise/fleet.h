@@ -21,8 +21,6 @@
 #include "tests/sim/noise/llm_cases.h"
 #include "tests/sim/noise/model_server.h"
 #include "tests/sim/noise/observer.h"
-#include "tests/sim/noise/old/evidence.h"
-#include "tests/sim/noise/old/pending_requests.h"
 #include "tests/sim/noise/users.h"
 
 namespace fettle::sim::noise {
@@ -99,9 +97,6 @@ class Fleet {
   std::vector<std::unique_ptr<Observer>> observers_;
   bool logged_;  // the director has a log of its requests; else its counters must do
   core::UserRequests requests_;
-  core::old::EvidenceJudge old_evidence_;
-  core::old::PendingRequests old_pending_;
-  std::map<std::string, std::uint64_t> compared_;
   core::OutageJudge outage_judge_;
   core::Engine engine_;
   std::uint64_t index_ = 0;

@@ -155,8 +155,7 @@ DivertCause JudgedNode::suspected(const Setting& setting) const {
 }
 
 Evidence JudgedNode::evidence(Time now) {
-  return probes.evidence(table, silence, peers.silences, silent.shows(TestFinding::Suspect),
-                         peers.served_at, now);
+  return probes.evidence(table, silence, peers.silences, peers.served_at, now);
 }
 
 UsersSay JudgedNode::say(Time now) const {

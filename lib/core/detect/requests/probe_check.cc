@@ -35,7 +35,7 @@ void ProbeCheck::end_if_over() {
 }
 
 Evidence ProbeCheck::evidence(const RequestTable& table, const Silence& silence,
-                              Silence::Others peers, bool silent, Time peer_served_at, Time now) {
+                              Silence::Others peers, Time peer_served_at, Time now) {
   std::erase_if(failing_,
                 [now](const auto& probe) { return now - probe.second > kProbeGoneAfter; });
   end_if_over();
@@ -48,24 +48,23 @@ Evidence ProbeCheck::evidence(const RequestTable& table, const Silence& silence,
       }).value_or(0);
   const bool peers_serve = now - peer_served_at < 2 * kSpeaksFor;
   const double usual = std::max(pause.longest.at(now), peers_serve ? theirs : 0);
-  const double patience = std::min(kPauses * usual, seconds_in(kPatienceMax));
+  const double patience =
+      std::clamp(kPauses * usual, seconds_in(kPatienceMin), seconds_in(kPatienceMax));
   const Duration ago = now - table.served_at();
-  const bool lately = ago < (pause.seconds > 0 ? kPatienceMax : kSpeaksFor);
-  const bool served_since = table.served_at() >= *since_ && lately &&
-                            pause.seconds < std::max(patience, seconds_in(kPatienceMin));
+  const bool in_time =
+      ago < (pause.seconds > 0 ? kPatienceMax : kSpeaksFor) && pause.seconds < patience;
   const bool broke = table.broke_at() >= *since_;
   const bool served_new = table.served_began() >= *since_;
   // A server that stops politely still finishes its responses.
-  if (served_since && (served_new || !(refuses_ && broke))) return Evidence::Answers;
+  if (in_time && table.served_at() >= *since_ && (served_new || !(refuses_ && broke)))
+    return Evidence::Answers;
   if (broke && (!served_new || table.broke_at() > table.served_at())) return Evidence::Fails;
-  const bool usual_pause =
-      lately && (pause.seconds > 0 ? pause.seconds : seconds_in(ago)) < patience;
-  if (!refuses_ && usual_pause && !FETTLE_MUTANT(judge_no_pause_explained))
+  const bool usual_pause = in_time && (pause.seconds > 0 || seconds_in(ago) < patience);
+  if (usual_pause && !refuses_ && !FETTLE_MUTANT(judge_no_pause_explained))
     return Evidence::Answers;
   const bool peer_served = seconds_in(now - peer_served_at) < pause.seconds;
-  const bool waits = table.waiting() > 0 && peer_served && pause.seconds >= std::max(1.0, patience);
-  return waits && (silent || pause.seconds >= seconds_in(kPatienceMin)) ? Evidence::Waits
-                                                                        : Evidence::None;
+  return table.waiting() > 0 && peer_served && pause.seconds >= patience ? Evidence::Waits
+                                                                         : Evidence::None;
 }
 
 }  // namespace fettle::core

@@ -33,7 +33,7 @@ class ProbeCheck {
 
   /// `peer_served_at`: the newest progress of a user's response at any peer.
   Evidence evidence(const RequestTable& table, const Silence& silence, Silence::Others peers,
-                    bool silent, Time peer_served_at, Time now);
+                    Time peer_served_at, Time now);
 
  private:
   bool doubt(Outcome outcome, Time at);

@@ -1,6 +1,6 @@
 // What a director's host makes of its requests and probes for the proof of a hang, and of the
 // kinds of request in its log.
-#include "core/detect/pending_requests.h"
+#include "core/detect/requests/pending.h"
 
 #include <gtest/gtest.h>
 
@@ -14,13 +14,19 @@ using std::chrono::seconds;
 /// One node, whose verdict is bad from the start.
 class Sick {
  public:
-  explicit Sick(Outcome cause, Duration hang_after = {}) {
-    requests.watch({.servers = {{"a", "a"}}, .unfit = {{"a", cause}}, .hang_after = hang_after},
-                   now);
+  explicit Sick(Outcome cause, Duration hang_after = kHangAfter) : hang_after_(hang_after) {
+    requests.judged(cause, now);
   }
   Pending look(bool runs, Duration later = seconds(1)) {
     now = now + later;
-    return requests.take("a", runs, moved, now);
+    ServerView view;
+    requests.describe({.at = now,
+                       .runs = runs,
+                       .served_at = moved,
+                       .missed_at = missed,
+                       .hang_after = hang_after_},
+                      view);
+    return view.pending;
   }
   void probe(Outcome outcome, Duration took, From from = From::Turn) {
     requests.probed({.node = "a", .probe = "p", .at = now + -took, .latency = took, .from = from},
@@ -28,8 +34,11 @@ class Sick {
   }
 
   PendingRequests requests;
-  std::optional<Time> moved;
+  Time moved, missed;
   Time now{Duration(minutes(60)).count()};
+
+ private:
+  Duration hang_after_;
 };
 
 TEST(PendingRequests, ACanaryThatWaitedBehindAResponseProvesNothingOnceThatHasEnded) {
@@ -52,7 +61,7 @@ TEST(PendingRequests, AHostThatIsNoObserverLeavesTheOthersTimeToAskAgain) {
 
 TEST(PendingRequests, AreNotKnownWhileTheDirectorShowsOnlyAPartOfThem) {
   Sick node(Outcome::Timeout);
-  node.requests.missed(node.now);
+  node.missed = node.now;
   EXPECT_EQ(node.look(true), Pending::Unknown);
   node.moved = node.now;
   EXPECT_EQ(node.look(true), Pending::Running);
@@ -65,23 +74,13 @@ TEST(PendingRequests, ANodeWithErrorsOnlyHasToEndItsRequests) {
   EXPECT_EQ(node.look(false), Pending::None);
 }
 
-TEST(PendingRequests, HangOnceNothingHasMovedForTheDirectorsTimeoutOrTenMinutes) {
-  for (const Duration timeout : {Duration{0}, Duration(minutes(1)), Duration(minutes(45))}) {
-    Sick node(Outcome::Timeout);
-    node.requests.learn_timeout("7", {.running = {{.timeout = timeout}, {}}});
-    const Duration limit = timeout == Duration{0} ? Duration(minutes(10)) : timeout;
-    EXPECT_EQ(node.look(true, limit - seconds(1)), Pending::Running);
-    EXPECT_EQ(node.look(true), Pending::Hung);
-  }
-}
-
-TEST(PendingRequests, TheSpecsHangAfterWinsAndBeginsAnewWithEachMove) {
+TEST(PendingRequests, HangAfterBeginsAnewWithEachMove) {
   Sick node(Outcome::Timeout, seconds(20));
-  node.requests.learn_timeout("7", {.running = {{.timeout = seconds(5)}}});
+
   EXPECT_EQ(node.look(true, seconds(19)), Pending::Running);
   node.moved = node.now;
   EXPECT_EQ(node.look(true, seconds(19)), Pending::Running);
-  node.requests.missed(node.now);
+  node.missed = node.now;
   EXPECT_EQ(node.look(true, seconds(19)), Pending::Running);
   EXPECT_EQ(node.look(true), Pending::Hung);
 }

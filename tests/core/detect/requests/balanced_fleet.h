@@ -25,6 +25,7 @@ struct Reply {
   std::uint16_t status = 200;
   bool cut = false;
   bool wrong = false;
+  bool comments = false;                    // while it stalls, it sends keep-alive comments
   Duration stalls_after = Duration::max();  // it stops then, until the fault is over
   [[nodiscard]] bool is_good() const {
     return status == 200 && !cut && !wrong && stalls_after == Duration::max() &&
@@ -40,6 +41,10 @@ struct Setup {
   bool sticky = false;   // each client has its node while that takes requests
   bool bound = false;    // the same, also while it is diverted
   bool gateway = false;  // all clients have one address
+  bool costly = false;   // a diversion needs a reload
+  bool counts_running = true;
+  Duration patience = Duration::max();  // of clients
+  Outlier outlier{};
   std::uint64_t clients = 7;
   std::uint32_t pace = 10;
 };
@@ -49,8 +54,9 @@ class Fleet {
   static constexpr std::size_t kNodes = 3;
   static constexpr Duration kStep = milliseconds(25);
 
-  explicit Fleet(Setup setup = {}) : setup_(setup) {
-    DirectorWatch watch{.service = "chat", .diverts = setup.diverts};
+  explicit Fleet(Setup setup = {}, Fault from_start = nullptr)
+      : fault(std::move(from_start)), setup_(setup) {
+    DirectorWatch watch{.service = "chat", .outlier = setup.outlier, .diverts = setup.diverts};
     for (std::size_t i = 0; i < kNodes; ++i) watch.servers.emplace(name(i), name(i));
     requests.watch(watch, now);
     run(std::chrono::seconds(30));
@@ -72,6 +78,7 @@ class Fleet {
   struct Node {
     ServerView view;
     bool diverted = false;
+    bool isolated = false;  // by a verdict of other probes
     ServerCounts counts;
     bool canary_runs = false;
     Time canary_began;
@@ -97,7 +104,7 @@ class Fleet {
   };
 
   [[nodiscard]] bool is_out(std::size_t node) const {
-    return nodes.at(node).view.convicted != Conviction::None;
+    return nodes.at(node).isolated || nodes.at(node).view.convicted != Conviction::None;
   }
   void send() {
     const std::uint64_t number = steps_ / 5;
@@ -118,28 +125,32 @@ class Fleet {
     std::erase_if(running_, [this](Running& one) {
       const bool stalls = fault && one.done >= one.reply.stalls_after;
       if (!stalls) one.done += kStep;
-      const bool header = !stalls && one.done == kStep && one.ask.stream;
+      const bool header = now - one.began < kStep && one.ask.stream;
       if (header && !one.ask.canary && one.reply.status == 200)
         ++nodes.at(one.ask.node).counts.answers;
-      const bool late = one.ask.canary && now - one.began >= std::chrono::seconds(10);
+      const bool late =
+          now - one.began >= (one.ask.canary ? std::chrono::seconds(10) : setup_.patience);
       if (!late && one.reply.status == 200 && one.done < one.reply.takes) return false;
-      one.ask.canary ? end_canary(one, late) : end(one);
+      one.ask.canary ? end_canary(one, late) : end(one, late);
       return true;
     });
   }
-  void end(const Running& one) {
+  void end(const Running& one, bool left) {
     ServerCounts& counts = nodes.at(one.ask.node).counts;
     const std::uint16_t status = one.reply.status;
-    if (status == 200 && !one.ask.stream) ++counts.answers;
+    if (left) ++counts.given_up;
+    if (status == 200 && !one.ask.stream && !left) ++counts.answers;
     if (status != 200) ++counts.refusals;
     if (status >= 500) ++counts.errors;
     if (one.reply.cut) ++counts.broken_off;
-    const Ending ending = one.reply.cut   ? Ending::Cut
+    const Ending ending = left            ? Ending::Left
+                          : one.reply.cut ? Ending::Cut
                           : status == 200 ? Ending::Whole
                           : status == 500 ? Ending::Failed
                                           : Ending::Refused;
     const EndedRequest request{.server = name(one.ask.node),
                                .client = setup_.gateway ? 0 : one.ask.client,
+                               .kind = 7,
                                .ending = ending,
                                .speaks = true,
                                .took = now - one.began,
@@ -169,11 +180,11 @@ class Fleet {
     if (requests.probed(sample, outcome)) poll_at_ = now;
   }
   void ask_canaries() {
-    const DivertJudge::Canaries wanted = requests.take_canaries();
+    const RequestJudge::Calls wanted = requests.take_calls();
     for (std::size_t i = 0; i < kNodes && setup_.canary; ++i) {
       Node& node = nodes.at(i);
       if (node.canary_runs) continue;
-      const auto gap = wanted.find(name(i));
+      const auto gap = wanted.find({name(i), kCanary});
       if (gap != wanted.end())
         node.canary_due = std::min(node.canary_due, node.canary_began + gap->second);
       if (now < node.canary_due) continue;
@@ -186,15 +197,21 @@ class Fleet {
   }
   void poll() {
     DirectorLook look{.process = "7", .sticky = setup_.sticky, .asked = ids_};
-    if (requests.needs_requests(now)) look.requests.emplace();
+    look.costly = setup_.costly;
+    look.counts_running = setup_.counts_running;
+    if (setup_.counts_running && requests.needs_requests(now)) look.requests.emplace();
     for (std::size_t i = 0; i < kNodes; ++i) {
       look.servers[name(i)] = {.view = {.sends = !is_out(i), .diverted = nodes.at(i).diverted},
                                .counts = nodes.at(i).counts};
     }
     for (const Running& one : running_) {
-      if (one.ask.canary) continue;
+      if (one.ask.canary || !setup_.counts_running) continue;
       ++look.servers.at(name(one.ask.node)).running;
-      const auto bytes = std::uint64_t(one.ask.stream ? one.done / kStep : 0);
+      // A stream has its header at once, and then 4,000 bytes in all.
+      const auto comments =
+          one.reply.comments ? 20 * ((now - one.began) / std::chrono::seconds(1)) : 0;
+      const auto bytes =
+          std::uint64_t(one.ask.stream ? 170 + (4000 * one.done / one.reply.takes) + comments : 0);
       if (look.requests)
         look.requests->running.push_back({one.id, name(one.ask.node), bytes, true});
     }
@@ -205,7 +222,7 @@ class Fleet {
       Node& node = nodes.at(i);
       node.view = view.servers.at(name(i));
       node.view.serving = false;
-      ever_convicted = ever_convicted || is_out(i);
+      ever_convicted = ever_convicted || node.view.convicted != Conviction::None;
       const bool room = std::ranges::none_of(nodes, &Node::diverted);
       const bool diverts = node.view.suspected != DivertCause::None && (node.diverted || room);
       if (diverts && !node.diverted) ++diversions;

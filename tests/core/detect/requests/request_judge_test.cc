@@ -1,11 +1,11 @@
 // What a load balancer's host suspects, how many requests that takes, and when it ends.
-#include "core/detect/divert_judge.h"
+#include "core/detect/requests/request_judge.h"
 
 #include <gtest/gtest.h>
 
-#include "tests/core/detect/balanced_fleet.h"
+#include "tests/core/detect/requests/balanced_fleet.h"
 
-namespace fettle::core::divert_judge_test {
+namespace fettle::core::request_judge_test {
 
 using balanced::Ask;
 using balanced::Fault;
@@ -135,32 +135,6 @@ TEST(Divert, WithoutACanaryRequestsAreLetThroughAfterPausesThatDouble) {
   EXPECT_EQ(fleet.diversions, 4U);
 }
 
-TEST(Divert, ANodeThatPausesAgainAndAgainIsPardonedButNotForAHang) {
-  Fleet fleet;
-  const auto pause = [&fleet](Duration length) {
-    fleet.fault = at_first_node(kHangs);
-    fleet.run(length);
-    fleet.fault = nullptr;
-    fleet.run(seconds(40));
-  };
-  for (int i = 0; i < 4; ++i) pause(seconds(4));
-  EXPECT_EQ(fleet.diversions, 1U);
-  pause(DivertJudge::kPardonMax + seconds(20));  // its usual pause has grown too
-  EXPECT_EQ(fleet.diversions, 2U);
-}
-
-TEST(Divert, APauseThatOutlastsItsPardonEndsWithoutAHold) {
-  Fleet fleet;
-  for (const Duration length : {seconds(2), seconds(6)}) {
-    fleet.fault = at_first_node(kHangs);
-    fleet.run(length);
-    fleet.fault = nullptr;
-    fleet.run(seconds(10));
-  }
-  EXPECT_EQ(fleet.diversions, 2U);
-  EXPECT_LE(fleet.diverted_for, seconds(5));
-}
-
 TEST(Divert, ACanarysTimeoutAloneDivertsNothing) {
   Fleet fleet;
   fleet.fault = [](const Ask& ask) { return ask.node == 0 && ask.canary ? kHangs : Reply{}; };
@@ -174,14 +148,6 @@ TEST(Divert, ACanarysErrorsAreOverruledByUsersWhoAreServed) {
   fleet.run(minutes(2));
   EXPECT_EQ(fleet.diversions, 1U);
   EXPECT_LE(fleet.diverted_for, seconds(6));
-}
-
-TEST(Divert, NeedsTwiceTheEvidenceWhereClientsStick) {
-  const Fault fault = for_users_of_first_node(kFails);
-  Fleet fleet({.canary = false, .sticky = true});
-  fleet.fault = fault;
-  while (fleet.diversions == 0 && fleet.bad < 10) fleet.run(Fleet::kStep);
-  EXPECT_EQ(fleet.bad, 4U);
 }
 
 TEST(Divert, EndsForAMinuteWhenThePeersRefuseUnlessTheNodeCompletesNothing) {
@@ -291,27 +257,6 @@ TEST(Experiment, OldResponsesThatStillRunOnlyDelayAConviction) {
   EXPECT_LE(fleet.bad, 12U);
 }
 
-TEST(Experiment, ASecondSickNodeDoesNotAcquitTheFirst) {
-  FailureStreaks streaks;
-  streaks.watch({"a", "b", "c", "d", "e", "f"});
-  Time now{1'000'000'000'000};
-  const auto round = [&](const std::string& servers, const std::string& sick) {
-    for (const char server : servers) {
-      now = now + milliseconds(100);
-      const bool fails = sick.contains(server);
-      streaks.ended({server}, {.ending = fails ? Ending::Failed : Ending::Whole}, now);
-    }
-  };
-  round("abcdef", "");
-  round("abcdefa", "ab");
-  ASSERT_NE(streaks.suspicious("a", now), nullptr);
-  streaks.suspect("a", now);
-  round("bcdefb", "b");
-  EXPECT_EQ(streaks.longest("a")->moved, 0U);
-  round("c", "c");
-  EXPECT_EQ(streaks.longest("a")->moved, 1U);
-}
-
 TEST(Experiment, ANodeThatFailsOnlyItsUsersIsConvicted) {
   for (const balanced::Setup setup : {balanced::Setup{},
                                       {.clients = 1},
@@ -359,13 +304,29 @@ TEST(Experiment, WithoutACanaryAConvictedNodeIsTriedEverMoreRarely) {
   EXPECT_EQ(fleet.nodes[0].view, ServerView{});
 }
 
-TEST(Experiment, OtherRefusalsAndAFullNodeConvictNobody) {
-  for (const int status : {400, 429}) {
-    Fleet fleet;
-    fleet.fault = for_users_of_first_node({.status = std::uint16_t(status)});
-    fleet.run(minutes(2));
+TEST(Rejections, AnyStatusIsAFailureIfOneNodeGivesItToAll) {
+  for (const int status : {400, 404, 424, 429, 529}) {
+    Fleet fleet({.canary = false});
+    fleet.fault = at_first_node({.status = std::uint16_t(status)});
+    fleet.run(seconds(20));
+    EXPECT_EQ(fleet.nodes[0].view.convicted, Conviction::Unavailable) << status;
+    EXPECT_LE(fleet.bad, 10U) << status;
+  }
+}
+
+TEST(Rejections, OfOneClientOrOfAllNodesDivertNone) {
+  const std::array<Fault, 2> faults{
+      [](const Ask& ask) { return Reply{.status = std::uint16_t(ask.client == 0 ? 400 : 200)}; },
+      [](const Ask& ask) { return Reply{.status = std::uint16_t(ask.canary ? 200 : 401)}; }};
+  for (const Fault& fault : faults) {
+    Fleet fleet({.sticky = true, .clients = 3});
+    fleet.fault = fault;
+    fleet.run(minutes(5));
     EXPECT_EQ(fleet.diversions, 0U);
   }
+}
+
+TEST(Rejections, ANodeThatCompletesOtherRequestsIsOnlyFull) {
   Fleet fleet;
   std::size_t number = 0;
   fleet.fault = [&](const Ask& ask) {
@@ -373,7 +334,180 @@ TEST(Experiment, OtherRefusalsAndAFullNodeConvictNobody) {
     return Reply{.status = std::uint16_t(full ? 503 : 200)};
   };
   fleet.run(minutes(10));
+  EXPECT_EQ(fleet.diversions, 0U);
+}
+
+TEST(Errors, AmongManyLongResponsesAFewByChanceDivertNone) {
+  Fleet fleet({.clients = 200});
+  std::size_t number = 0;
+  fleet.fault = [&](const Ask& ask) {
+    if (ask.canary) return Reply{};
+    return ++number % 31 == 0 && ask.node == 0 ? kFails : Reply{.takes = minutes(2)};
+  };
+  fleet.run(minutes(2));
+  EXPECT_EQ(fleet.diversions, 0U);
+}
+
+TEST(Errors, TwoFaultyNodesDoNotHideEachOther) {
+  Fleet fleet({.canary = false});
+  fleet.fault = [](const Ask& ask) { return ask.node < 2 ? kFails : Reply{}; };
+  fleet.run(seconds(30));
+  EXPECT_EQ(fleet.nodes[0].view.convicted, Conviction::Errors);
+  EXPECT_EQ(fleet.nodes[1].view.convicted, Conviction::Errors);
+}
+
+TEST(Errors, AThirdOfTheRequestsDegradeANodeUntilTheyEnd) {
+  Fleet fleet({.diverts = false});
+  std::size_t number = 0;
+  fleet.fault = [&](const Ask& ask) {
+    return ask.node == 0 && !ask.canary && ++number % 3 == 0 ? kFails : Reply{};
+  };
+  fleet.run(seconds(20));
+  EXPECT_EQ(fleet.requests.say("a", fleet.now).outcome, Outcome::BadStatus);
+  EXPECT_EQ(fleet.requests.say("b", fleet.now).outcome, Outcome::Pass);
   EXPECT_FALSE(fleet.ever_convicted);
+  fleet.fault = nullptr;
+  fleet.run(seconds(10));
+  EXPECT_EQ(fleet.requests.say("a", fleet.now).outcome, Outcome::Pass);
+}
+
+TEST(Errors, AtAllNodesAreSaidOfEach) {
+  Fleet fleet;
+  fleet.fault = [](const Ask&) { return kFails; };
+  fleet.run(seconds(10));
+  EXPECT_EQ(fleet.requests.say("b", fleet.now).why,
+            "nearly all requests fail here, and at its peers too");
+}
+
+TEST(Silences, KeepAliveCommentsAreNoProgress) {
+  Fleet fleet({.canary = false});
+  fleet.fault = at_first_node({.comments = true, .stalls_after = Duration{0}});
+  fleet.run(seconds(40));
+  EXPECT_EQ(fleet.nodes[0].view.convicted, Conviction::Stalled);
+}
+
+TEST(Silences, APauseThatRecursIsLearnedButAHangIsStillFound) {
+  Fleet fleet;
+  const auto pause = [&fleet](Duration length) {
+    fleet.fault = at_first_node(kHangs);
+    fleet.run(length);
+    fleet.fault = nullptr;
+    fleet.run(seconds(40));
+  };
+  for (int i = 0; i < 3; ++i) pause(seconds(3));
+  const std::size_t learning = fleet.diversions;
+  EXPECT_GE(learning, 1U);
+  for (int i = 0; i < 5; ++i) pause(seconds(3));
+  EXPECT_EQ(fleet.diversions, learning);
+  pause(seconds(12));
+  EXPECT_EQ(fleet.diversions, learning + 1);
+}
+
+TEST(Silences, AtAllNodesDivertNone) {
+  Fleet fleet;
+  fleet.fault = [](const Ask&) { return kHangs; };
+  fleet.run(seconds(30));
+  EXPECT_EQ(fleet.diversions, 0U);
+}
+
+TEST(Silences, WhereClientsStickOnlyAStallTakesTheNodeOut) {
+  Fleet fleet({.sticky = true});
+  fleet.fault = at_first_node(kHangs);
+  fleet.run(seconds(18));
+  EXPECT_EQ(fleet.diversions, 0U);
+  fleet.run(seconds(5));
+  EXPECT_EQ(fleet.nodes[0].view.convicted, Conviction::Stalled);
+}
+
+TEST(Silences, RequestsThatWereGivenUpAreStillWorkAlsoOutOfTraffic) {
+  Fleet fleet({.patience = seconds(2)});
+  fleet.fault = at_first_node(kHangs);
+  fleet.run(seconds(4));
+  fleet.nodes[0].isolated = true;
+  fleet.run(seconds(4));
+  const UsersSay said = fleet.requests.say("a", fleet.now);
+  EXPECT_EQ(said.outcome, Outcome::NoProgress);
+  EXPECT_EQ(said.running, 0U);
+  EXPECT_GE(said.unanswered, 2U);
+}
+
+TEST(Silences, ShowInTheLogAloneOnceClientsGiveUp) {
+  Fleet fleet({.canary = false, .counts_running = false, .patience = seconds(3)});
+  fleet.fault = at_first_node(kHangs);
+  fleet.run(seconds(5));
+  EXPECT_EQ(fleet.nodes[0].view.suspected, DivertCause::Waiting);
+}
+
+TEST(Slow, ANodeThatWasAlwaysSlowerIsHealthy) {
+  Fleet fleet({}, at_first_node({.takes = seconds(2)}));
+  fleet.run(minutes(5));
+  EXPECT_EQ(fleet.diversions, 0U);
+  EXPECT_EQ(fleet.requests.say("a", fleet.now).outcome, Outcome::Pass);
+}
+
+TEST(Slow, ANodeThatBecomesSlowIsDivertedAndThenCrawlsAlsoAfterAnIsolation) {
+  Fleet fleet;
+  fleet.nodes[0].isolated = true;
+  fleet.run(minutes(1));
+  fleet.nodes[0].isolated = false;
+  fleet.fault = at_first_node({.takes = seconds(2)});
+  fleet.run(minutes(1));
+  EXPECT_TRUE(fleet.nodes[0].diverted);
+  EXPECT_EQ(fleet.requests.say("a", fleet.now).outcome, Outcome::Crawls);
+}
+
+TEST(Slow, ThePastDoesNotFollowADecline) {
+  Fleet fleet;
+  for (int step = 0; step < 60; ++step) {
+    fleet.fault = at_first_node({.takes = milliseconds(100 + (15 * step))});
+    fleet.run(minutes(1));
+  }
+  EXPECT_EQ(fleet.requests.say("a", fleet.now).outcome, Outcome::Slow);
+}
+
+TEST(Slow, AtAllNodesIsNoFaultOfOne) {
+  Fleet fleet;
+  fleet.fault = [](const Ask&) { return Reply{.takes = seconds(2)}; };
+  fleet.run(minutes(3));
+  EXPECT_EQ(fleet.diversions, 0U);
+  EXPECT_EQ(fleet.requests.say("a", fleet.now).outcome, Outcome::Pass);
+}
+
+TEST(Nonsense, KeepsANodeOutUntilAGoodResponse) {
+  Fleet fleet;
+  fleet.fault = at_first_node({.wrong = true});
+  fleet.run(seconds(10));
+  fleet.fault = at_first_node({.status = 429});
+  fleet.run(minutes(20));
+  EXPECT_TRUE(fleet.nodes[0].diverted);
+  EXPECT_EQ(fleet.diversions, 1U);
+  fleet.fault = nullptr;
+  fleet.run(seconds(6));
+  EXPECT_FALSE(fleet.nodes[0].diverted);
+}
+
+TEST(Reloads, AreLimitedInRate) {
+  Fleet fleet({.costly = true});
+  for (int i = 0; i < 10; ++i) {
+    fleet.fault = at_first_node({.wrong = true});
+    fleet.run(seconds(4));
+    fleet.fault = nullptr;
+    fleet.run(seconds(2));
+  }
+  EXPECT_EQ(fleet.diversions, RequestJudge::kReloadsPerMinute);
+}
+
+TEST(Sensitivity, IsSetByTheOutlierKeys) {
+  Fleet fleet({.canary = false, .outlier = {.pause = seconds(10), .failures = 8}});
+  fleet.fault = at_first_node(kHangs);
+  fleet.run(seconds(9));
+  const std::size_t before = fleet.bad;
+  fleet.fault = nullptr;
+  fleet.run(seconds(5));
+  EXPECT_EQ(fleet.diversions, 0U);
+  fleet.fault = at_first_node(kFails);
+  while (fleet.diversions == 0 && fleet.bad < before + 20) fleet.run(Fleet::kStep);
+  EXPECT_EQ(fleet.bad - before, 8U);
 }
 
 TEST(CanaryPace, IsOneForTenRequestsButNoneExtraForOneSlotOrAFullNode) {
@@ -393,4 +527,4 @@ TEST(CanaryPace, IsOneForTenRequestsButNoneExtraForOneSlotOrAFullNode) {
   EXPECT_LE(in_a_minute(10, full), 5U);
 }
 
-}  // namespace fettle::core::divert_judge_test
+}  // namespace fettle::core::request_judge_test

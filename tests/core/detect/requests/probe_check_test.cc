@@ -1,0 +1,119 @@
+// What users' requests say of a node whose probes fail. The group trusts these meanings.
+#include <gtest/gtest.h>
+
+#include "core/detect/requests/request_judge.h"
+
+namespace fettle::core::probe_check_test {
+
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+/// Three nodes behind a load balancer with a log, which is polled every 200 ms.
+class ProbesFail : public testing::Test {
+ protected:
+  ProbesFail() {
+    judge.watch(watch, now);
+    for (const auto& [node, server] : watch.servers) look.servers[server] = {};
+    after(seconds(1));
+  }
+  void probe(Outcome outcome) {
+    judge.probed("a", {.node = "a", .probe = "live", .outcome = outcome, .at = now}, outcome);
+  }
+  void begin(const std::string& node) {
+    look.requests->running.push_back({.id = ++ids, .server = node, .speaks = true});
+    ++look.servers.at(node).running;
+  }
+  void complete(const std::string& node, Duration took = milliseconds(100), bool post = true) {
+    judge.ended(node, {.ending = Ending::Whole, .speaks = post, .took = took}, true, now);
+  }
+  /// The nodes in `serving` complete a request at each poll.
+  ServerView after(Duration length, const std::string& serving = "") {
+    ServerView view;
+    for (const Time end = now + length; now < end;) {
+      now = now + milliseconds(200);
+      for (const char node : serving) complete({node});
+      view = judge.polled(look, true, now).at("a");
+    }
+    return view;
+  }
+
+  DirectorWatch watch{.servers = {{"a", "a"}, {"b", "b"}, {"c", "c"}}};
+  RequestJudge judge;
+  DirectorLook look{.process = "7", .requests = RequestsLook{}};
+  Time now{Duration(minutes(60)).count()};
+  std::uint64_t ids = 0;
+};
+
+TEST_F(ProbesFail, ThereIsEvidenceOnlyWhileTheyDo) {
+  EXPECT_EQ(after(seconds(1), "abc").evidence, Evidence::None);
+  probe(Outcome::Timeout);
+  EXPECT_EQ(after(seconds(1), "abc").evidence, Evidence::Answers);
+  probe(Outcome::Pass);
+  EXPECT_EQ(after(seconds(1), "abc").evidence, Evidence::None);
+}
+
+TEST_F(ProbesFail, ANodeThatHangsAnswersForFiveSecondsAndThenWaits) {
+  after(seconds(10), "abc");
+  probe(Outcome::Timeout);
+  begin("a");
+  EXPECT_EQ(after(seconds(4), "bc").evidence, Evidence::Answers);
+  EXPECT_EQ(after(seconds(2), "bc").evidence, Evidence::Waits);
+}
+
+TEST_F(ProbesFail, WithoutAPeerThatServesAWaitProvesNothing) {
+  after(seconds(10), "abc");
+  probe(Outcome::Timeout);
+  begin("a");
+  EXPECT_EQ(after(seconds(10)).evidence, Evidence::None);
+}
+
+TEST_F(ProbesFail, ANodeWithLongResponsesIsGivenThatTime) {
+  begin("a");
+  for (int i = 0; i < 3; ++i) {
+    after(seconds(10), "bc");
+    complete("a", seconds(10));
+  }
+  after(seconds(1), "bc");
+  probe(Outcome::Timeout);
+  EXPECT_EQ(after(seconds(30), "bc").evidence, Evidence::Answers);
+  EXPECT_EQ(after(seconds(30), "bc").evidence, Evidence::Waits);
+}
+
+TEST_F(ProbesFail, PeersThatWaitAsLongExplainItButNotWhileNobodyIsServed) {
+  after(seconds(10), "abc");
+  for (const char* node : {"a", "b", "c"}) begin(node);
+  probe(Outcome::Timeout);
+  EXPECT_EQ(after(seconds(40)).evidence, Evidence::Answers);
+  EXPECT_EQ(after(seconds(30)).evidence, Evidence::None);
+}
+
+TEST_F(ProbesFail, AGetSpeaksForNobody) {
+  probe(Outcome::Timeout);
+  complete("a", milliseconds(1), false);
+  EXPECT_EQ(after(seconds(1)).evidence, Evidence::None);
+}
+
+TEST_F(ProbesFail, AServerThatStopsPolitelyFailsThoughItFinishesItsResponses) {
+  after(seconds(10), "abc");
+  probe(Outcome::Refused);
+  ++look.servers.at("a").counts.not_connected;
+  after(seconds(1));
+  complete("a", seconds(5));
+  EXPECT_EQ(after(seconds(1)).evidence, Evidence::Fails);
+  EXPECT_EQ(after(seconds(1), "a").evidence, Evidence::Answers) << "it serves new ones";
+}
+
+TEST_F(ProbesFail, RequestsHangAfterTheLoadBalancersTimeoutUnlessTheSpecHasOne) {
+  watch.unfit["a"] = Outcome::Timeout;
+  judge.watch(watch, now);
+  begin("a");
+  look.requests->running.back().timeout = minutes(1);
+  EXPECT_EQ(after(seconds(59)).pending, Pending::Running);
+  EXPECT_EQ(after(seconds(1)).pending, Pending::Hung);
+  watch.hang_after = minutes(2);
+  judge.watch(watch, now);
+  EXPECT_EQ(after(seconds(1)).pending, Pending::Running);
+}
+
+}  // namespace fettle::core::probe_check_test
