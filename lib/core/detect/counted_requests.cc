@@ -7,16 +7,17 @@
 namespace fettle::core {
 namespace {
 
-/// The counters do not tell one 5xx from another, so each is taken for the mildest.
-constexpr std::uint16_t kMayBeFull = 503;
+/// The counters tell only the class of a status, so each 5xx is taken for the mildest.
+constexpr std::uint16_t kMayBeFull = 503, kBadRequest = 400;
 
 /// How many ended in which way.
 struct Part {
   Ending ending;
   std::uint64_t count = 0;
+  std::uint16_t status = 0;
   std::uint64_t told = 0;
 };
-using Parts = std::array<Part, 5>;
+using Parts = std::array<Part, 7>;
 
 std::uint64_t more(std::uint64_t before, std::uint64_t now) {
   return std::max(before, now) - before;
@@ -30,21 +31,24 @@ Parts between(const ServerCounts& before, const ServerCounts& now, bool logged) 
   // The director counts an answer that broke off as not answered too.
   const std::uint64_t failed = more(before.not_connected, now.not_connected) +
                                more(cut, more(before.not_answered, now.not_answered));
+  const std::uint64_t errors = more(before.errors, now.errors);
   return {{{Ending::Repeated, repeated},
            {Ending::Cut, cut},
            {Ending::Failed, failed},
-           {Ending::Refused, more(before.errors, now.errors)},
+           {Ending::Refused, errors, kMayBeFull},
+           {Ending::Refused, more(errors, more(before.refusals, now.refusals)), kBadRequest},
+           {Ending::Left, more(before.given_up, now.given_up)},
            {Ending::Whole, more(cut, more(before.answers, now.answers))}}};
 }
 
 /// The ending that is furthest behind its part of all, so that they come evenly mixed.
-Ending next_of(Parts& parts, std::uint64_t number, std::uint64_t all) {
+const Part& next_of(Parts& parts, std::uint64_t number, std::uint64_t all) {
   const auto behind = [&](const Part& part) {
     return double(part.count) * double(number) / double(all) - double(part.told);
   };
   Part& part = *std::ranges::max_element(parts, {}, behind);
   ++part.told;
-  return part.ending;
+  return part;
 }
 
 }  // namespace
@@ -71,9 +75,12 @@ CountedRequests::Requests CountedRequests::take(const DirectorLook& look, bool l
   for (std::uint64_t number = 1; number <= most; ++number) {
     for (Server& server : servers) {
       if (number > server.all) continue;
-      const Ending ending = next_of(server.parts, number, server.all);
-      EndedRequest request{.client = ++clients_, .ending = ending, .speaks = logged};
-      if (ending == Ending::Refused) request.status = kMayBeFull;
+      const Part& part = next_of(server.parts, number, server.all);
+      // Nobody gives up on a GET.
+      EndedRequest request{.client = ++clients_,
+                           .ending = part.ending,
+                           .speaks = logged || part.ending == Ending::Left,
+                           .status = part.status};
       requests.emplace_back(server.name, std::move(request));
     }
   }

@@ -33,8 +33,8 @@
 #include <string>
 #include <vector>
 
+#include "core/detect/canary_speed.h"
 #include "core/detect/engine_reading.h"
-#include "core/detect/requests/canary_speed.h"
 #include "core/model/sample.h"
 #include "core/model/time.h"
 

@@ -26,18 +26,18 @@ bool UserRequests::probed(const Sample& sample, Outcome counted) {
   // What a node's host reports is no request, and comes as a verdict.
   if (sample.from == From::Host || server == servers_.end()) return false;
   judge_.probed(server->second, sample, counted);
-  return judge_.take_news();
+  return judge_.take_poll_now();
 }
 
 bool UserRequests::doubted(const std::string& node, Time at) {
   const auto server = servers_.find(node);
-  if (server != servers_.end()) judge_.doubted(server->second, at);
-  return judge_.take_news();
+  if (server != servers_.end()) judge_.looks_wrong(server->second, at);
+  return judge_.take_poll_now();
 }
 
 bool UserRequests::needs_requests(Time now) const {
-  const bool affordable = now - listed_ >= kListingPerRequest * std::int64_t(running_);
-  return judge_.doubts_probes() || judge_.has_pause() || (is_busy(now) && affordable);
+  const Duration gap = kListingPerRequest * std::int64_t(running_) / (judge_.has_pause() ? 10 : 1);
+  return judge_.probes_fail() || (is_busy(now) && now - listed_ >= gap);
 }
 
 bool UserRequests::is_busy(Time now) const {
@@ -108,7 +108,8 @@ void UserRequests::count(const DirectorLook& look, bool logged, Time now) {
   }
   if (std::exchange(asked_, look.asked) != look.asked || running_ > 0) busy_ = now;
   for (const auto& [server, request] : counted_.take(look, logged)) {
-    if (request.ending != Ending::Refused) versions_.ended(server, request, now);
+    if (request.ending != Ending::Refused && request.ending != Ending::Left)
+      versions_.ended(server, request, now);
     ended(server, request, now);
   }
 }
@@ -122,7 +123,7 @@ bool UserRequests::heard(const EndedRequest& request, Time at) {
   busy_ = at;
   versions_.ended(request.server, request, at);
   ended(request.server, request, at);
-  return judge_.take_news();
+  return judge_.take_poll_now();
 }
 
 void UserRequests::ended(const std::string& server, const EndedRequest& request, Time at) {

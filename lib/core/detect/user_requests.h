@@ -30,7 +30,8 @@ class UserRequests {
   /// request log only a poll shows a failure.
   static constexpr Duration kPollLogged = std::chrono::milliseconds(200);
   static constexpr Duration kPollUnlogged = std::chrono::milliseconds(100);
-  /// While all is well, the running requests are listed at most once in this time for each of them.
+  /// The running requests are listed at most once in this time for each of them; ten times as often
+  /// while those of a node pause.
   static constexpr Duration kListingPerRequest = std::chrono::milliseconds(1);
   /// How the director's log of requests is read.
   struct Log {
@@ -43,19 +44,19 @@ class UserRequests {
   /// What a probe of this host's observer counted as. True: a look is due at once.
   bool probed(const Sample& sample, Outcome counted);
   /// Probes fail at a node, or its verdict is bad.
-  bool suspects() const { return judge_.doubts_probes(); }
+  bool suspects() const { return judge_.probes_fail(); }
   /// The next poll should list the running requests.
   bool needs_requests(Time now) const;
   /// This host wants a node diverted.
   bool is_diverting() const { return diverts_ && judge_.has_open_breaker(); }
   /// When diversions need the next poll, after one that began at `began`. kNever: they need none.
   Time poll_due(Time began) const;
-  /// See RequestJudge::doubted(). True: a poll is due at once.
+  /// See RequestJudge::looks_wrong(). True: a poll is due at once.
   bool doubted(const std::string& node, Time at);
   /// An operator ended the server's diversion.
   void overruled(const std::string& server, Time at) { judge_.overruled(server, at); }
   /// The probes that traffic or a suspicion has called for since the last call.
-  RequestJudge::Calls take_calls() { return judge_.take_calls(); }
+  ProbeCalls take_calls() { return judge_.take_calls(); }
 
   /// A look that began at `began` and is here at `now`. `log`: how the log is read now.
   DirectorView take(const DirectorLook& look, const Log& log, Time began, Time now);

@@ -42,12 +42,11 @@ std::string reason_of(const Applying& ap, const std::string& name, const NodeSta
   const NodeSpec* spec = ap.node_spec(name);
   std::string text(in_plain_words(worst.cause));
   if (is_convicted(node) && node.convicted == Conviction::Stalled) {
-    return "stalled: users' requests and a canary stand still there; it hangs, or writes a long "
-           "response";
+    return "stalled: users' requests stand still there; it hangs, or writes a long response";
   }
   if (is_convicted(node)) {
     return std::string("users' requests fail there") +
-           (node.convicted == Conviction::Unavailable ? " with 503 or 404" : "") +
+           (node.convicted == Conviction::Unavailable ? " with 503 or a 4xx" : "") +
            ", and its peers serve them";
   }
   const std::string who = " (" + who_says(node, node.cause_of, worst.votes) + ")";

@@ -36,12 +36,10 @@ CanaryRecord::Says says_of(const Sample& sample, Outcome counted, bool has_passe
 }  // namespace
 
 void CanaryRecord::take(const Sample& sample, Outcome counted) {
-  // An observer that is overloaded itself does not count what it saw.
-  if (counted == Outcome::CannotProbe && sample.outcome != counted) return;
   Result& result = results_[sample.probe];
   Says says = says_of(sample, counted, result.has_passed);
   if (says == Says::Passes || says == Says::Wrong || FETTLE_MUTANT(judge_nonsense_is_forgotten)) {
-    doubted_.reset();
+    looks_wrong_ = false;
   } else if (result.says == Says::Wrong) {
     says = Says::Wrong;
   }
@@ -54,15 +52,15 @@ void CanaryRecord::take(const Sample& sample, Outcome counted) {
   if (responses_ < pace_) responses_ = 0;
 }
 
-std::optional<CanaryRecord::Result> CanaryRecord::newest(Time now) const {
-  std::optional<Result> worst;
+std::optional<CanaryRecord::Result> CanaryRecord::worst(Time now) const {
+  std::optional<Result> found;
   for (const auto& [probe, result] : results_) {
     if (now - result.ended > kValidFor) continue;
-    if (!worst || std::pair(result.says, result.began) > std::pair(worst->says, worst->began))
-      worst = result;
+    if (!found || std::pair(result.says, result.began) > std::pair(found->says, found->began))
+      found = result;
   }
-  if (worst && doubted_) worst->says = Says::Wrong;
-  return worst;
+  if (found && looks_wrong_) found->says = Says::Wrong;
+  return found;
 }
 
 bool CanaryRecord::count_response() {

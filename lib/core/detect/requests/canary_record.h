@@ -35,17 +35,17 @@ class CanaryRecord {
   /// `counted`: Judgement::counted.
   void take(const Sample& sample, Outcome counted);
   /// A response looks like nonsense, and a longer one is to confirm that.
-  void doubt(Time at) { doubted_ = doubted_.value_or(at); }
-  [[nodiscard]] bool is_doubted() const { return doubted_.has_value(); }
+  void look_wrong() { looks_wrong_ = true; }
+  [[nodiscard]] bool looks_wrong() const { return looks_wrong_; }
   /// The worst of the node's canaries. Nothing: this host sends none.
-  [[nodiscard]] std::optional<Result> newest(Time now) const;
+  [[nodiscard]] std::optional<Result> worst(Time now) const;
 
   /// Counts a user's response. True: the traffic calls for a canary (`every_requests`).
   bool count_response();
 
  private:
   std::map<std::string, Result> results_;  // by probe
-  std::optional<Time> doubted_;
+  bool looks_wrong_ = false;
   std::uint32_t pace_ = 0;  // Sample::pace
   std::uint32_t responses_ = 0;
 };

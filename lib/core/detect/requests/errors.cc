@@ -6,6 +6,7 @@
 #include <map>
 #include <ranges>
 #include <set>
+#include <tuple>
 
 #include "base/check.h"
 
@@ -14,12 +15,8 @@ namespace errors {
 
 using Row = RequestTable::Row;
 using Result = RequestTable::Result;
-using Tables = std::span<const RequestTable* const>;
 
 constexpr double kNearlyAll = 0.95;
-/// A run ends once the good responses after it are e to this power times as likely at a healthy
-/// node.
-constexpr double kOver = 7;
 
 /// What is tested for.
 struct Fault {
@@ -37,121 +34,174 @@ struct Question {
   [[nodiscard]] bool covers(const Row& row) const {
     return row.kind == kind || row.kind == 0 || kind == 0;
   }
+  [[nodiscard]] bool is_failure(const Row& row) const {
+    return row.result == fault.result && covers(row);
+  }
 };
 
-/// What a node is compared with.
-struct Usual {
-  double share = 0;
-  /// By client: the peers have served it. Nothing: each failure counts.
-  std::optional<std::map<std::uint64_t, bool>> served{};
+/// How many failures of each client add to the sum.
+struct Allowance {
+  static constexpr std::size_t kAll = RequestTable::kEndedKept;
+  std::map<std::uint64_t, std::size_t> known{};
+  std::size_t others = kAll;
+  [[nodiscard]] std::size_t of(std::uint64_t client) const {
+    const auto found = known.find(client);
+    return found == known.end() ? others : found->second;
+  }
 };
 
-ErrorFinding sum_up(const RequestTable& table, const Question& question, const Usual& usual,
-                    const Outlier& outlier, Time since) {
-  const double was = std::max(usual.share, question.fault.least_usual);
-  const double is =
-      question.fault.nearly_all ? kNearlyAll : std::min(was + outlier.errors, kNearlyAll);
-  ErrorFinding run;
-  std::set<std::uint64_t> clients;
-  double open = 0, good = 0;  // since the last failure
-  const double for_it = std::log((1 - was) / (1 - is));
-  for (const Row& row : table.rows()) {
-    if (is <= was || !question.covers(row)) continue;
-    if (row.result == question.fault.result) {
-      if (run.sum <= (open + good) * for_it) run = {}, clients.clear(), open = good = 0;
-      const bool first_of_client = !clients.contains(row.client);
-      const auto at_peers =
-          usual.served ? usual.served->find(row.client) : decltype(usual.served->end()){};
-      const bool counts =
-          !usual.served || (at_peers == usual.served->end() ? first_of_client : at_peers->second);
-      if (!counts) continue;
-      if (run.failures++ == 0) run.first = row.began;
-      clients.insert(row.client);
-      run.sum += std::log(is / was) - ((open + good) * for_it);
-      run.rows += std::size_t(open + good) + 1;
-      run.last = std::max(run.last, row.ended);
-      if (row.ended > since) ++run.new_failures;
-      if (run.sum >= ErrorFinding::kProof) run.level = TestFinding::Proof;
-      open = good = 0;
-    } else if (run.failures > 0 && row.result != Result::Served) {
-      if (row.result == Result::Open) ++open;
-    } else if (run.failures > 0) {
-      const double share = std::min(double(run.failures) / double(run.rows), 0.7);
-      if (++good * -std::log(1 - share) >= kOver) run = {}, clients.clear(), open = good = 0;
+/// The run of failures with which the rows end.
+class Cusum {
+ public:
+  Cusum(double usual, double faulty)
+      : failure_adds_(std::log(faulty / usual)),
+        other_takes_(std::log((1 - usual) / (1 - faulty))) {}
+
+  void failure(const Row& row, std::size_t allowed) {
+    if (run_.found.sum <= run_.others * other_takes_) run_ = {};
+    ErrorFinding& found = run_.found;
+    if (found.failures++ == 0) found.first = row.began;
+    found.rows += std::size_t(run_.others) + 1;
+    found.sum += (++run_.by_client[row.client] <= allowed ? failure_adds_ : 0) -
+                 (run_.others * other_takes_);
+    found.last = std::max(found.last, row.ended);
+    run_.proven = run_.proven || found.sum >= ErrorFinding::kProof;
+    run_.ends.push_back(row.ended);
+    run_.others = run_.served_after = 0;
+  }
+
+  /// A row that is no failure counts for the node once a later request has failed. A run is over
+  /// when the responses after it are e^7 times as likely at a healthy node: after six at the least.
+  /// Rejections are tested only for nearly all requests, so one response ends them.
+  void other(const Row& row, bool rejections) {
+    constexpr double kOver = 7, kShareMax = 0.7;
+    const ErrorFinding& found = run_.found;
+    if (found.failures == 0) return;
+    ++run_.others;
+    if (row.result != Result::Served || row.ended < found.last) return;
+    const double share = std::min(double(found.failures) / double(found.rows), kShareMax);
+    if (++run_.served_after * -std::log(1 - share) >= kOver || rejections) run_ = {};
+  }
+
+  ErrorFinding finding(std::size_t failures_min) {
+    ErrorFinding found = run_.found;
+    found.sum = std::max(0.0, found.sum - (run_.served_after * other_takes_));
+    found.clients = run_.by_client.size();
+    if (found.sum >= ErrorFinding::kDoubt) found.level = TestFinding::Doubt;
+    if (found.failures < failures_min) return found;
+    if (found.sum >= ErrorFinding::kSuspect) found.level = TestFinding::Suspect;
+    if (run_.proven) found.level = TestFinding::Proof;
+    std::ranges::sort(run_.ends);
+    found.enough_since = run_.ends.at(found.failures - failures_min);
+    return found;
+  }
+
+ private:
+  struct Run {
+    ErrorFinding found;
+    std::map<std::uint64_t, std::size_t> by_client;
+    std::vector<Time> ends;
+    double others = 0, served_after = 0;  // since the last failure
+    bool proven = false;                  // it stays so until the run is over
+  };
+
+  double failure_adds_, other_takes_;
+  Run run_;
+};
+
+ErrorFinding sum_up(const std::vector<Row>& rows, const Question& question, double usual,
+                    const Allowance& allowance, const Outlier& outlier) {
+  usual = std::max(usual, question.fault.least_usual);
+  const double faulty =
+      question.fault.nearly_all ? kNearlyAll : std::min(usual + outlier.errors, kNearlyAll);
+  if (faulty <= usual) return {};
+  const bool rejections = question.fault.result == Result::Rejected;
+  Cusum cusum(usual, faulty);
+  for (const Row& row : rows) {
+    if (!question.covers(row)) continue;
+    if (!question.is_failure(row)) {
+      cusum.other(row, rejections);
+    } else if (const std::size_t allowed = allowance.of(row.client); allowed > 0) {
+      cusum.failure(row, allowed);
     }
   }
-  run.sum = std::max(0.0, run.sum - (good * for_it));
-  run.clients = clients.size();
-  run.rejections = question.fault.result == Result::Rejected;
-  if (run.level == TestFinding::None && run.sum >= ErrorFinding::kDoubt) {
-    run.level = run.sum >= ErrorFinding::kSuspect ? TestFinding::Suspect : TestFinding::Doubt;
-  }
-  if (run.failures < outlier.failures) run.level = std::min(run.level, TestFinding::Doubt);
-  return run;
+  ErrorFinding found = cusum.finding(std::max<std::size_t>(outlier.failures, 1));
+  found.rejections = rejections;
+  return found;
 }
 
-/// Of the rows that began in [from, to). Nothing: there are none.
+/// Among the rows that began in [from, to), and one more that did not fail. Nothing: there are
+/// none.
 std::optional<double> share_in(const RequestTable& table, const Question& question, Time from,
                                Time to) {
-  double bad = 0, all = 0;
-  for (const Row& row : table.rows()) {
+  double failures = 0, all = to == kNever ? double(table.open_since(from)) : 0;
+  for (const Row& row : table.by_end()) {
     if (row.began < from || row.began >= to || !question.covers(row)) continue;
-    if (row.result != Result::Unknown) ++all;
-    if (row.result == question.fault.result) ++bad;
+    ++all;
+    if (question.is_failure(row)) ++failures;
   }
-  return all > 0 ? std::optional(bad / (all + 1)) : std::nullopt;
+  return all > 0 ? std::optional(failures / (all + 1)) : std::nullopt;
 }
 
-ErrorFinding ask(const RequestTable& table, Tables peers, const Question& question,
-                 const Outlier& outlier, Time since) {
-  // Most nodes pass without a walk over the peers' rows.
-  const ErrorFinding alone = sum_up(table, question, {}, outlier, since);
-  if (alone.level == TestFinding::None) return {};
-  Usual usual;
-  usual.served.emplace();
-  bool serve_kind = false;
+/// A client that the peers serve meanwhile always counts. One that fails at the peers, and is not
+/// served there, does not count. Any other counts once, or twice if many fail.
+Allowance allowance_of(const Peers<RequestTable>& peers, const Question& question,
+                       const ErrorFinding& alone) {
+  if (FETTLE_MUTANT(judge_one_client_counts_for_all)) return {};
+  Allowance allowance{.others = alone.clients >= kManyClients ? 2U : 1U};
   for (const RequestTable* peer : peers) {
-    for (const Row& row : peer->rows()) {
-      const bool served = row.result == Result::Served;
-      if (!question.covers(row) || (!served && row.result != question.fault.result)) continue;
-      serve_kind = serve_kind || served;
-      if (row.ended >= alone.first) (*usual.served)[row.client] |= served;
+    for (const Row& row : peer->by_end()) {
+      if (row.ended < alone.first || !question.covers(row)) continue;
+      if (row.result == Result::Served) allowance.known[row.client] = Allowance::kAll;
+      if (question.is_failure(row)) allowance.known.try_emplace(row.client, 0);
     }
   }
-  if (FETTLE_MUTANT(judge_one_client_counts_for_all)) usual.served.reset();
+  return allowance;
+}
+
+ErrorFinding ask(const RequestTable& table, const std::vector<Row>& rows,
+                 const Peers<RequestTable>& peers, const Question& question,
+                 const Outlier& outlier) {
+  // Most nodes pass without a walk over the peers' rows.
+  const ErrorFinding alone = sum_up(rows, question, 0, {}, outlier);
+  if (alone.level == TestFinding::None) return {};
   const double meanwhile = most_peers_reach(peers, [&](const RequestTable& peer) {
                              return share_in(peer, question, alone.first, kNever);
                            }).value_or(0);
   // A node may lack a model or have a small queue. That it has always had errors is no excuse.
-  const std::optional<double> before =
-      alone.rejections
-          ? share_in(table, question, Time{}, alone.first)
-          : most_peers_reach(peers, [](const RequestTable& peer) { return peer.failed_share(); });
-  usual.share = std::max(meanwhile, before.value_or(0));
-  ErrorFinding found = sum_up(table, question, usual, outlier, since);
-  found.common = !serve_kind || meanwhile * 2 >= double(alone.failures) / double(alone.rows);
+  const std::optional<double> before = alone.rejections
+                                           ? share_in(table, question, Time{}, alone.first)
+                                           : most_peers_reach(peers, &RequestTable::failed_share);
+  ErrorFinding found = sum_up(rows, question, std::max(meanwhile, before.value_or(0)),
+                              allowance_of(peers, question, alone), outlier);
+  const bool peers_serve_kind = std::ranges::any_of(peers, [&](const RequestTable* peer) {
+    return std::ranges::any_of(peer->by_end(), [&](const Row& row) {
+      return row.result == Result::Served && question.covers(row);
+    });
+  });
+  found.common = !peers_serve_kind || meanwhile * 2 >= double(alone.failures) / double(alone.rows);
   return found;
 }
 
 }  // namespace errors
 
-ErrorFinding find_errors(const RequestTable& table, std::span<const RequestTable* const> peers,
-                         const Outlier& outlier, Time since) {
+ErrorFinding find_errors(const RequestTable& table, const Peers<RequestTable>& peers,
+                         const Outlier& outlier) {
   constexpr std::size_t kKindsMax = 4;
   const auto weight = [](const ErrorFinding& one) {
-    return std::tuple(one.shows(TestFinding::Doubt), one.level, one.sum);
+    return std::tuple(one.shows(TestFinding::Doubt), one.level, one.common, one.sum);
   };
   ErrorFinding strongest;
+  std::vector<errors::Row> rows;
   for (const errors::Fault& fault : errors::kFaults) {
     std::set<std::uint64_t> kinds;  // of the newest failures
-    for (const errors::Row& row : table.rows() | std::views::reverse) {
+    for (const errors::Row& row : table.by_end() | std::views::reverse) {
       if (row.result == fault.result && kinds.size() < kKindsMax) kinds.insert(row.kind);
     }
+    if (rows.empty() && !kinds.empty()) rows = table.by_start();
     for (const std::uint64_t kind : kinds) {
-      const ErrorFinding found = errors::ask(table, peers, {fault, kind}, outlier, since);
-      if (weight(found) > weight(strongest) ||
-          (found.common && strongest.level == TestFinding::None))
-        strongest = found;
+      const ErrorFinding found = errors::ask(table, rows, peers, {fault, kind}, outlier);
+      if (weight(found) > weight(strongest)) strongest = found;
     }
   }
   return strongest;

@@ -2,19 +2,18 @@
 // the node's rows of one kind, in the order of their start. Each row adds the logarithm of how much
 // more likely it is at a faulty node than at a usual one. If requests fail independently, a healthy
 // node reaches a sum of S at most once in e^S requests, for each of three faults. Pure.
-//
-// - An open row has not failed, so it counts for the node if a later request failed.
-// - A client counts once, unless the peers serve it meanwhile. If it only fails there, it does not
-//   count at all.
 #pragma once
 
 #include <cstddef>
-#include <span>
 
 #include "core/detect/requests/finding.h"
 #include "core/detect/requests/request_table.h"
+#include "core/model/sample.h"
 
 namespace fettle::core {
+
+/// So many clients fail only if the node does.
+inline constexpr std::size_t kManyClients = 3;
 
 /// The figures are those of the present run of failures.
 struct ErrorFinding : TestFinding {
@@ -23,14 +22,13 @@ struct ErrorFinding : TestFinding {
   double sum = 0;
   bool rejections = false;  // it is a run of Rejected, and not of Failed
   std::size_t failures = 0;
-  std::size_t new_failures = 0;  // of these: ended after `since`
-  std::size_t rows = 0;          // from the first failure to the last
-  std::size_t clients = 0;       // that failed
-  Time first, last;              // the start of the first failure, and the end of the last
+  std::size_t rows = 0;     // from the first failure to the last
+  std::size_t clients = 0;  // that failed
+  Time first, last;         // the start of the first failure, and the end of the last
+  Time enough_since;        // `outlier.failures` have ended since then
 };
 
-[[nodiscard]] ErrorFinding find_errors(const RequestTable& table,
-                                       std::span<const RequestTable* const> peers,
-                                       const Outlier& outlier, Time since);
+[[nodiscard]] ErrorFinding find_errors(const RequestTable& table, const Peers<RequestTable>& peers,
+                                       const Outlier& outlier);
 
 }  // namespace fettle::core

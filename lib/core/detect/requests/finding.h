@@ -5,7 +5,9 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <vector>
 
 namespace fettle::core {
 
@@ -25,6 +27,8 @@ struct TestFinding {
 
 /// A node is compared with at most so many others, so the cost does not grow with the service.
 inline constexpr std::size_t kPeersMax = 8;
+template <typename Part>
+using Peers = std::vector<const Part*>;
 
 /// Do the peers have it too? Returns the highest value that more than half of them reach, so a
 /// second faulty node does not hide the first. `of` may return nothing for a peer that cannot tell.
@@ -32,7 +36,7 @@ std::optional<double> most_peers_reach(const auto& peers, auto of) {
   std::array<double, kPeersMax> values{};
   std::size_t count = 0;
   for (const auto& peer : peers) {
-    const std::optional<double> value = of(*peer);
+    const std::optional<double> value = std::invoke(of, *peer);
     if (value && count < kPeersMax) values.at(count++) = *value;
   }
   if (count == 0) return std::nullopt;

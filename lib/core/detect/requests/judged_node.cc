@@ -5,190 +5,267 @@
 #include <set>
 
 #include "base/check.h"
+#include "core/detect/engine_reading.h"
 
 namespace fettle::core {
 namespace {
 
-using Says = CanaryRecord::Says;
+std::optional<Outcome> cause_in(const std::map<std::string, Outcome>& causes,
+                                const std::string& node) {
+  const auto found = causes.find(node);
+  return found == causes.end() ? std::nullopt : std::optional(found->second);
+}
 
-/// The share of Failed among the newest results. Zero: there are too few, or too few clients.
+/// The share of Failed among the newest results. Zero: too few clients got them.
 double newest_failed_share(const RequestTable& table) {
   constexpr double kResults = 10;
   double failed = 0, all = 0;
   std::set<std::uint64_t> clients;
-  for (const RequestTable::Row& row : table.rows() | std::views::reverse) {
-    const bool fails = row.result == RequestTable::Result::Failed;
-    if (!fails && row.result != RequestTable::Result::Served) continue;
-    if (fails) ++failed, clients.insert(row.client);
+  for (const RequestTable::Row& row : table.by_end() | std::views::reverse) {
+    if (row.result == RequestTable::Result::Failed) {
+      ++failed;
+      clients.insert(row.client);
+    } else if (row.result != RequestTable::Result::Served) {
+      continue;
+    }
     if (++all == kResults) break;
   }
-  return clients.size() < JudgedNode::kManyClients ? 0 : failed / kResults;
+  return clients.size() < kManyClients ? 0 : failed / kResults;
 }
 
 }  // namespace
 
-void JudgedNode::review(const Setting& setting, Time now) {
-  const auto seen = double(table.seen() + peers.seen);
-  errors = find_errors(table, peers.tables, setting.outlier, breaker.since());
-  silent = silence.find(table, peers.silences, seen, setting.outlier.pause, now);
-  slow = slowness.find(peers.speeds, seen, setting.outlier.latency, now);
-  Breaker::Signs signs{.suspicion = suspicion(setting, now),
-                       .gets_requests = in_traffic && !diverted_at,
-                       .served_at = table.served_at()};
-  const DivertCause cause = breaker.cause();
-  if (breaker.is_open()) {
-    signs.proof = in_traffic ? proof(setting, now) : Conviction::None;
-    signs.common = cause == DivertCause::Failures ? errors.common
-                   : cause == DivertCause::Canary ? false
-                                                  : silent.common || slow.common;
-    signs.recovered = has_recovered(now);
-    signs.canary = canary_sign(now);
+template <typename Part>
+Peers<Part> JudgedNode::of_peers(Part JudgedNode::* part) const {
+  Peers<Part> parts;
+  parts.reserve(peers_.size());
+  for (const JudgedNode* peer : peers_) parts.push_back(&(peer->*part));
+  return parts;
+}
+
+void JudgedNode::watch(const DirectorWatch& watch, const std::map<std::string, Outcome>& bad,
+                       Time at) {
+  const auto version = watch.versions.find(name_);
+  if (version != watch.versions.end() &&
+      std::exchange(version_, version->second) != version->second)
+    slowness_ = {};
+  probes_.judged(cause_in(bad, name_), at);
+  pending_.judged(cause_in(watch.unfit, name_), at);
+}
+
+void JudgedNode::polled(const DirectorLook& look, const ServerLook* seen,
+                        std::span<const RequestLook* const> list, const BalancerSetting& setting,
+                        Time at) {
+  const bool in_traffic = seen != nullptr && seen->view.sends;
+  if (!std::exchange(found_.in_traffic, in_traffic) && in_traffic) returned_at_ = at;
+  if (seen == nullptr) return;
+  // An agent check may undo a diversion at any time.
+  if (!std::exchange(found_.diverted, in_traffic && seen->view.diverted) || seen->view.steered)
+    diverted_at_ = at;
+  backup_ = seen->view.backup;
+  may_run_ = seen->may_run || !look.counts_running;
+  if (std::exchange(process_, look.process) != look.process) progress_.forget_running();
+  progress_.counted(*seen, look.counts_running, at);
+  if (look.counts_running) table_.counted(seen->running, at);
+  slowness_.loaded(double(progress_.running()), progress_.waiting(Progress::NextToken) > 0,
+                   of_peers(&JudgedNode::slowness_), at);
+  const bool listed = look.counts_running && (look.requests || seen->running == 0);
+  if (listed) {
+    for (const Timing& timing : progress_.listed(list, setting.logged, at)) time(timing, setting);
   }
-  breaker.review(signs, now);
-  if (cause == DivertCause::Waiting && breaker.state() == Breaker::State::HalfOpen) {
-    table.excuse();
-    silence.update(table, now);
-    silent = {};
+  if (listed || !look.counts_running) silence_.update(progress_, at);
+}
+
+bool JudgedNode::time(const Timing& timing, const BalancerSetting& setting) {
+  return slowness_.timed(timing, of_peers(&JudgedNode::slowness_), setting.outlier.latency);
+}
+
+std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const BalancerSetting& setting,
+                                      ProbeCalls& calls, Time at) {
+  const bool stands = found_.silence.level >= TestFinding::Suspect;
+  table_.ended(request, progress_.running() > 0 && !stands, at);
+  progress_.ended(request, at);
+  const bool whole = request.ending == Ending::Whole;
+  const bool failed = request.ending == Ending::Failed || request.ending == Ending::Cut;
+  if (request.speaks && (whole || failed)) result_at_ = at;
+  // A request may have been on its way while the load balancer was changed.
+  const bool start_known =
+      request.speaks ? request.ending != Ending::Repeated && request.ending != Ending::Left
+                     : progress_.running() == 0;
+  if (found_.diverted && breaker_.is_open() && start_known &&
+      at - request.took > diverted_at_ + kCallGap)
+    bound_at_ = at;
+
+  constexpr Duration kFullFor = std::chrono::seconds(10);
+  if (is_overload(request)) full_at_ = at;
+  const bool paced = whole && canaries_.count_response() && at - full_at_ >= kFullFor;
+  // Counters do not show which 5xx it was, and a canary does.
+  if (paced || (!setting.logged && request.ending == Ending::Refused && is_overload(request))) {
+    calls.try_emplace({name_, kCanary}, kCallGap);
   }
+  if (failed) return request.ending == Ending::Cut ? Loss::Cut : Loss::Failed;
+  const bool late = whole ? request.took > Duration{0} && time(timing_of(request, at), setting)
+                          : request.ending == Ending::Left &&
+                                (stands || found_.slowness.level >= TestFinding::Suspect);
+  return late ? std::optional(Loss::Late) : std::nullopt;
 }
 
-/// The node's newest canary. One that fails at most peers too says nothing.
-CanaryRecord::Result JudgedNode::canary(Time now) const {
-  CanaryRecord::Result own = canaries.newest(now).value_or(CanaryRecord::Result{});
-  if (own.says < Says::Rejected) return own;
-  const auto fails = [now](const JudgedNode& peer) -> std::optional<double> {
-    const auto theirs = peer.canaries.newest(now);
-    if (!theirs || theirs->says == Says::Nothing) return std::nullopt;
-    return theirs->says >= Says::Rejected ? 1 : 0;
-  };
-  if (most_peers_reach(peers.nodes, fails).value_or(1) > 0) own.says = Says::Nothing;
-  return own;
+bool JudgedNode::probed(const Sample& sample, Outcome counted, const BalancerSetting& setting) {
+  const Time at = sample.at + sample.latency;
+  const bool newly_fails = probes_.probed(sample.probe, counted, at);
+  pending_.probed(sample, counted);
+  // An observer that is overloaded itself does not count what it saw.
+  if (counted == Outcome::CannotProbe && sample.outcome != counted && sample.canary)
+    return newly_fails;
+  if (counted != Outcome::Nothing || !sample.canary) progress_.probed(sample);
+  if (engine_reading(sample, kWaiting).value_or(0) > 0) full_at_ = at;
+  if (sample.from == From::Each && counted == Outcome::Refused) port_closed_ = true;
+  if (sample.from == From::Each && counted == Outcome::Pass && std::exchange(port_closed_, false))
+    found_.restarted_at = at;
+  if (!sample.canary) return newly_fails;
+  canaries_.take(sample, counted);
+  if (sample.outcome == Outcome::Pass || counted == Outcome::Crawls)
+    time(timing_of(sample), setting);
+  return sample.outcome != Outcome::Pass || breaker_.is_open() || newly_fails;
 }
 
-DivertCause JudgedNode::suspicion(const Setting& setting, Time now) const {
-  if (!in_traffic) return DivertCause::None;
-  const bool may_divert = setting.posts || !setting.logged;  // GETs alone do not
-  const bool failed_anew = errors.new_failures >= setting.outlier.failures;
-  if (errors.shows(TestFinding::Suspect) && failed_anew && may_divert) return DivertCause::Failures;
-  if (silent.shows(TestFinding::Suspect)) return DivertCause::Waiting;
-  const bool slow_anew = slow.times >= kDivertsAt && slowness.slow_at() > breaker.since();
-  if (slow.shows(TestFinding::Suspect) && slow_anew && may_divert) return DivertCause::Slow;
-  // Users who are served outweigh a canary's errors, and a trial is there to find that out.
-  const CanaryRecord::Result own = canary(now);
-  const bool errs = own.says == Says::Error && table.served_began() < own.since &&
-                    (breaker.state() != Breaker::State::HalfOpen || own.since > breaker.since());
-  return errs || own.says == Says::Wrong ? DivertCause::Canary : DivertCause::None;
-}
-
-Breaker::Canary JudgedNode::canary_sign(Time now) const {
-  using Canary = Breaker::Canary;
-  const CanaryRecord::Result own = canary(now);
-  const DivertCause cause = breaker.cause();
-  if (own.says == Says::Wrong) return Canary::Objects;
-  if (cause == DivertCause::Canary || !canaries.newest(now)) return Canary::CannotTell;
-  if (own.began < breaker.since()) return Canary::Awaited;
-  if (own.says == Says::Passes) {
-    const bool too_slow = cause != DivertCause::Failures && slowness.slow_at() > breaker.since();
-    if (!too_slow) return Canary::Passes;
-    return slow.times >= kDivertsAt ? Canary::Objects : Canary::CannotTell;
+void JudgedNode::find(const BalancerSetting& setting, Time now) {
+  auto responses = double(table_.served());
+  found_.peers_served_at = {};
+  for (const JudgedNode* peer : peers_) {
+    responses += double(peer->table_.served());
+    found_.peers_served_at = std::max(found_.peers_served_at, peer->progress_.responded_at());
   }
-  // A full queue rejects the canary, or lets it wait. That says nothing of errors.
-  const bool full = cause == DivertCause::Failures && own.says < Says::Error &&
-                    table.running() > 0 && silent.level < TestFinding::Suspect &&
-                    breaker.state() == Breaker::State::Open;
-  return own.says == Says::Nothing || full ? Canary::CannotTell : Canary::Objects;
-}
-
-/// A conviction needs a second witness: the canary, a trial, or requests that keep coming.
-Conviction JudgedNode::proof(const Setting& setting, Time now) const {
-  const Breaker::Canary sign = canary_sign(now);
-  if (breaker.cause() == DivertCause::Waiting || breaker.cause() == DivertCause::Slow) {
-    const bool canary_waits = sign == Breaker::Canary::Awaited || canary(now).says == Says::Late;
-    const bool tried = breaker.failed_trial() || !diverted_at || table.abandoned() > 0;
-    const bool confirmed = canary_waits || (sign == Breaker::Canary::CannotTell && tried);
-    return silent.shows(TestFinding::Proof) && confirmed ? Conviction::Stalled : Conviction::None;
+  // The test for errors walks many rows, so it runs only on news, or once a second.
+  const bool news = !table_.by_end().empty() && table_.by_end().back().ended >= tested_at_;
+  const bool matters = found_.errors.level > TestFinding::None || found_.errors.common;
+  if ((news && !found_.errors.common) || (matters && now - tested_at_ >= kCallGap)) {
+    found_.errors = find_errors(table_, of_peers(&JudgedNode::table_), setting.outlier);
+    tested_at_ = now;
   }
-  const bool peers_serve = peers.served_at > errors.first || !table.ended_at().ns;
-  if (breaker.cause() != DivertCause::Failures || !errors.shows(TestFinding::Suspect) ||
-      !peers_serve) {
-    return Conviction::None;
+  found_.silence = silence_.find(progress_, of_peers(&JudgedNode::silence_), responses,
+                                 setting.outlier.pause, now);
+  found_.slowness =
+      slowness_.find(of_peers(&JudgedNode::slowness_), responses, setting.outlier.latency, now);
+  found_.canary = canaries_.worst(now);
+  const auto fail =
+      most_peers_reach(peers_, [now](const JudgedNode& peer) -> std::optional<double> {
+        const auto theirs = peer.canaries_.worst(now);
+        if (!theirs || theirs->says == CanaryRecord::Says::Nothing) return std::nullopt;
+        return theirs->says >= CanaryRecord::Says::Rejected ? 1 : 0;
+      });
+  found_.peers_canaries_fail = fail ? std::optional(*fail > 0) : std::nullopt;
+  found_.only_gets = setting.logged && !setting.inference;
+  found_.clients_known = setting.logged;
+  found_.sticky = setting.sticky;
+  found_.bound = bound_at_ != Time{} && now - bound_at_ < CircuitBreaker::kHoldMax;
+  found_.may_be_full = may_run_ && table_.rejects_as_full();
+  found_.running = progress_.running();
+  found_.abandoned = progress_.unanswered().abandoned > 0;
+  found_.newest_start = table_.newest_start();
+  found_.served_at = progress_.responded_at();
+  found_.served_began = setting.logged ? progress_.served_began() : found_.served_at;
+}
+
+void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time now) {
+  find(setting, now);
+  const bool waited = breaker_.cause() == DivertCause::Waiting;
+  breaker_.review(signs_of(found_, breaker_, now), now);
+  if (waited && breaker_.state() == CircuitBreaker::State::HalfOpen) {
+    progress_.excuse();
+    silence_.update(progress_, now);
+    found_.silence = {};
   }
-  // A node that may have a request running may only be full.
-  if (errors.rejections && may_run && table.rejects_as_full()) return Conviction::None;
-  const bool by_canary = sign == Breaker::Canary::Objects && canary(now).says != Says::Late &&
-                         now - breaker.since() >= Breaker::kFirstHold;
-  // Where clients stick, one with broken requests may be alone at this node.
-  const bool tried =
-      errors.clients >= kManyClients || (breaker.failed_trial() && !setting.sticky && !leaks);
-  const bool nearly_all =
-      errors.failures * 10 >= errors.rows * 9 && errors.failures >= kFailuresMin;
-  const bool by_users = errors.level == TestFinding::Proof && nearly_all && tried &&
-                        errors.last - errors.first >= Breaker::kFirstHold;
-  if (!by_canary && !by_users) return Conviction::None;
-  return errors.rejections ? Conviction::Unavailable : Conviction::Errors;
+  if (found_.in_traffic || breaker_.state() == CircuitBreaker::State::Failed)
+    call_probes(calls, now);
 }
 
-bool JudgedNode::has_recovered(Time now) const {
-  const Says says = canary(now).says;
-  if (says == Says::Wrong) return false;
-  switch (breaker.cause()) {
-    case DivertCause::Canary:
-      return says <= Says::Passes;
-    case DivertCause::Failures:
-      return (died_at > breaker.since() && says < Says::Rejected) ||
-             (errors.level < TestFinding::Suspect && says < Says::Error);
-    default:
-      return died_at > breaker.since() ||
-             (silent.level < TestFinding::Suspect && slowness.quick_at() > breaker.since() &&
-              table.served_at() > breaker.since());
+/// A doubt is cheap to check: errors by a canary, and silence by the engine's counters.
+void JudgedNode::call_probes(ProbeCalls& calls, Time now) const {
+  const bool open = breaker_.is_open();
+  const Duration gap = open && now - breaker_.since() >= CircuitBreaker::kProbation
+                           ? CircuitBreaker::kFirstHold
+                           : kCallGap;
+  if (found_.silence.level >= TestFinding::Doubt) calls[{name_, kProgress}] = gap;
+  if (!found_.canary) return;
+  const CanaryRecord::Result& canary = *found_.canary;
+  const bool passes = canary.says == CanaryRecord::Says::Passes;
+  if (!open) {
+    const bool unchecked =
+        found_.errors.shows(TestFinding::Doubt) && canary.began < found_.errors.last;
+    if (unchecked) calls[{name_, kCanary}] = gap;
+    return;
   }
+  // One that has waited through a pause does not show how fast the node is now.
+  const bool outdated =
+      canary.began < breaker_.since() ||
+      (passes && breaker_.cause() == DivertCause::Waiting && canary.began < found_.served_at);
+  const bool misses_fault = passes && breaker_.cause() == DivertCause::Failures;
+  if (outdated || (!misses_fault && now - canary.ended >= gap))
+    calls[{name_, kCanary}] = outdated ? kCallGap / 10 : gap;
 }
 
-/// Where clients stick, a server may hold their conversations, which a pause is not worth.
-DivertCause JudgedNode::suspected(const Setting& setting) const {
-  const DivertCause cause = breaker.cause();
-  const bool proven = breaker.state() == Breaker::State::Failed || slow.shows(TestFinding::Proof);
-  const bool pauses = cause == DivertCause::Waiting || cause == DivertCause::Slow;
-  const bool held_back =
-      setting.sticky && pauses && !proven && !FETTLE_MUTANT(judge_pause_moves_sessions);
-  return held_back || !in_traffic ? DivertCause::None : cause;
+bool JudgedNode::pauses(Time now) const {
+  return progress_.running() > 0 &&
+         now - progress_.at(Progress::Response) >= SilenceTest::kDoubtAfter;
 }
 
-Evidence JudgedNode::evidence(Time now) {
-  return probes.evidence(table, silence, peers.silences, peers.served_at, now);
+void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& setting, Time now) {
+  view.evidence = probes_.evidence(progress_, silence_, of_peers(&JudgedNode::silence_),
+                                   found_.peers_served_at, now);
+  pending_.describe({.at = now,
+                     .runs = runs,
+                     .uncounted = may_run_,
+                     .served_at = progress_.served_at(),
+                     .missed_at = setting.missed_at,
+                     .hang_after = setting.hang_after,
+                     .drain_timeout = setting.drain_timeout},
+                    view);
+  // Where clients stick, a server may hold their conversations, which a pause is not worth.
+  const bool is_pause =
+      breaker_.cause() == DivertCause::Waiting || breaker_.cause() == DivertCause::Slow;
+  const bool proven = breaker_.state() == CircuitBreaker::State::Failed ||
+                      found_.slowness.shows(TestFinding::Proof);
+  const bool keeps_clients =
+      setting.sticky && is_pause && !proven && !FETTLE_MUTANT(judge_pause_moves_sessions);
+  view.suspected = found_.in_traffic && !keeps_clients ? breaker_.cause() : DivertCause::None;
+  view.convicted = breaker_.conviction();
+  view.serving =
+      !breaker_.is_open() && found_.served_at != Time{} && now - found_.served_at < kQuietAfter;
 }
 
+/// Out of traffic a node has no users, so only silence goes on speaking against it there.
 UsersSay JudgedNode::say(Time now) const {
-  const bool stands = silent.level >= TestFinding::Suspect &&
-                      seconds_in(now - peers.served_at) < silent.seconds &&
-                      (in_traffic || !FETTLE_MUTANT(judge_isolation_erases_evidence));
+  const auto& [errors, slowness] = std::tie(found_.errors, found_.slowness);
+  const bool stands = found_.stands_alone(now) &&
+                      (found_.in_traffic || !FETTLE_MUTANT(judge_isolation_erases_evidence));
   const auto as = [&](Outcome outcome, const char* why) {
-    return UsersSay{outcome, why, stands ? silent.requests : 0, table.running()};
+    return UsersSay{outcome, why, stands ? found_.silence.requests : 0, progress_.running()};
   };
-  // Out of traffic a node has no users, so only a canary or a trial can show that it is well.
-  const bool fresh = in_traffic && errors.last > returned_at &&
-                     now - std::max(errors.last, peers.served_at) < kQuietAfter;
-  if (breaker.cause() == DivertCause::Failures && diverted_at && canary(now).says >= Says::Error) {
+  const auto is_recent = [&](Time at) {
+    return found_.in_traffic && at > returned_at_ && now - at < kQuietAfter;
+  };
+  if (breaker_.cause() == DivertCause::Failures && found_.diverted &&
+      found_.canary_says() >= CanaryRecord::Says::Error) {
     return as(Outcome::BadStatus, "requests fail here, and so does its canary");
   }
-  if (errors.shows(TestFinding::Proof) && errors.failures >= kFailuresMin && !errors.rejections &&
-      fresh) {
+  if (errors.shows(TestFinding::Proof) && errors.failures >= kVerdictFailures &&
+      !errors.rejections && errors.last > returned_at_ &&
+      is_recent(std::max(errors.last, found_.peers_served_at))) {
     return errors.clients < kManyClients
                ? as(Outcome::Warned, "requests of one or two clients fail here")
                : as(Outcome::BadStatus, "requests fail here, and not at its peers");
   }
-  const Time timed_at = std::max(slowness.slow_at(), slowness.quick_at());
-  if (slow.shows(TestFinding::Proof) && in_traffic && timed_at > returned_at &&
-      now - timed_at < kQuietAfter) {
-    return slow.times >= 2 * kDivertsAt
+  if (slowness.shows(TestFinding::Proof) &&
+      is_recent(std::max(slowness.slow_until, slowness.quick_until))) {
+    return slowness.times >= 2 * kDivertsAtTimes
                ? as(Outcome::Crawls, "requests take ten times as long as usual")
                : as(Outcome::Slow, "requests take far longer than usual");
   }
   if (stands) return as(Outcome::NoProgress, "it has requests and answers none, and its peers do");
-  if (!in_traffic || table.ended_at() <= returned_at || now - table.ended_at() >= kQuietAfter) {
+  if (!is_recent(result_at_))
     return as(Outcome::Nothing, "no request that tells something has ended there lately");
-  }
-  const double failed = newest_failed_share(table);
+  const double failed = newest_failed_share(table_);
   if (failed >= 0.9)
     return as(Outcome::BadStatus, "nearly all requests fail here, and at its peers too");
   if (failed >= 0.5)

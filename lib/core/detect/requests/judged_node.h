@@ -1,89 +1,102 @@
-// JudgedNode: one node behind one load balancer. It runs the three tests on the node's table, and
-// turns their findings into the breaker's signs and into what the probe `traffic` says. Pure.
+// JudgedNode: one node behind one load balancer. It enters each input in the node's table, runs the
+// three tests, moves the circuit breaker, and says what the group is told. Pure; it has no clock.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
-#include <vector>
+#include <utility>
 
-#include "core/detect/requests/breaker.h"
-#include "core/detect/requests/canary_record.h"
-#include "core/detect/requests/errors.h"
 #include "core/detect/requests/pending.h"
 #include "core/detect/requests/probe_check.h"
-#include "core/detect/requests/request_table.h"
-#include "core/detect/requests/silence.h"
-#include "core/detect/requests/slowness.h"
+#include "core/detect/requests/signs.h"
 #include "core/detect/requests/users_say.h"
+#include "core/model/losses.h"
 
 namespace fettle::core {
 
-struct JudgedNode {
-  /// A node is diverted for slowness at so many times its usual time, and crawls at twice that.
-  static constexpr double kDivertsAt = 5;
-  /// So many clients fail only if the node does.
-  static constexpr std::size_t kManyClients = 3;
-  /// No fewer failures change a verdict.
-  static constexpr std::size_t kFailuresMin = 4;
+/// By node and probe (kCanary or kProgress): the time from the start of its last run to the next.
+using ProbeCalls = std::map<std::pair<std::string, Question>, Duration>;
+
+/// What holds for all nodes behind the load balancer.
+struct BalancerSetting {
+  Outlier outlier;
+  bool logged = false;     // its log tells of each request; else only its counters do
+  bool inference = false;  // a request has asked for it
+  bool sticky = false;     // it hashes, or binds clients to servers
+  Time missed_at;          // the rest as in PendingRequests::Poll
+  Duration hang_after = kHangAfter;
+  Duration drain_timeout{0};
+};
+
+class JudgedNode {
+ public:
   /// Requests that ended longer ago say nothing of the node.
   static constexpr Duration kQuietAfter = std::chrono::minutes(1);
+  /// Probes are called for at most so often; at a breaker that has been open for long, more rarely.
+  static constexpr Duration kCallGap = std::chrono::seconds(1);
 
-  /// What a node is compared with: the next ones that are in traffic and not suspected.
-  struct Peers {
-    std::vector<const JudgedNode*> nodes;
-    std::vector<const RequestTable*> tables;
-    std::vector<const Silence*> silences;
-    std::vector<const Slowness*> speeds;
-    Time served_at;          // the newest among them
-    std::uint64_t seen = 0;  // by all of them
-  };
-  /// What holds for all nodes of the service.
-  struct Setting {
-    Outlier outlier;
-    bool logged = false;  // the log tells of each request; else only counters do
-    bool posts = false;   // it has had a request that speaks for an engine
-    bool sticky = false;  // the load balancer hashes, or binds clients to servers
-  };
+  explicit JudgedNode(std::string name) : name_(std::move(name)) {}
 
-  /// Runs the tests, and moves the breaker.
-  void review(const Setting& setting, Time now);
-  /// Why it should get no new requests.
-  [[nodiscard]] DivertCause suspected(const Setting& setting) const;
+  void watch(const DirectorWatch& watch, const std::map<std::string, Outcome>& bad, Time at);
+  void compare_with(Peers<JudgedNode> peers) { peers_ = std::move(peers); }
+  /// `seen`: null if the load balancer lacks the server. `list`: its part of `look.requests`.
+  void polled(const DirectorLook& look, const ServerLook* seen,
+              std::span<const RequestLook* const> list, const BalancerSetting& setting, Time at);
+  /// Returns what the user lost, if anything.
+  std::optional<Loss> ended(const EndedRequest& request, const BalancerSetting& setting,
+                            ProbeCalls& calls, Time at);
+  /// True: the node should be reviewed at once.
+  bool probed(const Sample& sample, Outcome counted, const BalancerSetting& setting);
+  /// After polled() of all nodes.
+  void review(const BalancerSetting& setting, ProbeCalls& calls, Time now);
+  /// Sets what the judge adds to a view.
+  void describe(ServerView& view, bool runs, const BalancerSetting& setting, Time now);
   [[nodiscard]] UsersSay say(Time now) const;
-  [[nodiscard]] Evidence evidence(Time now);
 
-  std::string name;
-  std::uint64_t version = 0;  // DirectorWatch::versions
-  Peers peers;
-  // As the newest poll showed it.
-  bool in_traffic = true;  // apart from a diversion
-  bool backup = false;
-  bool may_run = false;  // requests that the load balancer does not count
-  Time returned_at;      // into traffic
-  std::optional<Time> diverted_at;
-  bool leaks = false;          // requests reach it during a diversion: their clients stick
-  Time died_at;                // when its port was last found closed
-  Time full_at;                // when it last had a queue, or no room
-  bool awaits_reload = false;  // it is suspected, but the load balancer was reloaded too often
-
-  RequestTable table;
-  Silence silence;
-  Slowness slowness;
-  CanaryRecord canaries;
-  Breaker breaker;
-  ProbeCheck probes;
-  PendingRequests pending;
-
-  ErrorFinding errors;
-  SilenceFinding silent;
-  SlownessFinding slow;
+  [[nodiscard]] const std::string& name() const { return name_; }
+  /// It gets requests and is not suspected, so other nodes may be compared with it.
+  [[nodiscard]] bool is_peer() const {
+    return found_.in_traffic && !backup_ && !breaker_.is_open();
+  }
+  [[nodiscard]] const NodeFindings& found() const { return found_; }
+  [[nodiscard]] bool probes_fail() const { return probes_.fail(); }
+  /// Requests run there, and none has moved or completed lately.
+  [[nodiscard]] bool pauses(Time now) const;
+  CircuitBreaker& breaker() { return breaker_; }
+  CanaryRecord& canaries() { return canaries_; }
 
  private:
-  [[nodiscard]] CanaryRecord::Result canary(Time now) const;
-  [[nodiscard]] DivertCause suspicion(const Setting& setting, Time now) const;
-  [[nodiscard]] Breaker::Canary canary_sign(Time now) const;
-  [[nodiscard]] Conviction proof(const Setting& setting, Time now) const;
-  [[nodiscard]] bool has_recovered(Time now) const;
+  template <typename Part>
+  [[nodiscard]] Peers<Part> of_peers(Part JudgedNode::* part) const;
+  void find(const BalancerSetting& setting, Time now);
+  void call_probes(ProbeCalls& calls, Time now) const;
+  bool time(const Timing& timing, const BalancerSetting& setting);
+
+  std::string name_;
+  std::uint64_t version_ = 0;  // DirectorWatch::versions
+  Peers<JudgedNode> peers_;
+
+  RequestTable table_;
+  Progress progress_;
+  CanaryRecord canaries_;
+  SilenceTest silence_;
+  SlownessTest slowness_;
+  NodeFindings found_;
+  CircuitBreaker breaker_;
+  ProbeCheck probes_;
+  PendingRequests pending_;
+
+  std::string process_;  // of the load balancer
+  bool backup_ = false;
+  bool may_run_ = false;  // requests that the load balancer does not count
+  bool port_closed_ = false;
+  Time returned_at_;  // into traffic
+  Time diverted_at_;
+  Time bound_at_;   // a request last reached it during a diversion
+  Time full_at_;    // it last had a queue, or no room
+  Time result_at_;  // a request for inference was last served or failed
+  Time tested_at_;  // for errors
 };
 
 }  // namespace fettle::core

@@ -14,16 +14,16 @@ bool ProbeCheck::probed(const std::string& probe, Outcome counted, Time at) {
     return false;
   }
   failing_[probe] = at;
-  return doubt(counted, at);
+  return begin(counted, at);
 }
 
 void ProbeCheck::judged(std::optional<Outcome> cause, Time at) {
   bad_verdict_ = cause.has_value();
-  if (cause) doubt(*cause, at);
+  if (cause) begin(*cause, at);
   end_if_over();
 }
 
-bool ProbeCheck::doubt(Outcome outcome, Time at) {
+bool ProbeCheck::begin(Outcome outcome, Time at) {
   if (since_ && (refuses_ || !is_death(outcome))) return false;
   since_ = at;
   refuses_ = is_death(outcome);
@@ -34,37 +34,37 @@ void ProbeCheck::end_if_over() {
   if (failing_.empty() && !bad_verdict_) since_.reset();
 }
 
-Evidence ProbeCheck::evidence(const RequestTable& table, const Silence& silence,
-                              Silence::Others peers, Time peer_served_at, Time now) {
+Evidence ProbeCheck::evidence(const Progress& progress, const SilenceTest& silence,
+                              const Peers<SilenceTest>& peers, Time peer_served_at, Time now) {
   std::erase_if(failing_,
                 [now](const auto& probe) { return now - probe.second > kProbeGoneAfter; });
   end_if_over();
   if (!since_) return Evidence::None;
-  const Silence::Pause& pause = silence.for_users();
+  const SilenceTest::Pause& pause = silence.for_users();
   // Load explains a pause that most peers have too, but not that nobody is served at all.
   const double theirs =
-      most_peers_reach(peers, [now](const Silence& peer) {
+      most_peers_reach(peers, [now](const SilenceTest& peer) {
         return std::max(peer.for_users().seconds, peer.for_users().longest.at(now));
       }).value_or(0);
   const bool peers_serve = now - peer_served_at < 2 * kSpeaksFor;
   const double usual = std::max(pause.longest.at(now), peers_serve ? theirs : 0);
   const double patience =
       std::clamp(kPauses * usual, seconds_in(kPatienceMin), seconds_in(kPatienceMax));
-  const Duration ago = now - table.served_at();
+  const Duration ago = now - progress.served_at();
   const bool in_time =
       ago < (pause.seconds > 0 ? kPatienceMax : kSpeaksFor) && pause.seconds < patience;
-  const bool broke = table.broke_at() >= *since_;
-  const bool served_new = table.served_began() >= *since_;
+  const bool broke = progress.broke_at() >= *since_;
+  const bool served_new = progress.served_began() >= *since_;
   // A server that stops politely still finishes its responses.
-  if (in_time && table.served_at() >= *since_ && (served_new || !(refuses_ && broke)))
+  if (in_time && progress.served_at() >= *since_ && (served_new || !(refuses_ && broke)))
     return Evidence::Answers;
-  if (broke && (!served_new || table.broke_at() > table.served_at())) return Evidence::Fails;
+  if (broke && (!served_new || progress.broke_at() > progress.served_at())) return Evidence::Fails;
   const bool usual_pause = in_time && (pause.seconds > 0 || seconds_in(ago) < patience);
   if (usual_pause && !refuses_ && !FETTLE_MUTANT(judge_no_pause_explained))
     return Evidence::Answers;
   const bool peer_served = seconds_in(now - peer_served_at) < pause.seconds;
-  return table.waiting() > 0 && peer_served && pause.seconds >= patience ? Evidence::Waits
-                                                                         : Evidence::None;
+  return progress.waiting() > 0 && peer_served && pause.seconds >= patience ? Evidence::Waits
+                                                                            : Evidence::None;
 }
 
 }  // namespace fettle::core

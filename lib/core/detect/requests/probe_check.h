@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "core/detect/requests/request_table.h"
+#include "core/detect/requests/progress.h"
 #include "core/detect/requests/silence.h"
 #include "core/model/server_view.h"
 
@@ -24,19 +24,19 @@ class ProbeCheck {
   /// A probe that has had no result for so long is not sent from here any more.
   static constexpr Duration kProbeGoneAfter = std::chrono::minutes(5);
 
-  /// A probe of this host. True: the node has come into doubt, or has died since.
+  /// A probe of this host. True: it is the first that fails, or the node has died since.
   bool probed(const std::string& probe, Outcome counted, Time at);
   /// The cause of its bad verdict. Nothing: that is good.
   void judged(std::optional<Outcome> cause, Time at);
   /// A probe fails there, or its verdict is bad.
-  [[nodiscard]] bool doubts() const { return since_.has_value(); }
+  [[nodiscard]] bool fail() const { return since_.has_value(); }
 
   /// `peer_served_at`: the newest progress of a user's response at any peer.
-  Evidence evidence(const RequestTable& table, const Silence& silence, Silence::Others peers,
-                    Time peer_served_at, Time now);
+  Evidence evidence(const Progress& progress, const SilenceTest& silence,
+                    const Peers<SilenceTest>& peers, Time peer_served_at, Time now);
 
  private:
-  bool doubt(Outcome outcome, Time at);
+  bool begin(Outcome outcome, Time at);
   void end_if_over();
 
   std::map<std::string, Time> failing_;  // by probe: its newest failure

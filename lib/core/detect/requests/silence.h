@@ -8,55 +8,52 @@
 
 #include <array>
 #include <cstdint>
-#include <span>
 
 #include "core/detect/requests/finding.h"
-#include "core/detect/requests/request_table.h"
+#include "core/detect/requests/progress.h"
 
 namespace fettle::core {
 
 struct SilenceFinding : TestFinding {
-  std::uint64_t requests = 0;  // that stand still, or were given up
+  std::uint64_t requests = 0;  // that stand still or were given up; a canary that timed out is one
   double seconds = 0;
 };
 
-class Silence {
+class SilenceTest {
  public:
   /// The limit is (kFactor + kFactorOfOne / requests) times the usual pause.
   static constexpr double kFactor = 2, kFactorOfOne = 8;
   /// A heartbeat that stands counts as so many requests.
-  static constexpr std::uint64_t kHeartbeatWeight = 8;
-  /// The engine's counters are read after this long.
+  static constexpr double kHeartbeatWeight = 8;
+  /// After N responses the usual pause is at least this, divided by N: little is known at first.
+  static constexpr Duration kUnknownPause = std::chrono::seconds(15);
   static constexpr Duration kDoubtAfter = std::chrono::seconds(1);
   /// Proof takes this long, and twice the limit.
   static constexpr Duration kProofAfter = std::chrono::seconds(20);
-  /// Of a longer time between two updates, the rest may be a pause of this host.
-  static constexpr Duration kStepMax = std::chrono::seconds(2);
-  /// Until N requests were served, the usual pause is at least this, divided by N.
-  static constexpr Duration kUnknownPause = std::chrono::seconds(15);
 
   /// One kind of pause.
   struct Pause {
-    double seconds = 0;  // the present one
-    Longest longest;
+    double seconds = 0;  // the present one, since Progress::excuse()
+    double in_all = 0;   // the same, with the time before that
     Time progress;
-    /// A longer pause is learned as this long, so that one hang does not make the node patient.
+    Longest longest;
+    /// It has reached this limit. It is learned as no longer, or one hang would make the node
+    /// patient.
     std::optional<double> limit;
   };
-  using Others = std::span<const Silence* const>;
 
-  /// To be called for all nodes, whenever their tables show what waits; then find().
-  void update(const RequestTable& table, Time now);
-  /// `seen`: the requests that the node and its peers have served. `least`: `outlier.pause`.
-  SilenceFinding find(const RequestTable& table, Others peers, double seen, Duration least,
-                      Time now);
+  /// To be called whenever `progress` shows what waits, and for all nodes before find().
+  void update(const Progress& progress, Time now);
+  /// `responses`: of the node and its peers so far. `least`: `outlier.pause`.
+  SilenceFinding find(const Progress& progress, const Peers<SilenceTest>& peers, double responses,
+                      Duration least, Time now);
   /// The pause in what users receive, whatever the phase. Counters and canaries do not end it.
   [[nodiscard]] const Pause& for_users() const { return users_; }
 
  private:
-  void follow(Pause& pause, const RequestTable& table, bool waits, Time progress, Time now) const;
+  void follow(Pause& pause, bool waits, bool abandoned, Time progress, Time now) const;
 
-  std::array<Pause, kPhases.size()> pauses_;
+  std::array<Pause, Progress::kPhases.size()> pauses_;
   Pause users_;
   Time updated_;
 };

@@ -6,35 +6,50 @@
 
 namespace fettle::core {
 
-void Slowness::loaded(double requests, Others peers, Time at) {
+void SlownessTest::loaded(double requests, bool streams, const Peers<SlownessTest>& peers,
+                          Time at) {
   constexpr std::size_t kLoadsKept = 512;
   requests_ = requests;
-  const double load = explaining_load(
-      requests, most_peers_reach(peers, [](const Slowness& peer) { return peer.requests_; }));
+  streams_ = streams;
+  const double load = explaining_load(requests, most_peers_reach(peers, &SlownessTest::requests_));
   if (!loads_.empty() && loads_.back().second == load) return;
   if (loads_.size() == kLoadsKept) loads_.pop_front();
   loads_.emplace_back(at, load);
 }
 
 /// The higher of the counts before and after that time, for a burst may have come between them.
-double Slowness::load_at(Time began) const {
+double SlownessTest::load_at(Time began) const {
+  if (loads_.empty()) return 0;
   const auto after = std::ranges::upper_bound(loads_, began, {}, &std::pair<Time, double>::first);
+  if (after == loads_.begin()) return after->second;
   const bool soon = after != loads_.end() && after->first - began <= std::chrono::seconds(1);
-  const double before =
-      after == loads_.begin() ? (loads_.empty() ? 0 : after->second) : std::prev(after)->second;
-  return soon ? std::max(before, after->second) : before;
+  return std::max(std::prev(after)->second, soon ? after->second : 0);
 }
 
-bool Slowness::timed(const Timing& timing, Others peers, double slow_at, bool decides, bool ended) {
+/// Streams show the speed best, since the time of a response includes its queue. But they need a
+/// past: short ones may come into view only because the node is slow.
+bool SlownessTest::decides(const Timing& timing) const {
+  constexpr double kKnownAfter = 10;  // seconds
+  const bool of_streams = timing.of.what == Work::Streams;
+  const bool known = streamed_ >= kKnownAfter && (!spell_ || spell_->of_streams);
+  return of_streams ? known : !(known && streams_);
+}
+
+bool SlownessTest::timed(const Timing& timing, const Peers<SlownessTest>& peers,
+                         double slow_factor) {
+  constexpr double kJitter = 0.05;  // seconds: no response is expected to be quicker
+  constexpr double kDebtMax = 5;    // seconds
+  const bool of_streams = timing.of.what == Work::Streams;
   const double load = load_at(timing.began);
   const double took = seconds_in(timing.took);
-  const double least = timing.work == 1 ? seconds_in(kJitter) : 0;
-  const double own = std::max(usual_.expected(timing, load).value_or(took), least);
-  const double theirs =
-      most_peers_reach(peers, [](const Slowness& peer) { return peer.slowdown(); }).value_or(1);
-  const double excess = took - (slow_at * own * std::max(theirs, 1.0));
-  if (ended && took <= slow_at * own) usual_.learn(timing, load);
-  if (!decides || (!ended && excess <= 0)) return excess > 0;
+  const std::optional<double> usual = usual_.expected(timing, load);
+  if (!usual && spell_) return false;  // its first timings would be slow ones
+  const double own = std::max(usual.value_or(took), of_streams ? 0 : kJitter);
+  const double theirs = most_peers_reach(peers, &SlownessTest::slowdown).value_or(1);
+  const double excess = took - (slow_factor * own * std::max(theirs, 1.0));
+  if (timing.complete && took <= slow_factor * own) usual_.learn(timing, load);
+  if (of_streams && !spell_) streamed_ += took;
+  if (!decides(timing) || (!timing.complete && excess <= 0)) return excess > 0;
 
   constexpr double kFades = 1 - (1.0 / kTimingsMin);
   took_ = (took_ * kFades) + took;
@@ -42,8 +57,8 @@ bool Slowness::timed(const Timing& timing, Others peers, double slow_at, bool de
   newest_ = timing.began + timing.took;
   newest_slow_ = excess > 0;
   if (!spell_ && !newest_slow_) return false;
-  if (!spell_) spell_ = Spell{.began = timing.began};
-  spell_->debt = std::min(spell_->debt + excess, seconds_in(kDebtMax));
+  if (!spell_) spell_ = Spell{.began = timing.began, .of_streams = of_streams};
+  spell_->debt = std::min(spell_->debt + excess, kDebtMax);
   spell_->seconds = std::min(spell_->seconds + took, seconds_in(newest_ - spell_->began));
   if (newest_slow_) ++spell_->slow;
   if (spell_->debt > 0) return newest_slow_;
@@ -52,21 +67,23 @@ bool Slowness::timed(const Timing& timing, Others peers, double slow_at, bool de
   return false;
 }
 
-SlownessFinding Slowness::find(Others peers, double seen, double slow_at, Time now) {
-  if (!spell_ || spell_->slow < kTimingsMin) return {};
-  const std::optional<double> theirs =
-      most_peers_reach(peers, [](const Slowness& peer) { return peer.slowdown(); });
+SlownessFinding SlownessTest::find(const Peers<SlownessTest>& peers, double responses,
+                                   double slow_factor, Time now) {
   SlownessFinding found;
+  (newest_slow_ ? found.slow_until : found.quick_until) = newest_;
+  if (!spell_) return found;
+  const std::optional<double> theirs = most_peers_reach(peers, &SlownessTest::slowdown);
   found.times = slowdown() / std::max(theirs.value_or(1), 1.0);
-  found.common = !theirs || (*theirs >= slow_at && found.times < slow_at);
+  if (spell_->slow < kTimingsMin) return found;
+  found.common = !theirs || (*theirs >= slow_factor && found.times < slow_factor);
   // Long prompts are rare and go to any node, so each peer's spells count.
-  double usual = std::max(longest_.at(now), seconds_in(kUnknownSpell) / (seen + 1));
-  for (const Slowness* peer : peers) usual = std::max(usual, peer->longest_.at(now));
+  double usual = std::max(longest_.at(now), seconds_in(kUnknownSpell) / (responses + 1));
+  for (const SlownessTest* peer : peers) usual = std::max(usual, peer->longest_.at(now));
   const double limit =
       std::max(seconds_in(kLimitMin), FETTLE_MUTANT(judge_no_usual_spell) ? 0 : kFactor * usual);
   if (spell_->seconds < limit) return found;
   spell_->limit = spell_->limit.value_or(limit);
-  const bool proven = spell_->seconds >= std::max(2 * limit, seconds_in(kProofAfter));
+  const bool proven = spell_->seconds >= 2 * limit && newest_ - spell_->began >= kProofAfter;
   found.level = proven ? TestFinding::Proof : TestFinding::Suspect;
   return found;
 }

@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
-#include <span>
 #include <utility>
 
 #include "core/detect/requests/finding.h"
@@ -19,53 +18,49 @@
 namespace fettle::core {
 
 struct SlownessFinding : TestFinding {
-  double times = 1;  // the expected time
+  double times = 1;  // the expected time, of the newest timings
+  /// The end of the newest timing: in the first if it was slow, else in the second.
+  Time slow_until, quick_until;
 };
 
-class Slowness {
+class SlownessTest {
  public:
   /// A spell is suspect after kFactor times the usual longest, kLimitMin and kTimingsMin slow
   /// timings.
   static constexpr double kFactor = 4;
   static constexpr Duration kLimitMin = std::chrono::seconds(2);
   static constexpr std::uint32_t kTimingsMin = 5;
-  /// Until N requests were served, the usual spell lasts at least this, divided by N.
+  /// After N responses the usual spell is at least this, divided by N: little is known at first.
   static constexpr Duration kUnknownSpell = std::chrono::seconds(150);
   /// Proof takes this long, and twice the limit.
   static constexpr Duration kProofAfter = std::chrono::seconds(30);
-  /// Quick timings have to make up for at most so much lost time.
-  static constexpr Duration kDebtMax = std::chrono::seconds(5);
-  /// No response is expected to be quicker.
-  static constexpr Duration kJitter = std::chrono::milliseconds(50);
 
-  using Others = std::span<const Slowness* const>;
-
-  /// The number of requests at the node.
-  void loaded(double requests, Others peers, Time at);
-  /// True: it was slow. `decides`: it counts for spells. `ended`: else it would have taken longer.
-  bool timed(const Timing& timing, Others peers, double slow_at, bool decides, bool ended = true);
-  /// `seen`: the requests that the node and its peers have served.
-  SlownessFinding find(Others peers, double seen, double slow_at, Time now);
-
-  /// The end of the newest timing that decides, if that was slow; and if it was not.
-  [[nodiscard]] Time slow_at() const { return newest_slow_ ? newest_ : Time{}; }
-  [[nodiscard]] Time quick_at() const { return newest_slow_ ? Time{} : newest_; }
+  /// `streams`: some of its requests are streams that write.
+  void loaded(double requests, bool streams, const Peers<SlownessTest>& peers, Time at);
+  /// True: it was slow. `slow_factor`: `outlier.latency`.
+  bool timed(const Timing& timing, const Peers<SlownessTest>& peers, double slow_factor);
+  /// `responses`: of the node and its peers so far.
+  SlownessFinding find(const Peers<SlownessTest>& peers, double responses, double slow_factor,
+                       Time now);
 
  private:
   struct Spell {
     Time began;
-    double seconds = 0;             // with work
-    double debt = 0;                // seconds
-    std::optional<double> limit{};  // as in Silence::Pause
+    bool of_streams = false;
+    double seconds = 0;  // with work
+    double debt = 0;     // seconds that quick timings have to make up for
     std::uint32_t slow = 0;
+    std::optional<double> limit{};  // as in SilenceTest::Pause
   };
 
   [[nodiscard]] double load_at(Time began) const;
-
+  [[nodiscard]] bool decides(const Timing& timing) const;
   [[nodiscard]] double slowdown() const { return expected_ > 0 ? took_ / expected_ : 1; }
 
   UsualSpeed usual_{kTimingsMin};
   double requests_ = 0;
+  bool streams_ = false;
+  double streamed_ = 0;                        // seconds, outside spells
   std::deque<std::pair<Time, double>> loads_;  // each change
   double took_ = 0, expected_ = 0;             // fading sums of the newest timings
   std::optional<Spell> spell_;

@@ -3,6 +3,7 @@
 #include <bit>
 #include <cmath>
 
+#include "base/bytes.h"
 #include "base/check.h"
 
 namespace fettle::core {
@@ -11,6 +12,23 @@ namespace {
 int load_class(double load) { return int(std::bit_width(std::uint64_t(load))); }
 
 }  // namespace
+
+Timing timing_of(const EndedRequest& request, Time ended) {
+  return {.of = {request.streamed ? Work::StreamedResponse : Work::Response, request.kind,
+                 int(std::bit_width(request.bytes)) / 2},
+          .began = ended - request.took,
+          .took = request.took};
+}
+
+Timing timing_of(const Sample& canary) {
+  const auto model = canary.readings.find("model");
+  const std::string asked =
+      canary.probe + "/" + (model == canary.readings.end() ? "" : to_string(model->second));
+  return {.of = {Work::Canary, stable_hash(asked)},
+          .began = canary.at,
+          .took = canary.latency,
+          .complete = canary.outcome == Outcome::Pass};
+}
 
 void Longest::add(double seconds, Time now) {
   seconds_ = std::max(seconds, at(now));
@@ -22,7 +40,7 @@ double Longest::at(Time now) const {
 }
 
 void UsualSpeed::learn(const Timing& timing, double load) {
-  const Key key{timing.kind, load_class(load)};
+  const Key key{timing.of, load_class(load)};
   if (entries_.size() >= kEntriesMax && !entries_.contains(key)) {
     // A path can be spelled in many ways, so what is rare goes first.
     entries_.erase(std::ranges::min_element(entries_, {}, [](const auto& one) {
@@ -32,11 +50,11 @@ void UsualSpeed::learn(const Timing& timing, double load) {
   Entry& entry = entries_[key];
   entry.count = std::min(entry.count + 1, kTimings);
   entry.seconds += (seconds_in(timing.took) - entry.seconds) / entry.count;
-  entry.work += (timing.work - entry.work) / entry.count;
+  entry.amount += (timing.amount - entry.amount) / entry.count;
   entry.load += (load - entry.load) / entry.count;
   const Time now = timing.began + timing.took;
   const double age = seconds_in(now - std::exchange(entry.learned, now));
-  const double mean = entry.seconds / entry.work;
+  const double mean = entry.seconds / entry.amount;
   const bool follows = entry.count <= needed_ || FETTLE_MUTANT(judge_past_follows_decline);
   entry.best =
       follows ? mean : std::min(mean, entry.best * std::exp2(age / seconds_in(kMayDoubleIn)));
@@ -44,15 +62,15 @@ void UsualSpeed::learn(const Timing& timing, double load) {
 
 std::optional<double> UsualSpeed::expected(const Timing& timing, double load) const {
   const Entry* nearest = nullptr;  // the highest load up to this one, or else the lowest
-  for (auto one = entries_.lower_bound({timing.kind, 0});
-       one != entries_.end() && one->first.first == timing.kind; ++one) {
+  for (auto one = entries_.lower_bound({timing.of, 0});
+       one != entries_.end() && one->first.first == timing.of; ++one) {
     if (nearest != nullptr && one->first.second > load_class(load)) break;
     if (one->second.count >= needed_) nearest = &one->second;
   }
   if (nearest == nullptr) return std::nullopt;
   const double more_load =
       FETTLE_MUTANT(judge_load_is_slowness) ? 1 : (load + 1) / (nearest->load + 1);
-  return nearest->best * timing.work * std::max(1.0, more_load);
+  return nearest->best * timing.amount * std::max(1.0, more_load);
 }
 
 }  // namespace fettle::core

@@ -9,7 +9,8 @@
 #include <optional>
 #include <utility>
 
-#include "core/model/time.h"
+#include "core/detect/ended_request.h"
+#include "core/model/sample.h"
 
 namespace fettle::core {
 
@@ -28,13 +29,25 @@ class Longest {
   Time added_;
 };
 
+/// A kind of work. Only timings of one kind are compared.
+struct Work {
+  enum What : std::uint8_t { Response, StreamedResponse, Streams, Canary, CanaryTokens };
+  What what = Response;
+  std::uint64_t id = 0;  // a path, or a probe and its model
+  int size = 0;          // of a response, within a factor of four
+  friend auto operator<=>(const Work&, const Work&) = default;
+};
+
 /// How long a piece of work took.
 struct Timing {
-  std::uint64_t kind = 0;  // only work of one kind is compared
+  Work of{};
   Time began;
   Duration took{0};
-  double work = 1;  // in any unit of its kind
+  double amount = 1;     // for Streams, the bytes that each has written
+  bool complete = true;  // else it would have taken longer
 };
+Timing timing_of(const EndedRequest& request, Time ended);
+Timing timing_of(const Sample& canary);
 
 /// A node's best lasting speed for each kind of work, at each load that it has had. Load is the
 /// number of its requests.
@@ -54,11 +67,11 @@ class UsualSpeed {
   [[nodiscard]] std::optional<double> expected(const Timing& timing, double load) const;
 
  private:
-  using Key = std::pair<std::uint64_t, int>;  // the kind, and the load's power of two
+  using Key = std::pair<Work, int>;  // the kind, and the load's power of two
   struct Entry {
     double count = 0;
-    double seconds = 0, work = 0, load = 0;  // moving means
-    double best = 0;                         // seconds for one unit of work
+    double seconds = 0, amount = 0, load = 0;  // moving means
+    double best = 0;                           // seconds for one unit of work
     Time learned;
   };
 

@@ -180,7 +180,7 @@ class Fleet {
     if (requests.probed(sample, outcome)) poll_at_ = now;
   }
   void ask_canaries() {
-    const RequestJudge::Calls wanted = requests.take_calls();
+    const ProbeCalls wanted = requests.take_calls();
     for (std::size_t i = 0; i < kNodes && setup_.canary; ++i) {
       Node& node = nodes.at(i);
       if (node.canary_runs) continue;

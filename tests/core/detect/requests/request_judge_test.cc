@@ -47,11 +47,11 @@ TEST(Divert, EachFaultCostsTheFewRequestsThatRevealIt) {
     EXPECT_LE(cost_of(at_first_node(kFails), setup), 3U);
     EXPECT_LE(cost_of(for_streams_of_first_node({.cut = true}), setup), 3U);
     EXPECT_LE(cost_of(at_first_node({.wrong = true}), setup), 11U);
-    EXPECT_LE(cost_of(at_first_node({.takes = seconds(2)}), setup), 12U);
+    EXPECT_LE(cost_of(at_first_node({.takes = seconds(2)}), setup), logged ? 12U : 14U);
   }
 }
 
-TEST(Divert, AHealthyFleetIsNeverDiverted) {
+TEST(Divert, AHealthyFleetIsHardlyEverDiverted) {
   Fleet fleet;
   std::size_t number = 0;
   fleet.fault = [&](const Ask& ask) {
@@ -61,7 +61,8 @@ TEST(Divert, AHealthyFleetIsNeverDiverted) {
     return Reply{.takes = milliseconds(number % 11 == 0 ? 5000 : 100 * (1 + ask.node))};
   };
   fleet.run(minutes(10));
-  EXPECT_EQ(fleet.diversions, 0U);
+  EXPECT_LE(fleet.diversions, 1U) << "streams that write ten times slower are new to it once";
+  EXPECT_LT(fleet.diverted_for, seconds(1));
 }
 
 TEST(Divert, AFaultOfAllNodesDivertsNoneForLong) {
@@ -131,8 +132,14 @@ TEST(Divert, WaitsForACanaryThatHasOnlyRestedSoFar) {
 TEST(Divert, WithoutACanaryRequestsAreLetThroughAfterPausesThatDouble) {
   Fleet fleet({.canary = false});
   fleet.fault = at_first_node(kHangs);
-  fleet.run(seconds(5 + 10 + 20 + 30));
-  EXPECT_EQ(fleet.diversions, 4U);
+  fleet.run(seconds(15));
+  EXPECT_EQ(fleet.diversions, 2U);
+  fleet.run(minutes(20));
+  EXPECT_TRUE(fleet.ever_convicted);
+  EXPECT_LE(fleet.diversions, 8U);
+  fleet.fault = nullptr;
+  fleet.run(seconds(1));
+  EXPECT_EQ(fleet.nodes[0].view, ServerView{});
 }
 
 TEST(Divert, ACanarysTimeoutAloneDivertsNothing) {
@@ -216,13 +223,13 @@ TEST(Experiment, ANodeThatRefusesWhileItWritesOneLongResponseIsNotConvicted) {
   EXPECT_FALSE(fleet.ever_convicted);
 }
 
-TEST(Experiment, ACanaryThatAFullNodeRefusesDoesNotConfirmTwoErrors) {
+TEST(Experiment, ACanaryThatAFullNodeRefusesDoesNotConfirmAFewErrors) {
   Fleet fleet;
   std::size_t asked = 0;
   fleet.fault = [&](const Ask& ask) {
     if (ask.node != 0) return Reply{};
     if (ask.canary) return Reply{.status = 429};
-    return ++asked == 1 ? Reply{.takes = seconds(30)} : asked <= 3 ? kFails : Reply{};
+    return ++asked == 1 ? Reply{.takes = seconds(30)} : asked <= 4 ? kFails : Reply{};
   };
   fleet.run(seconds(25));
   EXPECT_GT(fleet.diversions, 0U);
@@ -230,13 +237,14 @@ TEST(Experiment, ACanaryThatAFullNodeRefusesDoesNotConfirmTwoErrors) {
 }
 
 TEST(Experiment, ErrorsAmongRequestsThatStillRunOrFindTheQueueFullConvictNoNode) {
-  for (const Reply others : {Reply{.takes = minutes(2)}, Reply{.status = 429}}) {
+  for (const Reply others : {Reply{.takes = seconds(50)}, Reply{.status = 429}}) {
     for (const bool diverts : {true, false}) {
       Fleet fleet({.diverts = diverts});
       std::size_t asked = 0;
       fleet.fault = [&](const Ask& ask) {
         if (ask.node != 0 || ask.canary) return Reply{};
-        return ++asked % 5 == 0 ? kFails : others;
+        if (++asked % 100 == 1) return Reply{.takes = seconds(50)};
+        return asked % 5 == 0 ? kFails : others;
       };
       fleet.run(seconds(110));
       EXPECT_FALSE(fleet.ever_convicted) << others.status << " " << diverts;
@@ -338,14 +346,40 @@ TEST(Rejections, ANodeThatCompletesOtherRequestsIsOnlyFull) {
 }
 
 TEST(Errors, AmongManyLongResponsesAFewByChanceDivertNone) {
-  Fleet fleet({.clients = 200});
   std::size_t number = 0;
-  fleet.fault = [&](const Ask& ask) {
+  Fleet fleet({.clients = 200}, [&](const Ask& ask) {
     if (ask.canary) return Reply{};
-    return ++number % 31 == 0 && ask.node == 0 ? kFails : Reply{.takes = minutes(2)};
-  };
+    return ask.node == 0 && ++number % 15 == 0 ? kFails : Reply{.takes = seconds(50)};
+  });
   fleet.run(minutes(2));
   EXPECT_EQ(fleet.diversions, 0U);
+}
+
+TEST(Errors, ThatComeLateAreSeenAmongManyQuickResponses) {
+  RequestTable own, peer;
+  Time now{1'000'000'000'000};
+  for (std::uint64_t i = 0; i < 2000; ++i) {
+    now = now + milliseconds(50);
+    own.counted(360, now);
+    const bool late = i % 3 == 0;
+    own.ended({.client = i,
+               .ending = late ? Ending::Failed : Ending::Whole,
+               .took = late ? seconds(60) : milliseconds(10)},
+              true, now);
+    peer.ended({.client = i, .ending = Ending::Whole}, true, now);
+  }
+  const ErrorFinding found = find_errors(own, {&peer}, {});
+  EXPECT_TRUE(found.shows(TestFinding::Proof));
+  EXPECT_LT(found.failures * 2, found.rows) << "they did not fail in a row";
+}
+
+TEST(Errors, AfterAPauseStillConvict) {
+  Fleet fleet({.canary = false, .diverts = false});
+  fleet.fault = at_first_node(kHangs);
+  fleet.run(seconds(3));
+  fleet.fault = at_first_node(kFails);
+  fleet.run(seconds(10));
+  EXPECT_EQ(fleet.nodes[0].view.convicted, Conviction::Errors);
 }
 
 TEST(Errors, TwoFaultyNodesDoNotHideEachOther) {

@@ -3,7 +3,7 @@
 
 #include <array>
 
-#include "core/detect/requests/canary_speed.h"
+#include "core/detect/canary_speed.h"
 #include "core/detect/requests/slowness.h"
 
 namespace fettle::core::speed_test {
@@ -16,18 +16,21 @@ class Spells : public testing::Test {
   /// The first node is `times` as slow for so long, at this load. Returns the highest level.
   TestFinding::Level run(Duration length, double times, double load = 10) {
     TestFinding::Level highest = TestFinding::None;
-    const std::array<const Slowness*, 1> peer{&nodes[1]}, first{nodes.data()};
+    const Peers<SlownessTest> peer{&nodes[1]}, first{nodes.data()};
     for (const Time end = now + length; now < end; now = now + seconds(1)) {
-      nodes[1].loaded(load, first, now);
-      nodes[0].loaded(load, peer, now);
-      nodes[0].timed({.began = now, .took = seconds(1), .work = 1000 / times}, peer, 3, true);
-      nodes[1].timed({.began = now, .took = seconds(1), .work = 1000}, first, 3, true);
+      nodes[1].loaded(load, true, first, now);
+      nodes[0].loaded(load, true, peer, now);
+      nodes[0].timed(
+          {.of = {Work::Streams}, .began = now, .took = seconds(1), .amount = 1000 / times}, peer,
+          3);
+      nodes[1].timed({.of = {Work::Streams}, .began = now, .took = seconds(1), .amount = 1000},
+                     first, 3);
       highest = std::max(highest, nodes[0].find(peer, 10'000, 3, now).level);
     }
     return highest;
   }
 
-  std::array<Slowness, 2> nodes;
+  std::array<SlownessTest, 2> nodes;
   Time now{1};
 };
 
@@ -102,7 +105,7 @@ TEST_F(Canaries, AllThatBecomeSlowGetOneWarningUntilTheyRecover) {
   rounds(1, 15 * kUsual, 15 * kUsual);
   EXPECT_FALSE(rounds(50, 15 * kUsual, 15 * kUsual));
   EXPECT_EQ(warned(), std::vector<std::string>{""});
-  rounds(1, kUsual, kUsual);
+  rounds(3, kUsual, kUsual);
   EXPECT_TRUE(warned().empty());
 }
 

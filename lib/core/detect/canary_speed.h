@@ -8,17 +8,13 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
-#include <vector>
 
+#include "core/detect/requests/finding.h"
 #include "core/detect/requests/usual.h"
 #include "core/model/sample.h"
 
 namespace fettle::core {
-
-/// Timing::kind of a canary: its probe, and the model that it asked.
-std::uint64_t canary_kind(const Sample& sample);
 
 class CanarySpeed {
  public:
@@ -46,20 +42,22 @@ class CanarySpeed {
   struct Node {
     std::uint64_t version = 0;
     UsualSpeed usual{2};
-    std::uint64_t kind = 0;  // of its newest canary that passed
+    Work work;  // of its newest canary that passed
     std::optional<double> load;
     double slowdown = 1;  // of its newest canary
     bool crawls = false;
     std::uint32_t passed = 0;
     double fastest = 0;             // seconds
-    std::uint32_t slow_tokens = 0;  // canaries in a row
+    std::uint32_t slow_tokens = 0;  // rises with each slow canary, and falls with each other one
+    bool slow = false;              // from kWarnAfter of them until none is left
+    std::optional<Time> timed_at;   // of the newest that counted for these
   };
 
-  [[nodiscard]] std::vector<const Node*> peers_of(const std::string& node) const;
+  [[nodiscard]] Peers<Node> peers_of(const std::string& node) const;
   static void time_tokens(Node& node, const Sample& sample);
 
   std::map<std::string, Node> nodes_;
-  bool all_slow_ = false;
+  Time newest_;  // canary
 };
 
 }  // namespace fettle::core

@@ -1,12 +1,13 @@
-#include "core/detect/requests/breaker.h"
+#include "core/detect/requests/circuit_breaker.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 
 namespace fettle::core {
 
-void Breaker::review(const Signs& signs, Time now) {
+void CircuitBreaker::review(const Signs& signs, Time now) {
   if (!is_open()) {
     const bool proved_itself = now - since_ >= kProbation && signs.served_at > since_;
     if (state_ == State::HalfOpen && proved_itself) state_ = State::Closed;
@@ -15,20 +16,25 @@ void Breaker::review(const Signs& signs, Time now) {
   }
   was_spared_ = was_spared_ || !signs.gets_requests;
   canary_objected_ = canary_objected_ || signs.canary == Canary::Objects;
-  // Users' failures say more than a canary's, for they can convict.
-  if (cause_ == DivertCause::Canary && signs.suspicion == DivertCause::Failures)
-    cause_ = signs.suspicion;
+  // Users' failures say most, for they can convict, and a canary says least.
+  const bool says_more = signs.suspicion == DivertCause::Failures ||
+                         (cause_ == DivertCause::Canary && signs.suspicion != DivertCause::None);
+  if (state_ == State::Open && says_more &&
+      std::exchange(cause_, signs.suspicion) != signs.suspicion)
+    return;
   if (state_ == State::Open && signs.common) return leave(State::Closed, now);
   if (state_ == State::Open && signs.proof != Conviction::None && !signs.recovered) {
     state_ = State::Failed;
     conviction_ = signs.proof;
+    if (conviction_ == Conviction::Stalled) cause_ = DivertCause::Waiting;
+    held_since_ = now;
     doublings_ += kFailedDoublings;
   } else if (may_try(signs, now)) {
     leave(State::HalfOpen, now);
   }
 }
 
-bool Breaker::may_try(const Signs& signs, Time now) const {
+bool CircuitBreaker::may_try(const Signs& signs, Time now) const {
   if (signs.recovered) return true;
   // A canary that has passed all along did not see the fault. It is believed only the first time.
   if (signs.canary == Canary::Passes && (canary_objected_ || doublings_ == 0)) return true;
@@ -36,27 +42,27 @@ bool Breaker::may_try(const Signs& signs, Time now) const {
   const Duration hold =
       std::min(kFirstHold * (std::int64_t{1} << std::min(doublings_, 16U)), kHoldMax);
   // A node that still gets requests is being tried all the time.
-  return !signs.gets_requests && now - since_ >= hold && !FETTLE_MUTANT(judge_no_trial);
+  return !signs.gets_requests && now - held_since_ >= hold && !FETTLE_MUTANT(judge_no_trial);
 }
 
-void Breaker::open(DivertCause cause, Time now) {
+void CircuitBreaker::open(DivertCause cause, Time now) {
   const bool relapse = state_ == State::HalfOpen;
   doublings_ = relapse && !FETTLE_MUTANT(judge_no_back_off) ? doublings_ + 1 : 0;
   was_spared_ = failed_trial_ = relapse && was_spared_;
   canary_objected_ = false;
   state_ = State::Open;
   cause_ = cause;
-  since_ = now;
+  since_ = held_since_ = now;
 }
 
-void Breaker::leave(State next, Time now) {
+void CircuitBreaker::leave(State next, Time now) {
   state_ = next;
   cause_ = DivertCause::None;
   conviction_ = Conviction::None;
   since_ = now;
 }
 
-void Breaker::suspend(Duration length, Time now) {
+void CircuitBreaker::suspend(Duration length, Time now) {
   leave(State::Closed, now);
   suspended_until_ = now + length;
 }

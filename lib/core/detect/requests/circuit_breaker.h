@@ -1,5 +1,5 @@
-// Breaker: the state of one node at one load balancer. docs/explain/detection.md has the diagram.
-// Pure; it has no clock, and reads nothing but Signs.
+// CircuitBreaker: the state of one node at one load balancer. docs/explain/detection.md has the
+// diagram. Pure; it has no clock, and reads nothing but Signs.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 
 namespace fettle::core {
 
-class Breaker {
+class CircuitBreaker {
  public:
   /// The one back-off. It doubles with each relapse, and kFailedDoublings times on Failed.
   static constexpr Duration kFirstHold = std::chrono::seconds(5);
@@ -61,6 +61,7 @@ class Breaker {
   DivertCause cause_ = DivertCause::None;
   Conviction conviction_ = Conviction::None;
   Time since_;
+  Time held_since_;  // in Open or Failed
   Time suspended_until_;
   std::uint32_t doublings_ = 0;
   bool was_spared_ = false;  // it got no requests at some time since it was last Closed

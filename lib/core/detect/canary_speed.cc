@@ -1,19 +1,11 @@
-#include "core/detect/requests/canary_speed.h"
+#include "core/detect/canary_speed.h"
 
 #include <algorithm>
 #include <variant>
 
-#include "base/bytes.h"
 #include "base/check.h"
-#include "core/detect/requests/finding.h"
 
 namespace fettle::core {
-
-std::uint64_t canary_kind(const Sample& sample) {
-  const auto model = sample.readings.find("model");
-  return stable_hash(sample.probe + "/" +
-                     (model == sample.readings.end() ? "" : to_string(model->second)));
-}
 
 void CanarySpeed::keep(const std::map<std::string, std::uint64_t>& versions) {
   std::erase_if(nodes_, [&](const auto& node) {
@@ -35,9 +27,11 @@ std::vector<const CanarySpeed::Node*> CanarySpeed::peers_of(const std::string& n
 
 bool CanarySpeed::crawls(const Sample& sample) {
   Node& node = nodes_[sample.node];
-  const bool passed = sample.outcome == Outcome::Pass;
-  if (passed) node.kind = canary_kind(sample);
-  const Timing timing{.kind = node.kind, .began = sample.at, .took = sample.latency};
+  Timing timing = timing_of(sample);
+  const bool passed = timing.complete;
+  if (passed) node.work = timing.of;
+  timing.of = node.work;  // one that timed out does not name its model
+  newest_ = sample.at;
   const std::vector<const Node*> peers = peers_of(sample.node);
   const double load = explaining_load(
       node.load.value_or(0), most_peers_reach(peers, [](const Node& peer) { return peer.load; }));
@@ -47,10 +41,6 @@ bool CanarySpeed::crawls(const Sample& sample) {
     if (node.slowdown < kSlowAt) node.usual.learn(timing, load);
     node.fastest = node.passed++ == 0 ? took : std::min(node.fastest, took);
     time_tokens(node, sample);
-    const auto is_slow = [](const auto& one) { return one.second.slow_tokens >= kWarnAfter; };
-    const auto is_quick = [](const auto& one) { return one.second.slow_tokens == 0; };
-    all_slow_ = all_slow_ ? std::ranges::count_if(nodes_, is_quick) * 2 <= std::ssize(nodes_)
-                          : std::ranges::all_of(nodes_, is_slow);
   }
   const std::optional<double> theirs =
       most_peers_reach(peers, [](const Node& peer) { return peer.slowdown; });
@@ -73,19 +63,29 @@ void CanarySpeed::time_tokens(Node& node, const Sample& sample) {
   const bool has_gap = gap != nullptr && *gap > Duration{0};
   if (!node.load || (!has_gap && *node.load > 0)) return;
   constexpr Duration kJitter = std::chrono::milliseconds(10);
-  const Timing timing{.kind = node.kind + (has_gap ? 1 : 2),
+  const Timing timing{.of = {Work::CanaryTokens, node.work.id, has_gap ? 1 : 0},
                       .began = sample.at,
                       .took = std::max(has_gap ? *gap : sample.latency, kJitter)};
   const std::optional<double> usual = node.usual.expected(timing, *node.load);
   const bool slow =
       usual && seconds_in(timing.took) >= kSlowAt * *usual && sample.latency >= kCrawlsFrom;
-  node.slow_tokens = slow ? node.slow_tokens + 1 : 0;
+  node.slow_tokens = slow ? std::min(node.slow_tokens + 1, kWarnAfter) : node.slow_tokens / 2;
+  node.slow = node.slow_tokens == kWarnAfter || (node.slow && node.slow_tokens > 0);
+  node.timed_at = sample.at;
   if (!slow) node.usual.learn(timing, *node.load);
 }
 
 std::map<std::string, std::string> CanarySpeed::warnings(const std::string& service) const {
   std::map<std::string, std::string> found;
-  if (all_slow_ && !FETTLE_MUTANT(judge_all_slow_is_untold)) {
+  // A node that is down, asleep or without gauges cannot tell.
+  constexpr Duration kRecent = std::chrono::minutes(5);
+  std::size_t timed = 0, slow = 0;
+  for (const auto& [name, node] : nodes_) {
+    if (!node.timed_at || newest_ - *node.timed_at > kRecent) continue;
+    ++timed;
+    if (node.slow) ++slow;
+  }
+  if (slow == timed && timed * 2 > nodes_.size() && !FETTLE_MUTANT(judge_all_slow_is_untold)) {
     found[""] = "every node of " + service +
                 " has become at least three times slower, and load does not explain it. " +
                 "Restart one to see if that helps. If the new speed is right: fettle accept " +

@@ -1,0 +1,145 @@
+#include "core/detect/requests/progress.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "core/detect/engine_reading.h"
+
+namespace fettle::core {
+
+void Progress::counted(const ServerLook& look, bool counts_running, Time at) {
+  const auto broken = [](const ServerCounts& c) {
+    return c.not_connected + c.not_answered + c.repeated + c.moved + c.broken_off;
+  };
+  const ServerCounts before = std::exchange(counts_, look.counts).value_or(look.counts);
+  if (look.check_fails || broken(look.counts) > broken(before)) broke_at_ = at;
+  unlisted_responses_ +=
+      std::int64_t(std::max(look.counts.answers, before.answers) - before.answers);
+  counts_running_ = counts_running;
+  if (counts_running) running_ = look.running;
+}
+
+std::vector<Timing> Progress::listed(std::span<const RequestLook* const> list, bool logged,
+                                     Time at) {
+  std::unordered_map<std::uint64_t, Running> next(list.size());
+  waiting_ = {};
+  double streams = 0, written = 0;
+  bool tokens = false;
+  for (const RequestLook* one : list) {
+    auto known = list_.extract(one->id);
+    const bool is_new = known.empty();
+    Running& request = is_new ? next.try_emplace(one->id, Running{.began = at}).first->second
+                              : next.insert(std::move(known)).position->second;
+    const bool writes = request.phase == NextToken && !one->client_paced;
+    if (writes) written += double(std::max(one->answered, request.bytes) - request.bytes);
+    if (writes) ++streams;
+    tokens = (follow(request, one->answered, at) && writes) || tokens;
+    if (!is_new && !one->client_paced && !request.excused) ++waiting_.at(request.phase);
+  }
+  std::vector<Timing> timings;
+  streams_waited_ = streams > 0 ? streams_waited_ + (at - listed_) : Duration{0};
+  if (tokens) {
+    timings.push_back({{Work::Streams}, at - streams_waited_, streams_waited_, written / streams});
+    streams_waited_ = {};
+  }
+  // Without a log, a response that no list showed has completed. It may be one to a GET, so it is
+  // service only if a listed request is gone with it.
+  const bool completed = !logged && unlisted_responses_ > 0;
+  for (const auto& [id, gone] : std::exchange(list_, std::move(next))) {
+    if (!completed || gone.phase != Response) continue;
+    served(Response, gone.began, at);
+    timings.push_back({.began = gone.began, .took = at - gone.began});
+  }
+  if (completed) progressed(Response, counted_response_at_ = at);
+  unlisted_responses_ = std::clamp<std::int64_t>(unlisted_responses_, -std::ssize(list_), 0);
+  listed_ = at;
+  return timings;
+}
+
+/// True: the response has grown by more than a header or keep-alive comments.
+bool Progress::follow(Running& request, std::uint64_t bytes, Time at) {
+  if (bytes == 0) return false;
+  const double seconds = seconds_in(at - request.marked);
+  const double least = FETTLE_MUTANT(judge_comments_are_progress)
+                           ? 1
+                           : kTokenBytesPerSecond * std::max(1.0, seconds);
+  const bool header = request.phase == Response;
+  const bool grew = !header && double(bytes) >= double(request.marked_bytes) + least;
+  request.bytes = bytes;
+  if (header || grew || seconds >= 1) {
+    request.marked_bytes = bytes;
+    request.marked = at;
+  }
+  if (header) {
+    request.phase = FirstToken;
+    --unlisted_responses_;
+  } else if (grew) {
+    served(std::exchange(request.phase, NextToken), request.began, at);
+    request.excused = false;
+  }
+  return grew;
+}
+
+void Progress::ended(const EndedRequest& request, Time at) {
+  if (!request.speaks) return;
+  if (request.ending == Ending::Whole) {
+    served(request.streamed ? NextToken : Response, at - request.took, at);
+  } else if (request.ending == Ending::Left && !FETTLE_MUTANT(judge_abandoned_is_no_work)) {
+    ++unanswered_.abandoned;
+    unanswered_.longest = std::max(unanswered_.longest, request.took);
+  }
+}
+
+/// Neither a canary nor the engine's counters show that tokens reach their clients.
+void Progress::probed(const Sample& sample) {
+  const Time ended = sample.at + sample.latency;
+  if (sample.canary && sample.outcome == Outcome::Pass) progressed(FirstToken, ended);
+  if (sample.canary && sample.outcome == Outcome::Timeout && sample.at > at(Response)) {
+    unanswered_.canaries += sample.latency;
+  }
+  const std::optional<double> running = engine_reading(sample, kRunning);
+  if (running && !counts_running_) {
+    running_ = std::uint64_t(
+        std::clamp(*running + engine_reading(sample, kWaiting).value_or(0), 0.0, 1e9));
+    waiting_ = {running_, 0, 0};
+  }
+  const std::optional<double> heartbeat = engine_reading(sample, kHeartbeat);
+  if (!heartbeat) return;
+  // Memory grows while the engine reads a prompt. A move shows progress after the earlier reading.
+  Engine now{ended, *heartbeat, engine_reading(sample, kMemory)};
+  now.stood = engine_ && now.heartbeat == engine_->heartbeat && now.memory == engine_->memory;
+  if (engine_ && !now.stood && engine_->read > at(FirstToken))
+    progressed(FirstToken, engine_->read);
+  engine_ = now;
+}
+
+bool Progress::heartbeat_stands() const {
+  return engine_ && engine_->stood && engine_->read > at(Response);
+}
+
+void Progress::progressed(Phase phase, Time at) {
+  if (at > progress_.front()) unanswered_ = {};
+  for (std::size_t i = 0; i <= phase; ++i) progress_.at(i) = std::max(progress_.at(i), at);
+}
+
+void Progress::served(Phase phase, Time began, Time at) {
+  progressed(phase, at);
+  served_at_ = at;
+  served_began_ = std::max(served_began_, began);
+}
+
+void Progress::forget_running() {
+  list_.clear();
+  counts_.reset();
+  waiting_ = {};
+  unlisted_responses_ = 0;
+}
+
+void Progress::excuse() {
+  for (auto& [id, request] : list_) request.excused = true;
+  waiting_ = {};
+  unanswered_ = {};
+}
+
+}  // namespace fettle::core

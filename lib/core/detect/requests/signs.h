@@ -1,0 +1,62 @@
+// What the three tests and the canary mean for a node's circuit breaker. Pure.
+//
+//   cause     opens it                       convicts                        ends it
+//   Failures  errors: Suspect; or Doubt,     the canary fails too; or        errors below Suspect
+//             and the canary fails alike     nearly all fail after a trial
+//   Waiting   silence: Suspect               silence: Proof, and a canary    responses move at the
+//                                            or more requests wait in vain   usual speed
+//   Slow      slowness: Suspect, 5 times     (the probe `traffic` says it)   a quick timing
+//   Canary    a wrong response or an error   (the canary's own verdict)      a good response
+//
+// A canary that passes and the back-off end it too (circuit_breaker.h).
+#pragma once
+
+#include "core/detect/requests/canary_record.h"
+#include "core/detect/requests/circuit_breaker.h"
+#include "core/detect/requests/errors.h"
+#include "core/detect/requests/silence.h"
+#include "core/detect/requests/slowness.h"
+
+namespace fettle::core {
+
+/// A node is diverted for slowness at so many times its usual time, and crawls at twice that.
+inline constexpr double kDivertsAtTimes = 5;
+/// No fewer failures change a verdict.
+inline constexpr std::size_t kVerdictFailures = 4;
+
+/// All that is known of a node at one poll.
+struct NodeFindings {
+  ErrorFinding errors;
+  SilenceFinding silence;
+  SlownessFinding slowness;
+  std::optional<CanaryRecord::Result> canary;  // nothing: this host sends none
+  std::optional<bool> peers_canaries_fail;     // most of them; nothing: none has a result
+
+  bool in_traffic = true;  // apart from a diversion
+  bool diverted = false;
+  bool only_gets = false;      // no request of the service has asked for inference yet
+  bool clients_known = false;  // else only counters tell of requests
+  bool sticky = false;         // the load balancer says that clients stick to servers
+  bool bound = false;          // requests have reached the node during a diversion
+  bool may_be_full = false;    // it rejects as a full node does, and requests may run there
+  std::uint64_t running = 0;
+  bool abandoned = false;        // a client has given up since the last progress
+  Time newest_start;             // of its running requests
+  Time served_at, served_began;  // as in Progress
+  Time peers_served_at;
+  Time restarted_at;  // its port opened again
+
+  [[nodiscard]] CanaryRecord::Says canary_says() const {
+    return canary ? canary->says : CanaryRecord::Says::Nothing;
+  }
+  /// Requests stand still there, and a peer has served its own meanwhile.
+  [[nodiscard]] bool stands_alone(Time now) const {
+    return silence.level >= TestFinding::Suspect &&
+           seconds_in(now - peers_served_at) < silence.seconds;
+  }
+};
+
+[[nodiscard]] CircuitBreaker::Signs signs_of(const NodeFindings& node,
+                                             const CircuitBreaker& breaker, Time now);
+
+}  // namespace fettle::core
