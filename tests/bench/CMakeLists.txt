@@ -1,7 +1,9 @@
-# The client of `./dev bench`, which switches FETTLE_BENCH on.
+# The programs of `./dev bench`, which switches FETTLE_BENCH on.
 if(FETTLE_BENCH)
   add_executable(fettle-bench-client
     main.cc etcd_client.cc fettle_client.cc pulse.cc sync.cc throughput.cc)
   target_link_libraries(fettle-bench-client PRIVATE fettle_io PkgConfig::nghttp2
     nlohmann_json::nlohmann_json CLI11::CLI11)
+  add_executable(fettle-bench-judge judge.cc)
+  target_link_libraries(fettle-bench-judge PRIVATE fettle_core)
 endif()

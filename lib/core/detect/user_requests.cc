@@ -36,7 +36,8 @@ bool UserRequests::doubted(const std::string& node, Time at) {
 }
 
 bool UserRequests::needs_requests(Time now) const {
-  const Duration gap = kListingPerRequest * std::int64_t(running_) / (judge_.has_pause() ? 10 : 1);
+  const Duration gap = kListingPerRequest * std::int64_t(std::min(running_, list_size_)) /
+                       (judge_.has_pause() ? 10 : 1);
   return judge_.probes_fail() || (is_busy(now) && now - listed_ >= gap);
 }
 
@@ -68,7 +69,10 @@ DirectorView UserRequests::take(const DirectorLook& look, const Log& log, Time b
   if (std::exchange(logged_, logged) != logged) versions_.begin_anew();
   counts_running_ = look.counts_running;
   count(look, logged, now);
-  if (look.requests) listed_ = began;
+  if (look.requests) {
+    listed_ = began;
+    list_size_ = look.requests->running.size();
+  }
   DirectorView view{.process = look.process, .servers = judge_.polled(look, logged, now)};
   view.kind = kind_.kind();
   view.backup = has_backup(look);

@@ -88,6 +88,7 @@ class UserRequests {
   std::uint64_t asked_ = 0;    // likewise
   std::optional<Time> busy_;   // the newest sign of traffic
   Time listed_;
+  std::uint64_t list_size_ = 0;
   VersionJudge versions_;
   CountedRequests counted_;
   std::uint64_t source_ = 0;  // names what is looked at

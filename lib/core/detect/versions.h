@@ -2,7 +2,7 @@
 // the ended requests at one director, and is one of those whom a rollout asks.
 //
 // Four things are asked: do more requests fail, are more turned away, are answers slower, and are
-// they much shorter? As in GrayJudge the evidence decides, not a window of time: how much more
+// they much shorter? The evidence decides, not a window of time: how much more
 // likely are the newest answers from a version that is worse by what CompareSpec says than from one
 // that is like the old one?
 //

@@ -1,5 +1,5 @@
 // Diversions: which of the nodes that load balancers' hosts suspect get no new requests. The hosts
-// find and end each suspicion (detect/divert_judge.h). The group applies only the limits, freezes
+// find and end each suspicion (detect/requests/). The group applies only the limits, freezes
 // and operators' orders, and the hosts follow the result (DirectorWatch::diverted).
 // In observe mode the same is decided, and only recorded (Diversion::observed). Steps of apply().
 #pragma once

@@ -73,6 +73,7 @@ void JudgedNode::polled(const DirectorLook& look, const ServerLook* seen,
   if (listed) {
     for (const Timing& timing : progress_.listed(list, setting.logged, at)) time(timing, setting);
   }
+  if (look.requests && !look.requests->whole && list.empty()) progress_.not_listed();
   if (listed || !look.counts_running) silence_.update(progress_, at);
 }
 

@@ -43,6 +43,8 @@ class Progress {
   /// wrote, and without a log how long the requests took that are gone.
   std::vector<Timing> listed(std::span<const RequestLook* const> list, bool logged, Time at);
   void ended(const EndedRequest& request, Time at);
+  /// A list that was cut off had none of its requests, so all count as waiting for a response.
+  void not_listed() { waiting_ = {running_, 0, 0}; }
   /// Any probe of this host. It takes canaries, and the engine's counters.
   void probed(const Sample& sample);
   /// The load balancer has a new process, with new ids and counters.

@@ -6,7 +6,7 @@
 
 #include "core/detect/usual_kind.h"
 
-namespace fettle::core::pending_requests_test {
+namespace fettle::core::pending_test {
 
 using std::chrono::minutes;
 using std::chrono::seconds;
@@ -101,4 +101,4 @@ TEST(UsualKind, FollowsMostRequestsThatWereAnsweredAndDoesNotFlap) {
   EXPECT_EQ(usual.kind(), RequestKind::Embeddings);
 }
 
-}  // namespace fettle::core::pending_requests_test
+}  // namespace fettle::core::pending_test

@@ -88,6 +88,15 @@ TEST_F(ProbesFail, PeersThatWaitAsLongExplainItButNotWhileNobodyIsServed) {
   EXPECT_EQ(after(seconds(30)).evidence, Evidence::None);
 }
 
+TEST_F(ProbesFail, AHangIsFoundAlsoBeyondTheEndOfAListThatIsCutOff) {
+  watch.diverts = true;
+  judge.watch(watch, now);
+  look.requests->whole = false;
+  for (auto& [name, server] : look.servers) server.running = 8000;
+  EXPECT_EQ(after(seconds(10), "abc").suspected, DivertCause::None);
+  EXPECT_EQ(after(seconds(2), "bc").suspected, DivertCause::Waiting);
+}
+
 TEST_F(ProbesFail, AGetSpeaksForNobody) {
   probe(Outcome::Timeout);
   complete("a", milliseconds(1), false);
