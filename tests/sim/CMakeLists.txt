@@ -80,7 +80,8 @@ function(fettle_sim_test name)
 endfunction()
 
 foreach(profile default fifo membership snapshots transfer slow_client dead_for_ever clients leases
-        lost_members spec_changes levels disks kills stalls agents witnesses odd_one founding recovery)
+        lost_members spec_changes levels disks kills stalls agents witnesses odd_one founding recovery
+        diversions)
   set(seeds 30)
   if(profile STREQUAL default)
     set(seeds 100)

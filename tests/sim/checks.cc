@@ -226,6 +226,7 @@ std::vector<std::string> lookers(const core::State& state, const std::string& no
 
 void Checks::verdict_down(Index index, const std::string& node, const core::Engine& engine) {
   const core::NodeState& state = engine.state().nodes.at(node);
+  if (state.cause_of == core::kUsers) return;  // RequestChecks asks for its conviction
   const bool waits = std::ranges::any_of(engine.state().directors, [&](const auto& host) {
     return std::ranges::any_of(host.second, [&](const auto& view) {
       const auto server = view.second.servers.find(node);
@@ -253,12 +254,14 @@ void Checks::verdict_down(Index index, const std::string& node, const core::Engi
          std::to_string(saw) + " of " + std::to_string(all.size()) + " observers saw it fail");
 }
 
-void Checks::applied(const std::string& member, Index index, const core::Engine& engine,
+bool Checks::applied(const std::string& member, Index index, const core::Engine& engine,
                      const core::Applied& applied, const core::LogEntry* entry,
                      core::Duration real) {
   // The odd one decides as the others do, and may act before any of them has applied the entry.
-  if (decided_.insert(index).second) first_applied(index, engine, applied, entry, real);
+  const bool first = decided_.insert(index).second;
+  if (first) first_applied(index, engine, applied, entry, real);
   if (member != odd_) holds(member, index, engine);
+  return first;
 }
 
 void Checks::first_applied(Index index, const core::Engine& engine, const core::Applied& applied,
@@ -269,6 +272,8 @@ void Checks::first_applied(Index index, const core::Engine& engine, const core::
   }
   numbers_ = numbers_of(engine.state());
   decisions_.applied(index, engine, applied, entry, forced_);
+  requests_.applied(engine, applied, entry);
+  if (!requests_.violation().empty()) broken(requests_.violation());
   for (const core::Effect& effect : applied.effects) {
     if (const auto* told = std::get_if<core::effect::Happened>(&effect)) {
       happened(index, told->event, engine);

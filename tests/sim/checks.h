@@ -14,12 +14,13 @@
 #include "core/engine/engine.h"
 #include "tests/sim/counts.h"
 #include "tests/sim/decisions.h"
+#include "tests/sim/request_checks.h"
 
 namespace fettle::sim {
 
 class Checks {
  public:
-  explicit Checks(Counts& counts) : counts_(counts), decisions_(counts) {}
+  explicit Checks(Counts& counts) : counts_(counts), decisions_(counts), requests_(counts) {}
 
   // Of hosts and directors.
   void acts(const std::string& host, const core::Task& task);
@@ -53,8 +54,8 @@ class Checks {
 
   // Of engines and clients.
   /// `entry` null: no command. `real`: the time since before any clock of the
-  /// group's began.
-  void applied(const std::string& member, Index index, const core::Engine& engine,
+  /// group's began. True: nobody has applied it before.
+  bool applied(const std::string& member, Index index, const core::Engine& engine,
                const core::Applied& applied, const core::LogEntry* entry, core::Duration real);
   /// A member took over a snapshot of the state at `index`.
   void restored(const std::string& member, Index index, const core::Engine& engine) {
@@ -125,6 +126,7 @@ class Checks {
   std::string violation_;
   Counts& counts_;
   Decisions decisions_;
+  RequestChecks requests_;
 };
 
 }  // namespace fettle::sim

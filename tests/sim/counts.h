@@ -63,6 +63,23 @@ enum class Count : std::uint8_t {
   Transfers,       // done
   Resets,          // of one connection, in one direction
   AgentsHeard,     // words of agents that reached the leader
+  // Of users' requests in a cluster (user_traffic.h, request_checks.h):
+  FalseSuspicions,
+  Hangs,  // behind an open port
+  LongResponses,
+  UserErrors,  // faults that no probe sees
+  DiversionsBegun,
+  DiversionsHeld,       // by a limit or a freeze
+  DiversionsOverruled,  // by an operator
+  WeightsZeroed,        // at a load balancer
+  Convictions,
+  ConvictionsDenied,  // the node serves another load balancer
+  Stalls,
+  HangsProven,
+  Drains,  // restarts that waited for requests
+  Restarts,
+  HangsRestarted,
+  HangsLeftToOperator,
   // Of busy fleets (noise/):
   NodeMinutes,
   Requests,
@@ -137,6 +154,22 @@ inline constexpr std::array kCountNames = std::to_array<std::string_view>({"even
                                                                            "transfers",
                                                                            "resets",
                                                                            "agents_heard",
+                                                                           "false_suspicions",
+                                                                           "hangs",
+                                                                           "long_responses",
+                                                                           "user_errors",
+                                                                           "diversions_begun",
+                                                                           "diversions_held",
+                                                                           "diversions_overruled",
+                                                                           "weights_zeroed",
+                                                                           "convictions",
+                                                                           "convictions_denied",
+                                                                           "stalls",
+                                                                           "hangs_proven",
+                                                                           "drains",
+                                                                           "restarts",
+                                                                           "hangs_restarted",
+                                                                           "hangs_left_to_operator",
                                                                            "node_minutes",
                                                                            "requests",
                                                                            "refused",

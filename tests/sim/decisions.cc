@@ -25,8 +25,10 @@ bool is_out(const core::State& state, const std::string& name) {
 /// Real requests say, too, that it serves nobody: it may leave beyond the limits.
 bool proof_against(const core::State& state, const std::string& name) {
   const auto node = state.nodes.find(name);
-  if (node == state.nodes.end()) return false;  // it left in the same entry
-  return core::witness_of(state, name).against(core::standing_of(node->second));
+  if (node == state.nodes.end()) return false;          // it left in the same entry
+  const bool stalled = core::is_stalled(node->second);  // its canary is silent
+  return core::witness_of(state, name)
+      .against(stalled ? core::Standing::Silent : core::standing_of(node->second));
 }
 
 /// Or decided to be.

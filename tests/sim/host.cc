@@ -49,6 +49,10 @@ void Host::begin_process() {
   for (const auto& [key, entry] : journal_) journal.push_back(entry);
   executor_ = std::make_unique<core::Executor>(journal, generation_, fence_term_, kPruneEvery);
   world_.checks().forgot(name_);
+  if (UserTraffic* traffic = world_.user_traffic()) {
+    traffic->forget(name_);
+    world_.director(name_).set_on_restart([traffic](const auto& node) { traffic->restart(node); });
+  }
   later(milliseconds(rng_.between(1, 1000)), [this] { look_at_directors(); });
   tell_all_again();
 }
@@ -245,6 +249,7 @@ void Host::look_at_directors() {
                               .sends = !out,
                               .evidence = evidence_of(watch, node)};
       }
+      if (UserTraffic* traffic = world_.user_traffic()) traffic->look(name_, watch, view);
       views.emplace(watch.service, std::move(view));
     }
     if (!views.empty()) tell(std::move(views));
@@ -282,7 +287,14 @@ core::Sample Host::seen_by(const core::ProbeSpec& probe, const std::string& node
     if (node != "n2") sample.outcome = core::Outcome::Nothing;
   }
   if (probe.from == core::From::Host) return sample;
-  if (health == Health::Hung || world_.cannot_reach(name_, node)) {
+  const UserTraffic* traffic = world_.user_traffic();
+  if (traffic != nullptr && probe.question() == core::kUsers) {
+    sample.outcome = traffic->users_see(name_, node);
+    return sample;
+  }
+  const bool queued = traffic != nullptr && health == Health::Up &&
+                      core::is_canary(probe.question()) && traffic->keeps_canary_waiting(node);
+  if (health == Health::Hung || queued || world_.cannot_reach(name_, node)) {
     sample.outcome = core::Outcome::Timeout;
     sample.latency = probe.timeout;
   }

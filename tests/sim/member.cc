@@ -35,6 +35,7 @@ group::Config Member::config() {
                        // Sooner than the daemon's, so that the short faults of a seed lose members.
                        .contact = core::Contact(milliseconds(300), milliseconds(200))};
   config.facts.allow["exec"] = {"/lib/*"};
+  if (world_.profile().user_traffic) config.facts.allow["units"] = {kAllUnits};
   for (const std::string& name : founders_) config.members.push_back({name, address_of(name)});
   config.raft.trace = world_.tracing();
   const std::uint64_t most = world_.profile().compact_entries;
@@ -304,8 +305,10 @@ void Member::applied(const group::AppliedEntry& news) {
   if (engine_->state().level > supports_) {
     world_.checks().broken(name_ + " goes on at a level that its version does not know");
   }
-  world_.checks().applied(name_, entry.index, *engine_, news.applied, news.command,
-                          world_.clock().now());
+  const bool first = world_.checks().applied(name_, entry.index, *engine_, news.applied,
+                                             news.command, world_.clock().now());
+  UserTraffic* traffic = world_.user_traffic();
+  if (first && traffic != nullptr) traffic->applied(engine_->state(), news.applied);
   world_.note(name_, "applies", entry.index.value, entry.term.value);
   if (entry.kind == raft::EntryKind::Configuration) world_.members_changed();
   if (!world_.tracing()) return;

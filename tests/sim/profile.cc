@@ -55,6 +55,22 @@ void recovers(Profile& profile, Rng& rng) {
   profile.stay_dead = 0;
 }
 
+/// Long enough for a hang to be proven, and calm enough for nodes to be well in between.
+void diverts(Profile& profile, Rng& rng) {
+  if (rng.chance(50)) compacts(profile, rng);
+  profile.user_traffic = true;
+  profile.nodes = rng.between(2, 7);
+  profile.directors = rng.chance(65) ? 2 : 1;
+  profile.agents = rng.chance(40) ? 1 : 0;
+  profile.chaos = std::chrono::seconds(rng.between(15, 25));
+  profile.between_blows = milliseconds(rng.between(300, 1200));
+  profile.between_asks = milliseconds(rng.chance(30) ? 200 : 1000);
+  profile.between_specs = milliseconds(rng.chance(40) ? rng.between(1000, 4000) : 0);
+  profile.programs = false;  // their playbook would take the place of the built-in restart
+  profile.stay_dead = 0;     // a dead host restarts nothing
+  profile.kv_clients = 0;
+}
+
 void aim_at_log(const std::string& name, Profile& profile, Rng& rng) {
   const auto fast_blows = [&] { profile.between_blows = milliseconds(rng.between(50, 120)); };
   if (name == "fifo") {
@@ -132,6 +148,8 @@ void aim_at_hosts(const std::string& name, Profile& profile, Rng& rng) {
     profile.founding = true;
   } else if (name == "recovery") {
     recovers(profile, rng);
+  } else if (name == "diversions") {
+    diverts(profile, rng);
   } else if (name == "stalls") {  // hosts and messages that are long over when they go on
     profile.fifo = rng.chance(30);
     profile.late_percent = profile.fifo ? 0 : rng.between(1, 5);
@@ -148,10 +166,10 @@ void aim_at_hosts(const std::string& name, Profile& profile, Rng& rng) {
 
 const std::vector<std::string>& profile_names() {
   static const std::vector<std::string> kNames{
-      "default",      "fifo",          "membership", "snapshots", "transfer",
-      "slow_client",  "dead_for_ever", "clients",    "leases",    "lost_members",
-      "spec_changes", "levels",        "disks",      "kills",     "stalls",
-      "agents",       "witnesses",     "odd_one",    "founding",  "recovery"};
+      "default",       "fifo",     "membership", "snapshots",    "transfer",     "slow_client",
+      "dead_for_ever", "clients",  "leases",     "lost_members", "spec_changes", "levels",
+      "disks",         "kills",    "stalls",     "agents",       "witnesses",    "odd_one",
+      "founding",      "recovery", "diversions"};
   return kNames;
 }
 

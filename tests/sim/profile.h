@@ -45,6 +45,7 @@ struct Profile {
   bool flips = false;              // a bit flips in a member's memory
   bool founding = false;           // faults begin before the group does; a voter loses its disk
   bool recovers = false;           // all voters are lost, and the group goes on from a copy
+  bool user_traffic = false;       // load balancers report on users' requests; nodes have units
   core::Bounds bounds;             // small, so that a seed comes to them
 
   std::uint64_t evidence_percent = 0;  // deaths of a leader that are told to the others
@@ -57,7 +58,7 @@ struct Profile {
 
 /// default, fifo, membership, snapshots, transfer, slow_client, dead_for_ever, clients, leases,
 /// lost_members, spec_changes, levels, disks, kills, stalls, agents, witnesses, odd_one, founding,
-/// recovery.
+/// recovery, diversions.
 const std::vector<std::string>& profile_names();
 Profile draw_profile(const std::string& name, std::size_t members, Rng& rng);
 

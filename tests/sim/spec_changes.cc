@@ -69,7 +69,7 @@ void SpecChanges::alter(core::Spec& spec) {
     case 3:
       return alter_probe(service);
     case 4:
-      return alter_playbook(spec);
+      return world_.profile().user_traffic ? alter_divert(service) : alter_playbook(spec);
     default:
       return move_director(service);
   }
@@ -87,6 +87,7 @@ void SpecChanges::add_node(core::Spec& spec) {
   node.name = node.server = name;
   node.address.host = "10.0.1." + name.substr(1);
   if (!node.host.empty()) node.host = world_.some_founder(rng_);
+  if (!node.unit.empty()) node.unit = unit_of(name);
   service.nodes.push_back(std::move(node));
   world_.begin_node(name);
 }
@@ -108,6 +109,11 @@ void SpecChanges::alter_probe(core::ServiceSpec& service) {
   probe.fall = static_cast<std::uint32_t>(rng_.between(1, 4));
   probe.rise = static_cast<std::uint32_t>(rng_.between(1, 3));
   probe.interval = milliseconds(rng_.between(3, 6) * 100);
+}
+
+void SpecChanges::alter_divert(core::ServiceSpec& service) {
+  const core::Divert on = rng_.chance(50) ? core::Divert::On : core::Divert::Auto;
+  service.divert = service.divert == core::Divert::Off ? on : core::Divert::Off;
 }
 
 /// What runs already goes on by the playbook that it began with.

@@ -34,6 +34,7 @@ class SpecChanges {
   void remove_node(core::ServiceSpec& service);
   void alter_limits(core::ServiceSpec& service);
   void alter_probe(core::ServiceSpec& service);
+  void alter_divert(core::ServiceSpec& service);
   void alter_playbook(core::Spec& spec);
   void move_director(core::ServiceSpec& service);
 

@@ -55,6 +55,8 @@ bool Director::is_foreign(const core::Task& task) const {
 void Director::take_effect(Act& act) {
   act.effective = true;
   if (is_program(act.task)) return checks_.program_ran(act.task.key);
+  if (act.task.action == "unit.restart") on_restart_(core::text_option(act.task.input, "node"));
+  if (!act.task.action.starts_with("traffic.")) return;
   const std::string server = core::text_option(act.task.input, "server");
   act.was_out = is_out(server);
   if (act.task.action == "traffic.isolate") {
@@ -87,7 +89,7 @@ void Director::kill(const core::TaskKey& key) {
 }
 
 core::Finding Director::inspect(const core::JournalEntry& entry) {
-  if (entry.action == "exec.run") return core::Finding::CannotTell;
+  if (!entry.action.starts_with("traffic.")) return core::Finding::CannotTell;
   if (troubled_ && rng_.chance(10)) return core::Finding::CannotTell;
   const bool wants_out = entry.action == "traffic.isolate";
   const bool done = is_out(core::text_option(entry.input, "server")) == wants_out;

@@ -45,6 +45,9 @@ class Director {
   /// A person at its socket.
   void person_sets(const std::string& server, bool out);
   void set_troubled(bool troubled) { troubled_ = troubled; }
+  using OnRestart = std::function<void(const std::string& node)>;
+  /// Called when the unit of a node is restarted on this host.
+  void set_on_restart(OnRestart call) { on_restart_ = std::move(call); }
 
  private:
   struct Act {
@@ -62,6 +65,7 @@ class Director {
   Rng rng_;
   Checks& checks_;
   std::string host_;
+  OnRestart on_restart_;
   bool troubled_ = true;
   std::uint64_t number_ = 0;
   std::uint64_t process_ = 1;

@@ -49,6 +49,7 @@ World::World(std::uint64_t seed, std::size_t members, const std::string& profile
       spec_changes_(*this, rng_.split()) {
   raft_config_.trailing_entries = profile_.trailing_entries;
   raft_config_.chunk_bytes_max = profile_.chunk_bytes_max;
+  if (profile_.user_traffic) user_traffic_ = std::make_unique<UserTraffic>(*this, rng_.split());
   make_spec();
   for (const std::string& name : names_) add_member(name);
   for (std::size_t i = 1; i <= profile_.agents; ++i) {
@@ -102,6 +103,7 @@ void World::make_spec() {
   }
   if (profile_.agents > 0 && rng_.chance(60)) service.traffic.hosts.back() = "a1";
   for (const std::string& node : nodes) health_[node] = Health::Up;
+  if (user_traffic_) user_traffic_->prepare(service);
   if (!profile_.programs && !profile_.witnesses) return;
   for (core::NodeSpec& node : service.nodes) {
     node.host = names_[rng_.between(0, names_.size() - 1)];
@@ -245,6 +247,7 @@ Outcome World::run() {
   kv_clients_.start(profile_.kv_clients);
   lease_clients_.start(profile_.lease_holders, profile_.drift_ppm);
   spec_changes_.start(profile_.between_specs);
+  if (user_traffic_) user_traffic_->start();
   if (wind(profile_.chaos)) {
     heal();
     await_convergence();
@@ -267,6 +270,7 @@ void World::heal() {
   for (auto& [node, health] : health_) health = Health::Up;
   if (rng_.chance(30)) health_["n1"] = Health::Dead;
   for (auto& [name, director] : directors_) director->set_troubled(false);
+  if (user_traffic_) user_traffic_->heal();
   if (profile_.mixed_levels) upgrade_all();
   for (const auto& member : members_) {
     member->pause_until(Instant{0});
@@ -414,7 +418,7 @@ std::string World::not_converged() const {
       return "a run on " + run.node + " is open, which no spec names";
     }
   }
-  return "";
+  return user_traffic_ ? user_traffic_->not_converged(state) : "";
 }
 
 std::string World::not_converged(const core::State& state, const std::string& name) const {
@@ -472,6 +476,8 @@ bool World::await_convergence() {
       checks_.broken("no progress within 20 election timeouts after all healed");
       return false;
     }
+    const Member* leader = only_leader();
+    if (user_traffic_ && leader != nullptr) user_traffic_->call_operator(leader->engine().state());
     missing = not_converged();
     // Its state is compared only after so many entries.
     if (!checks_.odd().empty()) ask_for(core::command::Unfreeze{.service = "chat", .by = "sim"});

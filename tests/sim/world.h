@@ -20,6 +20,7 @@
 #include "tests/sim/profile.h"
 #include "tests/sim/spec_changes.h"
 #include "tests/sim/surroundings.h"
+#include "tests/sim/user_traffic.h"
 #include "tests/support/raft_invariants.h"
 
 namespace fettle::sim {
@@ -37,6 +38,8 @@ class World {
   Counts& counts() { return counts_; }
   raft::RaftInvariants& raft_checks() { return raft_checks_; }
   Director& director(const std::string& host) { return *directors_.at(host); }
+  /// Null in most profiles.
+  UserTraffic* user_traffic() { return user_traffic_.get(); }
   /// Who founds the group.
   const std::vector<std::string>& names() const { return names_; }
   const raft::Config& raft_config() const { return raft_config_; }
@@ -177,6 +180,7 @@ class World {
   KvClients kv_clients_;
   LeaseClients lease_clients_;
   SpecChanges spec_changes_;
+  std::unique_ptr<UserTraffic> user_traffic_;
   std::map<std::string, std::uint32_t> said_level_;  // the highest ever, by member
   std::string stays_old_;                            // a member that nobody upgrades
   bool healed_ = false;

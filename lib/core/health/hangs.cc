@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "core/health/host_reports.h"
 #include "core/health/standing.h"
 
@@ -59,6 +60,7 @@ std::string proof_of_hang(const State& state, const ServiceSpec& service, const 
     return "its heartbeat stands still while it has work";
   }
   if (has_idle_processes(node)) return "its processes have work, and use neither CPU nor GPU";
+  if (FETTLE_MUTANT(core_hung_requests_prove_nothing) && node.hung_at > state.now) return "";
   const bool waited = pending_at(state, name) == Pending::Hung || node.hung_at <= state.now;
   return waited ? "nothing has moved there for `hang_after`" : "";
 }
@@ -70,10 +72,12 @@ Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string
   const bool down = worst.verdict == Verdict::Down;
   const bool silent = down && worst.cause == Outcome::Timeout;
   const Pending pending = down ? pending_at(state, name) : Pending::Unknown;
-  if (!silent || pending == Pending::Running) {
+  if (!silent ||
+      (pending == Pending::Running && !FETTLE_MUTANT(core_hang_timer_ignores_requests))) {
     node.hung_at = kNever;
   } else if (node.hung_at == kNever) {
-    node.hung_at = state.now + hang_after_of(service);
+    if (!FETTLE_MUTANT(core_hang_timer_never_ends))
+      node.hung_at = state.now + hang_after_of(service);
   }
   const bool queued = down && worst.cause == Outcome::Crawls && a_canary_waits(node);
   // Counters that move show a request that passed by the load balancer.
@@ -82,7 +86,7 @@ Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string
   const bool by_users = !down && node.convicted == Conviction::Stalled;
   const bool by_canary = is_canary(question) && (silent || queued) &&
                          node.verdict != Verdict::Down && !idle && !is_hung(state, service, name);
-  const bool stalled = by_users || by_canary;
+  const bool stalled = by_users || (by_canary && !FETTLE_MUTANT(core_waiting_is_a_hang));
   if (!stalled) node.stalled_at = Time{};
   if (stalled && !is_stalled(node)) node.stalled_at = state.now;
   if (stalled) {
@@ -134,6 +138,7 @@ Time quiet_until(const NodeState& node, const Incident& incident) {
 bool may_be_loading(const State& state, const NodeState& node) {
   const ServiceSpec* service = find_service(state.spec, node.service);
   if (state.level < kGateProofOfHang || service == nullptr) return false;
+  if (is_convicted(node) && FETTLE_MUTANT(core_unavailable_node_restarted)) return false;
   if (is_convicted(node)) return node.convicted == Conviction::Unavailable;
   if (answer_to(node, node.cause_of).verdict == Verdict::Healthy) return true;
   return node.cause == Outcome::BadStatus &&

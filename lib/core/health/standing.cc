@@ -71,8 +71,10 @@ Pending pending_at(const State& state, const std::string& node) {
   // Requests go on through a director whose host is lost, or that cannot be asked.
   const ServiceSpec* service = find_service(state.spec, state.nodes.at(node).service);
   if (service == nullptr || views < director_hosts(state, *service).size()) {
-    said.insert(Pending::Unknown);
+    if (!FETTLE_MUTANT(core_unseen_requests_are_none)) said.insert(Pending::Unknown);
   }
+  if (FETTLE_MUTANT(core_one_host_proves_hang) && said.contains(Pending::Hung))
+    return Pending::Hung;
   for (const Pending first : {Pending::Running, Pending::Unknown, Pending::Hung, Pending::None}) {
     if (said.contains(first)) return first;
   }
@@ -80,13 +82,15 @@ Pending pending_at(const State& state, const std::string& node) {
 }
 
 Conviction conviction_of(const State& state, const ServiceSpec& service, const std::string& node) {
-  if (service.traffic.kind.empty()) return Conviction::None;
+  if (service.traffic.kind.empty() || FETTLE_MUTANT(core_conviction_ignored))
+    return Conviction::None;
   std::optional<Conviction> strongest;
   bool serving = false;
   each_view(state, node, [&](const ServerView& server) {
-    serving = serving || server.serving;
+    serving = serving || (server.serving && !FETTLE_MUTANT(core_serving_node_convicted));
     strongest = std::max(strongest.value_or(Conviction::None), server.convicted);
   });
+  if (FETTLE_MUTANT(core_conviction_lost_with_host) && !strongest) return Conviction::None;
   return serving ? Conviction::None : strongest.value_or(state.nodes.at(node).convicted);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "core/health/liveness.h"
 #include "core/health/serving.h"
 #include "core/health/troubles.h"
@@ -35,11 +36,12 @@ struct Suspected {
 
 Suspected suspicion_of(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
-  if (node.admin != Admin::InService) return {};
+  if (node.admin != Admin::InService && !FETTLE_MUTANT(core_isolated_node_diverted)) return {};
   Suspected found;
   for (const auto& [host, views] : state.directors) {
     const auto view = views.find(node.service);
-    if (view == views.end() || !is_live(state, host)) continue;
+    const bool live = is_live(state, host) || FETTLE_MUTANT(core_lost_witness_diverts);
+    if (view == views.end() || !live) continue;
     const auto server = view->second.servers.find(name);
     if (server == view->second.servers.end()) continue;
     if (server->second.suspected == DivertCause::None) continue;
@@ -58,14 +60,14 @@ class Room {
   /// Why the node cannot be diverted in addition to those that were added.
   [[nodiscard]] std::optional<Hold> hold_for(const std::string& node) const {
     const std::size_t most = std::max<std::size_t>(serving_.active / 3, 1);
-    if (diverted_ >= most) {
+    if (diverted_ >= most && !FETTLE_MUTANT(core_too_many_diverted)) {
       return Hold{Rule::DivertLimit, "at most " + std::to_string(most) + " of " +
                                          std::to_string(serving_.active) +
                                          " nodes may be diverted"};
     }
     const std::size_t left = serving_.serving - (serves(state_, node) ? 1 : 0);
     const auto needed = std::max<std::size_t>({(serving_.active + 1) / 2, service_.min_healthy, 1});
-    if (left >= needed) return std::nullopt;
+    if (left >= needed || FETTLE_MUTANT(core_diversion_leaves_too_few)) return std::nullopt;
     return Hold{Rule::DivertLimit, "it would leave " + std::to_string(left) + " of " +
                                        std::to_string(serving_.active) + " nodes serving, and " +
                                        std::to_string(needed) + " must"};
@@ -85,7 +87,9 @@ class Room {
 /// What forbids the node's diversion, apart from the limits.
 std::optional<Hold> hold_of(const State& state, const std::string& name, const Diversion& one) {
   const NodeState& node = state.nodes.at(name);
-  if (node.owner == Owner::Person || one.spared_until > state.now) {
+  const bool operators =
+      node.owner == Owner::Person && !FETTLE_MUTANT(core_operators_node_diverted);
+  if (operators || one.spared_until > state.now) {
     return Hold{Rule::Person, "an operator gave " + name + " its traffic"};
   }
   if (spec_of(state, name)->role == NodeRole::Leaving) {
@@ -97,6 +101,7 @@ std::optional<Hold> hold_of(const State& state, const std::string& name, const D
   if (compared || !node.shares.empty()) {
     return Hold{Rule::DivertLimit, "a rollout judges " + name + " by its requests"};
   }
+  if (FETTLE_MUTANT(core_diverted_in_freeze)) return std::nullopt;
   return one.active ? std::nullopt : freeze_hold(state, node.service);
 }
 
@@ -152,11 +157,11 @@ void follow_hosts(Applying& ap, const ServiceSpec& service, const std::string& n
   const bool allowed = diverts(ap.state, service);
   Suspected now = allowed ? suspicion_of(ap.state, name) : Suspected{};
   if (one.active && (one.cause != now.cause || one.witnesses != now.witnesses)) {
-    ap.watches_changed = true;
+    if (!FETTLE_MUTANT(core_new_witness_not_told)) ap.watches_changed = true;
   }
   one.cause = now.cause;
   one.witnesses = std::move(now.witnesses);
-  if (one.cause == DivertCause::None) {
+  if (one.cause == DivertCause::None && !FETTLE_MUTANT(core_diversion_outlives_suspicion)) {
     const bool out = ap.state.nodes.at(name).admin != Admin::InService;
     const char* why = out ? "it is out of traffic" : "the suspicion has ended";
     end_diversion(ap, name, one, allowed ? why : "`divert` is off");
@@ -170,7 +175,8 @@ void follow_hosts(Applying& ap, const ServiceSpec& service, const std::string& n
 /// Diversions in force come first, so that a new suspicion displaces none.
 void apply_limits(Applying& ap, const ServiceSpec& service) {
   std::optional<Room> room;
-  for (const bool active : {true, false}) {
+  const bool first = !FETTLE_MUTANT(core_diversion_displaced);
+  for (const bool active : {first, !first}) {
     for (auto& [name, one] : ap.state.diversions) {
       const bool suspected = one.service == service.name && one.cause != DivertCause::None;
       if (!suspected || one.active != active) continue;
@@ -207,6 +213,7 @@ bool is_diverted(const State& state, const std::string& node) {
 bool is_diverted_at(const State& state, const std::string& node, const std::string& host) {
   if (!is_diverted(state, node)) return false;
   const Diversion& one = state.diversions.at(node);
+  if (FETTLE_MUTANT(core_diverted_at_every_host)) return true;
   return one.cause == DivertCause::Canary || one.witnesses.contains(host);
 }
 
@@ -256,7 +263,7 @@ void forget_removed_diversions(Applying& ap) {
 bool spare(Applying& ap, const std::string& node, const std::string& reason) {
   if (!is_diverted(ap.state, node)) return false;
   Diversion& one = ap.state.diversions.at(node);
-  one.spared_until = ap.state.now + kSparedFor;
+  if (!FETTLE_MUTANT(core_spared_node_diverted)) one.spared_until = ap.state.now + kSparedFor;
   end_diversion(ap, node, one, reason);
   return true;
 }
