@@ -7,6 +7,8 @@ namespace fettle::sim {
 Agent::Agent(World& world, const std::string& name, std::uint64_t seed) : Host(world, name, seed) {
   facts_ = {.name = name, .incarnation = incarnation_, .role = core::MemberRole::Agent};
   facts_.allow["exec"] = {"/lib/*"};
+  // An agent of level 1 holds the group back, and `hang_after` needs level 2.
+  if (world.profile().user_traffic) facts_.level = core::kEngineLevel;
 }
 
 void Agent::start() {

@@ -104,6 +104,7 @@ void World::split() {
 }
 
 void World::hurt_node() {
+  if (!profile_.ports_fail) return;
   auto node =
       std::next(health_.begin(), static_cast<std::ptrdiff_t>(rng_.between(0, health_.size() - 1)));
   Health& health = node->second;

@@ -224,9 +224,9 @@ std::vector<std::string> lookers(const core::State& state, const std::string& no
 
 }  // namespace
 
-void Checks::verdict_down(Index index, const std::string& node, const core::Engine& engine) {
+std::pair<std::size_t, std::size_t> Checks::witnesses(const std::string& node,
+                                                      const core::Engine& engine) {
   const core::NodeState& state = engine.state().nodes.at(node);
-  if (state.cause_of == core::kUsers) return;  // RequestChecks asks for its conviction
   const bool waits = std::ranges::any_of(engine.state().directors, [&](const auto& host) {
     return std::ranges::any_of(host.second, [&](const auto& view) {
       const auto server = view.second.servers.find(node);
@@ -249,9 +249,28 @@ void Checks::verdict_down(Index index, const std::string& node, const core::Engi
   const auto saw = std::size_t(std::ranges::count_if(all, [&](const std::string& observer) {
     return fails_in(state.opinions, observer) || fails_in(opinions_[node], observer);
   }));
-  if (saw * 2 > all.size()) return;
+  return {saw, all.size()};
+}
+
+/// A node that a quorum found stalled is down once its hang is proven, whoever observes it then.
+void Checks::note_stalls(const core::Engine& engine) {
+  std::set<std::string> stalled;
+  for (const auto& [name, node] : engine.state().nodes) {
+    if (!core::is_stalled(node)) continue;
+    const auto [saw, all] = witnesses(name, engine);
+    if (saw * 2 > all || stalled_by_quorum_.contains(name)) stalled.insert(name);
+  }
+  stalled_by_quorum_ = std::move(stalled);
+}
+
+void Checks::verdict_down(Index index, const std::string& node, const core::Engine& engine) {
+  const core::Question cause = engine.state().nodes.at(node).cause_of;
+  if (cause == core::kUsers) return;  // RequestChecks asks for its conviction
+  if (cause == core::kCanary && stalled_by_quorum_.contains(node)) return;
+  const auto [saw, all] = witnesses(node, engine);
+  if (saw * 2 > all) return;
   broken(node + " is down at index " + std::to_string(index.value) + ", but only " +
-         std::to_string(saw) + " of " + std::to_string(all.size()) + " observers saw it fail");
+         std::to_string(saw) + " of " + std::to_string(all) + " observers saw it fail");
 }
 
 bool Checks::applied(const std::string& member, Index index, const core::Engine& engine,
@@ -281,6 +300,7 @@ void Checks::first_applied(Index index, const core::Engine& engine, const core::
       delivers(engine, deliver->key);
     }
   }
+  note_stalls(engine);
   for (const auto& [name, node] : engine.state().nodes) opinions_[name] = node.opinions;
   if (entry == nullptr) return;
   constexpr std::int64_t kDriftMaxPercent = 5;

@@ -96,6 +96,10 @@ class Checks {
   void run_started(Index index, const core::Event& event, const core::Engine& engine);
   void happened(Index index, const core::Event& event, const core::Engine& engine);
   void no_longer_out();
+  /// How many observers saw the fault that the verdict rests on, and how many can tell.
+  std::pair<std::size_t, std::size_t> witnesses(const std::string& node,
+                                                const core::Engine& engine);
+  void note_stalls(const core::Engine& engine);
   void verdict_down(Index index, const std::string& node, const core::Engine& engine);
 
   std::set<core::TaskKey> acted_, undone_;
@@ -114,6 +118,7 @@ class Checks {
   std::map<std::pair<std::string, std::uint64_t>, std::uint64_t> backed_;
   using Opinions = std::map<std::string, core::HeldOpinion>;
   std::map<std::string, Opinions> opinions_;  // by node, before the entry
+  std::set<std::string> stalled_by_quorum_;   // before the entry
   std::set<Index> decided_;
   std::map<Index, std::pair<std::uint64_t, std::string>> digests_;
   std::map<IncidentId, std::string> pages_;  // the newest message of each, by key

@@ -16,20 +16,23 @@ constexpr Instant kCanaryConfirms = milliseconds(1000);
 /// After this time, no opinion about an earlier fault is still on its way.
 constexpr Instant kWellBefore = std::chrono::seconds(3);
 
-/// A rule of the manual keeps Fettle from restarting the node, whatever proves its hang.
-bool needs_an_operator(const core::State& state, const Decisions& known, const std::string& name) {
+/// The rule that keeps Fettle from restarting the node, whatever proves its hang; empty: none does.
+std::string why_left_to_operator(const core::State& state, const Decisions& known,
+                                 const std::string& name) {
   const core::NodeState& node = state.nodes.at(name);
-  if (!node.proven || !node.canary_passed) return true;  // the spec may be wrong
-  if (node.verdict != core::Verdict::Down) return false;
-  if (node.owner == core::Owner::Person) return true;
+  if (!node.proven || !node.canary_passed) return "it was never seen well";
+  if (node.verdict != core::Verdict::Down) return "";
+  if (node.owner == core::Owner::Person) return "it is an operator's";
   const bool tried = std::ranges::any_of(known.ended(), [&](const auto& run) {
     return run.second.origin == core::Origin::Repair && run.second.incident == node.incident;
   });
   const auto repair = core::next_repair(state, name);
-  if (!repair) return tried;
-  return std::ranges::any_of(repair->holds, [](const core::Hold& hold) {
-    return hold.rule != core::Rule::LastAnswers && hold.rule != core::Rule::Busy;
-  });
+  if (!repair) return tried ? "a restart was tried in this incident" : "";
+  for (const core::Hold& hold : repair->holds) {
+    const bool for_requests = hold.rule == core::Rule::LastAnswers || hold.rule == core::Rule::Busy;
+    if (!for_requests && hold.rule != core::Rule::Stale) return core::to_string(hold);
+  }
+  return "";
 }
 
 }  // namespace
@@ -273,8 +276,10 @@ void UserTraffic::call_operator(const core::State& state) {
   for (const auto& [name, node] : state.nodes) {
     if (fault_of(name) == nullptr) continue;
     const bool dead = world_.health_of(name) == Health::Dead;  // so it hangs no more
-    if (!dead && !needs_an_operator(state, world_.checks().decisions(), name)) continue;
-    world_.note("person", "ends the hang of " + name);
+    const std::string why =
+        dead ? "it is dead" : why_left_to_operator(state, world_.checks().decisions(), name);
+    if (why.empty()) continue;
+    world_.note("person", "ends the hang of " + name + ": " + why);
     faults_.at(name).until = now();
     if (!dead) ++world_.counts()[Count::HangsLeftToOperator];
   }
