@@ -24,9 +24,24 @@ bool World::blow_specially() {
     change_version(victim());
     return true;
   }
+  if (profile_.user_traffic && rng_.chance(5)) {
+    lose_balancer_host();
+    return true;
+  }
   if (!profile_.wall_jumps || !rng_.chance(10)) return false;
   jump_wall(victim());
   return true;
+}
+
+/// For so long that its last report is out of date when it returns.
+void World::lose_balancer_host() {
+  const auto& names = newest_spec().services.front().traffic.hosts;
+  Host& host = *host_named(names[rng_.between(0, names.size() - 1)]);
+  if (std::ranges::any_of(hosts(), [](const Host* one) { return !one->alive(); })) return;
+  note(host.name(), "crashes for long");
+  host.crash();
+  tell_of_death(host.name());
+  start_later(host, milliseconds(rng_.between(3000, 9000)));
 }
 
 /// The next write ends the process with an exit code that no service manager restarts: somebody

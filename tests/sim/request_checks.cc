@@ -102,7 +102,7 @@ void RequestChecks::applied(const core::Engine& engine, const core::Applied& app
       past.waits_since = state.now;
     }
   }
-  if (entry != nullptr) take_order(state, *entry);
+  if (entry != nullptr && applied.answer.ok) take_order(state, *entry);
   Names diverted;
   for (const auto& [name, one] : state.diversions) {
     if (one.active) diverted.insert(name);
@@ -209,7 +209,11 @@ void RequestChecks::check_conviction(const core::State& state, const std::string
   if (!std::exchange(past.convicted, convicted) && convicted) ++counts_[Count::Convictions];
   const bool overruled = said.convicted && said.serving;
   if (!std::exchange(past.overruled, overruled) && overruled) ++counts_[Count::ConvictionsDenied];
-  if (convicted && node.verdict != core::Verdict::Down) {
+  // A quorum's timeouts come first: the node is stalled or busy, and the rules for hangs decide.
+  const bool waits = node.verdict == core::Verdict::Degraded &&
+                     node.cause == core::Outcome::Timeout && (core::is_stalled(node) || node.busy);
+  const bool due = is_all_weighed(state) && (said.views > 0 || past.verdict == core::Verdict::Down);
+  if (convicted && due && !waits && node.verdict != core::Verdict::Down) {
     broken(name + " is convicted and serves no load balancer, but is " +
            std::string(to_string(node.verdict)));
   }

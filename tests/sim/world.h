@@ -140,6 +140,7 @@ class World {
 
   // faults.cc
   bool blow_specially();
+  void lose_balancer_host();
   void fill_disk(Member& member);
   void damage_disk(Member& member);
   void flip_bit(Member& member);
