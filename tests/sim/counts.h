@@ -65,7 +65,7 @@ enum class Count : std::uint8_t {
   AgentsHeard,     // words of agents that reached the leader
   // Of users' requests in a cluster (user_traffic.h, request_checks.h):
   FalseSuspicions,
-  Hangs,  // behind an open port
+  Hangs,  // that only a restart ends
   LongResponses,
   UserErrors,  // faults that no probe sees
   DiversionsBegun,

@@ -292,8 +292,8 @@ core::Sample Host::seen_by(const core::ProbeSpec& probe, const std::string& node
     sample.outcome = traffic->users_see(name_, node);
     return sample;
   }
-  const bool queued = traffic != nullptr && health == Health::Up &&
-                      core::is_canary(probe.question()) && traffic->keeps_canary_waiting(node);
+  const bool queued =
+      traffic != nullptr && health == Health::Up && traffic->keeps_waiting(node, probe);
   if (health == Health::Hung || queued || world_.cannot_reach(name_, node)) {
     sample.outcome = core::Outcome::Timeout;
     sample.latency = probe.timeout;

@@ -60,7 +60,7 @@ void diverts(Profile& profile, Rng& rng) {
   if (rng.chance(50)) compacts(profile, rng);
   profile.user_traffic = true;
   profile.ports_fail = rng.chance(35);  // beside the other faults that is mostly a panic
-  profile.nodes = rng.between(2, 7);
+  profile.nodes = rng.between(1, 7);
   profile.directors = rng.chance(65) ? 2 : 1;
   profile.agents = rng.chance(40) ? 1 : 0;
   profile.chaos = std::chrono::seconds(rng.between(15, 25));

@@ -9,6 +9,8 @@ namespace fettle::sim {
 namespace {
 
 constexpr core::Duration kSparedByOperator = std::chrono::minutes(10);
+/// Some checks wait until all nodes are weighed, so that must happen within so many entries.
+constexpr std::size_t kUnweighedMax = 200;
 
 const core::ServiceSpec& only_service(const core::State& state) {
   return state.spec.services.front();
@@ -90,6 +92,8 @@ void RequestChecks::applied(const core::Engine& engine, const core::Applied& app
   const core::State& state = engine.state();
   if (state.spec.services.empty()) return;
   index_ = state.applied;
+  unweighed_ = is_all_weighed(state) ? 0 : unweighed_ + 1;
+  if (unweighed_ > kUnweighedMax) broken("the engine does not catch up with its decisions");
   std::erase_if(past_, [&](const auto& node) { return !state.nodes.contains(node.first); });
   std::erase_if(diverted_, [&](const std::string& name) { return !state.nodes.contains(name); });
   reports_.clear();

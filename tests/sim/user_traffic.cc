@@ -104,7 +104,7 @@ void UserTraffic::begin_fault(const core::ServiceSpec& service, const std::strin
   for (const std::string& host : hosts) {
     if (!world_.director(host).is_out(node) && rng_.chance(75)) fault.holders.insert(host);
   }
-  const bool waits = kind == Kind::Hang || kind == Kind::LongResponse;
+  const bool waits = makes_wait(kind);
   if (!waits && rng_.chance(50)) fault.only_at = hosts[rng_.between(0, hosts.size() - 1)];
   fault.others_have_users = rng_.chance(70);
   if (kind == Kind::FalseSuspicion) {
@@ -115,11 +115,12 @@ void UserTraffic::begin_fault(const core::ServiceSpec& service, const std::strin
   } else if (waits) {
     const bool hangs = kind == Kind::Hang;
     fault.cause = core::DivertCause::Waiting;
+    fault.blocks_port = rng_.chance(25);
     fault.until = hangs ? kForEver : now() + span(1000, 5000);
     fault.requests_end = hangs && rng_.chance(40) ? now() + span(500, 4000) : fault.until;
     if (rng_.chance(50)) fault.convicted_from = now() + span(500, 2500);
     ++world_.counts()[hangs ? Count::Hangs : Count::LongResponses];
-    world_.note(node, hangs ? "hangs behind its open port" : "writes a long response");
+    world_.note(node, hangs ? "hangs with its requests" : "writes a long response");
   } else {
     fault.cause = core::DivertCause::Failures;
     fault.until = now() + span(2000, 9000);
@@ -136,9 +137,10 @@ const UserTraffic::Fault* UserTraffic::fault_of(const std::string& node) const {
   return found == faults_.end() || found->second.until <= now() ? nullptr : &found->second;
 }
 
-bool UserTraffic::keeps_canary_waiting(const std::string& node) const {
+bool UserTraffic::keeps_waiting(const std::string& node, const core::ProbeSpec& probe) const {
   const Fault* fault = fault_of(node);
-  return fault != nullptr && (fault->kind == Kind::Hang || fault->kind == Kind::LongResponse);
+  if (fault == nullptr || !makes_wait(fault->kind)) return false;
+  return fault->blocks_port || core::is_canary(probe.question());
 }
 
 core::Outcome UserTraffic::users_see(const std::string& host, const std::string& node) const {
@@ -171,7 +173,7 @@ void UserTraffic::show_fault(const std::string& host, const std::string& node,
     view.serving = fault->others_have_users;
     return;
   }
-  const bool waits = keeps_canary_waiting(node);
+  const bool waits = makes_wait(fault->kind);
   const bool seen = !waits || runs(host, node);
   if (view.evidence == core::Evidence::Answers && fault->kind != Kind::FalseSuspicion) {
     view.evidence = !seen   ? core::Evidence::None

@@ -29,7 +29,7 @@ class UserTraffic {
   void prepare(core::ServiceSpec& service);
   void start();
 
-  bool keeps_canary_waiting(const std::string& node) const;
+  bool keeps_waiting(const std::string& node, const core::ProbeSpec& probe) const;
   /// Pass while users of the host's load balancer are served there; else Nothing.
   core::Outcome users_see(const std::string& host, const std::string& node) const;
   /// The host sets the weights that `watch` asks for, and adds what requests show to its view.
@@ -59,7 +59,8 @@ class UserTraffic {
     bool others_have_users = true;  // at the load balancers that do not see it
     std::set<std::string> holders;  // the load balancers through which a request runs there
     Instant requests_end{0};
-    bool was_well = false;  // before it began, also by the log
+    bool blocks_port = false;  // its health path waits behind its requests
+    bool was_well = false;     // before it began, also by the log
   };
   /// What a load balancer's host keeps of a server.
   struct Server {
@@ -68,6 +69,7 @@ class UserTraffic {
     std::optional<Instant> ran;  // a request was last seen there
   };
 
+  static bool makes_wait(Kind kind) { return kind == Kind::Hang || kind == Kind::LongResponse; }
   Instant now() const;
   Instant span(std::uint64_t least_ms, std::uint64_t most_ms);
   void strike();
