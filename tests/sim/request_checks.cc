@@ -9,8 +9,8 @@ namespace fettle::sim {
 namespace {
 
 constexpr core::Duration kSparedByOperator = std::chrono::minutes(10);
-/// Some checks wait until all nodes are weighed, so that must happen within so many entries.
-constexpr std::size_t kUnweighedMax = 200;
+/// Some checks wait until all nodes are weighed, which without news takes at most so many entries.
+constexpr std::size_t kUnweighedMax = 60;
 
 const core::ServiceSpec& only_service(const core::State& state) {
   return state.spec.services.front();
@@ -92,7 +92,9 @@ void RequestChecks::applied(const core::Engine& engine, const core::Applied& app
   const core::State& state = engine.state();
   if (state.spec.services.empty()) return;
   index_ = state.applied;
-  unweighed_ = is_all_weighed(state) ? 0 : unweighed_ + 1;
+  const bool no_news =
+      entry != nullptr && std::holds_alternative<core::command::Wake>(entry->command);
+  unweighed_ = no_news && !is_all_weighed(state) ? unweighed_ + 1 : 0;
   if (unweighed_ > kUnweighedMax) broken("the engine does not catch up with its decisions");
   std::erase_if(past_, [&](const auto& node) { return !state.nodes.contains(node.first); });
   std::erase_if(diverted_, [&](const std::string& name) { return !state.nodes.contains(name); });

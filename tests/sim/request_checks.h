@@ -65,7 +65,7 @@ class RequestChecks {
 
   Counts& counts_;
   Index index_;
-  std::size_t unweighed_ = 0;               // entries in a row after which decisions waited
+  std::size_t unweighed_ = 0;  // entries in a row that brought no news and left decisions waiting
   std::map<std::string, Reports> reports_;  // by node, after the entry
   std::map<std::string, Past> past_;        // by node
   Names diverted_;                          // before the entry

@@ -175,11 +175,11 @@ void follow_hosts(Applying& ap, const ServiceSpec& service, const std::string& n
 /// Diversions in force come first, so that a new suspicion displaces none.
 void apply_limits(Applying& ap, const ServiceSpec& service) {
   std::optional<Room> room;
-  const bool first = !FETTLE_MUTANT(core_diversion_displaced);
-  for (const bool active : {first, !first}) {
+  for (const bool active : {true, false}) {
     for (auto& [name, one] : ap.state.diversions) {
       const bool suspected = one.service == service.name && one.cause != DivertCause::None;
-      if (!suspected || one.active != active) continue;
+      const bool waits = FETTLE_MUTANT(core_diversion_displaced) ? active : one.active != active;
+      if (!suspected || waits) continue;
       if (!room) room.emplace(ap.state, service);
       auto hold = hold_of(ap.state, name, one);
       if (!hold) hold = room->hold_for(name);
