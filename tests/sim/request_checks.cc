@@ -9,8 +9,6 @@ namespace fettle::sim {
 namespace {
 
 constexpr core::Duration kSparedByOperator = std::chrono::minutes(10);
-/// Some checks wait until all nodes are weighed, which without news takes at most so many entries.
-constexpr std::size_t kUnweighedMax = 60;
 
 const core::ServiceSpec& only_service(const core::State& state) {
   return state.spec.services.front();
@@ -92,10 +90,6 @@ void RequestChecks::applied(const core::Engine& engine, const core::Applied& app
   const core::State& state = engine.state();
   if (state.spec.services.empty()) return;
   index_ = state.applied;
-  const bool no_news =
-      entry != nullptr && std::holds_alternative<core::command::Wake>(entry->command);
-  unweighed_ = no_news && !is_all_weighed(state) ? unweighed_ + 1 : 0;
-  if (unweighed_ > kUnweighedMax) broken("the engine does not catch up with its decisions");
   std::erase_if(past_, [&](const auto& node) { return !state.nodes.contains(node.first); });
   std::erase_if(diverted_, [&](const std::string& name) { return !state.nodes.contains(name); });
   reports_.clear();
@@ -114,6 +108,7 @@ void RequestChecks::applied(const core::Engine& engine, const core::Applied& app
     if (one.active) diverted.insert(name);
   }
   check_diversions(state, diverted);
+  check_events(applied);
   check_weights(engine, applied, diverted);
   for (const auto& [name, node] : state.nodes) {
     check_conviction(state, name);
@@ -179,6 +174,18 @@ void RequestChecks::check_diversions(const core::State& state, const Names& dive
     if (ended)
       broken("the diversion of " + name + " ends, but it is suspected and within the limits");
     if (!is_frozen(state)) broken(name + " is suspected and not diverted, but no rule forbids it");
+  }
+}
+
+/// A diversion that began again and again would also keep the engine from weighing all nodes.
+void RequestChecks::check_events(const core::Applied& applied) {
+  Names begun;
+  for (const core::Effect& effect : applied.effects) {
+    const auto* told = std::get_if<core::effect::Happened>(&effect);
+    if (told == nullptr || told->event.kind != "node.diverted") continue;
+    if (!begun.insert(told->event.node).second) {
+      broken("a diversion of " + told->event.node + " begins twice in one entry");
+    }
   }
 }
 

@@ -55,6 +55,7 @@ class RequestChecks {
   void take_order(const core::State& state, const core::LogEntry& entry);
   std::string why_no_diversion(const core::State& state, const std::string& name) const;
   void check_diversions(const core::State& state, const Names& diverted);
+  void check_events(const core::Applied& applied);
   void check_weights(const core::Engine& engine, const core::Applied& applied,
                      const Names& diverted);
   void check_conviction(const core::State& state, const std::string& name);
@@ -65,7 +66,6 @@ class RequestChecks {
 
   Counts& counts_;
   Index index_;
-  std::size_t unweighed_ = 0;  // entries in a row that brought no news and left decisions waiting
   std::map<std::string, Reports> reports_;  // by node, after the entry
   std::map<std::string, Past> past_;        // by node
   Names diverted_;                          // before the entry

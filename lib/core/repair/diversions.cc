@@ -188,7 +188,8 @@ void apply_limits(Applying& ap, const ServiceSpec& service) {
         continue;
       }
       room->add(name);
-      if (!active) begin_diversion(ap, service, name, one);
+      if (!one.active || FETTLE_MUTANT(core_diversion_begins_anew))
+        begin_diversion(ap, service, name, one);
       alert_if_due(ap, name, one);
     }
   }
