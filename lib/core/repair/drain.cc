@@ -1,5 +1,7 @@
 #include "core/repair/drain.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "core/health/hangs.h"
 #include "core/health/standing.h"
@@ -29,8 +31,12 @@ std::optional<Hold> drain_hold(const State& state, const std::string& name) {
   if (FETTLE_MUTANT(core_restart_without_drain)) return std::nullopt;
   const Time until = node.verdict_at + service->traffic.drain_timeout;
   if (service->traffic.kind.empty() || until <= state.now) return std::nullopt;
+  // The proof of a hang may come first, and no other timer wakes the engine for it.
+  const bool proof_ends_it =
+      state.level >= kGateRequestJudge && !FETTLE_MUTANT(core_proof_wakes_nobody);
   return Hold{Rule::LastAnswers,
-              name + " is restarted once its requests have ended, or after `drain_timeout`", until};
+              name + " is restarted once its requests have ended, or after `drain_timeout`",
+              proof_ends_it ? std::min(until, node.hung_at) : until};
 }
 
 }  // namespace fettle::core
