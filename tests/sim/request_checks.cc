@@ -157,8 +157,8 @@ void RequestChecks::check_diversions(const core::State& state, const Names& dive
     if (begins) ++counts_[Count::DiversionsBegun];
     if (!begins) kept.insert(name);
     if (begins && is_frozen(state)) broken("a diversion of " + name + " begins in a freeze");
-    const std::string why = why_no_diversion(state, name);
-    if (!why.empty() && is_all_weighed(state)) broken(name + " is diverted, but " + why);
+    std::string why = why_no_diversion(state, name);
+    if (!why.empty() && is_all_weighed(state)) broken(name + " is diverted, but " + std::move(why));
   }
   if (!is_all_weighed(state)) return;
   if (const std::string limit = limit_passed(state, diverted); !limit.empty()) broken(limit);

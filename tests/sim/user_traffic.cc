@@ -281,7 +281,7 @@ void UserTraffic::call_operator(const core::State& state) {
     const std::string why =
         dead ? "it is dead" : why_left_to_operator(state, world_.checks().decisions(), name);
     if (why.empty()) continue;
-    world_.note("person", "ends the hang of " + name + ": " + why);
+    world_.note(name, "is restarted by an operator: " + why);
     faults_.at(name).until = now();
     if (!dead) ++world_.counts()[Count::HangsLeftToOperator];
   }
@@ -297,7 +297,7 @@ std::string UserTraffic::not_converged(const core::State& state) const {
       const auto servers = balancers_.find(host);
       const bool zero = servers != balancers_.end() && servers->second.contains(name) &&
                         servers->second.at(name).diverted;
-      if (zero != diverted) return "the weight of " + name + " at " + host + " is not the log's";
+      if (zero != diverted) return "a weight of " + name + " is not as the log has it";
     }
   }
   return "";
