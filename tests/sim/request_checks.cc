@@ -38,6 +38,18 @@ std::string limit_passed(const core::State& state, const std::set<std::string>& 
   return few ? "diversions leave " + std::to_string(serving) + of + " serving" : "";
 }
 
+/// The entry begins a diversion, and then a step that may take another node's traffic.
+bool acts_after_diversion(const core::Applied& applied) {
+  bool begun = false;
+  for (const core::Effect& effect : applied.effects) {
+    const auto* told = std::get_if<core::effect::Happened>(&effect);
+    if (told == nullptr) continue;
+    if (begun && told->event.kind == "step.started") return true;
+    begun = begun || told->event.kind == "node.diverted";
+  }
+  return false;
+}
+
 bool is_down_for_users(const core::NodeState& node) {
   return node.verdict == core::Verdict::Down && node.cause_of == core::kUsers;
 }
@@ -107,7 +119,7 @@ void RequestChecks::applied(const core::Engine& engine, const core::Applied& app
   for (const auto& [name, one] : state.diversions) {
     if (one.active) diverted.insert(name);
   }
-  check_diversions(state, diverted);
+  check_diversions(state, applied, diverted);
   check_events(applied);
   check_weights(engine, applied, diverted);
   for (const auto& [name, node] : state.nodes) {
@@ -150,8 +162,10 @@ std::string RequestChecks::why_no_diversion(const core::State& state,
   return leaves ? "it is leaving the spec" : "";
 }
 
-void RequestChecks::check_diversions(const core::State& state, const Names& diverted) {
-  Names kept;
+void RequestChecks::check_diversions(const core::State& state, const core::Applied& applied,
+                                     const Names& diverted) {
+  // Where room is lost after a diversion began, either of them may have to end.
+  Names kept = acts_after_diversion(applied) ? diverted : Names{};
   for (const std::string& name : diverted) {
     const bool begins = !diverted_.contains(name);
     if (begins) ++counts_[Count::DiversionsBegun];

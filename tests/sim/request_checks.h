@@ -54,7 +54,8 @@ class RequestChecks {
   static Reports reports_of(const core::State& state, const std::string& name);
   void take_order(const core::State& state, const core::LogEntry& entry);
   std::string why_no_diversion(const core::State& state, const std::string& name) const;
-  void check_diversions(const core::State& state, const Names& diverted);
+  void check_diversions(const core::State& state, const core::Applied& applied,
+                        const Names& diverted);
   void check_events(const core::Applied& applied);
   void check_weights(const core::Engine& engine, const core::Applied& applied,
                      const Names& diverted);
