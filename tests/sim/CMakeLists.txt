@@ -80,7 +80,8 @@ function(fettle_sim_test name)
 endfunction()
 
 foreach(profile default fifo membership snapshots transfer slow_client dead_for_ever clients leases
-        lost_members spec_changes levels disks kills stalls agents witnesses odd_one founding recovery)
+        lost_members spec_changes levels disks kills stalls agents witnesses odd_one founding recovery
+        diversions)
   set(seeds 30)
   if(profile STREQUAL default)
     set(seeds 100)
@@ -110,7 +111,12 @@ foreach(load 0.5 0.8)
   fettle_sim_test(sim_noise_steady_${load}_more ${steady} --first-seed 3 --seeds 6)
 endforeach()
 
-# The cases of LLM traffic in which the judges keep the bounds. docs/dev/simulator.md lists the others.
-foreach(traffic chat code long)
-  fettle_sim_test(sim_traffic_${traffic} --profile traffic --case ${traffic}/equal --seeds 4)
+# LLM traffic: healthy fleets for an hour and from a cold start, and each fault.
+fettle_sim_test(sim_traffic --profile traffic --seeds 4)
+fettle_sim_test(sim_traffic_cold --profile traffic --minutes 4 --seeds 24)
+foreach(fault hang keepalive slow garbage errors)
+  fettle_sim_test(sim_traffic_${fault} --profile traffic --case chat/equal --fault ${fault} --seeds 24)
+  add_test(NAME sim_fault_${fault}
+    COMMAND fettle-sim-plain --output json --profile traffic --case chat/equal --fault ${fault} --seeds 1)
+  set_tests_properties(sim_fault_${fault} PROPERTIES LABELS sim TIMEOUT 600)
 endforeach()

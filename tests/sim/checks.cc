@@ -224,7 +224,8 @@ std::vector<std::string> lookers(const core::State& state, const std::string& no
 
 }  // namespace
 
-void Checks::verdict_down(Index index, const std::string& node, const core::Engine& engine) {
+std::pair<std::size_t, std::size_t> Checks::witnesses(const std::string& node,
+                                                      const core::Engine& engine) {
   const core::NodeState& state = engine.state().nodes.at(node);
   const bool waits = std::ranges::any_of(engine.state().directors, [&](const auto& host) {
     return std::ranges::any_of(host.second, [&](const auto& view) {
@@ -248,17 +249,38 @@ void Checks::verdict_down(Index index, const std::string& node, const core::Engi
   const auto saw = std::size_t(std::ranges::count_if(all, [&](const std::string& observer) {
     return fails_in(state.opinions, observer) || fails_in(opinions_[node], observer);
   }));
-  if (saw * 2 > all.size()) return;
-  broken(node + " is down at index " + std::to_string(index.value) + ", but only " +
-         std::to_string(saw) + " of " + std::to_string(all.size()) + " observers saw it fail");
+  return {saw, all.size()};
 }
 
-void Checks::applied(const std::string& member, Index index, const core::Engine& engine,
+/// A node that a quorum found stalled is down once its hang is proven, whoever observes it then.
+void Checks::note_stalls(const core::Engine& engine) {
+  std::set<std::string> stalled;
+  for (const auto& [name, node] : engine.state().nodes) {
+    if (!core::is_stalled(node)) continue;
+    const auto [saw, all] = witnesses(name, engine);
+    if (saw * 2 > all || stalled_by_quorum_.contains(name)) stalled.insert(name);
+  }
+  stalled_by_quorum_ = std::move(stalled);
+}
+
+void Checks::verdict_down(Index index, const std::string& node, const core::Engine& engine) {
+  const core::Question cause = engine.state().nodes.at(node).cause_of;
+  if (cause == core::kUsers) return;  // RequestChecks asks for its conviction
+  if (cause == core::kCanary && stalled_by_quorum_.contains(node)) return;
+  const auto [saw, all] = witnesses(node, engine);
+  if (saw * 2 > all) return;
+  broken(node + " is down at index " + std::to_string(index.value) + ", but only " +
+         std::to_string(saw) + " of " + std::to_string(all) + " observers saw it fail");
+}
+
+bool Checks::applied(const std::string& member, Index index, const core::Engine& engine,
                      const core::Applied& applied, const core::LogEntry* entry,
                      core::Duration real) {
   // The odd one decides as the others do, and may act before any of them has applied the entry.
-  if (decided_.insert(index).second) first_applied(index, engine, applied, entry, real);
+  const bool first = decided_.insert(index).second;
+  if (first) first_applied(index, engine, applied, entry, real);
   if (member != odd_) holds(member, index, engine);
+  return first;
 }
 
 void Checks::first_applied(Index index, const core::Engine& engine, const core::Applied& applied,
@@ -269,6 +291,8 @@ void Checks::first_applied(Index index, const core::Engine& engine, const core::
   }
   numbers_ = numbers_of(engine.state());
   decisions_.applied(index, engine, applied, entry, forced_);
+  requests_.applied(engine, applied, entry);
+  if (!requests_.violation().empty()) broken(requests_.violation());
   for (const core::Effect& effect : applied.effects) {
     if (const auto* told = std::get_if<core::effect::Happened>(&effect)) {
       happened(index, told->event, engine);
@@ -276,6 +300,7 @@ void Checks::first_applied(Index index, const core::Engine& engine, const core::
       delivers(engine, deliver->key);
     }
   }
+  note_stalls(engine);
   for (const auto& [name, node] : engine.state().nodes) opinions_[name] = node.opinions;
   if (entry == nullptr) return;
   constexpr std::int64_t kDriftMaxPercent = 5;

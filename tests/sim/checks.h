@@ -14,12 +14,13 @@
 #include "core/engine/engine.h"
 #include "tests/sim/counts.h"
 #include "tests/sim/decisions.h"
+#include "tests/sim/request_checks.h"
 
 namespace fettle::sim {
 
 class Checks {
  public:
-  explicit Checks(Counts& counts) : counts_(counts), decisions_(counts) {}
+  explicit Checks(Counts& counts) : counts_(counts), decisions_(counts), requests_(counts) {}
 
   // Of hosts and directors.
   void acts(const std::string& host, const core::Task& task);
@@ -53,8 +54,8 @@ class Checks {
 
   // Of engines and clients.
   /// `entry` null: no command. `real`: the time since before any clock of the
-  /// group's began.
-  void applied(const std::string& member, Index index, const core::Engine& engine,
+  /// group's began. True: nobody has applied it before.
+  bool applied(const std::string& member, Index index, const core::Engine& engine,
                const core::Applied& applied, const core::LogEntry* entry, core::Duration real);
   /// A member took over a snapshot of the state at `index`.
   void restored(const std::string& member, Index index, const core::Engine& engine) {
@@ -95,6 +96,10 @@ class Checks {
   void run_started(Index index, const core::Event& event, const core::Engine& engine);
   void happened(Index index, const core::Event& event, const core::Engine& engine);
   void no_longer_out();
+  /// How many observers saw the fault that the verdict rests on, and how many can tell.
+  std::pair<std::size_t, std::size_t> witnesses(const std::string& node,
+                                                const core::Engine& engine);
+  void note_stalls(const core::Engine& engine);
   void verdict_down(Index index, const std::string& node, const core::Engine& engine);
 
   std::set<core::TaskKey> acted_, undone_;
@@ -113,6 +118,7 @@ class Checks {
   std::map<std::pair<std::string, std::uint64_t>, std::uint64_t> backed_;
   using Opinions = std::map<std::string, core::HeldOpinion>;
   std::map<std::string, Opinions> opinions_;  // by node, before the entry
+  std::set<std::string> stalled_by_quorum_;   // before the entry
   std::set<Index> decided_;
   std::map<Index, std::pair<std::uint64_t, std::string>> digests_;
   std::map<IncidentId, std::string> pages_;  // the newest message of each, by key
@@ -125,6 +131,7 @@ class Checks {
   std::string violation_;
   Counts& counts_;
   Decisions decisions_;
+  RequestChecks requests_;
 };
 
 }  // namespace fettle::sim

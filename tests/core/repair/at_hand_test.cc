@@ -40,6 +40,25 @@ TEST(AtHand, SecretsAndCertificatesAreNeededWhereSomebodyAsksTheNodes) {
   EXPECT_TRUE(needed_at(story.engine.state(), "m9").secrets.empty());
 }
 
+TEST(AtHand, SlownessThatSeveralMembersReportIsOneWarningAndNoVerdict) {
+  EngineStory story = with_programs();
+  const auto report = [&](const std::string& member, bool slow) {
+    MemberFacts facts = story.engine.state().members.at(member);
+    facts.lacks.clear();
+    if (slow) facts.lacks[slow_key("chat", "")] = "every node of chat has become slower";
+    story.meets(std::move(facts));
+  };
+  report("m1", true);
+  report("m2", true);
+  EXPECT_EQ(story.engine.state().incidents.size(), 1U);
+  EXPECT_EQ(story.last_incident().reason, "every node of chat has become slower");
+  EXPECT_EQ(story.last_incident().severity, Severity::Warning);
+  report("m1", false);
+  EXPECT_FALSE(story.last_incident().resolved_at);
+  report("m2", false);
+  EXPECT_TRUE(story.last_incident().resolved_at);
+}
+
 TEST(AtHand, WhatSeveralMembersLackIsOneIncidentUntilNoneOfThemDoes) {
   EngineStory story = with_programs();
   const auto lack = [&](const std::string& member, const std::string& why) {
