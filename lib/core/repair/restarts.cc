@@ -13,6 +13,7 @@
 #include "core/repair/node_version.h"
 #include "core/repair/own_playbooks.h"
 #include "core/repair/parts.h"
+#include "core/repair/run_history.h"
 #include "core/repair/runs.h"
 #include "core/repair/traffic.h"
 
