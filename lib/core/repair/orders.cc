@@ -185,6 +185,9 @@ ClientAnswer restore(Applying& ap, const command::Restore& command) {
   if (auto why = why_not_restore(ap.state, command.node)) {
     return restore_later(ap, command, *why);
   }
+  if (ap.state.level >= kGateRequestJudge) {  // with an isolation in doubt it may still be diverted
+    spare(ap, command.node, "restored " + said_by(command.by, command.reason));
+  }
   return person_acts(ap, command.node, Does::PutBack,
                      "restored " + said_by(command.by, command.reason), false, Duration{0});
 }
