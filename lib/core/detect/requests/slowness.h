@@ -55,14 +55,15 @@ class SlownessTest {
 
   [[nodiscard]] double load_at(Time began) const;
   [[nodiscard]] bool decides(const Timing& timing) const;
-  [[nodiscard]] double slowdown() const { return expected_ > 0 ? took_ / expected_ : 1; }
+  /// Against its time at its lowest load, so for whatever reason.
+  [[nodiscard]] double slowdown() const { return unloaded_ > 0 ? took_ / unloaded_ : 1; }
 
   UsualSpeed usual_{kTimingsMin};
   double requests_ = 0;
   bool streams_ = false;
-  double streamed_ = 0;                        // seconds, outside spells
-  std::deque<std::pair<Time, double>> loads_;  // each change
-  double took_ = 0, expected_ = 0;             // fading sums of the newest timings
+  double streamed_ = 0;                            // seconds, outside spells
+  std::deque<std::pair<Time, double>> loads_;      // each change
+  double took_ = 0, expected_ = 0, unloaded_ = 0;  // fading sums of the newest timings
   std::optional<Spell> spell_;
   Longest longest_;
   Time newest_;
