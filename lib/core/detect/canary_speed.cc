@@ -36,15 +36,19 @@ bool CanarySpeed::crawls(const Sample& sample) {
   const double load = explaining_load(
       node.load.value_or(0), most_peers_reach(peers, [](const Node& peer) { return peer.load; }));
   const double took = seconds_in(sample.latency);
-  node.slowdown = took / std::max(node.usual.expected(timing, load).value_or(took), 1e-3);
+  const auto slowdown_at = [&](double at) {
+    return took / std::max(node.usual.expected(timing, at).value_or(took), 1e-3);
+  };
+  const double unexplained = slowdown_at(load);
+  node.slowdown = slowdown_at(0);
   if (passed) {
-    if (node.slowdown < kSlowAt) node.usual.learn(timing, load);
+    if (unexplained < kSlowAt) node.usual.learn(timing, load);
     node.fastest = node.passed++ == 0 ? took : std::min(node.fastest, took);
     time_tokens(node, sample);
   }
   const std::optional<double> theirs =
       most_peers_reach(peers, [](const Node& peer) { return peer.slowdown; });
-  double times = node.slowdown / std::max(theirs.value_or(1), 1.0);
+  double times = std::min(unexplained, node.slowdown / std::max(theirs.value_or(1), 1.0));
   if (FETTLE_MUTANT(judge_slower_gpu_crawls)) {
     times = took /
             most_peers_reach(peers, [](const Node& peer) { return peer.fastest; }).value_or(took);

@@ -44,7 +44,7 @@ class CanarySpeed {
     UsualSpeed usual{2};
     Work work;  // of its newest canary that passed
     std::optional<double> load;
-    double slowdown = 1;  // of its newest canary
+    double slowdown = 1;  // of its newest canary, against its time at its lowest load
     bool crawls = false;
     std::uint32_t passed = 0;
     double fastest = 0;             // seconds

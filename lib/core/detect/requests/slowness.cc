@@ -1,6 +1,7 @@
 #include "core/detect/requests/slowness.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "base/check.h"
 
@@ -43,17 +44,23 @@ bool SlownessTest::timed(const Timing& timing, const Peers<SlownessTest>& peers,
   const double load = load_at(timing.began);
   const double took = seconds_in(timing.took);
   const std::optional<double> usual = usual_.expected(timing, load);
-  if (!usual && spell_) return false;  // its first timings would be slow ones
-  const double own = std::max(usual.value_or(took), of_streams ? 0 : kJitter);
+  // The first timings of a kind must not be slow ones.
+  const bool is_slow = spell_ || took_ > slow_factor * expected_;
+  if (!usual && is_slow) return false;
+  const double least = of_streams ? 0 : kJitter;
+  const double own = std::max(usual.value_or(took), least);
+  const double unloaded = std::max(usual_.expected(timing, 0).value_or(took), least);
   const double theirs = most_peers_reach(peers, &SlownessTest::slowdown).value_or(1);
-  const double excess = took - (slow_factor * own * std::max(theirs, 1.0));
+  const double excess = took - (slow_factor * std::max(own, unloaded * theirs));
   if (timing.complete && took <= slow_factor * own) usual_.learn(timing, load);
-  if (of_streams && !spell_) streamed_ += took;
+  if (of_streams && !is_slow) streamed_ += took;
   if (!decides(timing) || (!timing.complete && excess <= 0)) return excess > 0;
 
-  constexpr double kFades = 1 - (1.0 / kTimingsMin);
-  took_ = (took_ * kFades) + took;
-  expected_ = (expected_ * kFades) + own;
+  // The sums follow the last five responses, or the last five seconds of streams.
+  const double fades = std::exp(-(of_streams ? took : 1.0) / kTimingsMin);
+  took_ = (took_ * fades) + took;
+  expected_ = (expected_ * fades) + own;
+  unloaded_ = (unloaded_ * fades) + unloaded;
   newest_ = timing.began + timing.took;
   newest_slow_ = excess > 0;
   if (!spell_ && !newest_slow_) return false;
@@ -73,7 +80,7 @@ SlownessFinding SlownessTest::find(const Peers<SlownessTest>& peers, double resp
   (newest_slow_ ? found.slow_until : found.quick_until) = newest_;
   if (!spell_) return found;
   const std::optional<double> theirs = most_peers_reach(peers, &SlownessTest::slowdown);
-  found.times = slowdown() / std::max(theirs.value_or(1), 1.0);
+  found.times = std::min(took_ / expected_, slowdown() / std::max(theirs.value_or(1), 1.0));
   if (spell_->slow < kTimingsMin) return found;
   found.common = !theirs || (*theirs >= slow_factor && found.times < slow_factor);
   // Long prompts are rare and go to any node, so each peer's spells count.

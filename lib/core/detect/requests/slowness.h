@@ -1,5 +1,6 @@
 // The test for slowness: has a node's work taken far longer than it used to at such a load, and for
-// far longer than such spells usually last? What most peers have lost in speed does not count.
+// far longer than such spells usually last? What most peers have lost in speed, by load or
+// not, does not count.
 // Pure.
 //
 // A timing is slow at `outlier.latency` times the expected time. A spell begins with a slow timing,
