@@ -100,9 +100,9 @@ std::map<std::string, std::string> CanarySpeed::warnings(const std::string& serv
     const auto theirs =
         most_peers_reach(peers_of(name), [](const Node& peer) { return -peer.fastest; });
     if (!theirs || node.fastest < kCrawlsAt * -*theirs) continue;
-    found[name] = name + " of " + service +
-                  " has always been over ten times slower than its peers. " +
-                  "It keeps its traffic. Check that it uses its GPU";
+    found[name].append(name).append(" of ").append(service).append(
+        " has always been over ten times slower than its peers. It keeps its traffic. Check that "
+        "it uses its GPU");
   }
   return found;
 }

@@ -26,9 +26,9 @@ class CanaryRecord {
   };
   struct Result {
     Says says = Says::Nothing;
-    Time began{};
-    Time ended{};
-    Time since{};  // when it began to say so
+    Time began;
+    Time ended;
+    Time since;  // when it began to say so
     bool has_passed = false;
   };
 

@@ -42,7 +42,7 @@ struct Question {
 /// How many failures of each client add to the sum.
 struct Allowance {
   static constexpr std::size_t kAll = RequestTable::kEndedKept;
-  std::map<std::uint64_t, std::size_t> known{};
+  std::map<std::uint64_t, std::size_t> known;
   std::size_t others = kAll;
   [[nodiscard]] std::size_t of(std::uint64_t client) const {
     const auto found = known.find(client);

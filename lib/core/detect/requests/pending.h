@@ -35,8 +35,8 @@ class PendingRequests {
     Time at;
     bool runs = false;       // the load balancer has a request there
     bool uncounted = false;  // it cannot rule out others
-    Time served_at{};        // Progress::served_at()
-    Time missed_at{};        // when a poll last failed to show all requests
+    Time served_at;          // Progress::served_at()
+    Time missed_at;          // when a poll last failed to show all requests
     Duration hang_after = kHangAfter;
     Duration drain_timeout{0};
   };

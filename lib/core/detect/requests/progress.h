@@ -75,7 +75,7 @@ class Progress {
     Phase phase = Response;
     std::uint64_t bytes = 0;
     std::uint64_t marked_bytes = 0;  // growth is measured from here, for a second at a time
-    Time marked{};
+    Time marked;
     bool excused = false;
   };
   struct Engine {

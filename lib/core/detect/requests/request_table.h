@@ -24,7 +24,7 @@ class RequestTable {
   };
   struct Row {
     Time began;
-    Time ended{};
+    Time ended;
     Result result = Result::Open;
     std::uint64_t client = 0;
     std::uint64_t kind = 0;  // its method and path; 0: not known

@@ -51,7 +51,7 @@ class SlownessTest {
     double seconds = 0;  // with work
     double debt = 0;     // seconds that quick timings have to make up for
     std::uint32_t slow = 0;
-    std::optional<double> limit{};  // as in SilenceTest::Pause
+    std::optional<double> limit;  // as in SilenceTest::Pause
   };
 
   [[nodiscard]] double load_at(Time began) const;

@@ -10,7 +10,7 @@ namespace fettle::core {
 /// How a node serves its users, by their requests: as the result of a probe.
 struct UsersSay {
   Outcome outcome = Outcome::CannotProbe;
-  std::string why{};
+  std::string why;
   /// Requests that stand still there or were given up, if a peer serves its own meanwhile.
   std::uint64_t unanswered = 0;
   std::uint64_t running = 0;  // all that the load balancer has there now

@@ -40,7 +40,7 @@ struct Work {
 
 /// How long a piece of work took.
 struct Timing {
-  Work of{};
+  Work of;
   Time began;
   Duration took{0};
   double amount = 1;     // for Streams, the bytes that each has written

@@ -44,7 +44,7 @@ struct Setup {
   bool costly = false;   // a diversion needs a reload
   bool counts_running = true;
   Duration patience = Duration::max();  // of clients
-  Outlier outlier{};
+  Outlier outlier;
   std::uint64_t clients = 7;
   std::uint32_t pace = 10;
 };
