@@ -51,16 +51,22 @@ bool SlownessTest::timed(const Timing& timing, const Peers<SlownessTest>& peers,
   const double own = std::max(usual.value_or(took), least);
   const double unloaded = std::max(usual_.expected(timing, 0).value_or(took), least);
   const double theirs = most_peers_reach(peers, &SlownessTest::slowdown).value_or(1);
-  const double excess = took - (slow_factor * std::max(own, unloaded * theirs));
+  // A peer may have learned its past only after all became slow.
+  const double at_peers = most_peers_reach(peers, [&](const SlownessTest& peer) {
+                            return peer.usual_.expected(timing, load);
+                          }).value_or(took);
+  const double excess = took - (slow_factor * std::max({own, unloaded * theirs, at_peers}));
   if (timing.complete && took <= slow_factor * own) usual_.learn(timing, load);
   if (of_streams && !is_slow) streamed_ += took;
   if (!decides(timing) || (!timing.complete && excess <= 0)) return excess > 0;
 
   // The sums follow the last five responses, or the last five seconds of streams.
-  const double fades = std::exp(-(of_streams ? took : 1.0) / kTimingsMin);
-  took_ = (took_ * fades) + took;
-  expected_ = (expected_ * fades) + own;
-  unloaded_ = (unloaded_ * fades) + unloaded;
+  if (usual) {
+    const double fades = std::exp(-(of_streams ? took : 1.0) / kTimingsMin);
+    took_ = (took_ * fades) + took;
+    expected_ = (expected_ * fades) + own;
+    unloaded_ = (unloaded_ * fades) + unloaded;
+  }
   newest_ = timing.began + timing.took;
   newest_slow_ = excess > 0;
   if (!spell_ && !newest_slow_) return false;

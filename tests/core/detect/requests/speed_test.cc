@@ -62,6 +62,19 @@ TEST_F(Spells, AreCommonAlsoIfThePeersHaveTheLoadToExplainTheirs) {
   EXPECT_FALSE(nodes[0].find(peer, 10'000, 3, now).shows(TestFinding::Suspect));
 }
 
+TEST_F(Spells, DoNotBeginBesideAPeerThatWasFirstTimedWhenAllWereSlow) {
+  run(seconds(60), 1);
+  nodes[1] = {};
+  const Peers<SlownessTest> peer{&nodes[1]}, first{nodes.data()};
+  for (int i = 0; i < 100; ++i, now = now + seconds(1)) {
+    for (const std::size_t node : {1U, 0U}) {
+      nodes.at(node).timed({.of = {Work::Streams}, .began = now, .took = seconds(1), .amount = 60},
+                           node == 0 ? peer : first, 3);
+    }
+  }
+  EXPECT_EQ(nodes[0].find(peer, 10'000, 3, now).level, TestFinding::None);
+}
+
 class Canaries : public testing::Test {
  protected:
   Canaries() { speed.keep({{"a", 1}, {"b", 1}, {"c", 1}}); }
