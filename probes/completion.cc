@@ -244,6 +244,7 @@ Completion::Result Completion::judge_text(const std::string& question) {
 core::Values Completion::readings() const {
   core::Values values{{"tokens", double(tokens_)}, {"text", text_}, {"gap", gap_}};
   if (first_) values["ttft"] = *first_;
+  if (first_ && tokens_ > 1) values["tpot"] = (last_token_ - *first_) / std::int64_t(tokens_ - 1);
   if (!model_.empty()) values["model"] = model_;
   return values;
 }

@@ -1,6 +1,7 @@
 #include "core/detect/canary_speed.h"
 
 #include <algorithm>
+#include <cmath>
 #include <variant>
 
 #include "base/check.h"
@@ -58,25 +59,27 @@ bool CanarySpeed::crawls(const Sample& sample) {
   return node.crawls;
 }
 
-/// The pause between two tokens leaves out the time in a queue. A canary without tokens has only
-/// its whole time, which counts while the node has no other work.
+/// The time for a token leaves out the wait in a queue. A canary without tokens has only its whole
+/// time, which counts while the node has no other work.
 void CanarySpeed::time_tokens(Node& node, const Sample& sample) {
-  const auto reading = sample.readings.find("gap");
-  const auto* gap =
+  const auto reading = sample.readings.find("tpot");
+  const auto* tpot =
       reading == sample.readings.end() ? nullptr : std::get_if<Duration>(&reading->second);
-  const bool has_gap = gap != nullptr && *gap > Duration{0};
-  if (!node.load || (!has_gap && *node.load > 0)) return;
+  const bool has_tokens = tpot != nullptr && *tpot > Duration{0};
+  if (!node.load || (!has_tokens && *node.load > 0)) return;
   constexpr Duration kJitter = std::chrono::milliseconds(10);
-  const Timing timing{.of = {Work::CanaryTokens, node.work.id, has_gap ? 1 : 0},
+  const Timing timing{.of = {Work::CanaryTokens, node.work.id, has_tokens ? 1 : 0},
                       .began = sample.at,
-                      .took = std::max(has_gap ? *gap : sample.latency, kJitter)};
-  const std::optional<double> usual = node.usual.expected(timing, *node.load);
+                      .took = std::max(has_tokens ? *tpot : sample.latency, kJitter)};
+  // A batch shares its steps, so a token's time grows far less than the number of requests.
+  const double load = std::sqrt(*node.load + 1) - 1;
+  const std::optional<double> usual = node.usual.expected(timing, load);
   const bool slow =
       usual && seconds_in(timing.took) >= kSlowAt * *usual && sample.latency >= kCrawlsFrom;
   node.slow_tokens = slow ? std::min(node.slow_tokens + 1, kWarnAfter) : node.slow_tokens / 2;
   node.slow = node.slow_tokens == kWarnAfter || (node.slow && node.slow_tokens > 0);
   node.timed_at = sample.at;
-  if (!slow) node.usual.learn(timing, *node.load);
+  if (!slow) node.usual.learn(timing, load);
 }
 
 std::map<std::string, std::string> CanarySpeed::warnings(const std::string& service) const {
@@ -96,7 +99,7 @@ std::map<std::string, std::string> CanarySpeed::warnings(const std::string& serv
                 service;
   }
   for (const auto& [name, node] : nodes_) {
-    if (node.passed < 2 * kWarnAfter || node.fastest < seconds_in(kCrawlsFrom)) continue;
+    if (node.passed < 3 * kWarnAfter || node.fastest < seconds_in(kCrawlsFrom)) continue;
     const auto theirs =
         most_peers_reach(peers_of(name), [](const Node& peer) { return -peer.fastest; });
     if (!theirs || node.fastest < kCrawlsAt * -*theirs) continue;

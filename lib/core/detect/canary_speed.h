@@ -25,7 +25,7 @@ class CanarySpeed {
   /// that.
   static constexpr double kSlowAt = 3;
   /// A warning needs so many canaries at each node.
-  static constexpr std::uint32_t kWarnAfter = 4;
+  static constexpr std::uint32_t kWarnAfter = 3;
 
   /// Forgets all other nodes, and the past of those whose number (DirectorWatch::versions) is new.
   void keep(const std::map<std::string, std::uint64_t>& versions);
@@ -41,7 +41,7 @@ class CanarySpeed {
  private:
   struct Node {
     std::uint64_t version = 0;
-    UsualSpeed usual{2};
+    UsualSpeed usual{1};
     Work work;  // of its newest canary that passed
     std::optional<double> load;
     double slowdown = 1;  // of its newest canary, against its time at its lowest load

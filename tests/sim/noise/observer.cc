@@ -103,7 +103,7 @@ void Observer::look(Target& target) {
     }
     case Kind::Canary:
       target.questions = 0;
-      target.token_at = target.gap = Instant{0};
+      target.first_token = target.last_token = Instant{0};
       later(target, target.began + target.spec().timeout, Outcome::Timeout);
       fleet_.clock().after(way() + server.health_takes(), [&target, number = target.looks] {
         if (target.in_flight && target.looks == number) target.by.ask(target);
@@ -149,8 +149,8 @@ void Observer::ask(Target& target) {
 /// As the real probe does, it ends a stream that stands still for half the timeout.
 void Observer::heard_token(Target& target, std::uint64_t number) {
   if (target.questions > 0) return;
-  const Instant before = std::exchange(target.token_at, fleet_.clock().now());
-  if (before != Instant{0}) target.gap = std::max(target.gap, target.token_at - before);
+  target.last_token = fleet_.clock().now();
+  if (target.first_token == Instant{0}) target.first_token = target.last_token;
   fleet_.clock().after(target.spec().timeout / 2, [&target, number, token = ++target.tokens] {
     if (target.tokens == token) target.by.arrives(target, number, Outcome::Crawls);
   });
@@ -196,7 +196,10 @@ void Observer::finished(Target& target, Outcome outcome, Instant latency, core::
                       .from = target.spec().from,
                       .canary = target.kind == Kind::Canary,
                       .pace = fleet_.server(target.node()).batches() ? kPace : 0};
-  if (target.kind == Kind::Canary) sample.readings["gap"] = core::Duration(target.gap);
+  if (target.kind == Kind::Canary) {
+    sample.readings["tpot"] =
+        core::Duration((target.last_token - target.first_token) / (kCanary.output_tokens - 1));
+  }
   if (target.kind == Kind::Counters) {
     sample.outcome = outcome == Outcome::Pass ? outcome : Outcome::Nothing;
     if (outcome == Outcome::Pass) sample.readings = fleet_.server(target.node()).counters();

@@ -38,11 +38,10 @@ class Observer {
     const core::LookTimes::Target& at;
     Kind kind = Kind::Port;
     Instant began{0};
-    std::uint64_t looks = 0;   // numbers them: an older one is void
-    int questions = 0;         // of a canary, answered so far
-    std::uint64_t tokens = 0;  // numbers those of all its canaries, and their ends
-    Instant token_at{0};       // of its stream's newest token
-    Instant gap{0};            // the longest pause between two
+    std::uint64_t looks = 0;                // numbers them: an older one is void
+    int questions = 0;                      // of a canary, answered so far
+    std::uint64_t tokens = 0;               // numbers those of all its canaries, and their ends
+    Instant first_token{0}, last_token{0};  // of its stream
     bool in_flight = false;
     std::uint32_t passes = 0;  // in a row
   };

@@ -88,7 +88,7 @@ class Canaries : public testing::Test {
                          .outcome = Outcome::Pass,
                          .at = now,
                          .latency = took + queued,
-                         .readings = {{"gap", took / 8}}});
+                         .readings = {{"tpot", took / 8}}});
   }
   /// True: one of them crawled.
   bool rounds(int count, Duration at_a, Duration at_peers, double load = 0, Duration queued = {}) {
