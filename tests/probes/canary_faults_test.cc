@@ -81,6 +81,18 @@ TEST_F(CanaryFaults, ALoopThatTheSecondQuestionDoesNotConfirmPasses) {
   EXPECT_TRUE(ends(vllm, Outcome::Pass));
 }
 
+TEST_F(CanaryFaults, ALoopWhoseSecondResponseIsTooSlowDoesNotPass) {
+  Node& vllm = node("vllm", "ready");
+  vllm.on(kChatRoute, [](const FakeEngine::Request& request) {
+    if (request.body.find("7 4 1") != std::string::npos) return chat_response("!!!!!!!!");
+    std::string events;
+    for (int i = 0; i < 8; ++i)
+      events += "data: {\"choices\":[{\"delta\":{\"content\":\"!\"}}]}\n\n";
+    return FakeEngine::Response{200, events, std::chrono::milliseconds(1100), 1};
+  });
+  EXPECT_TRUE(ends(vllm, Outcome::Full, "it may repeat itself"));
+}
+
 TEST_F(CanaryFaults, AClassifiersLabelsMayBeAlike) {
   options_["request.path"] = std::string("/infer");
   Node& server = node("generic", "ready");

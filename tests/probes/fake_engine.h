@@ -26,6 +26,7 @@ class FakeEngine {
     int status = 404;  // or kSilence, or kHangUp
     std::string body;
     core::Duration after{0};
+    std::size_t missing = 0;  // bytes of its body that never come
   };
   struct Request {
     std::string line;  // `GET /health`, or `POST /v1/completions stream` for a stream
@@ -143,9 +144,10 @@ class FakeEngine {
     client.delay.start(response.after, [this, &client, response] {
       client.waits = false;
       if (response.status == kHangUp) return client.stream.reset();
-      client.stream.write("HTTP/1.1 " + std::to_string(response.status) + " As It Is\r\nDate: " +
-                          date + "\r\nContent-Length: " + std::to_string(response.body.size()) +
-                          "\r\n\r\n" + response.body);
+      client.stream.write(
+          "HTTP/1.1 " + std::to_string(response.status) + " As It Is\r\nDate: " + date +
+          "\r\nContent-Length: " + std::to_string(response.body.size() + response.missing) +
+          "\r\n\r\n" + response.body);
     });
   }
 

@@ -63,7 +63,9 @@ Outcome Signals::canary(const std::string& service, const Sample& sample, Outcom
   if (seen == Outcome::Pass) return speeds_[service].crawls(sample) ? Outcome::Crawls : seen;
   if (seen != Outcome::CannotProbe && sleeps(sample.node)) return Outcome::Nothing;
   if (seen != Outcome::Timeout || !moves(sample)) return seen;
-  return speeds_[service].crawls(sample) ? Outcome::Crawls : Outcome::Full;
+  // Behind other requests it shows nothing of the node's speed.
+  const bool queued = engines_.at(sample.node).waiting > 1;
+  return !queued && speeds_[service].crawls(sample) ? Outcome::Crawls : Outcome::Full;
 }
 
 Outcome Signals::progress(const Sample& sample) {
@@ -85,7 +87,7 @@ Outcome Signals::progress(const Sample& sample) {
     if (moved) {
       engine.moves_since = engine.looked;
       engine.moved = sample.at;
-    } else {
+    } else if (!still) {
       engine.moves_since.reset();
     }
     const bool has_work = running > 0 || waiting > 0 || given > 0;
@@ -98,6 +100,7 @@ Outcome Signals::progress(const Sample& sample) {
     engine.moves_since.reset();
   }
   engine.looked = sample.at;
+  engine.waiting = waiting;
   follow_ranks(engine, sample);
   engine.asleep = number(sample.readings, kAsleep).value_or(0) > 0;
   if (engine.asleep) {
@@ -179,11 +182,13 @@ bool Signals::sleeps(const std::string& node) const {
   return engine != engines_.end() && engine->second.asleep;
 }
 
-/// The newest two looks at its counters came after the canary had been sent, and it moved between.
+/// Its counters moved between two looks after the canary had been sent, and have not stood for long
+/// since: the newest looks may both fall into one step.
 bool Signals::moves(const Sample& canary) const {
-  const auto engine = engines_.find(canary.node);
-  return engine != engines_.end() && engine->second.moves_since &&
-         *engine->second.moves_since >= canary.at;
+  const auto found = engines_.find(canary.node);
+  if (found == engines_.end() || !found->second.moves_since) return false;
+  const Engine& engine = found->second;
+  return *engine.moves_since >= canary.at && engine.looked - *engine.moved < kStill / 4;
 }
 
 std::map<std::string, std::string> Signals::warnings() const {

@@ -13,8 +13,8 @@
 //   one rank that stands still beside others that move is no progress too.
 //
 // - Full: a canary was not answered in time, but the heartbeat moved meanwhile. That says nothing
-//   against the node, unless its load does not explain that: then it crawls. It takes two looks
-//   at the counters within one canary.
+//   against the node, unless neither a queue nor its load explains that: then it crawls. It takes
+//   two looks at the counters within one canary.
 //
 // - Crawls: a canary took far longer than it used to, and the peers' did not (CanarySpeed).
 //
@@ -71,8 +71,9 @@ class Signals {
   struct Engine {
     double heartbeat = 0;
     std::optional<double> memory;
+    double waiting = 0;
     Time looked;
-    std::optional<Time> moves_since;  // the look before the one that found it moved
+    std::optional<Time> moves_since;  // the look before the newest that found it moved
     std::optional<Time> still_since;  // with work
     std::optional<Time> stuck_since;
     std::optional<Time> moved;  // the newest sample that found it moved

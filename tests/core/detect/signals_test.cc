@@ -132,9 +132,23 @@ TEST(Signals, AFullEngineCrawlsIfItsLoadDoesNotExplainTheWait) {
     for (const char* node : {"a", "b", "c"}) story.asks(node, milliseconds(100));
   }
   const Time asked = story.now;
-  for (int i = 0; i < 3; ++i) story.reads(engine(i, 2, 2));
+  for (int i = 0; i < 3; ++i) story.reads(engine(i, 2, 1));
   story.now = asked;
   EXPECT_EQ(story.asks("a", seconds(20), Outcome::Timeout), Outcome::Crawls);
+}
+
+TEST(Signals, ACanaryBehindLongPromptsFoundAFullEngineAlsoIfTwoLooksFellIntoOneStep) {
+  Story story;
+  for (const char* node : {"a", "b", "c"}) story.asks(node, milliseconds(100));
+  const Time asked = story.now;
+  for (const double memory : {0.1, 0.2}) story.reads(engine(7, 1, 3, memory), seconds(4));
+  story.reads(engine(7, 1, 3, 0.2), seconds(1));
+  const Time looked = std::exchange(story.now, asked);
+  EXPECT_EQ(story.asks("a", seconds(10), Outcome::Timeout), Outcome::Full);
+  story.now = looked;
+  story.reads(engine(7, 1, 3, 0.2));
+  story.now = asked;
+  EXPECT_EQ(story.asks("a", seconds(15), Outcome::Timeout), Outcome::Timeout);
 }
 
 TEST(Signals, AQuickModelDoesNotCrawlByMilliseconds) {

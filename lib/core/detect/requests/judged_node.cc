@@ -127,7 +127,8 @@ bool JudgedNode::probed(const Sample& sample, Outcome counted, const BalancerSet
   canaries_.take(sample, counted);
   if (sample.outcome == Outcome::Pass || counted == Outcome::Crawls)
     time(timing_of(sample), setting);
-  return sample.outcome != Outcome::Pass || breaker_.is_open() || newly_fails;
+  const bool fails = canaries_.worst(at)->says > CanaryRecord::Says::Passes;
+  return fails || breaker_.is_open() || newly_fails;
 }
 
 void JudgedNode::find(const BalancerSetting& setting, Time now) {

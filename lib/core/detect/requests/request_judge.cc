@@ -137,9 +137,18 @@ std::optional<Loss> RequestJudge::ended(const std::string& server, const EndedRe
     const bool fails =
         request.ending == Ending::Failed || request.ending == Ending::Cut ||
         (request.ending == Ending::Refused && node->found().errors.level > TestFinding::None);
-    poll_now_ = poll_now_ || (fails && !node->found().errors.common);
+    if (fails && !node->found().errors.common) poll_for_failure(at);
   }
   return node->ended(request, setting_, calls_, at);
+}
+
+/// Where errors are usual, the polls must not follow each other without a pause.
+void RequestJudge::poll_for_failure(Time at) {
+  constexpr std::size_t kPerSecond = 10;
+  std::erase_if(failure_polls_, [at](Time asked) { return at - asked >= std::chrono::seconds(1); });
+  if (failure_polls_.size() == kPerSecond) return;
+  failure_polls_.push_back(at);
+  poll_now_ = true;
 }
 
 void RequestJudge::probed(const std::string& server, const Sample& sample, Outcome counted) {

@@ -68,6 +68,7 @@ class RequestJudge {
  private:
   JudgedNode* node_at(const std::string& server);
   void choose_peers();
+  void poll_for_failure(Time at);
   void learn_timeout(const DirectorLook& look);
   void spare_peers(JudgedNode& node, Time at) const;
   bool may_divert(const std::string& server, bool suspected, bool needs_reload, Time at);
@@ -83,6 +84,7 @@ class RequestJudge {
   std::set<std::string> diverting_;  // servers
   std::deque<Time> reloads_;         // the diversions of the last minute
   Time distrust_until_;              // some models repeat themselves now and then
+  std::deque<Time> failure_polls_;   // of the last second
   ProbeCalls calls_;
   bool poll_now_ = false;
   bool probes_fail_ = false, has_open_breaker_ = false, has_pause_ = false;

@@ -97,6 +97,16 @@ TEST_F(ProbesFail, AHangIsFoundAlsoBeyondTheEndOfAListThatIsCutOff) {
   EXPECT_EQ(after(seconds(2), "bc").suspected, DivertCause::Waiting);
 }
 
+TEST_F(ProbesFail, FailuresCallForAtMostTenPollsASecond) {
+  int polls = 0;
+  for (int i = 0; i < 2000; ++i) {
+    now = now + milliseconds(1);
+    judge.ended("a", {.ending = Ending::Failed, .speaks = true}, true, now);
+    if (judge.take_poll_now()) ++polls;
+  }
+  EXPECT_EQ(polls, 20);
+}
+
 TEST_F(ProbesFail, AGetSpeaksForNobody) {
   probe(Outcome::Timeout);
   complete("a", milliseconds(1), false);
