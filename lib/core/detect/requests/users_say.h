@@ -1,5 +1,5 @@
+// UsersSay: what the request judge tells the probes of a node.
 #pragma once
-
 #include <cstdint>
 #include <string>
 

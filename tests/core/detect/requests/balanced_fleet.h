@@ -34,6 +34,20 @@ struct Reply {
 };
 using Fault = std::function<Reply(const Ask&)>;
 
+inline constexpr Reply kHangs{.stalls_after = Duration{0}};
+inline constexpr Reply kFails{.status = 500};
+
+inline Fault at_first_node(Reply reply) {
+  return [reply](const Ask& ask) { return ask.node == 0 ? reply : Reply{}; };
+}
+/// The canary does not see it.
+inline Fault for_users_of_first_node(Reply reply) {
+  return [reply](const Ask& ask) { return ask.node == 0 && !ask.canary ? reply : Reply{}; };
+}
+inline Fault for_streams_of_first_node(Reply reply) {
+  return [reply](const Ask& ask) { return ask.node == 0 && ask.stream ? reply : Reply{}; };
+}
+
 struct Setup {
   bool logged = true;
   bool canary = true;
