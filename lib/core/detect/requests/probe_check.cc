@@ -50,7 +50,8 @@ Evidence ProbeCheck::evidence(const Progress& progress, const SilenceTest& silen
   const double usual = std::max(pause.longest.at(now), peers_serve ? theirs : 0);
   const double patience =
       std::clamp(kPauses * usual, seconds_in(kPatienceMin), seconds_in(kPatienceMax));
-  const Duration ago = now - progress.served_at();
+  const Duration ago =
+      progress.served_at() == Time{} ? Duration::max() : now - progress.served_at();
   const bool in_time =
       ago < (pause.seconds > 0 ? kPatienceMax : kSpeaksFor) && pause.seconds < patience;
   const bool broke = progress.broke_at() >= *since_;
