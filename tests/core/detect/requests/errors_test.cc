@@ -7,7 +7,10 @@
 
 namespace fettle::core::errors_test {
 
-using namespace balanced;
+using balanced::Ask, balanced::Fault, balanced::Fleet, balanced::Reply;
+using balanced::at_first_node, balanced::kFails, balanced::kHangs;
+using balanced::for_users_of_first_node;
+using std::chrono::milliseconds;
 using std::chrono::minutes;
 using std::chrono::seconds;
 
