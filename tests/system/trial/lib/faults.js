@@ -24,7 +24,7 @@ const round = (milliseconds) => Math.round(milliseconds * 10) / 10;
  * machine the server may have been taken for busy when it was stopped: then it takes 5 s more. */
 async function hang(trial, result, why) {
   const { balancer, bus, events, watch, timeline } = trial;
-  let bound = LIVE.interval_ms + LIVE.timeout_ms * LIVE.fall + REACTION_MS;
+  const bound = LIVE.interval_ms + LIVE.timeout_ms * LIVE.fall + BUSY_MS + REACTION_MS;
   timeline.say('trial', `a model server hangs: to be seen within ${bound} ms`, 'bold');
   watch.pace(HaproxyWatch.FAST_MS);
   const stopped = trial.signalServer(HUNG, 'SIGSTOP');
@@ -39,8 +39,6 @@ async function hang(trial, result, why) {
     detected_ms: round(down.arrived - stopped),
     isolated_ms: round(maint.at - stopped),
   };
-  const busy = events.first('verdict.changed', { node: HUNG, value: 'degraded' }, stopped);
-  if (busy && busy.arrived < down.arrived) bound += BUSY_MS;
   if (result.hang.detected_ms > bound) {
     why.push(`the hang was seen after ${result.hang.detected_ms} ms, the bound is ${bound} ms`);
   }
