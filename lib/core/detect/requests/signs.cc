@@ -58,7 +58,10 @@ Canary canary_sign(const NodeFindings& node, const CircuitBreaker& breaker) {
   }
   if (says != Says::Passes) return Canary::Objects;
   if (node.slowness.slow_until <= breaker.since()) return Canary::Passes;
-  return node.slowness.times >= kDivertsAtTimes ? Canary::Objects : Canary::CannotTell;
+  // A canary without a past is not timed, and older responses do not show the speed of now.
+  const bool is_slow =
+      node.slowness.times >= kDivertsAtTimes && node.slowness.slow_until >= node.canary->began;
+  return is_slow ? Canary::Objects : Canary::CannotTell;
 }
 
 bool has_recovered(const NodeFindings& node, const CircuitBreaker& breaker, Canary canary) {
