@@ -49,4 +49,16 @@ inline constexpr std::uint32_t kGateObserve = 3;
 /// (detect/requests/request_judge.h).
 inline constexpr std::uint32_t kGateRequestJudge = 3;
 
+/// A node that does not serve has a next act, or an operator is alerted (repair/next/next_act.h).
+inline constexpr std::uint32_t kGateNoDeadEnd = 3;
+
+/// An alert is short, and tells of open faults only (paging/page_text.h).
+inline constexpr std::uint32_t kGateShortAlerts = 3;
+
+/// An optional check goes to one node first, and rests once a node hangs or dies of it.
+inline constexpr std::uint32_t kGateSafeChecks = 3;
+
+/// A proven hang ends the node's requests at its load balancers.
+inline constexpr std::uint32_t kGateEndRequests = 3;
+
 }  // namespace fettle::core

@@ -1,7 +1,6 @@
 #include "core/paging/page_text.h"
 
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -36,17 +35,6 @@ std::string one_line(const std::string& text) { return beginning(printable(text)
 
 std::string count(std::size_t number, const std::string& noun) {
   return std::to_string(number) + " " + noun + (number == 1 ? "" : "s");
-}
-
-/// `11:02 UTC`, with its date if that is not the day of `today`; `exact`: with the seconds.
-std::string clock(WallTime time, WallTime today, bool exact = false) {
-  constexpr std::size_t kDate = 10;  // of `2026-01-01T11:02:00.000Z`
-  constexpr std::size_t kHour = 11;
-  const std::size_t size = exact ? 8 : 5;
-  const std::string text = to_string(time);
-  const std::string date = text.substr(0, kDate);
-  const std::string day = date == to_string(today).substr(0, kDate) ? "" : date + " ";
-  return day + text.substr(kHour, size) + " UTC";
 }
 
 /// The probe whose looks led to the verdict; empty if nobody says so any more.
@@ -152,7 +140,7 @@ std::string breaker_sentence(const State& state, const Incident& incident) {
   if (hold == next->holds.end()) return "";
   const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(hold->until - state.now);
   const WallTime until{state.wall.ms + left.count()};
-  return " The playbook " + hold->reason + " until " + clock(until, state.wall) + ".";
+  return " The playbook " + hold->reason + " until " + clock_time(until, state.wall) + ".";
 }
 
 std::string crash_sentence(const State& state, const Incident& incident, const NodeState& node) {
@@ -270,8 +258,8 @@ std::string who_serves(const State& state, const std::string& service) {
 std::string freeze_sentence(const State& state, const std::set<std::string>& services) {
   for (const FreezeState& freeze : state.freezes) {
     if (!freeze.service.empty() && !services.contains(freeze.service)) continue;
-    return " Fettle does nothing about it: frozen until " + clock(freeze.wall_until, state.wall) +
-           " by " + freeze.by + ".";
+    return " Fettle does nothing about it: frozen until " +
+           clock_time(freeze.wall_until, state.wall) + " by " + freeze.by + ".";
   }
   return "";
 }
@@ -326,16 +314,6 @@ std::string drill_sentence(const State& state, const std::set<IncidentId>& page)
 }
 
 }  // namespace
-
-std::string in_words(Duration duration) {
-  constexpr std::array<std::pair<std::int64_t, const char*>, 3> kUnits{
-      {{86'400, "day"}, {3'600, "hour"}, {60, "minute"}}};
-  const std::int64_t seconds = std::chrono::duration_cast<std::chrono::seconds>(duration).count();
-  for (const auto& [size, noun] : kUnits) {
-    if (seconds >= size) return count(static_cast<std::size_t>(seconds / size), noun);
-  }
-  return count(static_cast<std::size_t>(std::max<std::int64_t>(seconds, 0)), "second");
-}
 
 Severity severity_of(const State& state, const std::set<IncidentId>& page) {
   const Open open = open_of(state, page);
@@ -401,8 +379,8 @@ std::string resolved_text(const State& state, const std::set<IncidentId>& page) 
     const Duration length = std::chrono::milliseconds(to.ms - from.ms);
     const bool exact = length < std::chrono::minutes(2);
     return one.ended + ". The fault lasted " + in_words(length) + " (" +
-           clock(from, state.wall, exact) + " to " + clock(to, state.wall, exact) + ")." + times +
-           loss_sentence(one.lost);
+           clock_time(from, state.wall, exact) + " to " + clock_time(to, state.wall, exact) + ")." +
+           times + loss_sentence(one.lost);
   });
   return one_line(text);
 }
@@ -412,7 +390,7 @@ std::string reminder_text(const State& state, const std::vector<std::string>& no
                                        : "A person keeps these servers out of traffic: ";
   for (std::size_t i = 0; i < nodes.size() && i < kNamedMax; ++i) {
     const WallTime since = state.nodes.at(nodes[i]).admin_since;
-    text += (i == 0 ? "" : ", ") + nodes[i] + " since " + clock(since, state.wall);
+    text += (i == 0 ? "" : ", ") + nodes[i] + " since " + clock_time(since, state.wall);
   }
   if (nodes.size() > kNamedMax) {
     text += " and " + std::to_string(nodes.size() - kNamedMax) + " more";

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/state/state.h"
+#include "core/state/time_words.h"
 
 namespace fettle::core {
 
@@ -22,8 +23,5 @@ std::string resolved_text(const State& state, const std::set<IncidentId>& page);
 
 /// That a person keeps these nodes out of traffic.
 std::string reminder_text(const State& state, const std::vector<std::string>& nodes);
-
-/// `4 minutes`: the largest unit of which there is one, rounded down.
-std::string in_words(Duration duration);
 
 }  // namespace fettle::core

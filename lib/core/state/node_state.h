@@ -1,0 +1,165 @@
+// NodeState: what the replicated engine knows of one node, as plain data.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "core/model/diversion.h"
+#include "core/model/model.h"
+#include "core/model/sample.h"
+#include "core/model/time.h"
+#include "core/model/words.h"
+
+namespace fettle::core {
+
+/// One observer's opinion as the engine keeps it; `since` is engine time.
+struct HeldOpinion {
+  std::string incarnation;
+  std::uint64_t sequence = 0;
+  std::vector<ClassOpinion> classes;
+  Time at;  // when it was committed
+  WallTime wall_at;
+};
+
+/// What a quorum held of a question; it stands until another one does.
+struct HeldAnswer {
+  Verdict verdict = Verdict::Unknown;
+  Outcome cause = Outcome::Pass;
+  friend bool operator==(const HeldAnswer&, const HeldAnswer&) = default;
+};
+
+/// Who decided an admin state, so that Fettle undoes only what it set.
+enum class Owner : std::uint8_t { Nobody, Fettle, Person };
+constexpr Owner enum_last(Owner) { return Owner::Person; }
+constexpr std::string_view to_string(Owner owner) {
+  return owner == Owner::Fettle ? "fettle" : owner == Owner::Person ? "person" : "nobody";
+}
+
+/// A node's usual share of the requests, in percent.
+inline constexpr std::uint32_t kWholeShare = 100;
+
+/// What one director host holds of a node's server: under which process of the director, the state
+/// found before Fettle acted there, the state set since.
+struct ServerHold {
+  std::string process;
+  ServerAdmin found = ServerAdmin::Ready;
+  ServerAdmin set = ServerAdmin::Ready;
+};
+/// A node gets less than its usual share of requests there.
+struct GivenShare {
+  std::string process;        // another one may have forgotten it
+  std::uint32_t percent = 0;  // 0: not known
+};
+
+/// Planned work on a node (core/maintenance.h).
+struct PlannedWork {
+  std::string by;
+  std::string reason;
+  Time until = kNever;
+  std::optional<RunId> run;  // that takes the node out
+  std::string kept_out;      // why a person held it out before; empty: nobody did
+  bool left = false;         // the node is out of traffic for it
+  bool was_down = false;     // since then
+  Time well_since;           // healthy since; zero: it is not
+};
+
+/// How the canary of a node stands (core/canaries.h).
+struct CanaryStand {
+  enum class How : std::uint8_t {
+    Unknown,
+    Passes,  // at a quorum
+    Called,  // somebody saw it fail just now, and the others are asked
+    Fails,   // at a quorum, with an answer that is none
+    Silent   // at a quorum: no answer in time
+  };
+  How how = How::Unknown;
+  bool answers = false;  // it is silent, but users get answers
+  friend bool operator==(const CanaryStand&, const CanaryStand&) = default;
+};
+constexpr CanaryStand::How enum_last(CanaryStand::How) { return CanaryStand::How::Silent; }
+/// How many of a service's nodes stand like that.
+struct Canaries {
+  std::uint32_t passes = 0, called = 0, fails = 0, silent = 0, answers = 0;
+  friend bool operator==(const Canaries&, const Canaries&) = default;
+};
+
+struct NodeState {
+  std::string service;
+  std::uint32_t place = 0;           // among the nodes of its service, as the spec has them
+  NodeRole role = NodeRole::Active;  // now: it may have taken another one's place, or lost its own
+  std::string stands_for;            // until that node is well again; empty: it does not
+  std::uint64_t version = 0;  // the rollout (its number) that brought what runs there; 0: none did
+  std::uint64_t drilled = 0;  // the log index at which a drill broke it last
+  std::uint64_t watch_revision = 0;
+  std::vector<std::string> observers;
+  /// Who looks where nobody else can: the member on its host, those at its directors. An empty
+  /// list: only a lost member could.
+  std::map<From, std::vector<std::string>> on_site;
+  bool in_turn = false;  // all is well: a probe that is asked in turn is asked by one at a time
+  std::map<std::string, HeldOpinion> opinions;  // by member
+  std::map<Question, HeldAnswer> answers;
+  Verdict verdict = Verdict::Unknown;
+  Outcome cause = Outcome::Pass;  // of the verdict
+  Question cause_of;              // whose answer it is
+  std::string reason;             // `connection refused at 10.0.0.11:8000 (2 of 3 observers)`
+  WallTime since;                 // of the verdict
+  Time verdict_at;
+  Index verdict_index;
+  Time start_until;     // until then people are not told that it does not answer (engine time)
+  bool proven = false;  // it was healthy once at its present address, port and paths
+  CanaryStand canary;
+  bool canary_passed = false;  // the same, of the canary that it is asked now
+  bool busy = false;           // its health checks time out, but it answers requests
+  /// Its canary gets no answer, and those of its peers do. For a minute its users' answers outweigh
+  /// that, until `mute_at`; then nothing speaks for it.
+  bool mute = false;
+  Time mute_at = kNever;
+  WallTime watched_since;  // at this address, port and paths
+  Admin admin = Admin::InService;
+  Owner owner = Owner::Nobody;
+  WallTime admin_since;
+  Time out_until = kNever;   // a person's word that it stays out ends then
+  RunId out_by{0};           // the planned restart that has it out; 0: none
+  bool halted = false;       // Fettle has stopped parts of it, and not started all of them
+  bool wanted_back = false;  // a person wants it back in traffic once it is healthy
+  /// What each director host is expected to hold, by our last act or by adoption of a person's.
+  std::map<std::string, ServerHold> holds;
+  std::map<std::string, GivenShare> shares;  // by director host; where it is not there, as usual
+  /// Director hosts that missed an act or lost it in a restart: brought to the wanted state first.
+  std::set<std::string> pending_hosts;
+  Index traffic_index;  // of the last entry that decided or closed a traffic act, or adopted one
+  std::optional<IncidentId> incident;
+  std::optional<IncidentId> last_incident;  // the open one, or the newest that is resolved
+  Time reminded;                            // of a node that a person keeps out; zero: it is not
+  bool isolation_in_doubt = false;          // an isolate may have been done: limits count it
+  bool restoration_in_doubt = false;        // a restore may have been done: re-assert
+  std::uint32_t relapses = 0;               // within kRelapseWindow of the last isolation
+  Time isolated_time;
+  Time cut_short;            // a restart of it was stopped half-way then
+  Index cut_short_by;        // the entry that had begun that restart
+  Time blind_since;          // a quorum could not look since then; zero: it could
+  Time unsent_since;         // a director sends it nothing though it is healthy; zero: all do
+  std::uint32_t undone = 0;  // times that an agent check put it back while it is to be out
+  std::optional<PlannedWork> work;
+  bool waits = false;      // for others: limits or a condition hold back what it needs
+  Time weigh_at = kNever;  // something that holds an act on it back ends then
+  bool from_copy = false;  // no director has shown it since the group was recovered from a copy
+  /// Since when it would be down if waiting were proof of a hang (core/hangs.h); zero: it is not.
+  Time stalled_at;
+  Time hung_at = kNever;  // then it has waited long enough, unless a load balancer knows better
+  /// Its canary has timed out. Until then slowness alone notifies nobody; zero: it has not.
+  Time waits_until;
+  bool death_counted = false;               // it is down, and State::canary_deaths counts that
+  Conviction convicted = Conviction::None;  // at one of its load balancers
+  /// What the verdict rests on, if a host reported it. It outlasts that host's loss, as by a
+  /// reboot.
+  HostReport fault{};
+};
+
+}  // namespace fettle::core
