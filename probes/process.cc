@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "base/text.h"
+#include "core/detect/engine_reading.h"
 #include "core/detect/idle_processes.h"
+#include "core/detect/preparation.h"
 #include "io/loop/one_answer.h"
 #include "io/net/knock.h"
 #include "probes/host/gpus.h"
@@ -80,6 +82,7 @@ class ProcessProbe final : public Probe {
       served_ = false;
       port_was_closed_ = false;
       idle_ = {};
+      preparation_ = {};
     }
     std::optional<core::EndedProcess> ended;  // the latest
     core::Time ended_at;
@@ -119,9 +122,11 @@ class ProcessProbe final : public Probe {
       sample.cpu += usage.cpu;
       sample.disk_reads += usage.disk_reads;
       sample.stopped = sample.stopped || usage.stopped;
+      sample.compiles = sample.compiles || usage.compiles;
       memory_bytes_ += usage.memory_bytes;
       if (!usage.details) continue;
       sample.waits_for_disk = sample.waits_for_disk || usage.details->waits_for_disk;
+      sample.runnable = sample.runnable || usage.details->runnable;
       nvidia = nvidia || usage.details->nvidia;
     }
     if (std::exchange(sampled_at_, sample.at) == sample.at || sample.at == core::kNever) return;
@@ -132,6 +137,7 @@ class ProcessProbe final : public Probe {
     if (gpu_use_ == GpuUse::Busy) sample.gpu = core::ProcessSample::Gpu::Busy;
     add_work(sample);
     if (idle_.take(sample) && context_.send_canary) context_.send_canary(node_.name());
+    preparation_.take(sample, idle_.has_work());
     for (const auto& part : processes_->parts()) part->want_details(idle_.needs_details());
   }
 
@@ -188,6 +194,7 @@ class ProcessProbe final : public Probe {
                      {"processes", static_cast<double>(processes_->pids().size())},
                      {"memory", static_cast<double>(memory_bytes_)},
                      {"idle", std::chrono::floor<std::chrono::seconds>(idle_.idle_for())},
+                     {core::kPreparing, preparation_.explains_waiting()},
                      {"gpu", std::string(gpu_use_ == GpuUse::NoGpu  ? "none"
                                          : gpu_use_ == GpuUse::Busy ? "busy"
                                          : gpu_use_ == GpuUse::Idle ? "idle"
@@ -212,6 +219,7 @@ class ProcessProbe final : public Probe {
   bool port_was_closed_ = false;
   core::ProcessExit exit_;
   core::IdleProcesses idle_;
+  core::Preparation preparation_;
   core::Time sampled_at_ = core::kNever;
   std::uint64_t memory_bytes_ = 0;
   GpuUse gpu_use_ = GpuUse::Unknown;

@@ -16,7 +16,6 @@ engines:
         interval: 5s
         fall: 1
         rise: 1
-        longest_prefill: 30s
         heartbeat: "vllm:iteration_tokens_total_count"
         running: "vllm:num_requests_running"
         waiting: "vllm:num_requests_waiting"

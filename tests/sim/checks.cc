@@ -293,6 +293,9 @@ void Checks::first_applied(Index index, const core::Engine& engine, const core::
   decisions_.applied(index, engine, applied, entry, forced_);
   requests_.applied(engine, applied, entry);
   if (!requests_.violation().empty()) broken(requests_.violation());
+  if (const std::string dead_end = dead_ends_.check(engine); !dead_end.empty()) {
+    broken(dead_end + " At index " + std::to_string(index.value));
+  }
   for (const core::Effect& effect : applied.effects) {
     if (const auto* told = std::get_if<core::effect::Happened>(&effect)) {
       happened(index, told->event, engine);

@@ -15,6 +15,7 @@
 #include "tests/sim/counts.h"
 #include "tests/sim/decisions.h"
 #include "tests/sim/request_checks.h"
+#include "tests/support/dead_ends.h"
 
 namespace fettle::sim {
 
@@ -132,6 +133,7 @@ class Checks {
   Counts& counts_;
   Decisions decisions_;
   RequestChecks requests_;
+  core::DeadEnds dead_ends_;
 };
 
 }  // namespace fettle::sim

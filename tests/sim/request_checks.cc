@@ -51,7 +51,8 @@ bool acts_after_diversion(const core::Applied& applied) {
 }
 
 bool is_down_for_users(const core::NodeState& node) {
-  return node.verdict == core::Verdict::Down && node.cause_of == core::kUsers;
+  return node.verdict == core::Verdict::Down && node.cause_of == core::kUsers &&
+         node.cause != core::Outcome::NoProgress;
 }
 
 /// Its restart waits for its requests.
@@ -265,6 +266,14 @@ void RequestChecks::check_hang(const core::State& state, const std::string& name
   const bool stalled = core::is_stalled(node);
   if (!std::exchange(past.stalled, stalled) && stalled) ++counts_[Count::Stalls];
   const bool down = node.verdict == core::Verdict::Down;
+  const bool by_users = node.cause_of == core::kUsers && node.cause == core::Outcome::NoProgress;
+  if (down && by_users && past.verdict != core::Verdict::Down && !said.hung) {
+    broken(name + " is down because its users wait, without proof of a hang");
+  }
+  if (stalled && by_users && said.hung && state.level >= core::kGateNoDeadEnd &&
+      is_all_weighed(state)) {
+    broken(name + " is proven to hang by its users' requests, and is only stalled");
+  }
   const bool silent = node.cause_of == core::kCanary && node.cause == core::Outcome::Timeout;
   if (down && silent && past.verdict != core::Verdict::Down) {
     ++counts_[Count::HangsProven];

@@ -16,6 +16,8 @@ inline constexpr const char* kMemory = "kv";
 inline constexpr const char* kAsleep = "asleep";
 /// Requests that the director on this host has there, if the node answers none of them.
 inline constexpr const char* kGiven = "given";
+/// Of the probe `process`: Findings::preparing.
+inline constexpr const char* kPreparing = "preparing";
 
 /// Nothing: the sample is of another probe, or the engine has no such number.
 inline std::optional<double> engine_reading(const Sample& sample, const char* name) {

@@ -6,7 +6,7 @@ namespace fettle::core {
 namespace {
 
 /// A node that is down is probed more often, which must not end the proof.
-constexpr int kIdleCpuFactorWhileHung = 3;
+constexpr int kIdleCpuFactorWhileHung = 2;
 /// Readings between samples that are closer together are too coarse to show busy processes.
 constexpr Duration kSampleGapMin = std::chrono::milliseconds(500);
 constexpr Duration kIdleSuspectFor = std::chrono::seconds(3);
@@ -24,7 +24,7 @@ bool IdleProcesses::take(const ProcessSample& sample) {
   follow_usage(sample);
   last_ = sample;
 
-  const bool work = has_work(sample);
+  const bool work = finds_work(sample);
   if (sample.canary_responded >= work_since_) work_since_ = kNever;
   track_since(work_since_, work, sample.at);
   if (work) worked_at_ = sample.at;
@@ -50,7 +50,9 @@ void IdleProcesses::follow_usage(const ProcessSample& sample) {
   const bool computes = cores_ >= kBusyCores && (rested_ || sample.requests_run);
   seen_busy_ = seen_busy_ || (last_.port_open && (computes || gpu_busy));
 
-  if (!follows || gpu_busy || sample.waits_for_disk || sample.disk_reads != last_.disk_reads) {
+  runnable_ = sample.runnable ? std::min(runnable_ + 1, kRunnableSamples) : 0;
+  const bool reads = sample.waits_for_disk || sample.disk_reads != last_.disk_reads;
+  if (!follows || gpu_busy || reads || runnable_ == kRunnableSamples) {
     used_.clear();
     idle_since_ = sample.at;
   }
@@ -64,7 +66,7 @@ void IdleProcesses::follow_usage(const ProcessSample& sample) {
 
 /// What others say is void once this member's canary has got a response: a request may only wait
 /// for a slow client, and a report may be out of date.
-bool IdleProcesses::has_work(const ProcessSample& sample) {
+bool IdleProcesses::finds_work(const ProcessSample& sample) {
   track_since(requests_wait_since_, sample.requests_wait, sample.at);
   track_since(reported_since_, sample.work_reported, sample.at);
   const auto stands = [&](Time since) {

@@ -20,6 +20,8 @@ struct ProcessSample {
   Duration cpu{0};  // used so far
   std::uint64_t disk_reads = 0;
   bool waits_for_disk = false;
+  bool runnable = false;  // a thread runs, or waits for a core
+  bool compiles = false;  // a process is a compiler
   Gpu gpu = Gpu::Unknown;
   bool stopped = false;    // one of the processes
   bool port_open = false;  // it has accepted a connection since the start
@@ -35,8 +37,11 @@ class IdleProcesses {
  public:
   static constexpr Duration kIdleFor = std::chrono::seconds(20);
   static constexpr Duration kWorkFor = std::chrono::seconds(10);
-  /// The CPU time within kIdleFor that still is idle: a front process responds to probes.
-  static constexpr Duration kIdleCpu = std::chrono::milliseconds(100);
+  /// The CPU time within kIdleFor that still is idle: a front process responds to probes. vLLM's
+  /// takes about 10 ms for each, and is asked several times a second while it is suspected.
+  static constexpr Duration kIdleCpu = std::chrono::seconds(1);
+  /// On a crowded host a busy thread may get less. It is runnable in so many samples in a row.
+  static constexpr int kRunnableSamples = 3;
   static constexpr double kBusyCores = 0.5;
   static constexpr Duration kEndsWithoutWork = std::chrono::seconds(30);
   /// A report of work from before the processes fell idle may be about a long response that is
@@ -50,6 +55,8 @@ class IdleProcesses {
   [[nodiscard]] bool take(const ProcessSample& sample);
 
   [[nodiscard]] bool is_hung() const { return hung_; }
+  /// The node has work that waits, as of the last sample.
+  [[nodiscard]] bool has_work() const { return work_since_ != kNever; }
   /// Whether the next samples need `waits_for_disk` and a known `gpu`, which cost more to read.
   [[nodiscard]] bool needs_details() const { return hung_ || suspect_since_ != kNever; }
   [[nodiscard]] Duration idle_for() const { return last_.at - idle_since_; }
@@ -63,13 +70,14 @@ class IdleProcesses {
   };
 
   void follow_usage(const ProcessSample& sample);
-  bool has_work(const ProcessSample& sample);
+  bool finds_work(const ProcessSample& sample);
   bool asks_for_canary(const ProcessSample& sample);
 
   ProcessSample last_;
   std::deque<Used> used_;  // since idle_since_, and for about kIdleFor at most
   Time idle_since_;
   double cores_ = 0;
+  int runnable_ = 0;     // samples in a row
   bool rested_ = false;  // with an open port, so their start-up is over
   bool seen_busy_ = false;
   Time requests_wait_since_ = kNever;

@@ -122,6 +122,13 @@ Outcome Judge::under_load(const ProbeState& probe, Outcome ruled, Outcome seen) 
   return ruled == Outcome::Timeout ? Outcome::Full : ruled;
 }
 
+/// After a death, whatever responds is a new process.
+void Judge::follow_process(NodeState& node, ProbeState& probe, Outcome outcome) {
+  if (outcome == Outcome::Pass) probe.process_passed = true;
+  if (!is_death(outcome) || is_canary(probe.spec.question())) return;
+  for (ProbeState& one : node.probes) one.process_passed = false;
+}
+
 /// True: they have changed.
 bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& sample, Outcome outcome,
                           bool loaded) {
@@ -140,8 +147,12 @@ bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& samp
   const auto status = sample.readings.find("status");
   now.unavailable = outcome == Outcome::BadStatus && status != sample.readings.end() &&
                     status->second == Value(kUnavailable);
+  follow_process(node, probe, sample.outcome);
+  now.has_served = now.unavailable && probe.process_passed;
   // Its grade stays bad until `rise` probes have passed.
   if (outcome == Outcome::Pass && is_bad(probe.grade)) now.unavailable = probe.findings.unavailable;
+  const auto preparing = sample.readings.find(kPreparing);
+  now.preparing = preparing != sample.readings.end() && preparing->second == Value(true);
   now.bad_response = canary && outcome == Outcome::BadBody && sample.outcome == outcome;
   const bool engine_moved = canary && sample.outcome == Outcome::Timeout &&
                             (outcome == Outcome::Full || outcome == Outcome::Crawls);
@@ -329,8 +340,9 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
       opinion.grade = probe.grade;
       opinion.outcome = probe.outcome;
       opinion.probe = is_bad(probe.grade) ? probe.spec.name : "";
-      opinion.findings =
-          is_bad(probe.grade) ? probe.findings : Findings{.queued = probe.findings.queued};
+      opinion.findings = is_bad(probe.grade) ? probe.findings
+                                             : Findings{.queued = probe.findings.queued,
+                                                        .preparing = probe.findings.preparing};
       opinion.host.text = probe.host.text;
       opinion.host.remedy = probe.host.remedy;
       began = probe.grade_began;

@@ -112,10 +112,11 @@ class Judge {
     Time grade_began;                // first sample of the streak that led to the grade
     std::optional<Time> passed;      // its newest sample that did
     bool ever_passed = false;
-    bool doubts = false;     // a director saw no progress: canaries are to tell
-    bool looks_bad = false;  // the last look that could look failed, doubted or not
-    Findings findings{};     // of its newest failure
-    HostReport host{};       // of its newest sample; the fault of its newest failure
+    bool process_passed = false;  // since the node was last seen dead
+    bool doubts = false;          // a director saw no progress: canaries are to tell
+    bool looks_bad = false;       // the last look that could look failed, doubted or not
+    Findings findings{};          // of its newest failure
+    HostReport host{};            // of its newest sample; the fault of its newest failure
     AgreementReport agreement{};
   };
   struct NodeState {
@@ -142,6 +143,7 @@ class Judge {
   bool is_under_load(const NodeState& node, const ProbeState& probe, const Sample& sample,
                      Outcome seen, Duration loop_lag);
   static Outcome under_load(const ProbeState& probe, Outcome ruled, Outcome seen);
+  static void follow_process(NodeState& node, ProbeState& probe, Outcome outcome);
   bool note_findings(NodeState& node, ProbeState& probe, const Sample& sample, Outcome outcome,
                      bool loaded);
   static bool note_host(ProbeState& probe, const Sample& sample, Outcome outcome);

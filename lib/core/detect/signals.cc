@@ -53,7 +53,7 @@ Outcome Signals::outcome(const std::string& service, const Question& question, c
   const bool gone = is_death(seen);
   if (gone || (is_canary(question) && seen != Outcome::Timeout)) {
     const auto engine = engines_.find(sample.node);
-    if (engine != engines_.end()) engine->second.stood = false;
+    if (engine != engines_.end()) engine->second.stood = engine->second.owes_canary = false;
   }
   return is_canary(question) ? canary(service, sample, seen) : seen;
 }
@@ -62,7 +62,11 @@ Outcome Signals::canary(const std::string& service, const Sample& sample, Outcom
   in_vain_[sample.node] = seen == Outcome::Timeout;
   if (seen == Outcome::Pass) return speeds_[service].crawls(sample) ? Outcome::Crawls : seen;
   if (seen != Outcome::CannotProbe && sleeps(sample.node)) return Outcome::Nothing;
-  if (seen != Outcome::Timeout || !moves(sample)) return seen;
+  if (seen != Outcome::Timeout) return seen;
+  if (const auto engine = engines_.find(sample.node); engine != engines_.end()) {
+    engine->second.owes_canary = engine->second.moves_since < sample.at;
+  }
+  if (!moves(sample)) return seen;
   // Behind other requests it shows nothing of the node's speed.
   const bool queued = engines_.at(sample.node).waiting > 1;
   return !queued && speeds_[service].crawls(sample) ? Outcome::Crawls : Outcome::Full;
@@ -92,7 +96,8 @@ Outcome Signals::progress(const Sample& sample) {
     }
     const bool has_work = running > 0 || waiting > 0 || given > 0;
     if (!still) engine.still_since.reset();
-    follow(engine.still_since, has_work, sample.at);
+    engine.owes_canary = engine.owes_canary && still;
+    follow(engine.still_since, has_work || engine.owes_canary, sample.at);
     rests = still && !has_work;
     engine.heartbeat = *heartbeat;
   } else {
@@ -107,7 +112,7 @@ Outcome Signals::progress(const Sample& sample) {
     engine.still_since.reset();
     engine.stuck_since.reset();
     engine.ranks.clear();
-    engine.stood = false;
+    engine.stood = engine.owes_canary = false;
     return Outcome::Asleep;
   }
   const auto lasts = [&](const std::optional<Time>& since, Duration length) {
@@ -153,9 +158,7 @@ Findings Signals::frozen(const std::string& node, const Options& options) const 
   const auto found = engines_.find(node);
   if (found == engines_.end()) return {};
   const Engine& engine = found->second;
-  const auto option = options.find("longest_prefill");
-  const auto* declared = option == options.end() ? nullptr : std::get_if<Duration>(&option->second);
-  const Duration prefill = declared == nullptr ? kLongestPrefill : *declared;
+  const Duration prefill = longest_prefill_in(options).value_or(kHangsAfterNoProgress);
   return {.frozen = engine.still_since && engine.looked - *engine.still_since >= prefill,
           .rank_frozen = a_rank_stands(engine, prefill)};
 }

@@ -3,14 +3,15 @@
 // (progress), and a canary, which is a question like a user's (quality).
 //
 // - No progress: the engine's heartbeat did not move for kStill, and each look in that time found
-//   work: requests that run or wait there, or requests at this host's director of which the node
-//   answers none. While it reads a long prompt the memory that it uses grows, and the heartbeat may
-//   rest. Or, for kStuck: requests wait, none runs, and none uses memory.
+//   work: requests that run or wait there, requests at this host's director of which the node
+//   answers none, or a canary that timed out; an engine's gauges may be stale. While it reads a
+//   long prompt the memory that it uses grows, and the heartbeat may rest. Or, for kStuck: requests
+//   wait, none runs, and none uses memory.
 //   It lasts until the heartbeat moves, the process is gone or a canary gets a response: that the
 //   clients gave up, or that the counters cannot be read any more, is no good news.
 //
-// - Frozen: no progress for the probe's `longest_prefill`. Where an engine counts each rank apart,
-//   one rank that stands still beside others that move is no progress too.
+// - Frozen: no progress for the probe's `longest_prefill`, or else for kHangsAfterNoProgress. Where
+//   an engine counts each rank apart, one that stands still beside others that move counts too.
 //
 // - Full: a canary was not answered in time, but the heartbeat moved meanwhile. That says nothing
 //   against the node, unless neither a queue nor its load explains that: then it crawls. It takes
@@ -44,7 +45,6 @@ class Signals {
  public:
   static constexpr Duration kStill = std::chrono::seconds(10);
   static constexpr Duration kStuck = std::chrono::seconds(30);
-  static constexpr Duration kLongestPrefill = std::chrono::minutes(1);  // unless the probe says
   /// A node that crawls must do so for this long: a batch of long requests looks the same.
   static constexpr Duration kCrawlsFor = std::chrono::seconds(30);
   static constexpr Duration kWorksFor = std::chrono::minutes(1);
@@ -78,6 +78,8 @@ class Signals {
     std::optional<Time> stuck_since;
     std::optional<Time> moved;  // the newest sample that found it moved
     bool stood = false;         // it made no progress, and there is no good news since
+    bool owes_canary =
+        false;  // one has timed out, and the heartbeat has not moved since it was sent
     bool asleep = false;
     std::map<std::string, Rank> ranks;
   };

@@ -4,13 +4,21 @@
 
 #include "base/check.h"
 #include "core/health/host_reports.h"
+#include "core/health/observed.h"
+#include "core/health/serving.h"
 #include "core/health/standing.h"
 
 namespace fettle::core {
 namespace {
 
-Duration hang_after_of(const ServiceSpec& service) {
-  return service.hang_after > Duration{0} ? service.hang_after : kHangAfter;
+std::optional<Duration> longest_prefill_of(const ServiceSpec& service) {
+  const auto probe = std::ranges::find(service.probes, kProgress, &ProbeSpec::question);
+  return probe == service.probes.end() ? std::nullopt : longest_prefill_in(probe->options);
+}
+
+bool says_503(const State& state, const ServiceSpec& service, const NodeState& node) {
+  return node.cause == Outcome::BadStatus &&
+         quorum_finds(state, service, node, node.cause_of, &Findings::unavailable);
 }
 
 bool is_canary_silent(const NodeState& node) {
@@ -49,6 +57,28 @@ bool only_probes_wait(const State& state, const ServiceSpec& service, const std:
 
 }  // namespace
 
+Duration hang_after_of(const ServiceSpec& service) {
+  return service.hang_after > Duration{0} ? service.hang_after : kHangAfter;
+}
+
+bool is_preparing(const State& state, const ServiceSpec& service, const NodeState& node) {
+  return state.level >= kGateNoDeadEnd && !longest_prefill_of(service) &&
+         count_finding(node, kProcess, &Findings::preparing) > 0 &&
+         !FETTLE_MUTANT(core_compilation_is_a_hang);
+}
+
+Patience patience_with(const State& state, const ServiceSpec& service, const NodeState& node) {
+  // An observer needs a canary's timeout and a reading of the counters before it begins to count.
+  constexpr Duration kCountsAfter = std::chrono::seconds(20);
+  const Patience longest{hang_after_of(service), "hang_after"};
+  if (is_preparing(state, service, node)) return longest;
+  const bool counted = answer_to(node, kProgress).cause == Outcome::NoProgress;
+  const Duration prefill = longest_prefill_of(service).value_or(kHangsAfterNoProgress);
+  const Patience own = counted ? Patience{prefill + kCountsAfter, "longest_prefill"}
+                               : Patience{kHangsAfterNoProgress, "hang_after"};
+  return own.length < longest.length ? own : longest;
+}
+
 bool is_hung(const State& state, const ServiceSpec& service, const std::string& name) {
   return !proof_of_hang(state, service, name).empty();
 }
@@ -63,13 +93,16 @@ bool is_gone(const NodeState& node) {
 
 std::string proof_of_hang(const State& state, const ServiceSpec& service, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
-  if (quorum_finds(state, service, node, kProgress, &Findings::frozen)) {
+  const bool prepares = is_preparing(state, service, node);
+  if (!prepares && quorum_finds(state, service, node, kProgress, &Findings::frozen)) {
     return "its heartbeat stands still while it has work";
   }
   if (has_idle_processes(node)) return "its processes have work, and use neither CPU nor GPU";
   if (FETTLE_MUTANT(core_hung_requests_prove_nothing) && node.hung_at > state.now) return "";
-  const bool waited = pending_at(state, name) == Pending::Hung || node.hung_at <= state.now;
-  return waited ? "nothing has moved there for `hang_after`" : "";
+  if (node.hung_at <= state.now) return "nothing has moved there for `hang_after`";
+  if (prepares || pending_at(state, name) != Pending::Hung) return "";
+  return state.level >= kGateFreeWording ? "its requests have stood still for too long"
+                                         : "nothing has moved there for `hang_after`";
 }
 
 Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string& name,
@@ -90,7 +123,12 @@ Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string
   // Counters that move show a request that passed by the load balancer.
   const bool works = answer_to(node, kProgress).verdict == Verdict::Healthy;
   const bool idle = pending == Pending::None && !(silent && works);
-  const bool by_users = !down && node.convicted == Conviction::Stalled;
+  const bool users_wait = !down && node.convicted == Conviction::Stalled;
+  const bool proven = users_wait && state.level >= kGateNoDeadEnd &&
+                      is_hung(state, service, name) &&
+                      !FETTLE_MUTANT(core_stall_by_users_never_ends);
+  const bool by_users = users_wait && !proven;
+  if (proven) worst.verdict = Verdict::Down;
   const bool by_canary = is_canary(question) && (silent || queued) &&
                          node.verdict != Verdict::Down && !idle && !is_hung(state, service, name);
   const bool stalled = by_users || (by_canary && !FETTLE_MUTANT(core_waiting_is_a_hang));
@@ -148,8 +186,26 @@ bool may_be_loading(const State& state, const NodeState& node) {
   if (is_convicted(node) && FETTLE_MUTANT(core_unavailable_node_restarted)) return false;
   if (is_convicted(node)) return node.convicted == Conviction::Unavailable;
   if (answer_to(node, node.cause_of).verdict == Verdict::Healthy) return true;
-  return node.cause == Outcome::BadStatus &&
-         quorum_finds(state, *service, node, node.cause_of, &Findings::unavailable);
+  const bool has_served =
+      state.level >= kGateNoDeadEnd &&
+      quorum_finds(state, *service, node, node.cause_of, &Findings::has_served) &&
+      !FETTLE_MUTANT(core_503_is_always_loading);
+  return says_503(state, *service, node) && !has_served;
+}
+
+bool may_only_pause(const State& state, const ServiceSpec& service, const NodeState& node) {
+  return (is_canary(node.cause_of) && node.cause == Outcome::Timeout) ||
+         says_503(state, service, node);
+}
+
+bool fails_users_in_traffic(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  const auto diversion = state.diversions.find(name);
+  const bool diverted = diversion != state.diversions.end() && diversion->second.active &&
+                        !only_observes(state, node.service);
+  if (diverted || !gets_traffic(state, name)) return false;
+  if (!is_stalled(node)) return node.cause_of == kUsers && node.cause == Outcome::BadStatus;
+  return node.convicted == Conviction::Stalled || witness_of(state, name).against(Standing::Silent);
 }
 
 }  // namespace fettle::core

@@ -3,8 +3,9 @@
 //
 // A node whose canary times out is stalled: degraded, and taken out of traffic. It is down once no
 // response can still come: its heartbeat is frozen, its processes are idle, no user's request runs
-// there, or none has moved for `hang_after`. A node that is down without that proof is drained
-// before its restart.
+// there, or none has moved for `hang_after`. The same proofs hold where only users' requests show
+// the stall. While its host sees it compile or load, only `hang_after` counts. A node that is down
+// without a proof is drained before its restart.
 //
 // Load is no verdict: a healthy node that serves its users stays healthy while its probes time out
 // as they do at its peers (Findings::queued), or while only its health path does.
@@ -41,6 +42,18 @@ bool is_gone(const NodeState& node);
 /// What proves that the node hangs, for people; empty: nothing does.
 std::string proof_of_hang(const State& state, const ServiceSpec& service, const std::string& name);
 
+/// Its host sees it compile kernels or load a model, and the spec has no `longest_prefill`.
+bool is_preparing(const State& state, const ServiceSpec& service, const NodeState& node);
+Duration hang_after_of(const ServiceSpec& service);
+/// A time that the spec gives for a proof of a hang, and its key.
+struct Patience {
+  Duration length;
+  const char* key;
+};
+/// From NodeState::unfit_since, how long a node may make no progress although no client waits for a
+/// response. Its counters prove a hang by then, if they stand.
+Patience patience_with(const State& state, const ServiceSpec& service, const NodeState& node);
+
 /// The fault for which directors are to tell ServerView::pending; nothing: there is none.
 std::optional<Outcome> pending_matters(const NodeState& node);
 /// When a timer of these rules ends for the node.
@@ -48,8 +61,13 @@ Time waiting_due(const State& state, const NodeState& node);
 /// Nobody is notified of the node's incident before this time.
 Time quiet_until(const NodeState& node, const Incident& incident);
 
-/// It is down, and may only be loading: its health path says 503, or its fault is over and it waits
-/// for its canary.
+/// It is down, and may only be loading: its health path says 503 and has never passed with this
+/// process, or its fault is over and it waits for its canary.
 bool may_be_loading(const State& state, const NodeState& node);
+/// It is down only because a canary waits, or its health path says 503. A compilation does that
+/// too.
+bool may_only_pause(const State& state, const ServiceSpec& service, const NodeState& node);
+/// Users' requests stand still or fail there, and it still gets new ones.
+bool fails_users_in_traffic(const State& state, const std::string& name);
 
 }  // namespace fettle::core

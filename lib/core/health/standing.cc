@@ -38,7 +38,8 @@ Standing standing_of(const NodeState& node) {
       break;
   }
   if (is_death(node.cause) || node.cause == Outcome::GpuLost) return Standing::Dead;
-  const bool silent = node.cause == Outcome::Timeout || has_idle_processes(node);
+  const bool by_users = node.cause == Outcome::NoProgress && is_convicted(node);
+  const bool silent = node.cause == Outcome::Timeout || has_idle_processes(node) || by_users;
   return silent ? Standing::Silent : Standing::Faulty;
 }
 

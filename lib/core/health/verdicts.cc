@@ -42,6 +42,10 @@ std::string reason_of(const Applying& ap, const std::string& name, const NodeSta
   const NodeSpec* spec = ap.node_spec(name);
   std::string text(in_plain_words(worst.cause));
   if (is_convicted(node) && node.convicted == Conviction::Stalled) {
+    if (worst.verdict == Verdict::Down && worst.cause == Outcome::NoProgress) {
+      return "users' requests get no response; " +
+             proof_of_hang(ap.state, *ap.service(node.service), name);
+    }
     return "stalled: users' requests stand still there; it hangs, or writes a long response";
   }
   if (is_convicted(node)) {
@@ -263,6 +267,17 @@ bool is_starting(const State& state, const NodeState& node) { return node.start_
 
 namespace {
 
+void date_unfitness(const State& state, NodeState& node) {
+  if (state.level < kGateNoDeadEnd) return;
+  if (!is_unfit(node)) node.unfit_since = Time{};
+  if (!is_unfit(node) || node.unfit_since.ns != 0) return;
+  std::int64_t age_ms = 0;
+  for (const Vote& vote : votes_of(state, node)) {
+    if (vote.opinion == Verdict::Down) age_ms = std::max(age_ms, vote.age_ms);
+  }
+  node.unfit_since = std::max(state.now - std::chrono::milliseconds(age_ms), Time{1});
+}
+
 void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& name) {
   NodeState& node = ap.state.nodes.at(name);
   ap.news.nodes.insert(name);
@@ -291,6 +306,7 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
                                node.verdict == Verdict::Healthy && (whole.passed || node.busy));
   if (worst.verdict == Verdict::Unknown && whole.awaits_canary && stays) {
     weigh_waiting(ap.state, service, name, whole.question, worst);
+    date_unfitness(ap.state, node);
     if (was_stalled) ap.count_again(name);
     return take_turns(ap, service, name);
   }
@@ -319,6 +335,7 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   const bool same_verdict = node.verdict == worst.verdict;
   record(ap, name, node, worst.verdict,
          nobody_left ? node.reason : reason_of(ap, name, node, worst));
+  date_unfitness(ap.state, node);
   const bool new_remedy = new_fault && node.fault.remedy != Remedy::None;
   if (same_verdict && (new_remedy || now_differs)) fault_changed(ap, name);
   count_canary_death(ap, service, name);

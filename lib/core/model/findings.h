@@ -1,7 +1,24 @@
 // Findings: what an observer knows about a failing probe beyond its outcome.
 #pragma once
 
+#include <optional>
+
+#include "base/bytes.h"
+#include "core/model/gates.h"
+#include "core/model/model.h"
+#include "core/model/time.h"
+
 namespace fettle::core {
+
+/// Work that waits for so long without any progress proves a hang. A kernel's compilation or a step
+/// with a long prompt takes less.
+inline constexpr Duration kHangsAfterNoProgress = std::chrono::minutes(2);
+/// The time that the options of a probe of kind `engine` give in its place.
+inline std::optional<Duration> longest_prefill_in(const Options& options) {
+  const auto option = options.find("longest_prefill");
+  const auto* time = option == options.end() ? nullptr : std::get_if<Duration>(&option->second);
+  return time == nullptr ? std::nullopt : std::optional(*time);
+}
 
 struct Findings {
   bool unavailable = false;   // the response was 503, as while a model loads
@@ -10,12 +27,15 @@ struct Findings {
   bool frozen = false;        // the heartbeat stood still with work for longer than a prefill
   bool rank_frozen = false;   // the same of one rank, while another one moved
   bool after_canary = false;  // the node died right after a canary that has never passed there
+  bool has_served = false;    // with `unavailable`: the same process has passed this probe before
+  bool preparing = false;     // work waits while the node's processes compile or load from disk
   friend bool operator==(const Findings&, const Findings&) = default;
 };
 
 template <typename Archive>
 void fields(Archive& ar, Findings& v) {
   ar(v.unavailable, v.bad_response, v.queued, v.frozen, v.rank_frozen, v.after_canary);
+  since(ar, kGateNoDeadEnd, v.has_served, v.preparing);
 }
 
 }  // namespace fettle::core

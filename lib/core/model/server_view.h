@@ -36,7 +36,7 @@ enum class Pending : std::uint8_t {
   Unknown,
   None,     // no request runs there, and the node has failed a probe since the last one ended
   Running,  // requests run there
-  Hung      // they do, and none has moved or completed for `hang_after`
+  Hung      // none has moved for `hang_after`, or for two minutes while their clients give up
 };
 constexpr Pending enum_last(Pending) { return Pending::Hung; }
 

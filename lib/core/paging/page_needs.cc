@@ -27,6 +27,11 @@ Need need_of_node(const State& state, const Incident& incident) {
   Need need{.worst = {hurts ? Severity::Critical : Severity::Warning, incident.verdict, loop},
             .at = incident.since + state.spec.route.warn_after};
   need.at = std::max(need.at, quiet_until(node, incident));
+  if (state.level >= kGateNoDeadEnd && node.verdict == Verdict::Degraded &&
+      fails_users_in_traffic(state, incident.node) &&
+      !FETTLE_MUTANT(core_stuck_in_traffic_untold)) {
+    need.at = std::min(need.at, incident.since + kTimeToLeaveTraffic);
+  }
   const bool lasts = down && needs_more_than_restart(node);
   if (hurts || lasts) need.at = incident.since + kTimeToAct;
   if (loop || FETTLE_MUTANT(core_every_fault_pages_at_once)) need.at = state.now;

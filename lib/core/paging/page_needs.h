@@ -8,6 +8,9 @@ namespace fettle::core {
 
 /// Errors that users get are no message while Fettle has had no time to end them.
 inline constexpr Duration kTimeToAct = std::chrono::seconds(1);
+/// A degraded node that still fails users after this time is alerted. With the time that the
+/// verdict and `group_wait` take, that is within a minute.
+inline constexpr Duration kTimeToLeaveTraffic = std::chrono::seconds(25);
 
 struct Need {
   Told worst;

@@ -358,6 +358,7 @@ Time pages_due(const State& state) {
   for (const IncidentRow& incident : state.incidents.rows()) {
     if (incident.resolved) continue;
     at(incident.since + kTimeToAct);
+    if (state.level >= kGateNoDeadEnd) at(incident.since + kTimeToLeaveTraffic);
     at(incident.since + state.spec.route.warn_after);
   }
   for (const auto& [service, id] : state.outages) {

@@ -9,6 +9,7 @@
 #include "core/model/container_name.h"
 #include "core/model/template.h"
 #include "core/model/urls.h"
+#include "core/repair/next/restart_policy.h"
 #include "core/repair/parts.h"
 #include "core/repair/playbook_values.h"
 #include "core/repair/runs.h"
@@ -140,8 +141,8 @@ void add_unit(const Applying& ap, const Run& run, const NodeSpec& spec, const st
   if (!node.incident) return;
   const Incident& incident = ap.state.incidents.at(*node.incident);
   // As it will be at the deadline, which the host knows: an order may come late.
-  input["fault_age"] = ap.state.now + act_length(step, input, ap.state.now) - incident.turned +
-                       Duration{std::chrono::milliseconds(incident.mttd_ms)};
+  input["fault_age"] =
+      ap.state.now + act_length(step, input, ap.state.now) - fault_began(ap.state, incident);
 }
 
 Result<std::vector<Share>> member_shares(const Applying& ap, const Run& run, const StepSpec& step,

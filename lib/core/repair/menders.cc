@@ -53,7 +53,9 @@ bool is_repaired_soon(const State& state, const Incident& incident) {
     return repairs(step.declared.means) && step.node.empty();
   });
   return any && std::ranges::all_of(next->holds, [&](const Hold& hold) {
-           return hold.until <= state.now + kRepairSoon;
+           const bool by_policy = state.level >= kGateNoDeadEnd && hold.until != kNever &&
+                                  (hold.rule == Rule::BackOff || hold.rule == Rule::Busy);
+           return by_policy || hold.until <= state.now + kRepairSoon;
          });
 }
 

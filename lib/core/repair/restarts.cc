@@ -10,6 +10,7 @@
 #include "core/model/allow.h"
 #include "core/model/container_name.h"
 #include "core/repair/maintenance.h"
+#include "core/repair/next/restart_policy.h"
 #include "core/repair/node_version.h"
 #include "core/repair/own_playbooks.h"
 #include "core/repair/parts.h"
@@ -228,8 +229,9 @@ bool has_only_checked(const State& state, const Run& run) {
 
 void count_restart(Applying& ap, const Run& run, bool begun) {
   if (!run.incident || !ap.state.incidents.contains(*run.incident)) return;
-  std::uint32_t& restarts = ap.state.incidents.at(*run.incident).restarts;
-  restarts = begun ? restarts + 1 : std::max(restarts, 1U) - 1;
+  Incident& incident = ap.state.incidents.at(*run.incident);
+  incident.restarts = begun ? incident.restarts + 1 : std::max(incident.restarts, 1U) - 1;
+  if (run.origin == Origin::Repair) count_own_restart(ap.state, incident, begun);
 }
 
 std::optional<Hold> just_restarted_hold(const State& state, const std::string& node) {

@@ -111,6 +111,17 @@ std::size_t restarts_of(const State& state, const Incident& incident) {
   return incident.restarts - std::min<std::size_t>(refused, incident.restarts);
 }
 
+std::size_t idle_restarts_of(const State& state, const Incident& incident) {
+  const auto idle = [](const Run& run) { return refused_restarts(run) + needless_restarts(run); };
+  return sum_over(state, incident.earlier_runs, idle) + sum_over(state, incident.runs, idle);
+}
+
+bool was_stopped_by_operator(const State& state, const Incident& incident) {
+  return newest_run(state, incident, [&](const Run& run) {
+           return refused_restarts(run) > 0 && run.finished >= incident.turned;
+         }) != nullptr;
+}
+
 bool has_tried_restart(const State& state, const Incident& incident) {
   if (state.level < kGateContainers) return incident.restarts > 0;
   const auto idle = [](const Run& run) { return refused_restarts(run) + needless_restarts(run); };

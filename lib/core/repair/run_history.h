@@ -42,8 +42,14 @@ const Run* newest_run(const State& state, const Incident& incident, Wanted wante
 /// How often Fettle restarted the incident's node, for playbooks. It leaves out what a host has
 /// refused for the present fault.
 std::size_t restarts_of(const State& state, const Incident& incident);
-/// The built-in restart is used up. A restart that did nothing, because an operator had stopped the
-/// node or it was running again already, counts only until the node's verdict gets worse again.
+/// Those that did nothing, because an operator had stopped the node or it was running again
+/// already.
+std::size_t idle_restarts_of(const State& state, const Incident& incident);
+/// A host has refused to restart the node for its present fault, since an operator had stopped it.
+bool was_stopped_by_operator(const State& state, const Incident& incident);
+/// The node was restarted for this incident. A restart that did nothing, because an operator had
+/// stopped the node or it was running again already, counts only until the node's verdict gets
+/// worse again.
 bool has_tried_restart(const State& state, const Incident& incident);
 
 }  // namespace fettle::core

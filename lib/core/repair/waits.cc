@@ -197,6 +197,18 @@ bool differs_anew(const State& state, const NodeState& node, Time since) {
   });
 }
 
+/// After a restart, no report about the old process is older than this.
+constexpr Duration kOldFaultEndsWithin = std::chrono::seconds(30);
+
+/// No start that still goes on explains that.
+bool has_ended_or_hangs(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  const ServiceSpec* service = find_service(state.spec, node.service);
+  if (node.verdict != Verdict::Down || service == nullptr) return false;
+  const bool waits = node.cause_of.from != From::Each && is_slowness(node.cause);
+  return node.cause == Outcome::Exited || (waits && is_hung(state, *service, name));
+}
+
 }  // namespace
 
 Wait health_wait(const State& state, const Run& run) {
@@ -216,10 +228,16 @@ Wait health_wait(const State& state, const Run& run) {
   if (run.origin == Origin::Repair && differs_anew(state, node, step.began)) {
     return {.late = name + " still differs after its restart: " + node.reason, .in_vain = true};
   }
+  const bool is_own = run.origin == Origin::Repair && state.level >= kGateNoDeadEnd;
   if (node.verdict != Verdict::Healthy) {
-    return {.reason = "waits until " + name + " is healthy",
-            .late = name + " was not healthy within " + to_string(step.timeout) +
-                    (node.reason.empty() ? "" : ": " + node.reason)};
+    Wait wait{.reason = "waits until " + name + " is healthy",
+              .late = name + " was not healthy within " + to_string(step.timeout) +
+                      (node.reason.empty() ? "" : ": " + node.reason)};
+    if (!is_own || !has_ended_or_hangs(state, name)) return wait;
+    wait.again = step.began + kOldFaultEndsWithin;
+    wait.in_vain = wait.again <= state.now;
+    if (wait.in_vain) wait.late = name + " failed again after its restart: " + node.reason;
+    return wait;
   }
   if (is_of_before(state, run)) {
     return {.reason = "looks whether " + name + " is healthy after its restart",
@@ -232,7 +250,8 @@ Wait health_wait(const State& state, const Run& run) {
             .late = name + " was not seen to be healthy after the reboot",
             .again = step.began + kRebootBeginsWithin};
   }
-  const auto hold = run.by_person ? std::nullopt : hold_down(state, name);
+  // The built-in restart returns no traffic, and must not be in the way of the next one.
+  const auto hold = run.by_person || is_own ? std::nullopt : hold_down(state, name);
   if (!hold) return {.over = true, .reason = name + " is healthy"};
   return {.reason = hold->reason,
           .late = hold->reason + "; " + to_string(step.timeout) + " was too short for that",

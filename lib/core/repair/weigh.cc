@@ -4,7 +4,6 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "core/health/hangs.h"
 #include "core/health/panic.h"
 #include "core/health/standing.h"
 #include "core/health/verdicts.h"
@@ -13,6 +12,7 @@
 #include "core/repair/drift.h"
 #include "core/repair/failures.h"
 #include "core/repair/matching.h"
+#include "core/repair/next/restart_policy.h"
 #include "core/repair/node_version.h"
 #include "core/repair/observe_mode.h"
 #include "core/repair/own_playbooks.h"
@@ -324,21 +324,18 @@ std::optional<Intent> traffic_intent(const Weighed& at, const ServiceSpec& servi
   return wanted;
 }
 
-/// The built-in restart, for a node that no playbook takes: once in an incident. A node that was
-/// never well as the spec has it may have a wrong spec, and one that starts is left to.
+/// The built-in restart, for a node that no playbook takes.
 std::optional<Intent> restart_intent(const Weighed& at) {
   const auto& [state, name, node, census] = at;
-  const bool wanted = node.verdict == Verdict::Down && node.incident && node.proven &&
-                      mended_by_restart(node) && !is_starting(state, node);
-  if (!wanted || !can_restart(state, name) || may_be_loading(state, node)) return std::nullopt;
-  const bool tried = has_tried_restart(state, state.incidents.at(*node.incident)) && !node.halted;
-  if (tried && !FETTLE_MUTANT(core_restarts_for_ever)) return std::nullopt;
+  const bool down = node.verdict == Verdict::Down && node.incident;
+  if (!down || why_no_own_restart(state, name)) return std::nullopt;
   Intent intent{repair_playbook(state.spec), name + " is down: " + node.reason};
   intent.holds = repair_holds(at, intent.playbook);
   for (auto hold :
        {takeover_hold(state, name, node), shared_unit_hold(state, name), drain_hold(state, name)}) {
     if (hold) intent.holds.push_back(*std::move(hold));
   }
+  for (Hold& hold : own_restart_holds(state, name)) intent.holds.push_back(std::move(hold));
   return intent;
 }
 

@@ -75,6 +75,7 @@ void fields(Archive& ar, NodeState& v) {
   since(ar, kGateCanaryHints, v.death_counted);
   since(ar, kGateDivert, v.convicted);
   since(ar, kGateHostReports, v.fault);
+  since(ar, kGateNoDeadEnd, v.unfit_since);
 }
 template <typename Archive>
 void fields(Archive& ar, TimelineEntry& v) {
@@ -107,6 +108,7 @@ void fields(Archive& ar, Incident& v) {
   ar(v.relapse_until, v.falls, v.fallen, v.lost, v.work, v.planned, v.evidence, v.severity, v.page,
      v.told, v.mender, v.firing, v.resolved, v.alarms, v.acknowledged, v.answered, v.told_at,
      v.calls_since, v.escalated_at, v.told_critical, v.turned, v.observed);
+  since(ar, kGateNoDeadEnd, v.own_restarts);
 }
 template <typename Archive>
 void fields(Archive& ar, TaskProgress& v) {

@@ -38,6 +38,7 @@ enum class Rule : std::uint8_t {
   StandbyFirst,
   Throttle,
   DivertLimit,
+  BackOff,
 };
 
 /// `last_node`.

@@ -43,6 +43,17 @@ struct Tried {
   bool left = false;       // and took the node out of traffic, or tried to
 };
 
+/// The built-in restarts for an incident (repair/next/restart_policy.h).
+struct OwnRestarts {
+  std::uint32_t all = 0;
+  std::uint32_t in_a_row = 0;  // the newest ones, between which the node was not healthy
+  Time newest;
+};
+template <typename Archive>
+void fields(Archive& ar, OwnRestarts& v) {
+  ar(v.all, v.in_a_row, v.newest);
+}
+
 struct Incident {
   IncidentId id;
   std::string service;
@@ -57,6 +68,7 @@ struct Incident {
   std::int64_t mttd_ms = 0;
   std::optional<std::int64_t> mttr_ms;
   std::uint32_t restarts = 0;           // that Fettle decided by itself
+  OwnRestarts own_restarts;             // those of them that no playbook made
   std::map<std::string, Tried> tried;   // by playbook
   std::set<std::string> observed;       // playbooks that wrote down what they would do
   Tried isolation;                      // by any run that was to take the node out: the newest

@@ -29,6 +29,10 @@ constexpr std::array<const char*, 3> kGroupRoots{"/sys/fs/cgroup", "/sys/fs/cgro
 constexpr std::array<std::string_view, 11> kPlainDevices{"null",    "zero", "full",   "random",
                                                          "urandom", "tty",  "pts/",   "ptmx",
                                                          "console", "shm/", "mqueue/"};
+/// What engines start to compile kernels while they serve, as /proc names it.
+constexpr std::array<std::string_view, 16> kCompilers{
+    "ninja", "nvcc",    "cicc", "ptxas", "cudafe++", "fatbinary", "nvlink",  "hipcc",
+    "cc1",   "cc1plus", "gcc",  "g++",   "c++",      "clang",     "clang++", "neuronx-cc"};
 
 std::uint64_t leading_number(std::string_view text) {
   std::uint64_t number = 0;
@@ -45,6 +49,7 @@ core::Duration from_ticks(std::uint64_t ticks) {
 struct TaskStat {
   char state = '?';
   bool dying = false;
+  bool is_compiler = false;
   std::uint64_t major_faults = 0;
   std::uint64_t cpu_ticks = 0;
   std::uint64_t threads = 0;
@@ -76,9 +81,12 @@ Result<TaskStat> read_stat(const Descriptor& file) {
   const auto field = [&](std::size_t number) {
     return leading_number(fields[number - kFirstField]);
   };
+  const std::string_view name =
+      text.substr(0, name_end).substr(std::min(text.find('(') + 1, name_end));
   return TaskStat{
       .state = text[name_end + 2],
       .dying = (field(9) & (kExiting | kSignaled)) != 0 || (field(31) & kKillPending) != 0,
+      .is_compiler = std::ranges::count(kCompilers, name) > 0,
       .major_faults = field(12),
       .cpu_ticks = field(14) + field(15) + field(16) + field(17),
       .threads = field(20),
@@ -165,6 +173,7 @@ void add_details(pid_t pid, GroupUsage::Details& details) {
   for (const std::string& file : paths_in(proc_folder(pid) + "/task", "/stat", DT_DIR)) {
     const auto thread = read_stat(AT_FDCWD, file);
     if (thread && thread->state == 'D') details.waits_for_disk = true;
+    if (thread && thread->state == 'R') details.runnable = true;
   }
   const std::string folder = proc_folder(pid) + "/fd/";
   const auto files = entries_of(AT_FDCWD, folder);
@@ -271,6 +280,7 @@ GroupUsage ProcessGroup::read(bool with_details) const {
     usage.disk_reads += stat->major_faults + bytes_read_from_disk(pid);
     usage.memory_bytes += stat->pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
     usage.stopped = usage.stopped || stat->state == 'T';
+    usage.compiles = usage.compiles || (stat->is_compiler && stat->state != 'Z');
     if (with_details && (stat->state != 'Z' || stat->threads > 1)) add_details(pid, *usage.details);
   }
   // A process that was left out may be the one that works.

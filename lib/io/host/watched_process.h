@@ -49,6 +49,7 @@ struct GroupUsage {
   /// What a close reading adds, from each thread and each open file.
   struct Details {
     bool waits_for_disk = false;  // a thread is in state D
+    bool runnable = false;        // one is in state R: it runs, or waits for a core
     bool nvidia = false;          // a device of NVIDIA's driver is open
     bool other_device = false;    // one that may compute is open, or the files cannot be read
   };
@@ -58,7 +59,8 @@ struct GroupUsage {
   core::Duration cpu{0};    // with that of reaped children; it falls if a process leaves the group
   std::uint64_t disk_reads = 0;  // a sum that changes with each read from disk and major fault
   std::uint64_t memory_bytes = 0;
-  bool stopped = false;  // a process is in state T
+  bool stopped = false;   // a process is in state T
+  bool compiles = false;  // a process is a compiler or a build tool
   std::optional<Details> details;
 };
 

@@ -86,6 +86,18 @@ TEST_F(Finds, Status503UntilTheNodeCountsAsHealthyAgain) {
   EXPECT_TRUE(of(kHealth).findings.unavailable);
 }
 
+TEST_F(Finds, Status503OfAProcessThatHasServed) {
+  const auto has_served = [this] {
+    sees({.probe = "live", .outcome = Outcome::BadStatus, .readings = {{"status", 503.0}}});
+    return of(kHealth).findings.has_served;
+  };
+  EXPECT_FALSE(has_served());
+  sees({.probe = "live", .outcome = Outcome::Pass});
+  EXPECT_TRUE(has_served());
+  sees({.probe = "live", .outcome = Outcome::Refused});
+  EXPECT_FALSE(has_served()) << "a new process loads";
+}
+
 TEST_F(Finds, AnErrorInsideAResponse) {
   sees({.probe = "canary", .outcome = Outcome::BadBody});
   EXPECT_EQ(of(kCanary).findings, Findings{.bad_response = true});

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "core/detect/idle_processes.h"
+#include "core/detect/preparation.h"
 #include "core/detect/process_exit.h"
 
 namespace fettle::core::process_rules_test {
@@ -105,6 +106,36 @@ TEST(IdleProcesses, TwentySecondsOfIdlenessWithWorkProveAHang) {
   EXPECT_EQ(engine.rule.idle_for(), seconds(60));
   EXPECT_EQ(engine.run(60, milliseconds(8)), 0) << "more probes do not end it";
   EXPECT_EQ(engine.run(5, milliseconds(900)), 1);
+}
+
+TEST(IdleProcesses, ServingProbesIsNotBeingBusyButWaitingForACoreIs) {
+  for (const bool runnable : {false, true}) {
+    Engine engine;
+    engine.now.canary_waits = true;
+    engine.now.runnable = runnable;
+    engine.run(60, milliseconds(30));
+    EXPECT_EQ(engine.rule.is_hung(), !runnable);
+  }
+}
+
+TEST(Preparation, ACompilerOrReadingFromDiskExplainsWaitingForAWhile) {
+  Preparation preparation;
+  ProcessSample now{.at = at(1000)};
+  const auto after = [&](int length, bool waits, std::uint64_t reads = 0) {
+    for (int second = 0; second < length; ++second) {
+      now.at = now.at + seconds(1);
+      now.disk_reads += reads;
+      preparation.take(now, waits);
+    }
+    return preparation.explains_waiting();
+  };
+  EXPECT_FALSE(after(5, false, 100 << 20)) << "nothing waits";
+  EXPECT_FALSE(after(60, true, 4096));
+  EXPECT_TRUE(after(1, true, 100 << 20));
+  EXPECT_FALSE(after(30, true));
+  now.compiles = true;
+  EXPECT_TRUE(after(14 * 60, true));
+  EXPECT_FALSE(after(2 * 60, true)) << "the compiler hangs";
 }
 
 TEST(IdleProcesses, TheWorkMustLastTenSecondsWithoutABreak) {

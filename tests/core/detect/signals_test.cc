@@ -49,6 +49,16 @@ TEST(Signals, RequestsThatTheDirectorGaveCountAsWork) {
   EXPECT_EQ(story.reads(hung), Outcome::NoProgress) << "it hung before it counted them";
 }
 
+TEST(Signals, ACanaryThatTimedOutIsWorkWhateverTheGaugesSay) {
+  Story story;
+  for (int i = 0; i < 2; ++i) story.reads(engine(200, 0));
+  story.asks("a", seconds(10), Outcome::Timeout);
+  for (int i = 0; i < 24; ++i) story.reads(engine(200, 0));
+  EXPECT_FALSE(story.signals.frozen("a", {}).frozen);
+  EXPECT_EQ(story.reads(engine(200, 0)), Outcome::NoProgress);
+  EXPECT_TRUE(story.signals.frozen("a", {}).frozen) << "two minutes";
+}
+
 TEST(Signals, AnIdleEngineIsWell) {
   Story story;
   for (int i = 0; i < 100; ++i) EXPECT_EQ(story.reads(engine(200, 0)), Outcome::Pass);

@@ -164,6 +164,9 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
   found_.may_be_full = may_run_ && table_.rejects_as_full();
   found_.running = progress_.running();
   found_.abandoned = progress_.unanswered().abandoned > 0;
+  found_.all_time_out = !may_run_ && progress_.clients_gave_up(now) &&
+                        silence_.for_users().in_all >= seconds_in(kHangsAfterNoProgress) &&
+                        now - moved_at() >= kHangsAfterNoProgress;
   found_.newest_start = table_.newest_start();
   found_.served_at = progress_.responded_at();
   found_.served_began = setting.logged ? progress_.served_began() : found_.served_at;
@@ -173,6 +176,7 @@ void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time 
   find(setting, now);
   const bool waited = breaker_.cause() == DivertCause::Waiting;
   breaker_.review(signs_of(found_, breaker_, now), now);
+  follow_standstill(now);
   if (waited && breaker_.state() == CircuitBreaker::State::HalfOpen) {
     progress_.excuse();
     silence_.update(progress_, now);
@@ -180,6 +184,17 @@ void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time 
   }
   if (found_.in_traffic || breaker_.state() == CircuitBreaker::State::Failed)
     call_probes(calls, now);
+}
+
+/// A trial does not end it, unless no request comes for so long that nothing is known any more.
+void JudgedNode::follow_standstill(Time now) {
+  const Time ended = table_.by_end().empty() ? Time{} : table_.by_end().back().ended;
+  const bool unused = !breaker_.is_open() && progress_.running() == 0 &&
+                      now - std::max(breaker_.since(), ended) >= kQuietAfter;
+  if (unused || moved_at() > stands_since_) stands_since_ = kNever;
+  if (breaker_.cause() != DivertCause::Waiting || stands_since_ != kNever) return;
+  const std::chrono::duration<double> stood(silence_.for_users().in_all);
+  stands_since_ = std::max(moved_at(), now - std::chrono::duration_cast<Duration>(stood));
 }
 
 /// A doubt is cheap to check: errors by a canary, and silence by the engine's counters.
@@ -219,6 +234,8 @@ void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& se
                      .runs = runs,
                      .uncounted = may_run_,
                      .served_at = progress_.served_at(),
+                     .stands_since = stands_since_,
+                     .given_up = progress_.clients_gave_up(now),
                      .missed_at = setting.missed_at,
                      .hang_after = setting.hang_after,
                      .drain_timeout = setting.drain_timeout},

@@ -69,7 +69,12 @@ class JudgedNode {
  private:
   template <typename Part>
   [[nodiscard]] Peers<Part> of_peers(Part JudgedNode::* part) const;
+  /// Its newest progress, or the start of a new process.
+  [[nodiscard]] Time moved_at() const {
+    return std::max(progress_.at(Progress::Response), found_.restarted_at);
+  }
   void find(const BalancerSetting& setting, Time now);
+  void follow_standstill(Time now);
   void call_probes(ProbeCalls& calls, Time now) const;
   bool time(const Timing& timing, const BalancerSetting& setting);
 
@@ -93,10 +98,11 @@ class JudgedNode {
   bool port_closed_ = false;
   Time returned_at_;  // into traffic
   Time diverted_at_;
-  Time bound_at_;   // a request last reached it during a diversion
-  Time full_at_;    // it last had a queue, or no room
-  Time result_at_;  // a request for inference was last served or failed
-  Time tested_at_;  // for errors
+  Time bound_at_;               // a request last reached it during a diversion
+  Time full_at_;                // it last had a queue, or no room
+  Time result_at_;              // a request for inference was last served or failed
+  Time tested_at_;              // for errors
+  Time stands_since_ = kNever;  // its requests were found to stand still, with no progress since
 };
 
 }  // namespace fettle::core

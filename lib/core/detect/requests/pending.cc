@@ -57,13 +57,16 @@ void PendingRequests::describe(const Poll& poll, ServerView& view) {
   const auto lately = [at](Time when) { return when != Time{} && at - when < kUnseenFor; };
   view.pending = Pending::Unknown;
   if (!cause_) return;
-  if (!runs && is_confirmed(at)) {
+  const bool waits = cause_ == Outcome::Timeout || cause_ == Outcome::NoProgress;
+  const bool all_gave_up = waits && poll.given_up && !may_run && !lately(poll.missed_at);
+  if (all_gave_up && poll.stands_since <= at - kHangsAfterNoProgress) {
+    view.pending = Pending::Hung;
+  } else if (!runs && is_confirmed(at)) {
     view.pending = Pending::None;
   } else if (!lately(poll.missed_at) || lately(poll.served_at)) {
-    Time silent_since = cause_since_;
+    Time silent_since = std::min(cause_since_, poll.stands_since);
     for (const auto& [probe, row] : timeouts_) silent_since = std::min(silent_since, row.first);
     const Time still = std::max({silent_since, poll.served_at, poll.missed_at});
-    const bool waits = cause_ == Outcome::Timeout || cause_ == Outcome::NoProgress;
     view.pending = waits && at - still >= poll.hang_after ? Pending::Hung : Pending::Running;
   }
 }

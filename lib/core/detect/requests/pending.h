@@ -5,6 +5,9 @@
 // has ended. One of this host's own probes must have begun after that, and have failed in the same
 // way. A host that does not probe the node waits kOthersAskWithin instead.
 //
+// Requests that do not move prove a hang after `hang_after` while a client still waits for them,
+// and after kHangsAfterNoProgress if their clients give up.
+//
 // Where the load balancer cannot count requests, they may always run at a node in traffic. Out of
 // traffic they have ended once the engine's gauges show none. Without gauges a drain ends after
 // `drain_timeout`, which is no proof of a hang.
@@ -33,10 +36,12 @@ class PendingRequests {
 
   struct Poll {
     Time at;
-    bool runs = false;       // the load balancer has a request there
-    bool uncounted = false;  // it cannot rule out others
-    Time served_at;          // Progress::served_at()
-    Time missed_at;          // when a poll last failed to show all requests
+    bool runs = false;           // the load balancer has a request there
+    bool uncounted = false;      // it cannot rule out others
+    Time served_at;              // Progress::served_at()
+    Time stands_since = kNever;  // its requests have stood still since then
+    bool given_up = false;       // Progress::clients_gave_up()
+    Time missed_at;              // when a poll last failed to show all requests
     Duration hang_after = kHangAfter;
     Duration drain_timeout{0};
   };

@@ -26,11 +26,13 @@ std::vector<Timing> Progress::listed(std::span<const RequestLook* const> list, b
   waiting_ = {};
   double streams = 0, written = 0;
   bool tokens = false;
+  oldest_began_ = at;
   for (const RequestLook* one : list) {
     auto known = list_.extract(one->id);
     const bool is_new = known.empty();
     Running& request = is_new ? next.try_emplace(one->id, Running{.began = at}).first->second
                               : next.insert(std::move(known)).position->second;
+    oldest_began_ = std::min(oldest_began_, request.began);
     const bool writes = request.phase == NextToken && !one->client_paced;
     if (writes) written += double(std::max(one->answered, request.bytes) - request.bytes);
     if (writes) ++streams;
@@ -116,6 +118,15 @@ void Progress::probed(const Sample& sample) {
 
 bool Progress::heartbeat_stands() const {
   return engine_ && engine_->stood && engine_->read > at(Response);
+}
+
+bool Progress::clients_gave_up(Time now) const {
+  constexpr Duration kCountersLastFor = std::chrono::seconds(30);
+  constexpr Duration kLoggedWithin = std::chrono::seconds(2);
+  const bool has_counters = engine_ && now - engine_->read < kCountersLastFor;
+  if (has_counters || unanswered_.abandoned < 2) return false;
+  const bool patient = running_ > 0 && now - oldest_began_ > unanswered_.longest + kLoggedWithin;
+  return !patient || FETTLE_MUTANT(judge_patient_client_overlooked);
 }
 
 void Progress::progressed(Phase phase, Time at) {

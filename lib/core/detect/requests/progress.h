@@ -44,7 +44,10 @@ class Progress {
   std::vector<Timing> listed(std::span<const RequestLook* const> list, bool logged, Time at);
   void ended(const EndedRequest& request, Time at);
   /// A list that was cut off had none of its requests, so all count as waiting for a response.
-  void not_listed() { waiting_ = {running_, 0, 0}; }
+  void not_listed() {
+    waiting_ = {running_, 0, 0};
+    oldest_began_ = {};
+  }
   /// Any probe of this host. It takes canaries, and the engine's counters.
   void probed(const Sample& sample);
   /// The load balancer has a new process, with new ids and counters.
@@ -59,6 +62,9 @@ class Progress {
   [[nodiscard]] std::uint64_t waiting() const { return waiting_[0] + waiting_[1] + waiting_[2]; }
   [[nodiscard]] const Unanswered& unanswered() const { return unanswered_; }
   [[nodiscard]] bool heartbeat_stands() const;
+  /// Clients have given up since the last progress, and none has waited longer than they did. So
+  /// nobody waits for a long response. False where the engine's counters can tell that better.
+  [[nodiscard]] bool clients_gave_up(Time now) const;
   /// The newest progress that any source showed.
   [[nodiscard]] Time at(Phase phase) const { return progress_.at(phase); }
   /// When a user's response last grew or completed, and the latest start among all that did.
@@ -94,6 +100,7 @@ class Progress {
   std::uint64_t running_ = 0;
   std::unordered_map<std::uint64_t, Running> list_;  // by id
   Time listed_;
+  Time oldest_began_;  // of that list; zero: not known
   std::array<std::uint64_t, kPhases.size()> waiting_{};
   std::int64_t unlisted_responses_ = 0;  // those counted, less those whose header a list showed
   Duration streams_waited_{0};           // since their last Timing

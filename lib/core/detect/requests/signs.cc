@@ -32,7 +32,7 @@ DivertCause suspicion(const NodeFindings& node, const CircuitBreaker& breaker) {
                          canary_confirms_errors(node) && node.served_began < node.canary->since;
   if ((users_fail || both_fail) && !node.only_gets && !blames_clients(node))
     return DivertCause::Failures;
-  if (node.silence.shows(TestFinding::Suspect)) return DivertCause::Waiting;
+  if (node.silence.shows(TestFinding::Suspect) || node.all_time_out) return DivertCause::Waiting;
   const bool slow = node.slowness.times >= kDivertsAtTimes && node.slowness.slow_until > since;
   if (node.slowness.shows(TestFinding::Suspect) && slow && !node.only_gets)
     return DivertCause::Slow;
@@ -80,6 +80,7 @@ bool has_recovered(const NodeFindings& node, const CircuitBreaker& breaker, Cana
 
 /// A conviction needs a second witness: the canary, a trial, or the requests that came meanwhile.
 Conviction proof(const NodeFindings& node, const CircuitBreaker& breaker, Canary canary, Time now) {
+  if (node.all_time_out) return Conviction::Stalled;
   if (node.silence.shows(TestFinding::Proof)) {
     const bool by_canary = canary == Canary::Awaited || node.canary_says() == Says::Late;
     const bool by_users =
@@ -108,7 +109,7 @@ Conviction proof(const NodeFindings& node, const CircuitBreaker& breaker, Canary
 bool is_common(const NodeFindings& node, DivertCause cause) {
   if (cause == DivertCause::Canary) return node.peers_canaries_fail == true;
   if (cause == DivertCause::Failures) return node.errors.common || blames_clients(node);
-  return node.silence.common || node.slowness.common;
+  return !node.all_time_out && (node.silence.common || node.slowness.common);
 }
 
 }  // namespace signs

@@ -25,6 +25,7 @@ struct Reply {
   std::uint16_t status = 200;
   bool cut = false;
   bool wrong = false;
+  bool is_awaited = false;                  // its client never gives up
   bool comments = false;                    // while it stalls, it sends keep-alive comments
   Duration stalls_after = Duration::max();  // it stops then, until the fault is over
   [[nodiscard]] bool is_good() const {
@@ -69,10 +70,11 @@ class Fleet {
   static constexpr Duration kStep = milliseconds(25);
 
   explicit Fleet(Setup setup = {}, Fault from_start = nullptr)
-      : fault(std::move(from_start)), setup_(setup) {
-    DirectorWatch watch{.service = "chat", .outlier = setup.outlier, .diverts = setup.diverts};
-    for (std::size_t i = 0; i < kNodes; ++i) watch.servers.emplace(name(i), name(i));
-    requests.watch(watch, now);
+      : fault(std::move(from_start)),
+        setup_(setup),
+        watch_{.service = "chat", .outlier = setup.outlier, .diverts = setup.diverts} {
+    for (std::size_t i = 0; i < kNodes; ++i) watch_.servers.emplace(name(i), name(i));
+    requests.watch(watch_, now);
     run(std::chrono::seconds(30));
   }
   static std::string name(std::size_t node) { return {char('a' + node)}; }
@@ -143,6 +145,7 @@ class Fleet {
       if (header && !one.ask.canary && one.reply.status == 200)
         ++nodes.at(one.ask.node).counts.answers;
       const bool late =
+          !one.reply.is_awaited &&
           now - one.began >= (one.ask.canary ? std::chrono::seconds(10) : setup_.patience);
       if (!late && one.reply.status == 200 && one.done < one.reply.takes) return false;
       one.ask.canary ? end_canary(one, late) : end(one, late);
@@ -241,10 +244,15 @@ class Fleet {
       const bool diverts = node.view.suspected != DivertCause::None && (node.diverted || room);
       if (diverts && !node.diverted) ++diversions;
       if (std::exchange(node.diverted, diverts) != diverts) poll_at_ = now;
+      const bool stalled = node.view.convicted == Conviction::Stalled;
+      const bool news = stalled ? watch_.unfit.emplace(name(i), Outcome::NoProgress).second
+                                : watch_.unfit.erase(name(i)) > 0;
+      if (news) requests.watch(watch_, now);
     }
   }
 
   Setup setup_;
+  DirectorWatch watch_;
   std::list<Running> running_;
   std::uint64_t steps_ = 0;
   std::uint64_t ids_ = 0;

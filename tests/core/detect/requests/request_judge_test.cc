@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/detect/requests/signs.h"
 #include "tests/core/detect/requests/balanced_fleet.h"
 
 namespace fettle::core::request_judge_test {
@@ -218,6 +219,46 @@ TEST(Silences, RequestsThatWereGivenUpAreStillWorkAlsoOutOfTraffic) {
   EXPECT_EQ(said.outcome, Outcome::NoProgress);
   EXPECT_EQ(said.running, 0U);
   EXPECT_GE(said.unanswered, 2U);
+}
+
+/// How long the first node takes to be proven hung.
+Duration until_hung(Fleet& fleet) {
+  const Time from = fleet.now;
+  while (fleet.nodes[0].view.pending != Pending::Hung && fleet.now - from < minutes(4))
+    fleet.run(seconds(1));
+  return fleet.now - from;
+}
+
+TEST(Silences, ProveAHangAfterTwoMinutesIfAllClientsGiveUp) {
+  const Fault everywhere = [](const Ask&) { return kHangs; };
+  for (const Fault& fault : {at_first_node(kHangs), everywhere}) {
+    Fleet fleet({.canary = false, .patience = seconds(3)});
+    fleet.fault = fault;
+    const Duration took = until_hung(fleet);
+    EXPECT_GE(took, minutes(2));
+    EXPECT_LT(took, seconds(150));
+  }
+}
+
+TEST(Silences, ProveNoHangSoSoonWhileOneClientStillWaits) {
+  Fleet fleet({.canary = false, .patience = seconds(3)});
+  bool first = true;
+  fleet.fault = [&first](const Ask& ask) {
+    if (ask.node != 0) return Reply{};
+    return Reply{.is_awaited = std::exchange(first, false), .stalls_after = Duration{0}};
+  };
+  EXPECT_EQ(until_hung(fleet), minutes(4));
+}
+
+TEST(Signs, ACanaryThatHasNoUsualTimeDoesNotKeepANodeDiverted) {
+  CircuitBreaker breaker;
+  const Time opened{1'000'000'000};
+  breaker.review({.suspicion = DivertCause::Waiting}, opened);
+  NodeFindings node;
+  node.slowness.times = 8;  // of the responses that waited through the pause
+  node.served_at = node.slowness.slow_until = opened + seconds(1);
+  node.canary = {.says = CanaryRecord::Says::Passes, .began = opened + seconds(2)};
+  EXPECT_TRUE(signs_of(node, breaker, opened + seconds(3)).recovered);
 }
 
 TEST(Silences, ShowInTheLogAloneOnceClientsGiveUp) {

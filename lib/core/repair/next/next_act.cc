@@ -1,0 +1,275 @@
+#include "core/repair/next/next_act.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "core/health/hangs.h"
+#include "core/health/host_reports.h"
+#include "core/health/observed.h"
+#include "core/health/standing.h"
+#include "core/repair/menders.h"
+#include "core/repair/next/restart_policy.h"
+#include "core/repair/node_version.h"
+#include "core/repair/refusals.h"
+#include "core/repair/restarts.h"
+#include "core/repair/weigh.h"
+#include "core/state/run_facts.h"
+#include "core/state/time_words.h"
+
+namespace fettle::core {
+namespace next {
+
+using What = NextAct::What;
+
+NextAct none(std::string text, std::string key = "") {
+  return {.what = What::Operator, .text = std::move(text), .key = std::move(key)};
+}
+
+/// With the seconds if it is soon.
+std::string time_of(const State& state, Time at) {
+  return clock_time(wall_time_of(state, at), state.wall, at - state.now < std::chrono::minutes(5));
+}
+
+/// The reason of a hold or a step may quote anything.
+std::string clause(const std::string& reason) { return beginning(reason, kNextActMax / 2); }
+
+std::string key_of(Rule rule) {
+  switch (rule) {
+    case Rule::Concurrency:
+    case Rule::Failback:
+    case Rule::MaxIsolated:
+    case Rule::MinHealthy:
+    case Rule::Throttle:
+      return to_string(rule);
+    case Rule::LastAnswers:
+      return "drain_timeout";
+    default:
+      return "";
+  }
+}
+
+const Hold& last_to_end(const std::vector<Hold>& holds) {
+  return *std::ranges::max_element(holds, {}, &Hold::until);
+}
+
+/// When the run's step ends or gives up.
+Time deadline_of(const State& state, const Run& run) {
+  const StepProgress* step = step_of(run);
+  if (step == nullptr) return state.now;
+  const bool is_timed = step->state != StepState::Pending && step->deadline != kNever;
+  return std::max(is_timed ? step->deadline : state.now + step->timeout, state.now);
+}
+
+NextAct of_run(const State& state, const Run& run) {
+  const std::string number = std::to_string(run.id.value);
+  const std::string playbook = "The playbook `" + run.playbook + "`";
+  if (run.awaits == Awaits::Approval)
+    return none(playbook + " needs your approval: `fettle approve " + number + "`.", "mode");
+  if (run.awaits != Awaits::Nothing)
+    return none(playbook + " has paused. To let it go on: `fettle resume " + number + "`.");
+  const Time at = deadline_of(state, run);
+  const std::string time = time_of(state, at);
+  const StepProgress* step = step_of(run);
+  if (run.origin != Origin::Repair)
+    return {What::Repair, at, playbook + " is running; its step ends by " + time + "."};
+  if (step != nullptr && step->means.does == Does::AwaitHealth) {
+    return {What::Repair, at, "Fettle has restarted it, and waits for it until " + time + ".",
+            "start_period"};
+  }
+  if (step != nullptr && step->state == StepState::Waiting)
+    return {What::Repair, at,
+            "Its restart waits, at most until " + time + ": " + clause(step->reason) + "."};
+  return {What::Repair, at, "Fettle is restarting it now."};
+}
+
+NextAct without_restart(const State& state, const std::string& name, NoRestart why) {
+  const NodeState& node = state.nodes.at(name);
+  const std::string by_hand = "`fettle restart " + name + "`";
+  switch (why) {
+    case NoRestart::Starting:
+      return {What::Wait, node.start_until,
+              "It may be starting, so Fettle waits until " + time_of(state, node.start_until) + ".",
+              "start_period"};
+    case NoRestart::NeverHealthy:
+      return none(
+          "It has never been healthy, so Fettle does not restart it. Check its `address`, and "
+          "start it.",
+          "address");
+    case NoRestart::WouldNotHelp:
+      if (needs_more_than_restart(node))
+        return none(std::string(advice_on(node.fault.remedy)) + ".");
+      if (node.cause == Outcome::WrongModel)
+        return none("A restart will not help. Load the right model, or correct `model`.", "model");
+      return none("A restart will not help, so Fettle makes none. Check the server.");
+    case NoRestart::MayBeLoading:
+      if (is_convicted(node))
+        return none("Fettle restarts no node for 503 or a 4xx. Read its log.");
+      return none("It may be loading, so Fettle does not restart it. If that lasts, read its log.");
+    case NoRestart::TurnedOff:
+      return none("The key `builtin` turns restarts off. Run " + by_hand + ".", "builtin");
+    case NoRestart::StoppedByOperator:
+      return none("An operator stopped it, so Fettle leaves it stopped. To start it: " + by_hand +
+                  ".");
+    case NoRestart::DidNotHelp:
+      return none("Two restarts did not help, so Fettle makes no more. Read its log, then run " +
+                  by_hand + ".");
+    case NoRestart::PlaybookRestarted:
+      return none(
+          "It was restarted once already, so Fettle makes no more. Read its log, then run " +
+              by_hand + ".",
+          "limits");
+    case NoRestart::NotPossible:
+      break;
+  }
+  const Code code = why_no_restart(state, name).value().code;
+  const NodeSpec* spec = spec_of(state, name);
+  if (spec == nullptr || spec->unit.empty())
+    return none("Fettle cannot restart it: it has no `unit` or `container`. Restart it by hand.",
+                "unit");
+  if (code == Code::Refused)
+    return none(
+        "Fettle may not restart it: `allow` on its host does not list it. Restart it by hand.",
+        "allow");
+  return none("Fettle cannot restart it: it does not reach fettled on its host. Check that host.",
+              "host");
+}
+
+/// A repair that has not begun.
+NextAct of_intent(const State& state, const std::string& name, const Intent& repair) {
+  const NodeState& node = state.nodes.at(name);
+  const bool is_own = repair.playbook.origin == Origin::Repair;
+  if (const std::string wrong = correction_of(state, name, repair.playbook); !wrong.empty())
+    return none("Its repair cannot run until you " + wrong + ".", "allow");
+  const std::string does =
+      is_own ? "Fettle restarts it" : "The playbook `" + repair.playbook.name + "` runs";
+  if (repair.holds.empty()) return {What::Repair, state.now, does + " now."};
+  const Hold& hold = last_to_end(repair.holds);
+  if (hold.rule == Rule::OneAtATime) {
+    Time at = state.now;
+    for (const Run& run : open_runs(state)) {
+      if (run.service == node.service) at = std::max(at, deadline_of(state, run));
+    }
+    return {What::Wait, at,
+            "Fettle repairs one node at a time now. The present repair goes on until " +
+                time_of(state, at) + " at most."};
+  }
+  if (hold.until == kNever) {
+    return none("Its repair is held back with no end in sight: " + clause(hold.reason) + ".",
+                key_of(hold.rule));
+  }
+  const std::string then = does + " at " + time_of(state, hold.until);
+  switch (hold.rule) {
+    case Rule::Busy:
+      return {What::Repair, hold.until, then + ", unless it makes progress.",
+              patience_with(state, *find_service(state.spec, node.service), node).key};
+    case Rule::LastAnswers:
+      return {What::Repair, hold.until, then + ", or as soon as its requests have ended.",
+              hold.until == node.hung_at ? "hang_after" : "drain_timeout"};
+    case Rule::BackOff:
+      return {What::Repair, hold.until, then + "; it waits longer after each restart."};
+    case Rule::Freeze:
+      return {What::Repair, hold.until,
+              then + ", when the freeze ends. To end that now: `fettle unfreeze`."};
+    case Rule::Panic:
+      return {What::Repair, hold.until, then + ", unless more nodes fail. Check what they share."};
+    default:
+      return {What::Repair, hold.until, then + ": " + clause(hold.reason) + ".", key_of(hold.rule)};
+  }
+}
+
+/// It may be writing a long response, or compiling.
+NextAct of_stall(const State& state, const ServiceSpec& service, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  Patience patience = patience_with(state, service, node);
+  const bool counted = answer_to(node, kProgress).cause == Outcome::NoProgress;
+  Time at = node.unfit_since + patience.length;
+  if (!counted || at < state.now) {
+    patience = {hang_after_of(service), "hang_after"};
+    at = node.hung_at != kNever ? node.hung_at : node.unfit_since + patience.length;
+  }
+  if (at < state.now) at = state.now + patience.length;  // a response has moved meanwhile
+  const auto why_not = why_no_own_restart(state, name);
+  const std::string time = time_of(state, at);
+  std::string text =
+      why_not || service.observes
+          ? "It counts as hung by " + time + ", unless it makes progress. Then restart it by hand."
+          : "Fettle restarts it by " + time + ", unless it makes progress.";
+  if (is_preparing(state, service, node)) text = "It is compiling or loading. " + text;
+  return {What::Wait, at, std::move(text), patience.key};
+}
+
+NextAct of_return(const State& state, const std::string& name) {
+  const Plan plan = plan_for(state, name);
+  if (!plan.traffic || plan.traffic->holds.empty())
+    return {What::Return, state.now, "It is healthy, and gets traffic again now."};
+  const Hold& hold = last_to_end(plan.traffic->holds);
+  if (hold.until == kNever)
+    return none("It is healthy, and stays out of traffic: " + clause(hold.reason) + ".",
+                key_of(hold.rule));
+  return {What::Return, hold.until,
+          "It is healthy, and gets traffic again at " + time_of(state, hold.until) + "."};
+}
+
+NextAct of_fault(const State& state, const ServiceSpec& service, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  if (is_stalled(node)) return of_stall(state, service, name);
+  const bool down = node.verdict == Verdict::Down;
+  if (service.observes && down)
+    return none("The service is in observe mode, so Fettle repairs nothing. Repair it by hand.",
+                "mode");
+  if (const auto repair = next_repair(state, name); repair && !service.observes)
+    return of_intent(state, name, *repair);
+  if (!down && node.admin == Admin::InService) return {};
+  if (may_be_of_version(state, name))
+    return none(
+        "Its new version may be the cause, so Fettle leaves it to the rollout. See `fettle "
+        "rollout`.");
+  if (!down)
+    return none("Fettle restarts no degraded node. It gets traffic again once it is healthy.");
+  if (const auto why = why_no_own_restart(state, name)) return without_restart(state, name, *why);
+  if (node.owner == Owner::Person)
+    return none(
+        "An operator has put it into traffic, so Fettle does not repair it. Repair it by hand.");
+  return none("Its playbook has run, and does not run again for this fault. Read its log.",
+              "limits");
+}
+
+}  // namespace next
+
+std::string_view to_string(NextAct::What what) {
+  switch (what) {
+    case NextAct::What::Repair:
+      return "repair";
+    case NextAct::What::Wait:
+      return "wait";
+    case NextAct::What::Return:
+      return "return";
+    case NextAct::What::Operator:
+      return "operator";
+    case NextAct::What::Nothing:
+      break;
+  }
+  return "nothing";
+}
+
+NextAct next_act(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  const ServiceSpec* service = find_service(state.spec, node.service);
+  if (service == nullptr || !node.incident || kept_out_by_person(node)) return {};
+  if (is_bad(node.verdict) && node.cause == Outcome::Asleep) return {};
+  const Incident& incident = state.incidents.at(*node.incident);
+  if (const Run* asks = asking_run(state, incident)) return next::of_run(state, *asks);
+  for (const Run& run : runs_at(state, name)) {
+    if (!concerns(run, name) || is_builtin(run.origin)) continue;
+    const bool works = std::ranges::any_of(
+        run.steps, [](const StepProgress& step) { return repairs(step.means); });
+    if (works) return next::of_run(state, run);
+  }
+  if (is_bad(node.verdict)) return next::of_fault(state, *service, name);
+  const bool returns = node.verdict == Verdict::Healthy && node.admin != Admin::InService &&
+                       node.role == NodeRole::Active;
+  return returns ? next::of_return(state, name) : NextAct{};
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,45 @@
+// RestartPolicy: when and how often the built-in restart is made for a node that is down. Pure.
+//
+// A restart has helped if the node was healthy afterwards. Then the next fault gets one too, after
+// a back-off. One that did not help is tried once more. Where a playbook has restarted the node,
+// its own `limits` decide. Below kGateNoDeadEnd an incident has one restart.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/state/hold.h"
+#include "core/state/state.h"
+
+namespace fettle::core {
+
+/// From one restart to the next. It doubles with each restart of an incident.
+inline constexpr Duration kRestartBackOff = std::chrono::seconds(30);
+inline constexpr Duration kRestartBackOffMax = std::chrono::hours(1);
+inline constexpr std::uint32_t kRestartsInVainMax = 2;
+
+/// Why the node gets no built-in restart, however long it stays down.
+enum class NoRestart : std::uint8_t {
+  NeverHealthy,  // so the spec may be wrong
+  WouldNotHelp,
+  Starting,     // until NodeState::start_until
+  NotPossible,  // why_no_restart()
+  TurnedOff,
+  MayBeLoading,
+  StoppedByOperator,
+  DidNotHelp,
+  PlaybookRestarted
+};
+/// Of a node that has an incident.
+std::optional<NoRestart> why_no_own_restart(const State& state, const std::string& name);
+/// The back-off, and the time in which the node may only be compiling.
+std::vector<Hold> own_restart_holds(const State& state, const std::string& name);
+
+/// `begun` false: its host has not even begun the one that was counted last.
+void count_own_restart(const State& state, Incident& incident, bool begun);
+/// The fault that a restart is for has lasted since then. A process that is younger needs none.
+Time fault_began(const State& state, const Incident& incident);
+
+}  // namespace fettle::core

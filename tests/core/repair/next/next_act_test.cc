@@ -1,0 +1,306 @@
+// No dead end: how often a node is restarted, what counts as a hang, and that every fault has a
+// next act or an alert. They run against planted defects too (tests/sim/mutants).
+#include "core/repair/next/next_act.h"
+
+#include <gtest/gtest.h>
+
+#include "tests/support/dead_ends.h"
+#include "tests/support/told_story.h"
+#include "tests/support/unit_story.h"
+
+namespace fettle::core::next_act_test {
+
+using std::chrono::hours;
+using std::chrono::minutes;
+using std::chrono::seconds;
+using What = NextAct::What;
+
+constexpr Question kHealth{FaultClass::Reachability, From::Each};
+
+/// Engines with counters and a canary, which Fettle may restart.
+class Site : public ToldStory {
+ public:
+  explicit Site(const Names& nodes = {"a", "b", "c"},
+                const std::function<void(ServiceSpec&)>& change = nullptr)
+      : ToldStory(spec_of(nodes, change)) {
+    MemberFacts facts = engine.state().members.at("m2");
+    facts.allow["units"] = {"*.service"};
+    meets(facts);
+    for (const std::string& name : nodes) {
+      says("m1", name,
+           {.question = kUsers, .grade = Verdict::Unknown, .outcome = Outcome::Nothing});
+      serves(name);
+    }
+    begin();
+  }
+
+  void finds(const std::string& name, Question question, Verdict grade, Outcome outcome,
+             Findings findings = {}) {
+    for (const std::string& observer : Names(node(name).observers)) {
+      says(observer, name,
+           {.question = question, .grade = grade, .outcome = outcome, .findings = findings});
+    }
+    live(Duration{0});
+  }
+  void serves(const std::string& name) {
+    finds(name, kProgress, Verdict::Unknown, Outcome::Nothing);
+    finds(name, kCanary, Verdict::Healthy, Outcome::Pass);
+    returns(name);
+  }
+  void stalls(const std::string& name) { finds(name, kCanary, Verdict::Down, Outcome::Timeout); }
+  void freezes(const std::string& name) {
+    finds(name, kProgress, Verdict::Degraded, Outcome::NoProgress, {.frozen = true});
+  }
+  void prepares(const std::string& name, bool does) {
+    says("m2", name,
+         {.question = kProcess,
+          .grade = Verdict::Healthy,
+          .outcome = Outcome::Pass,
+          .findings = {.preparing = does}});
+    live(Duration{0});
+  }
+  void reports(const std::string& name, ServerView view) {
+    if (engine.state().spec.services.front().traffic.kind.empty()) return;
+    view.idle = view.pending == Pending::None && node(name).admin != Admin::InService;
+    shows("m1", {{name, view}});
+    live(Duration{0});
+  }
+  [[nodiscard]] std::size_t restarts() const { return units_of(*this, kRestartUnit).size(); }
+  /// How long the next restart takes to come.
+  Duration until_restart() {
+    const Time from = now;
+    for (const std::size_t before = restarts(); restarts() == before && now - from < hours(3);)
+      live(seconds(10));
+    return now - from;
+  }
+  [[nodiscard]] NextAct next(const std::string& name = "a") const {
+    return next_act(engine.state(), name);
+  }
+
+ private:
+  static Spec spec_of(const Names& nodes, const std::function<void(ServiceSpec&)>& change) {
+    Spec spec = unit_spec(nodes);
+    ServiceSpec& service = spec.services.front();
+    for (const Question& question : {kProgress, kCanary, kUsers}) {
+      ProbeSpec probe = service.probes.front();
+      probe.name = "probe-" + std::to_string(service.probes.size());
+      probe.from = question.from;
+      probe.fault_class = question.fault_class;
+      probe.affects = question == kCanary ? Affects::Down : Affects::Degraded;
+      service.probes.push_back(probe);
+    }
+    if (change) change(service);
+    return spec;
+  }
+};
+
+TEST(RestartPolicy, ARestartThatHelpedIsRepeatedWithABackOffUpToAnHour) {
+  Site site;
+  site.dies("a");
+  ASSERT_EQ(site.restarts(), 1U);
+  for (const int wait : {30, 60, 120, 240, 480, 960, 1920, 3600, 3600}) {
+    site.live(seconds(10));
+    site.serves("a");
+    site.live(seconds(10));
+    site.dies("a");
+    EXPECT_EQ(site.next().at, site.now + seconds(wait - 20));
+    EXPECT_EQ(site.until_restart(), seconds(wait - 20));
+  }
+  EXPECT_EQ(site.heard.size(), 1U) << "a crash loop is one alert";
+}
+
+TEST(RestartPolicy, ARestartThatDidNotHelpIsTriedOnceMoreAndThenAnOperatorIsAlerted) {
+  Site site;
+  site.dies("a");
+  const Time first = site.now;
+  site.until_restart();
+  const Task& second = site.performed.back();
+  const Run& run = site.engine.state().runs.at(second.key.run);
+  EXPECT_LT(std::get<Duration>(second.input.at("fault_age")) - run.steps.at(1).timeout,
+            site.now - first - seconds(10))
+      << "else its host would keep the process of the first restart";
+  site.live(seconds(1));
+  site.begin();
+  site.live(minutes(50));
+  EXPECT_EQ(site.restarts(), 2U);
+  EXPECT_EQ(site.next().what, What::Operator);
+  ASSERT_EQ(site.heard.size(), 1U);
+  EXPECT_TRUE(says(site.heard[0], "Two restarts did not help")) << site.heard[0];
+  site.serves("a");
+  site.live(minutes(1));
+  site.dies("a");
+  EXPECT_EQ(site.restarts(), 3U) << "an operator has repaired it meanwhile";
+}
+
+TEST(RestartPolicy, AProcessThatHangsAfterItsRestartIsNotAwaitedForItsStartPeriod) {
+  Site site({"a", "b", "c"},
+            [](ServiceSpec& service) { service.probes.front().start_period = minutes(15); });
+  site.stalls("a");
+  site.freezes("a");
+  ASSERT_EQ(site.restarts(), 1U);
+  site.returns("a");
+  EXPECT_EQ(site.until_restart(), minutes(2));
+}
+
+TEST(RestartPolicy, WithoutARequestACanaryThatWaitsHasTwoMinutes) {
+  Site site;
+  site.stalls("a");
+  site.reports("a", {.pending = Pending::None});
+  EXPECT_EQ(site.node("a").verdict, Verdict::Down);
+  EXPECT_EQ(site.next().text, "Fettle restarts it at " + site.next().text.substr(22, 8) +
+                                  " UTC, unless it makes progress.");
+  EXPECT_EQ(site.until_restart(), minutes(2));
+}
+
+TEST(RestartPolicy, ACompilationHasHangAfter) {
+  for (const Pending pending : {Pending::None, Pending::Hung}) {
+    Site site;
+    site.prepares("a", true);
+    site.stalls("a");
+    site.reports("a", {.pending = pending});
+    site.freezes("a");
+    EXPECT_EQ(site.next().key, "hang_after");
+    EXPECT_EQ(site.until_restart(), minutes(10));
+  }
+}
+
+TEST(RestartPolicy, ALongestPrefillInTheSpecWinsOverACompilation) {
+  Site site({"a", "b", "c"}, [](ServiceSpec& service) {
+    service.probes.at(1).options["longest_prefill"] = Duration(seconds(40));
+  });
+  site.prepares("a", true);
+  site.stalls("a");
+  site.freezes("a");
+  EXPECT_EQ(site.restarts(), 1U);
+}
+
+TEST(RestartPolicy, Status503OfAProcessThatHasServedIsNoLoading) {
+  Site site;
+  site.finds("a", kHealth, Verdict::Down, Outcome::BadStatus,
+             {.unavailable = true, .has_served = true});
+  site.reports("a", {.pending = Pending::None});
+  EXPECT_EQ(site.until_restart(), minutes(2));
+}
+
+TEST(RestartPolicy, UsersRequestsAloneProveAHangAlsoAtTheOnlyNode) {
+  for (const Names& nodes : {Names{"a"}, Names{"a", "b", "c"}}) {
+    Site site(nodes);
+    site.reports("a", {.pending = Pending::Running, .convicted = Conviction::Stalled});
+    EXPECT_EQ(site.next().what, What::Wait);
+    site.reports("a", {.pending = Pending::Hung, .convicted = Conviction::Stalled});
+    EXPECT_EQ(site.restarts(), 1U);
+  }
+}
+
+TEST(NoDeadEnd, ANodeThatFailsUsersAndMayNotLeaveTrafficIsAlertedWithinAMinute) {
+  Site site({"a", "b", "c"}, [](ServiceSpec& service) { service.builtin = BuiltIn::Off; });
+  site.reports("a", {.pending = Pending::Running, .convicted = Conviction::Stalled});
+  site.live(seconds(35));
+  EXPECT_EQ(site.heard.size(), 1U);
+}
+
+struct Fault {
+  const char* name;
+  std::function<void(Site&)> begins;
+  bool is_hang_or_death;  // so a restart is due
+};
+
+std::vector<Fault> faults() {
+  const auto stall = [](Pending pending) {
+    return [pending](Site& site) {
+      site.stalls("a");
+      site.reports("a", {.pending = pending});
+    };
+  };
+  const auto conviction = [](Conviction convicted) {
+    return [convicted](Site& site) {
+      site.reports("a", {.pending = Pending::Hung, .convicted = convicted});
+    };
+  };
+  const auto canary = [](Outcome outcome) {
+    return [outcome](Site& site) { site.finds("a", kCanary, Verdict::Down, outcome); };
+  };
+  const auto status = [](bool has_served) {
+    return [has_served](Site& site) {
+      site.finds("a", kHealth, Verdict::Down, Outcome::BadStatus,
+                 {.unavailable = true, .has_served = has_served});
+    };
+  };
+  return {{"death", [](Site& site) { site.dies("a"); }, true},
+          {"frozen process", [](Site& site) { site.dies("a", Outcome::Timeout); }, true},
+          {"frozen counters", [](Site& site) { site.stalls("a"), site.freezes("a"); }, true},
+          {"idle hang", stall(Pending::None), true},
+          {"hang, requests not counted", stall(Pending::Unknown), true},
+          {"hang with requests", stall(Pending::Hung), true},
+          {"long response", stall(Pending::Running), false},
+          {"users wait", conviction(Conviction::Stalled), false},
+          {"users fail", conviction(Conviction::Errors), false},
+          {"users rejected", conviction(Conviction::Unavailable), false},
+          {"nonsense", canary(Outcome::Nonsense), true},
+          {"wrong model", canary(Outcome::WrongModel), false},
+          {"loading", status(false), false},
+          {"503 after serving", status(true), true}};
+}
+
+struct Setting {
+  const char* name;
+  Names nodes;
+  std::function<void(ServiceSpec&)> change;
+  std::function<void(Site&)> before;
+  bool restarts;
+};
+
+std::vector<Setting> settings() {
+  const Names three{"a", "b", "c"};
+  const auto ends = [](TaskState state) {
+    return [state](Site& site) { site.acts[kRestartUnit] = state; };
+  };
+  const auto freeze = [](Site& site) {
+    site.tell(command::Freeze{.duration = minutes(20), .by = "test"});
+  };
+  return {{"three nodes", three, nullptr, nullptr, true},
+          {"one node", {"a"}, nullptr, nullptr, true},
+          {"no load balancer", three, [](ServiceSpec& one) { one.traffic = {}; }, nullptr, true},
+          {"no unit", three, [](ServiceSpec& one) { one.nodes[0].unit.clear(); }, nullptr, false},
+          {"only isolation", three, [](ServiceSpec& one) { one.builtin = BuiltIn::Isolate; },
+           nullptr, false},
+          {"observe mode", three, [](ServiceSpec& one) { one.observes = true; }, nullptr, false},
+          {"a peer is out", three, nullptr,
+           [](Site& site) { site.finds("b", kCanary, Verdict::Down, Outcome::WrongModel); }, false},
+          {"its host is lost", three, nullptr, [](Site& site) { site.loses("m2"); }, false},
+          {"a freeze", three, nullptr, freeze, true},
+          {"restarts fail", three, nullptr, ends(TaskState::Failed), true},
+          {"an operator stopped it", three, nullptr, ends(TaskState::Refused), true}};
+}
+
+/// No restart helps here, so each fault must end in an alert.
+void expect_no_dead_end(const Fault& fault, const Setting& setting) {
+  Site site(setting.nodes, setting.change);
+  DeadEnds dead_ends;
+  if (setting.before) setting.before(site);
+  fault.begins(site);
+  for (const Duration step : {seconds(20), seconds(100), seconds(120), seconds(300), seconds(600),
+                              seconds(1200), seconds(1200)}) {
+    ASSERT_EQ(dead_ends.check(site.engine), "");
+    EXPECT_LE(site.next().text.size(), kNextActMax) << site.next().text;
+    site.live(step);
+    site.pass(Duration{0});
+  }
+  ASSERT_EQ(dead_ends.check(site.engine), "");
+  if (!is_unfit(site.node("a"))) return;
+  EXPECT_TRUE(site.engine.state().incidents.at(site.node("a").incident.value()).page);
+  EXPECT_LE(site.restarts(), 2U);
+  EXPECT_TRUE(site.restarts() > 0 || !fault.is_hang_or_death || !setting.restarts)
+      << site.next().text;
+}
+
+TEST(NoDeadEnd, EveryFaultInEverySettingHasANextActOrAnAlert) {
+  for (const Fault& fault : faults()) {
+    for (const Setting& setting : settings()) {
+      SCOPED_TRACE(std::string(fault.name) + "; " + setting.name);
+      expect_no_dead_end(fault, setting);
+    }
+  }
+}
+
+}  // namespace fettle::core::next_act_test

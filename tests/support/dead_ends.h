@@ -1,0 +1,73 @@
+// DeadEnds: the promise that a node which does not serve has a next act with its time, or else that
+// an operator has been alerted that none will come. It is given the engine after each entry.
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <string>
+
+#include "core/engine/engine.h"
+#include "core/health/quiet.h"
+#include "core/repair/next/next_act.h"
+
+namespace fettle::core {
+
+class DeadEnds {
+ public:
+  /// How the promise is broken; empty: it is kept.
+  std::string check(const Engine& engine) {
+    const State& state = engine.state();
+    if (state.level < kGateNoDeadEnd || !state.queues.empty() || !state.tales.empty()) return "";
+    for (const auto& [name, node] : state.nodes) {
+      const NextAct act = next_act(state, name);
+      if (act.what != NextAct::What::Operator) left_since_.erase(name);
+      const std::string broken = act.what == NextAct::What::Operator
+                                     ? why_untold(state, name)
+                                     : why_not_due(engine, name, act);
+      if (!broken.empty()) return name + broken + ": " + act.text;
+    }
+    return "";
+  }
+
+ private:
+  static std::string why_not_due(const Engine& engine, const std::string& name,
+                                 const NextAct& act) {
+    const State& state = engine.state();
+    const NodeState& node = state.nodes.at(name);
+    if (act.what == NextAct::What::Nothing) {
+      const bool is_meant = kept_out_by_person(node) || node.cause == Outcome::Asleep;
+      return is_unfit(node) && !is_meant ? " does not serve, and has no next act" : "";
+    }
+    if (act.at == kNever || act.text.empty()) return " has a next act without a time";
+    // A wait ends by a host's report, and a run has timers of its own.
+    const bool needs_timer = act.what != NextAct::What::Wait && ids_at(state, name).empty();
+    const bool overslept = act.at > state.now && engine.next_wake() > act.at;
+    return needs_timer && overslept ? " has a next act for which nothing wakes the engine" : "";
+  }
+
+  std::string why_untold(const State& state, const std::string& name) {
+    constexpr Duration kRepairShowsWithin = std::chrono::minutes(2);
+    const NodeState& node = state.nodes.at(name);
+    const Incident& incident = state.incidents.at(node.incident.value());
+    const RouteSpec& route = state.spec.route;
+    if (route.receiver.empty() || is_hushed(state, incident) || incident.acknowledged) {
+      left_since_.erase(name);
+      return "";
+    }
+    const Time since = left_since_.try_emplace(name, state.now).first->second;
+    const Time quiet = node.verdict == Verdict::Down ? Time{} : node.waits_until;
+    const Time due =
+        std::max({std::max(since, incident.since) + route.warn_after, quiet, node.start_until}) +
+        route.group_wait;
+    if (state.now <= due) return "";
+    if (!incident.page) return " is left to an operator, who was not alerted";
+    const bool misled = is_bad(node.verdict) && incident.mender == Mender::Fettle;
+    return misled && state.now > due + kRepairShowsWithin
+               ? " is left to an operator, who last read that Fettle repairs it"
+               : "";
+  }
+
+  std::map<std::string, Time> left_since_;  // by node: no act has been due since
+};
+
+}  // namespace fettle::core
