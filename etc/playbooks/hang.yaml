@@ -1,6 +1,6 @@
 # A model server hangs: it takes requests and answers none.
-# Fettle by itself restarts it too, but waits 30 s until it ends, and an engine that hangs never does. This also
-# keeps what its threads are at, which the restart destroys: without it nobody finds the cause.
+# Fettle by itself restarts it too. This also keeps what its threads are at,
+# which the restart destroys: without it nobody finds the cause.
 # Needs: `host` and `unit` at each node, their `allow: {units, exec}`, and your program (such as py-spy dump).
 version: 1
 playbooks:

@@ -223,8 +223,8 @@ void describe(Visitor& v, ServiceSpec& service) {
   v.key({.name = "hang_after",
          .min = ns(seconds(1)),
          .max = ns(std::chrono::hours(24)),
-         .doc = "a node hangs if its requests make no progress for this long; default: the load "
-                "balancer's response timeout, or 10m"},
+         .doc = "a node hangs if its requests make no progress for this long while a client still "
+                "waits; default: the load balancer's response timeout, or 10m"},
         service.hang_after);
   v.key({.name = "divert",
          .doc = "send a suspected node no new requests; auto: unless `builtin` is false, "

@@ -329,7 +329,7 @@ std::optional<Intent> restart_intent(const Weighed& at) {
   const auto& [state, name, node, census] = at;
   const bool down = node.verdict == Verdict::Down && node.incident;
   if (!down || why_no_own_restart(state, name)) return std::nullopt;
-  Intent intent{repair_playbook(state.spec), name + " is down: " + node.reason};
+  Intent intent{own_restart_playbook(state, name), name + " is down: " + node.reason};
   intent.holds = repair_holds(at, intent.playbook);
   for (auto hold :
        {takeover_hold(state, name, node), shared_unit_hold(state, name), drain_hold(state, name)}) {

@@ -132,7 +132,7 @@ TEST(Mistakes, AStartPeriodThatIsTooShortBringsOneRestartAndNoLoop) {
   story.answers(TaskState::Done, "kept");
   story.pass(seconds(90));
   story.answers(TaskState::Failed, "a.service runs, and a does not accept connections");
-  for (int i = 0; i < 20; ++i) story.pass(minutes(1));  // it loads a model all the time
+  for (int i = 0; i < 13; ++i) story.pass(minutes(1));  // it loads a model all the time
   EXPECT_EQ(units_of(story, kRestartUnit), Names{"a.service"}) << "another one would begin anew";
   story.all_say("a", Verdict::Healthy);
   EXPECT_EQ(story.acted_on(kRestore), Names{"a"});

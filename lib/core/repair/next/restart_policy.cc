@@ -4,7 +4,9 @@
 
 #include "base/check.h"
 #include "core/health/hangs.h"
+#include "core/health/standing.h"
 #include "core/health/verdicts.h"
+#include "core/repair/own_playbooks.h"
 #include "core/repair/restarts.h"
 #include "core/repair/run_history.h"
 
@@ -36,8 +38,9 @@ std::optional<Hold> back_off_hold(const State& state, const Incident& incident) 
   constexpr std::size_t kDoublingsMax = 16;
   Duration wait = std::min<Duration>(kRestartBackOff * (1U << std::min(made - 1, kDoublingsMax)),
                                      kRestartBackOffMax);
-  // Its start may only take longer than `start_period`.
-  if (restarts_in_vain(incident) > 0) wait = std::max(wait, kHangsAfterNoProgress);
+  const bool may_still_start =
+      restarts_in_vain(incident) > 0 && state.nodes.at(incident.node).cause == Outcome::Refused;
+  if (may_still_start) wait = std::max(wait, kSlowestStart);
   if (own.newest + wait <= state.now) return std::nullopt;
   return Hold{Rule::BackOff,
               incident.node + " keeps failing, so its restarts are " + to_string(wait) + " apart",
@@ -67,6 +70,20 @@ std::optional<NoRestart> why_no_own_restart(const State& state, const std::strin
   // Parts that Fettle has stopped must be started again.
   return node.halted ? std::nullopt
                      : why_not_again(state, state.incidents.at(node.incident.value()));
+}
+
+PlaybookSpec own_restart_playbook(const State& state, const std::string& name) {
+  PlaybookSpec playbook = repair_playbook(state.spec);
+  if (state.level < kGateNoDeadEnd) return playbook;
+  const NodeState& node = state.nodes.at(name);
+  const ServiceSpec& service = *find_service(state.spec, node.service);
+  if (!is_hung(state, service, name) && !may_only_pause(state, service, node) &&
+      standing_of(node) != Standing::Silent)
+    return playbook;
+  for (StepSpec& step : playbook.steps) {
+    if (step.declared.means.does == Does::Restart) step.input["kill_after"] = kHungKilledAfter;
+  }
+  return playbook;
 }
 
 std::vector<Hold> own_restart_holds(const State& state, const std::string& name) {

@@ -18,7 +18,10 @@ namespace fettle::core {
 /// From one restart to the next. It doubles with each restart of an incident.
 inline constexpr Duration kRestartBackOff = std::chrono::seconds(30);
 inline constexpr Duration kRestartBackOffMax = std::chrono::hours(1);
+/// A new process whose port is still closed may be loading, also if `start_period` is too short.
+inline constexpr Duration kSlowestStart = std::chrono::minutes(15);
 inline constexpr std::uint32_t kRestartsInVainMax = 2;
+inline constexpr Duration kHungKilledAfter = std::chrono::seconds(5);
 
 /// Why the node gets no built-in restart, however long it stays down.
 enum class NoRestart : std::uint8_t {
@@ -34,6 +37,8 @@ enum class NoRestart : std::uint8_t {
 };
 /// Of a node that has an incident.
 std::optional<NoRestart> why_no_own_restart(const State& state, const std::string& name);
+/// The built-in playbook for the node. A hung process ignores SIGTERM, so it is killed sooner.
+PlaybookSpec own_restart_playbook(const State& state, const std::string& name);
 /// The back-off, and the time in which the node may only be compiling.
 std::vector<Hold> own_restart_holds(const State& state, const std::string& name);
 

@@ -139,7 +139,7 @@ TEST(RestartPolicy, AProcessThatHangsAfterItsRestartIsNotAwaitedForItsStartPerio
   site.freezes("a");
   ASSERT_EQ(site.restarts(), 1U);
   site.returns("a");
-  EXPECT_EQ(site.until_restart(), minutes(2));
+  EXPECT_EQ(site.until_restart(), minutes(1));
 }
 
 TEST(RestartPolicy, WithoutARequestACanaryThatWaitsHasTwoMinutes) {
@@ -150,6 +150,7 @@ TEST(RestartPolicy, WithoutARequestACanaryThatWaitsHasTwoMinutes) {
   EXPECT_EQ(site.next().text, "Fettle restarts it at " + site.next().text.substr(22, 8) +
                                   " UTC, unless it makes progress.");
   EXPECT_EQ(site.until_restart(), minutes(2));
+  EXPECT_EQ(site.performed.back().input.at("kill_after"), Option(Duration(seconds(5))));
 }
 
 TEST(RestartPolicy, ACompilationHasHangAfter) {
@@ -256,7 +257,7 @@ std::vector<Setting> settings() {
     return [state](Site& site) { site.acts[kRestartUnit] = state; };
   };
   const auto freeze = [](Site& site) {
-    site.tell(command::Freeze{.duration = minutes(20), .by = "test"});
+    site.tell(command::Freeze{.length = minutes(20), .by = "test"});
   };
   return {{"three nodes", three, nullptr, nullptr, true},
           {"one node", {"a"}, nullptr, nullptr, true},
