@@ -5,6 +5,7 @@
 const path = require('node:path');
 const { CASES } = require('./heal/cases.js');
 const { brokenDemands, summed } = require('./heal/demands.js');
+const { playHangs } = require('./heal/hangs.js');
 const { playOneSlot } = require('./heal/one_slot.js');
 const { Side, RUNTIMES, SET_UPS } = require('./heal/side.js');
 const { playCases } = require('./lib/cases.js');
@@ -12,6 +13,7 @@ const { table } = require('./lib/tables.js');
 
 const USAGE = `usage: ./dev bench heal [--only CASE[,CASE]] [--runs N] [--keep FOLDER]
                         [--runtime systemd|podman] [--output text|json]
+       ./dev bench heal --hangs …      hangs of every kind, behind each load balancer: tests/bench/README.md
        ./dev bench heal --one-slot …   long responses and hangs at real engines: tests/bench/README.md
   --only CASE[,CASE]   some of the cases: ${Object.keys(CASES).join(', ')}
   --runs N             runs of each case (1)
@@ -76,6 +78,8 @@ function tableOf(cases) {
 
 if (process.argv.includes('--one-slot')) {
   playOneSlot();
+} else if (process.argv.includes('--hangs')) {
+  playHangs();
 } else {
   playCases({
     bench: 'heal',
