@@ -78,6 +78,12 @@ class Director {
   virtual void set_weight(const std::string& server, std::optional<std::uint32_t> weight,
                           core::Duration timeout, std::function<void(Status)> done) = 0;
 
+  /// Ends all requests that run at the server. Only for a kind that declares Abilities::ends.
+  virtual void end_requests(const std::string& /*server*/, core::Duration /*timeout*/,
+                            const std::function<void(Status)>& done) {
+    done(fail(Code::Refused, "this kind of load balancer cannot end requests"));
+  }
+
   /// How many of `orders`, from the first on, fit into one `set_all`. Fewer than two: the first
   /// goes alone, by `set`. A kind that has no `set_all` leaves both as they are.
   virtual std::size_t room_for(const std::vector<JointOrder>& /*orders*/) const { return 0; }

@@ -128,6 +128,16 @@ class Haproxy final : public Director {
           std::move(done));
   }
 
+  void end_requests(const std::string& server, core::Duration timeout,
+                    const std::function<void(Status)>& done) override {
+    if (!is_plain(server)) return command(nullptr, timeout, done);
+    std::vector<std::string> commands;
+    for (const std::string& backend : backends_) {
+      commands.push_back("shutdown sessions server " + backend + "/" + server);
+    }
+    command([line = joined(commands, ";")] { return line; }, timeout, done);
+  }
+
   std::size_t room_for(const std::vector<JointOrder>& orders) const override {
     std::string line;
     std::size_t count = 0;

@@ -119,6 +119,12 @@ std::optional<core::EndedRequest> read_log_line(std::string_view line, std::uint
   request.status = static_cast<std::uint16_t>(std::clamp<std::int64_t>(*status, 0, kStatusMax));
   request.streamed = times->header >= 0 && times->all - times->before - times->header >= kStreamsMs;
   describe_request(request, client.substr(0, client.rfind(':')), asked, salt);
+  request.killed = how[0] == 'K';
+  request.origin.reached = how[1] != 'Q' && how[1] != 'C';
+  // HAProxy escapes quotes in the request, so what follows this one is not the client's.
+  if (const std::size_t end = asked.find('"'); end != std::string_view::npos) {
+    request.origin.bytes = logged_size(asked.substr(end));
+  }
   return request;
 }
 

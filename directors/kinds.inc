@@ -8,7 +8,7 @@ FETTLE_KIND(haproxy, .name = "haproxy", .doc = "HAProxy, by its runtime API",
                         {.name = "requests", .type = OptionType::File,
                          .doc = "a socket that Fettle creates for the request log"}},
             .allow = "haproxy", .title = "HAProxy",
-            .can = {.running = true, .counters = true, .weights = true},
+            .can = {.running = true, .counters = true, .weights = true, .ends = true},
             .by_hand = "tell HAProxy: set server BACKEND/SERVER state ready")
 FETTLE_KIND(nginx, .name = "nginx", .doc = "nginx, by an included file with one `upstream` block",
             .options = {{.name = "file", .type = OptionType::File, .required = true,

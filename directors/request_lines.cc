@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <string>
 
 #include "base/bytes.h"
@@ -33,7 +34,37 @@ std::string_view owner_of(std::string_view address, in6_addr& bytes) {
   return {reinterpret_cast<const char*>(&bytes), kNetwork};
 }
 
+/// Short, and with `?` for each byte that a terminal or Markdown could act on.
+std::string shown(std::string_view text) {
+  constexpr std::size_t kShownMax = 100;
+  std::string result(text.substr(0, kShownMax));
+  std::ranges::replace_if(
+      result, [](char byte) { return byte < ' ' || byte > '~' || byte == '`'; }, '?');
+  return text.size() > kShownMax ? result + "..." : result;
+}
+
+/// Over HTTP/2, HAProxy logs the whole URL, which may hold a password.
+std::string target_in(std::string_view asked) {
+  const std::size_t space = asked.find(' ');
+  std::string_view path = space == std::string_view::npos ? "" : asked.substr(space + 1);
+  const std::size_t scheme = path.find("://");
+  if (!path.starts_with('/') && scheme != std::string_view::npos) {
+    path.remove_prefix(std::min(path.find('/', scheme + 3), path.size()));
+  }
+  return path.empty() ? "" : shown(std::string(asked.substr(0, space + 1)).append(path));
+}
+
 }  // namespace
+
+std::optional<std::uint64_t> logged_size(std::string_view text) {
+  constexpr std::string_view kKey = "size=";
+  const std::size_t key = text.find(kKey);
+  if (key == std::string_view::npos || (key > 0 && text[key - 1] != ' ')) return std::nullopt;
+  text.remove_prefix(key + kKey.size());
+  std::uint64_t size = 0;
+  const auto read = std::from_chars(text.begin(), text.end(), size);
+  return read.ec == std::errc{} ? std::optional(size) : std::nullopt;
+}
 
 core::Ending ending_by_status(std::int64_t status) {
   using core::Ending;
@@ -53,6 +84,8 @@ void describe_request(core::EndedRequest& request, std::string_view client, std:
   asked = asked.substr(0, asked.find(' ', asked.find(' ') + 1));
   if (request.speaks) request.asks = core::request_kind_of(asked);
   request.kind = hash_of(asked, salt);
+  request.origin.client = shown(client);
+  request.origin.target = target_in(asked);
 }
 
 }  // namespace fettle::directors

@@ -180,6 +180,7 @@ class NginxReader {
       if (one.name != "log_format" || one.first() != "fettle") continue;
       std::string format;
       for (std::size_t i = 1; i < one.arguments.size(); ++i) format += one.arguments[i].text;
+      if (format.starts_with(nginx::kLogSize)) format.erase(0, nginx::kLogSize.size());
       if (format == nginx::kLogFormat) return;
       changes.push_back({one.place() + ": Fettle cannot read this format. Replace it by:", {line}});
       return;

@@ -1,7 +1,9 @@
 #include "daemon/work/director_watcher.h"
 
 #include <algorithm>
+#include <random>
 
+#include "core/model/declared.h"
 #include "core/model/doctors_mark.h"
 #include "daemon/common/log.h"
 
@@ -112,15 +114,19 @@ void DirectorWatcher::watch(std::vector<core::DirectorWatch> watches) {
       watched = std::move(old->second);
     } else if (auto director = directors::make(watch.kind, watch.options, context_)) {
       watched.director = std::move(*director);
+      std::random_device random;
+      watched.offers = core::EndOffers(std::uniform_int_distribution<std::uint64_t>()(random));
     } else {
       log::error("director.refused: " + service + ": " + director.error().what);
       continue;
     }
     watch.diverts = watch.diverts && directors::find_kind(watch.kind)->can.weights;
+    if (!directors::find_kind(watch.kind)->can.ends) watch.hung.clear();
     if (!same || watch.servers != watched.watch.servers) {
       watched.director->expect(service, watch.servers);
     }
     watched.requests.watch(watch, io::Loop::now());
+    watched.deaths.watch(watch, io::Loop::now());
     for (const std::string& node : watch.diverted) {
       const auto server = watch.servers.find(node);
       if (server == watch.servers.end()) continue;
@@ -181,6 +187,7 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
     if (unheard != before && !unheard.empty()) {
       log::warn("requests.unheard service=" + service + ": " + unheard);
     }
+    end_hung_requests(service, watched, *survey);
   } else {
     view = watched.requests.failed(survey.error().what, began);
   }
@@ -189,6 +196,8 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
     outage->polled(watched.watch, survey ? *survey : kFailed, watched.is_logged(), began);
   }
   view.seen = applied;
+  view.hung = watched.offers.reports();
+  view.deaths = watched.deaths.reports(io::Loop::now());
   call_probes(watched);
   // The extra polls for diversions need no report, unless they bring news for the group.
   const bool extra = began - watched.reported_at < kEvery && watched.watch.diverts &&
@@ -202,6 +211,26 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
     report_({{service, std::move(view)}});
   }
   arm();
+}
+
+/// Makes this host's offers, and carries out one that the group has accepted.
+void DirectorWatcher::end_hung_requests(const std::string& service, Watched& watched,
+                                        const directors::Survey& survey) {
+  const auto node = watched.offers.polled(watched.watch, survey, io::Loop::now());
+  if (!node) return;
+  const core::KindSpec& kind = *directors::find_kind(watched.watch.kind);
+  const std::string place = core::used_on_host(kind, watched.watch.options);
+  if (context_.allow != nullptr && !core::allows(*context_.allow, kind.allow, place)) {
+    return watched.offers.finished(*node, "`allow` does not list " + place, io::Loop::now());
+  }
+  watched.looking = true;
+  watched.director->end_requests(
+      watched.watch.servers.at(*node), kLookTimeout, [this, service, node](const Status& status) {
+        Watched& asked = watched_.at(service);
+        asked.looking = false;
+        asked.offers.finished(*node, status ? "" : status.error().what, io::Loop::now());
+        hasten(asked);
+      });
 }
 
 /// What a kind does not declare, it cannot tell, whatever its survey says.
@@ -230,6 +259,7 @@ void DirectorWatcher::heard(const std::string& log, std::string_view line) {
     if (watched.log != log) continue;
     const auto request = watched.director->read_request(line);
     if (!request) continue;
+    watched.deaths.heard(*request, io::Loop::now());
     if (watched.requests.heard(*request, io::Loop::now())) hasten(watched);
     call_probes(watched);
     core::OutageJudge* outage = outage_judge(service);

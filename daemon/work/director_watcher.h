@@ -13,6 +13,8 @@
 #include <vector>
 
 #include "api/backend.h"
+#include "core/detect/ends/death_witness.h"
+#include "core/detect/ends/end_offers.h"
 #include "core/detect/user_requests.h"
 #include "core/model/sample.h"
 #include "core/state/command.h"
@@ -76,11 +78,13 @@ class DirectorWatcher {
     core::DirectorWatch watch;
     std::unique_ptr<directors::Director> director;
     core::UserRequests requests;
+    core::EndOffers offers;
+    core::DeathWitness deaths;
     std::string log;   // the path of its requests' log
     std::string mark;  // of the newest question that `fettle doctor` sent through it
     std::vector<std::string> limits;
     std::vector<std::string> warnings;
-    bool looking = false;
+    bool looking = false;     // or it ends requests: a director takes one call at a time
     core::Time due;           // of the next look
     core::Time rested;        // no look before
     core::Time requests_due;  // of the next one with the running requests
@@ -98,6 +102,8 @@ class DirectorWatcher {
   void look_at(const std::string& service, Watched& watched, Index applied);
   void seen(const std::string& service, Index applied, core::Time began,
             Result<directors::Survey> survey);
+  void end_hung_requests(const std::string& service, Watched& watched,
+                         const directors::Survey& survey);
   static void note_abilities(Watched& watched, directors::Survey& survey);
   core::UserRequests::Log read_log(Watched& watched, const std::string& process);
   void heard(const std::string& log, std::string_view line);

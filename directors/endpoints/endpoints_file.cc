@@ -141,6 +141,9 @@ std::optional<core::EndedRequest> read_report(std::string_view datagram, std::ui
   request.took = std::chrono::duration_cast<core::Duration>(
       std::chrono::duration<double>(number_of(*report, "seconds", kSecondsMax)));
   request.bytes = static_cast<std::uint64_t>(number_of(*report, "bytes", kBytesMax));
+  if (const double size = number_of(*report, "request_bytes", kBytesMax); size > 0) {
+    request.origin.bytes = static_cast<std::uint64_t>(size);
+  }
   request.streamed = field_of(*report, "streamed") == true;
   request.ending = request.status == 0 ? core::Ending::Failed : ending_by_status(request.status);
   if (field_of(*report, "cut") == true) request.ending = core::Ending::Cut;

@@ -16,6 +16,8 @@ inline constexpr std::string_view kLogFormat =
     "fettle1|$nginx_version|$connection|$remote_addr|$status|$request_completion|$body_bytes_sent|"
     "$upstream_addr|$upstream_status|$upstream_header_time|$upstream_response_time|$proxy_host|"
     "$request_method|$request_uri";
+/// May stand before kLogFormat, to add the size of each request.
+inline constexpr std::string_view kLogSize = "size=$request_length ";
 
 /// A `proxy_pass` to an upstream.
 struct Route {

@@ -119,6 +119,7 @@ std::vector<core::EndedRequest> RequestLogReader::read(std::string_view line, st
   const bool broken = std::erase(broken_, fields.at(Connection)) > 0;
   core::EndedRequest request = last_try(fields, broken);
   request.backend = fields.at(Upstream);
+  request.origin.bytes = logged_size(line.substr(0, mark));
   describe_request(request, fields.at(Client),
                    std::string(fields.at(Method)).append(" ").append(fields.at(Uri)), salt);
   std::vector<core::EndedRequest> tries;

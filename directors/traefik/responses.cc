@@ -36,6 +36,9 @@ std::optional<core::EndedRequest> read_access_line(std::string_view line, std::u
       core::Duration(static_cast<std::int64_t>(number_of(*entry, "Duration", kNumberMax)));
   request.bytes =
       static_cast<std::uint64_t>(number_of(*entry, "DownstreamContentSize", kNumberMax));
+  if (const double size = number_of(*entry, "RequestContentSize", kNumberMax); size > 0) {
+    request.origin.bytes = static_cast<std::uint64_t>(size);
+  }
   const double status = number_of(*entry, "OriginStatus", kStatusMax);
   // A stream that did not end has no such status, whichever side broke it off.
   if (status == kClientLeft) {

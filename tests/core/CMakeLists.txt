@@ -12,7 +12,7 @@ set(stories
   repair/at_hand repair/diversions repair/drift repair/entangled repair/exec_run_story
   repair/memory repair/menders repair/observe_mode repair/orders repair/parts repair/planned
   repair/repair repair/restart repair/rollback repair/rules repair/rungs repair/runs
-  repair/spec_files repair/standby)
+  repair/ends repair/spec_files repair/standby)
 list(TRANSFORM stories APPEND _test.cc)
 
 fettle_folder_test(core_test LINKS fettle_core fettle_spec

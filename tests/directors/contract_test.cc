@@ -38,6 +38,8 @@ TEST_P(DirectorContract, AnswersOnceHoweverTheDirectorBehaves) {
       heard_once<Status>(loop_, [&](auto done) {
         one->set("some", {ServerAdmin::Maint}, kContractTime, std::move(done));
       });
+      if (!GetParam().can.ends) continue;
+      heard_once<Status>(loop_, [&](auto done) { one->end_requests("some", kContractTime, done); });
     }
   }
 }

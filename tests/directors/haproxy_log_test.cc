@@ -110,6 +110,31 @@ TEST(HaproxyLog, TellsWhatKindOfRequestAPathIs) {
   EXPECT_EQ(ask("10.0.0.1", "GET /v1/embeddings").asks, RequestKind::Unknown);
 }
 
+TEST(HaproxyLog, NamesARequestWithoutItsQueryOrControlCharacters) {
+  const core::RequestOrigin origin = ask("10.0.0.1", "POST /v1/x\x1b`?key=secret").origin;
+  EXPECT_EQ(origin.client, "10.0.0.1");
+  EXPECT_EQ(origin.target, "POST /v1/x??");
+  EXPECT_EQ(origin.bytes, std::nullopt);
+  EXPECT_EQ(ask("10.0.0.1", "POST https://me:secret@chat/v1/x").origin.target, "POST /v1/x");
+  EXPECT_EQ(ask("10.0.0.1", "POST /" + std::string(900, 'x')).origin.target.size(), 103U);
+  EXPECT_EQ(ask("10.0.0.1", "POST /x size=7").origin.bytes, std::nullopt);
+}
+
+TEST(HaproxyLog, TellsASizeAndWhetherTheServerHadTheRequest) {
+  const auto ended = [](const std::string& how) {
+    return read_log_line("10.0.0.1:5 [06/Feb/2009:12:14:14.655] in be/a 0/0/1/-1/10 502 209 - - " +
+                             how + R"( 1/1/1/1/0 0/0 "POST /v1/x HTTP/1.1" size=48213)",
+                         1)
+        .value();
+  };
+  EXPECT_EQ(ended("SH--").origin.bytes, 48213U);
+  EXPECT_EQ(ended("SH--").origin.reached, true);
+  EXPECT_EQ(ended("SC--").origin.reached, false);
+  EXPECT_FALSE(ended("SH--").killed);
+  EXPECT_TRUE(ended("KH--").killed);
+  EXPECT_EQ(ended("KH--").ending, Ending::NoWord);
+}
+
 TEST(HaproxyLog, OneIpv6NetworkIsOneClient) {
   const std::string asked = "POST /v1/x";
   const std::uint64_t client = ask("2001:db8:1:2::7", asked).client;

@@ -222,6 +222,27 @@ TEST_F(Haproxy, AnAnswerThatBreaksOffIsAFailure) {
   EXPECT_EQ(evidence(), Evidence::Fails);
 }
 
+TEST_F(Haproxy, EndsTheRequestsOfOneServer) {
+  const auto ends = [&](const std::string& server) {
+    std::optional<Status> done;
+    director->end_requests(server, kPatience, [&](const Status& status) { done = status; });
+    turn_until(loop, [&] { return done.has_value(); });
+    return done && done->has_value();
+  };
+  const Wire waiting = client("POST /a");
+  const Wire silent = a->request();
+  const Wire other = client("POST /b");
+  const Wire peer = b.request();
+  set("a", ServerAdmin::Maint);
+  EXPECT_FALSE(ends("nobody"));
+  EXPECT_FALSE(ends("a;shutdown sessions server be_chat/b"));
+  EXPECT_TRUE(ends("a"));
+  EXPECT_TRUE(waiting.hear("\r\n\r\n").starts_with("HTTP/1.1 502"));
+  peer.say(kWhole);
+  EXPECT_TRUE(other.hear("ok").starts_with("HTTP/1.1 200"));
+  EXPECT_EQ(look().servers.at("b").counts.not_answered, 0U);
+}
+
 TEST_F(Haproxy, AConnectionThatIsRefusedIsAFailure) {
   a.reset();
   probed("port", Outcome::Refused);

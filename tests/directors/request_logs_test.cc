@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "directors/endpoints/endpoints_file.h"
 #include "directors/nginx/request_log.h"
 #include "directors/nginx/running_requests.h"
 #include "directors/traefik/responses.h"
@@ -50,6 +51,21 @@ TEST(NginxLog, EachRecordedEndingIsToldApart) {
                        [&](const std::string& line) { return reader.read(line, 1); }),
             expected);
   EXPECT_FALSE(reader.may_keep_connections());
+}
+
+TEST(RequestLogs, TellTheSizeOfARequestWhereTheyHaveIt) {
+  nginx::RequestLogReader reader;
+  const std::string line = "fettle1|1.22.1|7|::1|502||0|a:1|502|-|0.344|chat|POST|/v1/x? size=9";
+  const core::RequestOrigin plain = reader.read("nginx: " + line, 1).at(0).origin;
+  EXPECT_EQ(plain.client, "::1");
+  EXPECT_EQ(plain.target, "POST /v1/x");
+  EXPECT_EQ(plain.bytes, std::nullopt);
+  EXPECT_EQ(reader.read("nginx: size=512 " + line, 1).at(0).origin.bytes, 512U);
+  const std::string_view access =
+      R"({"ServiceName":"chat@file","ServiceURL":"http://a:1","RequestContentSize":512})";
+  EXPECT_EQ(traefik::read_access_line(access, 1).value().origin.bytes, 512U);
+  const std::string_view report = R"({"address":"a:1","status":0,"request_bytes":512})";
+  EXPECT_EQ(endpoints::read_report(report, 1).value().origin.bytes, 512U);
 }
 
 TEST(NginxLog, AClientsTextIsNeitherARequestNorAnError) {

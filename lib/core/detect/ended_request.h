@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -21,7 +22,16 @@ enum class Ending : std::uint8_t {
   Repeated  // a try that failed, and was repeated: its client may not have noticed
 };
 
-/// Of the address and the path only salted hashes are kept.
+/// A request as an operator would look it up. The texts are short and printable, and only
+/// DeathWitness keeps them. Empty: the log does not tell.
+struct RequestOrigin {
+  std::string client;
+  std::string target;                  // `POST /v1/completions`, without a query
+  std::optional<std::uint64_t> bytes;  // of the request
+  std::optional<bool> reached;         // the server accepted its connection
+};
+
+/// Requests are judged by salted hashes of the address and the path.
 struct EndedRequest {
   std::string backend;
   std::string server;
@@ -34,6 +44,8 @@ struct EndedRequest {
   RequestKind asks = RequestKind::Unknown;  // by its path, before that is hashed
   std::uint16_t status = 0;                 // 0: there was none, or it is not known
   bool streamed = false;                    // its body took time after its header
+  bool killed = false;  // the load balancer ended it on a command, so it is NoWord
+  RequestOrigin origin;
 };
 
 /// The server had no room for it, or its client gave up before the response began.

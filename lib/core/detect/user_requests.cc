@@ -131,7 +131,10 @@ bool UserRequests::heard(const EndedRequest& request, Time at) {
 }
 
 void UserRequests::ended(const std::string& server, const EndedRequest& request, Time at) {
-  const auto loss = judge_.ended(server, request, logged_, at);
+  constexpr std::uint16_t kFirstServerError = 500;
+  auto loss = judge_.ended(server, request, logged_, at);
+  // It counts against no node, but its user has lost it.
+  if (request.killed) loss = request.status >= kFirstServerError ? Loss::Failed : Loss::Cut;
   const auto losses = losses_.find(server);
   if (loss && losses != losses_.end()) losses->second.lost(*loss, at);
 }

@@ -111,6 +111,9 @@ Status check_level(const State& state, const Spec& spec) {
         return refusal("gpus", node.name, kGateHostReports);
       }
     }
+    if (state.level < kGateEndRequests && !service.traffic.end_hung_requests) {
+      return refusal("end_hung_requests", service.name, kGateEndRequests);
+    }
     if (state.level < kGateDivert && service.divert != Divert::Auto) {
       return refusal("divert", service.name, kGateDivert);
     }

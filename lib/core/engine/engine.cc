@@ -38,6 +38,7 @@
 #include "core/repair/director_watches.h"
 #include "core/repair/diversions.h"
 #include "core/repair/drift.h"
+#include "core/repair/ends/end_orders.h"
 #include "core/repair/limits.h"
 #include "core/repair/maintenance.h"
 #include "core/repair/orders.h"
@@ -386,7 +387,7 @@ Time Engine::find_due() const {
   Time due =
       std::min({pages_due(state_), outbox_due(state_), preflight_due(state_), follow_up_due(state_),
                 beat_due(state_), quiet_due(state_), rollout_due(state_), budget_due(state_),
-                drill_due_at(state_), diversions_due(state_)});
+                drill_due_at(state_), diversions_due(state_), end_orders_due(state_)});
   for (const FreezeState& freeze : state_.freezes) due = std::min(due, freeze.until);
   for (const RunRow& row : state_.runs.rows()) {
     if (row.open) due = std::min(due, due_of_run(state_, row));

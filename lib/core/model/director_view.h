@@ -1,6 +1,7 @@
 // DirectorView: what a host reports of the load balancer of one service. Plain data.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
 
@@ -14,6 +15,25 @@
 
 namespace fettle::core {
 
+/// The requests that wait at a node of DirectorWatch::hung: an offer to end them, or its result.
+struct HungRequests {
+  std::uint64_t ticket = 0;  // names the offer; never 0
+  std::uint64_t count = 0;
+  bool finished = false;  // the order was sent to the load balancer
+  std::string problem;    // why that failed
+  friend bool operator==(const HungRequests&, const HungRequests&) = default;
+};
+
+/// The requests that ran at a node when it died.
+struct DeathReport {
+  std::uint64_t id = 0;  // of no other death of that node
+  std::uint64_t count = 0;
+  std::string text;  // a line for each of the newest
+  friend bool operator==(const DeathReport&, const DeathReport&) = default;
+};
+/// A view has at most so many of each.
+inline constexpr std::size_t kRequestReportsMax = 8;
+
 /// What a host last saw at the director of one service.
 struct DirectorView {
   std::string process;
@@ -25,9 +45,11 @@ struct DirectorView {
   bool backup = false;  // a `backup` server that is no node of the service would serve
   /// What users lost at each node whose verdict is bad, since its trouble began.
   std::map<std::string, Losses> lost;
-  Compared compared = Compared::Unknown;    // the new version, while a rollout goes on
-  Asked asked;                              // on its way to the leader; State::histories keeps it
-  RequestKind kind = RequestKind::Unknown;  // what most of its users ask for
+  Compared compared = Compared::Unknown;      // the new version, while a rollout goes on
+  Asked asked;                                // on its way to the leader; State::histories keeps it
+  RequestKind kind = RequestKind::Unknown;    // what most of its users ask for
+  std::map<std::string, HungRequests> hung;   // by node
+  std::map<std::string, DeathReport> deaths;  // by node; the recent ones
   friend bool operator==(const DirectorView&, const DirectorView&) = default;
 };
 

@@ -58,7 +58,8 @@ inline constexpr std::uint32_t kGateShortAlerts = 3;
 /// An optional check goes to one node first, and rests once a node hangs or dies of it.
 inline constexpr std::uint32_t kGateSafeChecks = 3;
 
-/// A proven hang ends the node's requests at its load balancers.
+/// A proven hang ends the node's requests at its load balancers (repair/ends/end_orders.h), and an
+/// incident lists the requests that ran at a death (repair/ends/death_evidence.h).
 inline constexpr std::uint32_t kGateEndRequests = 3;
 
 }  // namespace fettle::core

@@ -73,6 +73,7 @@ struct Abilities {
   bool running = false;   // it counts the requests that run at each server
   bool counters = false;  // it counts how requests ended, also without a request log
   bool weights = false;
+  bool ends = false;  // it can end the requests that run at a server
 };
 
 struct KindSpec {

@@ -14,6 +14,7 @@
 #include "core/model/diversion.h"
 #include "core/model/drill_spec.h"
 #include "core/model/gates.h"
+#include "core/model/spec/route_spec.h"
 #include "core/model/time.h"
 #include "core/model/words.h"
 
@@ -108,6 +109,7 @@ struct TrafficSpec {
   std::vector<std::string> hosts;  // members that own one; empty: all whose allow-list holds it
   Options options;                 // of the director kind: socket, backend, ...
   Duration drain_timeout{std::chrono::minutes(5)};  // for the last answers of a node
+  bool end_hung_requests = true;
   friend bool operator==(const TrafficSpec&, const TrafficSpec&) = default;
 };
 
@@ -265,38 +267,6 @@ struct ReceiverSpec {
   RetryPolicy retry{.count = 8, .delay = std::chrono::seconds(1), .backoff_permille = 2000};
 };
 
-/// Who else is told of a critical page that nobody acknowledged for so long.
-struct EscalationSpec {
-  std::string receiver;  // empty: nobody
-  Duration after{std::chrono::minutes(15)};
-};
-
-/// How people are told (core/pages.h).
-struct RouteSpec {
-  std::string receiver;                          // empty: nobody is told
-  Duration group_wait{std::chrono::seconds(2)};  // messages of one service wait for each other
-  Duration warn_after{std::chrono::minutes(2)};  // a warning leaves if its fault still stands then
-  Duration repeat_interval{0};  // a page that nobody acknowledged is sent again; 0: never
-  EscalationSpec escalate;
-  std::vector<std::string> group_by{"service"};         // `service`; empty: all leave as one
-  std::vector<std::string> inhibit{"host", "service"};  // causes whose page tells of what they did
-};
-
-/// A heartbeat: when it stops, its receiver raises the alarm.
-struct DeadmanSpec {
-  std::string receiver;  // empty: there is none
-  Duration interval{std::chrono::minutes(1)};
-};
-
-/// Times in which nodes are neither repaired nor told of (core/calendar.h).
-struct WindowSpec {
-  std::string name;
-  std::vector<std::string> nodes;
-  std::vector<std::string> weekdays;  // on which it begins; empty: every day
-  std::string times;                  // `02:00-04:00`, as clocks show it at `location`
-  std::string location = "UTC";       // a time zone: `Europe/Berlin`
-};
-
 /// What brings a new version to a node: a step that one member does.
 struct ChangeSpec {
   ChangeSpec() { step.timeout = std::chrono::minutes(10); }  // it may fetch a model
@@ -373,6 +343,7 @@ void fields(Archive& ar, NodeSpec& v) {
 template <typename Archive>
 void fields(Archive& ar, TrafficSpec& v) {
   ar(v.kind, v.title, v.place, v.allow, v.within, v.hosts, v.options, v.drain_timeout);
+  since(ar, kGateEndRequests, v.end_hung_requests);
 }
 template <typename Archive>
 void fields(Archive& ar, AuthSpec& v) {
@@ -453,22 +424,6 @@ void fields(Archive& ar, PlaybookSpec& v) {
 template <typename Archive>
 void fields(Archive& ar, ReceiverSpec& v) {
   ar(v.name, v.kind, v.options, v.retry);
-}
-template <typename Archive>
-void fields(Archive& ar, EscalationSpec& v) {
-  ar(v.receiver, v.after);
-}
-template <typename Archive>
-void fields(Archive& ar, RouteSpec& v) {
-  ar(v.receiver, v.group_wait, v.warn_after, v.repeat_interval, v.escalate, v.group_by, v.inhibit);
-}
-template <typename Archive>
-void fields(Archive& ar, DeadmanSpec& v) {
-  ar(v.receiver, v.interval);
-}
-template <typename Archive>
-void fields(Archive& ar, WindowSpec& v) {
-  ar(v.name, v.nodes, v.weekdays, v.times, v.location);
 }
 template <typename Archive>
 void fields(Archive& ar, ChangeSpec& v) {

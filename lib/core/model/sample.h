@@ -121,6 +121,9 @@ struct DirectorWatch {
   Duration drain_timeout = TrafficSpec{}.drain_timeout;
   /// By node. A new number means that it serves something else, so its usual speed is void.
   std::map<std::string, std::uint64_t> versions{};
+  /// The nodes whose requests may be ended, with the HungRequests::ticket that the group has
+  /// accepted as an order. 0: it has accepted none.
+  std::map<std::string, std::uint64_t> hung{};
   friend bool operator==(const DirectorWatch&, const DirectorWatch&) = default;
 };
 

@@ -140,6 +140,9 @@ void describe(Visitor& v, TrafficSpec& traffic) {
          .max = ns(std::chrono::hours(24)),
          .doc = "the longest wait for a node's running requests"},
         traffic.drain_timeout);
+  v.key({.name = "end_hung_requests",
+         .doc = "end the requests that wait at a node whose hang is proven; only at HAProxy"},
+        traffic.end_hung_requests);
 }
 
 template <typename Visitor>

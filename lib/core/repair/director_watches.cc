@@ -7,6 +7,7 @@
 #include "core/health/director_hosts.h"
 #include "core/health/hangs.h"
 #include "core/repair/diversions.h"
+#include "core/repair/ends/end_orders.h"
 #include "core/repair/spec_files.h"
 #include "core/state/planned_facts.h"
 
@@ -57,6 +58,7 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
     watch.hang_after = service.hang_after;
     watch.drain_timeout = service.traffic.drain_timeout;
     watch.diverts = diverts(state, service);
+    watch.hung = hung_nodes_at(state, service, member);
     if (const Rollout* rollout = open_rollout(state, service.name); rollout != nullptr) {
       for (const ChangedNode& node : rollout->fresh) watch.fresh.insert(node.name);
       watch.compare = rollout->spec.verify;

@@ -14,6 +14,8 @@
 #include "core/health/slo.h"
 #include "core/health/troubles.h"
 #include "core/health/verdicts.h"
+#include "core/repair/ends/death_evidence.h"
+#include "core/repair/ends/end_orders.h"
 #include "core/repair/runs.h"
 #include "core/repair/shares.h"
 #include "core/repair/spec_files.h"
@@ -223,8 +225,8 @@ bool is_news(const State& state, const std::string& host, const std::string& ser
 
 bool same_sight(const DirectorView& a, const DirectorView& b) {
   return a.process == b.process && a.servers == b.servers && a.problem == b.problem &&
-         a.backup == b.backup && a.lost == b.lost && a.compared == b.compared &&
-         (a.kind == b.kind || b.kind == RequestKind::Unknown);
+         a.backup == b.backup && a.lost == b.lost && a.compared == b.compared && a.hung == b.hung &&
+         a.deaths == b.deaths && (a.kind == b.kind || b.kind == RequestKind::Unknown);
 }
 
 /// The nodes of which the new look shows something else, or the first since their last act; of a
@@ -279,6 +281,15 @@ DirectorView bounded(const State& state, const std::string& service, DirectorVie
   };
   std::erase_if(view.servers, is_elsewhere);
   std::erase_if(view.lost, is_elsewhere);
+  const auto keep_few = [&](auto& reports) {
+    std::erase_if(reports, is_elsewhere);
+    const std::size_t most = state.level < kGateEndRequests ? 0 : kRequestReportsMax;
+    while (reports.size() > most) reports.erase(std::prev(reports.end()));
+  };
+  keep_few(view.hung);
+  keep_few(view.deaths);
+  for (auto& [node, hung] : view.hung) hung.problem = beginning(hung.problem, kTextBytesMax);
+  for (auto& [node, death] : view.deaths) death.text = beginning(death.text, kDeathTextBytesMax);
   if (state.level < kGateCanaryHints) view.kind = RequestKind::Unknown;
   // ServerView::serving only contradicts another host, and is not worth an entry without one.
   const bool several = state.level >= kGateDivert &&
@@ -360,10 +371,13 @@ void take_directors(Applying& ap, const command::ReportDirectors& report) {
     put_off_the_isolated(ap, service, view, anew);
     ap.news.nodes.insert(anew.begin(), anew.end());
     const RequestKind kind = kept.kind;
+    const std::map<std::string, DeathReport> known_deaths = kept.deaths;
     take_view(ap.state, service, kept, view);
     if (kept.kind != kind) ap.watches_changed = true;
     kept.at = since;
     for (const std::string& node : anew) update_verdict(ap, node);
+    take_hung_requests(ap, *spec, report.host, kept);
+    keep_deaths(ap, *spec, report.host, kept, known_deaths);
     ap.touched.insert(service);
   }
   for (const auto& [service, asked] : report.asked) {

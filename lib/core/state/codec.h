@@ -37,9 +37,18 @@ void fields(Archive& ar, Concern& v) {
   ar(v.trouble, v.host, v.service, v.node, v.thing);
 }
 template <typename Archive>
+void fields(Archive& ar, HungRequests& v) {
+  ar(v.ticket, v.count, v.finished, v.problem);
+}
+template <typename Archive>
+void fields(Archive& ar, DeathReport& v) {
+  ar(v.id, v.count, v.text);
+}
+template <typename Archive>
 void fields(Archive& ar, DirectorView& v) {
   ar(v.process, v.servers, v.problem, v.seen, v.since, v.at, v.backup, v.lost, v.compared, v.asked);
   since(ar, kGateCanaryHints, v.kind);
+  since(ar, kGateEndRequests, v.hung, v.deaths);
 }
 template <typename Archive>
 void fields(Archive& ar, PlannedWork& v) {
@@ -212,6 +221,7 @@ void fields(Archive& ar, State& v) {
   since(ar, kGateCanaryHints, v.canary_deaths);
   since(ar, kGateDivert, v.diversions);
   since(ar, kGateAgreement, v.agreements);
+  since(ar, kGateEndRequests, v.end_orders);
 }
 template <typename Archive>
 void fields(Archive& ar, Event& v) {
@@ -244,6 +254,7 @@ void fields(Archive& ar, DirectorWatch& v) {
   since(ar, kGateDivert, v.diverts, v.diverted);
   since(ar, kGateAnyBalancer, v.drain_timeout);
   since(ar, kGateRequestJudge, v.versions);
+  since(ar, kGateEndRequests, v.hung);
 }
 
 namespace command {

@@ -29,6 +29,7 @@
 #include "core/state/briefs.h"
 #include "core/state/diversion_state.h"
 #include "core/state/drill.h"
+#include "core/state/end_order.h"
 #include "core/state/incident.h"
 #include "core/state/node_state.h"
 #include "core/state/revision.h"
@@ -275,6 +276,7 @@ struct State {
   std::map<std::string, std::uint32_t> canary_deaths;
   std::map<std::string, Diversion> diversions;  // by node (repair/diversions.h)
   Agreements agreements;
+  std::map<std::string, EndOrder> end_orders;  // by service: the newest
 };
 inline constexpr std::size_t kOutboxMax = 4096;
 using NodeRow = Table<std::string, NodeState>::Row;

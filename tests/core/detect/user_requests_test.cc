@@ -119,5 +119,27 @@ TEST(UserRequests, WhatTheUsersLoseIsToldOnceASecondWhileTheNodeIsBad) {
             service.view.lost);
 }
 
+TEST(UserRequests, RequestsThatWereEndedOnACommandAreLostOnceAndBlameNoNode) {
+  Service service;
+  service.serve(10);
+  DirectorWatch watch{.service = "chat", .servers = {{"a", "srv-a"}, {"b", "srv-b"}}};
+  watch.diverts = true;
+  watch.bad["a"] = Outcome::Nonsense;
+  service.requests.watch(watch, service.now);
+  for (std::uint64_t client = 0; client < 5; ++client) {
+    const std::uint16_t status = client == 0 ? 200 : 502;
+    service.requests.heard(
+        {.server = "srv-a", .client = client, .speaks = true, .status = status, .killed = true},
+        service.now);
+    ++service.look.servers["srv-a"].counts.not_answered;
+  }
+  service.serve(2);
+  EXPECT_EQ(service.view.lost.at("a"), (Losses{.failed = 4, .cut = 1}));
+  EXPECT_EQ(service.view.lost.size(), 1U);
+  for (const auto& [node, server] : service.view.servers) {
+    EXPECT_EQ(server.suspected, DivertCause::None) << node;
+  }
+}
+
 }  // namespace user_requests_test
 }  // namespace fettle::core

@@ -26,6 +26,8 @@ class Changer {
       member["x"] = "y";
     } else if constexpr (std::is_same_v<T, Address>) {
       ++member.port;
+    } else if constexpr (std::is_same_v<T, bool>) {
+      member = !member;
     } else if constexpr (std::is_enum_v<T>) {
       member = member == enum_last(T{}) ? T{} : enum_last(T{});
     } else {

@@ -1,0 +1,35 @@
+#include "core/repair/ends/death_evidence.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/health/director_hosts.h"
+#include "core/health/incidents.h"
+
+namespace fettle::core {
+
+void keep_deaths(Applying& ap, const ServiceSpec& service, const std::string& host,
+                 const DirectorView& view, const std::map<std::string, DeathReport>& known) {
+  static constexpr std::string_view kName = "requests-at-death-";
+  const State& state = ap.state;
+  for (const auto& [name, death] : view.deaths) {
+    const auto before = known.find(name);
+    if (before != known.end() && before->second.id == death.id) continue;
+    const std::optional<IncidentId> id = state.nodes.at(name).last_incident;
+    if (!id || !state.incidents.contains(*id)) continue;
+    const auto kept = static_cast<std::size_t>(
+        std::ranges::count_if(state.incidents.at(*id).evidence,
+                              [](const auto& entry) { return entry.first.starts_with(kName); }));
+    if (kept >= kDeathsKept) continue;
+    const std::string key = std::string(kName) + std::to_string(kept + 1);
+    const bool several = director_hosts(state, service).size() > 1;
+    keep_evidence(ap.state, *id, several ? host : "", {{key, death.text}});
+    // Clients' addresses and paths stay in the evidence, which fewer may read than the timeline.
+    note(ap, *id, "requests.failed",
+         std::to_string(death.count) + (death.count == 1 ? " request" : " requests") +
+             " failed when " + name + " died. See " + key + " in: fettle incidents " +
+             std::to_string(id->value));
+  }
+}
+
+}  // namespace fettle::core
