@@ -115,7 +115,7 @@ TEST(RestartPolicy, ARestartThatDidNotHelpIsTriedOnceMoreAndThenAnOperatorIsAler
   const Time first = site.now;
   site.until_restart();
   const Task& second = site.performed.back();
-  const Run& run = site.engine.state().runs.at(second.key.run);
+  const auto& run = site.engine.state().runs.at(second.key.run);
   EXPECT_LT(std::get<Duration>(second.input.at("fault_age")) - run.steps.at(1).timeout,
             site.now - first - seconds(10))
       << "else its host would keep the process of the first restart";
