@@ -16,11 +16,13 @@ set(stories
 list(TRANSFORM stories APPEND _test.cc)
 
 fettle_folder_test(core_test LINKS fettle_core fettle_spec
-  EXCEPT ${stories} act/executor_random_test.cc cluster/level_test.cc)
+  EXCEPT ${stories} act/executor_random_test.cc cluster/level_test.cc
+  paging/common_alerts_test.cc)
 # Statistics over thousands of nodes or many runs.
 fettle_slow_cases(core_test Assignment.*MovesAtMostItsShareAndTwoPoints Ring/LeavingMember.*
   Slow.ThePastDoesNotFollowADecline  Versions.ThatAreAlikeAreSeldomTakenForWorse)
 fettle_test(level_test SOURCES cluster/level_test.cc LINKS fettle_core)
+fettle_test(common_alerts_test SOURCES paging/common_alerts_test.cc LINKS fettle_core)
 
 # The random test proves that it finds planted defects, so it compiles its own executor.
 fettle_test(executor_random_test

@@ -35,6 +35,13 @@ ordered_json incident_view(const core::Incident& incident) {
                         {"what", entry.what},
                         {"reason", entry.reason}});
   }
+  ordered_json earlier = ordered_json::array();
+  for (const core::EarlierFault& fault : incident.earlier_faults) {
+    earlier.push_back({{"class", to_string(fault.fault_class)},
+                       {"reason", fault.reason},
+                       {"began_at", to_string(fault.began)},
+                       {"ended_at", to_string(fault.ended)}});
+  }
   ordered_json acknowledged(nullptr);
   const auto& person = incident.resolved_at ? incident.answered : incident.acknowledged;
   if (person) acknowledged = {{"by", person->by}, {"at", to_string(person->at)}};
@@ -59,6 +66,7 @@ ordered_json incident_view(const core::Incident& incident) {
            {{"failed", incident.lost.failed},
             {"cut", incident.lost.cut},
             {"late", incident.lost.late}}},
+          {"earlier_faults", std::move(earlier)},
           {"would_have_been", core::would_have_been(incident)}};
 }
 

@@ -13,7 +13,7 @@ void Behind::take(const LookCounts& counts, Duration worked) {
 
 std::string Behind::why(const std::string& member) const {
   if (!behind_) return "";
-  return member + " is behind with its looks at nodes, so it sees faults late. Give it more CPU, " +
+  return member + " is behind with its probes, so it sees faults late. Give it more CPU, " +
          "or its probes a longer `interval`.";
 }
 

@@ -127,7 +127,7 @@ void update_host_warnings(Applying& ap, const std::string& name) {
   if (most) {
     keep_warning(ap, common,
                  std::to_string(warned.size()) + " of " + std::to_string(hosts.size()) +
-                     " hosts of " + service->name + " show a warning sign, so look at what they " +
+                     " hosts of " + service->name + " show a warning sign, so check what they " +
                      "share. One of them is " + signs.begin()->second);
   } else {
     close_trouble(ap, common, "most hosts of " + service->name + " show no warning sign any more");

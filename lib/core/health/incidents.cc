@@ -16,6 +16,7 @@
 #include "core/model/words.h"
 #include "core/state/planned_facts.h"
 #include "core/state/run_facts.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -35,6 +36,23 @@ void drop_old_incidents(Applying& ap) {
   }
 }
 
+/// Another reason is about to replace the incident's present one.
+void keep_earlier_fault(const State& state, Incident& incident) {
+  if (state.level < kGateShortAlerts) return;
+  auto& faults = incident.earlier_faults;
+  if (faults.size() >= kEarlierFaultsMax) faults.erase(faults.begin() + 1);
+  faults.push_back({incident.fault_class, incident.reason,
+                    incident.reason_since.value_or(incident.fault_at),
+                    incident.resolved_at.value_or(state.wall)});
+  incident.reason_since = state.wall;
+  incident.cause = Outcome::Pass;
+}
+
+/// A refused connection and the exit that the host reports after it are one fault.
+bool is_other_fault(Outcome before, Outcome now) {
+  return before != Outcome::Pass && before != now && !(is_death(before) && is_death(now));
+}
+
 void describe(Applying& ap, Incident& incident, const NodeState& node) {
   // What follows from a GPU's fault, or from its repair, does not take its place.
   const bool of_gpu =
@@ -42,6 +60,8 @@ void describe(Applying& ap, Incident& incident, const NodeState& node) {
   if (ap.state.level >= kGateHostReports && of_gpu &&
       node.cause_of.fault_class != FaultClass::Hardware)
     return;
+  if (is_other_fault(incident.cause, node.cause)) keep_earlier_fault(ap.state, incident);
+  if (ap.state.level >= kGateShortAlerts) incident.cause = node.cause;
   incident.verdict = std::max(incident.verdict, node.verdict);
   incident.fault_class = node.cause_of.fault_class;
   incident.reason = node.reason;
@@ -68,7 +88,11 @@ void count_fall(const State& state, Incident& incident, const NodeState& node, V
   if (node.verdict != Verdict::Down || incident.fallen) return;
   incident.fallen = true;
   const bool meant = kept_out_by_person(node) || is_planned_work(state, incident);
-  if (!meant && !is_on_trial(state, incident.node)) ++incident.falls;
+  if (meant || is_on_trial(state, incident.node)) return;
+  ++incident.falls;
+  if (state.level < kGateShortAlerts || !is_death(node.cause)) return;
+  const bool killed = is_bad(before) && is_being_restarted(state, incident.node);
+  if (!killed) ++incident.crashes;
 }
 
 /// It is detected now; it began as long ago as an observer sees it.
@@ -78,6 +102,7 @@ void date(Incident& incident, WallTime now) {
     if (is_bad(vote.opinion)) incident.mttd_ms = std::max(incident.mttd_ms, vote.age_ms);
   }
   incident.detected_at = now;
+  incident.reason_since.reset();
   incident.fault_at = WallTime{now.ms - incident.mttd_ms};
 }
 
@@ -92,6 +117,10 @@ Incident* to_continue(State& state, std::optional<IncidentId> last, bool planned
 
 /// Its runs were for the fault before: what is to be done is decided anew.
 void reopen(const Applying& ap, Incident& incident) {
+  // An outage that had ended in part has kept its fault then.
+  if (!incident.node.empty() || incident.verdict == Verdict::Down) {
+    keep_earlier_fault(ap.state, incident);
+  }
   auto& earlier = incident.earlier_runs;
   earlier.insert(earlier.end(), incident.runs.begin(), incident.runs.end());
   while (earlier.size() > ap.bounds.incident_runs) earlier.erase(earlier.begin());
@@ -190,6 +219,7 @@ void begin_outage(Applying& ap, const std::string& service, const std::string& r
   incident.verdict = Verdict::Down;
   incident.since = ap.state.now;
   incident.fault_at = incident.detected_at = ap.state.wall;
+  incident.reason_since.reset();
   ++incident.falls;
   incident.reason = reason;
   tell_opened(ap, incident, service + " is down: " + incident.reason + times(incident.falls));
@@ -270,11 +300,12 @@ void resolve_if_over(Applying& ap, const std::string& name) {
     if (concerns(run, name)) return;
   }
   const Incident& incident = ap.state.incidents.at(*node.incident);
-  const std::string why = !incident.isolated_at ? name + " is healthy again"
-                          : node.admin == Admin::InService
-                              ? name + " is healthy and in service again"
-                          : stands_by ? name + " is healthy again, and stands by"
-                                      : name + " is healthy; kept out by a person";
+  const std::string why =
+      !incident.isolated_at            ? name + " is healthy again"
+      : node.admin == Admin::InService ? name + " is healthy and in service again"
+      : stands_by
+          ? name + " is healthy again, and stands by"
+          : name + " is healthy; kept out by " + worded(ap.state, "a person", "an operator");
   resolve(ap, node, why, calm_of(ap.state, incident, node));
 }
 
@@ -345,10 +376,14 @@ void update_outage(Applying& ap, const std::string& service) {
     return end_incident(ap, *outage, service + " answers again", kCalm);
   }
   const Verdict now = nobody ? Verdict::Down : Verdict::Degraded;
+  if (!nobody && now != outage->verdict) keep_earlier_fault(ap.state, *outage);
+  const char* again =
+      serving.serving > 1 ? worded(ap.state, "answers again", "answer again") : "answers again";
   outage->reason = nobody && !none_serves
                        ? reported
-                       : shares(serving, nobody ? "answers" : "answers again", "does not answer");
+                       : shares(serving, nobody ? "answers" : again, "does not answer");
   if (now == outage->verdict) return;
+  if (ap.state.level >= kGateShortAlerts) outage->reason_since = ap.state.wall;
   if (nobody && ap.state.now - outage->since >= kCalm) {
     // Only a node that stays down kept the incident open: this outage is not a relapse.
     outage->falls = 0;

@@ -11,8 +11,10 @@
 #include "core/health/troubles.h"
 #include "core/paging/outbox.h"
 #include "core/paging/page_needs.h"
-#include "core/paging/page_text.h"
+#include "core/paging/page_severity.h"
 #include "core/paging/pages.h"
+#include "core/state/time_words.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -79,17 +81,26 @@ void note_calls(State& state, const Page& page) {
   if (known) first.calls_since = Time{};
 }
 
-std::string nobody_for(Duration time, IncidentId page, std::size_t others = 0) {
+/// The page is named after its first incident, which may be resolved and then takes no `ack`.
+IncidentId to_acknowledge(const State& state, IncidentId page) {
+  if (state.level < kGateFreeWording) return page;
+  const std::set<IncidentId>& ids = state.pages.at(page);
+  const auto open =
+      std::ranges::find_if(ids, [&](IncidentId id) { return !state.incidents.at(id).resolved_at; });
+  return open == ids.end() || !state.incidents.at(page).resolved_at ? page : *open;
+}
+
+std::string nobody_for(const State& state, Duration time, IncidentId page, std::size_t others = 0) {
   return "Nobody has acknowledged this for " + in_words(time) + " (fettle ack " +
-         std::to_string(page.value) + ")" +
-         (others == 0 ? "" : ", nor " + std::to_string(others) + " more (fettle incidents)") + ". ";
+         std::to_string(to_acknowledge(state, page).value) + ")" +
+         (others == 0 ? "" : ", nor " + std::to_string(others) + " more (fettle incidents)") + ".";
 }
 
 void escalate(Applying& ap, const Page& page) {
   if (escalate_at(ap.state, page) > ap.state.now) return;
   Incident& first = ap.state.incidents.at(page.first);
-  Alert alert = message_of(ap.state, page.first, AlertStatus::Firing, Purpose::Escalate);
-  alert.text = nobody_for(ap.state.now - first.calls_since, page.first) + alert.text;
+  Alert alert = message_of(ap.state, page.first, AlertStatus::Firing, Purpose::Escalate,
+                           nobody_for(ap.state, ap.state.now - first.calls_since, page.first));
   first.escalated_at = ap.state.now;
   queue_alert(ap, std::move(alert));
 }
@@ -100,7 +111,7 @@ void repeat(Applying& ap, const std::vector<IncidentId>& pages) {
       pages, {}, [&](IncidentId page) { return severity_of(ap.state, ap.state.pages.at(page)); });
   const Duration time = ap.state.now - ap.state.incidents.at(*worst).since;
   for (const IncidentId page : pages) ap.state.incidents.at(page).told_at = ap.state.now;
-  send_page(ap, *worst, AlertStatus::Firing, nobody_for(time, *worst, pages.size() - 1));
+  send_page(ap, *worst, AlertStatus::Firing, nobody_for(ap.state, time, *worst, pages.size() - 1));
 }
 
 /// Such a trouble is something that happened. The others are looked at all the time, and would be
@@ -185,7 +196,8 @@ ClientAnswer resolve(Applying& ap, const command::Resolve& command) {
   const std::string why = "closed by " + who_said(command.by, command.reason);
   if (!incident.node.empty()) return resolve_of_node(ap, incident, why);
   if (incident.service == kOwnService) return resolve_of_own(ap, *open, why);
-  return closes_itself(*open, incident.service + " is not well: " + incident.reason);
+  const char* is = worded(ap.state, " is not well: ", " still has a fault: ");
+  return closes_itself(*open, incident.service + is + incident.reason);
 }
 
 void follow_up(Applying& ap) {

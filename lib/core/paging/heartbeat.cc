@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/paging/outbox.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 
@@ -13,7 +14,9 @@ void beat(Applying& ap) {
   Alert alert{.receiver = state.spec.deadman.receiver, .severity = Severity::Info};
   alert.purpose = Purpose::Heartbeat;
   alert.key = state.cluster + "/heartbeat/firing/" + message_number(state, ap.index.value);
-  alert.text = "Fettle watches " + state.cluster + ". Raise the alarm when you hear nothing for " +
+  alert.text = "Fettle watches " + state.cluster +
+               worded(state, ". Raise the alarm when you hear nothing for ",
+                      ". Raise an alert if no heartbeat comes for ") +
                to_string(3 * state.spec.deadman.interval);
   queue_alert(ap, std::move(alert));
 }

@@ -12,6 +12,7 @@
 #include "core/health/quiet.h"
 #include "core/model/gates.h"
 #include "core/paging/page_needs.h"
+#include "core/paging/page_text.h"
 
 namespace fettle::core {
 namespace {
@@ -212,11 +213,11 @@ void tell_route(Applying& ap, const std::string& about, std::string text) {
   if (receiver.empty()) return;
   Alert notice{.receiver = receiver, .severity = Severity::Warning};
   notice.key = ap.state.cluster + "/" + about + "/" + message_number(ap.state, ap.index.value);
-  notice.text = std::move(text);
+  notice.text = notice_text(ap.state, std::move(text));
   queue_alert(ap, std::move(notice));
 }
 
-void queue_alert(Applying& ap, Alert alert) {
+void queue_alert(Applying& ap, Alert alert, const std::string& left_out) {
   if (alert.receiver.empty()) return;
   if (is_quiet_notice(ap.state, alert)) {
     return note_all(ap, alert, "alert.silenced", alert.text);
@@ -230,7 +231,8 @@ void queue_alert(Applying& ap, Alert alert) {
   if (!make_room(ap, alert)) return;
   alert.at = ap.state.wall;
   alert.due = waits ? kNever : ap.state.now;
-  note_all(ap, alert, "alert.queued", alert.text);
+  note_all(ap, alert, "alert.queued",
+           alert.text + (left_out.empty() ? "" : " (Left out of the alert: " + left_out + ")"));
   const std::string key = alert.key;
   outbox.insert_or_assign(key, std::move(alert));
 }

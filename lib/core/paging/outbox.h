@@ -31,8 +31,8 @@ std::string message_number(const State& state, std::uint64_t number);
 std::vector<std::string> receivers_of_pages(const Spec& spec);
 
 /// Puts a message into the outbox. It takes the place of an earlier one of its page that is not
-/// out.
-void queue_alert(Applying& ap, Alert alert);
+/// out. The timelines of its incidents get its text, and what was `left_out` of that.
+void queue_alert(Applying& ap, Alert alert, const std::string& left_out = "");
 
 /// Tells the route's receiver what is about no incident. `about` names it in the message's key.
 void tell_route(Applying& ap, const std::string& about, std::string text);

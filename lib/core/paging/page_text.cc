@@ -1,311 +1,63 @@
 #include "core/paging/page_text.h"
 
 #include <algorithm>
-#include <optional>
-#include <string_view>
+#include <map>
+#include <ranges>
 #include <utility>
 
 #include "base/text.h"
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
-#include "core/health/observed.h"
 #include "core/health/serving.h"
-#include "core/health/standing.h"
-#include "core/health/troubles.h"
-#include "core/health/votes.h"
-#include "core/paging/page_needs.h"
+#include "core/paging/alert_subject.h"
+#include "core/paging/level1/level1_text.h"
+#include "core/paging/node_text.h"
 #include "core/paging/run_notices.h"
-#include "core/paging/to_do.h"
-#include "core/repair/limits.h"
 #include "core/repair/menders.h"
-#include "core/repair/observe_mode.h"
-#include "core/repair/weigh.h"
-#include "core/state/hold.h"
+#include "core/state/time_words.h"
 
 namespace fettle::core {
+namespace page_text {
 namespace {
 
-/// A page names so many nodes or troubles; of the rest it gives the number.
-constexpr std::size_t kNamedMax = 4;
-/// Parts of a page are other hosts' words. However long they are, receivers take it.
-constexpr std::size_t kPageBytesMax = 3000;
+using enum AlertPart::Rank;
+using Parts = std::vector<AlertPart>;
 
-/// Nobody's words can pretend to be another sentence of the page, on a line of its own.
-std::string one_line(const std::string& text) { return beginning(printable(text), kPageBytesMax); }
+/// An alert names so many nodes, services or troubles, and counts the rest.
+constexpr std::size_t kListedMax = 3;
 
-std::string count(std::size_t number, const std::string& noun) {
+void append(Parts& parts, const Parts& more) {
+  parts.insert(parts.end(), more.begin(), more.end());
+}
+
+std::string counted(std::size_t number, const std::string& noun) {
   return std::to_string(number) + " " + noun + (number == 1 ? "" : "s");
 }
 
-/// The probe whose looks led to the verdict; empty if nobody says so any more.
-std::string failed_probe(const NodeState& node) {
-  for (const auto& [observer, held] : node.opinions) {
-    const ClassOpinion* said = find_answer(held, node.cause_of);
-    if (said != nullptr && is_bad(said->grade) && said->outcome == node.cause) return said->probe;
+/// `a`, `a and b`, `a, b, c and 4 more`. There is at least one.
+std::string listed(std::vector<std::string> names) {
+  if (names.size() > kListedMax + 1) {
+    const std::size_t more = names.size() - kListedMax;
+    names.resize(kListedMax);
+    names.push_back(std::to_string(more) + " more");
   }
-  return "";
+  const std::string last = names.back();
+  names.pop_back();
+  return names.empty() ? last : joined(names) + " and " + last;
 }
 
-std::string cause_of(const State& state, const std::string& name, const NodeState& node) {
-  if (!node.fault.text.empty()) return node.fault.text;
-  const NodeSpec* spec = spec_of(state, name);
-  const std::string probe = failed_probe(node);
-  return std::string(in_plain_words(node.cause)) +
-         (spec == nullptr ? "" : " at " + to_string(spec->address)) +
-         (probe.empty() ? "" : " (probe `" + probe + "`)");
+AlertPart more_in(IncidentId id) {
+  return {Needed, "More: fettle incidents " + std::to_string(id.value)};
 }
 
-/// Why a node that does not answer still gets traffic: what its newest run met, or what holds one
-/// back.
-std::string why_in_traffic(const State& state, const Incident& incident) {
-  const ServiceSpec* service = find_service(state.spec, incident.service);
-  const bool steered = service != nullptr && !service->traffic.kind.empty();
-  const char* unsteered = "Fettle does not steer this service's traffic";
-  if (!steered && state.level >= kGateFreeWording) return unsteered;
-  if (steered && service->observes) return incident.service + " is in observe mode";
-  for (auto id = incident.runs.rbegin(); id != incident.runs.rend(); ++id) {
-    const auto run = state.runs.find(*id);
-    if (run == state.runs.end() || run->second.mode == Mode::Observe) continue;
-    // The built-in restart moves no traffic.
-    if (run->second.origin == Origin::Repair && state.level >= kGateFreeWording) continue;
-    if (!is_over(run->second.state)) return "Fettle still tries to";
-    if (has_failed(run->second.state)) return run->second.reason;
-    break;
-  }
-  for (const std::string& blocked : incident.blocked_by) {
-    if (!blocked.starts_with(to_string(Rule::Freeze) + ": ")) {
-      return blocked.substr(blocked.find(": ") + 2);
-    }
-  }
-  if (!incident.blocked_by.empty()) return "";  // the page says who froze it
-  return steered ? "no playbook does that" : unsteered;
-}
-
-/// A repair of this fault that did not help.
-std::string in_vain(const State& state, const Incident& incident) {
-  const Run* run = repaired_in_vain(state, incident);
-  if (run == nullptr) return "";
-  if (run->origin != Origin::File) return " Fettle tried to restart it: " + run->reason + ".";
-  return " The playbook `" + run->playbook + "` failed: " + run->reason + ".";
-}
-
-/// What Fettle would have done so far, if the service is in observe mode.
-std::string observed_sentence(const State& state, const Incident& incident) {
-  if (!only_observes(state, incident.service) || incident.observed.empty()) return "";
-  return " With `mode: enforce`, " + incident.node + " would have been " +
-         joined(would_have_been(incident), " and ") + ".";
-}
-
-/// `GPU 3 of gpu2 fell off the bus (Xid 79). chat-b left traffic after 40 ms. A restart will …`.
-std::string hardware_sentences(const State& state, const Incident& incident,
-                               const NodeState& node) {
-  std::string traffic = " is out of traffic.";
-  // An incident that was opened again still has the date of its first fault.
-  const WallTime began = node.since.ms > incident.detected_at.ms ? node.since : incident.fault_at;
-  if (gets_traffic(state, incident.node)) {
-    const std::string why = why_in_traffic(state, incident);
-    traffic = " STILL GETS TRAFFIC" + (why.empty() ? "." : ": " + why + ".");
-  } else if (incident.isolated_at && incident.isolated_at->ms >= began.ms) {
-    const std::chrono::milliseconds after(incident.isolated_at->ms - began.ms);
-    const bool quick = after < std::chrono::seconds(2);
-    traffic = " left traffic after " +
-              (quick ? std::to_string(after.count()) + " ms" : in_words(after)) + ".";
-  }
-  return node.fault.text + ". " + incident.node + traffic + " " +
-         std::string(advice_on(node.fault.remedy)) + ".";
-}
-
-std::string down_sentence(const State& state, const Incident& incident, const NodeState& node,
-                          bool outage) {
-  const std::string cause = cause_of(state, incident.node, node);
-  if (needs_more_than_restart(node)) return hardware_sentences(state, incident, node);
-  if (!node.proven) {
-    return incident.node + " " + node.reason + ". Is its address right, and is it started?";
-  }
-  if (outage) return incident.node + " is down: " + cause + ".";
-  if (!gets_traffic(state, incident.node)) {
-    return incident.node + " is down and out of traffic: " + cause + ".";
-  }
-  const std::string why = why_in_traffic(state, incident);
-  return incident.node + " is down and STILL GETS TRAFFIC: " + cause + "." +
-         (why.empty() ? "" : " It was not taken out: " + why + ".");
-}
-
-/// An open breaker keeps the playbook away that would repair the node.
-std::string breaker_sentence(const State& state, const Incident& incident) {
-  if (!state.nodes.contains(incident.node)) return "";
-  const auto next = next_repair(state, incident.node);
-  if (!next) return "";
-  const auto hold = std::ranges::find(next->holds, Rule::Breaker, &Hold::rule);
-  if (hold == next->holds.end()) return "";
-  const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(hold->until - state.now);
-  const WallTime until{state.wall.ms + left.count()};
-  return " The playbook " + hold->reason + " until " + clock_time(until, state.wall) + ".";
-}
-
-std::string crash_sentence(const State& state, const Incident& incident, const NodeState& node) {
-  const bool gone = is_death(node.cause);
-  const std::string text = incident.node + (gone ? " keeps crashing: " : " keeps failing: ") +
-                           std::to_string(incident.falls) + " times in " +
-                           in_words(state.now - incident.opened) + ", the last time with " +
-                           cause_of(state, incident.node, node) + ".";
-  // Else people hear of it before, should Fettle fail to mend it.
-  if (mender_of(state, incident) != Mender::Person) return text;
-  return text + " You hear of it again when it has served for " + in_words(kCalm) + ".";
-}
-
-/// `outage`: nobody serves, so that it does not matter who gets the traffic.
-std::string node_sentence(const State& state, const Incident& incident, bool outage) {
-  const std::string& name = incident.node;
-  const auto found = state.nodes.find(name);
-  if (found == state.nodes.end()) return name + " left the spec.";
-  const NodeState& node = found->second;
-  if (crash_loop(incident) && !needs_more_than_restart(node))
-    return crash_sentence(state, incident, node);
-  if (node.verdict == Verdict::Down) {
-    return down_sentence(state, incident, node, outage);
-  }
-  if (node.busy || is_stalled(node)) return name + " is " + node.reason + ".";
-  if (node.verdict == Verdict::Degraded) {
-    return name + " is degraded: " + cause_of(state, name, node) + ".";
-  }
-  return name + " answers again, but gets no traffic yet" +
-         (incident.blocked_by.empty() ? "" : ": " + incident.blocked_by.front()) + ".";
-}
-
-/// The same in the words of the node's playbooks, if these have any. What users get errors from is
-/// told all the same, and what a playbook says of several nodes only once (`said`).
-std::string node_text(const State& state, const Incident& incident, bool outage,
-                      std::set<std::string>& said) {
-  const std::vector<std::string> words = texts_for_page(state, incident);
-  const auto node = state.nodes.find(incident.node);
-  const bool hurts = !outage && node != state.nodes.end() &&
-                     node->second.verdict == Verdict::Down && gets_traffic(state, incident.node);
-  std::string text;
-  const bool hardware = node != state.nodes.end() && needs_more_than_restart(node->second);
-  if (words.empty() || hurts || hardware) text = node_sentence(state, incident, outage);
-  for (const std::string& one : words) {
-    if (!said.insert(one).second) continue;
-    const bool ends = one.ends_with('.') || one.ends_with('!') || one.ends_with('?');
-    text += (text.empty() ? "" : " ") + one + (ends ? "" : ".");
-  }
-  text += in_vain(state, incident) + observed_sentence(state, incident);
-  const std::string stopped = breaker_sentence(state, incident);
-  return said.insert(stopped).second ? text + stopped : text;
-}
-
-/// What a page tells of and is not resolved, or is a crash loop.
-struct Open {
-  std::vector<const Incident*> nodes;
-  std::vector<const Incident*> others;
-  std::set<std::string> services;  // of the nodes
-  std::vector<const Incident*> outages;
-
-  bool is_down(const std::string& service) const {
-    return std::ranges::find(outages, service, &Incident::service) != outages.end();
-  }
-};
-
-Open open_of(const State& state, const std::set<IncidentId>& page) {
-  Open open;
-  for (const IncidentId id : page) {
-    const Incident& incident = state.incidents.at(id);
-    if (incident.resolved_at && !crash_loop(incident)) continue;
-    if (!incident.node.empty()) {
-      open.nodes.push_back(&incident);
-      open.services.insert(incident.service);
-    } else if (is_outage(state, incident)) {
-      open.outages.push_back(&incident);
-    } else {
-      open.others.push_back(&incident);
-    }
-  }
-  return open;
-}
-
-std::string outage_sentence(const State& state, const Incident& outage) {
-  const std::string& name = outage.service;
-  if (crash_loop(outage)) {
-    return name + " keeps going down: " + std::to_string(outage.falls) + " times in " +
-           in_words(state.now - outage.opened) + ", now " + outage.reason + ".";
-  }
-  return name + (outage.verdict == Verdict::Down ? " is down: " : ": ") + outage.reason + ".";
-}
-
-/// Healthy nodes that only a person's word keeps from helping.
-std::string spare_sentence(const State& state, const std::string& service) {
-  for (const auto& [name, node] : state.nodes) {
-    const bool healthy = node.verdict == Verdict::Healthy;
-    if (node.service == service && healthy && kept_out_by_person(node)) {
-      return " " + name +
-             " is healthy, but a person keeps it out of traffic. The quickest help: fettle "
-             "restore " +
-             name + ".";
-    }
-  }
-  return "";
-}
-
-std::string who_serves(const State& state, const std::string& service) {
-  const Serving serving = serving_of(state, service);
-  const std::string noun = service + " server" + (serving.active == 1 ? "" : "s");
-  return std::string(serving.few() ? "Only " : "") + std::to_string(serving.serving) + " of " +
-         std::to_string(serving.active) + " " + noun + " still " +
-         (serving.serving == 1 ? "serves." : "serve.");
-}
-
-/// The freeze that covers one of the services, as a sentence.
-std::string freeze_sentence(const State& state, const std::set<std::string>& services) {
-  for (const FreezeState& freeze : state.freezes) {
-    if (!freeze.service.empty() && !services.contains(freeze.service)) continue;
-    return " Fettle does nothing about it: frozen until " +
-           clock_time(freeze.wall_until, state.wall) + " by " + freeze.by + ".";
-  }
-  return "";
-}
-
-/// The nodes that the page tells of, and all of a service that is down; less those that a person
-/// keeps out.
-std::vector<std::string> nodes_of(const State& state, const Open& open) {
-  std::vector<std::string> nodes;
-  std::set<std::string_view> named;
-  for (const Incident* incident : open.nodes) named.insert(incident->node);
-  for (const auto& [name, node] : state.nodes) {
-    const bool told = named.contains(name);
-    if ((told || open.is_down(node.service)) && !kept_out_by_person(node)) nodes.push_back(name);
-  }
-  return nodes;
-}
-
-/// What users noticed of it; nothing if nobody lost anything.
-std::string loss_sentence(const Losses& lost) {
-  std::vector<std::string> parts;
-  if (lost.failed > 0) parts.push_back(count(lost.failed, "request") + " failed");
-  if (lost.cut > 0) parts.push_back(count(lost.cut, "answer") + " broke off");
-  if (lost.late > 0) parts.push_back(count(lost.late, "answer") + " came late");
-  return parts.empty() ? "" : " " + joined(parts) + ".";
-}
-
-template <typename Sentence>
-void add(std::string& text, const std::vector<const Incident*>& incidents, Sentence sentence) {
-  for (std::size_t i = 0; i < incidents.size() && i < kNamedMax; ++i) {
-    const std::string more = sentence(*incidents[i]);
-    text += (text.empty() || more.empty() ? "" : " ") + more;
-  }
-  if (incidents.size() > kNamedMax) {
-    text += " And " + std::to_string(incidents.size() - kNamedMax) + " more.";
-  }
-}
-
-/// Who reads the page must know at once that the fault was made on purpose.
+/// The reader must know at once that the fault was made on purpose.
 std::string drill_sentence(const State& state, const std::set<IncidentId>& page) {
   for (const auto& [name, book] : state.drills) {
     for (const Drill& drill : book.of) {
       if (!drill.incident || !page.contains(*drill.incident)) continue;
-      const auto incident = state.incidents.find(*drill.incident);
-      const bool later = drill.finished_at && incident != state.incidents.end() &&
-                         incident->second.detected_at > *drill.finished_at;
-      if (later) continue;  // nobody made that
+      const Incident& incident = state.incidents.at(*drill.incident);
+      const bool later = drill.finished_at && incident.detected_at > *drill.finished_at;
+      if (later || incident.resolved_at) continue;
       return "A DRILL broke " + drill.node + " on purpose." +
              (is_over(drill.state) ? "" : " To end that: fettle drill stop " + name + ".");
     }
@@ -313,89 +65,255 @@ std::string drill_sentence(const State& state, const std::set<IncidentId>& page)
   return "";
 }
 
-}  // namespace
-
-Severity severity_of(const State& state, const std::set<IncidentId>& page) {
-  const Open open = open_of(state, page);
-  const auto stands = [&](const Incident* outage) {
-    const bool nobody = outage->verdict == Verdict::Down;
-    return !outage->resolved_at && (nobody || serving_of(state, outage->service).few());
-  };
-  if (std::ranges::any_of(open.outages, stands)) return Severity::Critical;
-  for (const Incident* other : open.others) {
-    if (other->severity == Severity::Critical) return Severity::Critical;
+std::string outage_sentence(const State& state, const Incident& outage) {
+  const std::string& name = outage.service;
+  if (!crash_loop(outage)) {
+    return name + (outage.verdict == Verdict::Down ? " is down: " : ": ") + outage.reason + ".";
   }
-  std::set<std::string> counted;  // services
-  for (const Incident* incident : open.nodes) {
-    const auto node = state.nodes.find(incident->node);
-    if (node == state.nodes.end() || serves(state, incident->node)) continue;
-    const bool hurts = node->second.verdict == Verdict::Down && gets_traffic(state, incident->node);
-    const bool first = counted.insert(incident->service).second;
-    if (hurts || (first && serving_of(state, incident->service).few())) return Severity::Critical;
-  }
-  return Severity::Warning;
+  return name + " keeps going down: " + std::to_string(outage.falls) + " times in " +
+         in_words(state.now - outage.opened) +
+         (outage.resolved_at ? "." : ", and now " + outage.reason + ".");
 }
 
-std::string firing_text(const State& state, const std::set<IncidentId>& page) {
-  const Open open = open_of(state, page);
-  std::string text = drill_sentence(state, page);
-  std::set<std::string> services = open.services;
-  add(text, open.outages, [&](const Incident& one) {
-    services.insert(one.service);
-    return outage_sentence(state, one) + spare_sentence(state, one.service);
-  });
-  add(text, open.others, [](const Incident& one) {
-    return (one.service == kOwnService ? "" : one.service + ": ") + one.reason + ".";
-  });
+/// For the troubles whose own sentence has no advice.
+std::string trouble_advice(const State& state, const Incident& incident) {
+  const auto found = std::ranges::find(state.troubles, incident.id,
+                                       [](const auto& trouble) { return trouble.second; });
+  if (found == state.troubles.end()) return "";
+  const Concern& about = found->first;
+  switch (about.trouble) {
+    case Trouble::Member:
+      return "To do: check the host " + about.host + ", its network and its fettled.";
+    case Trouble::Steer:
+    case Trouble::Director:
+      return "To do: check the load balancer, and run `fettle doctor` on its host.";
+    case Trouble::Address:
+      return "To do: correct the address that is wrong.";
+    default:
+      return "";
+  }
+}
+
+/// The outages, then the other troubles.
+Parts headline_parts(const State& state, const AlertSubject& subject) {
+  std::vector<std::string> all;
+  all.reserve(subject.outages.size() + subject.troubles.size());
+  for (const Incident* one : subject.outages) all.push_back(outage_sentence(state, *one));
+  for (const Incident* one : subject.troubles) {
+    all.push_back((one->service == kOwnService ? "" : one->service + ": ") +
+                  as_sentence(one->reason));
+  }
+  Parts parts;
+  for (const std::string& text : all | std::views::take(kListedMax)) {
+    parts.push_back({parts.empty() ? Needed : Useful, text});
+  }
+  if (all.size() > kListedMax) {
+    parts.push_back({Useful, "And " + counted(all.size() - kListedMax, "more incident") + "."});
+  }
+  return parts;
+}
+
+/// The text of each playbook step arrives in full. The same step's text for other nodes may not.
+Parts playbook_parts(const State& state, const AlertSubject& subject) {
+  Parts parts;
+  std::set<std::string> steps;
+  std::set<std::string> texts;
+  for (const Incident* incident : subject.nodes) {
+    for (const auto& [step, text] : texts_for_page(state, *incident)) {
+      if (!texts.insert(text).second) continue;
+      parts.push_back({steps.insert(step).second ? Verbatim : Extra, as_sentence(text)});
+    }
+  }
+  return parts;
+}
+
+/// `b and c are down too.` An outage has said that already.
+Parts other_node_parts(const State& state, const AlertSubject& subject) {
+  std::map<Verdict, std::vector<std::string>> names;
+  for (const Incident* one : subject.nodes | std::views::drop(1)) {
+    if (subject.is_down(one->service)) continue;
+    const Verdict verdict = state.nodes.at(one->node).verdict;
+    if (is_bad(verdict) || crash_loop(*one)) {
+      names[is_bad(verdict) ? verdict : Verdict::Healthy].push_back(one->node);
+    }
+  }
+  const Verdict first = state.nodes.at(subject.nodes.front()->node).verdict;
+  Parts parts;
+  for (const auto& [verdict, nodes] : std::views::reverse(names)) {
+    const bool one = nodes.size() == 1;
+    std::string does = (one ? " is " : " are ") + std::string(to_string(verdict));
+    if (!is_bad(verdict)) does = one ? " keeps failing" : " keep failing";
+    parts.push_back({Useful, listed(nodes) + does + (verdict == first ? " too." : ".")});
+  }
+  return parts;
+}
+
+std::string serving_sentence(const State& state, const std::string& service) {
+  const Serving serving = serving_of(state, service);
+  if (serving.serving == 0) return "No " + service + " server serves.";
+  return (serving.few() ? "Only " : "") + std::to_string(serving.serving) + " of " +
+         counted(serving.active, service + " server") +
+         (serving.serving == 1 ? " still serves." : " still serve.");
+}
+
+/// For the services of the nodes, unless an outage says it.
+Parts serving_parts(const State& state, const AlertSubject& subject) {
+  Parts parts;
   std::set<std::string> said;
-  add(text, open.nodes,
-      [&](const Incident& one) { return node_text(state, one, open.is_down(one.service), said); });
-  for (const std::string& service : open.services) {
-    if (!open.is_down(service)) text += " " + who_serves(state, service);
+  for (const Incident* outage : subject.outages) said.insert(outage->service);
+  for (const Incident* one : subject.nodes) {
+    if (parts.size() == kListedMax || !said.insert(one->service).second) continue;
+    parts.push_back({parts.empty() ? Needed : Useful, serving_sentence(state, one->service)});
   }
-  if (!services.empty()) text += freeze_sentence(state, services);
-  return one_line(text) + one_line(what_to_do(state, nodes_of(state, open))) +
-         " More: fettle incidents " + std::to_string(page.begin()->value);
+  return parts;
 }
 
-std::string resolved_text(const State& state, const std::set<IncidentId>& page) {
-  std::vector<const Incident*> ended;
-  std::set<std::string> were_down;
-  for (const IncidentId id : page) {
-    const Incident& incident = state.incidents.at(id);
-    if (is_outage(state, incident)) were_down.insert(incident.service);
-    ended.push_back(&incident);
+/// One node in full, and the others by name.
+Parts node_parts(const State& state, const AlertSubject& subject) {
+  const Incident& first = *subject.nodes.front();
+  const bool outage = subject.is_down(first.service);
+  const bool hurts = !outage && fails_users(state, first.node);
+  // A playbook's text replaces Fettle's, but hides neither users' errors nor a hardware fault.
+  const bool own = texts_for_page(state, first).empty() || hurts ||
+                   needs_more_than_restart(state.nodes.at(first.node));
+  Parts parts = own ? fault_parts(state, first, outage) : Parts{};
+  append(parts, playbook_parts(state, subject));
+  append(parts, other_node_parts(state, subject));
+  append(parts, serving_parts(state, subject));
+  const auto needs_operator = [&](const Incident* one) {
+    return mender_of(state, *one) != Mender::Fettle;
+  };
+  const auto is_held = [&](const Incident* one) {
+    return one->service == first.service && waits_for_calm(state, *one);
+  };
+  const bool held = std::ranges::any_of(subject.nodes, is_held);
+  if (held) {
+    const std::string& why = state.panics.at(first.service).reason;
+    parts.push_back({Useful, "Fettle holds back its repairs, because " + why + "."});
   }
-  std::erase_if(ended, [&](const Incident* one) {
-    const bool why = were_down.contains(one->service) || one->service == kOwnService;
-    return !were_down.empty() && why && !is_outage(state, *one);
+  const bool alone =
+      !held && subject.troubles.empty() && std::ranges::none_of(subject.nodes, needs_operator);
+  append(parts, next_parts(state, first, alone));
+  for (const Incident* other : subject.nodes | std::views::drop(1)) {
+    parts.push_back({Useful, approval_sentence(state, *other)});
+  }
+  return parts;
+}
+
+/// What the operator can do about an outage, beyond the repair of its nodes.
+std::string outage_advice(const State& state, const AlertSubject& subject) {
+  for (const auto& [name, node] : state.nodes) {
+    if (node.verdict != Verdict::Healthy || !kept_out_by_person(node)) continue;
+    if (!subject.is_down(node.service)) continue;
+    return name + " is healthy, but an operator keeps it out of traffic. The quickest help: " +
+           "fettle restore " + name + ".";
+  }
+  const bool unexplained = subject.nodes.empty() && !subject.outages.front()->resolved_at;
+  return unexplained ? "Fettle finds no server to repair. To do: run `fettle doctor`." : "";
+}
+
+/// What users noticed; empty if no request was lost.
+std::string loss_sentence(const Losses& lost) {
+  std::vector<std::string> parts;
+  if (lost.failed > 0) parts.push_back(counted(lost.failed, "request") + " failed");
+  if (lost.cut > 0) parts.push_back(counted(lost.cut, "response") + " broke off");
+  if (lost.late > 0) parts.push_back(counted(lost.late, "response") + " came late");
+  return as_sentence(joined(parts));
+}
+
+/// Of the newest fault, or of a whole crash loop.
+std::string duration_sentence(const State& state, const Incident& incident) {
+  const bool loop = crash_loop(incident) && !incident.timeline.empty();
+  const WallTime from = loop ? incident.timeline.front().at : incident.detected_at;
+  const WallTime to = incident.resolved_at.value_or(state.wall);
+  const Duration length = std::chrono::milliseconds(to.ms - from.ms);
+  const bool exact = length < std::chrono::minutes(2);
+  return "The fault lasted " + in_words(length) + " (" + clock_time(from, state.wall, exact) +
+         " to " + clock_time(to, state.wall, exact) + ")." +
+         (loop ? " It went down " + std::to_string(incident.falls) + " times." : "");
+}
+
+/// The incidents that the newest firing message can have been about: an outage first, else the one
+/// that ended last.
+std::vector<const Incident*> ended_since(const State& state, const std::set<IncidentId>& page,
+                                         Time fired) {
+  std::vector<const Incident*> ended;
+  ended.reserve(page.size());
+  for (const IncidentId id : page) ended.push_back(&state.incidents.at(id));
+  const auto end_of = [&](const Incident* one) { return one->resolved_at.value_or(state.wall).ms; };
+  const std::int64_t last = end_of(*std::ranges::max_element(ended, {}, end_of));
+  const std::int64_t since = std::min(last, wall_time_of(state, fired).ms);
+  std::erase_if(ended, [&](const Incident* one) { return end_of(one) < since; });
+  std::ranges::stable_sort(ended, std::greater{}, [&](const Incident* one) {
+    return std::pair(is_outage(state, *one), end_of(one));
   });
-  std::string text;
-  add(text, ended, [&](const Incident& one) {
-    const WallTime from = one.timeline.front().at;
-    const WallTime to = one.resolved_at.value_or(state.wall);
-    const std::string times =
-        one.falls < 2 ? "" : " It went down " + std::to_string(one.falls) + " times.";
-    const Duration length = std::chrono::milliseconds(to.ms - from.ms);
-    const bool exact = length < std::chrono::minutes(2);
-    return one.ended + ". The fault lasted " + in_words(length) + " (" +
-           clock_time(from, state.wall, exact) + " to " + clock_time(to, state.wall, exact) + ")." +
-           times + loss_sentence(one.lost);
-  });
-  return one_line(text);
+  return ended;
+}
+
+}  // namespace
+}  // namespace page_text
+
+AlertText firing_text(const State& state, const std::set<IncidentId>& page,
+                      const std::string& preface) {
+  using namespace page_text;
+  if (state.level < kGateFreeWording) {
+    return {.text = preface + (preface.empty() ? "" : " ") + level1::firing_text(state, page)};
+  }
+  const AlertSubject subject = subject_of(state, page);
+  Parts parts{{Needed, preface}, {Needed, drill_sentence(state, page)}};
+  append(parts, headline_parts(state, subject));
+  IncidentId main = *page.begin();
+  if (!subject.nodes.empty()) {
+    append(parts, node_parts(state, subject));
+    main = subject.nodes.front()->id;
+  }
+  if (!subject.outages.empty()) parts.push_back({Needed, outage_advice(state, subject)});
+  if (!subject.troubles.empty()) {
+    parts.push_back({Useful, trouble_advice(state, *subject.troubles.front())});
+    main = subject.troubles.front()->id;
+  }
+  parts.push_back(more_in(subject.outages.empty() ? main : subject.outages.front()->id));
+  return fit_alert(std::move(parts));
+}
+
+AlertText resolved_text(const State& state, const std::set<IncidentId>& page, Time fired) {
+  using namespace page_text;
+  if (state.level < kGateFreeWording) return {.text = level1::resolved_text(state, page)};
+  const std::vector<const Incident*> ended = ended_since(state, page, fired);
+  const Incident& first = *ended.front();
+  Parts parts{{Needed, as_sentence(first.ended)},
+              {Needed, duration_sentence(state, first)},
+              {Useful, loss_sentence(first.lost)}};
+  std::size_t others = 0;
+  for (const Incident* other : ended | std::views::drop(1)) {
+    const bool implied = is_outage(state, first) && other->service == first.service;
+    if (!implied && ++others <= kListedMax) parts.push_back({Useful, as_sentence(other->ended)});
+  }
+  if (others > kListedMax) {
+    parts.push_back({Useful, "And " + counted(others - kListedMax, "more incident") + " ended."});
+  }
+  parts.push_back(more_in(first.id));
+  return fit_alert(std::move(parts));
 }
 
 std::string reminder_text(const State& state, const std::vector<std::string>& nodes) {
-  std::string text = nodes.size() == 1 ? "A person keeps this server out of traffic: "
-                                       : "A person keeps these servers out of traffic: ";
-  for (std::size_t i = 0; i < nodes.size() && i < kNamedMax; ++i) {
-    const WallTime since = state.nodes.at(nodes[i]).admin_since;
-    text += (i == 0 ? "" : ", ") + nodes[i] + " since " + clock_time(since, state.wall);
-  }
-  if (nodes.size() > kNamedMax) {
-    text += " and " + std::to_string(nodes.size() - kNamedMax) + " more";
-  }
-  return text + ". If that is over: fettle restore " + nodes.front();
+  using namespace page_text;
+  if (state.level < kGateFreeWording) return level1::reminder_text(state, nodes);
+  const std::string& first = nodes.front();
+  const std::vector<std::string> others(nodes.begin() + 1, nodes.end());
+  const std::string since = clock_time(state.nodes.at(first).admin_since, state.wall);
+  std::string too;
+  if (!others.empty()) too = listed(others) + (others.size() == 1 ? " is" : " are") + " out too.";
+  return fit_alert(
+             {{Needed, "An operator has kept " + first + " out of traffic since " + since + "."},
+              {Useful, too},
+              {Needed, "If the work is over: fettle restore " + first}})
+      .text;
+}
+
+std::string notice_text(const State& state, std::string text) {
+  if (state.level < kGateFreeWording) return text;
+  return fit_alert({{AlertPart::Rank::Needed, std::move(text)}}).text;
 }
 
 }  // namespace fettle::core

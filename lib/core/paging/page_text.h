@@ -1,27 +1,28 @@
-// The words of a page: what is wrong, what Fettle did about it, who still serves, what to do. In
-// plain English, for somebody who was asleep a minute ago. Pure.
+// The text of an alert, for an operator who was asleep a minute ago: what users suffer, one cause,
+// where it runs, and what happens next. It describes one node and names the others. Level 1 keeps
+// its own wording (level1/level1_text.h). Pure.
 #pragma once
 
 #include <set>
 #include <string>
 #include <vector>
 
+#include "core/paging/alert_text.h"
 #include "core/state/state.h"
-#include "core/state/time_words.h"
 
 namespace fettle::core {
 
-/// Critical while users get errors or fewer than half of a service's nodes serve.
-Severity severity_of(const State& state, const std::set<IncidentId>& page);
+/// While an incident of the alert is open. `preface`: a sentence to put in front, or empty.
+AlertText firing_text(const State& state, const std::set<IncidentId>& page,
+                      const std::string& preface = "");
 
-/// What the page says while something on it is open. A playbook's own text takes its place if the
-/// page tells of one node alone.
-std::string firing_text(const State& state, const std::set<IncidentId>& page);
+/// What has ended since `fired`, the time of the newest firing message, and how long it lasted.
+AlertText resolved_text(const State& state, const std::set<IncidentId>& page, Time fired);
 
-/// What it says in the end: what was wrong, from when to when.
-std::string resolved_text(const State& state, const std::set<IncidentId>& page);
-
-/// That a person keeps these nodes out of traffic.
+/// That an operator keeps these nodes out of traffic. There is at least one.
 std::string reminder_text(const State& state, const std::vector<std::string>& nodes);
+
+/// A message of Fettle's own that belongs to no alert, within the size of one.
+std::string notice_text(const State& state, std::string text);
 
 }  // namespace fettle::core

@@ -14,6 +14,7 @@
 #include "core/health/verdicts.h"
 #include "core/paging/outbox.h"
 #include "core/paging/page_needs.h"
+#include "core/paging/page_severity.h"
 #include "core/paging/page_text.h"
 #include "core/paging/run_notices.h"
 #include "core/paging/tales.h"
@@ -255,9 +256,16 @@ void remind(Applying& ap, const ServiceSpec& service) {
 constexpr std::size_t kShownIncidentsMax = 20;
 constexpr std::size_t kShownRunsMax = 20;
 
-}  // namespace
+AlertText page_text_of(const State& state, IncidentId page, AlertStatus status,
+                       const std::string& preface) {
+  const std::set<IncidentId>& ids = state.pages.at(page);
+  return status == AlertStatus::Firing
+             ? firing_text(state, ids, preface)
+             : resolved_text(state, ids, state.incidents.at(page).told_at);
+}
 
-Alert message_of(const State& state, IncidentId page, AlertStatus status, Purpose purpose) {
+Alert message_without_text(const State& state, IncidentId page, AlertStatus status,
+                           Purpose purpose) {
   const std::set<IncidentId>& ids = state.pages.at(page);
   const Incident& first = state.incidents.at(page);
   const bool firing = status == AlertStatus::Firing;
@@ -271,7 +279,6 @@ Alert message_of(const State& state, IncidentId page, AlertStatus status, Purpos
   alert.key = state.cluster + "/" + std::to_string(page.value) + (others ? "-escalated/" : "/") +
               std::string(to_string(status)) + "/" + message_number(state, first.firing);
   alert.severity = firing ? severity_of(state, ids) : Severity::Info;
-  alert.text = firing ? firing_text(state, ids) : resolved_text(state, ids);
   for (const IncidentId id : ids) {
     if (alert.incidents.size() >= kShownIncidentsMax) break;
     alert.incidents.push_back(id);
@@ -282,14 +289,24 @@ Alert message_of(const State& state, IncidentId page, AlertStatus status, Purpos
   return alert;
 }
 
-void send_page(Applying& ap, IncidentId page, AlertStatus status, const std::string& before) {
+}  // namespace
+
+Alert message_of(const State& state, IncidentId page, AlertStatus status, Purpose purpose,
+                 const std::string& preface) {
+  Alert alert = message_without_text(state, page, status, purpose);
+  alert.text = page_text_of(state, page, status, preface).text;
+  return alert;
+}
+
+void send_page(Applying& ap, IncidentId page, AlertStatus status, const std::string& preface) {
   Incident& first = ap.state.incidents.at(page);
   const bool firing = status == AlertStatus::Firing;
   if (firing) ++first.firing;
   if (firing) first.told_at = ap.state.now;
   if (!firing) first.resolved = first.firing;  // until it fires again, people know that it is over
-  Alert alert = message_of(ap.state, page, status, Purpose::Tell);
-  alert.text = before + alert.text;
+  Alert alert = message_without_text(ap.state, page, status, Purpose::Tell);
+  const AlertText words = page_text_of(ap.state, page, status, preface);
+  alert.text = words.text;
   const bool critical = firing && alert.severity == Severity::Critical;
   for (const IncidentId id : ap.state.pages.at(page)) {
     Incident& incident = ap.state.incidents.at(id);
@@ -298,7 +315,7 @@ void send_page(Applying& ap, IncidentId page, AlertStatus status, const std::str
     if (critical && !incident.resolved_at) incident.told_critical = true;
   }
   if (critical && first.calls_since.ns == 0) first.calls_since = ap.state.now;
-  queue_alert(ap, std::move(alert));
+  queue_alert(ap, std::move(alert), words.left_out);
   if (firing || first.escalated_at.ns == 0) return;
   queue_alert(ap, message_of(ap.state, page, status, Purpose::Escalate));
   first.escalated_at = Time{};

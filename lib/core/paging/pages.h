@@ -25,11 +25,11 @@ inline constexpr Duration kSameCause = std::chrono::minutes(1);
 void tell_people(Applying& ap, const std::set<std::string>& services);
 
 /// What the open page has to say now, to the route's receiver or, if it is to escalate, to the one
-/// whom the route names for that.
-Alert message_of(const State& state, IncidentId page, AlertStatus status, Purpose purpose);
-/// Sends it to the route's receiver, with `before` in front of its text. Those who were told by an
-/// escalation hear of the end, too.
-void send_page(Applying& ap, IncidentId page, AlertStatus status, const std::string& before = "");
+/// whom the route names for that. A firing message begins with the sentence `preface`.
+Alert message_of(const State& state, IncidentId page, AlertStatus status, Purpose purpose,
+                 const std::string& preface = "");
+/// Sends it to the route's receiver. Those who were told by an escalation hear of the end, too.
+void send_page(Applying& ap, IncidentId page, AlertStatus status, const std::string& preface = "");
 
 /// When time alone calls for a message (kNever: it does not).
 Time pages_due(const State& state);

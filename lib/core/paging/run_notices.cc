@@ -7,6 +7,7 @@
 #include "core/model/template.h"
 #include "core/paging/outbox.h"
 #include "core/paging/page_needs.h"
+#include "core/paging/page_text.h"
 #include "core/repair/matching.h"
 #include "core/repair/menders.h"
 
@@ -81,6 +82,7 @@ void tell_of_failure(Applying& ap, const Run& run) {
     notice.text = run.node + " may STILL GET TRAFFIC. To take it out: fettle isolate " + run.node +
                   ". The " + notice.text;
   }
+  notice.text = notice_text(ap.state, std::move(notice.text));
   queue_alert(ap, std::move(notice));
 }
 
@@ -107,12 +109,12 @@ Result<std::string> send_notice(Applying& ap, Run& run) {
   return "queued for " + receiver;
 }
 
-std::vector<std::string> texts_for_page(const State& state, const Incident& incident) {
-  std::vector<std::string> texts;
+std::vector<PlaybookText> texts_for_page(const State& state, const Incident& incident) {
+  std::vector<PlaybookText> texts;
   each_text(state, incident, [&](const Run& run, std::size_t step) {
     const Options& input = playbook_of(state, run).steps[step].input;
     auto text = fill(text_option(input, "text"), lookup_in(run.bound));
-    if (text) texts.push_back(*std::move(text));
+    if (text) texts.push_back({run.playbook + "/" + run.steps[step].id, *std::move(text)});
   });
   return texts;
 }

@@ -17,8 +17,12 @@ void tell_of_failure(Applying& ap, const Run& run);
 /// receiver stands on the page of the fault, as long as there is one.
 Result<std::string> send_notice(Applying& ap, Run& run);
 
+struct PlaybookText {
+  std::string step;  // `PLAYBOOK/STEP`
+  std::string text;
+};
 /// The texts of playbooks that stand on the page of the incident.
-std::vector<std::string> texts_for_page(const State& state, const Incident& incident);
+std::vector<PlaybookText> texts_for_page(const State& state, const Incident& incident);
 /// One of them was not there when the page was sent.
 bool has_new_text(const State& state, const Incident& incident);
 /// The page is sent with them.

@@ -18,6 +18,7 @@
 #include "core/repair/own_playbooks.h"
 #include "core/repair/runs.h"
 #include "core/state/planned_facts.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -174,7 +175,9 @@ void take_end(Applying& ap, Drill& drill) {
   const bool well = is_well_again(ap.state, drill.node);
   if (!well && ap.state.now < drill.until) return;
   drill.missed = what_was_missed(drill);
-  if (!well) drill.missed.push_back(drill.node + " is not well though the fault has ended");
+  if (!well)
+    drill.missed.push_back(drill.node + worded(ap.state, " is not well", " is not healthy") +
+                           " though the fault has ended");
   finish(ap, drill, drill.missed.empty() ? DrillState::Passed : DrillState::Failed);
 }
 

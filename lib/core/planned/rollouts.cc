@@ -17,6 +17,7 @@
 #include "core/repair/runs.h"
 #include "core/repair/traffic.h"
 #include "core/state/planned_facts.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -153,7 +154,9 @@ std::string where_they_are(const State& state, const Rollout& rollout) {
     const bool is_out = changed.out || kept_out_by_person(state.nodes.at(changed.name));
     (is_out ? out : needed).push_back(changed.name);
   }
-  return (out.empty() ? "" : ". Out of traffic until a person restores it: " + joined(out)) +
+  const char* until = worded(state, ". Out of traffic until a person restores it: ",
+                             ". Out of traffic until an operator restores it: ");
+  return (out.empty() ? "" : until + joined(out)) +
          (needed.empty() ? "" : ". Still in traffic, because it is needed: " + joined(needed));
 }
 

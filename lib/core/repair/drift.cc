@@ -19,6 +19,7 @@
 #include "core/repair/spec_files.h"
 #include "core/repair/traffic.h"
 #include "core/state/planned_facts.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -67,7 +68,9 @@ void adopt(Applying& ap, const std::string& name, const std::string& host,
   if (admin == Admin::InService && node.admin == Admin::InService) return;  // mixed: still in
   node.traffic_index = ap.index;
   if (node.pending_hosts.erase(host) > 0) {
-    close_trouble(ap, about_restart(host, name), "a person decided on " + name + " at " + host);
+    close_trouble(
+        ap, about_restart(host, name),
+        worded(ap.state, "a person", "an operator") + (" decided on " + name) + " at " + host);
   }
   if (admin == Admin::InService) undo_elsewhere(ap, node, host);
   const std::string where = " at the director on " + host;
@@ -96,8 +99,8 @@ void answer_agent(Applying& ap, const std::string& name, const std::string& host
 void tell_restart(Applying& ap, const std::string& name, const std::string& host,
                   const std::string& before, const std::string& after) {
   open_trouble(ap, about_restart(host, name),
-               "the director on " + host + " was restarted (process " + before + " → " + after +
-                   ") and had " + name + " in its traffic");
+               "the " + balancer_word(ap.state) + " on " + host + " was restarted (process " +
+                   before + " → " + after + ") and had " + name + " in its traffic");
 }
 
 /// The director had the standby out of traffic when it was first seen, perhaps by its file: that is
@@ -186,7 +189,10 @@ void reconcile_host(Applying& ap, const std::string& name, const std::string& ho
   if (as_wanted) {
     node.holds[host] = {view.process, same_process ? hold->second.found : now, now};
     if (node.pending_hosts.erase(host) > 0) {
-      close_trouble(ap, about_restart(host, name), name + " is as the log wants it at " + host);
+      close_trouble(
+          ap, about_restart(host, name),
+          name + worded(ap.state, " is as the log wants it at ", " is in the wanted state at ") +
+              host);
     }
     return;
   }
@@ -382,7 +388,7 @@ void close_missed(Applying& ap, const ServiceSpec& service) {
     }
     if (readable_view(ap.state, host, service.name) == nullptr) continue;
     close_trouble(ap, about,
-                  "the director of " + service.name + " on " + host +
+                  "the " + balancer_word(ap.state) + " of " + service.name + " on " + host +
                       " is reached again and in the wanted state");
   }
 }

@@ -14,6 +14,7 @@
 #include "core/repair/maintenance.h"
 #include "core/repair/parts.h"
 #include "core/state/run_facts.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -130,7 +131,7 @@ void guard_capacity(const State& state, const ServiceSpec& service, const std::s
   if (panic && (!spare || FETTLE_MUTANT(core_standby_stays_in_panic))) holds.push_back(*panic);
   const auto away = directors_away_since(state, service);
   if (away && state.now >= *away + kDirectorsAway && !FETTLE_MUTANT(core_no_director_no_matter)) {
-    holds.push_back({Rule::NoDirector, "no director of " + service.name +
+    holds.push_back({Rule::NoDirector, "no " + balancer_word(state) + " of " + service.name +
                                            " can be asked, so nobody knows who gets traffic"});
   }
   if (others.out >= service.max_isolated) holds.push_back(too_many_out(service, others));

@@ -12,6 +12,7 @@
 #include "core/repair/limits.h"
 #include "core/repair/runs.h"
 #include "core/repair/spec_files.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -71,9 +72,9 @@ std::string unnamed_agent(const State& state, const ServiceSpec& service,
     std::string named;
     for (const std::string& host : hosts) named += host + ", ";
     return "the agent " + name + " may steer " + socket + ", but the spec does not name it. If " +
-           service.name + " has a director there, add `hosts: [" + named + name +
-           "]` to its traffic; if not, take the " + sort_of_place(state, service) + " out of " +
-           name + "'s `allow`";
+           service.name + " has a " + balancer_word(state) + " there, add `hosts: [" + named +
+           name + "]` to its traffic; if not, take the " + sort_of_place(state, service) +
+           " out of " + name + "'s `allow`";
   }
   return "";
 }
@@ -108,8 +109,8 @@ std::string problem_of(const State& state, const ServiceSpec& service) {
       servers += (servers.empty() ? "" : ", ") + server_of(node);
     }
     if (missing.empty()) continue;
-    return could_not(missing, "the director on " + host + " has no server " + servers +
-                                  (service.traffic.within.empty() ? "" : " in ") +
+    return could_not(missing, "the " + balancer_word(state) + " on " + host + " has no server " +
+                                  servers + (service.traffic.within.empty() ? "" : " in ") +
                                   service.traffic.within);
   }
   return "";
@@ -153,7 +154,9 @@ void check_directors(Applying& ap, const std::string& name) {
     return close_trouble(ap, about(name), "Fettle can steer the traffic of " + name + " again");
   }
   if (known && severity != Severity::Critical) {
-    close_trouble(ap, about(name), "the director of " + name + " is no longer away");
+    close_trouble(ap, about(name),
+                  "the " + balancer_word(ap.state) + " of " + name +
+                      worded(ap.state, " is no longer away", " responds again"));
   }
   open_trouble(ap, about(name), problem, severity);
   update_trouble(ap, about(name), problem, severity);

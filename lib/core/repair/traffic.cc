@@ -13,6 +13,7 @@
 #include "core/repair/spec_files.h"
 #include "core/repair/standby.h"
 #include "core/state/run_facts.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -96,14 +97,17 @@ void update_pending(Applying& ap, const Run& run, const AttemptEnd& end) {
     if (task.state != TaskState::Done) continue;
     node.pending_hosts.erase(task.host);
     close_trouble(ap, about_restart(task.host, name),
-                  name + " is as the log wants it again at " + task.host);
+                  name +
+                      worded(ap.state, " is as the log wants it again at ",
+                             " is in the wanted state again at ") +
+                      task.host);
   }
   for (const std::string& host : end.absent) {
     if (!steers(ap, host, node.service)) continue;
     node.pending_hosts.insert(host);
     open_trouble(ap, about_director(host, node.service),
-                 "the director of " + node.service + " on " + host + " is out of reach: " + name +
-                     " is not yet in the wanted state there");
+                 "the " + balancer_word(ap.state) + " of " + node.service + " on " + host +
+                     " is out of reach: " + name + " is not yet in the wanted state there");
   }
 }
 

@@ -96,6 +96,11 @@ void fields(Archive& ar, Tried& v) {
   ar(v.in_doubt, v.succeeded, v.left);
 }
 template <typename Archive>
+void fields(Archive& ar, EarlierFault& v) {
+  ar(v.fault_class, v.began, v.ended);
+  prose(ar, v.reason);
+}
+template <typename Archive>
 void fields(Archive& ar, Incident& v) {
   ar(v.id, v.service, v.node, v.fault_class, v.verdict);
   prose(ar, v.reason, v.blocked_by);
@@ -107,6 +112,7 @@ void fields(Archive& ar, Incident& v) {
   ar(v.relapse_until, v.falls, v.fallen, v.lost, v.work, v.planned, v.evidence, v.severity, v.page,
      v.told, v.mender, v.firing, v.resolved, v.alarms, v.acknowledged, v.answered, v.told_at,
      v.calls_since, v.escalated_at, v.told_critical, v.turned, v.observed);
+  since(ar, kGateShortAlerts, v.cause, v.reason_since, v.earlier_faults, v.crashes);
 }
 template <typename Archive>
 void fields(Archive& ar, TaskProgress& v) {

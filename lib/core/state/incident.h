@@ -43,6 +43,16 @@ struct Tried {
   bool left = false;       // and took the node out of traffic, or tried to
 };
 
+/// A fault of an incident that another one has followed.
+struct EarlierFault {
+  FaultClass fault_class = FaultClass::Service;
+  std::string reason;
+  WallTime began;
+  WallTime ended;  // it was resolved, or the next fault took its place
+};
+/// An incident keeps its first fault and the newest ones.
+inline constexpr std::size_t kEarlierFaultsMax = 10;
+
 struct Incident {
   IncidentId id;
   std::string service;
@@ -75,6 +85,12 @@ struct Incident {
   bool planned = false;     // that, or a person had its node out of traffic
   Texts evidence;           // by what it is: the log's end, processes, counters
   Severity severity = Severity::Warning;  // of an incident without a node
+
+  // kGateShortAlerts:
+  Outcome cause = Outcome::Pass;         // of `reason`; Pass: not known
+  std::optional<WallTime> reason_since;  // if `reason` began after `fault_at`
+  std::vector<EarlierFault> earlier_faults;
+  std::uint32_t crashes = 0;  // of `falls`: its process died, and not by a restart
 
   // What people know of it (core/pages.h).
   std::optional<IncidentId> page;  // the first incident of the page that tells of it

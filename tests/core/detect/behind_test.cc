@@ -29,7 +29,7 @@ class Windows : public ::testing::Test {
 
 TEST_F(Windows, ItIsBehindFromOneLateLookInTenUntilFewerThanOneInAHundred) {
   EXPECT_EQ(after(1000, 99), "");
-  EXPECT_TRUE(after(1000, 100).starts_with("m1 is behind with its looks"));
+  EXPECT_TRUE(after(1000, 100).starts_with("m1 is behind with its probes"));
   EXPECT_NE(after(1000, 10), "") << "not caught up yet";
   EXPECT_EQ(after(1000, 9), "");
   EXPECT_EQ(after(0, 0), "") << "nothing to look at";

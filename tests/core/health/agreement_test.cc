@@ -7,7 +7,7 @@
 #include "core/driver/level_policy.h"
 #include "core/health/agreement_hints.h"
 #include "core/health/assignment.h"
-#include "core/paging/to_do.h"
+#include "core/paging/page_text.h"
 #include "core/repair/standby.h"
 #include "tests/support/rollout_story.h"
 #include "tests/support/told_story.h"
@@ -389,7 +389,8 @@ TEST(AgreeingUnits, ARestartHasFailedAsSoonAsTheNewProcessDiffersToo) {
   ASSERT_FALSE(is_over(story.last_run().state)) << "the new one loads";
   fails(story, "b");
   EXPECT_EQ(story.last_run().state, RunState::Failed);
-  EXPECT_TRUE(what_to_do(story.engine.state(), {"b"}).contains("check the weights"));
+  EXPECT_TRUE(firing_text(story.engine.state(), {*story.node("b").incident})
+                  .text.contains("check the weights"));
   EXPECT_EQ(story.acted_on(kRestore), Names{});
   passes(story, "b");
   EXPECT_EQ(story.acted_on(kRestore), Names{"b"});

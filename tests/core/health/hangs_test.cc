@@ -366,7 +366,7 @@ TEST_F(NewFleet, AQuestionThatNoNodeHasEverTakenGivesNoVerdict) {
   EXPECT_EQ(story.heard.size(), 0U);
   story.live(minutes(2));
   ASSERT_EQ(story.heard.size(), 1U);
-  EXPECT_TRUE(says(story.heard[0], "cannot look")) << story.heard[0];
+  EXPECT_TRUE(says(story.heard[0], "cannot check")) << story.heard[0];
   passes("b");
   EXPECT_EQ(verdict("a"), Verdict::Degraded) << "b takes it";
 }

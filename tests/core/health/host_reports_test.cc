@@ -195,11 +195,12 @@ TEST_F(HostReports, ALostGpuGetsNoRestartAndOneAlertWithItsRemedy) {
   EXPECT_EQ(story.last_incident().fault_class, FaultClass::Hardware);
   ASSERT_EQ(story.heard.size(), 1U);
   EXPECT_LT(story.heard[0].after, seconds(5));
-  EXPECT_EQ(story.heard[0].alert.text,
-            std::string(kFellOff) +
-                ". a left traffic after 0 ms. A restart will not help: the host needs a reboot. "
-                "2 of 3 chat servers still serve. More: fettle incidents " +
-                std::to_string(story.last_incident().id.value));
+  EXPECT_EQ(
+      story.heard[0].alert.text,
+      "a is down and out of traffic: " + std::string(kFellOff) +
+          ". A restart will not help: the host needs a reboot. "
+          "2 of 3 chat servers still serve. a runs as a.service on m2. More: fettle incidents " +
+          std::to_string(story.last_incident().id.value));
 }
 
 TEST_F(HostReports, AFaultThatIsFoundLaterCorrectsTheIncidentAndTheAlert) {
@@ -225,7 +226,9 @@ TEST_F(HostReports, AGpusFaultSoonAfterAnotherOneIsDatedByItself) {
   gpu_fails(Outcome::GpuFault, Remedy::Reset);
   story.live(seconds(5));
   ASSERT_EQ(story.heard.size(), 1U) << "a reset does not wait for `warn_after`";
-  EXPECT_TRUE(says(story.heard[0], "a left traffic after 0 ms")) << story.heard[0];
+  EXPECT_TRUE(says(story.heard[0], "the GPU needs a reset")) << story.heard[0];
+  if (EngineStory::level < kGateShortAlerts) return;
+  EXPECT_EQ(story.last_incident().reason_since, story.node("a").since);
 }
 
 TEST_F(HostReports, AGpusFaultStaysTheIncidentsReasonThroughItsRepair) {

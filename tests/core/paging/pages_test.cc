@@ -22,11 +22,14 @@ TEST(Pages, ADeadNodeThatTheOthersCarryIsAWarningIfItIsStillOutAfterTwoMinutes) 
   story.live(seconds(5));
   ASSERT_EQ(story.heard.size(), 1U);
   EXPECT_EQ(story.heard[0].alert.severity, Severity::Warning);
-  EXPECT_EQ(
-      story.heard[0].alert.text,
+  EXPECT_TRUE(story.heard[0].alert.text.starts_with(by_level(
       "a is down and out of traffic: connection refused at 10.0.0.11:8000. 2 of 3 chat servers "
-      "still serve. To do: start a again; Fettle gives it traffic as soon as it answers. "
-      "More: fettle incidents 1");
+      "still serve. To do: ",
+      "a is down and out of traffic: connection refused. 2 of 3 chat servers still serve. a runs "
+      "at 10.0.0.11:8000. ")))
+      << story.heard[0];
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a", "start a again; Fettle gives it"));
+  EXPECT_TRUE(story.heard[0].alert.text.ends_with(". More: fettle incidents 1"));
   story.live(hours(8));
   EXPECT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
 }
@@ -51,7 +54,8 @@ TEST(Pages, TheEndSaysWhatWasWrongFromWhenToWhen) {
   EXPECT_EQ(story.heard[1].alert.status, AlertStatus::Resolved);
   EXPECT_EQ(
       story.heard[1].alert.text,
-      "a is healthy and in service again. The fault lasted 12 minutes (00:00 UTC to 00:12 UTC).");
+      "a is healthy and in service again. The fault lasted 12 minutes (00:00 UTC to 00:12 UTC)." +
+          by_level("", " More: fettle incidents 1"));
 }
 
 TEST(Pages, TheSecondDeadNodeWithOneOfThreeLeftIsOneCriticalPageWithinFiveSeconds) {
@@ -83,8 +87,10 @@ TEST(Pages, FaultsThatComeTogetherLeaveTogether) {
   story.all_say("b", Verdict::Degraded, Outcome::Slow);
   story.live(minutes(10));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[0], "a is degraded: answers slowly"));
-  EXPECT_TRUE(says(story.heard[0], "b is degraded: answers slowly"));
+  EXPECT_TRUE(
+      says(story.heard[0], by_level("a is degraded: answers slowly", "a is degraded too.")));
+  EXPECT_TRUE(says(story.heard[0],
+                   by_level("b is degraded: answers slowly", "b is degraded: it answers slowly")));
 }
 
 TEST(Pages, WhenNobodyAnswersThatLeavesAtOnceInPlaceOfTheNodesOwnPages) {
@@ -178,7 +184,8 @@ TEST(Pages, NameTheProbeThatFailed) {
   }
   story.live(minutes(3));
   ASSERT_EQ(story.heard.size(), 1U);
-  EXPECT_TRUE(says(story.heard[0], "connection refused at 10.0.0.11:8000 (probe `port`)."))
+  EXPECT_TRUE(says(story.heard[0],
+                   "connection refused" + by_level(" at 10.0.0.11:8000", "") + " (probe `port`)."))
       << story.heard[0];
 }
 
@@ -360,7 +367,8 @@ TEST(Persons, ANodeThatAPersonTookOutPagesNobodyAndIsToldOnceADay) {
   story.live(hours(49));
   ASSERT_EQ(story.heard.size(), 3U) << PrintToString(story.heard);
   EXPECT_EQ(story.heard[0].alert.severity, Severity::Info);
-  EXPECT_TRUE(says(story.heard[0], "A person keeps this server out of traffic: a since"));
+  EXPECT_TRUE(says(story.heard[0], by_level("A person keeps this server out of traffic: a since",
+                                            "An operator has kept a out of traffic since")));
   EXPECT_NE(story.heard[0].alert.key, story.heard[1].alert.key);
 }
 
@@ -391,7 +399,9 @@ TEST(Pages, AServerThatHangsIsToBeRestarted) {
   story.dies("a", Outcome::Timeout);
   story.live(minutes(3));
   ASSERT_EQ(story.heard.size(), 1U);
-  EXPECT_TRUE(says(story.heard[0], "To do: restart a, which hangs")) << PrintToString(story.heard);
+  EXPECT_TRUE(says(story.heard[0], "no answer in time"));
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a", "To do: restart a, which hangs"))
+      << PrintToString(story.heard);
 }
 
 TEST(Persons, AnotherFaultCountsThePersonsNodeAsOneThatDoesNotServe) {
@@ -460,7 +470,10 @@ TEST(Troubles, ALostMemberIsAWarningIfItStaysAway) {
   story.live(minutes(10));
   ASSERT_EQ(story.heard.size(), 1U);
   EXPECT_EQ(story.heard[0].alert.severity, Severity::Warning);
-  EXPECT_EQ(story.heard[0].alert.text, "member m3 is lost: no link. More: fettle incidents 2");
+  EXPECT_EQ(story.heard[0].alert.text,
+            "member m3 is lost: no link. " +
+                by_level("", "To do: check the host m3, its network and its fettled. ") +
+                "More: fettle incidents 2");
 }
 
 TEST(Route, WithoutOneNobodyIsToldAndANewOneHearsOfWhatIsOpen) {

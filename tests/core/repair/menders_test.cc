@@ -50,15 +50,18 @@ ToldStory under_repair(PlaybookSpec playbook = hang()) {
 
 TEST(Turn, APageSaysWhoIsAtItAndIsSentOnceMoreWhenThatFails) {
   ToldStory story = under_repair();
-  EXPECT_TRUE(says(story.heard[0],
-                   " Nothing to do now: the playbook `hang` restarts a. You are paged again if "
-                   "that fails. More:"));
+  EXPECT_TRUE(
+      says(story.heard[0],
+           by_level(" Nothing to do now: the playbook `hang` restarts a. You are paged again if "
+                    "that fails. More:",
+                    " Nothing to do now: you get another alert if the repair fails. More:")));
+  EXPECT_TRUE(says(story.heard[0], "restart")) << story.heard[0];
   EXPECT_FALSE(says(story.heard[0], "To do:")) << story.heard[0];
   story.ends(kRestartUnit, TaskState::Failed);
   story.live(hours(5));
   ASSERT_EQ(story.heard.size(), 2U) << PrintToString(story.heard);
   EXPECT_TRUE(says(story.heard[1], "The playbook `hang` failed: m2: exit code 1."));
-  EXPECT_TRUE(says(story.heard[1], "To do: start a again;"));
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[1], "a", "To do: start a again;"));
   EXPECT_EQ(story.heard[1].alert.alarm, 2U) << "it rings again";
 }
 
@@ -150,7 +153,8 @@ TEST(Turn, ComesAtOnceIfTheHostRefusesTheRepairForAnotherReason) {
   story.dies("a");
   story.live(minutes(2) + seconds(5));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[0], " To do: start a again;")) << story.heard[0];
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a", " To do: start a again;"))
+      << story.heard[0];
 }
 
 TEST(Turn, OfANodeWhosePlaybookFailedOnThreeOthersNamesTheBreaker) {
@@ -171,7 +175,8 @@ TEST(Turn, OfANodeWhosePlaybookFailedOnThreeOthersNamesTheBreaker) {
                    " The playbook hang failed on 3 nodes within an hour, so it starts nowhere "
                    "until "))
       << story.heard[0];
-  EXPECT_TRUE(says(story.heard[0], " To do: start d again;")) << story.heard[0];
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "d", " To do: start d again;"))
+      << story.heard[0];
 }
 
 TEST(Turn, OfANodeThatKeepsCrashingIsToldToo) {
@@ -190,13 +195,14 @@ TEST(Turn, OfANodeThatKeepsCrashingIsToldToo) {
   story.live(minutes(1));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
   EXPECT_TRUE(says(story.heard[0], "a keeps crashing: 3 times")) << story.heard[0];
-  EXPECT_TRUE(says(story.heard[0], "You are paged again if that fails.")) << story.heard[0];
-  EXPECT_FALSE(says(story.heard[0], "You hear of it again")) << story.heard[0];
+  EXPECT_TRUE(says(story.heard[0], by_level("You are paged again if that fails.",
+                                            "another alert if the repair fails.")))
+      << story.heard[0];
+  EXPECT_FALSE(says(story.heard[0], "when it has served")) << story.heard[0];
   story.ends(kRestartUnit, TaskState::Failed);
   story.live(minutes(5));
   ASSERT_EQ(story.heard.size(), 2U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[1], "You hear of it again when it has served for 10 minutes."))
-      << story.heard[1];
+  EXPECT_TRUE(says(story.heard[1], " when it has served for 10 minutes.")) << story.heard[1];
 }
 
 TEST(Turn, ComesOnceFettleHasTriedAsOftenAsItMay) {
@@ -283,9 +289,8 @@ TEST(Turn, ThatAStandbyHasTakenOverIsSaid) {
   story.dies("a");
   story.live(minutes(3));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[0],
-                   "There is no hurry: a standby has taken over. To do: start a again; then it "
-                   "stands by."))
+  EXPECT_TRUE(says(story.heard[0], " standby has taken over.")) << story.heard[0];
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a", "start a again; then it stands by."))
       << story.heard[0];
 }
 

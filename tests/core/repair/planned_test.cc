@@ -6,6 +6,7 @@
 #include "core/repair/maintenance.h"
 #include "core/repair/preflight.h"
 #include "core/repair/runs.h"
+#include "core/state/wording.h"
 #include "tests/support/rule_story.h"
 
 namespace fettle::core {
@@ -191,8 +192,9 @@ TEST(Preflight, AServerThatTheDirectorLacksIsToldBeforeItsNodeDies) {
   view.servers["a"].admin = ServerAdmin::Ready;
   story.tell(command::ReportDirectors{"m1", {{"chat", view}}});
   EXPECT_EQ(story.last_incident().service, "fettle");
-  EXPECT_EQ(story.last_incident().reason,
-            "could not isolate b if it died now: the director on m1 has no server b in be_chat");
+  EXPECT_EQ(story.last_incident().reason, "could not isolate b if it died now: the " +
+                                              balancer_word(story.engine.state()) +
+                                              " on m1 has no server b in be_chat");
   story.shows("m1", {});
   EXPECT_TRUE(story.last_incident().resolved_at.has_value());
 }

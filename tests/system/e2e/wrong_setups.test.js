@@ -26,7 +26,7 @@ const SETUPS = [
   {
     wrong: 'a node that HAProxy does not have',
     spec: (text) => text.replace('name: chat-b', 'name: chat-x'),
-    told: /could not isolate chat-x if it died now: the director on \S+ has no server chat-x in be_chat/,
+    told: /could not isolate chat-x if it died now: the load balancer on \S+ has no server chat-x in be_chat/,
   },
   {
     wrong: 'a socket that does not exist',

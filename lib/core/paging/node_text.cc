@@ -1,0 +1,261 @@
+#include "core/paging/node_text.h"
+
+#include <algorithm>
+#include <ranges>
+
+#include "base/text.h"
+#include "core/health/host_reports.h"
+#include "core/health/incidents.h"
+#include "core/health/observed.h"
+#include "core/health/serving.h"
+#include "core/health/votes.h"
+#include "core/model/container_name.h"
+#include "core/repair/menders.h"
+#include "core/repair/next/next_act.h"
+#include "core/repair/observe_mode.h"
+#include "core/repair/refusals.h"
+#include "core/repair/standby.h"
+#include "core/repair/weigh.h"
+#include "core/state/hold.h"
+#include "core/state/time_words.h"
+
+namespace fettle::core {
+namespace node_text {
+namespace {
+
+using enum AlertPart::Rank;
+
+/// The probe that led to the verdict; empty if no observer names it any more.
+std::string failed_probe(const NodeState& node) {
+  for (const auto& [observer, held] : node.opinions) {
+    const ClassOpinion* said = find_answer(held, node.cause_of);
+    if (said != nullptr && is_bad(said->grade) && said->outcome == node.cause) return said->probe;
+  }
+  return "";
+}
+
+/// A clause that can follow a colon: `connection refused`, `it answers slowly`.
+std::string cause_of(const NodeState& node) {
+  if (!node.fault.text.empty()) return node.fault.text;
+  if (is_convicted(node)) {
+    return node.convicted == Conviction::Stalled ? "users' requests stand still there"
+                                                 : "users' requests fail there";
+  }
+  if (node.cause == Outcome::Asleep) return "its engine sleeps";
+  const bool whole = is_death(node.cause) || node.cause == Outcome::Timeout;
+  const std::string probe = failed_probe(node);
+  return (whole ? "" : "it ") + std::string(in_plain_words(node.cause)) +
+         (probe.empty() ? "" : " (probe `" + probe + "`)");
+}
+
+/// What the newest run that moves traffic has met; empty: nothing.
+std::string failed_isolation(const State& state, const Incident& incident) {
+  for (const RunId id : std::views::reverse(incident.runs)) {
+    const auto found = state.runs.find(id);
+    if (found == state.runs.end()) continue;
+    const Run& run = found->second;
+    // The built-in restart moves no traffic.
+    if (run.mode == Mode::Observe || run.origin == Origin::Repair) continue;
+    if (!is_over(run.state)) return "Fettle is still trying";
+    return has_failed(run.state) ? run.reason : "";
+  }
+  return "";
+}
+
+std::string why_in_traffic(const State& state, const Incident& incident) {
+  const ServiceSpec* service = find_service(state.spec, incident.service);
+  if (service == nullptr || service->traffic.kind.empty()) {
+    return "Fettle does not steer this service's traffic";
+  }
+  if (service->observes) return incident.service + " is in observe mode";
+  for (const FreezeState& freeze : state.freezes) {
+    if (!freeze.service.empty() && freeze.service != incident.service) continue;
+    return "Fettle is frozen until " + clock_time(freeze.wall_until, state.wall) + " by " +
+           freeze.by;
+  }
+  if (std::string failed = failed_isolation(state, incident); !failed.empty()) return failed;
+  if (incident.blocked_by.empty()) return "no playbook does that";
+  const std::string& hold = incident.blocked_by.front();  // `RULE: REASON`
+  const std::size_t colon = hold.find(": ");
+  return colon == std::string::npos ? hold : hold.substr(colon + 2);
+}
+
+/// `chat-a keeps crashing: 3 times in 4 minutes.`
+std::string loop_sentence(const State& state, const Incident& incident, const NodeState& node) {
+  const bool bad = is_bad(node.verdict);
+  // Earlier levels do not count crashes, and know the newest cause only.
+  const auto died = [](const Vote& vote) { return is_death(vote.outcome); };
+  const bool crashes = state.level >= kGateShortAlerts ? incident.crashes == incident.falls
+                                                       : std::ranges::any_of(incident.votes, died);
+  return incident.node + (crashes ? " keeps crashing: " : " keeps failing: ") +
+         std::to_string(incident.falls) + " times in " + in_words(state.now - incident.opened) +
+         (bad ? ". This time: " + cause_of(node) + "." : ".");
+}
+
+/// `chat-a is down and out of traffic: connection refused.`
+std::string state_sentence(const State& state, const std::string& name, const NodeState& node,
+                           bool outage) {
+  const bool traffic = gets_traffic(state, name);
+  const std::string out = traffic || outage ? "" : " and out of traffic";
+  if (node.verdict == Verdict::Down) {
+    return name + " is down" + (traffic && !outage ? " and STILL GETS TRAFFIC" : out) + ": " +
+           as_sentence(cause_of(node));
+  }
+  if (is_stalled(node)) {
+    return name + " is stalled" + out + ": it hangs, or writes a long response.";
+  }
+  if (node.busy) return name + " is busy: its probes time out, but it answers requests.";
+  if (node.verdict == Verdict::Degraded) {
+    return name + " is degraded" + out + ": " + as_sentence(cause_of(node));
+  }
+  if (node.verdict == Verdict::Unknown) return name + " has no verdict yet.";
+  return name + (traffic ? " answers again." : " answers again, but gets no traffic yet.");
+}
+
+/// The name that `journalctl -u` or `docker logs` needs, and the host to run it on.
+std::string place_sentence(const NodeSpec& spec) {
+  const std::string host = spec.host.empty() ? "" : " on " + spec.host;
+  if (spec.unit.empty()) return spec.name + " runs at " + to_string(spec.address) + host + ".";
+  const std::string parts =
+      spec.parts.size() < 2 ? "" : ", the first of " + std::to_string(spec.parts.size()) + " parts";
+  return spec.name + " runs as " + unit_in_words(spec.unit) + host + parts + ".";
+}
+
+std::string failed_repair(const State& state, const Incident& incident) {
+  const Run* run = repaired_in_vain(state, incident);
+  if (run == nullptr) return "";
+  if (run->origin != Origin::File) return as_sentence("The restart failed: " + run->reason);
+  return as_sentence("The playbook `" + run->playbook + "` failed: " + run->reason);
+}
+
+/// An open breaker keeps away the playbook that would repair the node.
+std::string breaker_sentence(const State& state, const std::string& name) {
+  const auto next = next_repair(state, name);
+  if (!next) return "";
+  const auto hold = std::ranges::find(next->holds, Rule::Breaker, &Hold::rule);
+  if (hold == next->holds.end() || hold->until == kNever) return "";
+  return "The playbook " + hold->reason + " until " +
+         clock_time(wall_time_of(state, hold->until), state.wall) + ".";
+}
+
+/// What must be corrected before the node's playbook can help it; empty: nothing.
+std::string correction(const State& state, const Incident& incident) {
+  if (const auto next = next_repair(state, incident.node)) {
+    return correction_of(state, incident.node, next->playbook);
+  }
+  const Run* run = repaired_in_vain(state, incident);
+  if (run == nullptr) return "";
+  const auto& all = state.spec.playbooks;
+  const auto playbook = std::ranges::find(all, run->playbook, &PlaybookSpec::name);
+  return playbook == all.end() ? "" : correction_of(state, incident.node, *playbook);
+}
+
+/// What the operator can do about a fault that a restart does not end; empty: it is none of those.
+std::string remedy(const State& state, const Incident& incident, const NodeState& node) {
+  if (!is_bad(node.verdict) || needs_more_than_restart(node)) return "";
+  if (mender_of(state, incident) != Mender::Person) return "";
+  if (const std::string wrong = correction(state, incident); !wrong.empty()) {
+    return "To do: " + wrong + ".";
+  }
+  if (node.cause == Outcome::WrongModel) {
+    return "To do: let " + incident.node + " serve the model that the spec names.";
+  }
+  if (node.cause == Outcome::Differs) {
+    return "To do: check the weights and the GPUs. If the model was changed on purpose, run "
+           "`fettle accept " +
+           incident.node + "`.";
+  }
+  if (!node.proven) return "To do: check that it is started, and that its address is right.";
+  return crash_loop(incident) ? "To do: read its log, since a restart alone does not help." : "";
+}
+
+std::string observed_sentence(const State& state, const Incident& incident) {
+  if (!only_observes(state, incident.service) || incident.observed.empty()) return "";
+  return "With `mode: enforce`, " + incident.node + " would have been " +
+         joined(would_have_been(incident), " and ") + ".";
+}
+
+bool is_replaced(const State& state, const NodeSpec& spec, const NodeState& node) {
+  const bool swapped = spec.role == NodeRole::Active && node.role == NodeRole::Standby;
+  return is_bad(node.verdict) && (swapped || stands_in_for(state, spec.name).has_value());
+}
+
+/// When the next alert comes.
+std::string outlook(const State& state, const Incident& incident, const NextAct& next, bool alone) {
+  const Mender mender = mender_of(state, incident);
+  if (mender == Mender::Person && crash_loop(incident)) {
+    return "The next alert comes when it has served for " + in_words(kCalm) + ".";
+  }
+  const bool repairs = mender == Mender::Fettle && next.what != NextAct::What::Operator &&
+                       is_bad(state.nodes.at(incident.node).verdict) &&
+                       !waits_for_calm(state, incident);
+  if (!repairs) return "";
+  return alone ? "Nothing to do now: you get another alert if the repair fails."
+               : "You get another alert if the repair fails.";
+}
+
+}  // namespace
+}  // namespace node_text
+
+bool fails_users(const State& state, const std::string& name) {
+  return state.nodes.at(name).verdict == Verdict::Down && gets_traffic(state, name);
+}
+
+std::vector<AlertPart> fault_parts(const State& state, const Incident& incident, bool outage) {
+  using namespace node_text;
+  const std::string& name = incident.node;
+  const NodeState& node = state.nodes.at(name);
+  const bool hurts = !outage && fails_users(state, name);
+  const bool loop = crash_loop(incident) && !needs_more_than_restart(node);
+  std::vector<AlertPart> parts{{Needed, loop ? loop_sentence(state, incident, node)
+                                             : state_sentence(state, name, node, outage)}};
+  if (hurts && loop) parts.push_back({Needed, "It STILL GETS TRAFFIC."});
+  if (needs_more_than_restart(node)) {
+    parts.push_back({Needed, std::string(advice_on(node.fault.remedy)) + "."});
+  }
+  const NodeSpec* spec = spec_of(state, name);
+  if (!node.proven && is_bad(node.verdict) && spec != nullptr) {
+    parts.push_back({Useful, "It has never been healthy at " + to_string(spec->address) + "."});
+  } else if (hurts) {
+    const std::string why = why_in_traffic(state, incident);
+    parts.push_back({Useful, as_sentence("It was not taken out: " + why)});
+  }
+  return parts;
+}
+
+std::vector<AlertPart> next_parts(const State& state, const Incident& incident, bool alone) {
+  using namespace node_text;
+  const NodeSpec* spec = spec_of(state, incident.node);
+  if (spec == nullptr) return {};
+  const NodeState& node = state.nodes.at(incident.node);
+  const NextAct next = next_act(state, incident.node);
+  const std::string approval = approval_sentence(state, incident);
+  const std::string advice = approval.empty() ? remedy(state, incident, node) : approval;
+  // If the operator must act, the alert gives one piece of advice: the more specific one.
+  const bool specific = !advice.empty() || needs_more_than_restart(node);
+  const bool superseded = !approval.empty() || (specific && next.what == NextAct::What::Operator);
+  const bool keyed = !superseded && !next.key.empty() && !next.text.contains(next.key);
+  const bool replaced = is_replaced(state, *spec, node);
+  return {{Useful, replaced ? "A standby has taken over." : ""},
+          {Useful, failed_repair(state, incident)},
+          {Useful, breaker_sentence(state, incident.node)},
+          {Useful, observed_sentence(state, incident)},
+          {Needed, place_sentence(*spec)},
+          {Needed, superseded ? "" : next.text},
+          {Useful, keyed ? "The key `" + next.key + "` changes that." : ""},
+          {Needed, advice},
+          {Extra, outlook(state, incident, next, alone)}};
+}
+
+std::string approval_sentence(const State& state, const Incident& incident) {
+  const Run* run = asking_run(state, incident);
+  if (run == nullptr) return "";
+  const std::string number = std::to_string(run->id.value);
+  const std::string begin = "To do: let the playbook `" + run->playbook + "`";
+  if (run->awaits == Awaits::Approval) {
+    return begin + " begin at " + run->node + ": fettle approve " + number + ".";
+  }
+  return begin + " go on, which waits for you (" + run->reason + "): fettle resume " + number + ".";
+}
+
+}  // namespace fettle::core
