@@ -1,6 +1,7 @@
 #include "core/paging/node_text.h"
 
 #include <algorithm>
+#include <iterator>
 #include <ranges>
 
 #include "base/text.h"
@@ -16,7 +17,6 @@
 #include "core/repair/refusals.h"
 #include "core/repair/standby.h"
 #include "core/repair/weigh.h"
-#include "core/state/hold.h"
 #include "core/state/time_words.h"
 
 namespace fettle::core {
@@ -96,10 +96,10 @@ std::string loop_sentence(const State& state, const Incident& incident, const No
 std::string state_sentence(const State& state, const std::string& name, const NodeState& node,
                            bool outage) {
   const bool traffic = gets_traffic(state, name);
-  const std::string out = traffic || outage ? "" : " and out of traffic";
+  std::string out = traffic || outage ? "" : " and out of traffic";
+  if (!outage && fails_users(state, name)) out = " and STILL GETS TRAFFIC";
   if (node.verdict == Verdict::Down) {
-    return name + " is down" + (traffic && !outage ? " and STILL GETS TRAFFIC" : out) + ": " +
-           as_sentence(cause_of(node));
+    return name + " is down" + out + ": " + as_sentence(cause_of(node));
   }
   if (is_stalled(node)) {
     return name + " is stalled" + out + ": it hangs, or writes a long response.";
@@ -128,21 +128,8 @@ std::string failed_repair(const State& state, const Incident& incident) {
   return as_sentence("The playbook `" + run->playbook + "` failed: " + run->reason);
 }
 
-/// An open breaker keeps away the playbook that would repair the node.
-std::string breaker_sentence(const State& state, const std::string& name) {
-  const auto next = next_repair(state, name);
-  if (!next) return "";
-  const auto hold = std::ranges::find(next->holds, Rule::Breaker, &Hold::rule);
-  if (hold == next->holds.end() || hold->until == kNever) return "";
-  return "The playbook " + hold->reason + " until " +
-         clock_time(wall_time_of(state, hold->until), state.wall) + ".";
-}
-
-/// What must be corrected before the node's playbook can help it; empty: nothing.
+/// What must be corrected in the playbook that has failed; empty: nothing.
 std::string correction(const State& state, const Incident& incident) {
-  if (const auto next = next_repair(state, incident.node)) {
-    return correction_of(state, incident.node, next->playbook);
-  }
   const Run* run = repaired_in_vain(state, incident);
   if (run == nullptr) return "";
   const auto& all = state.spec.playbooks;
@@ -150,23 +137,45 @@ std::string correction(const State& state, const Incident& incident) {
   return playbook == all.end() ? "" : correction_of(state, incident.node, *playbook);
 }
 
-/// What the operator can do about a fault that a restart does not end; empty: it is none of those.
-std::string remedy(const State& state, const Incident& incident, const NodeState& node) {
-  if (!is_bad(node.verdict) || needs_more_than_restart(node)) return "";
-  if (mender_of(state, incident) != Mender::Person) return "";
+/// For a fault that no repair will come for, if a restart by hand would not end it either.
+std::string remedy(const State& state, const Incident& incident, const NodeSpec& spec) {
+  const NodeState& node = state.nodes.at(incident.node);
   if (const std::string wrong = correction(state, incident); !wrong.empty()) {
     return "To do: " + wrong + ".";
   }
+  if (needs_more_than_restart(node)) return "";
   if (node.cause == Outcome::WrongModel) {
     return "To do: let " + incident.node + " serve the model that the spec names.";
   }
-  if (node.cause == Outcome::Differs) {
-    return "To do: check the weights and the GPUs. If the model was changed on purpose, run "
-           "`fettle accept " +
-           incident.node + "`.";
-  }
   if (!node.proven) return "To do: check that it is started, and that its address is right.";
-  return crash_loop(incident) ? "To do: read its log, since a restart alone does not help." : "";
+  const bool loop = crash_loop(incident) && spec.unit.empty();
+  return loop ? "To do: read its log, since a restart alone does not help." : "";
+}
+
+/// The next act, and what the kind of fault adds to it or says in its place.
+std::vector<AlertPart> act_parts(const State& state, const Incident& incident, const NodeSpec& spec,
+                                 const NextAct& next) {
+  const NodeState& node = state.nodes.at(incident.node);
+  if (!is_bad(node.verdict) || kept_out_by_person(node)) return {{Needed, next.text}};
+  const Run* asks = asking_run(state, incident);
+  const bool stuck =
+      next.what == NextAct::What::Operator && asks == nullptr && !next_repair(state, incident.node);
+  std::string advice = stuck ? remedy(state, incident, spec) : "";
+  if (node.cause == Outcome::Differs) {
+    advice =
+        "To do: check the weights and the GPUs. If the model was changed on purpose, run "
+        "`fettle accept " +
+        incident.node + "`.";
+  } else if (next.text.empty() && node.cause != Outcome::Asleep) {
+    advice = "Fettle does not repair a node that still serves. To do: check its load and its log.";
+  }
+  if (stuck && (!advice.empty() || needs_more_than_restart(node))) return {{Needed, advice}};
+  const bool paused = asks != nullptr && asks->awaits != Awaits::Approval;
+  const bool keyed = !next.key.empty() && !next.text.contains("`" + next.key + "`");
+  return {{Needed, next.text},
+          {Useful, paused ? as_sentence("Why it paused: " + asks->reason) : ""},
+          {Extra, keyed ? "The key `" + next.key + "` changes that." : ""},
+          {Needed, advice}};
 }
 
 std::string observed_sentence(const State& state, const Incident& incident) {
@@ -229,33 +238,14 @@ std::vector<AlertPart> next_parts(const State& state, const Incident& incident, 
   if (spec == nullptr) return {};
   const NodeState& node = state.nodes.at(incident.node);
   const NextAct next = next_act(state, incident.node);
-  const std::string approval = approval_sentence(state, incident);
-  const std::string advice = approval.empty() ? remedy(state, incident, node) : approval;
-  // If the operator must act, the alert gives one piece of advice: the more specific one.
-  const bool specific = !advice.empty() || needs_more_than_restart(node);
-  const bool superseded = !approval.empty() || (specific && next.what == NextAct::What::Operator);
-  const bool keyed = !superseded && !next.key.empty() && !next.text.contains(next.key);
-  const bool replaced = is_replaced(state, *spec, node);
-  return {{Useful, replaced ? "A standby has taken over." : ""},
-          {Useful, failed_repair(state, incident)},
-          {Useful, breaker_sentence(state, incident.node)},
-          {Useful, observed_sentence(state, incident)},
-          {Needed, place_sentence(*spec)},
-          {Needed, superseded ? "" : next.text},
-          {Useful, keyed ? "The key `" + next.key + "` changes that." : ""},
-          {Needed, advice},
-          {Extra, outlook(state, incident, next, alone)}};
-}
-
-std::string approval_sentence(const State& state, const Incident& incident) {
-  const Run* run = asking_run(state, incident);
-  if (run == nullptr) return "";
-  const std::string number = std::to_string(run->id.value);
-  const std::string begin = "To do: let the playbook `" + run->playbook + "`";
-  if (run->awaits == Awaits::Approval) {
-    return begin + " begin at " + run->node + ": fettle approve " + number + ".";
-  }
-  return begin + " go on, which waits for you (" + run->reason + "): fettle resume " + number + ".";
+  std::vector<AlertPart> parts{
+      {Useful, is_replaced(state, *spec, node) ? "A standby has taken over." : ""},
+      {Useful, failed_repair(state, incident)},
+      {Useful, observed_sentence(state, incident)},
+      {Needed, place_sentence(*spec)}};
+  std::ranges::move(act_parts(state, incident, *spec, next), std::back_inserter(parts));
+  parts.push_back({Extra, outlook(state, incident, next, alone)});
+  return parts;
 }
 
 }  // namespace fettle::core

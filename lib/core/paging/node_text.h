@@ -21,7 +21,4 @@ std::vector<AlertPart> fault_parts(const State& state, const Incident& incident,
 /// has nothing else that needs an operator.
 std::vector<AlertPart> next_parts(const State& state, const Incident& incident, bool alone);
 
-/// The command for a run of the incident that waits for an operator; empty: none waits.
-std::string approval_sentence(const State& state, const Incident& incident);
-
 }  // namespace fettle::core

@@ -14,6 +14,7 @@
 #include "core/paging/node_text.h"
 #include "core/paging/run_notices.h"
 #include "core/repair/menders.h"
+#include "core/repair/next/next_act.h"
 #include "core/state/time_words.h"
 
 namespace fettle::core {
@@ -195,7 +196,8 @@ Parts node_parts(const State& state, const AlertSubject& subject) {
       !held && subject.troubles.empty() && std::ranges::none_of(subject.nodes, needs_operator);
   append(parts, next_parts(state, first, alone));
   for (const Incident* other : subject.nodes | std::views::drop(1)) {
-    parts.push_back({Useful, approval_sentence(state, *other)});
+    if (asking_run(state, *other) == nullptr) continue;
+    parts.push_back({Useful, "For " + other->node + ": " + next_act(state, other->node).text});
   }
   return parts;
 }

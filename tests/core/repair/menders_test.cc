@@ -55,7 +55,7 @@ TEST(Turn, APageSaysWhoIsAtItAndIsSentOnceMoreWhenThatFails) {
            by_level(" Nothing to do now: the playbook `hang` restarts a. You are paged again if "
                     "that fails. More:",
                     " Nothing to do now: you get another alert if the repair fails. More:")));
-  EXPECT_TRUE(says(story.heard[0], "restart")) << story.heard[0];
+  EXPECT_TRUE(says(story.heard[0], "playbook `hang`")) << story.heard[0];
   EXPECT_FALSE(says(story.heard[0], "To do:")) << story.heard[0];
   story.ends(kRestartUnit, TaskState::Failed);
   story.live(hours(5));
@@ -123,7 +123,7 @@ TEST(Turn, ComesAtOnceIfTheNextTryMustFailToo) {
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
   EXPECT_FALSE(says(story.heard[0], "Nothing to do")) << story.heard[0];
   EXPECT_TRUE(says(story.heard[0],
-                   " To do: correct step `fix` of the playbook `heal`, or add /opt/fxi to "
+                   " correct step `fix` of the playbook `heal`, or add /opt/fxi to "
                    "allow.exec on m2."))
       << story.heard[0];
 }
@@ -139,7 +139,7 @@ TEST(Turn, ComesAtOnceIfTheProgramIsNotThere) {
   story.live(minutes(2) + seconds(5));
   ASSERT_FALSE(story.heard.empty());
   EXPECT_TRUE(says(story.heard.back(),
-                   " To do: correct step `fix` of the playbook `heal` (m2 could not run /opt/fxi "
+                   " correct step `fix` of the playbook `heal` (m2 could not run /opt/fxi "
                    "now: No such file or directory)."))
       << PrintToString(story.heard);
 }
@@ -171,9 +171,7 @@ TEST(Turn, OfANodeWhosePlaybookFailedOnThreeOthersNamesTheBreaker) {
   story.dies("d");
   story.live(minutes(5));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[0],
-                   " The playbook hang failed on 3 nodes within an hour, so it starts nowhere "
-                   "until "))
+  EXPECT_TRUE(says(story.heard[0], "hang failed on 3 nodes within an hour, so it starts nowhere"))
       << story.heard[0];
   EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "d", " To do: start d again;"))
       << story.heard[0];
@@ -258,8 +256,8 @@ TEST(Turn, ComesWithARunThatWaitsForAnApprovalAndAgainIfThatRunFails) {
   story.live(hours(1));
   ASSERT_EQ(story.heard.size(), 2U) << PrintToString(story.heard);
   const RunId run = story.last_run().id;
-  EXPECT_TRUE(says(story.heard[1], "To do: let the playbook `slow` begin at a: fettle approve " +
-                                       std::to_string(run.value) + "."))
+  EXPECT_TRUE(says(story.heard[1], "playbook `slow`")) << story.heard[1];
+  EXPECT_TRUE(says(story.heard[1], "fettle approve " + std::to_string(run.value)))
       << story.heard[1];
   ASSERT_TRUE(story.tell(command::Proceed{run, Awaits::Approval, "anna", ""}).ok);
   story.live(minutes(1));
@@ -278,7 +276,7 @@ TEST(Turn, ComesWithARunThatPauses) {
   story.ends(kRestartUnit, TaskState::Failed);
   story.live(hours(1));
   ASSERT_EQ(story.heard.size(), 2U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[1], "which waits for you (m2: exit code 1): fettle resume "))
+  EXPECT_TRUE(says(story.heard[1], "m2: exit code 1") && says(story.heard[1], "fettle resume "))
       << story.heard[1];
 }
 
