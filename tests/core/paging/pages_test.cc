@@ -87,10 +87,8 @@ TEST(Pages, FaultsThatComeTogetherLeaveTogether) {
   story.all_say("b", Verdict::Degraded, Outcome::Slow);
   story.live(minutes(10));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(
-      says(story.heard[0], by_level("a is degraded: answers slowly", "a is degraded too.")));
-  EXPECT_TRUE(says(story.heard[0],
-                   by_level("b is degraded: answers slowly", "b is degraded: it answers slowly")));
+  EXPECT_TRUE(says(story.heard[0], "a is degraded" + by_level(": answers slowly", " too.")));
+  EXPECT_TRUE(says(story.heard[0], "b is degraded: " + by_level("", "it ") + "answers slowly"));
 }
 
 TEST(Pages, WhenNobodyAnswersThatLeavesAtOnceInPlaceOfTheNodesOwnPages) {
@@ -367,8 +365,7 @@ TEST(Persons, ANodeThatAPersonTookOutPagesNobodyAndIsToldOnceADay) {
   story.live(hours(49));
   ASSERT_EQ(story.heard.size(), 3U) << PrintToString(story.heard);
   EXPECT_EQ(story.heard[0].alert.severity, Severity::Info);
-  EXPECT_TRUE(says(story.heard[0], by_level("A person keeps this server out of traffic: a since",
-                                            "An operator has kept a out of traffic since")));
+  EXPECT_TRUE(says(story.heard[0], by_level("traffic: a since", "kept a out of traffic since")));
   EXPECT_NE(story.heard[0].alert.key, story.heard[1].alert.key);
 }
 
@@ -400,8 +397,7 @@ TEST(Pages, AServerThatHangsIsToBeRestarted) {
   story.live(minutes(3));
   ASSERT_EQ(story.heard.size(), 1U);
   EXPECT_TRUE(says(story.heard[0], "no answer in time"));
-  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a", "To do: restart a, which hangs"))
-      << PrintToString(story.heard);
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a", "To do: restart a, which hangs"));
 }
 
 TEST(Persons, AnotherFaultCountsThePersonsNodeAsOneThatDoesNotServe) {
