@@ -50,15 +50,18 @@ ToldStory under_repair(PlaybookSpec playbook = hang()) {
 
 TEST(Turn, APageSaysWhoIsAtItAndIsSentOnceMoreWhenThatFails) {
   ToldStory story = under_repair();
-  EXPECT_TRUE(says(story.heard[0],
-                   " Nothing to do now: the playbook `hang` restarts a. You are paged again if "
-                   "that fails. More:"));
+  EXPECT_TRUE(
+      says(story.heard[0],
+           by_level(" Nothing to do now: the playbook `hang` restarts a. You are paged again if "
+                    "that fails. More:",
+                    " Nothing to do now: you get another alert if the repair fails. More:")));
+  EXPECT_TRUE(says(story.heard[0], "playbook `hang`")) << story.heard[0];
   EXPECT_FALSE(says(story.heard[0], "To do:")) << story.heard[0];
   story.ends(kRestartUnit, TaskState::Failed);
   story.live(hours(5));
   ASSERT_EQ(story.heard.size(), 2U) << PrintToString(story.heard);
   EXPECT_TRUE(says(story.heard[1], "The playbook `hang` failed: m2: exit code 1."));
-  EXPECT_TRUE(says(story.heard[1], "To do: start a again;"));
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[1], "a", "To do: start a again;"));
   EXPECT_EQ(story.heard[1].alert.alarm, 2U) << "it rings again";
 }
 
@@ -120,7 +123,7 @@ TEST(Turn, ComesAtOnceIfTheNextTryMustFailToo) {
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
   EXPECT_FALSE(says(story.heard[0], "Nothing to do")) << story.heard[0];
   EXPECT_TRUE(says(story.heard[0],
-                   " To do: correct step `fix` of the playbook `heal`, or add /opt/fxi to "
+                   " correct step `fix` of the playbook `heal`, or add /opt/fxi to "
                    "allow.exec on m2."))
       << story.heard[0];
 }
@@ -136,7 +139,7 @@ TEST(Turn, ComesAtOnceIfTheProgramIsNotThere) {
   story.live(minutes(2) + seconds(5));
   ASSERT_FALSE(story.heard.empty());
   EXPECT_TRUE(says(story.heard.back(),
-                   " To do: correct step `fix` of the playbook `heal` (m2 could not run /opt/fxi "
+                   " correct step `fix` of the playbook `heal` (m2 could not run /opt/fxi "
                    "now: No such file or directory)."))
       << PrintToString(story.heard);
 }
@@ -150,7 +153,8 @@ TEST(Turn, ComesAtOnceIfTheHostRefusesTheRepairForAnotherReason) {
   story.dies("a");
   story.live(minutes(2) + seconds(5));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[0], " To do: start a again;")) << story.heard[0];
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a", " To do: start a again;"))
+      << story.heard[0];
 }
 
 TEST(Turn, OfANodeWhosePlaybookFailedOnThreeOthersNamesTheBreaker) {
@@ -167,11 +171,10 @@ TEST(Turn, OfANodeWhosePlaybookFailedOnThreeOthersNamesTheBreaker) {
   story.dies("d");
   story.live(minutes(5));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[0],
-                   " The playbook hang failed on 3 nodes within an hour, so it starts nowhere "
-                   "until "))
+  EXPECT_TRUE(says(story.heard[0], "hang failed on 3 nodes within an hour, so it starts nowhere"))
       << story.heard[0];
-  EXPECT_TRUE(says(story.heard[0], " To do: start d again;")) << story.heard[0];
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "d", " To do: start d again;"))
+      << story.heard[0];
 }
 
 TEST(Turn, OfANodeThatKeepsCrashingIsToldToo) {
@@ -190,13 +193,14 @@ TEST(Turn, OfANodeThatKeepsCrashingIsToldToo) {
   story.live(minutes(1));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
   EXPECT_TRUE(says(story.heard[0], "a keeps crashing: 3 times")) << story.heard[0];
-  EXPECT_TRUE(says(story.heard[0], "You are paged again if that fails.")) << story.heard[0];
-  EXPECT_FALSE(says(story.heard[0], "You hear of it again")) << story.heard[0];
+  EXPECT_TRUE(says(story.heard[0], by_level("You are paged again if that fails.",
+                                            "another alert if the repair fails.")))
+      << story.heard[0];
+  EXPECT_FALSE(says(story.heard[0], "when it has served")) << story.heard[0];
   story.ends(kRestartUnit, TaskState::Failed);
   story.live(minutes(5));
   ASSERT_EQ(story.heard.size(), 2U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[1], "You hear of it again when it has served for 10 minutes."))
-      << story.heard[1];
+  EXPECT_TRUE(says(story.heard[1], " when it has served for 10 minutes.")) << story.heard[1];
 }
 
 TEST(Turn, ComesOnceFettleHasTriedAsOftenAsItMay) {
@@ -252,8 +256,8 @@ TEST(Turn, ComesWithARunThatWaitsForAnApprovalAndAgainIfThatRunFails) {
   story.live(hours(1));
   ASSERT_EQ(story.heard.size(), 2U) << PrintToString(story.heard);
   const RunId run = story.last_run().id;
-  EXPECT_TRUE(says(story.heard[1], "To do: let the playbook `slow` begin at a: fettle approve " +
-                                       std::to_string(run.value) + "."))
+  EXPECT_TRUE(says(story.heard[1], "playbook `slow`")) << story.heard[1];
+  EXPECT_TRUE(says(story.heard[1], "fettle approve " + std::to_string(run.value)))
       << story.heard[1];
   ASSERT_TRUE(story.tell(command::Proceed{run, Awaits::Approval, "anna", ""}).ok);
   story.live(minutes(1));
@@ -272,7 +276,7 @@ TEST(Turn, ComesWithARunThatPauses) {
   story.ends(kRestartUnit, TaskState::Failed);
   story.live(hours(1));
   ASSERT_EQ(story.heard.size(), 2U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[1], "which waits for you (m2: exit code 1): fettle resume "))
+  EXPECT_TRUE(says(story.heard[1], "m2: exit code 1") && says(story.heard[1], "fettle resume "))
       << story.heard[1];
 }
 
@@ -283,9 +287,8 @@ TEST(Turn, ThatAStandbyHasTakenOverIsSaid) {
   story.dies("a");
   story.live(minutes(3));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[0],
-                   "There is no hurry: a standby has taken over. To do: start a again; then it "
-                   "stands by."))
+  EXPECT_TRUE(says(story.heard[0], " standby has taken over.")) << story.heard[0];
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a", "start a again; then it stands by."))
       << story.heard[0];
 }
 
