@@ -52,8 +52,12 @@ std::string one_line(const std::string& bytes) {
   return line;
 }
 
+std::string shown_output(const std::string& output) {
+  return core::without_confidences(one_line(output));
+}
+
 std::string with_output(const std::string& what, const std::string& output) {
-  const std::string said = core::without_confidences(one_line(output));
+  const std::string said = shown_output(output);
   return said.empty() ? what : what + ": " + said;
 }
 
@@ -120,14 +124,20 @@ class Program final : public Door::Visit {
     if (!changer.empty()) {
       return answer_.answer({core::TaskState::Refused, "not safe to run as root: " + changer, {}});
     }
-    auto started =
-        processes_.start({request_.argv, request_.environment},
-                         [this](const io::ProcessEnd& end) { answer_.answer(result_of(end)); });
+    auto started = processes_.start({request_.argv, request_.environment},
+                                    [this](const io::ProcessEnd& end) { ended(end); });
     if (!started) {
       const std::string why = "not started: " + started.error().what;
       return answer_.answer({core::TaskState::Failed, why, {}});
     }
     process_.emplace(std::move(*started));
+  }
+  void ended(const io::ProcessEnd& end) {
+    core::TaskResult result = result_of(end);
+    if (request_.returns_output && end.how == io::ProcessEnd::How::Exited) {
+      result.output[kPrinted] = shown_output(end.output);
+    }
+    answer_.answer(std::move(result));
   }
   /// Its time is over.
   core::TaskResult stop() {

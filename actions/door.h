@@ -29,7 +29,10 @@ struct RunProgram {
   std::vector<std::string> argv;         // argv[0]: the program's absolute path
   std::vector<std::string> environment;  // all of it, as NAME=value
   core::Duration within{0};              // it is killed then
+  bool returns_output = false;  // a program that exits has its output as kPrinted in the result
 };
+/// The key in TaskResult::output of what a program printed, as one line.
+inline constexpr const char* kPrinted = "printed";
 /// Starts, stops or restarts a unit of systemd or a container that is on the allow-list.
 struct OrderUnit {
   core::UnitOrder order;

@@ -44,15 +44,15 @@ std::vector<std::string> uuids_in(const std::string& list) {
 /// The rows `PID, name` that nvidia-smi printed. A GPU that needs a reset may be unable to list
 /// them; the driver then still refuses to reset it while it is in use.
 std::string processes_in(const TaskResult& listed) {
-  constexpr std::string_view kBefore = "exit code 0: ";
-  if (!listed.text.starts_with(kBefore)) return "";
-  const std::string rows = listed.text.substr(kBefore.size());
+  if (listed.state != TaskState::Done) return "";
+  const std::string rows = core::text_option(listed.output, kPrinted);
   return !rows.empty() && std::isdigit(static_cast<unsigned char>(rows.front())) != 0 ? rows : "";
 }
 
 /// `In use by another client`, or `is currently in use by another process`.
 bool refused_as_in_use(const TaskResult& reset) {
-  return reset.state == TaskState::Failed && reset.text.contains(" use by another");
+  return reset.state == TaskState::Failed &&
+         core::text_option(reset.output, kPrinted).contains(" use by another");
 }
 
 class GpuReset final : public Action {
@@ -122,6 +122,7 @@ class GpuReset final : public Action {
         obstacle_ = result.text;
         return wait(std::min(kRetryRefusedAfter, answer_.left() - reserve_));
       }
+      result.output.clear();
       const bool worked = result.state == TaskState::Done;
       if (worked && resets_.reader.was_reset) resets_.reader.was_reset(uuids_);
       result.text = id_list() + (worked ? " was reset" : " was not reset: " + result.text);
@@ -132,6 +133,7 @@ class GpuReset final : public Action {
 
   void run_smi(const std::vector<std::string>& arguments, core::Duration within, Done done) {
     RunProgram program{command_, {"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C"}, within};
+    program.returns_output = true;
     program.argv.insert(program.argv.end(), arguments.begin(), arguments.end());
     program.argv.insert(program.argv.end(), {"-i", id_list()});
     visit_ = context_.door.ask(std::move(program), std::move(done));

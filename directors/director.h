@@ -26,7 +26,7 @@ namespace fettle::directors {
 
 using core::ServerAdmin;
 
-/// How ServerView::why_not ends if only the weight keeps requests away.
+/// ServerView::why_not, if only the weight keeps requests away.
 inline constexpr std::string_view kWeightIsZero = "its weight is 0";
 
 /// What a director holds, of all its servers.

@@ -125,7 +125,7 @@ std::string check_words(const Server& server) {
   return "its check fails";
 }
 
-/// Why HAProxy would not send to a server that nobody took out; empty: it would.
+/// Why HAProxy would not send to a server that nobody took out, whatever its weight; or empty.
 std::string why_not(const Server& server) {
   if ((server.admin & kUnresolved) != 0) return "HAProxy cannot resolve its name";
   const bool drained = (server.admin & kTrackedDrain) != 0;
@@ -134,8 +134,7 @@ std::string why_not(const Server& server) {
   if (out && server.status.ends_with("(agent)")) return "its agent check says so";
   if (server.operating == kStopping) return "its check asks for no new clients";
   if (out && server.check_result == kCheckPassed) return "its check must pass some more times";
-  if (out) return check_words(server);
-  return server.look.weight == 0 ? std::string(kWeightIsZero) : "";
+  return out ? check_words(server) : "";
 }
 
 bool is_address(std::string_view text) {
@@ -328,6 +327,8 @@ class Reader {
     view.disabled = (server.admin & by_file) == by_file && server.unchanged_for + 1 >= uptime_;
     const bool ready = view.admin == ServerAdmin::Ready;
     view.why_not = ready ? why_not(server) : "";
+    server.look.out_by_weight = ready && view.why_not.empty() && server.look.weight == 0;
+    if (server.look.out_by_weight) view.why_not = kWeightIsZero;
     view.sends = ready && view.why_not.empty();
     server.look.check_fails = server.check_result == kCheckFailed;
   }
@@ -342,7 +343,10 @@ class Reader {
     core::ServerLook& whole = servers.at(place.second);
     core::ServerView& view = whole.view;
     if (view.admin != look.view.admin) view.admin = ServerAdmin::Mixed;
-    if (view.why_not.empty()) view.why_not = look.view.why_not;
+    if (view.why_not.empty()) {
+      view.why_not = look.view.why_not;
+      whole.out_by_weight = look.out_by_weight;
+    }
     view.sends = view.sends && look.view.sends;
     view.weight = std::min(view.weight, look.view.weight);
     view.backup = view.backup && look.view.backup;

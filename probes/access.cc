@@ -6,6 +6,25 @@
 #include "io/loop/base64.h"
 
 namespace fettle::probes {
+namespace {
+
+core::Obstacle obstacle_of(const io::HttpFailure& failure) {
+  if (failure.not_http) return core::Obstacle::NotHttp;
+  if (failure.end != io::End::Untrusted) return core::Obstacle::None;
+  switch (failure.certificate) {
+    case io::PeerCertificate::OtherName:
+      return core::Obstacle::TlsName;
+    case io::PeerCertificate::Expired:
+      return core::Obstacle::TlsExpired;
+    case io::PeerCertificate::Untrusted:
+      return core::Obstacle::TlsUntrusted;
+    case io::PeerCertificate::NotRefused:
+      break;
+  }
+  return core::Obstacle::TlsClient;
+}
+
+}  // namespace
 
 Access::Access(const Target& target, ProbeContext& context, std::function<void()> hang_up)
     : access_(target.access),
@@ -40,12 +59,23 @@ void Access::secure(core::Time until, std::function<void()> ask) {
   if (!read && read.error().code == Code::Busy && io::Loop::now() < until) {
     return again_.start(kPause, [this, until, ask = std::move(ask)] { secure(until, ask); });
   }
-  if (!read) return look_.answer(core::Outcome::CannotProbe, read.error().what);
+  if (!read) {
+    const bool busy = read.error().code == Code::Busy;
+    return look_.answer(busy ? core::Obstacle::None : core::Obstacle::TlsFiles,
+                        core::Outcome::CannotProbe, read.error().what);
+  }
   const std::string& host = look_.address().host;
   auto context = (*read)->towards(tls.server_name.empty() ? host : tls.server_name);
-  if (!context) return look_.answer(core::Outcome::CannotProbe, context.error().what);
+  if (!context) {
+    return look_.answer(core::Obstacle::TlsClient, core::Outcome::CannotProbe,
+                        context.error().what);
+  }
   to_.tls = *std::move(context);
   ask();
+}
+
+void Access::fail_with(const io::HttpFailure& failure) {
+  look_.answer(obstacle_of(failure), outcome_of(failure), failure.text);
 }
 
 Result<core::Texts> Access::credentials() const {

@@ -19,6 +19,8 @@ class Access {
   /// Begins a look; `ask` sends its first request. Without the certificates that the service asks
   /// for, the look ends as CannotProbe.
   void begin(core::Duration timeout, Probe::Done done, std::function<void()> ask);
+  /// Ends the look, because its request got no response.
+  void fail_with(const io::HttpFailure& failure);
   /// Those that show who asks. Fails if there is no such secret.
   Result<core::Texts> credentials() const;
   /// Those that the spec gives to each request.

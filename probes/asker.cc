@@ -13,7 +13,10 @@ void Asker::begin(core::Duration timeout, Probe::Done done, std::function<void()
 
 void Asker::ask(io::HttpRequest request, Answered answered, bool open) {
   auto shown = access_.credentials();
-  if (!shown && !open) return look().answer(core::Outcome::CannotProbe, shown.error().what);
+  look().set_status(0);
+  if (!shown && !open) {
+    return look().answer(core::Obstacle::Secret, core::Outcome::CannotProbe, shown.error().what);
+  }
   if (shown) request.headers.merge(std::move(*shown));
   request.headers.insert(access_.headers().begin(), access_.headers().end());
   request.host = access_.host();
@@ -21,8 +24,10 @@ void Asker::ask(io::HttpRequest request, Answered answered, bool open) {
   connection_.request(access_.to(), std::move(request), OneLook::kNoOwnLimit,
                       [this, answered = std::move(answered)](const io::HttpResult& result) {
                         const auto* failure = std::get_if<io::HttpFailure>(&result);
-                        if (failure == nullptr) return answered(std::get<io::HttpAnswer>(result));
-                        look().answer(outcome_of(*failure), failure->text);
+                        if (failure != nullptr) return access_.fail_with(*failure);
+                        const auto& answer = std::get<io::HttpAnswer>(result);
+                        look().set_status(answer.status);
+                        answered(answer);
                       });
 }
 

@@ -43,7 +43,8 @@ class EngineProbe final : public Probe {
       page_.emplace(target_, options, wanted_, core::Outcome::Nothing, context_);
     }
     const auto advised = [this, done = std::move(done)](Look look) {
-      if (look.detail == "status 501" || look.detail == "status 404") {
+      if (look.cause.status == 501 || look.cause.status == 404) {
+        look.cause.obstacle = core::Obstacle::NoMetrics;
         look.detail = std::string("its metrics are off: ") +
                       (gate_ ? "start it with --metrics" : "switch them on, or set `path`") + " (" +
                       look.detail + ")";
@@ -55,7 +56,7 @@ class EngineProbe final : public Probe {
 
   void judge(core::Values found) {
     if (found.empty()) {
-      return page_->answer(core::Outcome::Nothing, "none of the counters in the spec is there");
+      return page_->lacks("none of the counters in the spec is there");
     }
     if (gate_) gate_->read(found);
     const core::UsersSay users = context_.users ? context_.users(target_.node) : core::UsersSay{};

@@ -46,13 +46,14 @@ class GrpcProbe final : public Probe {
     connection_.call(access_.to(), std::move(call), [this](const auto& result) {
       const auto* failure = std::get_if<io::HttpFailure>(&result);
       if (failure == nullptr) return judge(std::get<io::GrpcAnswer>(result));
-      access_.look().answer(outcome_of(*failure), failure->text);
+      access_.fail_with(*failure);
     });
   }
 
   void judge(const io::GrpcAnswer& answer) {
     OneLook& look = access_.look();
     constexpr int kFine = 200;
+    look.set_status(answer.http_status);
     if (answer.http_status != kFine) {
       const bool ours = is_about_our_question(answer.http_status);  // a proxy's
       return look.answer(ours ? Outcome::CannotProbe : Outcome::BadStatus,

@@ -103,9 +103,10 @@ class InferenceProbe final : public Probe {
   void begin() {
     const core::CanaryHints hints = node_.hints();
     if (hints.stopped) {
-      return client_.finish(Outcome::CannotProbe,
-                            "nodes died after this canary, so it stays off until the spec changes: "
-                            "set `request.kind` to what the server takes");
+      return client_.give_up(
+          core::Obstacle::Request,
+          "nodes died after this canary, so it stays off until the spec changes: "
+          "set `request.kind` to what the server takes");
     }
     const RequestKind wanted = spec_.kind != RequestKind::Unknown ? spec_.kind : hints.kind;
     chooser_.choose(wanted, [this](ModelChoice choice) {
@@ -308,7 +309,10 @@ class InferenceProbe final : public Probe {
       return pose(spec_.prompt, spec_.max_tokens);
     }
     if (choice_.none_listed && result->outcome == Outcome::CannotProbe) {
-      return client_.finish(Outcome::CannotProbe, "it lists no model: give the server one");
+      return client_.give_up(core::Obstacle::NoModel, "it lists no model: give the server one");
+    }
+    if (result->outcome == Outcome::CannotProbe) {
+      return client_.give_up(core::Obstacle::Request, result->detail);
     }
     client_.finish(result->outcome, result->detail, readings_);
   }

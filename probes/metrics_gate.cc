@@ -27,6 +27,7 @@ void MetricsGate::pass(core::Duration timeout, Probe::Done done, Open open) {
     if (look.outcome == core::Outcome::Pass) {
       return open(model_.empty() ? "" : "model=" + url_part(model_) + "&autoload=false");
     }
+    if (look.outcome == core::Outcome::Refused) look.cause.obstacle = core::Obstacle::NoMetrics;
     if (look.outcome != core::Outcome::CannotProbe) look.outcome = core::Outcome::Nothing;
     done(std::move(look));
   };
@@ -40,7 +41,7 @@ void MetricsGate::pass(core::Duration timeout, Probe::Done done, Open open) {
     if (field(props, "is_sleeping") != true) return open_unless_idle();
     node_.record().sleeps = true;
     idle_readings_ = 0;  // whoever wakes it has work for it
-    asker_.look().answer(core::Outcome::Nothing, kRestingPrefix + std::string("the server sleeps"));
+    rest("the server sleeps");
   };
   asker_.begin(timeout, ended, [this, told] { get("/props", told); });
 }
@@ -61,8 +62,7 @@ void MetricsGate::at_router(const std::string& list) {
   });
   if (best == listed.models.end() || best->state != ListedModel::State::Loaded) {
     idle_readings_ = 0;
-    return asker_.look().answer(core::Outcome::Nothing,
-                                kRestingPrefix + std::string("no model is loaded and awake"));
+    return rest("no model is loaded and awake");
   }
   if (std::exchange(model_, best->id) != best->id) idle_readings_ = 0;
   if (best->may_sleep) node_.record().sleeps = true;
@@ -83,10 +83,11 @@ void MetricsGate::open_unless_idle() {
   if (idle_readings_ == 0 || !(node_.record().sleeps || on_trial)) {
     return asker_.look().answer(core::Outcome::Pass, "");
   }
-  asker_.look().answer(
-      core::Outcome::Nothing,
-      kRestingPrefix +
-          std::string("the server is idle, and reading its metrics would keep it awake"));
+  rest("the server is idle, and reading its metrics would keep it awake");
+}
+
+void MetricsGate::rest(const std::string& why) {
+  asker_.look().answer(core::Obstacle::Resting, core::Outcome::Nothing, kRestingPrefix + why);
 }
 
 void MetricsGate::read(const core::Values& readings) {

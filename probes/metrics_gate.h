@@ -28,6 +28,7 @@ class MetricsGate {
   void get(const std::string& path, std::function<void(const std::string& body)> then);
   void at_router(const std::string& list);
   void open_unless_idle();
+  void rest(const std::string& why);
 
   std::string declared_;
   ProbedNode node_;

@@ -33,6 +33,7 @@ MetricsPage::MetricsPage(const Target& target, const core::Options& options, Wan
 void MetricsPage::look(core::Duration timeout, Probe::Done done, Judge judge) {
   const auto told = [this, unseen = unseen_, done = std::move(done)](Look look) {
     const bool seen = look.outcome == core::Outcome::Pass || look.outcome == core::Outcome::Nothing;
+    if (look.outcome == core::Outcome::Refused) look.cause.obstacle = core::Obstacle::NoMetrics;
     if (!seen && look.outcome != core::Outcome::CannotProbe) look.outcome = unseen;
     if (look.outcome == core::Outcome::Pass && counters_) look.ranks = counters_->ranks();
     done(std::move(look));

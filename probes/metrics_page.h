@@ -26,6 +26,10 @@ class MetricsPage {
   void answer(core::Outcome outcome, const std::string& detail, core::Values readings = {}) {
     asker_.look().answer(outcome, detail, std::move(readings));
   }
+  /// Ends it, because the page has nothing of what is wanted.
+  void lacks(const std::string& detail) {
+    asker_.look().answer(core::Obstacle::NoMetrics, core::Outcome::Nothing, detail);
+  }
 
  private:
   std::string path_;

@@ -36,6 +36,7 @@ OneLook::~OneLook() { *lookup_ = -1; }
 void OneLook::begin(core::Duration timeout, Probe::Done done, Ask ask) {
   done_ = std::move(done);
   answered_ = false;
+  cause_ = {};
   began_ = io::Loop::now();
   const auto known = context_.resolver.known(address_.host, address_.port);
   if (known) return asks(*known, timeout, ask);
@@ -83,11 +84,23 @@ void OneLook::answer(core::Outcome outcome, const std::string& detail, core::Val
   tell(outcome, detail, std::move(readings));
 }
 
+void OneLook::answer(core::Obstacle obstacle, core::Outcome outcome, const std::string& detail) {
+  if (!answered_) cause_.obstacle = obstacle;
+  answer(outcome, detail);
+}
+
+void OneLook::set_status(int status) {
+  if (!answered_) cause_.status = static_cast<std::uint32_t>(status);
+}
+
 void OneLook::tell(core::Outcome outcome, const std::string& detail, core::Values readings) {
   timer_.stop();
   const Probe::Done done = std::exchange(done_, nullptr);
-  done({outcome, beginning(detail, kDetailBytesMax), bounded(std::move(readings)),
-        io::Loop::now() - began_});
+  done({.outcome = outcome,
+        .detail = beginning(detail, kDetailBytesMax),
+        .readings = bounded(std::move(readings)),
+        .latency = io::Loop::now() - began_,
+        .cause = cause_});
 }
 
 }  // namespace fettle::probes

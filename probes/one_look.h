@@ -28,6 +28,10 @@ class OneLook {
   void begin(core::Duration timeout, Probe::Done done, Ask ask);
   /// Ends the look with this answer; only the first one counts. It may be called within `ask`.
   void answer(core::Outcome outcome, const std::string& detail, core::Values readings = {});
+  /// The same, with what kept the probe from passing.
+  void answer(core::Obstacle obstacle, core::Outcome outcome, const std::string& detail);
+  /// The HTTP status of the response to the newest request; 0 while none has come.
+  void set_status(int status);
   /// Moves the end of the present look to `left` from now. Only after its `ask` was called.
   void set_deadline(core::Duration left);
 
@@ -45,6 +49,7 @@ class OneLook {
   io::Timer timer_;
   Probe::Done done_;
   core::Time began_;
+  core::ProbeCause cause_;
   bool asking_ = false;
   bool answered_ = false;
   std::shared_ptr<int> lookup_ = std::make_shared<int>(0);  // the newest one's number

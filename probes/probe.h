@@ -13,6 +13,7 @@
 #include "core/model/host_report.h"
 #include "core/model/model.h"
 #include "core/model/request_kind.h"
+#include "core/model/sample.h"
 #include "core/model/time.h"
 #include "core/model/value.h"
 #include "core/model/words.h"
@@ -39,6 +40,7 @@ struct Look {
   std::uint32_t pace = 0;                       // core::Sample::pace
   core::HostReport host{};
   core::AgreementReport agreement{};
+  core::ProbeCause cause{};
 };
 
 class Probe {

@@ -129,7 +129,8 @@ void Scheduler::finished(const Target& target, core::Time began, Look look) {
                                                 .canary = canary,
                                                 .pace = look.pace,
                                                 .host = std::move(look.host),
-                                                .agreement = std::move(look.agreement)});
+                                                .agreement = std::move(look.agreement),
+                                                .cause = look.cause});
   if (is_interruption(judgement.seen, target.spec.from)) {
     context_.memory->interrupt(services_[target.id], target.node);
   }

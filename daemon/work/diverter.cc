@@ -18,7 +18,7 @@ using directors::weight_to_restore;
 void show_as_diverted(core::ServerLook& server, std::uint32_t weight) {
   server.weight = weight;
   server.view.diverted = true;
-  if (!server.view.why_not.ends_with(directors::kWeightIsZero)) return;
+  if (!std::exchange(server.out_by_weight, false)) return;
   server.view.why_not.clear();
   server.view.sends = server.view.admin == core::ServerAdmin::Ready;
 }

@@ -86,7 +86,8 @@ Survey Roster::survey() const {
     look.view.admin = state.admin;
     look.view.sends = !state.is_down() && !server.unresolved;
     if (!state.is_down() && server.unresolved) look.view.why_not = "its name does not resolve";
-    if (state.admin == ServerAdmin::Ready && state.now == 0) look.view.why_not = kWeightIsZero;
+    look.out_by_weight = state.admin == ServerAdmin::Ready && state.now == 0;
+    if (look.out_by_weight) look.view.why_not = kWeightIsZero;
     look.view.weight = state.own * kHundredths;
     look.view.backup = server.backup;
     look.view.disabled = state.disabled;

@@ -97,8 +97,13 @@ void CanaryClient::finish(core::Outcome outcome, const std::string& detail, core
   channel_->asker.look().answer(outcome, detail, std::move(readings));
 }
 
+void CanaryClient::give_up(core::Obstacle obstacle, const std::string& detail) {
+  channel_->asker.look().answer(obstacle, core::Outcome::CannotProbe, detail);
+}
+
 void CanaryClient::rest(const std::string& why) {
-  finish(core::Outcome::Nothing, kRestingPrefix + why);
+  channel_->asker.look().answer(core::Obstacle::Resting, core::Outcome::Nothing,
+                                kRestingPrefix + why);
 }
 
 void CanaryClient::tell(Look look) {

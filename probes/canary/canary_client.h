@@ -37,6 +37,8 @@ class CanaryClient {
   void wait(core::Duration time, std::function<void()> then);
   /// Ends the probe. The caller must return at once: its owner may be gone.
   void finish(core::Outcome outcome, const std::string& detail, core::Values readings = {});
+  /// Ends it as CannotProbe.
+  void give_up(core::Obstacle obstacle, const std::string& detail);
   /// Ends it with nothing to see.
   void rest(const std::string& why);
 

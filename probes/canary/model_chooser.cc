@@ -204,8 +204,8 @@ void ModelChooser::load_at_router(const ModelList& list) {
   }
   if (!node_.hints().must_prove) return client_.rest("no model is loaded and awake");
   if (model == nullptr) {
-    return client_.finish(core::Outcome::CannotProbe,
-                          "no model is loaded, and none is known to load: set `model: {id}`");
+    return client_.give_up(core::Obstacle::NoModel,
+                           "no model is loaded, and none is known to load: set `model: {id}`");
   }
   last_ = model->id;
   chosen_({.model = last_, .server = Server::LlamaRouter, .serves = model->serves, .loads = true});

@@ -182,8 +182,8 @@ void OllamaChooser::watch(const io::HttpAnswer& running) {
 void OllamaChooser::load() {
   std::string model = declared_.empty() ? last_.model : declared_;
   if (on_disk_.find(model) == nullptr) {
-    return client_.finish(core::Outcome::CannotProbe,
-                          "no model is loaded, and none is known to load: set `model: {id}`");
+    return client_.give_up(core::Obstacle::NoModel,
+                           "no model is loaded, and none is known to load: set `model: {id}`");
   }
   describe({.name = on_disk_.find(model)->id}, /*loads=*/true);
 }
@@ -205,8 +205,8 @@ void OllamaChooser::describe(RunningModel model, bool loads) {
     const ModelFacts facts = parse_model_facts(answer.body);
     choice_.serves = facts.serves;
     if (!facts.askable) {
-      return client_.finish(core::Outcome::CannotProbe,
-                            printable(model.name) + " neither writes text nor embeds");
+      return client_.give_up(core::Obstacle::Request,
+                             printable(model.name) + " neither writes text nor embeds");
     }
     if (!choice_.loads) return ask_loaded(model, facts);
     // Users of an embedding model name no context, and Ollama's default is above the trained one.

@@ -1,13 +1,16 @@
 // `fettle doctor` names why a probe does not pass, and fails only for nodes in use.
 #include <gtest/gtest.h>
 
+#include "api/questions.h"
 #include "api/views/doctor.h"
-#include "api/views/probe_causes.h"
+#include "api/views/doctor_results.h"
 #include "core/detect/signals.h"
 #include "tests/api/example_state.h"
+#include "tests/api/fake_backend.h"
 
 namespace fettle::api::doctor_causes_test {
 
+using core::Obstacle;
 using core::Outcome;
 using nlohmann::ordered_json;
 
@@ -32,10 +35,15 @@ class DoctorCauses : public testing::Test {
   core::ServiceSpec& service() { return state.spec.services[0]; }
   core::NodeState& node() { return state.nodes.at("chat-b"); }
 
-  void never_passed(const std::string& probe, Outcome outcome, const std::string& detail) {
+  void never_passed(const std::string& probe, Outcome outcome, core::ProbeCause cause,
+                    const std::string& detail = "any words") {
     node().canary_passed = false;
     node().proven = probe == "canary";
-    results = {{probe, {{outcome}}, detail}};
+    newest(probe, outcome, cause, detail);
+  }
+  void newest(const std::string& probe, Outcome outcome, core::ProbeCause cause,
+              const std::string& detail = "any words") {
+    results = {{.probe = probe, .looks = {{outcome}}, .detail = detail, .cause = cause}};
   }
   void observer_says(const core::ClassOpinion& opinion) {
     auto& classes = node().opinions["gpu1"].classes;
@@ -70,64 +78,61 @@ class DoctorCauses : public testing::Test {
 TEST_F(DoctorCauses, AHealthyNodeWhoseCanaryNeverPassedFails) {
   EXPECT_EQ(findings(), "");
   for (const Outcome outcome : {Outcome::CannotProbe, Outcome::BadStatus}) {
-    never_passed("canary", outcome, "status 501: this server only embeds");
+    never_passed("canary", outcome, {.status = 501}, "status 501: this server only embeds");
     EXPECT_EQ(findings(), "BAD canary request");
     EXPECT_TRUE(text.contains("only embeds") && text.contains("`request.kind`")) << text;
   }
 }
 
 TEST_F(DoctorCauses, AKeyIsMissingUnreadableOrRefused) {
-  never_passed("canary", Outcome::CannotProbe, "status 401: Invalid API Key");
+  never_passed("canary", Outcome::CannotProbe, {Obstacle::Request, 401});
   EXPECT_EQ(findings(), "BAD canary auth");
   EXPECT_TRUE(text.contains("`auth: {type: bearer, secret: chat_key}`")) << text;
   service().access.auth = {.type = core::AuthType::Bearer, .secret = "mine"};
-  never_passed("live", Outcome::CannotProbe, "status 403");
+  never_passed("live", Outcome::CannotProbe, {.status = 403});
   EXPECT_EQ(findings(), "BAD live auth");
   EXPECT_TRUE(text.contains("no API key that it accepts") && text.contains("file mine")) << text;
-  never_passed("canary", Outcome::CannotProbe, "the secret mine cannot be read here");
+  never_passed("canary", Outcome::CannotProbe, {Obstacle::Secret});
   EXPECT_EQ(findings(), "BAD canary auth");
 }
 
 TEST_F(DoctorCauses, AKeyThatIsRefusedAfterAPassFailsOnceTheCanaryIsBlind) {
-  results = {{"canary", {{Outcome::CannotProbe}}, "status 401"}};
+  newest("canary", Outcome::CannotProbe, {.status = 401});
   EXPECT_EQ(findings(), "warn canary auth");
   observer_says({.question = core::kCanary, .blind = true});
   EXPECT_EQ(findings(), "BAD canary auth");
 }
 
 TEST_F(DoctorCauses, PlainHttpAtATlsPortIsNamed) {
-  for (const ProbeResult& one :
-       {ProbeResult{Outcome::Reset, "closed"}, ProbeResult{Outcome::BadStatus, "status 400"},
-        ProbeResult{Outcome::BadBody, "not HTTP: HPE_INVALID_CONSTANT"}}) {
-    never_passed("live", one.outcome, one.detail);
-    EXPECT_EQ(findings(), "BAD live tls") << one.detail;
+  const std::map<Outcome, core::ProbeCause> reactions{
+      {Outcome::Reset, {}},
+      {Outcome::BadStatus, {.status = 400}},
+      {Outcome::BadBody, {.obstacle = Obstacle::NotHttp}}};
+  for (const auto& [outcome, cause] : reactions) {
+    never_passed("live", outcome, cause);
+    EXPECT_EQ(findings(), "BAD live tls") << to_string(outcome);
     EXPECT_TRUE(text.contains("add `tls: {ca: FILE}`")) << text;
   }
 }
 
 TEST_F(DoctorCauses, EachFaultOfTlsHasItsOwnAdvice) {
   service().access.tls.ca = "/ca.pem";
-  const std::map<std::string, std::string> advice{
-      {"error:0A00010B:SSL routines::wrong version number", "remove `tls`"},
-      {"the other side's certificate is refused: self-signed certificate", "`tls.ca`"},
-      {"the other side's certificate is refused: IP address mismatch", "`tls.server_name`"},
-      {"the other side's certificate is refused: certificate has expired", "Renew"},
-      {"error:0A00045C:SSL routines::tlsv13 alert certificate required", "`tls.client_cert`"},
-      {"the other side refuses this host's certificate", "`tls.client_cert`"},
-      {"open /ca.pem: No such file or directory", "on each member"}};
-  for (const auto& [detail, step] : advice) {
-    never_passed("live", Outcome::Reset, detail);
-    EXPECT_EQ(findings(), "BAD live tls") << detail;
+  const std::map<Obstacle, std::string> advice{
+      {Obstacle::None, "remove `tls`"},           {Obstacle::TlsUntrusted, "`tls.ca`"},
+      {Obstacle::TlsName, "`tls.server_name`"},   {Obstacle::TlsExpired, "Renew"},
+      {Obstacle::TlsClient, "`tls.client_cert`"}, {Obstacle::TlsFiles, "on each member"}};
+  for (const auto& [obstacle, step] : advice) {
+    never_passed("live", Outcome::Reset, {obstacle});
+    EXPECT_EQ(findings(), "BAD live tls") << step;
     EXPECT_TRUE(text.contains(step)) << text;
   }
 }
 
 TEST_F(DoctorCauses, MissingMetricsOnlyWarnAndNameTheEnginesFlag) {
-  results = {{"progress", {{Outcome::Nothing}}, "status 501"}};
+  newest("progress", Outcome::Nothing, {Obstacle::NoMetrics, 501});
   EXPECT_EQ(findings(), "warn progress metrics");
   EXPECT_TRUE(text.contains("`--metrics`")) << text;
   service().engine = "sglang";
-  results[0].detail = "status 404";
   EXPECT_EQ(findings(), "warn progress metrics");
   EXPECT_TRUE(text.contains("`--enable-metrics`")) << text;
 }
@@ -140,14 +145,14 @@ TEST_F(DoctorCauses, AnOptionalProbeThatCannotProbeOnlyWarnsAlsoAsAnIncident) {
 
 TEST_F(DoctorCauses, ACanaryThatAffectsNothingOnlyWarns) {
   service().probes[3].affects = core::Affects::None;
-  never_passed("canary", Outcome::CannotProbe, "status 404");
+  never_passed("canary", Outcome::CannotProbe, {.status = 404});
   EXPECT_EQ(findings(), "warn canary request");
 }
 
 TEST_F(DoctorCauses, ACanaryThatRestsOnlyWarnsButAFullServerHasNotPassed) {
-  never_passed("canary", Outcome::Nothing, "resting: no model is loaded");
+  never_passed("canary", Outcome::Nothing, {Obstacle::Resting});
   EXPECT_EQ(findings(), "warn canary resting");
-  never_passed("canary", Outcome::Full, "status 429");
+  never_passed("canary", Outcome::Full, {.status = 429});
   observer_says({.question = core::kCanary, .outcome = Outcome::Nothing});
   EXPECT_EQ(findings(), "BAD canary ");
 }
@@ -160,14 +165,14 @@ TEST_F(DoctorCauses, AnEngineThatWasToldToSleepGetsNoCanaryAndOnlyWarns) {
 }
 
 TEST_F(DoctorCauses, ANodeThatLoadsFailsOnlyIfItNeverPassed) {
-  never_passed("live", Outcome::BadStatus, "status 503");
+  never_passed("live", Outcome::BadStatus, {.status = 503});
   EXPECT_EQ(findings(), "BAD live loading");
   node().proven = node().canary_passed = true;
   EXPECT_EQ(findings(), "");
 }
 
 TEST_F(DoctorCauses, StandbysAndNodesOutOfTrafficOnlyWarn) {
-  never_passed("port", Outcome::Refused, "connection refused");
+  never_passed("port", Outcome::Refused, {});
   EXPECT_EQ(findings(), "BAD port ");
   node().admin = core::Admin::Maintenance;
   EXPECT_EQ(findings(), "warn port ");
@@ -192,8 +197,36 @@ TEST_F(DoctorCauses, AMemberThatDoesNotObserveTheNodeGoesByTheObservers) {
   EXPECT_EQ(findings(), "warn canary resting");
 }
 
+TEST_F(DoctorCauses, TheWordsOfAResultChangeNoCause) {
+  never_passed("canary", Outcome::CannotProbe, {}, "resting: status 401, no model, no text");
+  EXPECT_EQ(findings(), "BAD canary ");
+}
+
+TEST_F(DoctorCauses, AResultOfAnOlderAgentIsJudgedByItsOutcome) {
+  node().canary_passed = false;
+  Question question;
+  question.misses["chat-b"] = {{.probe = "canary", .detail = "nothing: resting: no model"}};
+  results = unpack_results(question, "chat-b");
+  EXPECT_EQ(findings(), "warn canary resting");
+  EXPECT_TRUE(text.contains("no model")) << text;
+}
+
+TEST_F(DoctorCauses, ACauseTravelsFromAnAgentToItsVoter) {
+  io::Loop loop;
+  const FakeBackend backend(loop);
+  Question question;
+  question.misses = pack_results(backend);
+  const auto arrived = question_in(to_bytes(question));
+  ASSERT_TRUE(arrived);
+  results = unpack_results(*arrived, "chat-a");
+  ASSERT_EQ(results.size(), 1U);
+  EXPECT_EQ(results[0].looks.back().outcome, Outcome::Timeout);
+  EXPECT_EQ(results[0].detail, "no answer in time");
+  EXPECT_TRUE(results[0].cause == backend.looks("chat-a")[0].cause);
+}
+
 TEST_F(DoctorCauses, AServersTextCannotSteerTheTerminal) {
-  never_passed("canary", Outcome::BadStatus, "status 500: \x1b[2J\n  ok");
+  never_passed("canary", Outcome::BadStatus, {.status = 500}, "status 500: \x1b[2J\n  ok");
   findings();
   EXPECT_TRUE(text.contains("\\x1b[2J") && !text.contains('\n')) << text;
 }

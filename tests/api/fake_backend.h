@@ -67,7 +67,8 @@ class FakeBackend : public Backend {
     if (node != "chat-a") return {};
     return {{.probe = "live",
              .looks = {{core::Outcome::Pass, 3}, {core::Outcome::Timeout, 5000}},
-             .detail = "no answer in time"}};
+             .detail = "no answer in time",
+             .cause = core::ProbeCause{.status = 200}}};
   }
   std::map<std::string, RequestsHeard> requests_heard() const override { return heard; }
   void parse(std::vector<core::SourceFile> files, std::function<void(ParseOutcome)> done) override {

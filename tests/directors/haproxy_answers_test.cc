@@ -36,6 +36,7 @@ TEST(HaproxyAnswers, TellWhoIsInServiceAndWhyTheOthersAreNot) {
     EXPECT_EQ(view.sends, sends) << server;
     EXPECT_EQ(view.admin, admin) << server;
     EXPECT_EQ(view.why_not, why_not) << server;
+    EXPECT_EQ(look.servers.at(server).out_by_weight, why_not == "its weight is 0") << server;
   };
   expect(chat, "chat-a", true, ServerAdmin::Ready, "");
   expect(chat, "chat-b", false, ServerAdmin::Ready, "its check cannot connect");

@@ -72,6 +72,7 @@ TEST(UpstreamFile, ADiversionIsDownInTheFileAndAWeightInTheSurvey) {
   const core::ServerLook look = survey_of(diverted).servers.at("gpu2:80");
   EXPECT_EQ(look.view.admin, ServerAdmin::Ready);
   EXPECT_EQ(look.view.why_not, kWeightIsZero);
+  EXPECT_TRUE(look.out_by_weight);
   const std::string isolated = edited(diverted, state("gpu2:80", ServerAdmin::Maint));
   const std::string ended = edited(isolated, {.server = "gpu2:80", .share = 100});
   EXPECT_TRUE(nginx::parse_upstream(ended, "f")->servers.at(1).down) << "it is still isolated";

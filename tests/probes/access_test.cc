@@ -116,14 +116,16 @@ TEST_F(Asking, ACertificateThatIsNotTheNodesIsNoWordAboutTheNode) {
   ca.sign("chat-a");
   stranger.sign("chat-a");
   Secure node(ca, "chat-a");
-  for (const auto& [access, detail] :
-       {std::pair(over_tls(ca, "chat-b"), "hostname mismatch"),
-        std::pair(over_tls(ca, ""), "IP address mismatch"),
-        std::pair(over_tls(stranger, "chat-a"), "self-signed certificate")}) {
+  for (const auto& [access, detail, obstacle] :
+       {std::tuple(over_tls(ca, "chat-b"), "hostname mismatch", core::Obstacle::TlsName),
+        std::tuple(over_tls(ca, ""), "IP address mismatch", core::Obstacle::TlsName),
+        std::tuple(over_tls(stranger, "chat-a"), "self-signed certificate",
+                   core::Obstacle::TlsUntrusted)}) {
     BadServer server(node.treat());
     const Look seen = look(server, "http", {}, {}, access);
     EXPECT_EQ(seen.outcome, Outcome::CannotProbe);
     EXPECT_NE(seen.detail.find(detail), std::string::npos) << seen.detail;
+    EXPECT_EQ(seen.cause.obstacle, obstacle);
   }
 }
 
@@ -139,6 +141,7 @@ TEST_F(Asking, ANodeThatAsksWhoAsksIsShownACertificate) {
   EXPECT_EQ(asked_by("fettle").outcome, Outcome::Pass);
   EXPECT_EQ(asked_by("").outcome, Outcome::CannotProbe) << "it wants to see one";
   const Look old = asked_by("old");
+  EXPECT_EQ(old.cause.obstacle, core::Obstacle::TlsClient);
   EXPECT_EQ(old.outcome, Outcome::CannotProbe);
   EXPECT_NE(old.detail.find("out of date"), std::string::npos) << old.detail;
 }
@@ -148,6 +151,7 @@ TEST_F(Asking, FilesThatAreNotThereAreNotTheNodesFault) {
   const Look seen = look(server, "http", {}, {}, {.tls = {.ca = "/no/such/ca.pem"}});
   EXPECT_EQ(seen.outcome, Outcome::CannotProbe);
   EXPECT_NE(seen.detail.find("/no/such/ca.pem"), std::string::npos) << seen.detail;
+  EXPECT_EQ(seen.cause.obstacle, core::Obstacle::TlsFiles);
   EXPECT_EQ(server.connections(), 0);
 }
 

@@ -8,19 +8,21 @@
 namespace fettle::api {
 namespace {
 
+using core::Obstacle;
 using core::Outcome;
 
-bool has_status(const ProbeResult& result, const char* status) {
-  return result.detail.contains(std::string("status ") + status);
+bool has_status(const ProbeResult& result, std::uint32_t status) {
+  return result.cause && result.cause->status == status;
+}
+
+Obstacle obstacle_in(const ProbeResult& result) {
+  return result.cause ? result.cause->obstacle : Obstacle::None;
 }
 
 std::optional<Cause> key_cause(const core::ServiceSpec& service, const ProbeResult& result) {
   const core::AuthSpec& auth = service.access.auth;
-  const bool refused = has_status(result, "401") || has_status(result, "403");
-  const bool unreadable = result.outcome == Outcome::CannotProbe &&
-                          !result.detail.starts_with("status ") &&
-                          auth.type != core::AuthType::None && result.detail.contains("secret") &&
-                          result.detail.contains(auth.secret);
+  const bool refused = has_status(result, 401) || has_status(result, 403);
+  const bool unreadable = obstacle_in(result) == Obstacle::Secret;
   if (!refused && !unreadable) return std::nullopt;
   const std::string secret = auth.secret.empty() ? service.name + "_key" : auth.secret;
   const std::string file = "the file " + secret +
@@ -36,28 +38,23 @@ std::optional<Cause> key_cause(const core::ServiceSpec& service, const ProbeResu
       "The server got no API key that it accepts. Check the `type` of `auth`, and " + file + "."};
 }
 
-/// For a service with `tls`. The details are those of io::Stream and OpenSSL.
-std::optional<Cause> handshake_cause(const core::TlsSpec& tls, const ProbeResult& result) {
-  const std::string& detail = result.detail;
-  const auto names = [&](const std::string& file) {
-    return !file.empty() && detail.contains(file);
-  };
-  if (names(tls.ca) || names(tls.client_cert) || names(tls.client_key)) {
-    return Cause{"tls", "Put the files that `tls` names on each member, readable for fettled."};
-  }
-  if (detail.contains("other side's certificate")) {
-    if (detail.contains("mismatch")) {
+/// For a service with `tls`.
+std::optional<Cause> handshake_cause(const ProbeResult& result) {
+  switch (obstacle_in(result)) {
+    case Obstacle::TlsFiles:
+      return Cause{"tls", "Put the files that `tls` names on each member, readable for fettled."};
+    case Obstacle::TlsName:
       return Cause{"tls", "Set `tls.server_name` to the name in the server's TLS certificate."};
-    }
-    if (detail.contains("expired")) {
+    case Obstacle::TlsExpired:
       return Cause{"tls", "Renew the server's TLS certificate, or the CA in `tls.ca`."};
-    }
-    return Cause{"tls", "The server's TLS certificate is not trusted. Set `tls.ca` to its CA."};
-  }
-  if (detail.contains("certificate")) {
-    return Cause{"tls",
-                 "The server wants a valid TLS client certificate. Set `tls.client_cert` and "
-                 "`tls.client_key`."};
+    case Obstacle::TlsUntrusted:
+      return Cause{"tls", "The server's TLS certificate is not trusted. Set `tls.ca` to its CA."};
+    case Obstacle::TlsClient:
+      return Cause{"tls",
+                   "The server wants a valid TLS client certificate. Set `tls.client_cert` and "
+                   "`tls.client_key`."};
+    default:
+      break;
   }
   if (result.outcome != Outcome::Reset && result.outcome != Outcome::Timeout) return std::nullopt;
   return Cause{"tls",
@@ -65,9 +62,9 @@ std::optional<Cause> handshake_cause(const core::TlsSpec& tls, const ProbeResult
 }
 
 std::optional<Cause> tls_cause(const core::ServiceSpec& service, const ProbeResult& result) {
-  if (!service.access.tls.ca.empty()) return handshake_cause(service.access.tls, result);
-  const bool hung_up = result.outcome == Outcome::Reset || result.detail.starts_with("not HTTP");
-  if (!hung_up && !has_status(result, "400")) return std::nullopt;
+  if (!service.access.tls.ca.empty()) return handshake_cause(result);
+  const bool hung_up = result.outcome == Outcome::Reset || obstacle_in(result) == Obstacle::NotHttp;
+  if (!hung_up && !has_status(result, 400)) return std::nullopt;
   return Cause{"tls",
                "A server that speaks TLS reacts to plain HTTP like this. If this one does, add "
                "`tls: {ca: FILE}` to the service."};
@@ -81,11 +78,11 @@ std::optional<Cause> health_cause(const core::ServiceSpec& service, const core::
                  "Nothing listens there. Check the node's `address`, and that the server runs. "
                  "Some engines open their port only when the model is loaded."};
   }
-  if (has_status(result, "503")) {
+  if (has_status(result, 503)) {
     return Cause{"loading",
                  "The server may still load its model. Run `fettle doctor` again later."};
   }
-  if (has_status(result, "404")) {
+  if (has_status(result, 404)) {
     return Cause{"", "The server has no such path. Check `engine`, or the probe's `path`."};
   }
   return probe.kind == "tcp" ? std::nullopt : tls_cause(service, result);
@@ -98,14 +95,13 @@ std::optional<Cause> canary_cause(const ProbeResult& result) {
   if (result.outcome == Outcome::Full) {
     return Cause{"", "The server is full. Run `fettle doctor` again later."};
   }
-  const std::string& detail = result.detail;
-  const bool cannot = result.outcome == Outcome::CannotProbe;
-  // These details say themselves what to do.
-  if (cannot && detail.contains("no model")) return Cause{"model", ""};
-  const bool refused = cannot && (detail.contains("status ") || detail.contains("`request.") ||
-                                  detail.contains(" text"));
+  // The probe's own text says what to do.
+  if (obstacle_in(result) == Obstacle::NoModel) return Cause{"model", ""};
+  if (!result.cause) return std::nullopt;
+  const bool refused = result.cause->obstacle == Obstacle::Request ||
+                       (result.outcome == Outcome::CannotProbe && result.cause->status >= 400);
   const bool errs = result.outcome == Outcome::BadStatus || result.outcome == Outcome::BadBody;
-  if (!refused && (!errs || detail.empty())) return std::nullopt;
+  if (!refused && !errs) return std::nullopt;
   return Cause{"request",
                "The server does not take the canary's request. If it writes no text, as a server "
                "for embeddings or reranking, set `request.kind` or `request.path` at the canary. "
@@ -113,9 +109,7 @@ std::optional<Cause> canary_cause(const ProbeResult& result) {
 }
 
 std::optional<Cause> metrics_cause(const core::ServiceSpec& service, const ProbeResult& result) {
-  const bool off = has_status(result, "404") || has_status(result, "501") ||
-                   result.detail.contains("metrics") || result.detail.contains("counters") ||
-                   result.detail.contains("refused") || result.detail.empty();
+  const bool off = !result.cause || result.cause->obstacle == Obstacle::NoMetrics;
   if (result.outcome != Outcome::Nothing || !off) return std::nullopt;
   return Cause{"metrics", core::metrics_advice(service.engine)};
 }
@@ -126,7 +120,7 @@ Cause cause_of(const core::ServiceSpec& service, const core::ProbeSpec& probe,
                const ProbeResult& result) {
   const bool canary = core::is_canary(probe.question());
   const bool nothing = result.outcome == Outcome::Nothing;
-  const bool rests = result.detail.starts_with("resting") || (canary && result.detail.empty());
+  const bool rests = obstacle_in(result) == Obstacle::Resting || (canary && !result.cause);
   if ((nothing && rests) || result.outcome == Outcome::Asleep) {
     return {"resting", "Fettle does not load or wake a model for a probe."};
   }

@@ -99,7 +99,7 @@ class NodeProbes {
     const auto own = std::ranges::find(own_, probe.name, &core::ProbeLooks::probe);
     if (own != own_.end() && !own->looks.empty() &&
         own->looks.back().outcome != core::Outcome::Pass) {
-      return ProbeResult{own->looks.back().outcome, own->detail};
+      return ProbeResult{own->looks.back().outcome, own->detail, own->cause};
     }
     if (probe.affects == core::Affects::None) return std::nullopt;
     if (is_blind(probe)) return ProbeResult{core::Outcome::CannotProbe, ""};
@@ -162,7 +162,7 @@ const char* verb_of(ProbeStatus status) {
     case ProbeStatus::NeverPassed:
       return " has never passed at ";
     case ProbeStatus::CannotProbe:
-      return " cannot look at ";
+      return " cannot run at ";
     case ProbeStatus::Fails:
       return " fails at ";
     case ProbeStatus::Rests:

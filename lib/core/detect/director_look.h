@@ -34,7 +34,8 @@ struct ServerLook {
   std::uint32_t weight = 0;   // now; view.weight is that of its file
   std::uint64_t running = 0;  // requests that it has now
   ServerCounts counts;
-  bool may_run = false;  // requests may run there that `running` leaves out
+  bool may_run = false;        // requests may run there that `running` leaves out
+  bool out_by_weight = false;  // `view.why_not` is about its weight of 0, and nothing else
 
   /// It gets so much of its usual share of requests, in percent. 0: any will do.
   bool has_share(std::uint32_t percent) const {

@@ -13,6 +13,7 @@ void RecentLooks::took(const Sample& sample, Outcome counted, const std::string&
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(sample.latency).count();
   probe.looks.push_back({counted, static_cast<std::uint32_t>(took)});
   probe.detail = !why.empty() ? why : sample.detail;
+  probe.cause = sample.cause;
   if (sample.from == From::Host) {
     probe.readings = sample.readings;
     probe.devices = sample.ranks;

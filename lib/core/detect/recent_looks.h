@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -28,6 +29,8 @@ struct ProbeLooks {
   /// Of the newest too, for a probe on the node's host. They stay on this member.
   Values readings{};
   std::map<std::string, Values> devices{};  // the readings of each GPU or file system
+  /// Of the newest. Absent: it comes from a member of release 0.2.0, which reports none.
+  std::optional<ProbeCause> cause{};
 };
 
 class RecentLooks {

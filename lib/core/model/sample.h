@@ -19,6 +19,30 @@
 
 namespace fettle::core {
 
+/// What kept a probe from passing, where its outcome does not say that. Append only.
+enum class Obstacle : std::uint8_t {
+  None,
+  Resting,       // nothing was sent, so that no model is loaded or woken
+  Secret,        // the secret of `auth` cannot be read
+  NoModel,       // the canary finds no model to ask
+  Request,       // the server does not take the canary's request
+  NoMetrics,     // the metrics' port is closed, or the counters are not there
+  NotHttp,       // the response is of another protocol
+  TlsFiles,      // the files of `tls` cannot be used
+  TlsName,       // the server's certificate is for another name
+  TlsExpired,    // the server's certificate, or its CA, has expired
+  TlsUntrusted,  // the server's certificate is of another CA
+  TlsClient,     // the client certificate is missing, expired or refused
+};
+constexpr Obstacle enum_last(Obstacle) { return Obstacle::TlsClient; }
+
+/// Why a probe did not pass, as values for `fettle doctor`. No verdict depends on it.
+struct ProbeCause {
+  Obstacle obstacle = Obstacle::None;
+  std::uint32_t status = 0;  // of the HTTP response to its last request; 0: none came
+  friend bool operator==(const ProbeCause&, const ProbeCause&) = default;
+};
+
 /// One look. `at` is when the look began, `latency` how long the answer took (host's clock).
 struct Sample {
   std::string node;
@@ -34,6 +58,7 @@ struct Sample {
   std::uint32_t pace = 0;  // of a canary: the next is due after so many requests; 0: by time only
   HostReport host{};
   AgreementReport agreement{};
+  ProbeCause cause{};
 };
 
 /// One observer's answer to one question about one node.
@@ -124,6 +149,10 @@ struct DirectorWatch {
   friend bool operator==(const DirectorWatch&, const DirectorWatch&) = default;
 };
 
+template <typename Archive>
+void fields(Archive& ar, ProbeCause& v) {
+  ar(v.obstacle, v.status);
+}
 template <typename Archive>
 void fields(Archive& ar, Turn& v) {
   ar(v.number, v.of, v.called);

@@ -177,8 +177,9 @@ void GrpcConnection::received(std::string_view bytes) {
   if (took >= 0 && !too_long && nghttp2_session_want_read(session_.get()) != 0) return;
   hang_up();
   if (busy()) {
-    return finish(
-        HttpFailure{.garbage = true, .text = too_long ? "its answer is too long" : "not HTTP/2"});
+    return finish(HttpFailure{.garbage = true,
+                              .text = too_long ? "its answer is too long" : "not HTTP/2",
+                              .not_http = !too_long});
   }
   if (on_idle_closed_) on_idle_closed_();
 }
@@ -217,7 +218,9 @@ void GrpcConnection::ended(End end, const std::string& text) {
     return;
   }
   if (std::exchange(reused_, false) && answer_.http_status == 0) return connect();
-  finish(HttpFailure{.end = end == End::Eof ? End::Reset : end, .text = text});
+  finish(HttpFailure{.end = end == End::Eof ? End::Reset : end,
+                     .text = text,
+                     .certificate = old->peer_certificate()});
 }
 
 void GrpcConnection::hang_up() {

@@ -170,7 +170,7 @@ void HttpConnection::received(std::string_view bytes) {
   const std::string why = parser_->refused.empty()
                               ? std::string("not HTTP: ") + llhttp_errno_name(rc)
                               : parser_->refused;
-  fail_with({.garbage = true, .text = why});
+  fail_with({.garbage = true, .text = why, .not_http = parser_->refused.empty()});
 }
 
 void HttpConnection::ended(End end, const std::string& text) {
@@ -190,7 +190,9 @@ void HttpConnection::ended(End end, const std::string& text) {
     return fail_with(
         {.end = End::Reset, .garbage = true, .text = "closed in the middle of its answer"});
   }
-  fail_with({.end = end == End::Eof ? End::Reset : end, .text = text});
+  fail_with({.end = end == End::Eof ? End::Reset : end,
+             .text = text,
+             .certificate = old->peer_certificate()});
 }
 
 void HttpConnection::expired() {

@@ -41,6 +41,8 @@ struct HttpFailure {
   bool garbage = false;
   bool timeout = false;
   std::string text;
+  bool not_http = false;  // the garbage is of another protocol
+  PeerCertificate certificate = PeerCertificate::NotRefused;
 };
 
 using HttpResult = std::variant<HttpAnswer, HttpFailure>;

@@ -321,6 +321,15 @@ bool Stream::handshake() {
   return true;
 }
 
+PeerCertificate Stream::peer_certificate() const {
+  const long verdict = ssl_ == nullptr ? X509_V_OK : SSL_get_verify_result(ssl_.get());
+  if (verdict == X509_V_OK) return PeerCertificate::NotRefused;
+  if (verdict == X509_V_ERR_CERT_HAS_EXPIRED) return PeerCertificate::Expired;
+  const bool other_name =
+      verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH;
+  return other_name ? PeerCertificate::OtherName : PeerCertificate::Untrusted;
+}
+
 void Stream::opened() {
   timer_->stop();
   open_ = true;

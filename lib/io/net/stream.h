@@ -38,6 +38,9 @@ std::string_view to_string(End end);
 /// By libuv's status, which is a negative errno.
 End end_of(int status);
 
+/// Why this side refused the peer's certificate.
+enum class PeerCertificate : std::uint8_t { NotRefused, OtherName, Expired, Untrusted };
+
 template <typename Attempt>
 class AddressRace;
 
@@ -105,6 +108,8 @@ class Stream {
   /// Likewise the first URI.
   const std::string& peer_uri() const { return peer_.uri; }
   const std::string& peer_key() const { return peer_.key; }
+  /// Also after the end of the stream.
+  PeerCertificate peer_certificate() const;
 
  private:
   struct Write;
