@@ -194,7 +194,7 @@ class Traffic final : public Action {
   static std::string seen(const ServerState& state) {
     const std::string& why_not = state.server.view.why_not;
     return std::string(to_string(admin_of(state))) + " (pid " + state.process + ")" +
-           (why_not.empty() ? "" : ", but the director does not send there yet: " + why_not);
+           (why_not.empty() ? "" : ", but the load balancer does not send there yet: " + why_not);
   }
   core::Options output(ServerAdmin found, const ServerState& set) const {
     core::Options output{{"pid", set.process},

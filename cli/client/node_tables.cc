@@ -3,6 +3,8 @@
 #include <array>
 #include <cstdio>
 
+#include "base/text.h"
+
 namespace fettle::cli {
 namespace {
 
@@ -59,10 +61,32 @@ void print_agreement(const ordered_json& node) {
   std::printf("\n");
 }
 
+std::string runs_as(const ordered_json& node) {
+  const std::string container = node.value("container", "");
+  const std::string unit = node.value("unit", "");
+  if (container.empty() && unit.empty()) return "";
+  const std::string host = node.value("host", "");
+  return printable((container.empty() ? "unit " + unit : "container " + container) +
+                   (host.empty() ? "" : " on " + host));
+}
+
+std::string next_act_text(const ordered_json& node) {
+  const ordered_json next = node.value("next_act", ordered_json());
+  if (!next.is_object() || next["what"] == "nothing") return "";
+  return cell(next["text"]) + (next["key"] == "" ? "" : " Setting: `" + cell(next["key"]) + "`.");
+}
+
+void print_unit_and_next_act(const ordered_json& node) {
+  if (const std::string unit = runs_as(node); !unit.empty()) line("runs as:  " + unit);
+  if (const std::string next = next_act_text(node); !next.empty()) line("next:     " + next);
+}
+
 void print_diversion(const ordered_json& node) {
   const ordered_json one = node.value("diversion", ordered_json());
   if (!one.is_object()) return;
-  line("suspect:  " + cell(one["reason"]) + " (witness: " + cell(one["witness"]) + ")");
+  const bool alone = node.value("single_host", false);
+  line("suspect:  " + cell(one["reason"]) +
+       (alone ? "" : " (witness: " + cell(one["witness"]) + ")"));
   if (!one["since"].is_null()) line("diverted: since " + time_cell(one["since"]));
   if (const ordered_json since = one.value("would_since", ordered_json()); !since.is_null()) {
     line("would be diverted: since " + time_cell(since));

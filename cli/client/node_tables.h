@@ -12,5 +12,12 @@ void print_agreement(const ordered_json& node);
 
 /// Why the node is suspected, and whether it is diverted.
 void print_diversion(const ordered_json& node);
+/// `container llm2 on gpu1`; empty if the spec names neither a unit nor a container.
+std::string runs_as(const ordered_json& node);
+/// What happens next, with the key that changes it. Empty if the node needs nothing, or the member
+/// is of release 0.2.0.
+std::string next_act_text(const ordered_json& node);
+/// A line for each of these two that is not empty.
+void print_unit_and_next_act(const ordered_json& node);
 
 }  // namespace fettle::cli

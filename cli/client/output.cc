@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <map>
@@ -75,6 +76,21 @@ std::string rough_time(double ms) {
   if (ms < 2 * kMinute) return put("%.1fs", ms / kSecond);
   if (ms < 2 * kHour) return put("%.0fm", ms / kMinute);
   return put("%.1fh", ms / kHour);
+}
+
+std::string duration_cell(const ordered_json& milliseconds) {
+  if (!milliseconds.is_number()) return "-";
+  const auto ms = milliseconds.get<std::int64_t>();
+  const auto text = [](std::int64_t number, const char* unit) {
+    return std::to_string(number) + unit;
+  };
+  const std::int64_t seconds = ms / 1000;
+  const std::int64_t minutes = seconds / 60;
+  if (seconds < 1) return text(ms, " ms");
+  if (seconds < 10) return text(seconds, ".") + text(ms % 1000 / 100, " s");
+  if (minutes < 2) return text(seconds, " s");
+  if (minutes < 60) return text(minutes, " min ") + text(seconds % 60, " s");
+  return text(minutes / 60, " h ") + text(minutes % 60, " min");
 }
 
 void print_item(Format format, const std::string& json) {

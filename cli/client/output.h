@@ -42,6 +42,8 @@ std::string cell(const ordered_json& value);
 std::string list_of(const ordered_json& names);
 /// About so long: `850ms`, `12.5s`, `34m`, `5.2h`.
 std::string rough_time(double milliseconds);
+/// Milliseconds as `850 ms`, `2.4 s`, `95 s`, `2 min 44 s` or `3 h 5 min`; `-` for null.
+std::string duration_cell(const ordered_json& milliseconds);
 /// An API time as `2026-01-01 00:00:00`, or `-`.
 std::string time_cell(const ordered_json& value);
 

@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
-#include <sstream>
 
-#include "base/text.h"
 #include "cli/client/node_tables.h"
 #include "cli/client/output.h"
 
@@ -34,12 +32,6 @@ bool would_be_diverted(const ordered_json& node) {
   return one.is_object() && !one.value("would_since", ordered_json()).is_null();
 }
 
-/// `isolated, restarted`: what was only recorded for the incident.
-std::string would_have_been(const ordered_json& incident) {
-  const ordered_json words = incident.value("would_have_been", ordered_json::array());
-  return words.empty() ? "" : list_of(words);
-}
-
 /// The reason of its verdict, or else of its diversion.
 std::string reason_cell(const ordered_json& node) {
   const bool only_diverted =
@@ -52,7 +44,21 @@ std::string traffic_of(const ordered_json& node) {
   if (node.value("diverted", false)) return "diverted";
   if (node["gets_traffic"] == true) return would_be_diverted(node) ? "yes (would divert)" : "yes";
   if (node["admin"] == "in_service") return "not sent";
-  return coloured(cell(node["admin"])) + (node["by_person"] == true ? " by a person" : "");
+  return coloured(cell(node["admin"])) + (node["by_person"] == true ? " by an operator" : "");
+}
+
+/// Below a table of nodes: what happens next to each that needs something.
+void print_next_acts(const ordered_json& nodes) {
+  constexpr std::size_t kShownMax = 10;
+  std::size_t count = 0;
+  for (const ordered_json& node : nodes) {
+    const std::string next = next_act_text(node);
+    if (next.empty() || ++count > kShownMax) continue;
+    const std::string unit = runs_as(node);
+    line("next for " + cell(node["name"]) + (unit.empty() ? "" : " (" + unit + ")") + ": " + next);
+  }
+  if (count > kShownMax)
+    line("and " + std::to_string(count - kShownMax) + " more: fettle why NODE");
 }
 
 }  // namespace
@@ -87,15 +93,18 @@ void print_service(const ordered_json& service) {
                reason_cell(node)});
   }
   table.print();
+  print_next_acts(service["nodes"]);
 }
 
 }  // namespace
 
 void print_status(const ordered_json& status) {
   const ordered_json& cluster = status["cluster"];
-  line(bold(cell(cluster["name"])) + ": leader " + cell(cluster["leader"]) + ", term " +
-       cell(cluster["term"]) + ", spec revision " + cell(status["revision"]) + ", " +
-       cell(status["open_incidents"]) + " open incident" +
+  const bool alone = cluster["members"].size() == 1;
+  const std::string leader =
+      "leader " + cell(cluster["leader"]) + ", term " + cell(cluster["term"]) + ", ";
+  line(bold(cell(cluster["name"])) + ": " + (alone ? "" : leader) + "spec revision " +
+       cell(status["revision"]) + ", " + cell(status["open_incidents"]) + " open incident" +
        (status["open_incidents"] == 1 ? "" : "s"));
   for (const ordered_json& freeze : status["freezes"]) {
     const std::string what =
@@ -117,7 +126,7 @@ void print_status(const ordered_json& status) {
     line("observing: playbook " + cell(one["playbook"]) + " would have acted " +
          cell(one["times"]) + (one["times"] == 1 ? " time" : " times") + " since " +
          time_cell(one["since"]) + "; in " + cell(one["in_vain"]) +
-         " of them the node was well within 5 minutes without this playbook");
+         " of them the node was healthy within 5 minutes without this playbook");
   }
   for (const ordered_json& one : status["undelivered"]) {
     line("ALERTS DO NOT GET OUT to " + cell(one["receiver"]) + " since " + time_cell(one["since"]) +
@@ -147,8 +156,10 @@ void print_status(const ordered_json& status) {
   }
   for (const ordered_json& problem : status["problems"]) line("PROBLEM: " + cell(problem));
   for (const ordered_json& note : status["notes"]) line("note: " + cell(note));
-  line("");
-  members_table(cluster["members"]).print();
+  if (!alone) {
+    line("");
+    members_table(cluster["members"]).print();
+  }
   for (const ordered_json& service : status["services"]) {
     line("");
     print_service(service);
@@ -176,6 +187,7 @@ void print_nodes(const ordered_json& answer) {
                reason_cell(node)});
   }
   table.print();
+  print_next_acts(answer["nodes"]);
 }
 
 namespace {
@@ -203,11 +215,11 @@ std::string sparkline(const ordered_json& looks) {
 }
 
 void print_looks(const ordered_json& node) {
-  if (node["probes"].empty()) return line(cell(node["seen_from"]) + " does not look at it");
-  Table table({"PROBE FROM " + cell(node["seen_from"]), "LATELY", "TOOK", "SAID"});
+  if (node["probes"].empty()) return line(cell(node["seen_from"]) + " does not probe it");
+  Table table({"PROBE FROM " + cell(node["seen_from"]), "HISTORY", "TOOK", "RESULT"});
   for (const ordered_json& probe : node["probes"]) {
     const ordered_json& newest = probe["looks"].back();
-    table.row({cell(probe["probe"]), sparkline(probe["looks"]), ms_text(newest["took_ms"]),
+    table.row({cell(probe["probe"]), sparkline(probe["looks"]), duration_cell(newest["took_ms"]),
                cell(probe["detail"])});
   }
   table.print();
@@ -223,6 +235,7 @@ void print_node(const ordered_json& node) {
   line("incident: " + cell(node["incident"]));
   const ordered_json fault = node.value("fault", ordered_json());
   if (fault.is_object() && fault["advice"] != "") line("remedy:   " + cell(fault["advice"]));
+  print_unit_and_next_act(node);
   print_diversion(node);
   for (const char* side : {"for", "against", "unknown"}) {
     for (const ordered_json& word : node["says"][side]) line(std::string(side) + ": " + cell(word));
@@ -231,6 +244,7 @@ void print_node(const ordered_json& node) {
   print_gpus(node);
   print_agreement(node);
   print_looks(node);
+  if (node.value("single_host", false)) return;
   line("");
   Table table({"OBSERVER", "CLASS", "OPINION", "OUTCOME", "AT"});
   for (const ordered_json& opinion : node["opinions"]) {
@@ -240,70 +254,6 @@ void print_node(const ordered_json& node) {
     }
   }
   table.print();
-}
-
-void print_incidents(const ordered_json& answer) {
-  Table table({"ID", "NODE", "VERDICT", "DETECTED", "MTTD", "MTTR", "STATE", "REASON"});
-  for (const ordered_json& one : answer["incidents"]) {
-    const bool open = one["resolved_at"].is_null();
-    // The reason of a record of diversions says it already.
-    const std::string would = one["node"] == "" ? "" : would_have_been(one);
-    table.row({cell(one["id"]), cell(one["service"]) + "/" + cell(one["node"]),
-               coloured(cell(one["verdict"])), time_cell(one["detected_at"]),
-               ms_text(one["mttd_ms"]), ms_text(one["mttr_ms"]),
-               !open ? "resolved"
-               : one["acknowledged"].is_null()
-                   ? "open"
-                   : "open, " + cell(one["acknowledged"]["by"]) + " is at it",
-               cell(one["reason"]) + (would.empty() ? "" : "; would have been " + would)});
-  }
-  table.print();
-}
-
-std::string losses_text(const ordered_json& lost) {
-  if (std::ranges::all_of(lost, [](const ordered_json& count) { return count == 0; })) {
-    return "nothing that Fettle saw; it sees only the requests that a load balancer logs to it";
-  }
-  return cell(lost["failed"]) + " requests failed, " + cell(lost["cut"]) + " answers broke off, " +
-         cell(lost["late"]) + " came late";
-}
-
-void print_incident(const ordered_json& incident) {
-  line(bold("incident " + cell(incident["id"])) + ": " + cell(incident["service"]) + "/" +
-       cell(incident["node"]) + " " + coloured(cell(incident["verdict"])) + ": " +
-       cell(incident["reason"]));
-  line("fault " + time_cell(incident["fault_at"]) + ", detected after " +
-       ms_text(incident["mttd_ms"]) + ", isolated " + time_cell(incident["isolated_at"]) +
-       ", resolved " + time_cell(incident["resolved_at"]));
-  if (const ordered_json& word = incident["acknowledged"]; !word.is_null()) {
-    line(cell(word["by"]) + " is at it since " + time_cell(word["at"]));
-  }
-  if (const std::string would = would_have_been(incident); !would.empty()) {
-    line("would have been: " + would);
-  }
-  line("its users lost: " + losses_text(incident["lost"]));
-  for (const ordered_json& reason : incident["blocked_by"]) line("blocked by: " + cell(reason));
-  line("");
-  Table votes({"OBSERVER", "OPINION", "OUTCOME", "AGE"});
-  for (const ordered_json& vote : incident["votes"]) {
-    votes.row({cell(vote["observer"]), coloured(cell(vote["opinion"])), cell(vote["outcome"]),
-               ms_text(vote["age_ms"])});
-  }
-  votes.print();
-  line("");
-  Table timeline({"AT", "INDEX", "WHAT", "REASON"});
-  for (const ordered_json& entry : incident["timeline"]) {
-    timeline.row(
-        {cell(entry["at"]), cell(entry["index"]), cell(entry["what"]), cell(entry["reason"])});
-  }
-  timeline.print();
-  const ordered_json evidence = incident.value("evidence", ordered_json::object());
-  for (const auto& [name, text] : evidence.items()) {
-    line("");
-    line(bold(printable(name)) + ", kept before anything was changed:");
-    std::istringstream lines(text.get<std::string>());
-    for (std::string one; std::getline(lines, one);) line("  " + printable(one));
-  }
 }
 
 void print_rollouts(const ordered_json& answer) {
@@ -409,7 +359,7 @@ void print_run(const ordered_json& run) {
        cell(run["node"]) + " (" + cell(run["mode"]) + ") " + coloured(cell(run["state"])));
   line("reason: " + cell(run["reason"]));
   if (run["state"] == "waiting" && !run["awaits"].is_null()) {
-    line("it waits for a person. " + answers_to(run));
+    line("it waits for an operator. " + answers_to(run));
   }
   line("");
   Table table({"STEP", "ACTION", "STATE", "ATTEMPT", "HOST", "RESULT"});

@@ -6,14 +6,20 @@
 namespace fettle::cli {
 namespace {
 
+/// `kept_out_by` has the value `a person`, which programs may match.
+std::string keeper_of(const ordered_json& why) {
+  return why["kept_out_by"] == "a person" ? "an operator" : cell(why["kept_out_by"]);
+}
+
 /// Whether it gets traffic, and who decided that.
 std::string place_of(const ordered_json& why) {
   if (why.value("diverted", false)) return "diverted: gets no new requests";
   if (why["admin"] == "in_service") return "gets traffic";
-  return coloured(cell(why["admin"])) + " by " + cell(why["kept_out_by"]) + ": gets no traffic";
+  return coloured(cell(why["admin"])) + " by " + keeper_of(why) + ": gets no traffic";
 }
 
-/// Nothing is to be done now: what Fettle waits for.
+/// No run is open or wanted: what an operator can do, or what Fettle waits for. Empty if the next
+/// act says it all.
 std::string idle_text(const ordered_json& why) {
   if (why.value("diverted", false)) {
     return "the diversion ends by itself once the node works. To overrule it: fettle restore " +
@@ -23,16 +29,18 @@ std::string idle_text(const ordered_json& why) {
     return "it stays in traffic: only what is down leaves it. What speaks for it: fettle nodes " +
            cell(why["node"]);
   }
-  if (why["admin"] == "in_service") return "nothing to do";
+  const bool has_next = !next_act_text(why).empty();
+  if (why["admin"] == "in_service") return has_next ? "" : "nothing to do";
   if (why["admin"] == "maintenance") return "waits for the end of the planned work";
   const std::string back = "fettle restore " + cell(why["node"]);
   for (const ordered_json& block : why["blocked_by"]) {
-    if (!block["until"].is_null()) return "returns by itself once that time is over; now: " + back;
+    const bool timed = !block["until"].is_null() && (!has_next || why["verdict"] == "healthy");
+    if (timed) return "returns by itself once that time is over; now: " + back;
   }
-  if (why["kept_out_by"] == "a person") return "a person puts it back: " + back;
+  if (why["kept_out_by"] == "a person") return "an operator puts it back: " + back;
   if (why["owner"] == "person") return "waits for " + cell(why["kept_out_by"]);
-  return why["verdict"] == "healthy" ? "nothing to do"
-                                     : "waits until it is healthy, then gives its traffic back";
+  if (has_next) return "";
+  return why["verdict"] == "healthy" ? "nothing to do" : "gets traffic again once it is healthy";
 }
 
 }  // namespace
@@ -44,13 +52,14 @@ void print_why(const ordered_json& why) {
   if (why.value("mode", "") == "observe") {
     line("mode:     " + cell(why["service"]) + " only observes: Fettle changes nothing by itself");
   }
+  print_unit_and_next_act(why);
   print_diversion(why);
   for (const ordered_json& run : why["runs"]) {
-    line("at it:    run " + cell(run["id"]) + " of " + cell(run["playbook"]) + ", step " +
+    line("running:  run " + cell(run["id"]) + " of " + cell(run["playbook"]) + ", step " +
          cell(run["step"]) + ": " + cell(run["reason"]));
   }
   if (why["would"].is_null()) {
-    if (why["runs"].empty()) line(idle_text(why));
+    if (const std::string idle = idle_text(why); why["runs"].empty() && !idle.empty()) line(idle);
   } else {
     const std::string steps = list_of(why["would"]["steps"]);
     line("would do: " + cell(why["would"]["playbook"]) + " (" + cell(why["would"]["mode"]) +
@@ -58,12 +67,14 @@ void print_why(const ordered_json& why) {
   }
   for (const ordered_json& block : why["blocked_by"]) {
     line("held by:  " + cell(block["rule"]) + ": " + cell(block["reason"]) +
-         (block["until"].is_null() ? "" : ", until " + cell(block["until"])));
+         (block["until"].is_null() ? "" : ", until " + time_cell(block["until"])));
+    const std::string meaning = block.value("meaning", "");
+    if (!meaning.empty()) line("          (rule: " + cell(meaning) + ")");
   }
   for (const ordered_json& other : why["others"]) line("also:     " + cell(other));
   for (const ordered_json& other : why["unmet"]) line("not now:  " + cell(other));
   for (const ordered_json& host : why["pending_hosts"]) {
-    line("pending:  the director on " + cell(host) + " is not in the wanted state");
+    line("pending:  the load balancer on " + cell(host) + " is not in the wanted state");
   }
 }
 

@@ -43,7 +43,7 @@ int follow_run(const Common& common, Client& client, const ordered_json& answer,
   }
   const std::string state = run->value("state", "");
   if ((state == "running" || state == "waiting") && (*run)["awaits"].is_null()) {
-    std::fprintf(stderr, "it goes on, and only this command ends. To look again: fettle runs %s\n",
+    std::fprintf(stderr, "it goes on, and only this command ends. To follow it: fettle runs %s\n",
                  cell((*run)["id"]).c_str());
   }
   return state == wanted ? 0 : 1;
@@ -102,7 +102,7 @@ int order_run(const Common& common, const RunOptions& options, const std::string
 void say_stale(const ordered_json& answer) {
   const auto age = milliseconds(answer.value("stale_ms", std::int64_t{0}));
   const auto whole = std::chrono::duration_cast<seconds>(age).count();
-  std::fprintf(stderr, "STALE: what this member last heard of the group, %lld s ago\n",
+  std::fprintf(stderr, "STALE: the state of the group as this member knew it %lld s ago\n",
                static_cast<long long>(whole));
 }
 
@@ -215,7 +215,8 @@ int check_status(const Common& common) {
     std::printf("UNKNOWN: no quorum has a view yet of%s\n", unknown.c_str());
     return kUnknown;
   }
-  std::printf("OK: %zu services, no open incident\n", (*status)["services"].size());
+  const std::size_t services = (*status)["services"].size();
+  std::printf("OK: %zu service%s, no open incident\n", services, services == 1 ? "" : "s");
   return 0;
 }
 
@@ -266,9 +267,10 @@ int drain(const Common& common, const NodeOptions& options) {
     say(idle.error());
     return 1;
   }
-  std::fprintf(stderr,
-               "%s has no request left. Only a person gives it traffic again: fettle restore %s\n",
-               options.node.c_str(), options.node.c_str());
+  std::fprintf(
+      stderr,
+      "%s has no request left. Only an operator gives it traffic again: fettle restore %s\n",
+      options.node.c_str(), options.node.c_str());
   return 0;
 }
 

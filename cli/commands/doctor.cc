@@ -47,7 +47,7 @@ ordered_json send_through(Client& client, const std::string& url, const ordered_
   question += std::string(core::kDoctorsMark) + mark;
   const auto said = director.get_text(question);
   if (!said && said.error().code == Code::Unreachable) {
-    return check(false, "no answer comes from " + url);
+    return check(false, "no response comes from " + url);
   }
   constexpr auto kEvery = std::chrono::milliseconds(100);
   constexpr int kLooksMax = 50;
@@ -56,10 +56,11 @@ ordered_json send_through(Client& client, const std::string& url, const ordered_
     const ordered_json heard = now ? now->value("marks", ordered_json::array()) : ordered_json{};
     const bool here =
         std::ranges::any_of(heard, [&](const ordered_json& one) { return one == mark; });
-    if (here) return check(true, "a request to " + url + " was heard");
+    if (here) return check(true, "a request to " + url + " arrived in the request log");
     std::this_thread::sleep_for(kEvery);
   }
-  return check(false, "a request to " + url + " was answered, and not heard within 5 s. " +
+  return check(false, "a request to " + url +
+                          " got a response, but was not in the request log within 5 s. " +
                           why_not_heard(checks));
 }
 

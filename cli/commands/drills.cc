@@ -61,8 +61,8 @@ int show_drill(const Common& common, const DrillOptions& options) {
                 name.c_str());
   }
   for (const ordered_json& report : reports) print_report(report);
-  const std::string waits = cell((*drill)["refused"]);
-  if (!waits.empty()) std::printf("It is due, and waits: %s\n", waits.c_str());
+  const ordered_json& refused = (*drill)["refused"];
+  if (refused != "") std::printf("It is due, and waits: %s\n", cell(refused).c_str());
   return 0;
 }
 

@@ -72,7 +72,7 @@ void draw_phases(const ordered_json& incident) {
   const std::array<Phase, 3> phases{
       {{"not seen", "#c0392b", begin, seen},
        {"seen, in traffic", "#e67e22", seen, std::max(seen, out)},
-       {"out of traffic, until it was well", "#2980b9", std::max(seen, out), end}}};
+       {"out of traffic, until it was healthy", "#2980b9", std::max(seen, out), end}}};
   constexpr double kWidth = 700;
   const auto x = [&](std::int64_t ms) { return double(ms - begin) * kWidth / double(end - begin); };
   std::ostringstream svg;

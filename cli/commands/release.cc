@@ -66,7 +66,7 @@ Result<directors::Held> read_held(const std::string& path) {
   auto held = directors::held_from(bytes);
   if (held) return held;
   return fail(Code::Corrupt, path + ": " + held.error().what +
-                                 ". Check the states of the servers at the director by hand.");
+                                 ". Check the states of the servers at the load balancer by hand.");
 }
 
 Status forget_kept(directors::Held& held, const std::vector<std::string>& keep) {
@@ -216,7 +216,7 @@ void print_rows(const Common& common, const Releaser& releaser) {
   const auto released = [](const ordered_json& row) { return row["result"] == "released"; };
   if (std::ranges::any_of(rows, released)) {
     std::puts(
-        "If fettled starts again, it takes this for a person's decision: a sick node keeps its "
+        "If fettled starts again, it takes this for an operator's decision: a sick node keeps its "
         "traffic.\nThen check `fettle nodes`, and take such a node out: fettle isolate NODE");
   }
   if (std::ranges::none_of(rows, [](const ordered_json& row) { return row["result"] == "left"; }))
@@ -250,7 +250,8 @@ Status release_all(const Common& common, const ReleaseOptions& options) {
   }
   for (const ordered_json& row : releaser.rows()) {
     if (row["result"] != "failed") continue;
-    return fail(Code::Io, "Some servers were not given back. Check the director, then try again.");
+    return fail(Code::Io,
+                "Some servers were not given back. Check the load balancer, then try again.");
   }
   return {};
 }

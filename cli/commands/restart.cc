@@ -20,7 +20,7 @@ std::string progress_of(const std::string& id, const std::string& node) {
       {{"out", "leaves traffic"},
        {"idle", "out of traffic; its last answers are ending"},
        {"restart", "restarts"},
-       {"healthy", "is up; Fettle looks whether it is healthy"},
+       {"healthy", "is up; Fettle checks whether it is healthy"},
        {"return", "healthy; it gets its traffic back"}}};
   const std::string step = id.substr(std::min(node.size() + 1, id.size()));
   const auto found = std::ranges::find(kWords, step, &decltype(kWords)::value_type::first);

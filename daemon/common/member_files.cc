@@ -191,7 +191,7 @@ Result<MemberFiles> read_member_files(const std::string& path) {
   }
   if (!files.spec->services.empty() && files.spec->route.receiver.empty()) {
     files.notes.emplace_back(
-        "nobody will be told of a fault: the spec has no `route: {receiver: …}`");
+        "nobody will be alerted of a fault: the spec has no `route: {receiver: …}`");
   }
   return files;
 }

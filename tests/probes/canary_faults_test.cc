@@ -154,6 +154,7 @@ TEST_F(CanaryFaults, AnEmbeddingOfANewLengthIsNonsenseUntilThePeersHaveItToo) {
 TEST_F(CanaryFaults, AnEmptyListIsAMissingModelWhereThereShouldBeOne) {
   Node& empty = node("ollama", "empty");
   EXPECT_TRUE(ends(empty, Outcome::CannotProbe, "it lists no model"));
+  EXPECT_EQ(probe(empty).cause.obstacle, core::Obstacle::NoModel);
   Node& peer = node("ollama", "ready");
   EXPECT_TRUE(ends(peer, Outcome::Pass));
   EXPECT_TRUE(ends(empty, Outcome::WrongModel));

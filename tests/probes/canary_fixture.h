@@ -57,6 +57,8 @@ class CanaryTest : public ::testing::Test {
   }
   ::testing::AssertionResult ends(Node& one, core::Outcome outcome, const std::string& part = "") {
     const Look seen = probe(one);
+    const bool says_resting = seen.detail.starts_with("resting");
+    EXPECT_EQ(seen.cause.obstacle == core::Obstacle::Resting, says_resting) << seen.detail;
     if (seen.outcome == outcome && seen.detail.find(part) != std::string::npos) {
       return ::testing::AssertionSuccess();
     }

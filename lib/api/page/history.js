@@ -1,9 +1,12 @@
 // Views of what happened: incidents with their timelines, and runs with their steps.
 import { h } from './dom.js';
-import { distinct, gravityOf, toneOf, wouldHaveBeen } from './model.js';
+import {
+  distinct, folded, gravityOf, isSingleHost, nextAct, runsAs, toneOf, wouldHaveBeen,
+} from './model.js';
 import { incidentOrders, runOrders } from './orders.js';
 import {
-  badge, card, empty, facts, heading, link, mark, muted, prose, since, table, time, withDetail,
+  about, badge, card, empty, facts, heading, link, mark, muted, prose, since, table, time,
+  withDetail,
 } from './parts.js';
 import { capital, number, plain, span } from './words.js';
 
@@ -29,14 +32,31 @@ function leftOut(shown, kept, command) {
 }
 
 /** The oldest entry first; `brief`: only the newest milestones. The cause is told only once. */
-export function timeline({ timeline: all, fault_at: fault }, brief = false) {
-  const entries = brief
-    ? all.filter(({ what }) => !MINOR_ENTRIES.includes(what)).slice(-MILESTONES_MAX) : all;
-  const text = ({ reason }) => prose(reason.replace(`: ${all[0].reason}`, ''));
+export function timeline(incident, brief = false) {
+  const { timeline: all, fault_at: fault, rules = {} } = incident;
+  const major = ({ what, earlier }) => !earlier && !MINOR_ENTRIES.includes(what);
+  const entries = brief ? folded(incident).filter(major).slice(-MILESTONES_MAX) : folded(incident);
+  const text = ({ what, reason }) => {
+    const [rule] = reason.split(':');
+    const meaning = what === 'blocked' && Object.hasOwn(rules, rule) && rules[rule];
+    return prose(meaning ? `${capital(meaning)}${reason.slice(rule.length)}`
+      : reason.replace(`: ${all[0].reason}`, ''));
+  };
   const name = (what) => (what === 'node.admin_changed' ? 'Traffic changed' : capital(plain(what)));
+  const offset = ({ at, earlier }) =>
+    (earlier ? ' · earlier fault' : at > fault && ` · +${between(fault, at)}`);
   return h('ol.timeline', { 'aria-label': 'Timeline' }, entries.map((entry) =>
-    h('li', mark(ENTRY_TONES[entry.what] ?? 'idle'), h('b', name(entry.what)),
-      muted(time(entry.at), ` · +${between(fault, entry.at)}`), h('p', text(entry)))));
+    h('li', mark((!entry.earlier && ENTRY_TONES[entry.what]) || 'idle'), h('b', name(entry.what)),
+      muted(time(entry.at), offset(entry)),
+      h('p', text(entry),
+        entry.times > 1 && [` (${entry.times} times, until `, time(entry.until), ')']))));
+}
+
+/** What happens next to a node, or that nothing will. */
+export function nextLine(node) {
+  const stuck = node?.next_act?.what === 'operator';
+  return node && nextAct(node) && h('p.blocked', { class: stuck ? 'bad' : 'busy' },
+    h('b', stuck ? 'Needs you: ' : 'Next: '), prose(nextAct(node)));
 }
 
 export function incidentFacts(one, more = []) {
@@ -51,13 +71,14 @@ export function incidentFacts(one, more = []) {
 }
 
 /**
- * The rules that hold Fettle back now. The incident's own `blocked_by` may name a past one, and an
- * approval is shown with its run.
+ * The next act, and the rules that hold Fettle back now. The incident's own `blocked_by` may name a
+ * past one, and an approval is shown with its run.
  */
 export function blocks({ details }, { node }) {
-  return distinct(details.get(`nodes/${node}/why`)?.blocked_by ?? [])
+  const why = details.get(`nodes/${node}/why`);
+  return [nextLine(why), distinct(why?.blocked_by ?? [])
     .filter(({ rule }) => rule !== 'approval')
-    .map(({ reason }) => h('p.blocked.warn', h('b', 'Blocked: '), prose(reason)));
+    .map(({ reason }) => h('p.blocked.warn', h('b', 'Blocked: '), prose(reason)))];
 }
 
 export function incidentsView({ fleet }) {
@@ -82,8 +103,9 @@ function incidentSide(app, { runs, votes, lessons }) {
   };
   return [
     [...runs].reverse().map(run),
-    votes.length > 0 && card('Votes at detection', null, h('ul.list', votes.map((vote) =>
-      h('li.row', h('b.grow', vote.observer), muted(plain(vote.outcome)), badge(vote.opinion))))),
+    votes.length > 0 && !isSingleHost(app.fleet) &&
+      card('Votes at detection', null, h('ul.list', votes.map((vote) =>
+        h('li.row', h('b.grow', vote.observer), muted(plain(vote.outcome)), badge(vote.opinion))))),
     lessons.length > 0 &&
       card('What would have helped', null,
         h('ul.list', lessons.map((one) => h('li', prose(one))))),
@@ -93,12 +115,12 @@ function incidentSide(app, { runs, votes, lessons }) {
 export function incidentView(app) {
   const path = `incidents/${app.route.id}`;
   const listed = app.fleet.incidents.find(({ id }) => String(id) === app.route.id);
-  const about = listed ? `: ${listed.node || listed.service}` : '';
-  return [heading(`Incident ${app.route.id}${about}`, listed && incidentBadge(listed)),
+  const subject = listed ? `: ${listed.node || listed.service}` : '';
+  return [heading(`Incident ${app.route.id}${subject}`, listed && incidentBadge(listed)),
     withDetail(app, path, (one) => [
       h('div.card', h('div.lead.row', h('p.grow', prose(one.reason)), incidentOrders(app, one)),
         incidentFacts(one, [['Where', where(one)], ['Began', time(one.fault_at)],
-          ['Class', one.node && capital(one.class)]]), blocks(app, one)),
+          ['Runs as', runsAs(one)]]), blocks(app, one)),
       h('div.columns', card('Timeline', null, timeline(one)),
         h('div.stack', incidentSide(app, one)))])];
 }
@@ -138,7 +160,7 @@ export function runsView({ fleet }) {
     Began: (run) => time(run.started_at),
     Duration: (run) => lasted(run.started_at, run.finished_at),
   });
-  return [heading('Runs'),
+  return [heading('Runs'), about('A run is one execution of a playbook, such as a restart.'),
     h('div.card', fleet.runs.length > 0 ? list : empty('No playbook has run so far.'),
       leftOut(fleet.runs, fleet.runs_kept, 'fettle runs'))];
 }

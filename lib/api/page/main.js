@@ -3,7 +3,7 @@ import { token } from './api.js';
 import { draw, h } from './dom.js';
 import { incidentView, incidentsView, runView, runsView } from './history.js';
 import { Live } from './live.js';
-import { freshness, headline, routeOf } from './model.js';
+import { freshness, headline, isSingleHost, routeOf } from './model.js';
 import { nodeView, nodesView } from './nodes.js';
 import { overviewView } from './overview.js';
 import { empty, heading, mark, muted } from './parts.js';
@@ -16,10 +16,10 @@ const VIEWS = new Map([
   ['nodes', { name: 'Nodes', all: nodesView, one: nodeView }],
   ['incidents', { name: 'Incidents', all: incidentsView, one: incidentView }],
   ['runs', { name: 'Runs', all: runsView, one: runView }],
-  ['rollouts', { name: 'Rollouts', all: rolloutsView }],
-  ['drills', { name: 'Drills', all: drillsView }],
-  ['budgets', { name: 'Budgets', all: budgetsView }],
-  ['members', { name: 'Members', all: membersView }],
+  ['rollouts', { name: 'Rollouts', all: rolloutsView, unused: (f) => f.rollouts.length === 0 }],
+  ['drills', { name: 'Drills', all: drillsView, unused: (f) => f.drills.length === 0 }],
+  ['budgets', { name: 'Error budgets', all: budgetsView }],
+  ['members', { name: 'Members', all: membersView, unused: isSingleHost }],
 ]);
 
 const element = (id) => document.getElementById(id);
@@ -58,6 +58,7 @@ function topBar({ fleet, group, fresh, user, locked }) {
     h('a', { href: `#/${view}`, 'aria-current': view === route.view && 'page' }, name,
       view === 'incidents' && counter(fleet.open_incidents, 'bad', ' open'),
       view === 'runs' && counter(fleet.awaiting.length, 'warn', ' waiting'));
+  const offered = ([view, { unused }]) => view === route.view || !unused?.(fleet);
   const onclick = () => {
     token.forget();
     start();
@@ -65,7 +66,7 @@ function topBar({ fleet, group, fresh, user, locked }) {
   return [
     h('div.brand', h('img', { src: 'page/icon.svg', alt: '', width: 24, height: 24 }),
       h('b', 'Fettle'), muted(group)),
-    fleet && h('nav', { 'aria-label': 'Views' }, [...VIEWS].map(tab)),
+    fleet && h('nav', { 'aria-label': 'Views' }, [...VIEWS].filter(offered).map(tab)),
     h('div.row.session', !locked &&
       h('span.badge', { id: 'freshness', class: fresh.tone }, mark(fresh.tone), fresh.word),
     user && muted(`${user.name} (${user.role})`),

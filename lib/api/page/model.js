@@ -90,6 +90,46 @@ export function wouldHaveBeen({ node, would_have_been: words = [] }) {
 /** One rule may hold back both the isolation and the repair. */
 export const distinct = (holds) => [...new Map(holds.map((one) => [one.reason, one])).values()];
 
+/** @param {{cluster: {members: unknown[]}}} fleet */
+export const isSingleHost = (fleet) => fleet.cluster.members.length === 1;
+
+/**
+ * `container llm2`; empty if the spec names neither a unit nor a container.
+ * @param {{unit?: string, container?: string}} node
+ */
+export const runsAs = ({ unit, container }) =>
+  (container ? `container ${container}` : unit ? `unit ${unit}` : '');
+
+/**
+ * What happens next to a node, with the key that changes it. Empty if it needs nothing.
+ * @param {{next_act?: {what: string, text: string, key: string}}} node
+ */
+export function nextAct({ next_act: next }) {
+  if (!next || next.what === 'nothing') return '';
+  return next.key ? `${next.text} Setting: \`${next.key}\`.` : next.text;
+}
+
+/**
+ * A timeline without repetitions, as `fettle incidents ID` shows it. Each entry has `times`, the
+ * time `until` which it was repeated, and whether it is of an `earlier` fault of the incident.
+ * @param {{timeline: {at: string, what: string, reason: string}[]}} incident
+ */
+export function folded({ timeline }) {
+  const subject = ({ what, reason }) => `${what} ${what === 'blocked' ? reason.split(':')[0] : reason}`;
+  const rows = [];
+  let first = 0; // the first row of the current fault
+  let resolved = false;
+  for (const entry of timeline) {
+    if (resolved && entry.what === 'incident.opened') first = rows.length;
+    if (entry.what.startsWith('incident.')) resolved = entry.what === 'incident.resolved';
+    const from = /^(blocked$|step\.|run\.|alert\.)/.test(entry.what) ? first : rows.length - 1;
+    const row = rows.slice(Math.max(first, from)).find((one) => subject(one) === subject(entry));
+    if (row) Object.assign(row, { reason: entry.reason, until: entry.at, times: row.times + 1 });
+    else rows.push({ ...entry, until: entry.at, times: 1 });
+  }
+  return rows.map((row, i) => ({ ...row, earlier: i < first }));
+}
+
 /** The open incident whose timeline the overview shows. */
 export function leadIncident(fleet) {
   const rank = (one) => ['warning', 'degraded', 'down', 'critical'].indexOf(gravityOf(one));
@@ -142,7 +182,7 @@ export function impact(nodes) {
 /** Whether the data can be trusted. `warning` stays the same while its cause does: it is spoken. */
 export function freshness({ fleet, readAt, failure, streaming }, now) {
   const why = failure?.status
-    ? `${capital(failure.message)}.` : `${fleet?.member ?? 'The member'} does not answer.`;
+    ? `${capital(failure.message)}.` : `${fleet?.member ?? 'The member'} does not respond.`;
   if (!fleet) return { tone: 'idle', word: 'Connecting', warning: failure && `${why} Retrying.` };
   if (failure || now - readAt > OLD_MS) {
     const asOf = readAt - (fleet.stale_ms ?? 0);
@@ -156,7 +196,7 @@ export function freshness({ fleet, readAt, failure, streaming }, now) {
   if (fleet.stale_ms !== undefined) {
     const { leader } = fleet.cluster;
     const cause = leader ? `The leader ${leader} did not confirm this data.`
-      : 'No leader answers, and Fettle does not act without one.';
+      : 'No leader responds, and Fettle does not act without one.';
     return {
       tone: 'warn',
       word: leader ? 'Unconfirmed' : `No leader for ${age(fleet.stale_ms + now - readAt)}`,

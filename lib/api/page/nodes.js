@@ -2,11 +2,13 @@
 import { agreementCard } from './agreement.js';
 import { h } from './dom.js';
 import { gpusCard } from './gpus.js';
-import { runCard } from './history.js';
-import { NODE_STATES, distinct, matching, pageOf, toneOf } from './model.js';
+import { nextLine, runCard } from './history.js';
+import {
+  NODE_STATES, distinct, isSingleHost, matching, nextAct, pageOf, runsAs, toneOf,
+} from './model.js';
 import {
   badge, card, empty, errorBars, facts, hashOf, heading, latencyLine, link, mark, muted, pager,
-  since, table, time, withDetail,
+  prose, since, table, time, withDetail,
 } from './parts.js';
 import { capital, number, plain } from './words.js';
 
@@ -23,7 +25,7 @@ function traffic(node) {
   }
   if (node.role === 'standby') return 'Standby';
   if (node.admin === 'in_service') return h('b', 'Gets no traffic');
-  return [h('b', capital(node.admin)), node.by_person && h('small', 'by a person')];
+  return [h('b', capital(node.admin)), node.by_person && h('small', 'by an operator')];
 }
 
 function votes(node) {
@@ -41,12 +43,13 @@ export function nodeTable({ fleet, trends }, rows) {
   return [
     table('Nodes', rows, {
       Node: (node) => [link('nodes', node.name),
-        h('small', [node.service, node.host, node.zone].filter(Boolean).join(' · '))],
+        h('small', [node.service, node.host, node.zone, runsAs(node)].filter(Boolean).join(' · '))],
       Verdict: (node) => [badge(node.verdict), ' ',
         muted(node.stale ? 'stale' : ['for ', since(node.since)]),
-        node.verdict !== 'healthy' && h('small.reason', node.reason)],
+        node.verdict !== 'healthy' && h('small.reason', node.reason),
+        nextAct(node) && h('small.reason', h('b', 'Next: '), prose(nextAct(node)))],
       Traffic: traffic,
-      Votes: votes,
+      ...(!isSingleHost(fleet) && { Votes: votes }),
       Latency: (node) => (trend(node) ? latencyLine(trend(node)) : none(node)),
       Errors: (node) => trend(node) && errorBars(trend(node)),
       Probe: (node) => trend(node) && muted(trend(node).probe),
@@ -120,8 +123,8 @@ function votesCard(node, { opinions }) {
 
 function whyCard({ kept_out_by: keeper, would, blocked_by: blocks, others, unmet }) {
   const lines = [
-    keeper && `Kept out of traffic by ${keeper}.`,
-    would && `Next: ${would.playbook} (${would.mode}), because ${would.reason}`,
+    keeper && `Kept out of traffic by ${keeper === 'a person' ? 'an operator' : keeper}.`,
+    would && `Playbook ${would.playbook} (${would.mode}) applies, because ${would.reason}`,
     ...distinct(blocks).map(({ reason, until }) =>
       ['Blocked', until && [' until ', time(until)], `: ${reason}`]),
     ...others, ...unmet,
@@ -140,12 +143,15 @@ export function nodeView(app) {
     h('div.card', node.reason && h('p.lead', node.reason), facts([
       ['Service', h('a', { href: hashOf('nodes', { service: node.service }) }, node.service)],
       ['Traffic', traffic(node)], ['Verdict since', time(node.since)], ['Address', node.address],
-      ['Host', node.host], ['Zone', node.zone], ['Role', capital(node.role)],
+      ['Host', node.host], ['Runs as', runsAs(node)], ['Zone', node.zone],
+      ['Role', capital(node.role)],
       ['Stands in for', node.stands_for],
-      ['Last incident', incident && link('incidents', incident.id, `Incident ${incident.id}`)]])),
+      ['Last incident', incident && link('incidents', incident.id, `Incident ${incident.id}`)]]),
+    nextLine(node)),
     withDetail(app, `nodes/${id}/why`,
       (why) => [whyCard(why), why.runs.map((run) => runCard(app, run))]),
     withDetail(app, `nodes/${id}`,
-      (more) => [gpusCard(more), agreementCard(more), probesCard(more), votesCard(node, more)]),
+      (more) => [gpusCard(more), agreementCard(more), probesCard(more),
+        !isSingleHost(app.fleet) && votesCard(node, more)]),
   ];
 }

@@ -37,7 +37,7 @@ function confirmOrder({ verb, question, effect, path, isAsShown }, done) {
     show({ sending: true });
     try {
       if (!inDoubt && isAsShown && !(await isAsShown())) {
-        throw Object.assign(new Error('This has changed. Go back and look again.'), { status: 409 });
+        throw Object.assign(new Error('This has changed. Go back and check it again.'), { status: 409 });
       }
       toast((await write(path, { reason: event.target.elements.reason.value }, key)).message);
       if (isShown()) dialog.close();

@@ -2,7 +2,8 @@
 import { h } from './dom.js';
 import { blocks, incidentBadge, incidentFacts, timeline } from './history.js';
 import {
-  NODE_STATES, headline, impact, leadIncident, observing, openIncidents, rowsOf, stateOf, toneOf,
+  NODE_STATES, headline, impact, isSingleHost, leadIncident, observing, openIncidents, rowsOf,
+  stateOf, toneOf,
 } from './model.js';
 import { nodeTable, stateWords } from './nodes.js';
 import { incidentOrders, runOrders } from './orders.js';
@@ -31,7 +32,7 @@ function summary({ fleet, nodes, fresh }) {
       h('p.muted', impact(nodes))),
     h('div.figures', figure('nodes', 'Nodes serving', serving, nodes.length),
       figure('incidents', 'Open incidents', fleet.open_incidents),
-      figure('members', 'Members up', up, members.length)));
+      !isSingleHost(fleet) && figure('members', 'Members up', up, members.length)));
 }
 
 function notices(app) {
@@ -135,12 +136,16 @@ export function overviewView(app) {
   const { fleet, nodes, route } = app;
   const lead = leadIncident(fleet);
   const rollouts = fleet.rollouts.filter((one) => one.started_at && !one.finished_at);
-  return [summary(app), notices(app),
-    h('div.columns.even',
+  const rows = rowsOf(nodes, route);
+  const nodesCard = nodes.length > 0 && card('Nodes, worst first',
+    more('nodes', nodes.length === 1 ? 'Details' : `All ${count(nodes.length, 'node')}`),
+    nodeTable(app, rows));
+  const allFit = rows.length === nodes.length; // then the table says more than the services' tiles
+  return [summary(app), notices(app), allFit && nodesCard,
+    h('div.columns',
       h('div.stack', servicesCard(app), rollouts.length > 0 &&
         card('Rollouts', null, h('ul.list', rollouts.map((one) => rolloutItem(app, one))))),
       h('div.stack', { class: lead && 'urgent' }, lead && leadCard(app, lead),
-        incidentsCard(app, lead), !lead && votersCard(app))),
-    nodes.length > 0 && card('Nodes, worst first',
-      more('nodes', `All ${count(nodes.length, 'node')}`), nodeTable(app, rowsOf(nodes, route)))];
+        incidentsCard(app, lead), !lead && !isSingleHost(fleet) && votersCard(app))),
+    !allFit && nodesCard];
 }

@@ -28,6 +28,9 @@ export function hashOf(view, query) {
   return `#/${view}${text && '?'}${text}`;
 }
 
+/** Below a heading: what the view is about. */
+export const about = (text) => h('p.muted', text);
+
 export const heading = (text, ...beside) => h('div.heading', h('h1', text), beside);
 
 export function card(title, beside, ...content) {
@@ -95,5 +98,5 @@ export function withDetail({ details }, path, view) {
   const answer = details.get(path);
   if (!answer) return empty('Loading…');
   if (!(answer instanceof Error)) return view(answer);
-  return empty(answer.status ? `${capital(answer.message)}.` : 'The member does not answer.');
+  return empty(answer.status ? `${capital(answer.message)}.` : 'The member does not respond.');
 }

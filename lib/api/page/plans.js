@@ -3,7 +3,7 @@ import { h } from './dom.js';
 import { pageOf, toneOf } from './model.js';
 import { rolloutOrders } from './orders.js';
 import {
-  badge, card, empty, facts, heading, link, meter, muted, pager, table, time,
+  about, badge, card, empty, facts, heading, link, meter, muted, pager, table, time,
 } from './parts.js';
 import { capital, count, few, number, percent, plain, span } from './words.js';
 
@@ -28,9 +28,10 @@ export function rolloutItem(app, rollout) {
 
 export function rolloutsView(app) {
   const { rollouts } = app.fleet;
-  return [heading('Rollouts'), h('div.card', rollouts.length > 0
-    ? h('ul.list', rollouts.map((one) => rolloutItem(app, one)))
-    : empty('The spec has no rollouts. A rollout brings a new version to a service under load.'))];
+  return [heading('Rollouts'), about('A rollout brings a new version to a service under load.'),
+    h('div.card', rollouts.length > 0
+      ? h('ul.list', rollouts.map((one) => rolloutItem(app, one)))
+      : empty('The spec has no rollouts.'))];
 }
 
 function drillCard({ name, service, fault, schedule, location, refused, reports }) {
@@ -52,8 +53,8 @@ function drillCard({ name, service, fault, schedule, location, refused, reports 
 }
 
 export function drillsView({ fleet: { drills } }) {
-  return [heading('Drills'), drills.length > 0 ? drills.map(drillCard) : h('div.card',
-    empty('The spec has no drills. A drill breaks one node on purpose, to test the repair.'))];
+  return [heading('Drills'), about('A drill breaks one node on purpose, to test the repair.'),
+    drills.length > 0 ? drills.map(drillCard) : h('div.card', empty('The spec has no drills.'))];
 }
 
 export function budgetLeft({ spent }, words = 'left') {
@@ -78,13 +79,14 @@ export function budgetsView({ budgets }) {
       h('small', `MTTD ${span(faults.mttd_ms)}, MTTR ${span(faults.mttr_ms)}`)],
   });
   return [heading('Error budgets'),
+    about('The availability of each service, and how much failure its SLO still allows.'),
     h('div.card', budgets.length > 0 ? list : empty('No figures yet.'))];
 }
 
 export function membersView({ fleet: { cluster, member, revision }, route }) {
   const well = (one) => Number(toneOf(memberState(one)) === 'good');
   const page = pageOf([...cluster.members].sort((a, b) => well(a) - well(b)), route.query.page);
-  return [heading('Members'),
+  return [heading('Members'), about('The hosts that run Fettle.'),
     h('div.card', facts([['Group', cluster.name], ['Leader', cluster.leader ?? 'None'],
       ['Term', cluster.term], ['Commit index', number(cluster.commit_index)],
       ['Spec revision', revision]])),

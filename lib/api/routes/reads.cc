@@ -10,6 +10,7 @@
 #include "api/views/doctor.h"
 #include "api/views/doctor_results.h"
 #include "api/views/drill_views.h"
+#include "api/views/explanations.h"
 #include "api/views/foreseen_view.h"
 #include "api/views/host_views.h"
 #include "api/views/node_details.h"
@@ -79,6 +80,7 @@ Result<ordered_json> one_thing(const Reading& reading, const std::string& kind,
       ordered_json view = incident_view(found->second);
       view["lessons"] = core::lessons(state, found->second);
       view["users"] = users_around(state, found->second);
+      add_explanations(view, state, found->second);
       if (whole) view["evidence"] = reading.secrets ? found->second.evidence : core::Texts();
       return view;
     }

@@ -41,7 +41,7 @@ class Doctor {
       }
       if (service.traffic.kind.empty()) {
         add(std::nullopt,
-            "it has no `traffic` in the spec: Fettle tells of a fault, and takes "
+            "it has no `traffic` in the spec: Fettle alerts on a fault, and takes "
             "nothing out");
       } else {
         reach(service);
@@ -79,7 +79,7 @@ class Doctor {
                                          {"nodes", one.nodes}});
       if (one.fails) failing_.insert(one.nodes.begin(), one.nodes.end());
     }
-    if (findings.empty()) add(true, "all its probes can look at its nodes");
+    if (findings.empty()) add(true, "all its probes can run at its nodes");
   }
 
   /// Numbers that a probe is told to read, and does not find. Some engines have them only once
@@ -110,7 +110,7 @@ class Doctor {
     });
     if (!asked) {
       add(std::nullopt,
-          "nobody asks its nodes a question, so only users would notice a hang behind a green "
+          "it has no canary, so only users would notice a hang behind a green "
           "health path. Name its `engine`, or add a probe of kind inference");
     } else if (service.model.id.empty()) {
       add(std::nullopt, "without `model: {id: NAME}` another model there is no fault");
@@ -128,30 +128,31 @@ class Doctor {
     if (core::text_option(service.traffic.options, "requests").empty()) {
       return add(std::nullopt,
                  "its users' requests are at most counted: with `requests` at `traffic` "
-                 "Fettle hears of each, and of slow ones too");
+                 "Fettle sees each request, and slow ones too");
     }
     const auto here = heard_.find(service.name);
     if (here == heard_.end()) {
       return add(std::nullopt,
-                 "whether its users' requests are heard is known at its director: "
+                 "only its load balancer's host knows whether the request log arrives: "
                  "run `fettle doctor` on " +
                      joined(core::director_hosts(state_, service)));
     }
     const RequestsHeard& heard = here->second;
-    if (!heard.problem.empty()) return add(false, "no request is heard: " + heard.problem);
+    if (!heard.problem.empty())
+      return add(false, "the request log does not arrive: " + heard.problem);
     if (heard.count == 0) {
       return add(std::nullopt, "no request has come since " + self_ +
                                    " started. To send one: fettle doctor --through URL");
     }
-    add(true, "its users' requests are heard (" + std::to_string(heard.count) + " so far)");
+    add(true, "the request log arrives (" + std::to_string(heard.count) + " so far)");
   }
 
   /// Does anybody hear of it?
   void telling() {
     const bool routed = !state_.spec.route.receiver.empty();
-    add(routed, routed ? "people are told by " + state_.spec.route.receiver +
+    add(routed, routed ? "alerts go to " + state_.spec.route.receiver +
                              ". To try it: fettle alert test " + state_.spec.route.receiver
-                       : "nobody is told of faults: the spec has no `route`");
+                       : "nobody is alerted of faults: the spec has no `route`");
     for (const auto& [about, id] : state_.troubles) {
       const bool excused = about.trouble == core::Trouble::Blind && !failing_.contains(about.node);
       add_problem(!excused, state_.incidents.at(id).reason);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/views/agreement_views.h"
+#include "api/views/explanations.h"
 #include "api/views/host_views.h"
 #include "base/text.h"
 #include "core/health/assignment.h"
@@ -55,15 +56,17 @@ ordered_json says_view(const core::State& state, const core::NodeState& node) {
       const bool explained = bad && !said->host.text.empty();
       const std::string word = explained ? said->host.text
                                : bad     ? std::string(in_plain_words(said->outcome))
-                               : well    ? "well"
-                               : nothing ? "nothing to see"
-                               : said != nullptr && said->blind ? "could not look"
+                               : well    ? "passes"
+                               : nothing ? "no data"
+                               : said != nullptr && said->blind ? "cannot run"
                                                                 : "not decided yet";
       ++words[{bad ? "against" : well ? "for" : "unknown", word}];
     }
     for (const auto& [word, count] : words) {
-      says[word.first].push_back(joined(names) + ": " + word.second + " (" + std::to_string(count) +
-                                 " of " + std::to_string(lookers.size()) + ")");
+      const std::string votes =
+          " (" + std::to_string(count) + " of " + std::to_string(lookers.size()) + ")";
+      says[word.first].push_back(joined(names) + ": " + word.second +
+                                 (is_single_host(state) ? "" : votes));
     }
   }
   return says;
@@ -88,6 +91,7 @@ ordered_json looks_view(const std::vector<core::ProbeLooks>& probes) {
 
 void add_details(ordered_json& view, const Snapshot& snapshot, const std::string& node) {
   view["says"] = says_view(*snapshot.state, snapshot.state->nodes.at(node));
+  view["single_host"] = is_single_host(*snapshot.state);
   view["seen_from"] = snapshot.group.self;
   add_host_report(view, snapshot.state->nodes.at(node));
   add_agreement(view, *snapshot.state, node);

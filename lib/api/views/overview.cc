@@ -38,7 +38,6 @@ void add_votes(ordered_json& services, const core::State& state) {
     ordered_json& views = services[s]["nodes"];
     for (std::size_t n = 0; n < specs.size(); ++n) {
       const core::NodeState& node = state.nodes.at(specs[n].name);
-      views[n]["host"] = specs[n].host;
       views[n]["zone"] = specs[n].zone;
       views[n]["stale"] = core::is_stale(state, node);
       views[n]["votes"] = worst_opinions(state, node);

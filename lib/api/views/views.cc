@@ -5,13 +5,13 @@
 
 #include "api/views/diversion_view.h"
 #include "api/views/drill_views.h"
+#include "api/views/explanations.h"
 #include "api/views/or_null.h"
 #include "api/views/rollout_views.h"
 #include "core/cluster/lease.h"
 #include "core/health/outage_reports.h"
 #include "core/health/serving.h"
 #include "core/health/verdicts.h"
-#include "core/model/container_name.h"
 #include "core/model/urls.h"
 #include "core/planned/drills.h"
 #include "core/planned/new_version.h"
@@ -62,6 +62,9 @@ ordered_json node_brief(const core::State& state, const core::NodeSpec& spec) {
       {"reason", node.reason},
       {"since", to_string(node.since)}};
   add_diversion(view, state, spec.name);
+  view["host"] = spec.host;
+  add_unit(view, spec.unit);
+  view["next_act"] = next_act_view(state, spec.name);
   return view;
 }
 
@@ -209,12 +212,6 @@ ordered_json node_view(const core::State& state, const std::string& name) {
   ordered_json view = node_brief(state, *spec);
   view["service"] = node.service;
   view["server"] = spec->server;
-  view["host"] = spec->host;
-  const auto add_unit = [](ordered_json& into, const std::string& unit) {
-    into["unit"] = core::is_container(unit) ? "" : unit;
-    into["container"] = core::container_of(unit);
-  };
-  add_unit(view, spec->unit);
   for (const core::PartSpec& part : spec->parts) {
     ordered_json& one = view["parts"].emplace_back(ordered_json{{"host", part.host}});
     add_unit(one, part.unit);
@@ -268,13 +265,14 @@ std::vector<core::Hold> person_holds(const core::State& state, const std::string
                                      " has it out of traffic for planned work, and puts it back"}};
   }
   if (node.admin == core::Admin::InService) {
-    return {
-        {core::Rule::Person, "a person put it back: Fettle acts on it again once it is healthy"}};
+    return {{core::Rule::Person,
+             "an operator put it back: Fettle acts on it again once it is healthy"}};
   }
   if (node.out_until != core::kNever) {
-    return {{core::Rule::Person, "a person took it out of traffic for a while", node.out_until}};
+    return {{core::Rule::Person, "an operator took it out of traffic for a while", node.out_until}};
   }
-  return {{core::Rule::Person, "a person took it out of traffic, and only a person puts it back"}};
+  return {{core::Rule::Person,
+           "an operator took it out of traffic, and only an operator puts it back"}};
 }
 
 /// In words: who has the node out of traffic.
@@ -309,13 +307,10 @@ ordered_json why_view(const core::State& state, const std::string& name) {
   std::set<std::string> said;  // one rule may hold back both the traffic and the repair
   for (const core::Hold& hold : holds) {
     if (!said.insert(hold.reason).second) continue;
-    const auto in_ms = (hold.until - state.now) / std::chrono::milliseconds(1);
-    blocks.push_back(
-        {{"rule", to_string(hold.rule)},
-         {"reason", hold.reason},
-         {"until", hold.until == core::kNever
-                       ? ordered_json(nullptr)
-                       : ordered_json(to_string(core::WallTime{state.wall.ms + in_ms}))}});
+    blocks.push_back({{"rule", to_string(hold.rule)},
+                      {"reason", hold.reason},
+                      {"until", wall_time_view(state, hold.until)},
+                      {"meaning", meaning_of(hold.rule)}});
   }
   ordered_json open = ordered_json::array();
   for (const auto& [id, run] : state.runs) {
@@ -347,8 +342,13 @@ ordered_json why_view(const core::State& state, const std::string& name) {
       {"blocked_by", std::move(blocks)},
       {"others", plan.others},
       {"unmet", plan.unmet},
-      {"runs", std::move(open)}};
+      {"runs", std::move(open)},
+      {"next_act", next_act_view(state, name)},
+      {"single_host", is_single_host(state)}};
   add_diversion(view, state, name);
+  const core::NodeSpec& spec = *core::spec_of(state, name);
+  view["host"] = spec.host;
+  add_unit(view, spec.unit);
   return view;
 }
 

@@ -94,7 +94,7 @@ async function theTimelineGrows({ page, group, chat }) {
   await shows(page, '[aria-label=Timeline]', 'Traffic changed');
   await group.fettle('m1', 'approve', String(awaiting[0].id), '--no-wait');
   await shows(page, '[aria-label=Steps] li', /tell.*succeeded/);
-  assert.equal(await page.locator('.blocked', { hasText: 'approve' }).count(), 0);
+  assert.equal(await page.locator('.blocked.warn', { hasText: 'approve' }).count(), 0);
   await picture(page, 'incident', true);
   await assertAccessible(page);
   await group.fettle('m1', 'ack', String(incident), '--reason', MARKUP);
@@ -108,10 +108,10 @@ async function saysWhenItIsStale({ page, group, scene }) {
   await go(page, '#/');
   for (const name of ['m2', 'm3']) await scene.processes.kill(name).exit;
   await page.reload(); // sooner than the next poll
-  await shows(page, '[role=alert]', 'No leader answers');
+  await shows(page, '[role=alert]', 'No leader responds');
   await shows(page, 'h1', 'Last known');
   await scene.processes.kill('m1').exit;
-  await shows(page, '[role=alert]', /This page is stale.*m1 does not answer/);
+  await shows(page, '[role=alert]', /This page is stale.*m1 does not respond/);
   assert.equal(await page.locator('.tiles > *, .named > *').count(), 500);
   await assertAccessible(page);
   await group.start('m1', 'm2');

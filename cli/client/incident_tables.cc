@@ -1,0 +1,112 @@
+// What `fettle incidents` prints.
+#include <algorithm>
+#include <sstream>
+
+#include "base/text.h"
+#include "cli/client/node_tables.h"
+#include "cli/client/output.h"
+#include "cli/client/tables.h"
+#include "cli/client/timeline.h"
+
+namespace fettle::cli {
+namespace {
+
+/// `isolated, restarted`: what was only recorded for the incident.
+std::string would_have_been(const ordered_json& incident) {
+  const ordered_json words = incident.value("would_have_been", ordered_json::array());
+  return words.empty() ? "" : list_of(words);
+}
+
+/// `chat/chat-b`, or the service alone.
+std::string subject_of(const ordered_json& incident) {
+  return cell(incident["service"]) + (incident["node"] == "" ? "" : "/" + cell(incident["node"]));
+}
+
+void print_votes(const ordered_json& votes) {
+  Table table({"OBSERVER", "OPINION", "OUTCOME", "AGE"});
+  for (const ordered_json& vote : votes) {
+    table.row({cell(vote["observer"]), coloured(cell(vote["opinion"])), cell(vote["outcome"]),
+               duration_cell(vote["age_ms"])});
+  }
+  table.print();
+  line("");
+}
+
+/// `fault 2026-01-01 11:04:00, detected after 2.4 s`, and what else has happened so far.
+std::string times_of(const ordered_json& incident) {
+  std::string text = "fault " + time_cell(incident["fault_at"]) + ", detected after " +
+                     duration_cell(incident["mttd_ms"]);
+  if (!incident["isolated_at"].is_null())
+    text += ", isolated " + time_cell(incident["isolated_at"]);
+  if (incident["resolved_at"].is_null()) return text + ", still open";
+  return text + ", resolved " + time_cell(incident["resolved_at"]);
+}
+
+}  // namespace
+
+void print_incidents(const ordered_json& answer) {
+  Table table({"ID", "NODE", "VERDICT", "DETECTED", "MTTD", "MTTR", "STATE", "REASON"});
+  for (const ordered_json& one : answer["incidents"]) {
+    const bool open = one["resolved_at"].is_null();
+    // The reason of a record of diversions says it already.
+    const std::string would = one["node"] == "" ? "" : would_have_been(one);
+    table.row({cell(one["id"]), subject_of(one), coloured(cell(one["verdict"])),
+               time_cell(one["detected_at"]), duration_cell(one["mttd_ms"]),
+               duration_cell(one["mttr_ms"]),
+               !open ? "resolved"
+               : one["acknowledged"].is_null()
+                   ? "open"
+                   : "open, acknowledged by " + cell(one["acknowledged"]["by"]),
+               cell(one["reason"]) + (would.empty() ? "" : "; would have been " + would)});
+  }
+  table.print();
+}
+
+std::string losses_text(const ordered_json& lost) {
+  if (std::ranges::all_of(lost, [](const ordered_json& count) { return count == 0; })) {
+    return "nothing that Fettle saw; it sees only the requests that a load balancer logs to it";
+  }
+  return cell(lost["failed"]) + (lost["failed"] == 1 ? " request" : " requests") + " failed, " +
+         cell(lost["cut"]) + (lost["cut"] == 1 ? " response" : " responses") + " broke off, " +
+         cell(lost["late"]) + " came late";
+}
+
+void print_incident(const ordered_json& incident) {
+  line(bold("incident " + cell(incident["id"])) + ": " + subject_of(incident) + " " +
+       coloured(cell(incident["verdict"])) + ": " + cell(incident["reason"]));
+  line(times_of(incident));
+  print_unit_and_next_act(incident);
+  for (const ordered_json& fault : incident.value("earlier_faults", ordered_json::array())) {
+    line("earlier:  " + time_cell(fault["began_at"]) + " to " + time_cell(fault["ended_at"]) +
+         ": " + cell(fault["reason"]));
+  }
+  if (const ordered_json& word = incident["acknowledged"]; !word.is_null()) {
+    line("acknowledged by " + cell(word["by"]) + " at " + time_cell(word["at"]));
+  }
+  if (const std::string would = would_have_been(incident); !would.empty()) {
+    line("would have been: " + would);
+  }
+  line("its users lost: " + losses_text(incident["lost"]));
+  for (const ordered_json& reason : incident["blocked_by"]) line("blocked by: " + cell(reason));
+  line("");
+  if (!incident.value("single_host", false) && !incident["votes"].empty()) {
+    print_votes(incident["votes"]);
+  }
+  Table timeline({"AT", "WHAT", "REASON"});
+  for (const auto& row : folded_timeline(incident["timeline"])) timeline.row(row);
+  timeline.print();
+  const ordered_json rules = incident.value("rules", ordered_json::object());
+  if (!rules.empty()) line("");
+  for (const auto& [rule, meaning] : rules.items()) {
+    line("rule " + printable(rule) + ": " + cell(meaning));
+  }
+  const ordered_json evidence = incident.value("evidence", ordered_json::object());
+  for (const auto& [name, text] : evidence.items()) {
+    line("");
+    line(bold(printable(name)) + ", kept before anything was changed:");
+    std::istringstream lines(text.get<std::string>());
+    for (std::string one; std::getline(lines, one);) line("  " + printable(one));
+  }
+}
+
+}  // namespace fettle::cli

@@ -1,0 +1,102 @@
+#include "api/views/explanations.h"
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+#include <string_view>
+
+#include "core/model/container_name.h"
+#include "core/repair/next/next_act.h"
+#include "core/state/hold.h"
+
+namespace fettle::api {
+namespace {
+
+struct RuleMeaning {
+  core::Rule rule;
+  std::string_view text;
+};
+
+constexpr auto kRuleMeanings = std::to_array<RuleMeaning>({
+    {core::Rule::Approval, "an operator must approve the run"},
+    {core::Rule::Breaker, "a playbook that fails on several nodes is suspended"},
+    {core::Rule::Busy, "a node that may only be busy is not repaired"},
+    {core::Rule::Concurrency, "`concurrency` limits a playbook's simultaneous runs"},
+    {core::Rule::CrashedTogether, "no standby takes over while a request may be crashing servers"},
+    {core::Rule::Failback, "with `failback: manual`, an operator restores a repaired node"},
+    {core::Rule::FailedBefore, "a playbook that failed backs off before it retries"},
+    {core::Rule::Freeze, "a freeze stops all actions"},
+    {core::Rule::HoldDown, "a node that failed again must first stay healthy for a while"},
+    {core::Rule::InDoubt, "only an operator repeats a program that may already have run"},
+    {core::Rule::LastAnswers, "running requests get time to finish before a restart"},
+    {core::Rule::LastNode, "the last node of a service stays in traffic"},
+    {core::Rule::Maintenance, "nothing is repaired in a maintenance window"},
+    {core::Rule::MaxIsolated, "`max_isolated` limits how many nodes are out of traffic"},
+    {core::Rule::MinHealthy, "`min_healthy` nodes stay in traffic"},
+    {core::Rule::MostAreLate, "while most nodes time out, Fettle waits for all their verdicts"},
+    {core::Rule::NeverAnswered, "a node that was never healthy may be misconfigured"},
+    {core::Rule::NoDirector, "responding nodes are left alone while no load balancer is reachable"},
+    {core::Rule::NoService, "the node's service is not in the spec"},
+    {core::Rule::OneAtATime, "after a mass failure, nodes are repaired one at a time"},
+    {core::Rule::OneSilentNode, "beyond the limits, unresponsive nodes leave traffic one by one"},
+    {core::Rule::OnlyHealthy, "only a healthy node returns to traffic"},
+    {core::Rule::Panic, "repairs pause when most nodes of a service fail at once"},
+    {core::Rule::Person, "Fettle does not overrule an operator"},
+    {core::Rule::Stale, "an outdated verdict allows no action"},
+    {core::Rule::StandbyFirst, "a node that still responds leaves once its standby serves"},
+    {core::Rule::Throttle, "`throttle` limits how often a playbook runs"},
+    {core::Rule::DivertLimit, "only a part of a service may be diverted"},
+});
+
+/// An incident keeps a hold as `to_string(Hold)`, which begins with the rule's name.
+bool was_blocked_by(const core::Incident& incident, core::Rule rule) {
+  const std::string start = to_string(core::Hold{.rule = rule, .reason = ""});
+  const auto names_it = [&](const std::string& hold) { return hold.starts_with(start); };
+  return std::ranges::any_of(incident.blocked_by, names_it) ||
+         std::ranges::any_of(incident.timeline, names_it, &core::TimelineEntry::reason);
+}
+
+}  // namespace
+
+void add_unit(nlohmann::ordered_json& view, const std::string& unit) {
+  view["unit"] = core::is_container(unit) ? "" : unit;
+  view["container"] = core::container_of(unit);
+}
+
+nlohmann::ordered_json wall_time_view(const core::State& state, core::Time at) {
+  if (at == core::kNever) return nullptr;
+  return to_string(
+      core::WallTime{state.wall.ms + ((at - state.now) / std::chrono::milliseconds(1))});
+}
+
+nlohmann::ordered_json next_act_view(const core::State& state, const std::string& node) {
+  const core::NextAct next = core::next_act(state, node);
+  return {{"what", to_string(next.what)},
+          {"at", wall_time_view(state, next.at)},
+          {"text", next.text},
+          {"key", next.key}};
+}
+
+std::string meaning_of(core::Rule rule) {
+  const auto* found = std::ranges::find(kRuleMeanings, rule, &RuleMeaning::rule);
+  return found == kRuleMeanings.end() ? "" : std::string(found->text);
+}
+
+void add_explanations(nlohmann::ordered_json& view, const core::State& state,
+                      const core::Incident& incident) {
+  view["rules"] = nlohmann::ordered_json::object();
+  for (const auto& [rule, text] : kRuleMeanings) {
+    if (was_blocked_by(incident, rule)) view["rules"][to_string(rule)] = text;
+  }
+  view["single_host"] = is_single_host(state);
+  if (!state.nodes.contains(incident.node)) return;
+  const core::NodeSpec* spec = core::spec_of(state, incident.node);
+  if (spec == nullptr) return;
+  view["host"] = spec->host;
+  add_unit(view, spec->unit);
+  if (!incident.resolved_at) view["next_act"] = next_act_view(state, incident.node);
+}
+
+bool is_single_host(const core::State& state) { return state.members.size() == 1; }
+
+}  // namespace fettle::api

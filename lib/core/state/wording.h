@@ -1,0 +1,19 @@
+// Rewording a sentence of the replicated state. Level 1 hashes its sentences, and so keeps its old
+// words (kGateFreeWording).
+#pragma once
+
+#include "core/model/gates.h"
+#include "core/state/state.h"
+
+namespace fettle::core {
+
+inline const char* worded(const State& state, const char* at_level_1, const char* later) {
+  return state.level < kGateFreeWording ? at_level_1 : later;
+}
+
+/// What a sentence calls a load balancer.
+inline std::string balancer_word(const State& state) {
+  return worded(state, "director", "load balancer");
+}
+
+}  // namespace fettle::core
