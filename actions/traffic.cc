@@ -181,7 +181,7 @@ class Traffic final : public Action {
     const bool another = pid == found.process && !set.empty() && set != to_string(admin);
     if (another && !found.server.view.steered) {
       return answer(
-          failed("external: a person set it to " + seen(found) + ", Fettle had set " + set));
+          failed("external: an operator set it to " + seen(found) + ", Fettle had set " + set));
     }
     change(ServerAdmin::Ready, found);
   }

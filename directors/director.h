@@ -100,7 +100,7 @@ class Director {
  protected:
   /// Where it looks for servers, for people: `HAProxy has no server a in be_chat`.
   virtual std::string has_no(const std::string& server) const {
-    return "the director has no server " + server;
+    return "the load balancer has no server " + server;
   }
 };
 

@@ -256,7 +256,7 @@ core::UsersSay DirectorWatcher::users_say(const std::string& node) const {
       return watched.requests.say(node, io::Loop::now());
     }
   }
-  return {.why = "no director of its service is here"};
+  return {.why = "no load balancer of its service is here"};
 }
 
 }  // namespace fettle::daemon

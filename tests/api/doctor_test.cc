@@ -53,23 +53,23 @@ TEST_F(Doctor, AServiceWithoutACanaryIsToldWhatThatMeans) {
 }
 
 TEST_F(Doctor, AProbeThatCannotLookIsNamed) {
-  EXPECT_EQ(finds("all its probes can look")["well"], true);
+  EXPECT_EQ(finds("all its probes can run")["well"], true);
   core::ClassOpinion blind{.question = state.spec.services[0].probes[0].question(), .blind = true};
   state.nodes.at("chat-b").opinions["gpu1"].classes = {blind};
-  EXPECT_EQ(finds("the probe port cannot look at chat-b")["well"], false);
+  EXPECT_EQ(finds("the probe port cannot run at chat-b")["well"], false);
   EXPECT_EQ(answer["well"], false);
 }
 
 TEST_F(Doctor, UsersRequestsAreHeardOrItSaysWhyNot) {
   EXPECT_EQ(finds("are at most counted")["well"], nullptr);
   state.spec.services[0].traffic.options["requests"] = std::string("/run/requests.sock");
-  EXPECT_EQ(finds("is known at its director")["well"], nullptr);
+  EXPECT_EQ(finds("knows whether the request log arrives")["well"], nullptr);
   heard["chat"] = {};
   EXPECT_EQ(finds("no request has come since gpu1 started")["well"], nullptr);
   heard["chat"] = {.count = 7};
-  EXPECT_EQ(finds("are heard (7 so far)")["well"], true);
+  EXPECT_EQ(finds("log arrives (7 so far)")["well"], true);
   heard["chat"] = {.count = 7, .problem = "few are written there"};
-  EXPECT_EQ(finds("no request is heard: few are written there")["well"], false);
+  EXPECT_EQ(finds("does not arrive: few are written there")["well"], false);
 }
 
 TEST_F(Doctor, ANumberThatAProbeDoesNotFindIsNamed) {
@@ -87,9 +87,9 @@ TEST_F(Doctor, OfTheQuestionsThatWentThroughItTellsTheMark) {
 }
 
 TEST_F(Doctor, WithoutARouteNobodyIsTold) {
-  EXPECT_EQ(finds("people are told by oncall")["well"], true);
+  EXPECT_EQ(finds("alerts go to oncall")["well"], true);
   state.spec.route.receiver.clear();
-  EXPECT_EQ(finds("nobody is told")["well"], false);
+  EXPECT_EQ(finds("nobody is alerted")["well"], false);
 }
 
 }  // namespace doctor_test

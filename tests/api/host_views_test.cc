@@ -52,7 +52,7 @@ TEST_F(HostViews, EachMemberShowsTheGpusAndOnlyTheirHostHasLiveNumbers) {
   EXPECT_EQ(dump(view_at("gpu1")["gpus"]),
             R"([{"index":3,"host":"gpu2","uuid":"GPU-abc","name":"H100","faulty":false}])");
   EXPECT_TRUE(view_at("gpu1")["fault"].is_null());
-  EXPECT_TRUE(dump(view_at("gpu1")["says"]["for"]).contains("gpu, system: well"));
+  EXPECT_TRUE(dump(view_at("gpu1")["says"]["for"]).contains("gpu, system: passes"));
 }
 
 TEST_F(HostViews, AFaultOutlastsItsHost) {

@@ -96,13 +96,15 @@ export function incidentsView({ fleet }) {
       leftOut(fleet.incidents, fleet.incidents_kept, 'fettle incidents'))];
 }
 
-function incidentSide(app, { runs, votes, lessons }) {
+function incidentSide(app, { runs, votes, lessons, earlier_faults: earlier = [] }) {
   const run = (id) => {
     const known = app.fleet.runs.find((one) => one.id === id);
     return known ? runCard(app, known) : card(`Run ${id}`, link('runs', id, 'Show its steps'));
   };
   return [
     [...runs].reverse().map(run),
+    earlier.length > 0 && card('Earlier faults', null, h('ul.list', earlier.map((one) =>
+      h('li', prose(one.reason), h('small', time(one.began_at), ' to ', time(one.ended_at)))))),
     votes.length > 0 && !isSingleHost(app.fleet) &&
       card('Votes at detection', null, h('ul.list', votes.map((vote) =>
         h('li.row', h('b.grow', vote.observer), muted(plain(vote.outcome)), badge(vote.opinion))))),

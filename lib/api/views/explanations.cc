@@ -13,44 +13,45 @@ namespace fettle::api {
 namespace {
 
 struct RuleMeaning {
-  core::Rule rule;
+  std::string_view rule;  // as to_string(Rule) names it
   std::string_view text;
 };
 
 constexpr auto kRuleMeanings = std::to_array<RuleMeaning>({
-    {core::Rule::Approval, "an operator must approve the run"},
-    {core::Rule::Breaker, "a playbook that fails on several nodes is suspended"},
-    {core::Rule::Busy, "a node that may only be busy is not repaired"},
-    {core::Rule::Concurrency, "`concurrency` limits a playbook's simultaneous runs"},
-    {core::Rule::CrashedTogether, "no standby takes over while a request may be crashing servers"},
-    {core::Rule::Failback, "with `failback: manual`, an operator restores a repaired node"},
-    {core::Rule::FailedBefore, "a playbook that failed backs off before it retries"},
-    {core::Rule::Freeze, "a freeze stops all actions"},
-    {core::Rule::HoldDown, "a node that failed again must first stay healthy for a while"},
-    {core::Rule::InDoubt, "only an operator repeats a program that may already have run"},
-    {core::Rule::LastAnswers, "running requests get time to finish before a restart"},
-    {core::Rule::LastNode, "the last node of a service stays in traffic"},
-    {core::Rule::Maintenance, "nothing is repaired in a maintenance window"},
-    {core::Rule::MaxIsolated, "`max_isolated` limits how many nodes are out of traffic"},
-    {core::Rule::MinHealthy, "`min_healthy` nodes stay in traffic"},
-    {core::Rule::MostAreLate, "while most nodes time out, Fettle waits for all their verdicts"},
-    {core::Rule::NeverAnswered, "a node that was never healthy may be misconfigured"},
-    {core::Rule::NoDirector, "responding nodes are left alone while no load balancer is reachable"},
-    {core::Rule::NoService, "the node's service is not in the spec"},
-    {core::Rule::OneAtATime, "after a mass failure, nodes are repaired one at a time"},
-    {core::Rule::OneSilentNode, "beyond the limits, unresponsive nodes leave traffic one by one"},
-    {core::Rule::OnlyHealthy, "only a healthy node returns to traffic"},
-    {core::Rule::Panic, "repairs pause when most nodes of a service fail at once"},
-    {core::Rule::Person, "Fettle does not overrule an operator"},
-    {core::Rule::Stale, "an outdated verdict allows no action"},
-    {core::Rule::StandbyFirst, "a node that still responds leaves once its standby serves"},
-    {core::Rule::Throttle, "`throttle` limits how often a playbook runs"},
-    {core::Rule::DivertLimit, "only a part of a service may be diverted"},
+    {"approval", "an operator must approve the run"},
+    {"back_off", "Fettle waits longer before each further restart"},
+    {"breaker", "a playbook that fails on several nodes is suspended"},
+    {"busy", "a node that may only be busy is not repaired"},
+    {"concurrency", "`concurrency` limits a playbook's simultaneous runs"},
+    {"crashed_together", "no standby takes over while a request may be crashing servers"},
+    {"failback", "with `failback: manual`, an operator restores a repaired node"},
+    {"failed_before", "a playbook that failed backs off before it retries"},
+    {"freeze", "a freeze stops all actions"},
+    {"hold_down", "a node that failed again must first stay healthy for a while"},
+    {"in_doubt", "only an operator repeats a program that may already have run"},
+    {"last_answers", "running requests get time to finish before a restart"},
+    {"last_node", "the last node of a service stays in traffic"},
+    {"maintenance", "nothing is repaired in a maintenance window"},
+    {"max_isolated", "`max_isolated` limits how many nodes are out of traffic"},
+    {"min_healthy", "`min_healthy` nodes stay in traffic"},
+    {"most_are_late", "while most nodes time out, Fettle waits for all their verdicts"},
+    {"never_answered", "a node that was never healthy may be misconfigured"},
+    {"no_director", "responding nodes are left alone while no load balancer is reachable"},
+    {"no_service", "the node's service is not in the spec"},
+    {"one_at_a_time", "after a mass failure, nodes are repaired one at a time"},
+    {"one_silent_node", "beyond the limits, unresponsive nodes leave traffic one by one"},
+    {"only_healthy", "only a healthy node returns to traffic"},
+    {"panic", "repairs pause when most nodes of a service fail at once"},
+    {"person", "Fettle does not overrule an operator"},
+    {"stale", "an outdated verdict allows no action"},
+    {"standby_first", "a node that still responds leaves once its standby serves"},
+    {"throttle", "`throttle` limits how often a playbook runs"},
+    {"divert_limit", "only a part of a service may be diverted"},
 });
 
 /// An incident keeps a hold as `to_string(Hold)`, which begins with the rule's name.
-bool was_blocked_by(const core::Incident& incident, core::Rule rule) {
-  const std::string start = to_string(core::Hold{.rule = rule, .reason = ""});
+bool was_blocked_by(const core::Incident& incident, std::string_view rule) {
+  const std::string start = std::string(rule) + ": ";
   const auto names_it = [&](const std::string& hold) { return hold.starts_with(start); };
   return std::ranges::any_of(incident.blocked_by, names_it) ||
          std::ranges::any_of(incident.timeline, names_it, &core::TimelineEntry::reason);
@@ -78,7 +79,8 @@ nlohmann::ordered_json next_act_view(const core::State& state, const std::string
 }
 
 std::string meaning_of(core::Rule rule) {
-  const auto* found = std::ranges::find(kRuleMeanings, rule, &RuleMeaning::rule);
+  const std::string name = to_string(rule);
+  const auto* found = std::ranges::find(kRuleMeanings, std::string_view(name), &RuleMeaning::rule);
   return found == kRuleMeanings.end() ? "" : std::string(found->text);
 }
 
@@ -86,7 +88,7 @@ void add_explanations(nlohmann::ordered_json& view, const core::State& state,
                       const core::Incident& incident) {
   view["rules"] = nlohmann::ordered_json::object();
   for (const auto& [rule, text] : kRuleMeanings) {
-    if (was_blocked_by(incident, rule)) view["rules"][to_string(rule)] = text;
+    if (was_blocked_by(incident, rule)) view["rules"][std::string(rule)] = text;
   }
   view["single_host"] = is_single_host(state);
   if (!state.nodes.contains(incident.node)) return;

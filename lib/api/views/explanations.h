@@ -5,6 +5,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 
+#include "core/state/hold.h"
 #include "core/state/state.h"
 
 namespace fettle::api {

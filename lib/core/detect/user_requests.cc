@@ -149,7 +149,7 @@ std::map<std::string, Losses> UserRequests::losses(Time now) {
 
 UsersSay UserRequests::say(const std::string& node, Time at) const {
   const auto server = servers_.find(node);
-  if (server == servers_.end()) return {.why = "the director has no part in its traffic"};
+  if (server == servers_.end()) return {.why = "the load balancer has no part in its traffic"};
   UsersSay users = judge_.say(server->second, at);
   // While the log is silent, the counters can still show that the node is worse than its peers.
   const bool speaks_for = users.outcome == Outcome::Pass || users.outcome == Outcome::Nothing;

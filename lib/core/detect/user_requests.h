@@ -99,7 +99,7 @@ class UserRequests {
   std::uint64_t heard_ = 0;
   bool logged_ = false;  // each request is heard of
   bool deaf_ = false;
-  std::string unheard_ = "the director was not looked at yet";
+  std::string unheard_ = "the load balancer has not been polled yet";
 };
 
 }  // namespace fettle::core

@@ -65,7 +65,7 @@ void about_people(const State& state, const Incident& incident, Lessons& lessons
   if (after < kAnsweredLateMs) return;
   lessons.push_back(
       "It took " + std::to_string(after / 60'000) +
-      " minutes until somebody answered the page: `escalate` at `route` tells others");
+      " minutes until somebody acknowledged the alert: `escalate` at `route` notifies others");
 }
 
 /// What held Fettle back, each rule once.

@@ -15,6 +15,7 @@
 #include "core/repair/limits.h"
 #include "core/repair/restarts.h"
 #include "core/state/planned_facts.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -146,7 +147,7 @@ std::string why_no_drill(const State& state, const DrillSpec& drill, const std::
   }
   if (std::string why = not_well(state, service); !why.empty()) return why;
   if (const std::string host = blind_director(state, service); !host.empty()) {
-    return "the director on " + host + " cannot be asked";
+    return "the " + balancer_word(state) + " on " + host + " cannot be asked";
   }
   const auto active = std::ranges::count_if(service.nodes, [&](const NodeSpec& spec) {
     return is_active(spec, state.nodes.at(spec.name));

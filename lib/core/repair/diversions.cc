@@ -131,11 +131,12 @@ void begin_diversion(Applying& ap, const ServiceSpec& service, const std::string
   if (one.began.ns == 0) one.began = ap.state.now;
   one.alert_at = one.began + (fails ? kDivertedAlertAfter : hang_after);
   one.forget_at = kNever;
+  const bool alone = ap.state.members.size() == 1;
+  const std::string witness = alone ? "" : " (witness: " + *one.witnesses.begin() + ")";
   announce(ap, name,
            {.kind = one.observed ? "node.would_divert" : "node.diverted",
             .value = std::string(to_string(one.cause)),
-            .reason = std::string(in_plain_words(one.cause)) +
-                      " (witness: " + *one.witnesses.begin() + ")"});
+            .reason = std::string(in_plain_words(one.cause)) + witness});
 }
 
 void end_diversion(Applying& ap, const std::string& name, Diversion& one, std::string reason) {

@@ -19,6 +19,7 @@
 #include "core/repair/spec_files.h"
 #include "core/repair/traffic.h"
 #include "core/state/planned_facts.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -70,11 +71,12 @@ void adopt(Applying& ap, const std::string& name, const std::string& host,
     close_trouble(ap, about_restart(host, name), "a person decided on " + name + " at " + host);
   }
   if (admin == Admin::InService) undo_elsewhere(ap, node, host);
-  const std::string where = " at the director on " + host;
+  const std::string where = " at the " + balancer_word(ap.state) + " on " + host;
   const std::string why =
-      server.disabled
-          ? "external: " + name + " is `disabled` in the file of the director on " + host
-          : "external: a person set " + name + " to " + std::string(to_string(now)) + where;
+      server.disabled ? "external: " + name + " is `disabled` in the file of the " +
+                            balancer_word(ap.state) + " on " + host
+                      : worded(ap.state, "external: a person set ", "external: an operator set ") +
+                            name + " to " + std::string(to_string(now)) + where;
   cancel_runs_of(ap, name, why);
   is_peoples(ap.state, name);
   if (admin == Admin::InService) node.role = NodeRole::Active;  // also a standby
@@ -145,7 +147,8 @@ bool stays_in_traffic(Applying& ap, const std::string& name, const std::string& 
   const auto is_ready = [](const auto& held) { return held.second.set == ServerAdmin::Ready; };
   if (std::ranges::all_of(node.holds, is_ready)) {
     set_admin(ap, name, Admin::InService, Owner::Nobody,
-              "external: the director on " + host + " has " + name + " in its traffic");
+              "external: the " + balancer_word(ap.state) + " on " + host + " has " + name +
+                  " in its traffic");
   }
   return true;
 }

@@ -14,6 +14,7 @@
 #include "core/repair/maintenance.h"
 #include "core/repair/parts.h"
 #include "core/state/run_facts.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -100,10 +101,12 @@ Hold too_many_out(const ServiceSpec& service, const Census::Others& others) {
               : others.who + " is out of traffic already, and at most " + most + " may be"};
 }
 
-Hold never_answered(const std::string& name) {
-  return {Rule::NeverAnswered, name +
-                                   " was never well since Fettle watches it like that, and no "
-                                   "request has failed there: the spec may be wrong"};
+Hold never_answered(const State& state, const std::string& name) {
+  return {Rule::NeverAnswered,
+          name +
+              worded(state, " was never well since Fettle watches it like that",
+                     " has never been healthy with this address and these probes") +
+              ", and no request has failed there: the spec may be wrong"};
 }
 
 /// It answers, and not as the spec wants it. That may be the spec's mistake until it was well once.
@@ -119,7 +122,8 @@ bool is_mistrusted(const State& state, const std::string& name, const NodeState&
 /// Of a node that may still answer: its answers are capacity.
 void guard_capacity(const State& state, const ServiceSpec& service, const std::string& name,
                     const Census::Others& others, std::vector<Hold>& holds) {
-  if (is_mistrusted(state, name, state.nodes.at(name))) holds.push_back(never_answered(name));
+  if (is_mistrusted(state, name, state.nodes.at(name)))
+    holds.push_back(never_answered(state, name));
   if (others.able == 0 && !FETTLE_MUTANT(core_last_node_isolated)) {
     holds.push_back({Rule::LastNode, name + " is the last node in service that may answer"});
     return;
@@ -188,7 +192,7 @@ void guard_mistakes(const State& state, const ServiceSpec& service, const std::s
   const bool proof = seen && !FETTLE_MUTANT(core_proof_overlooked);
   const bool silent = standing == Standing::Silent;
   if (!node.proven && !proof && !FETTLE_MUTANT(core_spec_believed_unseen)) {
-    holds.push_back(never_answered(name));
+    holds.push_back(never_answered(state, name));
   }
   if (others.in_service == 0 && !has_backup(state, service) &&
       !FETTLE_MUTANT(core_last_node_isolated)) {

@@ -6,6 +6,7 @@
 #include "core/health/quiet.h"
 #include "core/repair/matching.h"
 #include "core/repair/run_steps.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -87,8 +88,9 @@ std::optional<Hold> approval_hold(const State& state, const PlaybookSpec& playbo
     if (run.node != node || run.playbook != playbook.name) continue;
     if (run.awaits != Awaits::Approval) continue;
     const std::string number = std::to_string(run.id.value);
-    return Hold{Rule::Approval, "run " + number + " (" + playbook.name +
-                                    ") waits for a person: fettle approve " + number};
+    return Hold{Rule::Approval, "run " + number + " (" + playbook.name + ") waits for " +
+                                    worded(state, "a person", "an operator") + ": fettle approve " +
+                                    number};
   }
   return std::nullopt;
 }
@@ -113,7 +115,8 @@ std::optional<Hold> shared_fault_hold(const State& state, const PlaybookSpec& pl
     return std::nullopt;
   }
   return Hold{Rule::Panic, std::to_string(alike) + " of " + std::to_string(active) + " nodes of " +
-                               service->name + " have this fault: look at what they share"};
+                               service->name + " have this fault: " +
+                               worded(state, "look at", "check") + " what they share"};
 }
 
 }  // namespace

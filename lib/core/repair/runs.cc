@@ -25,6 +25,7 @@
 #include "core/repair/traffic.h"
 #include "core/repair/waits.h"
 #include "core/state/run_facts.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -129,7 +130,8 @@ void step_failed(Applying& ap, Run& run, const std::string& reason) {
     keep_outcome(ap.state, run);
     if (run.planned) run.ends_by = ap.state.now + kAskedFor;
     ap.touched.insert(run.service);  // its rollout tells people
-    return tell(ap, run, "run.paused", "waits for a person", reason);
+    return tell(ap, run, "run.paused",
+                worded(ap.state, "waits for a person", "waits for an operator"), reason);
   }
   if (then != OnFailure::Continue) {
     const bool rollback = playbook.on_failure.rollback || then == OnFailure::Rollback;
@@ -307,7 +309,8 @@ void attempt_closed(Applying& ap, Run& run) {
     if (!run.by_person && !was_persons && node == run.node && persons(ap.state, node)) {
       finish_step(ap, run, StepState::Succeeded, end.reason);
       return finish_run(ap, run, RunState::Cancelled,
-                        "external: " + node + " was out already; a person decides");
+                        "external: " + node + " was out already; " +
+                            worded(ap.state, "a person", "an operator") + " decides");
     }
     if (run.cancelling) {  // a late run takes this step back, too
       if (run.ends_by <= ap.state.now) finish_step(ap, run, StepState::Succeeded, end.reason);
@@ -473,7 +476,8 @@ void proceed(Applying& ap, RunId id) {
   if (run.planned) run.ends_by = kNever;
   run.awaits = Awaits::Nothing;
   leave_to_fettle(ap.state, run.node);
-  tell(ap, run, "run.resumed", "a person lets it go on", "");
+  tell(ap, run, "run.resumed", worded(ap.state, "a person lets it go on", "an operator resumed it"),
+       "");
   advance(ap, run);
 }
 

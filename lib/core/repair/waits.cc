@@ -19,6 +19,7 @@
 #include "core/repair/standby.h"
 #include "core/state/planned_facts.h"
 #include "core/state/run_facts.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -207,7 +208,8 @@ Wait health_wait(const State& state, const Run& run) {
   if (in_vain && !is_of_before(state, run)) {  // no time mends that once it is warm
     const Time warm = node.verdict_at + open_rollout(state, run.service)->spec.verify.warm_up;
     return {
-        .reason = "looks whether " + name + " does better once it is warm",
+        .reason = worded(state, "looks whether ", "checks whether ") + name +
+                  " does better once it is warm",
         .late = name + " is " + std::string(to_string(node.verdict)) + " with it: " + node.reason,
         .in_vain = warm <= state.now,
         .again = warm};
@@ -222,7 +224,8 @@ Wait health_wait(const State& state, const Run& run) {
                     (node.reason.empty() ? "" : ": " + node.reason)};
   }
   if (is_of_before(state, run)) {
-    return {.reason = "looks whether " + name + " is healthy after its restart",
+    return {.reason = worded(state, "looks whether ", "checks whether ") + name +
+                      " is healthy after its restart",
             .late = name + " was not seen to be healthy after its restart",
             .again = step.began + kWellFor};
   }
@@ -247,7 +250,7 @@ Wait idle_wait(const State& state, const Run& run) {
   }
   const auto lost = run.planned ? lost_director(state, name) : std::nullopt;
   if (lost && !FETTLE_MUTANT(core_lost_director_is_idle)) {
-    const std::string why = "the director on " + *lost + " cannot be asked";
+    const std::string why = "the " + balancer_word(state) + " on " + *lost + " cannot be asked";
     return {.reason = why, .late = why + ", and may still send requests to " + name};
   }
   if (work_can_begin(state, name)) return {.over = true, .reason = name + " has no request left"};
@@ -341,8 +344,9 @@ Wait passes_wait(const State& state, const Run& run) {
   const std::int64_t count = integer_option(input, "count", 1);
   const std::string what = step.node + " has not passed " + name + " " + std::to_string(count) +
                            (count == 1 ? " time" : " times in a row");
-  Wait wait{.reason = "looks whether " + step.node + " passes " + name,
-            .late = what + " within " + to_string(step.timeout)};
+  Wait wait{
+      .reason = worded(state, "looks whether ", "checks whether ") + step.node + " passes " + name,
+      .late = what + " within " + to_string(step.timeout)};
   const ServiceSpec* service = find_service(state.spec, state.nodes.at(step.node).service);
   if (service == nullptr) return wait;
   const auto probe = std::ranges::find(service->probes, name, &ProbeSpec::name);
@@ -374,7 +378,9 @@ bool stays_as_last(const Run& run, const Hold& hold) {
 std::optional<std::string> why_not_put_back(const State& state, const Run& run,
                                             const std::string& name) {
   const NodeState& node = state.nodes.at(name);
-  if (!run.by_person && kept_out_by_person(node)) return "a person keeps " + name + " out";
+  if (!run.by_person && kept_out_by_person(node)) {
+    return worded(state, "a person keeps ", "an operator keeps ") + name + " out";
+  }
   // A quorum may tell in a moment. A person who puts the node back is told at once why not.
   const bool may_wait = (!run.by_person || run.planned) && !is_bad(node.verdict);
   const auto why = may_wait ? std::nullopt : why_not_restore(state, name);

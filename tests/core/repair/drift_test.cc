@@ -94,7 +94,8 @@ TEST(Drift, APersonsChangeEndsTheRunsOnTheNode) {
   ASSERT_EQ(story.last_run().state, RunState::Running);
   story.sees("m1", "7", {{"a", Ready}, {"b", Ready}});
   EXPECT_EQ(story.last_run().state, RunState::Cancelled);
-  EXPECT_NE(story.last_run().reason.find("external: a person set a to ready"), std::string::npos);
+  EXPECT_TRUE(story.last_run().reason.starts_with("external: "));
+  EXPECT_TRUE(story.last_run().reason.contains(" set a to ready"));
 }
 
 TEST(Drift, ARestartedDirectorIsBroughtBackToTheWantedStateAndTheGapIsTold) {

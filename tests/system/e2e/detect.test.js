@@ -34,8 +34,8 @@ async function requestsAreHeard(stage) {
   );
   const { checks } = JSON.parse(said.slice(said.indexOf('\n')));
   const texts = (well) => checks.filter((check) => check.well === well).map((check) => check.text);
-  assert.ok(texts(true).includes(`a request to ${url} was heard`), said);
-  assert.deepStrictEqual(texts(false), ['nobody is told of faults: the spec has no `route`']);
+  assert.ok(texts(true).includes(`a request to ${url} arrived in the request log`), said);
+  assert.deepStrictEqual(texts(false), ['nobody is alerted of faults: the spec has no `route`']);
 }
 
 test('a sick engine behind a green health path leaves, and returns when it is well', { timeout: 280000 }, () =>

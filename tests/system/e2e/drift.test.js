@@ -44,10 +44,10 @@ test('what a person sets at HAProxy is adopted, and stays', { timeout: 120000 },
     const why = await untilSays(files, ISOLATED_MS, (one) => one.admin === 'in_service', 'why', 'chat-a');
     assert.strictEqual(why.verdict, 'down');
     assert.strictEqual(why.owner, 'person');
-    assert.match(why.blocked_by[0].reason, /a person put it back/);
+    assert.match(why.blocked_by[0].reason, /an operator put it back/);
     const [incident] = (await ask(files, 'incidents')).incidents;
     assert.ok(
-      incident.timeline.some((one) => /external: a person set chat-a to ready/.test(one.reason)),
+      incident.timeline.some((one) => /external: an operator set chat-a to ready/.test(one.reason)),
       'the incident tells it',
     );
 

@@ -112,7 +112,7 @@ test('nginx on a host with systemd', { timeout: 900000, skip: skipWithoutRoot(__
     // The example has no receiver, so the exit code is 1 in any case.
     const heard = () => eventually(async () => assert.match(
       await host.run('sh', '-c', 'fettle doctor --through http://127.0.0.1/v1/models || true'),
-      /ok +a request to \S+ was heard/));
+      /ok +a request to \S+ arrived in the request log/));
 
     await t.test('a node goes out and back', async () => {
       await host.run('fettle', 'isolate', 'chat-a');

@@ -2,6 +2,8 @@
 'use strict';
 
 const assert = require('node:assert/strict');
+const fs = require('node:fs');
+const path = require('node:path');
 const { test } = require('node:test');
 const { setImmediate: turn } = require('node:timers/promises');
 
@@ -123,4 +125,42 @@ test('a GPU shows what is known of it, and never a zero for what is not', async 
     /GPU 3.*Faulty\|–\|–\|71 °C\|–$/);
   const fault = { advice: 'It needs a reboot' };
   assert.match(textOf(gpusCard({ gpus: [gpu], fault, seen_from: 'lb1' })), /page of gpu2.*reboot/);
+});
+
+test('a timeline folds what repeats, and marks the entries of an earlier fault', async () => {
+  const { folded } = await load('model');
+  const timeline = [['incident.opened', 'down'], ['blocked', 'busy: one'],
+    ['node.admin_changed', 'isolated'], ['blocked', 'busy: two'], ['incident.resolved', 'healthy'],
+    ['incident.opened', 'down'], ['blocked', 'busy: three']]
+    .map(([what, reason], i) => ({ at: `t${i}`, what, reason }));
+  const rows = folded({ timeline });
+  assert.deepEqual(rows.map(({ times }) => times), [1, 2, 1, 1, 1, 1]);
+  assert.deepEqual([rows[1].at, rows[1].until, rows[1].reason], ['t1', 't3', 'busy: two']);
+  assert.deepEqual(rows.map(({ earlier }) => earlier), [true, true, true, true, false, false]);
+});
+
+test('the next act names its key, and a node that needs none has no text', async () => {
+  const { nextAct } = await load('model');
+  const next = { what: 'wait', text: 'Fettle restarts it.', key: 'hang_after' };
+  assert.equal(nextAct({ next_act: next }), 'Fettle restarts it. Setting: `hang_after`.');
+  assert.equal(nextAct({ next_act: { ...next, what: 'nothing' } }), '');
+});
+
+test("no sentence of the web UI, the CLI's output or the API's views has a private word", () => {
+  const banned = /\b(directors?|told|looks?|heard|well|people)\b/i;
+  const found = [];
+  let sentences = 0;
+  for (const folder of ['lib/api/page', 'lib/api/views', 'cli/client']) {
+    const place = path.join(__dirname, '../../..', folder);
+    for (const name of fs.readdirSync(place).filter((one) => /\.(js|cc)$/.test(one))) {
+      const code = fs.readFileSync(path.join(place, name), 'utf8').replace(/(^|\s)(\/\/|\/\*\*| \* ).*/gm, '');
+      const literal = name.endsWith('.js') ? /'[^'\n]*'|`[^`\n]*`/g : /"(?:[^"\\\n]|\\.)*"/g;
+      const texts = (code.match(literal) ?? []).map((text) => text.replace(/\$\{[^}]*\}/g, ''))
+        .filter((text) => text.includes(' '));
+      sentences += texts.length;
+      found.push(...texts.filter((text) => banned.test(text)).map((text) => `${name}: ${text}`));
+    }
+  }
+  assert.ok(sentences > 500, `only ${sentences} sentences were read`);
+  assert.deepEqual(found, []);
 });
