@@ -193,7 +193,7 @@ class Traffic final : public Action {
   static ServerAdmin admin_of(const ServerState& state) { return state.server.view.admin; }
   static std::string seen(const ServerState& state) {
     const std::string& why_not = state.server.view.why_not;
-    return std::string(to_string(admin_of(state))) + " (pid " + state.process + ")" +
+    return std::string(to_string(admin_of(state))) + " (instance " + state.process + ")" +
            (why_not.empty() ? "" : ", but the load balancer does not send there yet: " + why_not);
   }
   core::Options output(ServerAdmin found, const ServerState& set) const {

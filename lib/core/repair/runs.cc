@@ -130,8 +130,7 @@ void step_failed(Applying& ap, Run& run, const std::string& reason) {
     keep_outcome(ap.state, run);
     if (run.planned) run.ends_by = ap.state.now + kAskedFor;
     ap.touched.insert(run.service);  // its rollout tells people
-    return tell(ap, run, "run.paused",
-                worded(ap.state, "waits for a person", "waits for an operator"), reason);
+    return tell(ap, run, "run.paused", "waits for a person", reason);
   }
   if (then != OnFailure::Continue) {
     const bool rollback = playbook.on_failure.rollback || then == OnFailure::Rollback;
@@ -476,8 +475,7 @@ void proceed(Applying& ap, RunId id) {
   if (run.planned) run.ends_by = kNever;
   run.awaits = Awaits::Nothing;
   leave_to_fettle(ap.state, run.node);
-  tell(ap, run, "run.resumed", worded(ap.state, "a person lets it go on", "an operator resumed it"),
-       "");
+  tell(ap, run, "run.resumed", "a person lets it go on", "");
   advance(ap, run);
 }
 
