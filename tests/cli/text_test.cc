@@ -70,7 +70,7 @@ TEST(CliText, WhyNamesTheContainerTheNextActAndItsKey) {
   ordered_json why = api::why_view(single_host(), "chat-a");
   why["next_act"] = a_restart();
   why["would"] = nullptr;
-  why["runs"] = why["blocked_by"] = ordered_json::array();
+  for (const char* list : {"runs", "blocked_by", "others", "unmet"}) why[list].clear();
   const std::string text = printed(print_why, why);
   EXPECT_TRUE(text.contains("runs as:  container llm2 on gpu1\n")) << text;
   EXPECT_TRUE(text.contains("next:     It is restarted. Setting: `hang_after`.\n")) << text;
