@@ -22,6 +22,12 @@ std::string subject_of(const ordered_json& incident) {
   return cell(incident["service"]) + (incident["node"] == "" ? "" : "/" + cell(incident["node"]));
 }
 
+std::string state_of(const ordered_json& incident) {
+  if (!incident["resolved_at"].is_null()) return "resolved";
+  const ordered_json& acknowledged = incident["acknowledged"];
+  return acknowledged.is_null() ? "open" : "open, acknowledged by " + cell(acknowledged["by"]);
+}
+
 void print_votes(const ordered_json& votes) {
   Table table({"OBSERVER", "OPINION", "OUTCOME", "AGE"});
   for (const ordered_json& vote : votes) {
@@ -47,16 +53,11 @@ std::string times_of(const ordered_json& incident) {
 void print_incidents(const ordered_json& answer) {
   Table table({"ID", "NODE", "VERDICT", "DETECTED", "MTTD", "MTTR", "STATE", "REASON"});
   for (const ordered_json& one : answer["incidents"]) {
-    const bool open = one["resolved_at"].is_null();
     // The reason of a record of diversions says it already.
     const std::string would = one["node"] == "" ? "" : would_have_been(one);
     table.row({cell(one["id"]), subject_of(one), coloured(cell(one["verdict"])),
                time_cell(one["detected_at"]), duration_cell(one["mttd_ms"]),
-               duration_cell(one["mttr_ms"]),
-               !open ? "resolved"
-               : one["acknowledged"].is_null()
-                   ? "open"
-                   : "open, acknowledged by " + cell(one["acknowledged"]["by"]),
+               duration_cell(one["mttr_ms"]), state_of(one),
                cell(one["reason"]) + (would.empty() ? "" : "; would have been " + would)});
   }
   table.print();
