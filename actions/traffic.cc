@@ -181,7 +181,7 @@ class Traffic final : public Action {
     const bool another = pid == found.process && !set.empty() && set != to_string(admin);
     if (another && !found.server.view.steered) {
       return answer(
-          failed("external: a person set it to " + seen(found) + ", Fettle had set " + set));
+          failed("external: an operator set it to " + seen(found) + ", Fettle had set " + set));
     }
     change(ServerAdmin::Ready, found);
   }
@@ -193,8 +193,8 @@ class Traffic final : public Action {
   static ServerAdmin admin_of(const ServerState& state) { return state.server.view.admin; }
   static std::string seen(const ServerState& state) {
     const std::string& why_not = state.server.view.why_not;
-    return std::string(to_string(admin_of(state))) + " (pid " + state.process + ")" +
-           (why_not.empty() ? "" : ", but the director does not send there yet: " + why_not);
+    return std::string(to_string(admin_of(state))) + " (instance " + state.process + ")" +
+           (why_not.empty() ? "" : ", but the load balancer does not send there yet: " + why_not);
   }
   core::Options output(ServerAdmin found, const ServerState& set) const {
     core::Options output{{"pid", set.process},

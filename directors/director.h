@@ -26,7 +26,7 @@ namespace fettle::directors {
 
 using core::ServerAdmin;
 
-/// How ServerView::why_not ends if only the weight keeps requests away.
+/// ServerView::why_not, if only the weight keeps requests away.
 inline constexpr std::string_view kWeightIsZero = "its weight is 0";
 
 /// What a director holds, of all its servers.
@@ -106,7 +106,7 @@ class Director {
  protected:
   /// Where it looks for servers, for people: `HAProxy has no server a in be_chat`.
   virtual std::string has_no(const std::string& server) const {
-    return "the director has no server " + server;
+    return "the load balancer has no server " + server;
   }
 };
 

@@ -1,0 +1,104 @@
+#include "api/views/explanations.h"
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+#include <string_view>
+
+#include "core/model/container_name.h"
+#include "core/repair/next/next_act.h"
+#include "core/state/hold.h"
+
+namespace fettle::api {
+namespace {
+
+struct RuleMeaning {
+  std::string_view rule;  // as to_string(Rule) names it
+  std::string_view text;
+};
+
+constexpr auto kRuleMeanings = std::to_array<RuleMeaning>({
+    {"approval", "an operator must approve the run"},
+    {"back_off", "Fettle waits longer before each further restart"},
+    {"breaker", "a playbook that fails on several nodes is suspended"},
+    {"busy", "a node that may only be busy is not repaired"},
+    {"concurrency", "`concurrency` limits a playbook's simultaneous runs"},
+    {"crashed_together", "no standby takes over while a request may be crashing servers"},
+    {"failback", "with `failback: manual`, an operator restores a repaired node"},
+    {"failed_before", "a playbook that failed backs off before it retries"},
+    {"freeze", "a freeze stops all actions"},
+    {"hold_down", "a node that failed again must first stay healthy for a while"},
+    {"in_doubt", "only an operator repeats a program that may already have run"},
+    {"last_answers", "running requests get time to finish before a restart"},
+    {"last_node", "the last node of a service stays in traffic"},
+    {"maintenance", "nothing is repaired in a maintenance window"},
+    {"max_isolated", "`max_isolated` limits how many nodes are out of traffic"},
+    {"min_healthy", "`min_healthy` nodes stay in traffic"},
+    {"most_are_late", "while most nodes time out, Fettle waits for all their verdicts"},
+    {"never_answered", "a node that was never healthy may be misconfigured"},
+    {"no_director", "responding nodes are left alone while no load balancer is reachable"},
+    {"no_service", "the node's service is not in the spec"},
+    {"one_at_a_time", "after a mass failure, nodes are repaired one at a time"},
+    {"one_silent_node", "beyond the limits, unresponsive nodes leave traffic one by one"},
+    {"only_healthy", "only a healthy node returns to traffic"},
+    {"panic", "repairs pause when most nodes of a service fail at once"},
+    {"person", "Fettle does not overrule an operator"},
+    {"stale", "an outdated verdict allows no action"},
+    {"standby_first", "a node that still responds leaves once its standby serves"},
+    {"throttle", "`throttle` limits how often a playbook runs"},
+    {"divert_limit", "only a part of a service may be diverted"},
+});
+
+/// An incident keeps a hold as `to_string(Hold)`, which begins with the rule's name.
+bool was_blocked_by(const core::Incident& incident, std::string_view rule) {
+  const std::string start = std::string(rule) + ": ";
+  const auto names_it = [&](const std::string& hold) { return hold.starts_with(start); };
+  return std::ranges::any_of(incident.blocked_by, names_it) ||
+         std::ranges::any_of(incident.timeline, names_it, &core::TimelineEntry::reason);
+}
+
+}  // namespace
+
+void add_unit(nlohmann::ordered_json& view, const std::string& unit) {
+  view["unit"] = core::is_container(unit) ? "" : unit;
+  view["container"] = core::container_of(unit);
+}
+
+nlohmann::ordered_json wall_time_view(const core::State& state, core::Time at) {
+  if (at == core::kNever) return nullptr;
+  return to_string(
+      core::WallTime{state.wall.ms + ((at - state.now) / std::chrono::milliseconds(1))});
+}
+
+nlohmann::ordered_json next_act_view(const core::State& state, const std::string& node) {
+  const core::NextAct next = core::next_act(state, node);
+  return {{"what", to_string(next.what)},
+          {"at", wall_time_view(state, next.at)},
+          {"text", next.text},
+          {"key", next.key}};
+}
+
+std::string meaning_of(core::Rule rule) {
+  const std::string name = to_string(rule);
+  const auto* found = std::ranges::find(kRuleMeanings, std::string_view(name), &RuleMeaning::rule);
+  return found == kRuleMeanings.end() ? "" : std::string(found->text);
+}
+
+void add_explanations(nlohmann::ordered_json& view, const core::State& state,
+                      const core::Incident& incident) {
+  view["rules"] = nlohmann::ordered_json::object();
+  for (const auto& [rule, text] : kRuleMeanings) {
+    if (was_blocked_by(incident, rule)) view["rules"][std::string(rule)] = text;
+  }
+  view["single_host"] = is_single_host(state);
+  if (!state.nodes.contains(incident.node)) return;
+  const core::NodeSpec* spec = core::spec_of(state, incident.node);
+  if (spec == nullptr) return;
+  view["host"] = spec->host;
+  add_unit(view, spec->unit);
+  if (!incident.resolved_at) view["next_act"] = next_act_view(state, incident.node);
+}
+
+bool is_single_host(const core::State& state) { return state.members.size() == 1; }
+
+}  // namespace fettle::api
