@@ -203,7 +203,7 @@ void Completion::wrote(const std::string& text, core::Duration since) {
   if (!first_) first_ = since;
   last_token_ = since;
   ++tokens_;
-  text_ = beginning(text_ + text, kTextMax);
+  text_ = beginning(text_ + text, text_max_);
 }
 
 std::optional<Completion::Result> Completion::error(int status) const {

@@ -25,6 +25,8 @@ class Completion {
 
   /// The next bytes of the answer, so long after the question. False: it is too large.
   bool take(std::string_view bytes, core::Duration since);
+  /// Before take(): keeps so much more text, so that judge() can remove a long repeated question.
+  void allow_echo(std::size_t bytes) { text_max_ = kTextMax + bytes; }
   /// The same for an answer that is one JSON text and no completion, for error().
   void take_whole(std::string_view body) { piece(body, {}); }
 
@@ -43,7 +45,7 @@ class Completion {
   std::optional<Result> error(int status) const;
   /// Of an error in the answer; 0: none.
   int error_code() const { return error_code_; }
-  /// Its first kTextMax bytes.
+  /// Its first kTextMax bytes, and those of allow_echo().
   const std::string& text() const { return text_; }
   /// False for a classifier's labels, which may be alike.
   bool is_prose() const { return !labels_; }
@@ -66,6 +68,7 @@ class Completion {
   bool one_text_ = false;
 
   std::string text_;
+  std::size_t text_max_ = kTextMax;
   std::string model_;
   std::string error_;  // that it reports in the middle of an answer
   int error_code_ = 0;

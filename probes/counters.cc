@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <iterator>
 #include <limits>
 #include <utility>
 
@@ -68,6 +69,7 @@ void Counters::line(std::string_view text) {
   const bool readable = core::take_labels(text, labels);
   const double value =
       readable && whole ? number_in(text) : std::numeric_limits<double>::quiet_NaN();
+  if (first->second.what == kBuckets && std::next(first) == last) return bucket(labels, value);
   const std::string rank = rank_of(labels);
   const bool ranked = !rank.empty() && ranks_.size() <= kRanksMax;
   for (auto one = first; one != last; ++one) {
@@ -76,6 +78,27 @@ void Counters::line(std::string_view text) {
     if (meant || !readable) found_[one->second.what] += value;
     if (meant && ranked) ranks_[rank][one->second.what] += value;
   }
+}
+
+void Counters::bucket(const core::Texts& labels, double count) {
+  const auto label = labels.find("le");
+  const std::string text = label == labels.end() ? "" : label->second;
+  const double bound = text == "+Inf" ? std::numeric_limits<double>::infinity() : number_in(text);
+  if (std::isnan(bound) || !std::isfinite(count) || buckets_.size() == kBucketsMax) {
+    buckets_unreadable_ = true;
+    return;
+  }
+  buckets_[bound] += count;
+}
+
+std::optional<double> Counters::exceeded() const {
+  if (buckets_unreadable_ || buckets_.empty()) return std::nullopt;
+  const double all = buckets_.rbegin()->second;
+  double highest = 0;
+  for (const auto& [bound, count] : buckets_) {
+    if (count < all) highest = std::max(highest, bound);
+  }
+  return highest;
 }
 
 std::map<std::string, double> Counters::found() {

@@ -234,7 +234,8 @@ class InferenceProbe final : public Probe {
       return pose("Describe a town by the sea.",
                   std::max(spec_.max_tokens, std::int64_t{kConfirmationTokens}));
     }
-    ++way_ < ways_.size() ? pose(spec_.prompt, spec_.max_tokens) : pass();
+    const bool asks_more = ++way_ < ways_.size() && !node_.hints().paused;
+    asks_more ? pose(spec_.prompt, spec_.max_tokens) : pass();
   }
 
   /// A server may hide a model's reasoning, so no text is a fault only of a model that usually has

@@ -22,6 +22,8 @@ class MetricsPage {
 
   /// Ends the look, or has `judge` end it.
   void look(core::Duration timeout, Probe::Done done, Judge judge);
+  /// Counters::exceeded() of the page that is being judged.
+  std::optional<double> exceeded() const { return counters_->exceeded(); }
   /// Ends the look.
   void answer(core::Outcome outcome, const std::string& detail, core::Values readings = {}) {
     asker_.look().answer(outcome, detail, std::move(readings));

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -48,6 +49,8 @@ struct NodeRecord {
   core::CpuFallback cpu_fallback;  // of an Ollama
   /// Grows with each sign that the node may have restarted, or loaded its model anew.
   std::uint32_t interruptions = 0;
+  /// By its metrics, the engine has served a longer prompt than this. Nothing: they do not tell.
+  std::optional<std::int64_t> prompt_tokens;
 };
 
 class ServiceMemory {

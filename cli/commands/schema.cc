@@ -152,6 +152,7 @@ class Writer {
     spec = core::typed(std::move(spec), member);
     ordered_json schema = of_key(spec);
     if (!spec.required && !spec.list) add_default(schema, spec, core::option_of(member));
+    if (!spec.default_text.empty()) schema["default"] = spec.default_text;
     properties[spec.name] = std::move(schema);
     if (spec.required) required.push_back(spec.name);
   }

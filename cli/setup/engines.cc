@@ -52,6 +52,10 @@ bool is_llamacpp(const Answers& answers) {
          (body.contains("\"Loading model\"") && body.contains("\"unavailable_error\""));
 }
 
+bool is_litellm(const Answers& answers) {
+  return body_of(answers, kLiteLlmHealth).contains("I'm alive");
+}
+
 /// The engine and the evidence. Triton comes first: it may show the counters of a vLLM inside it.
 std::pair<std::string, std::string> engine_of(const Answers& answers) {
   static constexpr std::array<std::pair<const char*, const char*>, 5> kCounters{
@@ -121,7 +125,9 @@ bool may_ask_metrics(const Answers& answers) {
 bool is_asked(const std::string& path, const Answers& answers) {
   if (path == "/metrics") return may_ask_metrics(answers);
   // SGLang's /health generates a token.
-  if (path == "/health") return has({"", "generic"}, engine_of(answers).first);
+  if (path == "/health" || path == kLiteLlmHealth) {
+    return has({"", "generic"}, engine_of(answers).first) && !is_litellm(answers);
+  }
   // A key may guard the inference paths alone. A GET there computes nothing.
   if (path == "/v1/chat/completions") return has({"tgi", "generic"}, engine_of(answers).first);
   return true;
@@ -147,6 +153,7 @@ Identity identify(const Answers& answers) {
   identity.lacks_metrics = models.lacks_metrics || lacks_metrics(answers, identity.engine);
   const int listed = status_of(answers, "/v1/models");
   identity.lacks_health = listed == kOk && status_of(answers, "/health") == kNotFound;
+  identity.is_litellm = is_litellm(answers);
   return identity;
 }
 

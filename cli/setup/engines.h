@@ -8,10 +8,13 @@
 
 namespace fettle::cli::setup {
 
+/// LiteLLM's /health sends a request to each of its models, paid ones too. This path does not.
+inline constexpr const char* kLiteLlmHealth = "/health/liveliness";
+
 /// A server gets a GET for these paths, in this order, as far as `is_asked` allows.
-inline constexpr std::array kQuestions{
-    "/v1/models", "/props",          "/metrics", "/api/version",
-    "/info",      "/v2/health/live", "/health",  "/v1/chat/completions"};
+inline constexpr std::array kQuestions{"/v1/models",   "/props",  "/metrics",
+                                       "/api/version", "/info",   "/v2/health/live",
+                                       kLiteLlmHealth, "/health", "/v1/chat/completions"};
 
 struct Answer {
   int status = 0;
@@ -33,7 +36,8 @@ struct Identity {
   std::string evidence;  // for the engine, as a clause: "/metrics has its counters"
   std::string model;     // empty: not known, or the engine has no fixed one
   bool needs_key = false;
-  bool lacks_health = false;   // it lists models, and has no /health
+  bool lacks_health = false;  // it lists models, and has no /health
+  bool is_litellm = false;
   std::string refusal;         // why it needs a key: "status 401 at /props"
   bool hidden_by_key = false;  // it refuses requests as engines do, and does not tell which it is
   bool lacks_metrics = false;  // its engine's metrics are turned off

@@ -75,6 +75,7 @@ void add_needs(Identity& common, const Identity& one) {
   common.needs_key |= one.needs_key;
   common.hidden_by_key |= one.hidden_by_key;
   common.lacks_health |= one.lacks_health;
+  common.is_litellm |= one.is_litellm;
   common.several_models |= one.several_models;
   if (common.refusal.empty()) common.refusal = one.refusal;
   if (common.key_source.empty()) common.key_source = one.key_source;

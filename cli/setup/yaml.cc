@@ -69,7 +69,10 @@ std::string engine_yaml(const Service& service) {
     text += choice(4, "From /v1/models. Another model is a fault, so edit this before you switch.",
                    "model: {id: " + scalar(is.model) + "}");
   }
-  if (is.engine == "generic" && is.lacks_health) {
+  if (is.engine == "generic" && is.is_litellm) {
+    text += choice(4, "LiteLLM's /health sends a request to each of its models, paid ones too.",
+                   std::string("probes: [{name: live, path: ") + kLiteLlmHealth + "}]");
+  } else if (is.engine == "generic" && is.lacks_health) {
     text += choice(4, "A server has no /health.",
                    "probes: [{name: live, kind: http, path: /v1/models}]");
   }

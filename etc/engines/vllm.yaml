@@ -1,9 +1,9 @@
 # vLLM. Loading a model takes minutes; until then its port is closed. Its /health says little: 200
 # while its engine hangs, sleeps or is paused. If the engine has died it gives 500 (0.10) or 503
 # (newer), and the server exits with 0. The gauges change only when a step has ended.
-# The counters are those of 0.9 and later: 0.9 and 0.10 tell the memory under its old name too
-# (gpu_cache_usage_perc), and both would be added up. 0.10 has no series for `asleep`. Up to 0.16
-# a request may crash an engine that sleeps.
+# Before 0.9.2 the memory has another name, gpu_cache_usage_perc, which the probe reads in its
+# place. The series for `asleep` came with 0.11.1 and miss a pause, so the probe also asks
+# /is_sleeping and /is_paused. Up to 0.16 a request may crash an engine that sleeps.
 version: 1
 engines:
   - name: vllm

@@ -68,6 +68,7 @@ Choices choices_in(const json& page) {
 std::optional<Generated> read_generated(std::string_view body, const std::string& prompt) {
   constexpr int kOk = 200;
   Completion completion;
+  completion.allow_echo(prompt.size());
   if (!completion.take(body, {})) return std::nullopt;
   const core::Outcome outcome = completion.judge(kOk, prompt).outcome;
   if (outcome != core::Outcome::Pass && outcome != core::Outcome::Nonsense) return std::nullopt;

@@ -5,6 +5,8 @@
 #include "probes/canary/result_check.h"
 
 #include <algorithm>
+#include <limits>
+#include <optional>
 #include <utility>
 
 #include "base/bytes.h"
@@ -85,6 +87,7 @@ void ResultCheck::follow_hints() {
 
 void ResultCheck::post(const std::string& prompt, std::int64_t max_tokens, bool logprobs,
                        Responded responded) {
+  if (node_.hints().paused) return end();
   Question question = routes_[compared().way / 2];
   question.prompt = prompt;
   question.max_tokens = max_tokens;
@@ -175,6 +178,7 @@ void ResultCheck::compare() {
   last.erred = false;
   last.done = comparison.finding != core::Comparison::Finding::Unsteady;
   last.obstacle = last.done ? "" : "they differ each time";
+  if (!last.done) return end();
   last.found = std::move(comparison.report);
   if (last.found.differs) return end();
   last.agreed = load();
@@ -188,6 +192,16 @@ bool ResultCheck::has_room() const {
   return passed_ && passed_->latency <= (2 * fastest_canary_) + kJitter && users.unanswered == 0 &&
          !(choice_.has_one_slot() && users.running > 0) &&
          client_.time_left() > client_.timeout() / 2;
+}
+
+/// Within what the service's first node has borne, and what users have sent if the engines tell it.
+std::int64_t ResultCheck::depth_limit() const {
+  std::optional<std::int64_t> users = node_.record().prompt_tokens;
+  for (const ServiceMemory::Peer& peer : node_.peers()) {
+    users = std::max(users, peer.record->prompt_tokens);
+  }
+  const std::int64_t limit = users.value_or(std::numeric_limits<std::int64_t>::max());
+  return hints_.goes_first ? limit : std::min<std::int64_t>(limit, hints_.cleared_tokens);
 }
 
 void ResultCheck::begin_depth() {
@@ -204,7 +218,7 @@ void ResultCheck::begin_depth() {
   }
   const core::Time now = io::Loop::now();
   const auto question = depth_.next({now, client_.timeout(), choice_.context, reference().recalled,
-                                     hints_.depth_round + rechecks_},
+                                     hints_.depth_round + rechecks_, depth_limit()},
                                     stable_hash(node_.name() + std::to_string(now.ns)));
   if (!question) return end();
   running_ = ResultTest::Depth;
@@ -246,6 +260,7 @@ void ResultCheck::end() {
 /// The deadline or the connection has ended a check.
 void ResultCheck::interrupted(Outcome outcome) {
   if (core::is_death(outcome)) broke_ = running_;
+  if (outcome == Outcome::Timeout) timed_out_ = running_;
   if (running_ == ResultTest::Depth) return depth_.was_too_slow();
   if (core::is_death(outcome)) return;
   compared().obstacle = "the questions take longer than the canary's timeout";
@@ -275,6 +290,9 @@ core::AgreementReport ResultCheck::report() {
     if (!report.result) report.result = reference().own;
     report.recalled = static_cast<std::uint32_t>(depth_.proven());
   }
+  if (depth_.tried() > hints_.cleared_tokens) {
+    report.tried_tokens = static_cast<std::uint32_t>(depth_.tried());
+  }
   return report;
 }
 
@@ -285,7 +303,7 @@ void ResultCheck::judge(Look& look) {
   if (look.agreement.differs || look.agreement.result) look.agreement.generation = generation_;
   if (look.agreement.differs) {
     const bool of_this_model = compared().found.differs || has_depth_fault();
-    if (of_this_model && (hints_.enforced || changed_while_running())) {
+    if (of_this_model && !hints_.only_warns && (hints_.enforced || changed_while_running())) {
       look.outcome = Outcome::Differs;
     }
     look.detail = beginning(look.agreement.text, kDetailBytesMax);
@@ -309,6 +327,11 @@ Look ResultCheck::conclude(Look look) {
   }
   if (look.outcome == Outcome::Pass && hints_.enabled) judge(look);
   look.agreement.broke = std::exchange(broke_, ResultTest::None);
+  core::UnansweredCheck& unanswered = look.agreement.unanswered;
+  unanswered.check = std::max(look.agreement.broke, std::exchange(timed_out_, ResultTest::None));
+  if (unanswered.check == ResultTest::Depth) {
+    unanswered.tokens = static_cast<std::uint32_t>(depth_.tokens());
+  }
   return look;
 }
 

@@ -67,6 +67,7 @@ class ResultCheck {
   void compare();
 
   bool has_room() const;
+  std::int64_t depth_limit() const;
   void begin_depth();
   void ask_depth(const core::DepthQuestion& question, std::optional<core::DepthCheck::Result> cold);
   void end();
@@ -94,6 +95,7 @@ class ResultCheck {
   std::optional<Look> passed_;
   core::ResultTest running_ = core::ResultTest::None;
   core::ResultTest broke_ = core::ResultTest::None;
+  core::ResultTest timed_out_ = core::ResultTest::None;
   ModelChoice choice_;
   std::vector<Question> routes_;
   core::AgreementHints hints_;

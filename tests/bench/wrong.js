@@ -26,8 +26,9 @@ const USAGE = `usage: ./dev bench wrong [--only CASE[,CASE]] [--runs N] [--paral
   --minutes N       how long a healthy fleet runs (20)
   --output json     the last line of stdout is one JSON object with all figures`;
 const WITHIN_MS = 60000;
-const SETTLE_MS = 30000;
-const DEPTH_SETTLE_MS = 240000; // each observer has seen each node pass the depth check
+const TRIAL_MS = 60000; // one node gets each new check this long before the others
+const SETTLE_MS = TRIAL_MS + 30000;
+const DEPTH_SETTLE_MS = 3 * TRIAL_MS + 240000; // each observer has seen each node pass the depth check
 const STAYS_MS = 45000; // longer than the canary's interval
 const POLL_MS = 500;
 const NAMES_IT = /results differ|recall/;

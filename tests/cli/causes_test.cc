@@ -142,6 +142,14 @@ TEST(SetupHarm, NothingIsAskedThatWakesAModelOrMakesItCompute) {
   EXPECT_FALSE(interview(recorded("sglang")).contains("/health"));
 }
 
+TEST(SetupHarm, LiteLlmGetsTheHealthPathThatCallsNoModel) {
+  const Answers proxy{{"/v1/models", models(entry("hosted", "openai"))},
+                      {"/health/liveliness", {200, R"("I'm alive!")"}}};
+  EXPECT_FALSE(interview(proxy).contains("/health"));
+  const core::ServiceSpec service = service_for(fleet(proxy));
+  EXPECT_EQ(core::text_option(service.probes.at(0).options, "path"), "/health/liveliness");
+}
+
 TEST(SetupModel, AListOfSeveralOrARoutersListIsNotPinned) {
   const auto pinned = [](const std::string& entries) {
     return service_for(fleet({{"/v1/models", models(entries)}})).model.id;

@@ -140,6 +140,19 @@ TEST(CountersText, LabelsChooseLines) {
   EXPECT_EQ(counters.found(), (std::map<std::string, double>{{"errors", 7.0}, {"all", 37.0}}));
 }
 
+TEST(CountersText, AHistogramTellsTheHighestBoundThatWasExceeded) {
+  const auto exceeded = [](const std::string& text) {
+    Counters counters(Wanted{{Counters::kBuckets, {"b"}}});
+    counters.take(text);
+    EXPECT_TRUE(counters.found().empty());
+    return counters.exceeded();
+  };
+  EXPECT_EQ(exceeded("b{le=\"+Inf\"} 3\nb{le=\"1e+03\"} 2\nb{le=\"2000.0\"} 3\n"), 1000.0);
+  EXPECT_EQ(exceeded("b{le=\"10\"} 0\nb{le=\"+Inf\"} 0\n"), 0.0);
+  EXPECT_FALSE(exceeded("other 1\n"));
+  EXPECT_FALSE(exceeded("b{le=\"10\"} NaN\nb{le=\"+Inf\"} 1\n"));
+}
+
 TEST(CountersText, EachRankIsAlsoReadApart) {
   const auto ranks_of = [](const std::string& text) {
     Counters counters(Wanted{{"beat", {"steps"}}});

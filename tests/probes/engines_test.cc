@@ -253,11 +253,64 @@ TEST_F(Vllm, ItsGaugesMissTheRequestsThatComeDuringAHang) {
   }
 }
 
-TEST_F(Vllm, OnlyANewerReleaseTellsInItsMetricsThatItSleeps) {
+TEST_F(Vllm, ItsSleepShowsInItsMetricsOrAtItsOwnPath) {
   EXPECT_EQ(at("paused", "progress").readings.at("asleep"), core::Value(1.0));
-  const Look old = at("sleeping", "progress");
-  EXPECT_EQ(old.outcome, Outcome::Pass);
-  EXPECT_FALSE(old.readings.contains("asleep"));
+  EXPECT_EQ(at("sleeping", "progress").readings.at("asleep"), core::Value(1.0));
+}
+
+class VllmProgress : public CanaryTest {
+ protected:
+  Node& vllm() {
+    options_["heartbeat"] = Lines{"vllm:iteration_tokens_total_count"};
+    options_["kv"] = Lines{"vllm:kv_cache_usage_perc"};
+    options_["asleep"] = Lines{R"(vllm:engine_sleep_state{sleep_state="discard_all"})"};
+    return node("vllm", "ready", "engine");
+  }
+};
+
+TEST_F(VllmProgress, AnOldReleaseHasItsMemoryUnderAnotherName) {
+  Node& one = vllm();
+  one.on("GET /metrics", {200, "vllm:gpu_cache_usage_perc 0.5\n"});
+  EXPECT_EQ(probe(one).readings, (core::Values{{"kv", 0.5}}));
+}
+
+TEST_F(VllmProgress, SleepAtLevelZeroShowsOnlyAsNotAwake) {
+  Node& one = vllm();
+  one.on("GET /metrics", {200,
+                          "vllm:engine_sleep_state{sleep_state=\"awake\"} 0\n"
+                          "vllm:engine_sleep_state{sleep_state=\"discard_all\"} 0\n"});
+  EXPECT_EQ(probe(one).readings, (core::Values{{"asleep", 1.0}}));
+}
+
+TEST_F(VllmProgress, APauseIsSleepUntilTheServerSaysOtherwise) {
+  Node& one = vllm();
+  one.on("GET /is_paused", {200, R"({"is_paused":true})"});
+  EXPECT_TRUE(probe(one).readings.contains("asleep"));
+  one.on("GET /is_paused", {FakeEngine::kSilence});
+  const Look unanswered = probe(one);
+  EXPECT_TRUE(unanswered.readings.contains("asleep") && unanswered.readings.contains("heartbeat"));
+  one.on("GET /is_paused", {200, R"({"is_paused":false})"});
+  EXPECT_FALSE(probe(one).readings.contains("asleep"));
+}
+
+TEST_F(VllmProgress, AServerWithoutThosePathsIsAskedAgainOnlyAfterARestart) {
+  Node& one = vllm();
+  probe(one);
+  probe(one);
+  EXPECT_EQ(one.requests.size(), 4U);
+  context_.memory->interrupt("chat", one.name);
+  probe(one);
+  EXPECT_EQ(one.requests.size(), 7U);
+}
+
+TEST_F(VllmProgress, TheSizesOfItsPromptsOutlastARestart) {
+  Node& one = vllm();
+  const auto record = context_.memory->join("chat", one.name);
+  probe(one);
+  EXPECT_EQ(record->prompt_tokens, 20) << "the longest were between 20 and 50";
+  one.on("GET /metrics", {200, "vllm:request_prompt_tokens_bucket{le=\"+Inf\"} 0\n"});
+  probe(one);
+  EXPECT_EQ(record->prompt_tokens, 20);
 }
 
 TEST_F(Vllm, ADeadEngineFailsTheCanary) {

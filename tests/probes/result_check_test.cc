@@ -224,6 +224,62 @@ TEST_F(ResultCheckTest, ANumberThatHealthyNodesRecallIsMissedInSixDifferentPromp
   EXPECT_EQ(prompts.size(), 6U);
 }
 
+TEST_F(ResultCheckTest, ADifferenceFailsNoCanaryWhereItOnlyWarns) {
+  Node& one = known("llamacpp");
+  one.replay("llamacpp", "logprobs_damaged");
+  agreement_.only_warns = true;
+  ++agreement_.round;
+  EXPECT_TRUE(ends(one, Outcome::Pass, "its results differ"));
+}
+
+TEST_F(ResultCheckTest, ReportsALongPromptThatGetsNoResponse) {
+  options_.clear();
+  Node& one = known("llamacpp");
+  const FakeEngine::Response usual = one.response_to({kCompletions});
+  one.on(kCompletions, [&](const FakeEngine::Request& request) {
+    return request.body.contains('#') ? FakeEngine::Response{FakeEngine::kSilence} : usual;
+  });
+  const Look look = probe(one);
+  EXPECT_EQ(look.outcome, Outcome::Pass);
+  EXPECT_EQ(look.agreement.unanswered.check, core::ResultTest::Depth);
+  EXPECT_EQ(look.agreement.unanswered.tokens, 1024U);
+}
+
+TEST_F(ResultCheckTest, ALongPromptStaysWithinWhatTheFirstNodeHasBorneAndUsersHaveSent) {
+  options_.clear();
+  agreement_.cleared_tokens = 0;
+  Node& one = known("llamacpp");
+  std::uint32_t tried = 0;
+  const auto gets_long_prompt = [&] {
+    one.requests.clear();
+    tried = probe(one).agreement.tried_tokens;
+    return questions(one) > 0;
+  };
+  EXPECT_FALSE(gets_long_prompt());
+  agreement_.goes_first = true;
+  const auto record = context_.memory->join("chat", one.name);
+  record->prompt_tokens = 200;
+  EXPECT_FALSE(gets_long_prompt());
+  const auto peer = context_.memory->join("chat", "peer");
+  peer->prompt_tokens = 500;
+  EXPECT_TRUE(gets_long_prompt());
+  EXPECT_EQ(tried, 500U);
+}
+
+TEST_F(ResultCheckTest, MaintenanceEndsACanaryThatIsUnderWay) {
+  Node& one = known("llamacpp");
+  ++agreement_.round;
+  hints_.paused = true;
+  EXPECT_TRUE(ends(one, Outcome::Pass));
+  EXPECT_EQ(one.take_questions().size(), 1U);
+}
+
+TEST(OutputReader, RemovesAnEchoOfALongPrompt) {
+  const std::string prompt = core::depth_question(8000, 1).prompt;
+  const std::string body = dump_json({{"text_output", prompt + "no idea"}});
+  EXPECT_EQ(read_generated(body, prompt).value().text, "no idea");
+}
+
 TEST(OutputReader, ReadsTheSameFromListsAndFromMaps) {
   const auto tokens = [](const std::string& logprobs) {
     const std::string body =

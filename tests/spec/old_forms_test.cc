@@ -135,6 +135,15 @@ TEST(OldForms, MoreHealthyNodesThanThereAreIsAWarning) {
   EXPECT_TRUE(told(parsed.warnings).contains("services[0].min_healthy: warning: the service has"));
 }
 
+TEST(OldForms, AgreementWarnIsAuto) {
+  const auto mode = [](const std::string& word) {
+    return with_service("agreement: " + word).spec.value().services[0].agreement;
+  };
+  EXPECT_EQ(mode("auto"), core::ServiceSpec{}.agreement);
+  EXPECT_EQ(mode("warn"), mode("auto"));
+  EXPECT_EQ(mode("observe"), core::Agreement::Observe);
+}
+
 TEST(OldForms, EnforcedAgreementWithoutACanaryIsAWarning) {
   EXPECT_TRUE(told(with_service("agreement: enforce").warnings).contains("has no canary"));
   EXPECT_EQ(told(with_service("agreement: off").warnings), "");

@@ -104,7 +104,7 @@ Comparison compare(const Reference& reference, const Fingerprint& first, Fingerp
     return {.report = {.result = std::move(second), .noise = noise}};
   };
   if (!reference.own) {
-    if (!reference.peers || nearest(*reference.peers) <= kAnotherModel) return adopt();
+    if (!steady || !reference.peers || nearest(*reference.peers) <= kAnotherModel) return adopt();
     return differs("its peers'", *reference.peers, kAnotherModel, first, std::move(second));
   }
   // Only a node that came back shows noise. One that moved on may have been damaged meanwhile.
@@ -116,7 +116,7 @@ Comparison compare(const Reference& reference, const Fingerprint& first, Fingerp
   if (nearest(*reference.own) <= tolerance) return {};
   const bool like_peers = reference.peers && distance_between(*reference.peers, second) <=
                                                  tolerance_for(reference.spread);
-  if (like_peers) return adopt();
+  if (!steady || like_peers) return adopt();
   return differs("its own past", *reference.own, tolerance, first, std::move(second));
 }
 

@@ -47,13 +47,13 @@ bool agrees_at_once(const Reference& reference, const Fingerprint& result);
 struct Comparison {
   enum class Finding : std::uint8_t {
     Agrees,
-    Unsteady,  // nothing to compare with, and the two results are too far apart to keep one
+    Unsteady,  // the two results are too far apart to keep one, or to hold it against the node
     Differs
   };
   Finding finding = Finding::Agrees;
   AgreementReport report{};
 };
-/// Judges two results in a row. A node differs only if both do.
+/// Judges two results in a row. A node differs only if both do, and they agree with each other.
 Comparison compare(const Reference& reference, const Fingerprint& first, Fingerprint second);
 
 }  // namespace fettle::core

@@ -52,8 +52,8 @@ DepthQuestion depth_question(std::int64_t bytes, std::uint64_t seed) {
 
 std::int64_t DepthCheck::length(const Situation& situation) const {
   const std::int64_t context = situation.context > 0 ? situation.context : kUnknownContext;
-  std::int64_t tokens =
-      std::min({context / 4 * 3, settings_.tokens_per_hour / kRequestsMax, model_.in_time});
+  std::int64_t tokens = std::min(
+      {context / 4 * 3, settings_.tokens_per_hour / kRequestsMax, model_.in_time, situation.limit});
   if (model_.too_long) tokens = std::min(tokens, *model_.too_long / 2);
   if (!model_.too_hard) return tokens;
   return std::min(tokens, std::max(*model_.too_hard / 2, situation.recalled));
@@ -61,11 +61,12 @@ std::int64_t DepthCheck::length(const Situation& situation) const {
 
 std::optional<DepthQuestion> DepthCheck::next(const Situation& situation, std::uint64_t seed) {
   const auto hourly = double(settings_.tokens_per_hour);
+  const bool may_grow = situation.limit > asked_.limit && length(situation) > tokens_;
   const std::chrono::duration<double, std::chrono::hours::period> passed =
       situation.now - std::exchange(asked_, situation).now;
   budget_ = std::min(hourly, budget_ + (hourly * passed.count()));
   const bool called = std::exchange(model_.round, situation.round) != situation.round;
-  model_.open = model_.open || called || situation.now >= model_.due;
+  model_.open = model_.open || called || may_grow || situation.now >= model_.due;
   if (!model_.open) return std::nullopt;
   tokens_ = length(situation);
   if (tokens_ < kTokensMin) close();
@@ -80,9 +81,15 @@ std::optional<DepthQuestion> DepthCheck::next(const Situation& situation, std::u
 void DepthCheck::answered(const Result& result) {
   // An engine that leaves cached or truncated tokens out of its count must not inflate the prompt.
   constexpr double kBytesPerTokenMax = 5;
+  constexpr double kAboutTheSame = 1.25;
+  const double assumed = model_.bytes_per_token;
   if (result.prompt_tokens > 0 && result.cold) {
     model_.bytes_per_token =
         std::clamp(double(bytes_) / double(result.prompt_tokens), 1.0, kBytesPerTokenMax);
+  }
+  // Until the size of a token is known, a prompt is shorter than intended.
+  if (model_.bytes_per_token <= assumed * kAboutTheSame) {
+    model_.tried = std::max(model_.tried, tokens_);
   }
   if (!result.cold) budget_ += double(tokens_);  // the second request was not sent
   if (result.cold && result.cached) return recalled(result.latency);

@@ -3,12 +3,13 @@
 // for the prefix cache.
 //
 // The length begins at kFirstTokens and grows while the node is fast enough, up to three quarters
-// of the context and an eighth of the budget. Three misses in a row are a fault if only the cached
-// response is wrong, and six if healthy nodes recall at that length. Otherwise the model is bad at
-// the question, and the length halves. Pure; it has no clock.
+// of the context, an eighth of the budget, and the caller's limit. Three misses in a row are a
+// fault if only the cached response is wrong, and six if healthy nodes recall at that length.
+// Otherwise the model is bad at the question, and the length halves. Pure; it has no clock.
 #pragma once
 
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string>
 
@@ -42,6 +43,8 @@ class DepthCheck {
     std::int64_t context = 0;   // 0: not known
     std::int64_t recalled = 0;  // Reference::recalled
     std::uint32_t round = 0;    // AgreementHints::depth_round
+    /// In tokens. A higher one than before makes a check due, if it allows a longer prompt.
+    std::int64_t limit = std::numeric_limits<std::int64_t>::max();
   };
   struct Result {
     bool cold = false;               // the response has the number
@@ -70,6 +73,10 @@ class DepthCheck {
   const std::string& fault() const { return model_.fault; }
   /// The longest prompt whose number was recalled kInARow times.
   std::int64_t proven() const { return model_.proven; }
+  /// The longest prompt that got its responses, right or wrong.
+  std::int64_t tried() const { return model_.tried; }
+  /// The length of the latest question.
+  std::int64_t tokens() const { return tokens_; }
 
  private:
   struct Model {
@@ -81,6 +88,7 @@ class DepthCheck {
     std::optional<std::int64_t> too_long;  // so many were refused
     std::optional<std::int64_t> too_hard;  // the model does not recall at so many
     std::int64_t proven = 0;
+    std::int64_t tried = 0;
     int recalls = 0;
     int misses = 0;
     bool cold_missed = false;

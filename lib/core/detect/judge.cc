@@ -88,11 +88,13 @@ Judgement Judge::observe(const Sample& sample, Duration loop_lag) {
   const bool found_more = note_findings(node, *probe, sample, outcome, loaded);
   const bool reported_more = note_host(*probe, sample, outcome);
   const bool compared = note_agreement(node, *probe, sample);
-  const bool changed =
-      forget_canaries(node, *probe) || counted || found_more || reported_more || compared;
+  const bool suspects_check = note_unanswered(node, *probe, sample, outcome);
+  const bool changed = forget_canaries(node, *probe) || counted || found_more || reported_more ||
+                       compared || suspects_check;
   Judgement judgement{.counted = outcome, .seen = seen, .why = why};
   const bool undecided = probe->failures < probe->spec.fall || may_pass_by(*probe, sample);
-  judgement.confirm = is_failure(outcome) && !probe->doubts && undecided;
+  judgement.confirm = (is_failure(outcome) && !probe->doubts && undecided) ||
+                      sample.agreement.unanswered.check != ResultTest::None;
   if (!changed) return judgement;
   std::vector<ClassOpinion> reported = grade(node, Time{});
   for (ClassOpinion& c : reported) c.age = Duration{0};
@@ -179,12 +181,25 @@ bool Judge::note_agreement(NodeState& node, ProbeState& probe, const Sample& sam
   if (sample.outcome != Outcome::Pass && sample.outcome != Outcome::Differs) return false;
   AgreementReport now = sample.agreement;
   now.broke = ResultTest::None;
+  now.unanswered = {};
   const AgreementReport& before = probe.agreement;
   const bool same_difference = now.differs && before.differs && now.at_depth == before.at_depth &&
                                now.generation == before.generation;
   if (same_difference || now == before) return false;
   probe.agreement = std::move(now);
   return true;
+}
+
+/// True: it has changed. An engine may hang, or freeze for a minute before it dies, so no time ends
+/// the suspicion. Only a sign that the engine still computes does.
+bool Judge::note_unanswered(NodeState& node, const ProbeState& probe, const Sample& sample,
+                            Outcome outcome) {
+  if (!is_canary(probe.spec.question())) return false;
+  const UnansweredCheck& now = sample.agreement.unanswered;
+  const bool computes = sample.outcome == Outcome::Pass || sample.outcome == Outcome::Differs ||
+                        outcome == Outcome::Full;
+  if (now.check == ResultTest::None && !computes) return false;
+  return std::exchange(node.unanswered, now) != now;
 }
 
 /// What a canary found before the health path failed says nothing of what comes after: another
@@ -359,6 +374,8 @@ std::vector<ClassOpinion> Judge::grade(const NodeState& node, Time now) {
   for (const Question& question : node.questions) {
     if (auto opinion = answer(node, question, now)) classes.push_back(*opinion);
   }
+  // In each class, because that of the canary is dropped when the health path fails.
+  for (ClassOpinion& one : classes) one.agreement.unanswered = node.unanswered;
   return classes;
 }
 

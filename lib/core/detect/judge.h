@@ -57,7 +57,8 @@ struct Judgement {
   /// The node's whole opinion, if anything in it but its age changed.
   std::optional<Opinion> opinion;
   /// Look again after confirm_gap, ahead of the slot: this sample failed, and the grade is not
-  /// decided yet. Of a node that crawls that takes kCrawlsFor.
+  /// decided yet. Of a node that crawls that takes kCrawlsFor. Or a check after the canary got no
+  /// response.
   bool confirm = false;
   /// What the sample counts as: CannotProbe if the observer doubts itself, or the probe affects
   /// nothing.
@@ -130,6 +131,7 @@ class Judge {
     bool canary_passed = false;
     ResultTest broke = ResultTest::None;  // the newest check that did, and when
     Time broke_at;
+    UnansweredCheck unanswered;  // and no canary has had a response since
   };
   struct Turned {  // from passing to failing
     Time at;
@@ -146,6 +148,8 @@ class Judge {
                      bool loaded);
   static bool note_host(ProbeState& probe, const Sample& sample, Outcome outcome);
   static bool note_agreement(NodeState& node, ProbeState& probe, const Sample& sample);
+  static bool note_unanswered(NodeState& node, const ProbeState& probe, const Sample& sample,
+                              Outcome outcome);
   static bool forget_canaries(NodeState& node, const ProbeState& health);
   static bool count(ProbeState& probe, const Sample& sample, Outcome seen, Outcome outcome,
                     bool may_be_full);

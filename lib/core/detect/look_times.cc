@@ -112,6 +112,11 @@ void LookTimes::remove(std::map<Key, Target>::iterator target) {
 }
 
 void LookTimes::set_pace(Target& target, const Watch& watch, const Now& now) {
+  const bool paused = watch.hints.paused && is_canary(target.spec.question());
+  if (std::exchange(target.paused, paused) && !paused) {
+    target.follows = false;
+    set_due(target, now.at);
+  }
   const std::uint32_t stretch = stretch_of(target.spec, director_round_);
   const auto own_turn = static_cast<std::uint32_t>(stable_hash(target.node) % stretch);
   target.turn = target.spec.interval * (stretch > 1 ? own_turn : watch.turn.number);
@@ -203,7 +208,7 @@ bool LookTimes::is_ready(const std::string& node) {
 }
 
 bool LookTimes::may_ask(Target& canary, Time now) {
-  if (!is_ready(canary.node)) return false;
+  if (canary.paused || !is_ready(canary.node)) return false;
   if (now - canary.hour >= std::chrono::hours(1)) {
     canary.hour = now;
     canary.sent = 0;

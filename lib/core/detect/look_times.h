@@ -7,7 +7,8 @@
 // no more than usual.
 //
 // A canary is a request like a user's, so it is sent only to a node whose health path passes, and
-// at once when it passes again. An engine that was told to rest gets none.
+// at once when it passes again. An engine that was told to rest gets none, and neither does a node
+// under maintenance.
 //
 // Pure: it never looks itself, and has no clock.
 #pragma once
@@ -69,6 +70,7 @@ class LookTimes {
     bool called = false;
     std::optional<Outcome> last;  // what its newest look counted as
     // Of a canary:
+    bool paused = false;     // CanaryHints::paused
     bool hurried = false;    // the next one is beyond kCanariesMax
     bool follows = false;    // the look that tells whether the engine sleeps
     Time hour;               // since when they are counted

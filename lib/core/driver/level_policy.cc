@@ -117,6 +117,9 @@ Status check_level(const State& state, const Spec& spec) {
     if (state.level < kGateAgreement && service.agreement != Agreement::Warn) {
       return refusal("agreement", service.name, kGateAgreement);
     }
+    if (state.level < kGateSafeChecks && service.agreement == Agreement::Observe) {
+      return refusal("agreement: observe", service.name, kGateSafeChecks);
+    }
     if (state.level < kGateObserve && service.observes) {
       return refusal("mode", service.name, kGateObserve);
     }

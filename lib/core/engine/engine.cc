@@ -20,6 +20,7 @@
 #include "core/health/assignment.h"
 #include "core/health/at_directors.h"
 #include "core/health/calm.h"
+#include "core/health/check_trials.h"
 #include "core/health/hangs.h"
 #include "core/health/history.h"
 #include "core/health/incidents.h"
@@ -148,6 +149,7 @@ void pass_time(Applying& ap) {
   const auto thawed = std::erase_if(ap.state.freezes,
                                     [&](const FreezeState& f) { return f.until <= ap.state.now; });
   if (end_quiet_times(ap.state) || thawed > 0) touch_all(ap);
+  end_check_trials(ap);
   for (const NodeRow& row : ap.state.nodes.rows()) {
     if (!row.timed || node_due(ap.state, row.key, row.value()) > ap.state.now) continue;
     const std::string& name = row.key;
@@ -387,6 +389,7 @@ Time Engine::find_due() const {
       std::min({pages_due(state_), outbox_due(state_), preflight_due(state_), follow_up_due(state_),
                 beat_due(state_), quiet_due(state_), rollout_due(state_), budget_due(state_),
                 drill_due_at(state_), diversions_due(state_)});
+  due = std::min(due, check_trials_due(state_));
   for (const FreezeState& freeze : state_.freezes) due = std::min(due, freeze.until);
   for (const RunRow& row : state_.runs.rows()) {
     if (row.open) due = std::min(due, due_of_run(state_, row));

@@ -7,6 +7,7 @@
 
 #include "core/health/agreement_hints.h"
 #include "core/health/check_deaths.h"
+#include "core/health/check_trials.h"
 #include "core/health/serving.h"
 #include "core/health/troubles.h"
 
@@ -92,6 +93,13 @@ void call_for_comparison(Applying& ap, const ServiceSpec& service, const NodeSta
   }
 }
 
+/// Whatever they say of the checks themselves.
+bool is_repeated(AgreementReport before, const AgreementReport& report) {
+  before.unanswered = report.unanswered;
+  before.tried_tokens = report.tried_tokens;
+  return before == report;
+}
+
 void keep_result(NodeAgreement& own, const AgreementReport& report) {
   Baseline* known = baseline_for(own, *report.result);
   if (known == nullptr) {
@@ -171,9 +179,10 @@ bool take_agreement(Applying& ap, const std::string& observer, const Opinion& op
   }
   // An opinion repeats its report when something else in it changes.
   const ClassOpinion* held = said_by(node, observer, kCanary);
-  if (held != nullptr && !held->agreement.differs && held->agreement == report) return false;
+  if (held != nullptr && !held->agreement.differs && is_repeated(held->agreement, report))
+    return false;
   keep_result(own, report);
-  ap.state.agreements.services[service->name].tried = true;
+  if (ap.state.level < kGateSafeChecks) ap.state.agreements.services[service->name].tried = true;
   ap.watches_changed = true;
   return true;
 }
@@ -199,6 +208,7 @@ bool update_agreement(Applying& ap, const std::string& name) {
   follow_rollout(ap, *service, name);
   update_warning(ap, *service, name);
   count_check_death(ap, *service, name);
+  follow_check_trial(ap, *service, name);
 
   const NodeAgreement& before = agreement_of(ap.state, name);
   const bool must_agree = (node.verdict == Verdict::Down && computes_wrongly(node.cause)) ||

@@ -11,7 +11,8 @@ namespace fettle::core {
 namespace {
 
 /// A request for log-probabilities has crashed engines, so one node tries it for all. If that one
-/// fails, no other takes its place. A node whose canary rests cannot try.
+/// fails, no other takes its place. A node whose canary rests cannot try. From kGateSafeChecks on
+/// the state names the node.
 std::string first_to_ask(const State& state, const ServiceSpec& service) {
   for (const NodeSpec& spec : service.nodes) {
     const NodeState& node = state.nodes.at(spec.name);
@@ -61,6 +62,10 @@ const ClassOpinion* reported_difference(const State& state, const std::string& n
   return nullptr;
 }
 
+bool is_held_by_warning(const State& state, const ServiceSpec& service, const std::string& node) {
+  return service.agreement != Agreement::Observe && agreement_of(state, node).warned;
+}
+
 bool is_at_rollout_gate(const State& state, const std::string& node) {
   const Rollout* rollout = open_rollout(state, state.nodes.at(node).service);
   return rollout != nullptr && !rollout->returning && has_it(*rollout, node);
@@ -69,7 +74,11 @@ bool is_at_rollout_gate(const State& state, const std::string& node) {
 ServiceResults::ServiceResults(const State& state, const ServiceSpec& service)
     : state_(state), service_(service), rollout_(open_rollout(state, service.name)) {
   if (!compares_results(state, service)) return;
-  if (!agreement_of(state, service).tried) first_ = first_to_ask(state, service);
+  if (state.level >= kGateSafeChecks) {
+    first_ = agreement_of(state, service).trial.node;
+  } else if (!agreement_of(state, service).tried) {
+    first_ = first_to_ask(state, service);
+  }
   for (const NodeSpec& node : service.nodes) {
     for (const Baseline& baseline : agreement_of(state, node.name).baselines) {
       const Fingerprint& result = baseline.result;
@@ -109,6 +118,14 @@ AgreementHints ServiceResults::hints(const std::string& node) {
       .generation = own.generation,
       .round = own.round,
       .depth_round = own.depth_round};
+  if (state_.level >= kGateSafeChecks) {
+    hints.goes_first = node == first_;
+    hints.cleared_tokens = agreement_of(state_, service_).cleared_tokens;
+  }
+  if (service_.agreement == Agreement::Observe) {
+    hints.only_warns = true;
+    hints.required = hints.enforced = false;
+  }
   // A canary passes only after its comparison. Where a difference would merely warn, that must not
   // delay the node's return. A standing warning would end without the canary's report.
   const NodeState& known = state_.nodes.at(node);

@@ -25,6 +25,9 @@ std::uint64_t version_of(const State& state, const ServiceSpec& service, const N
 /// null. A model may miss a number by chance, so a fault at depth needs a quorum.
 const ClassOpinion* reported_difference(const State& state, const std::string& node);
 
+/// The node has the warning of a difference, and that keeps a rollout or a standby waiting.
+bool is_held_by_warning(const State& state, const ServiceSpec& service, const std::string& node);
+
 /// The node has the version of an open rollout, and does not get the old one back yet.
 bool is_at_rollout_gate(const State& state, const std::string& node);
 
@@ -58,7 +61,7 @@ class ServiceResults {
   const State& state_;
   const ServiceSpec& service_;
   const Rollout* rollout_;  // the open one, or null
-  std::string first_;       // the node that gets the questions while none has answered them
+  std::string first_;       // the node that gets a new check before the others
   std::map<Key, std::vector<const Baseline*>> baselines_;
   std::map<Key, std::optional<Consensus>> consensus_;
 };

@@ -23,13 +23,23 @@ RequestKind usual_kind(const State& state, const std::string& service) {
   return RequestKind::Unknown;
 }
 
-bool must_prove(const State& state, const std::string& name, const NodeState& node) {
-  const HeldAnswer users = answer_to(node, kUsers);
-  const bool awaited = std::ranges::any_of(runs_at(state, name), [&](const Run& run) {
+bool run_awaits_probes(const State& state, const std::string& name) {
+  return std::ranges::any_of(runs_at(state, name), [&](const Run& run) {
     const StepProgress* step = step_of(run);
     return step != nullptr && step->node == name && step->means.does == Does::AwaitPasses;
   });
-  return awaited || node.verdict == Verdict::Down || is_bad(answer_to(node, kCanary).verdict) ||
+}
+
+/// An engine that has reported its sleep also reports when it wakes, and the observers heed that.
+bool is_canary_paused(const State& state, const std::string& name, const NodeState& node) {
+  return state.level >= kGateSafeChecks && node.work && node.work->left && !node.work->was_down &&
+         !node.work->slept && !run_awaits_probes(state, name);
+}
+
+bool must_prove(const State& state, const std::string& name, const NodeState& node) {
+  const HeldAnswer users = answer_to(node, kUsers);
+  return run_awaits_probes(state, name) || node.verdict == Verdict::Down ||
+         is_bad(answer_to(node, kCanary).verdict) ||
          (is_bad(users.verdict) && users.cause == Outcome::BadStatus);
 }
 
@@ -46,7 +56,8 @@ CanaryHints hints_for(const State& state, const std::string& name) {
           .must_prove = must_prove(state, name, node),
           .stopped = is_canary_stopped(state, node.service),
           .in_doubt = is_in_doubt(node.canary),
-          .has_work = state.level >= kGateHostReports && has_waiting_work(node)};
+          .has_work = state.level >= kGateHostReports && has_waiting_work(node),
+          .paused = is_canary_paused(state, name, node)};
 }
 
 bool is_canary_stopped(const State& state, const std::string& service) {

@@ -1,5 +1,6 @@
 // What the group tells a node's canary: which kind of request users send, whether it may load a
-// model, and whether it must stop because nodes die of it. Steps of apply().
+// model, and whether it must pause for maintenance or stop because nodes die of it. Steps of
+// apply().
 #pragma once
 
 #include <cstdint>

@@ -14,47 +14,69 @@ Concern about(const ServiceSpec& service, ResultTest check) {
           .thing = check == ResultTest::Depth ? "depth" : "agreement"};
 }
 
-ResultTest died_after(const NodeState& node) {
+UnansweredCheck died_after(const NodeState& node) {
+  UnansweredCheck broke;
   for (const auto& [observer, held] : node.opinions) {
     for (const ClassOpinion& said : held.classes) {
-      if (said.agreement.broke != ResultTest::None) return said.agreement.broke;
+      if (said.agreement.unanswered.check != ResultTest::None) return said.agreement.unanswered;
+      if (broke.check == ResultTest::None) broke.check = said.agreement.broke;
     }
   }
-  return ResultTest::None;
+  return broke;
+}
+
+std::string why_check_stopped(const std::string& service, const std::string& node,
+                              const UnansweredCheck& after) {
+  const std::string fault = node + " hung or died after ";
+  if (after.check == ResultTest::Questions) {
+    return fault + "Fettle's agreement questions. The results of " + service +
+           " are not compared until the spec changes: update the engine, or set `agreement: off`";
+  }
+  const std::string rests = ". " + service + " gets no depth check until the spec changes: ";
+  if (after.tokens == 0) {
+    return fault + "a long prompt of Fettle's" + rests +
+           "lower `depth.tokens_per_hour` at the canary, or set it to 0";
+  }
+  // A prompt has at most an eighth of the budget, so this one allows half the length.
+  const std::uint64_t budget = std::uint64_t{after.tokens} * 4;
+  return fault + "Fettle's prompt of " + std::to_string(after.tokens) + " tokens" + rests +
+         "set `depth.tokens_per_hour` at the canary to " + std::to_string(budget) + " or less";
 }
 
 }  // namespace
 
 void count_check_death(Applying& ap, const ServiceSpec& service, const std::string& name) {
   const NodeState& node = ap.state.nodes.at(name);
+  const bool safe = ap.state.level >= kGateSafeChecks;
   const bool down = node.verdict == Verdict::Down;
   if (agreement_of(ap.state, name).death_counted) {
-    ap.state.agreements.nodes.at(name).death_counted = down;
+    ap.state.agreements.nodes.at(name).death_counted = safe ? is_bad(node.verdict) : down;
     return;
   }
-  const ResultTest check = down ? died_after(node) : ResultTest::None;
-  if (check == ResultTest::None) return;
-  ap.state.agreements.nodes[name].death_counted = true;
+  const UnansweredCheck after = down ? died_after(node) : UnansweredCheck{};
+  if (after.check == ResultTest::None) return;
+  const bool depth = after.check == ResultTest::Depth;
+  NodeAgreement& own = ap.state.agreements.nodes[name];
+  own.death_counted = true;
   ServiceAgreement& all = ap.state.agreements.services[service.name];
-  CheckDeaths& deaths = check == ResultTest::Depth ? all.depth : all.questions;
+  CheckDeaths& deaths = depth ? all.depth : all.questions;
   const std::optional<Time> before = std::exchange(deaths.latest, ap.state.now);
   // A long prompt is rare, so its second death may come hours later.
-  const Duration within = std::chrono::hours(check == ResultTest::Depth ? 24 : 1);
-  if (!before || ap.state.now - *before > within) return;
+  const Duration within = std::chrono::hours(depth ? 24 : 1);
+  const bool once_is_enough = safe && (depth || own.baselines.empty());
+  if (!once_is_enough && (!before || ap.state.now - *before > within)) return;
   deaths.stopped = true;
   ap.watches_changed = true;
-  open_trouble(ap, about(service, check),
-               "nodes of " + service.name + " died twice right after " +
-                   (check == ResultTest::Depth
-                        ? "a long prompt. None is sent until the spec changes: lower "
-                          "`depth.tokens_per_hour` at the canary, or set it to 0"
-                        : "the agreement questions. Results are not compared until the spec "
-                          "changes: update the engine, or set `agreement: off`"));
+  open_trouble(ap, about(service, after.check), why_check_stopped(service.name, name, after));
 }
 
 void forget_check_deaths(Applying& ap, const ServiceSpec& service) {
   const auto all = ap.state.agreements.services.find(service.name);
   if (all == ap.state.agreements.services.end()) return;
+  if (ap.state.level >= kGateSafeChecks) {
+    if (all->second.questions.stopped) all->second.tried = false;
+    if (all->second.depth.stopped) all->second.cleared_tokens = 0;
+  }
   all->second.questions = all->second.depth = {};
   for (const ResultTest check : {ResultTest::Questions, ResultTest::Depth}) {
     close_trouble(ap, about(service, check), "the checks of " + service.name + " follow its spec");

@@ -1,6 +1,8 @@
-// The agreement questions or the long prompt may crash an engine. If two nodes of a service die
-// right after the same check, and soon after each other, the group stops that check there, and
-// warns.
+// The agreement questions or the long prompt may crash or hang an engine. If a node goes down after
+// a check that it did not respond to, the group stops that check at the service, and warns.
+// Questions that the node has answered before run so often that they may meet any fault by chance,
+// so they stop only at the second one within an hour. Below kGateSafeChecks each check needs two
+// deaths, and a hang does not count.
 #pragma once
 
 #include <string>
@@ -11,7 +13,7 @@ namespace fettle::core {
 
 /// To be called after the node's verdict may have changed.
 void count_check_death(Applying& ap, const ServiceSpec& service, const std::string& name);
-/// The spec changes: both checks may be sent again.
+/// The spec changes: both checks may be sent again, and one that was stopped gets a new trial.
 void forget_check_deaths(Applying& ap, const ServiceSpec& service);
 
 }  // namespace fettle::core

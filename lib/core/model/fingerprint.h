@@ -4,11 +4,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "base/bytes.h"
+#include "core/model/gates.h"
 #include "core/model/request_kind.h"
 
 namespace fettle::core {
@@ -106,12 +108,24 @@ struct AgreementHints {
   std::uint32_t round = 0;
   std::uint32_t depth_round = 0;
   std::vector<Reference> references;  // one for each model
+  bool only_warns = false;            // no difference fails the canary
+  /// The node tries new lengths of the long prompt for its service.
+  bool goes_first = false;
+  /// Any other node gets no longer prompt.
+  std::uint32_t cleared_tokens = std::numeric_limits<std::uint32_t>::max();
   friend bool operator==(const AgreementHints&, const AgreementHints&) = default;
 };
 
 /// The two checks that follow a canary.
 enum class ResultTest : std::uint8_t { None, Questions, Depth };
 constexpr ResultTest enum_last(ResultTest /*any*/) { return ResultTest::Depth; }
+
+/// A check that got no response, or a server's error.
+struct UnansweredCheck {
+  ResultTest check = ResultTest::None;
+  std::uint32_t tokens = 0;  // of the long prompt
+  friend bool operator==(const UnansweredCheck&, const UnansweredCheck&) = default;
+};
 
 /// What an observer has to tell the group. It is empty while a node agrees with its reference.
 struct AgreementReport {
@@ -126,6 +140,10 @@ struct AgreementReport {
   /// died right after that.
   ResultTest broke = ResultTest::None;
   std::string text;  // the difference, with both results
+  /// In an opinion it stands until the node has responded to a canary.
+  UnansweredCheck unanswered{};
+  /// The longest prompt that the node has responded to, if that is above `cleared_tokens`.
+  std::uint32_t tried_tokens = 0;
   friend bool operator==(const AgreementReport&, const AgreementReport&) = default;
 };
 
@@ -160,11 +178,13 @@ template <typename Archive>
 void fields(Archive& ar, AgreementHints& v) {
   ar(v.enabled, v.depth, v.required, v.enforced, v.generation, v.round, v.depth_round,
      v.references);
+  since(ar, kGateSafeChecks, v.only_warns, v.goes_first, v.cleared_tokens);
 }
 template <typename Archive>
 void fields(Archive& ar, AgreementReport& v) {
   ar(v.result, v.noise, v.recalled, v.generation, v.differs, v.at_depth, v.broke);
   prose(ar, v.text);
+  since(ar, kGateSafeChecks, v.unanswered.check, v.unanswered.tokens, v.tried_tokens);
 }
 
 }  // namespace fettle::core

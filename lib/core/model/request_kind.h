@@ -36,6 +36,8 @@ struct CanaryHints {
   bool in_doubt = false;
   /// A canary or users' requests wait there in vain, so the node has work.
   bool has_work = false;
+  /// An operator works on the node, and may put its engine to sleep: it must get no request.
+  bool paused = false;
   friend bool operator==(const CanaryHints&, const CanaryHints&) = default;
 };
 

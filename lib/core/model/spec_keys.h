@@ -230,11 +230,14 @@ void describe(Visitor& v, ServiceSpec& service) {
          .doc = "send a suspected node no new requests; auto: unless `builtin` is false, "
                 "`max_isolated` is 0, or a playbook asks before it isolates"},
         service.divert);
-  v.key(
-      {.name = "agreement",
-       .doc = "compare each node's results with its past and its peers; warn: a node that differs "
-              "is down only if it changed without a restart"},
-      service.agreement);
+  // No value has the word `auto`, so it leaves the default.
+  v.key({.name = "agreement",
+         .default_text = "auto",
+         .doc = "compare each node's results with its past and its peers; auto, or its old name "
+                "warn: a node that differs is down only if it changed without a restart; observe: "
+                "only a warning",
+         .words = {"off", "observe", "auto", "warn", "enforce"}},
+        service.agreement);
   v.key({.name = "builtin",
          .doc = "the repair of a down node that no playbook matches; restart also isolates it, and "
                 "needs a `unit` or a `container`"},

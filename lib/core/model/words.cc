@@ -100,7 +100,7 @@ std::string_view to_string(Affects affects) {
 }
 
 std::string_view to_string(Agreement agreement) {
-  constexpr std::array<std::string_view, 3> kWords{"off", "warn", "enforce"};
+  constexpr std::array<std::string_view, 4> kWords{"off", "warn", "enforce", "observe"};
   return word(kWords, agreement);
 }
 

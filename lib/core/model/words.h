@@ -168,9 +168,10 @@ enum class BuiltIn : std::uint8_t { Off, Isolate, Restart };
 constexpr BuiltIn enum_last(BuiltIn) { return BuiltIn::Restart; }
 std::string_view to_string(BuiltIn built_in);
 
-/// What follows if a node's results differ. Warn: it is down only if it changed while it ran.
-enum class Agreement : std::uint8_t { Off, Warn, Enforce };
-constexpr Agreement enum_last(Agreement) { return Agreement::Enforce; }
+/// What follows if a node's results differ. Warn, which a spec also calls `auto`: it is down only
+/// if it changed while it ran. Observe (kGateSafeChecks): only a warning.
+enum class Agreement : std::uint8_t { Off, Warn, Enforce, Observe };
+constexpr Agreement enum_last(Agreement) { return Agreement::Observe; }
 std::string_view to_string(Agreement agreement);
 
 /// Who made a playbook.

@@ -168,7 +168,7 @@ std::optional<Error> why_not_start(const State& state, const RolloutSpec& spec,
                      "that is worse is only taken out of traffic"};
   }
   for (const NodeSpec& node : service.nodes) {
-    if (spec.new_model || !agreement_of(state, node.name).warned) continue;
+    if (spec.new_model || !is_held_by_warning(state, service, node.name)) continue;
     return Error{Code::Conflict,
                  "the results of " + node.name +
                      " differ already, and would be held against the new version. " +

@@ -1,6 +1,7 @@
 #include "core/repair/maintenance.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "core/health/at_directors.h"
@@ -15,6 +16,11 @@
 
 namespace fettle::core {
 namespace {
+
+/// They pause during the work (health/canary_hints.h).
+void tell_canaries(Applying& ap) {
+  if (ap.state.level >= kGateSafeChecks) ap.watches_changed = true;
+}
 
 /// The order to take it out, as a person's: it waits for no playbook.
 void begin(Applying& ap, const std::string& name) {
@@ -32,7 +38,7 @@ void begin(Applying& ap, const std::string& name) {
 void end(Applying& ap, const std::string& name, const std::string& why) {
   NodeState& node = ap.state.nodes.at(name);
   const std::string kept_out = node.work->kept_out;
-  node.work.reset();
+  drop_work(ap, node);
   if (!kept_out.empty()) return set_admin(ap, name, Admin::Isolated, Owner::Person, kept_out);
   hand_to_fettle(ap, name, why);
 }
@@ -50,6 +56,7 @@ void keep_for_work(Applying& ap, const std::string& name) {
   }
   if (!is_returning(ap.state, name)) {
     node.work->left = true;
+    tell_canaries(ap);
     take_out_everywhere(node);
     set_admin(ap, name, Admin::Maintenance, Owner::Person, node.work->reason);
   } else if (node.work->until <= ap.state.now) {
@@ -65,6 +72,11 @@ void end_isolation(Applying& ap, const std::string& name) {
 }
 
 }  // namespace
+
+void drop_work(Applying& ap, NodeState& node) {
+  if (node.work) tell_canaries(ap);
+  node.work.reset();
+}
 
 ClientAnswer maintain(Applying& ap, const command::Maintain& command) {
   NodeState& node = ap.state.nodes.at(command.node);
@@ -84,6 +96,7 @@ ClientAnswer maintain(Applying& ap, const command::Maintain& command) {
   }
   node.out_by = RunId{0};
   node.work = std::move(work);
+  tell_canaries(ap);
   is_peoples(ap.state, command.node);
   ap.touched.insert(node.service);
   const auto holds = why_not_order_isolation(ap.state, command.node);
@@ -110,8 +123,12 @@ void continue_maintenance(Applying& ap, const std::string& name) {
     }
     return;
   }
-  if (node.admin == Admin::InService) return node.work.reset();  // a person put it back
-  if (node.verdict == Verdict::Down) work.was_down = true;
+  if (node.admin == Admin::InService) return drop_work(ap, node);  // a person put it back
+  if (node.verdict == Verdict::Down && !std::exchange(work.was_down, true)) tell_canaries(ap);
+  const bool sleeps = is_bad(node.verdict) && node.cause == Outcome::Asleep;
+  if (sleeps && ap.state.level >= kGateSafeChecks && !std::exchange(work.slept, true)) {
+    tell_canaries(ap);
+  }
   if (node.verdict != Verdict::Healthy) {
     work.well_since = Time{};
   } else if (work.well_since.ns == 0) {

@@ -16,6 +16,9 @@ inline constexpr Duration kWellFor = std::chrono::seconds(10);
 
 ClientAnswer maintain(Applying& ap, const command::Maintain& command);
 
+/// Forgets the node's planned work, if it has any, and changes nothing of its traffic.
+void drop_work(Applying& ap, NodeState& node);
+
 /// Takes what a person planned for the node on: begins it once the limits allow, and ends it.
 void continue_maintenance(Applying& ap, const std::string& node);
 

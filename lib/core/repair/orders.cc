@@ -7,6 +7,7 @@
 #include "core/health/troubles.h"
 #include "core/repair/diversions.h"
 #include "core/repair/limits.h"
+#include "core/repair/maintenance.h"
 #include "core/repair/menders.h"
 #include "core/repair/own_playbooks.h"
 #include "core/repair/run_history.h"
@@ -60,7 +61,7 @@ std::string ends_in(const State& state, const Hold& hold) {
 ClientAnswer stay_out(Applying& ap, const command::Isolate& command, const std::string& why) {
   NodeState& node = ap.state.nodes.at(command.node);
   const bool ends = command.length.count() > 0;
-  node.work.reset();
+  drop_work(ap, node);
   node.out_by = RunId{0};  // a planned restart leaves it out, too
   close_who_isolated(ap, command.node);
   is_peoples(ap.state, command.node);
@@ -84,7 +85,7 @@ ClientAnswer call_off(Applying& ap, const command::Restore& command) {
                                                  to_string(kSparedFor)
                                            : " is already in service")};
   }
-  node.work.reset();
+  drop_work(ap, node);
   if (isolates != nullptr) isolates->by_person = false;
   cancel_runs_of(ap, command.node, "restored " + said_by(command.by, command.reason));
   return {.text = command.node + " stays in service: what was planned for it is called off"};
@@ -164,7 +165,7 @@ ClientAnswer isolate(Applying& ap, const command::Isolate& command) {
                                          ". To do it all the same: --force");
     }
   }
-  ap.state.nodes.at(command.node).work.reset();
+  drop_work(ap, ap.state.nodes.at(command.node));
   is_peoples(ap.state, command.node);
   return person_acts(ap, command.node, Does::TakeOut, why, command.force, command.length);
 }

@@ -81,7 +81,7 @@ bool is_warm(const State& state, const std::string& name) {
   }
   if (planned_run_at(state, name) != nullptr) return false;  // somebody works on it
   if (has_unwanted_version(state, name)) return false;
-  if (agreement_of(state, name).warned && !needs_every_node(state, *service)) return false;
+  if (is_held_by_warning(state, *service, name) && !needs_every_node(state, *service)) return false;
   const bool canary = std::ranges::any_of(
       service->probes, [](const ProbeSpec& probe) { return is_canary(probe.question()); });
   return node.verdict == Verdict::Healthy && (!canary || node.canary_passed);

@@ -7,6 +7,7 @@
 #include "core/health/troubles.h"
 #include "core/repair/attempts.h"
 #include "core/repair/limits.h"
+#include "core/repair/maintenance.h"
 #include "core/repair/own_playbooks.h"
 #include "core/repair/runs.h"
 #include "core/repair/shares.h"
@@ -202,7 +203,7 @@ bool take_out_everywhere(NodeState& node) {
 void hand_to_fettle(Applying& ap, const std::string& name, const std::string& why) {
   NodeState& node = ap.state.nodes.at(name);
   forget_cancelled_returns(ap, name);
-  node.work.reset();
+  drop_work(ap, node);
   node.out_by = RunId{0};
   node.relapses = 0;
   set_admin(ap, name, Admin::Isolated, Owner::Fettle, why);

@@ -42,13 +42,22 @@ inline auto* baseline_for(auto& node, const Fingerprint& like) {
 /// Nodes that died right after a check.
 struct CheckDeaths {
   std::optional<Time> latest;
-  bool stopped = false;  // two died soon after each other, so the check is not sent
+  bool stopped = false;  // the check is not sent (health/check_deaths.h)
+};
+
+/// One node gets what is new before the others do (health/check_trials.h).
+struct CheckTrial {
+  std::string node;          // empty: none could be chosen yet
+  Time ends = kNever;        // then the others get what it has responded to
+  std::uint32_t tokens = 0;  // of the longest prompt among that
 };
 
 struct ServiceAgreement {
-  bool tried = false;  // a node has answered the questions
+  bool tried = false;  // a node has answered the questions, and all nodes get them
   CheckDeaths questions;
   CheckDeaths depth;
+  CheckTrial trial;
+  std::uint32_t cleared_tokens = 0;  // as in AgreementHints
 };
 
 struct Agreements {
@@ -69,6 +78,7 @@ void fields(Archive& ar, CheckDeaths& v) {
 template <typename Archive>
 void fields(Archive& ar, ServiceAgreement& v) {
   ar(v.tried, v.questions, v.depth);
+  since(ar, kGateSafeChecks, v.trial.node, v.trial.ends, v.trial.tokens, v.cleared_tokens);
 }
 template <typename Archive>
 void fields(Archive& ar, Agreements& v) {

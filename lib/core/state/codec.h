@@ -47,6 +47,7 @@ void fields(Archive& ar, PlannedWork& v) {
   ar(v.until, v.run);
   prose(ar, v.kept_out);
   ar(v.left, v.was_down, v.well_since);
+  since(ar, kGateSafeChecks, v.slept);
 }
 template <typename Archive>
 void fields(Archive& ar, CanaryStand& v) {
@@ -222,6 +223,7 @@ template <typename Archive>
 void fields(Archive& ar, CanaryHints& v) {
   ar(v.kind, v.must_prove, v.stopped, v.in_doubt);
   since(ar, kGateHostReports, v.has_work);
+  since(ar, kGateSafeChecks, v.paused);
 }
 template <typename Archive>
 void fields(Archive& ar, Watch& v) {

@@ -67,6 +67,7 @@ struct PlannedWork {
   bool left = false;         // the node is out of traffic for it
   bool was_down = false;     // since then
   Time well_since;           // healthy since; zero: it is not
+  bool slept = false;        // its engine has reported sleep since it left
 };
 
 /// How the canary of a node stands (core/canaries.h).

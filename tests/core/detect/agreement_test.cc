@@ -117,10 +117,11 @@ TEST(Agreement, DamageBetweenTwoResultsIsNotLearnedAsNoise) {
   EXPECT_EQ(compare({.own = coin(0.6)}, coin(0.8), coin(0.8)).finding, Finding::Differs);
 }
 
-TEST(Agreement, ResultsThatAreWrongInAnotherWayEachTimeDiffer) {
+TEST(Agreement, TwoResultsThatDisagreeWithEachOtherProveNothing) {
   const Fingerprint& one = measured("ollama/letters");
   const Fingerprint& other = measured("ollama/other-model");
-  EXPECT_EQ(compare(past("ollama/first"), one, other).finding, Finding::Differs);
+  EXPECT_EQ(compare(past("ollama/first"), one, other).finding, Finding::Unsteady);
+  EXPECT_EQ(compare({.peers = measured("ollama/first")}, one, other).finding, Finding::Unsteady);
   EXPECT_EQ(compare({}, one, other).finding, Finding::Unsteady);
 }
 

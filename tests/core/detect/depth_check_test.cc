@@ -69,6 +69,23 @@ TEST_F(DepthCheckTest, StaysWithinThreeQuartersOfTheContext) {
   EXPECT_EQ(check_.proven(), 3072);
 }
 
+TEST_F(DepthCheckTest, StaysWithinItsLimitAndGrowsAsSoonAsThatDoes) {
+  situation_.limit = 0;
+  EXPECT_EQ(after({}), Lengths{});
+  situation_.limit = 2048;
+  EXPECT_EQ(after(seconds(60)), (Lengths{1, 8, 8, 8}));
+  EXPECT_EQ(after(seconds(60)), Lengths{});
+  situation_.limit = 4096;
+  EXPECT_EQ(after(seconds(60)), (Lengths{16, 16, 16}));
+  EXPECT_EQ(check_.tried(), 4096);
+}
+
+TEST_F(DepthCheckTest, APromptThatTurnsOutShorterThanIntendedDoesNotCountAsTried) {
+  ASSERT_TRUE(check_.next(situation_, 1));
+  check_.answered({.cold = true, .cached = true, .prompt_tokens = 256, .latency = seconds(1)});
+  EXPECT_EQ(check_.tried(), 0);
+}
+
 TEST_F(DepthCheckTest, StaysShortOnASlowNode) {
   per_token_ = milliseconds(5);
   after({});

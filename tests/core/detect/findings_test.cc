@@ -117,6 +117,18 @@ TEST_F(Finds, ADeathWithinFiveSecondsOfACheckThatBroke) {
   EXPECT_EQ(dies_after(ResultTest::Questions, seconds(6)), ResultTest::None);
 }
 
+TEST_F(Finds, AnUnansweredCheckUntilACanaryPassesAgain) {
+  const UnansweredCheck check{ResultTest::Depth, 8192};
+  sees({.probe = "live", .outcome = Outcome::Pass});
+  sees({.probe = "canary", .outcome = Outcome::Pass, .agreement = {.unanswered = check}});
+  sees({.probe = "canary", .outcome = Outcome::Timeout});
+  EXPECT_EQ(of(kCanary).agreement.unanswered, check);
+  sees({.probe = "live", .outcome = Outcome::Refused}, seconds(65));
+  EXPECT_EQ(of(kHealth).agreement.unanswered, check) << "it froze before it died";
+  sees({.probe = "canary", .outcome = Outcome::Pass});
+  EXPECT_EQ(of(kHealth).agreement.unanswered, UnansweredCheck{});
+}
+
 TEST_F(Finds, OnlyTheFirstReportOfADifferenceIsNews) {
   const auto reports = [this](AgreementReport report) {
     sees({.probe = "canary", .outcome = Outcome::Pass, .agreement = std::move(report)});

@@ -59,6 +59,22 @@ class BehindADirector : public testing::Test {
   int most_at_once = 0;
 };
 
+using PausedCanary = BehindADirector;
+
+TEST_F(PausedCanary, IsNotSentEvenIfHurriedAndFollowsAtOnceAfterwards) {
+  Watch watch{.node = "a", .probes = {probe("canary", From::Turn)}, .hints = {.paused = true}};
+  watch.probes[0].fault_class = kCanary.fault_class;
+  watch.probes[0].affects = Affects::Down;
+  times.watch({watch}, now);
+  times.hurry("a", {}, now);
+  live(seconds(5));
+  EXPECT_EQ(looks["canary"]["a"], 0);
+  watch.hints.paused = false;
+  times.watch({watch}, now);
+  live(LookTimes::kSlot);
+  EXPECT_EQ(looks["canary"]["a"], 1);
+}
+
 TEST_F(BehindADirector, EachNodeIsAskedAboutAsItsProbeSaysUpToTheBound) {
   there_are(500);
   live(milliseconds(1200));

@@ -9,86 +9,10 @@
 #include "core/health/assignment.h"
 #include "core/paging/to_do.h"
 #include "core/repair/standby.h"
+#include "tests/core/health/agreement_story.h"
 #include "tests/support/rollout_story.h"
-#include "tests/support/told_story.h"
 
 namespace fettle::core::agreement_test {
-
-using std::chrono::minutes;
-using std::chrono::seconds;
-
-const char* const kText = "its results differ from its own past by 0.300 and 0.300";
-
-/// Two of these are as far apart as their numbers.
-Fingerprint result_at(int distance) {
-  const auto moved = static_cast<std::uint16_t>(distance * 6);
-  const TokenChoice choice{1, {{1, static_cast<std::uint16_t>(60'000 - moved)}, {2, moved}}};
-  return {.model = "m", .outputs = {{.text = "x", .tokens = {choice}}}};
-}
-
-Spec with_canary(Spec spec) {
-  ProbeSpec canary = spec.services[0].probes.front();
-  canary.name = "canary";
-  canary.from = kCanary.from;
-  canary.fault_class = kCanary.fault_class;
-  spec.services[0].probes.push_back(canary);
-  return spec;
-}
-
-AgreementHints hints_of(const EngineStory& story, const std::string& node) {
-  const std::vector<Watch> watches = story.engine.watches(story.node(node).observers.front());
-  return std::ranges::find(watches, node, &Watch::node)->agreement;
-}
-
-/// The first `count` observers say so, under the hints of now.
-void canaries(EngineStory& story, const std::string& node, ClassOpinion said,
-              std::size_t count = 3) {
-  said.question = kCanary;
-  said.agreement.generation = agreement_of(story.engine.state(), node).generation;
-  const Names observers = story.node(node).observers;
-  for (std::size_t i = 0; i < count; ++i) story.says(observers[i], node, said);
-}
-void passes(EngineStory& story, const std::string& node, AgreementReport report = {},
-            std::size_t count = 3) {
-  canaries(story, node,
-           {.grade = Verdict::Healthy, .outcome = Outcome::Pass, .agreement = std::move(report)},
-           count);
-}
-AgreementReport difference() { return {.result = result_at(3000), .differs = true, .text = kText}; }
-void fails(EngineStory& story, const std::string& node) {
-  canaries(story, node,
-           {.grade = Verdict::Down, .outcome = Outcome::Differs, .agreement = difference()});
-}
-void all_agree(EngineStory& story) {
-  const std::vector<NodeSpec> nodes = story.engine.state().spec.services[0].nodes;
-  for (const NodeSpec& node : nodes) passes(story, node.name, {.result = result_at(0)});
-}
-
-class Agreeing : public ::testing::Test {
- protected:
-  explicit Agreeing(Spec spec = story_spec({"a", "b", "c"}))
-      : story(with_canary(std::move(spec))) {}
-  AgreementHints hints(const std::string& node) const { return hints_of(story, node); }
-  Names warnings() const {
-    Names all;
-    for (const auto& [about, id] : story.engine.state().troubles) {
-      if (about.trouble == Trouble::Differs) all.push_back(about.node + about.service);
-    }
-    return all;
-  }
-  void applies(const std::function<void(ServiceSpec&)>& change) {
-    Spec spec = story.engine.state().spec;
-    change(spec.services[0]);
-    ASSERT_TRUE(
-        story.tell(command::ApplySpec{.spec = spec, .removal = command::Removal::Prune}).ok);
-  }
-  bool in_traffic(const std::string& node) {
-    story.live(minutes(1));
-    return story.node(node).admin == Admin::InService;
-  }
-
-  ToldStory story;
-};
 
 TEST_F(Agreeing, OneNodeTriesTheQuestionsForAll) {
   for (const char* node : {"a", "b", "c"}) passes(story, node);
@@ -98,6 +22,7 @@ TEST_F(Agreeing, OneNodeTriesTheQuestionsForAll) {
   EXPECT_FALSE(hints("b").enabled) << "the questions may have killed a";
   story.returns("a");
   passes(story, "a", {.result = result_at(0)});
+  trial_ends(story);
   EXPECT_TRUE(hints("b").enabled);
 }
 
@@ -121,6 +46,7 @@ TEST_F(Agreeing, ThePastSurvivesRestartsOfTheNodeAndOfTheGroup) {
 
 TEST_F(Agreeing, ANodeThatHasAlwaysDifferedKeepsItsPastUnlessItHasAnotherModel) {
   passes(story, "a", {.result = result_at(6000)});
+  trial_ends(story);
   passes(story, "b", {.result = result_at(900)});
   EXPECT_TRUE(hints("a").references.at(0).own) << "nobody can tell yet who is right";
   passes(story, "c", {.result = result_at(0)});
@@ -185,13 +111,19 @@ TEST_F(Agreeing, ACheckStopsOnceTwoNodesHaveDiedRightAfterIt) {
   };
   dies_after("a", ResultTest::Depth);
   dies_after("a", ResultTest::Questions);
-  EXPECT_TRUE(hints("c").enabled && hints("c").depth);
+  const bool once_stops_depth = EngineStory::level >= kGateSafeChecks;
+  EXPECT_TRUE(hints("c").enabled && hints("c").depth != once_stops_depth);
   dies_after("b", ResultTest::Depth);
   EXPECT_TRUE(hints("c").enabled && !hints("c").depth);
   dies_after("b", ResultTest::Questions);
   EXPECT_FALSE(hints("c").enabled);
   EXPECT_EQ(story.engine.state().troubles.size(), 2U);
   applies([](ServiceSpec& service) { service.probes.back().interval = seconds(9); });
+  if (EngineStory::level >= kGateSafeChecks) {
+    EXPECT_FALSE(hints("c").enabled) << "one node tries them first again";
+    story.everything_is_healthy();
+    all_agree(story);
+  }
   EXPECT_TRUE(hints("c").enabled && hints("c").depth);
   EXPECT_TRUE(story.engine.state().troubles.empty());
 }

@@ -11,7 +11,7 @@ const { eventually } = require('../../support/js/eventually.js');
 const { Scene } = require('../../support/js/scene.js');
 const { NAMES } = require('../../support/js/small_group.js');
 
-const WITHIN_MS = 120000;
+const WITHIN_MS = 180000; // one node gets the questions a minute before the others
 const options = { timeout: 600000, skip: unavailable('llamacpp') };
 
 test('a changed model warns until it is accepted, and its new past outlasts the members', options, () =>
