@@ -53,7 +53,8 @@ std::string reason_of(const Applying& ap, const std::string& name, const NodeSta
            (node.convicted == Conviction::Unavailable ? " with 503 or a 4xx" : "") +
            ", and its peers serve them";
   }
-  const std::string who = " (" + who_says(node, node.cause_of, worst.votes) + ")";
+  const bool alone = ap.state.level >= kGateShortAlerts && ap.state.members.size() == 1;
+  const std::string who = alone ? "" : " (" + who_says(node, node.cause_of, worst.votes) + ")";
   const ClassOpinion* differs = reported_difference(ap.state, name);
   if (worst.cause == Outcome::Differs && differs != nullptr) return differs->agreement.text + who;
   if (const std::string& fault = node.fault.text; !fault.empty()) {
@@ -66,7 +67,9 @@ std::string reason_of(const Applying& ap, const std::string& name, const NodeSta
     constexpr std::size_t kClockAt = 11, kClockSize = 5;  // of `2026-01-01T11:07:00.000Z`
     const std::string since = to_string(node.watched_since).substr(kClockAt, kClockSize);
     const bool answers = standing_of(node) == Standing::Faulty;
-    return (answers ? "never well since " : "never answered since ") + since + " UTC: " + text;
+    const bool plain = ap.state.level >= kGateShortAlerts;  // a playbook may match these words
+    const char* faulty = plain ? "never healthy since " : "never well since ";
+    return (answers ? faulty : "never answered since ") + since + " UTC: " + text;
   }
   if (is_stalled(node)) return "stalled: " + text + "; it hangs, or writes a long response";
   if (worst.verdict == Verdict::Down && is_slowness(worst.cause)) {

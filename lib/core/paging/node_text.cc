@@ -5,6 +5,7 @@
 #include <ranges>
 
 #include "base/text.h"
+#include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
 #include "core/health/observed.h"
@@ -207,7 +208,9 @@ std::string outlook(const State& state, const Incident& incident, const NextAct&
 }  // namespace node_text
 
 bool fails_users(const State& state, const std::string& name) {
-  return state.nodes.at(name).verdict == Verdict::Down && gets_traffic(state, name);
+  const Verdict verdict = state.nodes.at(name).verdict;
+  if (verdict == Verdict::Degraded) return fails_users_in_traffic(state, name);
+  return verdict == Verdict::Down && gets_traffic(state, name);
 }
 
 std::vector<AlertPart> fault_parts(const State& state, const Incident& incident, bool outage) {

@@ -15,6 +15,7 @@
 #include "core/repair/runs.h"
 #include "core/repair/traffic.h"
 #include "core/state/run_facts.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -46,7 +47,9 @@ Result<std::vector<Share>> director_shares(const Applying& ap, const Run& run,
     std::erase_if(hosts, [&](const std::string& host) {
       return std::ranges::find(run.hosts, host) == run.hosts.end();
     });
-    if (hosts.empty()) return fail(Code::NotFound, run.hosts.front() + " is no director any more");
+    if (hosts.empty())
+      return fail(Code::NotFound,
+                  run.hosts.front() + " is no " + balancer_word(ap.state) + " any more");
   }
   if (hosts.empty()) {
     return fail(Code::Refused, "no member's allow-list holds " + service.traffic.place);

@@ -17,6 +17,7 @@
 #include "core/repair/run_history.h"
 #include "core/repair/runs.h"
 #include "core/repair/traffic.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -240,7 +241,10 @@ std::optional<Hold> just_restarted_hold(const State& state, const std::string& n
   const Time until = known.cut_short + kWellFor;
   const bool just = known.cut_short.ns != 0 && until > state.now;
   if (!just || known.verdict_index > known.cut_short_by) return std::nullopt;
-  return Hold{Rule::HoldDown, node + " was just restarted, and is looked at again first", until};
+  return Hold{Rule::HoldDown,
+              node + worded(state, " was just restarted, and is looked at again first",
+                            " was just restarted, and is probed again first"),
+              until};
 }
 
 void note_cut_short(State& state, const Run& run) {

@@ -39,7 +39,7 @@ test('the smallest files, stand-alone: a killed backend is isolated, and restore
       );
       const [incident] = (await ask(files, 'incidents')).incidents;
       assert.strictEqual(incident.node, 'chat-a');
-      assert.match(incident.reason, /^connection refused at .* \(seen from \S+ only\)$/);
+      assert.match(incident.reason, /^connection refused at \S+$/);
       await scene.bus.until(
         'the firing alert',
         ISOLATED_MS,

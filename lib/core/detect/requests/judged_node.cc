@@ -283,7 +283,7 @@ UsersSay JudgedNode::say(Time now) const {
   }
   if (stands) return as(Outcome::NoProgress, "it has requests and answers none, and its peers do");
   if (!is_recent(result_at_))
-    return as(Outcome::Nothing, "no request that tells something has ended there lately");
+    return as(Outcome::Nothing, "no request for inference has ended there lately");
   const double failed = newest_failed_share(table_);
   if (failed >= 0.9)
     return as(Outcome::BadStatus, "nearly all requests fail here, and at its peers too");
