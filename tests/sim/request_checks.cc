@@ -270,7 +270,8 @@ void RequestChecks::check_hang(const core::State& state, const std::string& name
   if (down && by_users && past.verdict != core::Verdict::Down && !said.hung) {
     broken(name + " is down because its users wait, without proof of a hang");
   }
-  if (stalled && by_users && said.hung && state.level >= core::kGateNoDeadEnd &&
+  const bool passes = node.canary.how == core::CanaryStand::How::Passes;
+  if (stalled && by_users && said.hung && !passes && state.level >= core::kGateNoDeadEnd &&
       is_all_weighed(state)) {
     broken(name + " is proven to hang by its users' requests, and is only stalled");
   }

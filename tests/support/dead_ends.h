@@ -8,6 +8,7 @@
 
 #include "core/engine/engine.h"
 #include "core/health/quiet.h"
+#include "core/paging/page_needs.h"
 #include "core/repair/next/next_act.h"
 
 namespace fettle::core {
@@ -56,9 +57,10 @@ class DeadEnds {
     }
     const Time since = left_since_.try_emplace(name, state.now).first->second;
     const Time quiet = node.verdict == Verdict::Down ? Time{} : node.waits_until;
-    const Time due =
-        std::max({std::max(since, incident.since) + route.warn_after, quiet, node.start_until}) +
-        route.group_wait;
+    const Time due = std::max({std::max(since, incident.since) +
+                                   std::max<Duration>(route.warn_after, kTimeToAct),
+                               quiet, node.start_until}) +
+                     route.group_wait;
     if (state.now <= due) return "";
     if (!incident.page) return " is left to an operator, who was not alerted";
     const bool misled = is_bad(node.verdict) && incident.mender == Mender::Fettle;

@@ -153,16 +153,16 @@ inline bool says(const ToldStory::Message& message, const std::string& words) {
   return message.alert.text.find(words) != std::string::npos;
 }
 
-/// Level 1 keeps its own wording, and the stories are told at every level.
-inline std::string by_level(const std::string& at_level_1, const std::string& later) {
-  return EngineStory::level < kGateFreeWording ? at_level_1 : later;
+/// Released levels keep their alerts, and the stories are told at every level.
+inline std::string by_level(const std::string& as_released, const std::string& later) {
+  return EngineStory::level < kGateShortAlerts ? as_released : later;
 }
 
 /// The message has the node's next act as it is now, and does not tell the operator to relax.
-/// Level 1 has advice of its own instead.
+/// Released levels have advice of their own instead.
 inline bool leaves_to_operator(const ToldStory& story, const ToldStory::Message& message,
-                               const std::string& node, const std::string& at_level_1) {
-  if (EngineStory::level < kGateFreeWording) return says(message, at_level_1);
+                               const std::string& node, const std::string& as_released) {
+  if (EngineStory::level < kGateShortAlerts) return says(message, as_released);
   const std::string next = next_act(story.engine.state(), node).text;
   return !next.empty() && says(message, next) && !says(message, "Nothing to do");
 }

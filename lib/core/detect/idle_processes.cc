@@ -52,7 +52,7 @@ void IdleProcesses::follow_usage(const ProcessSample& sample) {
 
   runnable_ = sample.runnable ? std::min(runnable_ + 1, kRunnableSamples) : 0;
   const bool reads = sample.waits_for_disk || sample.disk_reads != last_.disk_reads;
-  if (!follows || gpu_busy || reads || runnable_ == kRunnableSamples) {
+  if (!follows || gpu_busy || reads || cores_ >= kBusyCores || runnable_ == kRunnableSamples) {
     used_.clear();
     idle_since_ = sample.at;
   }

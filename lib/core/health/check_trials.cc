@@ -13,12 +13,15 @@ bool can_try_checks(const NodeState& node) {
          !node.work;
 }
 
-/// A node that fails keeps its place, because the check may be the cause.
+/// A node that fails keeps its place for a while, because the check may be the cause.
 bool keeps_trial(const State& state, const ServiceSpec& service, const std::string& name) {
   const auto found = state.nodes.find(name);
   if (found == state.nodes.end() || found->second.service != service.name) return false;
   const NodeState& node = found->second;
-  return !node.work && (is_bad(node.verdict) || node.canary.how != CanaryStand::How::Unknown);
+  if (node.work) return false;
+  if (!is_bad(node.verdict)) return node.canary.how != CanaryStand::How::Unknown;
+  constexpr Duration kBlamedWithin = std::chrono::minutes(15);
+  return node.cause != Outcome::Asleep && state.now - node.verdict_at < kBlamedWithin;
 }
 
 /// Only the loss of the trial's node costs a search. Until one is found, each node offers itself.

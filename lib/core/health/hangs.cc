@@ -72,11 +72,15 @@ Patience patience_with(const State& state, const ServiceSpec& service, const Nod
   constexpr Duration kCountsAfter = std::chrono::seconds(20);
   const Patience longest{hang_after_of(service), "hang_after"};
   if (is_preparing(state, service, node)) return longest;
-  const bool counted = answer_to(node, kProgress).cause == Outcome::NoProgress;
-  const Duration prefill = longest_prefill_of(service).value_or(kHangsAfterNoProgress);
-  const Patience own = counted ? Patience{prefill + kCountsAfter, "longest_prefill"}
-                               : Patience{kHangsAfterNoProgress, "hang_after"};
-  return own.length < longest.length ? own : longest;
+  if (answer_to(node, kProgress).cause == Outcome::NoProgress) {
+    const Duration prefill =
+        longest_prefill_of(service).value_or(kHangsAfterNoProgress) + kCountsAfter;
+    return prefill < longest.length ? Patience{prefill, "longest_prefill"} : longest;
+  }
+  // Without a load balancer, responses may complete unseen.
+  const bool is_set = service.hang_after > Duration{0};
+  return is_set || service.traffic.kind.empty() ? longest
+                                                : Patience{kHangsAfterNoProgress, "hang_after"};
 }
 
 bool is_hung(const State& state, const ServiceSpec& service, const std::string& name) {
@@ -101,8 +105,8 @@ std::string proof_of_hang(const State& state, const ServiceSpec& service, const 
   if (FETTLE_MUTANT(core_hung_requests_prove_nothing) && node.hung_at > state.now) return "";
   if (node.hung_at <= state.now) return "nothing has moved there for `hang_after`";
   if (prepares || pending_at(state, name) != Pending::Hung) return "";
-  return state.level >= kGateFreeWording ? "its requests have stood still for too long"
-                                         : "nothing has moved there for `hang_after`";
+  return state.level >= kGateNoDeadEnd ? "its requests have stood still for too long"
+                                       : "nothing has moved there for `hang_after`";
 }
 
 Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string& name,
@@ -124,8 +128,10 @@ Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string
   const bool works = answer_to(node, kProgress).verdict == Verdict::Healthy;
   const bool idle = pending == Pending::None && !(silent && works);
   const bool users_wait = !down && node.convicted == Conviction::Stalled;
+  // The proof lasts although the requests are ended meanwhile.
   const bool proven = users_wait && state.level >= kGateNoDeadEnd &&
-                      is_hung(state, service, name) &&
+                      node.canary.how != CanaryStand::How::Passes &&
+                      (node.verdict == Verdict::Down || is_hung(state, service, name)) &&
                       !FETTLE_MUTANT(core_stall_by_users_never_ends);
   const bool by_users = users_wait && !proven;
   if (proven) worst.verdict = Verdict::Down;

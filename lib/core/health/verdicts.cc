@@ -43,8 +43,7 @@ std::string reason_of(const Applying& ap, const std::string& name, const NodeSta
   std::string text(in_plain_words(worst.cause));
   if (is_convicted(node) && node.convicted == Conviction::Stalled) {
     if (worst.verdict == Verdict::Down && worst.cause == Outcome::NoProgress) {
-      return "users' requests get no response; " +
-             proof_of_hang(ap.state, *ap.service(node.service), name);
+      return "it hangs: users' requests get no response";
     }
     return "stalled: users' requests stand still there; it hangs, or writes a long response";
   }

@@ -149,6 +149,10 @@ struct DirectorWatch {
   /// The nodes whose requests may be ended, with the HungRequests::ticket that the group has
   /// accepted as an order. 0: it has accepted none.
   std::map<std::string, std::uint64_t> hung{};
+  /// Requests whose clients give up prove a hang after so long without progress; zero: never.
+  Duration given_up_after{0};
+  /// By node: NodeState::restarts. A new number means that its process is a new one.
+  std::map<std::string, std::uint32_t> restarts{};
   friend bool operator==(const DirectorWatch&, const DirectorWatch&) = default;
 };
 

@@ -83,7 +83,7 @@ void note_calls(State& state, const Page& page) {
 
 /// The page is named after its first incident, which may be resolved and then takes no `ack`.
 IncidentId to_acknowledge(const State& state, IncidentId page) {
-  if (state.level < kGateFreeWording) return page;
+  if (state.level < kGateShortAlerts) return page;
   const std::set<IncidentId>& ids = state.pages.at(page);
   const auto open =
       std::ranges::find_if(ids, [&](IncidentId id) { return !state.incidents.at(id).resolved_at; });

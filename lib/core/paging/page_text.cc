@@ -10,8 +10,8 @@
 #include "core/health/incidents.h"
 #include "core/health/serving.h"
 #include "core/paging/alert_subject.h"
-#include "core/paging/level1/level1_text.h"
 #include "core/paging/node_text.h"
+#include "core/paging/released/released_text.h"
 #include "core/paging/run_notices.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/next_act.h"
@@ -258,8 +258,8 @@ std::vector<const Incident*> ended_since(const State& state, const std::set<Inci
 AlertText firing_text(const State& state, const std::set<IncidentId>& page,
                       const std::string& preface) {
   using namespace page_text;
-  if (state.level < kGateFreeWording) {
-    return {.text = preface + (preface.empty() ? "" : " ") + level1::firing_text(state, page)};
+  if (state.level < kGateShortAlerts) {
+    return {.text = preface + (preface.empty() ? "" : " ") + released::firing_text(state, page)};
   }
   const AlertSubject subject = subject_of(state, page);
   Parts parts{{Needed, preface}, {Needed, drill_sentence(state, page)}};
@@ -280,7 +280,7 @@ AlertText firing_text(const State& state, const std::set<IncidentId>& page,
 
 AlertText resolved_text(const State& state, const std::set<IncidentId>& page, Time fired) {
   using namespace page_text;
-  if (state.level < kGateFreeWording) return {.text = level1::resolved_text(state, page)};
+  if (state.level < kGateShortAlerts) return {.text = released::resolved_text(state, page)};
   const std::vector<const Incident*> ended = ended_since(state, page, fired);
   const Incident& first = *ended.front();
   Parts parts{{Needed, as_sentence(first.ended)},
@@ -300,7 +300,7 @@ AlertText resolved_text(const State& state, const std::set<IncidentId>& page, Ti
 
 std::string reminder_text(const State& state, const std::vector<std::string>& nodes) {
   using namespace page_text;
-  if (state.level < kGateFreeWording) return level1::reminder_text(state, nodes);
+  if (state.level < kGateShortAlerts) return released::reminder_text(state, nodes);
   const std::string& first = nodes.front();
   const std::vector<std::string> others(nodes.begin() + 1, nodes.end());
   const std::string since = clock_time(state.nodes.at(first).admin_since, state.wall);
@@ -314,7 +314,7 @@ std::string reminder_text(const State& state, const std::vector<std::string>& no
 }
 
 std::string notice_text(const State& state, std::string text) {
-  if (state.level < kGateFreeWording) return text;
+  if (state.level < kGateShortAlerts) return text;
   return fit_alert({{AlertPart::Rank::Needed, std::move(text)}}).text;
 }
 

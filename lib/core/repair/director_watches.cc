@@ -56,6 +56,8 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
         .service = service.name, .kind = service.traffic.kind, .options = service.traffic.options};
     watch.outlier = outlier_of(service);
     watch.hang_after = service.hang_after;
+    if (state.level >= kGateNoDeadEnd)
+      watch.given_up_after = std::max(service.hang_after, kHangsAfterNoProgress);
     watch.drain_timeout = service.traffic.drain_timeout;
     watch.diverts = diverts(state, service);
     watch.hung = hung_nodes_at(state, service, member);
@@ -70,6 +72,7 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
       const NodeState& node = state.nodes.at(spec.name);
       const bool bad = is_bad(node.verdict);
       const bool late = !bad && is_late(state, node);
+      if (node.restarts > 0) watch.restarts.emplace(spec.name, node.restarts);
       if (bad) watch.bad.emplace(spec.name, node.cause);
       if (const auto fault = pending_matters(node)) watch.unfit.emplace(spec.name, *fault);
       if (late) watch.late.insert(spec.name);

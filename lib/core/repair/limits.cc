@@ -219,6 +219,14 @@ void guard_mistakes(const State& state, const ServiceSpec& service, const std::s
   }
 }
 
+/// It is down and still responds, but with nothing that users can take.
+bool serves_no_user(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  if (state.level < kGateNoDeadEnd || node.verdict != Verdict::Down) return false;
+  const bool fails = node.cause == Outcome::BadStatus || node.cause == Outcome::BadBody;
+  return node.cause == Outcome::Nonsense || (fails && !witness_of(state, name).answers);
+}
+
 std::vector<Hold> why_not(const State& state, const std::string& name, const TakeCensus& taken,
                           bool decided_counts, const std::set<std::string>& together = {}) {
   const NodeState& node = state.nodes.at(name);
@@ -282,7 +290,7 @@ std::vector<Hold> why_not_lower(const State& state, const Run& run) {
   for (const std::string& name : touched) {
     const auto node = state.nodes.find(name);
     if (node == state.nodes.end()) continue;
-    const bool lost = serves_nobody(standing_of(node->second));
+    const bool lost = serves_nobody(standing_of(node->second)) || serves_no_user(state, name);
     for (Hold& hold : why_not(state, name, nullptr, run.steps[run.step].attempt == 0, together)) {
       if (!lost || hold.rule != Rule::LastNode) holds.push_back(std::move(hold));
     }

@@ -260,7 +260,12 @@ void let_start(Applying& ap, const std::string& name) {
   const auto node = ap.state.nodes.find(name);
   const ServiceSpec* service =
       node == ap.state.nodes.end() ? nullptr : ap.service(node->second.service);
-  if (service == nullptr || node->second.verdict == Verdict::Healthy) return;
+  if (service == nullptr) return;
+  if (ap.state.level >= kGateNoDeadEnd) {
+    ++node->second.restarts;
+    ap.watches_changed = true;
+  }
+  if (node->second.verdict == Verdict::Healthy) return;
   const Duration start = start_period_of(*service);
   if (start.count() > 0) node->second.start_until = ap.state.now + start;
 }

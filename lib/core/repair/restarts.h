@@ -42,7 +42,8 @@ inline constexpr Duration kGroupWithin = std::chrono::minutes(5);
 
 /// A planned restart has ended, well or not: what it still holds out returns once it is healthy.
 void let_go(Applying& ap, const Run& run);
-/// A node that was restarted may take its time: until then its silence is no news.
+/// A node that was restarted may take its time: until then its silence is no news. Its load
+/// balancers learn that its process is a new one.
 void let_start(Applying& ap, const std::string& node);
 
 /// The run's step is a restart of its own node that Fettle decided by itself.

@@ -85,7 +85,7 @@ void fields(Archive& ar, NodeState& v) {
   since(ar, kGateCanaryHints, v.death_counted);
   since(ar, kGateDivert, v.convicted);
   since(ar, kGateHostReports, v.fault);
-  since(ar, kGateNoDeadEnd, v.unfit_since);
+  since(ar, kGateNoDeadEnd, v.unfit_since, v.restarts);
 }
 template <typename Archive>
 void fields(Archive& ar, TimelineEntry& v) {
@@ -265,6 +265,7 @@ void fields(Archive& ar, DirectorWatch& v) {
   since(ar, kGateAnyBalancer, v.drain_timeout);
   since(ar, kGateRequestJudge, v.versions);
   since(ar, kGateEndRequests, v.hung);
+  since(ar, kGateNoDeadEnd, v.given_up_after, v.restarts);
 }
 
 namespace command {

@@ -157,6 +157,7 @@ struct NodeState {
   /// Its canary has timed out. Until then slowness alone notifies nobody; zero: it has not.
   Time waits_until;
   Time unfit_since;  // when the fault began for which it is stalled or down; zero: it is neither
+  std::uint32_t restarts = 0;               // that Fettle has completed
   bool death_counted = false;               // it is down, and State::canary_deaths counts that
   Conviction convicted = Conviction::None;  // at one of its load balancers
   /// What the verdict rests on, if a host reported it. It outlasts that host's loss, as by a

@@ -387,7 +387,9 @@ TEST(Engine, ALoneMemberDecidesAloneAndSaysSo) {
   EngineStory story(story_spec({"a", "b"}), {"m1"});
   story.everything_is_healthy();
   story.all_say("a", Verdict::Down, Outcome::Refused);
-  EXPECT_EQ(story.node("a").reason, "connection refused at 10.0.0.11:8000 (seen from m1 only)");
+  EXPECT_EQ(story.node("a").reason,
+            std::string("connection refused at 10.0.0.11:8000") +
+                (EngineStory::level < kGateShortAlerts ? " (seen from m1 only)" : ""));
   EXPECT_EQ(story.performed.size(), 1U);
 }
 

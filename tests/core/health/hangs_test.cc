@@ -201,6 +201,7 @@ TEST_F(Waiting, WithoutAUsersRequestIsAHang) {
   EXPECT_EQ(story.engine.director_watches("m1").at(0).unfit.at("a"), Outcome::Timeout);
   requests_at("a", Pending::None);
   EXPECT_EQ(verdict("a"), Verdict::Down);
+  if (EngineStory::level >= kGateNoDeadEnd) story.live(minutes(2));
   EXPECT_EQ(restarted(), Names{"a.service"});
 }
 
@@ -240,7 +241,9 @@ TEST_F(WaitingAlone, IsRestartedOnceNothingHasMovedForHangAfter) {
   EXPECT_FALSE(is_out("a"));
   EXPECT_EQ(restarted(), Names{});
   requests_at("a", Pending::Hung);
-  EXPECT_TRUE(story.node("a").reason.ends_with("nothing has moved there for `hang_after`"));
+  EXPECT_TRUE(story.node("a").reason.ends_with(EngineStory::level < kGateNoDeadEnd
+                                                   ? "nothing has moved there for `hang_after`"
+                                                   : "have stood still for too long"));
   EXPECT_EQ(restarted(), Names{"a.service"});
 }
 

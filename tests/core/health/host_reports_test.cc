@@ -147,6 +147,7 @@ TEST_F(HostReports, AnExitAfterTheRestartHasEndedIsTheCauseOfTheRelapse) {
   story.returns("a");
   story.live(seconds(20));
   ASSERT_FALSE(is_out("a"));
+  if (EngineStory::level >= kGateNoDeadEnd) story.acts[kEvidence] = TaskState::Open;
   story.dies("a");
   exits("a");
   ASSERT_EQ(story.last_incident().restarts, 1U);

@@ -132,7 +132,9 @@ TEST(EarlierFaults, AreTheFirstAndTheNewest) {
   ToldStory story(three_nodes());
   fails_briefly(story, "a", Outcome::BadStatus);
   const std::string first = story.last_incident().reason;
-  for (std::size_t i = 0; i < 2 * kEarlierFaultsMax; ++i) fails_briefly(story, "a");
+  for (std::size_t i = 0; i < 2 * kEarlierFaultsMax; ++i) {
+    fails_briefly(story, "a", i % 2 == 0 ? Outcome::Refused : Outcome::BadStatus);
+  }
   ASSERT_EQ(story.last_incident().earlier_faults.size(), kEarlierFaultsMax);
   EXPECT_EQ(story.last_incident().earlier_faults[0].reason, first);
 }

@@ -172,6 +172,10 @@ TEST(Parts, OfWhichOneCannotStartAreNotRestartedForEver) {
   EngineStory story = with_half_a_group();
   for (int i = 0; i < 2; ++i) part_is_done(story);
   story.answers(TaskState::Failed, "worker.service ended 3 times while it started");
+  if (EngineStory::level >= kGateNoDeadEnd) {
+    for (int i = 0; i < 120; ++i) story.pass(minutes(1));
+    ASSERT_EQ(story.last_incident().restarts, 2U) << "it is tried once more";
+  }
   const std::size_t asked = asked_of(story).size();
   for (int i = 0; i < 120; ++i) story.pass(minutes(1));
   EXPECT_EQ(asked_of(story).size(), asked);

@@ -32,8 +32,17 @@ TEST(Repair, ADeadNodeLeavesTrafficIsExplainedAndRestarted) {
   EXPECT_EQ(story.acted_on(kRestore), Names{"a"}) << "and gets its traffic back";
 }
 
-TEST(Repair, IsTriedOnceForAFaultAndItsRelapses) {
+/// A group whose level still has one restart for an incident. RestartPolicy.* has the later rule.
+EngineStory with_one_restart() {
+  const std::uint32_t level = EngineStory::level;
+  EngineStory::level = std::min(level, kGateNoDeadEnd - 1);
   EngineStory story = units_healthy(unit_spec({"a", "b", "c"}));
+  EngineStory::level = level;
+  return story;
+}
+
+TEST(Repair, IsTriedOnceForAFaultAndItsRelapses) {
+  EngineStory story = with_one_restart();
   dies_and_is_explained(story, "a");
   story.answers(TaskState::Done);
   story.pass(seconds(1));
@@ -70,7 +79,7 @@ TEST(Repair, IsNotUsedUpByAnOperatorsStop) {
 
 /// `a` fails, and Fettle's restart finds that somebody has deployed it anew.
 EngineStory redeployed() {
-  EngineStory story = units_healthy(unit_spec({"a", "b", "c"}));
+  EngineStory story = with_one_restart();
   dies_and_is_explained(story, "a");
   story.answers(TaskState::Done, "a.service was running again already", {{"fresh", true}});
   story.pass(seconds(1));

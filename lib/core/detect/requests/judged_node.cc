@@ -49,6 +49,10 @@ void JudgedNode::watch(const DirectorWatch& watch, const std::map<std::string, O
   if (version != watch.versions.end() &&
       std::exchange(version_, version->second) != version->second)
     slowness_ = {};
+  const auto restarts = watch.restarts.find(name_);
+  if (restarts != watch.restarts.end() &&
+      std::exchange(restarts_, restarts->second) != restarts->second)
+    found_.restarted_at = at;
   probes_.judged(cause_in(bad, name_), at);
   pending_.judged(cause_in(watch.unfit, name_), at);
 }
@@ -164,9 +168,7 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
   found_.may_be_full = may_run_ && table_.rejects_as_full();
   found_.running = progress_.running();
   found_.abandoned = progress_.unanswered().abandoned > 0;
-  found_.all_time_out = !may_run_ && progress_.clients_gave_up(now) &&
-                        silence_.for_users().in_all >= seconds_in(kHangsAfterNoProgress) &&
-                        now - moved_at() >= kHangsAfterNoProgress;
+  found_.all_time_out = all_time_out(setting, now);
   found_.newest_start = table_.newest_start();
   found_.served_at = progress_.responded_at();
   found_.served_began = setting.logged ? progress_.served_began() : found_.served_at;
@@ -184,6 +186,16 @@ void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time 
   }
   if (found_.in_traffic || breaker_.state() == CircuitBreaker::State::Failed)
     call_probes(calls, now);
+}
+
+/// Only for a node without peers: if theirs time out too, that may be an overload. It takes more
+/// requests than one client's retries.
+bool JudgedNode::all_time_out(const BalancerSetting& setting, Time now) const {
+  constexpr std::uint64_t kRequestsMin = 5;
+  const Duration after = setting.given_up_after;
+  if (after == Duration{0} || !peers_.empty() || may_run_) return false;
+  return progress_.clients_gave_up(now) && progress_.unanswered().abandoned >= kRequestsMin &&
+         silence_.for_users().in_all >= seconds_in(after) && now - moved_at() >= after;
 }
 
 /// A trial does not end it, unless no request comes for so long that nothing is known any more.
@@ -230,16 +242,17 @@ bool JudgedNode::pauses(Time now) const {
 void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& setting, Time now) {
   view.evidence = probes_.evidence(progress_, silence_, of_peers(&JudgedNode::silence_),
                                    found_.peers_served_at, now);
-  pending_.describe({.at = now,
-                     .runs = runs,
-                     .uncounted = may_run_,
-                     .served_at = progress_.served_at(),
-                     .stands_since = stands_since_,
-                     .given_up = progress_.clients_gave_up(now),
-                     .missed_at = setting.missed_at,
-                     .hang_after = setting.hang_after,
-                     .drain_timeout = setting.drain_timeout},
-                    view);
+  pending_.describe(
+      {.at = now,
+       .runs = runs,
+       .uncounted = may_run_,
+       .served_at = progress_.served_at(),
+       .stands_since = stands_since_,
+       .given_up_after = progress_.clients_gave_up(now) ? setting.given_up_after : Duration{0},
+       .missed_at = setting.missed_at,
+       .hang_after = setting.hang_after,
+       .drain_timeout = setting.drain_timeout},
+      view);
   // Where clients stick, a server may hold their conversations, which a pause is not worth.
   const bool is_pause =
       breaker_.cause() == DivertCause::Waiting || breaker_.cause() == DivertCause::Slow;

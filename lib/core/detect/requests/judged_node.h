@@ -27,6 +27,7 @@ struct BalancerSetting {
   Time missed_at;          // the rest as in PendingRequests::Poll
   Duration hang_after = kHangAfter;
   Duration drain_timeout{0};
+  Duration given_up_after{0};  // as in DirectorWatch
 };
 
 class JudgedNode {
@@ -74,12 +75,14 @@ class JudgedNode {
     return std::max(progress_.at(Progress::Response), found_.restarted_at);
   }
   void find(const BalancerSetting& setting, Time now);
+  [[nodiscard]] bool all_time_out(const BalancerSetting& setting, Time now) const;
   void follow_standstill(Time now);
   void call_probes(ProbeCalls& calls, Time now) const;
   bool time(const Timing& timing, const BalancerSetting& setting);
 
   std::string name_;
-  std::uint64_t version_ = 0;  // DirectorWatch::versions
+  std::uint64_t version_ = 0;   // DirectorWatch::versions
+  std::uint32_t restarts_ = 0;  // DirectorWatch::restarts
   Peers<JudgedNode> peers_;
 
   RequestTable table_;

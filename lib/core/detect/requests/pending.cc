@@ -58,8 +58,9 @@ void PendingRequests::describe(const Poll& poll, ServerView& view) {
   view.pending = Pending::Unknown;
   if (!cause_) return;
   const bool waits = cause_ == Outcome::Timeout || cause_ == Outcome::NoProgress;
-  const bool all_gave_up = waits && poll.given_up && !may_run && !lately(poll.missed_at);
-  if (all_gave_up && poll.stands_since <= at - kHangsAfterNoProgress) {
+  const bool all_gave_up =
+      waits && poll.given_up_after > Duration{0} && !may_run && !lately(poll.missed_at);
+  if (all_gave_up && poll.stands_since <= at - poll.given_up_after) {
     view.pending = Pending::Hung;
   } else if (!runs && is_confirmed(at)) {
     view.pending = Pending::None;

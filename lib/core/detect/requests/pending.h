@@ -6,7 +6,7 @@
 // way. A host that does not probe the node waits kOthersAskWithin instead.
 //
 // Requests that do not move prove a hang after `hang_after` while a client still waits for them,
-// and after kHangsAfterNoProgress if their clients give up.
+// and after DirectorWatch::given_up_after if their clients give up.
 //
 // Where the load balancer cannot count requests, they may always run at a node in traffic. Out of
 // traffic they have ended once the engine's gauges show none. Without gauges a drain ends after
@@ -40,7 +40,7 @@ class PendingRequests {
     bool uncounted = false;      // it cannot rule out others
     Time served_at;              // Progress::served_at()
     Time stands_since = kNever;  // its requests have stood still since then
-    bool given_up = false;       // Progress::clients_gave_up()
+    Duration given_up_after{0};  // DirectorWatch's, if clients give up; else zero
     Time missed_at;              // when a poll last failed to show all requests
     Duration hang_after = kHangAfter;
     Duration drain_timeout{0};

@@ -10,6 +10,7 @@ namespace fettle::core {
 void RequestJudge::watch(const DirectorWatch& watch, Time at) {
   setting_.outlier = watch.outlier;
   setting_.drain_timeout = watch.drain_timeout;
+  setting_.given_up_after = watch.given_up_after;
   diverts_ = watch.diverts;
   hang_after_ = watch.hang_after;
   const std::size_t gone = std::erase_if(nodes_, [&](const auto& entry) {

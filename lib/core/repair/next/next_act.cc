@@ -32,7 +32,11 @@ std::string time_of(const State& state, Time at) {
 }
 
 /// The reason of a hold or a step may quote anything.
-std::string clause(const std::string& reason) { return beginning(reason, kNextActMax / 2); }
+std::string clause(const std::string& reason) {
+  if (reason.size() <= kNextActMax / 2) return reason;
+  const std::string part = beginning(reason, kNextActMax / 2);
+  return part.substr(0, part.rfind(' ')) + " ..";  // the sentence adds the third dot
+}
 
 std::string key_of(Rule rule) {
   switch (rule) {
@@ -135,6 +139,27 @@ NextAct without_restart(const State& state, const std::string& name, NoRestart w
               "host");
 }
 
+/// It may be writing a long response, or compiling.
+NextAct of_stall(const State& state, const ServiceSpec& service, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  Patience patience = patience_with(state, service, node);
+  const bool counted = answer_to(node, kProgress).cause == Outcome::NoProgress;
+  Time at = node.unfit_since + patience.length;
+  if (!counted || at < state.now) {
+    patience = {hang_after_of(service), "hang_after"};
+    at = node.hung_at != kNever ? node.hung_at : node.unfit_since + patience.length;
+  }
+  if (at < state.now) at = state.now + patience.length;  // a response has moved meanwhile
+  const auto why_not = why_no_own_restart(state, name);
+  const std::string time = time_of(state, at);
+  std::string text =
+      why_not || service.observes
+          ? "It counts as hung by " + time + ", unless it makes progress. Then restart it by hand."
+          : "Fettle restarts it by " + time + ", unless it makes progress.";
+  if (is_preparing(state, service, node)) text = "It is compiling or loading. " + text;
+  return {What::Wait, at, std::move(text), patience.key};
+}
+
 /// A repair that has not begun.
 NextAct of_intent(const State& state, const std::string& name, const Intent& repair) {
   const NodeState& node = state.nodes.at(name);
@@ -145,6 +170,8 @@ NextAct of_intent(const State& state, const std::string& name, const Intent& rep
       is_own ? "Fettle restarts it" : "The playbook `" + repair.playbook.name + "` runs";
   if (repair.holds.empty()) return {What::Repair, state.now, does + " now."};
   const Hold& hold = last_to_end(repair.holds);
+  if (hold.rule == Rule::LastAnswers && hold.until == kNever && node.cause == Outcome::Timeout)
+    return of_stall(state, *find_service(state.spec, node.service), name);
   if (hold.rule == Rule::OneAtATime) {
     Time at = state.now;
     for (const Run& run : open_runs(state)) {
@@ -168,6 +195,8 @@ NextAct of_intent(const State& state, const std::string& name, const Intent& rep
               hold.until == node.hung_at ? "hang_after" : "drain_timeout"};
     case Rule::BackOff:
       return {What::Repair, hold.until, then + "; it waits longer after each restart."};
+    case Rule::FailedBefore:
+      return {What::Repair, hold.until, then + ", after a failed try."};
     case Rule::Freeze:
       return {What::Repair, hold.until,
               then + ", when the freeze ends. To end that now: `fettle unfreeze`."};
@@ -176,27 +205,6 @@ NextAct of_intent(const State& state, const std::string& name, const Intent& rep
     default:
       return {What::Repair, hold.until, then + ": " + clause(hold.reason) + ".", key_of(hold.rule)};
   }
-}
-
-/// It may be writing a long response, or compiling.
-NextAct of_stall(const State& state, const ServiceSpec& service, const std::string& name) {
-  const NodeState& node = state.nodes.at(name);
-  Patience patience = patience_with(state, service, node);
-  const bool counted = answer_to(node, kProgress).cause == Outcome::NoProgress;
-  Time at = node.unfit_since + patience.length;
-  if (!counted || at < state.now) {
-    patience = {hang_after_of(service), "hang_after"};
-    at = node.hung_at != kNever ? node.hung_at : node.unfit_since + patience.length;
-  }
-  if (at < state.now) at = state.now + patience.length;  // a response has moved meanwhile
-  const auto why_not = why_no_own_restart(state, name);
-  const std::string time = time_of(state, at);
-  std::string text =
-      why_not || service.observes
-          ? "It counts as hung by " + time + ", unless it makes progress. Then restart it by hand."
-          : "Fettle restarts it by " + time + ", unless it makes progress.";
-  if (is_preparing(state, service, node)) text = "It is compiling or loading. " + text;
-  return {What::Wait, at, std::move(text), patience.key};
 }
 
 NextAct of_return(const State& state, const std::string& name) {

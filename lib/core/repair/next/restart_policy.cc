@@ -38,8 +38,11 @@ std::optional<Hold> back_off_hold(const State& state, const Incident& incident) 
   constexpr std::size_t kDoublingsMax = 16;
   Duration wait = std::min<Duration>(kRestartBackOff * (1U << std::min(made - 1, kDoublingsMax)),
                                      kRestartBackOffMax);
-  const bool may_still_start =
-      restarts_in_vain(incident) > 0 && state.nodes.at(incident.node).cause == Outcome::Refused;
+  const NodeState& node = state.nodes.at(incident.node);
+  // A runtime's proxy accepts connections while the port behind it is closed.
+  const bool closed = node.cause_of.from == From::Each && node.cause != Outcome::BadStatus &&
+                      node.cause != Outcome::BadBody;
+  const bool may_still_start = restarts_in_vain(incident) > 0 && closed;
   if (may_still_start) wait = std::max(wait, kSlowestStart);
   if (own.newest + wait <= state.now) return std::nullopt;
   return Hold{Rule::BackOff,
@@ -51,6 +54,8 @@ std::optional<Hold> pause_hold(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   const ServiceSpec& service = *find_service(state.spec, node.service);
   if (!may_only_pause(state, service, node) || is_hung(state, service, name)) return std::nullopt;
+  if (node.cause == Outcome::BadStatus && witness_of(state, name).answers)
+    return Hold{Rule::Busy, name + " returns 503 at its health path, but serves its users"};
   const Time until = node.unfit_since + patience_with(state, service, node).length;
   if (until <= state.now || FETTLE_MUTANT(core_pause_is_a_hang)) return std::nullopt;
   return Hold{Rule::Busy, name + " may be compiling kernels or loading a model", until};

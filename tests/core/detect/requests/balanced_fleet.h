@@ -72,7 +72,10 @@ class Fleet {
   explicit Fleet(Setup setup = {}, Fault from_start = nullptr)
       : fault(std::move(from_start)),
         setup_(setup),
-        watch_{.service = "chat", .outlier = setup.outlier, .diverts = setup.diverts} {
+        watch_{.service = "chat",
+               .outlier = setup.outlier,
+               .diverts = setup.diverts,
+               .given_up_after = kHangsAfterNoProgress} {
     for (std::size_t i = 0; i < kNodes; ++i) watch_.servers.emplace(name(i), name(i));
     requests.watch(watch_, now);
     run(std::chrono::seconds(30));

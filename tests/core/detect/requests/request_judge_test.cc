@@ -230,14 +230,20 @@ Duration until_hung(Fleet& fleet) {
 }
 
 TEST(Silences, ProveAHangAfterTwoMinutesIfAllClientsGiveUp) {
-  const Fault everywhere = [](const Ask&) { return kHangs; };
-  for (const Fault& fault : {at_first_node(kHangs), everywhere}) {
+  for (const bool alone : {false, true}) {
     Fleet fleet({.canary = false, .patience = seconds(3)});
-    fleet.fault = fault;
+    fleet.nodes[1].isolated = fleet.nodes[2].isolated = alone;
+    fleet.fault = at_first_node(kHangs);
     const Duration took = until_hung(fleet);
     EXPECT_GE(took, minutes(2));
     EXPECT_LT(took, seconds(150));
   }
+}
+
+TEST(Silences, ProveNoHangIfClientsGiveUpAtAllNodes) {
+  Fleet fleet({.canary = false, .patience = seconds(3)});
+  fleet.fault = [](const Ask&) { return kHangs; };
+  EXPECT_EQ(until_hung(fleet), minutes(4)) << "it may be an overload";
 }
 
 TEST(Silences, ProveNoHangSoSoonWhileOneClientStillWaits) {

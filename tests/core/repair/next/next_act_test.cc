@@ -132,6 +132,21 @@ TEST(RestartPolicy, ARestartThatDidNotHelpIsTriedOnceMoreAndThenAnOperatorIsAler
   EXPECT_EQ(site.restarts(), 3U) << "an operator has repaired it meanwhile";
 }
 
+TEST(RestartPolicy, AnOperatorsStopIsNotTriedAgainAndBeginsNoBackOff) {
+  Site site;
+  site.acts[kRestartUnit] = TaskState::Refused;
+  site.dies("a");
+  site.live(hours(1));
+  EXPECT_EQ(site.restarts(), 1U);
+  for (std::size_t restarts = 2; restarts < 12; ++restarts) {
+    site.serves("a");
+    site.live(minutes(1));
+    site.dies("a");
+    site.live(minutes(2));  // the pause after a failed run
+    ASSERT_EQ(site.restarts(), restarts);
+  }
+}
+
 TEST(RestartPolicy, AProcessThatHangsAfterItsRestartIsNotAwaitedForItsStartPeriod) {
   Site site({"a", "b", "c"},
             [](ServiceSpec& service) { service.probes.front().start_period = minutes(15); });
@@ -183,13 +198,25 @@ TEST(RestartPolicy, Status503OfAProcessThatHasServedIsNoLoading) {
   EXPECT_EQ(site.until_restart(), minutes(2));
 }
 
+TEST(RestartPolicy, Status503BringsNoRestartWhileUsersAreServed) {
+  Site site({"a"});
+  site.finds("a", kHealth, Verdict::Down, Outcome::BadStatus,
+             {.unavailable = true, .has_served = true});
+  site.reports("a", {.evidence = Evidence::Answers, .pending = Pending::Running});
+  site.live(hours(1));
+  EXPECT_EQ(site.restarts(), 0U);
+}
+
 TEST(RestartPolicy, UsersRequestsAloneProveAHangAlsoAtTheOnlyNode) {
   for (const Names& nodes : {Names{"a"}, Names{"a", "b", "c"}}) {
     Site site(nodes);
-    site.reports("a", {.pending = Pending::Running, .convicted = Conviction::Stalled});
-    EXPECT_EQ(site.next().what, What::Wait);
     site.reports("a", {.pending = Pending::Hung, .convicted = Conviction::Stalled});
+    EXPECT_EQ(site.next().what, What::Wait) << "its canary passes";
+    site.finds("a", kCanary, Verdict::Unknown, Outcome::Nothing);
     EXPECT_EQ(site.restarts(), 1U);
+    EXPECT_EQ(site.engine.director_watches("m1").at(0).restarts.at("a"), 1U);
+    site.reports("a", {.pending = Pending::None, .convicted = Conviction::Stalled});
+    EXPECT_EQ(site.node("a").verdict, Verdict::Down) << "its requests were only ended";
   }
 }
 

@@ -1,4 +1,4 @@
-#include "core/paging/level1/level1_text.h"
+#include "core/paging/released/released_text.h"
 
 #include <algorithm>
 #include <optional>
@@ -6,13 +6,14 @@
 #include <utility>
 
 #include "base/text.h"
+#include "core/health/host_reports.h"
 #include "core/health/incidents.h"
 #include "core/health/serving.h"
 #include "core/health/standing.h"
 #include "core/health/troubles.h"
 #include "core/health/votes.h"
-#include "core/paging/level1/to_do.h"
 #include "core/paging/page_needs.h"
+#include "core/paging/released/to_do.h"
 #include "core/paging/run_notices.h"
 #include "core/repair/limits.h"
 #include "core/repair/menders.h"
@@ -20,7 +21,7 @@
 #include "core/state/hold.h"
 #include "core/state/time_words.h"
 
-namespace fettle::core::level1 {
+namespace fettle::core::released {
 namespace {
 
 /// A page names so many nodes or troubles; of the rest it gives the number.
@@ -45,6 +46,7 @@ std::string failed_probe(const NodeState& node) {
 }
 
 std::string cause_of(const State& state, const std::string& name, const NodeState& node) {
+  if (!node.fault.text.empty()) return node.fault.text;
   const NodeSpec* spec = spec_of(state, name);
   const std::string probe = failed_probe(node);
   return std::string(in_plain_words(node.cause)) +
@@ -55,9 +57,15 @@ std::string cause_of(const State& state, const std::string& name, const NodeStat
 /// Why a node that does not answer still gets traffic: what its newest run met, or what holds one
 /// back.
 std::string why_in_traffic(const State& state, const Incident& incident) {
+  const ServiceSpec* service = find_service(state.spec, incident.service);
+  const bool steered = service != nullptr && !service->traffic.kind.empty();
+  const char* unsteered = "Fettle does not steer this service's traffic";
+  if (!steered && state.level >= kGateFreeWording) return unsteered;
   for (auto id = incident.runs.rbegin(); id != incident.runs.rend(); ++id) {
     const auto run = state.runs.find(*id);
     if (run == state.runs.end() || run->second.mode == Mode::Observe) continue;
+    // The built-in restart moves no traffic.
+    if (run->second.origin == Origin::Repair && state.level >= kGateFreeWording) continue;
     if (!is_over(run->second.state)) return "Fettle still tries to";
     if (has_failed(run->second.state)) return run->second.reason;
     break;
@@ -68,9 +76,7 @@ std::string why_in_traffic(const State& state, const Incident& incident) {
     }
   }
   if (!incident.blocked_by.empty()) return "";  // the page says who froze it
-  const ServiceSpec* service = find_service(state.spec, incident.service);
-  const bool steered = service != nullptr && !service->traffic.kind.empty();
-  return steered ? "no playbook does that" : "Fettle does not steer this service's traffic";
+  return steered ? "no playbook does that" : unsteered;
 }
 
 /// A repair of this fault that did not help.
@@ -81,9 +87,29 @@ std::string in_vain(const State& state, const Incident& incident) {
   return " The playbook `" + run->playbook + "` failed: " + run->reason + ".";
 }
 
+/// `GPU 3 of gpu2 fell off the bus (Xid 79). chat-b left traffic after 40 ms. A restart will …`.
+std::string hardware_sentences(const State& state, const Incident& incident,
+                               const NodeState& node) {
+  std::string traffic = " is out of traffic.";
+  // An incident that was opened again still has the date of its first fault.
+  const WallTime began = node.since.ms > incident.detected_at.ms ? node.since : incident.fault_at;
+  if (gets_traffic(state, incident.node)) {
+    const std::string why = why_in_traffic(state, incident);
+    traffic = " STILL GETS TRAFFIC" + (why.empty() ? "." : ": " + why + ".");
+  } else if (incident.isolated_at && incident.isolated_at->ms >= began.ms) {
+    const std::chrono::milliseconds after(incident.isolated_at->ms - began.ms);
+    const bool quick = after < std::chrono::seconds(2);
+    traffic = " left traffic after " +
+              (quick ? std::to_string(after.count()) + " ms" : in_words(after)) + ".";
+  }
+  return node.fault.text + ". " + incident.node + traffic + " " +
+         std::string(advice_on(node.fault.remedy)) + ".";
+}
+
 std::string down_sentence(const State& state, const Incident& incident, const NodeState& node,
                           bool outage) {
   const std::string cause = cause_of(state, incident.node, node);
+  if (needs_more_than_restart(node)) return hardware_sentences(state, incident, node);
   if (!node.proven) {
     return incident.node + " " + node.reason + ". Is its address right, and is it started?";
   }
@@ -109,7 +135,7 @@ std::string breaker_sentence(const State& state, const Incident& incident) {
 }
 
 std::string crash_sentence(const State& state, const Incident& incident, const NodeState& node) {
-  const bool gone = node.cause == Outcome::Refused || node.cause == Outcome::Reset;
+  const bool gone = is_death(node.cause);
   const std::string text = incident.node + (gone ? " keeps crashing: " : " keeps failing: ") +
                            std::to_string(incident.falls) + " times in " +
                            in_words(state.now - incident.opened) + ", the last time with " +
@@ -125,11 +151,12 @@ std::string node_sentence(const State& state, const Incident& incident, bool out
   const auto found = state.nodes.find(name);
   if (found == state.nodes.end()) return name + " left the spec.";
   const NodeState& node = found->second;
-  if (crash_loop(incident)) return crash_sentence(state, incident, node);
+  if (crash_loop(incident) && !needs_more_than_restart(node))
+    return crash_sentence(state, incident, node);
   if (node.verdict == Verdict::Down) {
     return down_sentence(state, incident, node, outage);
   }
-  if (node.busy) return name + " is " + node.reason + ".";
+  if (node.busy || is_stalled(node)) return name + " is " + node.reason + ".";
   if (node.verdict == Verdict::Degraded) {
     return name + " is degraded: " + cause_of(state, name, node) + ".";
   }
@@ -146,7 +173,8 @@ std::string node_text(const State& state, const Incident& incident, bool outage,
   const bool hurts = !outage && node != state.nodes.end() &&
                      node->second.verdict == Verdict::Down && gets_traffic(state, incident.node);
   std::string text;
-  if (words.empty() || hurts) text = node_sentence(state, incident, outage);
+  const bool hardware = node != state.nodes.end() && needs_more_than_restart(node->second);
+  if (words.empty() || hurts || hardware) text = node_sentence(state, incident, outage);
   for (const auto& [step, one] : words) {
     if (!said.insert(one).second) continue;
     const bool ends = one.ends_with('.') || one.ends_with('!') || one.ends_with('?');
@@ -340,4 +368,4 @@ std::string reminder_text(const State& state, const std::vector<std::string>& no
   return text + ". If that is over: fettle restore " + nodes.front();
 }
 
-}  // namespace fettle::core::level1
+}  // namespace fettle::core::released

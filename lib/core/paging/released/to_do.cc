@@ -1,8 +1,10 @@
-#include "core/paging/level1/to_do.h"
+#include "core/paging/released/to_do.h"
 
 #include <algorithm>
 
 #include "base/text.h"
+#include "core/health/host_reports.h"
+#include "core/health/panic.h"
 #include "core/health/standing.h"
 #include "core/paging/page_needs.h"
 #include "core/repair/limits.h"
@@ -11,7 +13,7 @@
 #include "core/repair/standby.h"
 #include "core/repair/weigh.h"
 
-namespace fettle::core::level1 {
+namespace fettle::core::released {
 namespace {
 
 /// The command that lets the run go on.
@@ -41,7 +43,13 @@ std::string remedy(const State& state, const std::vector<std::string>& down) {
   if (all([](const NodeState& node) { return node.cause == Outcome::WrongModel; })) {
     return "let " + them + " serve the model that the spec names";
   }
-  if (all([](const NodeState& node) { return standing_of(node) == Standing::Silent; })) {
+  if (all([](const NodeState& node) { return node.cause == Outcome::Differs; })) {
+    return "check the weights and the GPUs of " + them + "; if the model was changed on purpose, " +
+           "run `fettle accept " + (one ? them : state.nodes.at(down.front()).service) + "`";
+  }
+  if (all([](const NodeState& node) {
+        return standing_of(node) == Standing::Silent || has_idle_processes(node);
+      })) {
     return "restart " + them + (one ? ", which hangs" : ": they hang");
   }
   return "start " + them + " again";
@@ -90,6 +98,7 @@ std::string what_to_do(const State& state, const std::vector<std::string>& nodes
   std::vector<std::string> down;    // and nobody mends them
   std::vector<std::string> mended;  // how the others are
   std::string asked;
+  std::string held;   // the first panic that holds a repair back
   std::string wrong;  // the first one: the same playbook fails for others in the same way
   for (const std::string& name : nodes) {
     const NodeState& node = state.nodes.at(name);
@@ -99,10 +108,14 @@ std::string what_to_do(const State& state, const std::vector<std::string>& nodes
     std::string work = run == nullptr && is_bad(node.verdict) ? mended_by(state, incident) : "";
     if (run != nullptr) {
       asked += word_for(*run);
+    } else if (!work.empty() && state.level >= kGateFreeWording &&
+               waits_for_calm(state, incident)) {
+      if (held.empty()) held = state.panics.at(incident.service).reason;
     } else if (!work.empty()) {
       mended.push_back(std::move(work));
     } else if (is_bad(node.verdict)) {
-      if (node.verdict == Verdict::Down) down.push_back(name);
+      // The sentences on its fault name the remedy.
+      if (node.verdict == Verdict::Down && !needs_more_than_restart(node)) down.push_back(name);
       if (wrong.empty()) wrong = correction(state, incident);
     }
   }
@@ -114,9 +127,13 @@ std::string what_to_do(const State& state, const std::vector<std::string>& nodes
   }
   if (!wrong.empty()) text += " To do: " + wrong + ".";
   text += asked;
+  if (!held.empty()) {
+    text += " Fettle holds back its repairs until no further node has failed for " +
+            to_string(kPanicCalm) + ", because " + held + ".";
+  }
   if (mended.empty()) return text;
   return text + (text.empty() ? " Nothing to do now: " : " Meanwhile ") + few(mended) +
          ". You are paged again if that fails.";
 }
 
-}  // namespace fettle::core::level1
+}  // namespace fettle::core::released

@@ -1,5 +1,6 @@
-// The text of alerts at engine level 1, which hashes its sentences. No byte of it may change, or
-// the stored logs of that release would not replay. Later levels use paging/page_text.h. Pure.
+// The text of alerts at engine levels 1 and 2. Level 1 hashes its sentences, and the replay of any
+// stored log must show the alerts that were really sent. So no byte of it may change. Later levels
+// use paging/page_text.h. Pure.
 #pragma once
 
 #include <set>
@@ -8,10 +9,10 @@
 
 #include "core/state/state.h"
 
-namespace fettle::core::level1 {
+namespace fettle::core::released {
 
 std::string firing_text(const State& state, const std::set<IncidentId>& page);
 std::string resolved_text(const State& state, const std::set<IncidentId>& page);
 std::string reminder_text(const State& state, const std::vector<std::string>& nodes);
 
-}  // namespace fettle::core::level1
+}  // namespace fettle::core::released
