@@ -196,12 +196,13 @@ TEST_F(HostReports, ALostGpuGetsNoRestartAndOneAlertWithItsRemedy) {
   EXPECT_EQ(story.last_incident().fault_class, FaultClass::Hardware);
   ASSERT_EQ(story.heard.size(), 1U);
   EXPECT_LT(story.heard[0].after, seconds(5));
-  EXPECT_EQ(
-      story.heard[0].alert.text,
-      "a is down and out of traffic: " + std::string(kFellOff) +
-          ". A restart will not help: the host needs a reboot. "
-          "2 of 3 chat servers still serve. a runs as a.service on m2. More: fettle incidents " +
-          std::to_string(story.last_incident().id.value));
+  const std::string advice =
+      " A restart will not help: the host needs a reboot. 2 of 3 chat servers still serve.";
+  EXPECT_EQ(story.heard[0].alert.text,
+            by_level(kFellOff + (". a left traffic after 0 ms." + advice),
+                     "a is down and out of traffic: " + (kFellOff + ("." + advice)) +
+                         " a runs as a.service on m2.") +
+                " More: fettle incidents " + std::to_string(story.last_incident().id.value));
 }
 
 TEST_F(HostReports, AFaultThatIsFoundLaterCorrectsTheIncidentAndTheAlert) {

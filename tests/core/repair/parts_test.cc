@@ -173,7 +173,9 @@ TEST(Parts, OfWhichOneCannotStartAreNotRestartedForEver) {
   for (int i = 0; i < 2; ++i) part_is_done(story);
   story.answers(TaskState::Failed, "worker.service ended 3 times while it started");
   if (EngineStory::level >= kGateNoDeadEnd) {
-    for (int i = 0; i < 120; ++i) story.pass(minutes(1));
+    story.pass(minutes(15));
+    for (int i = 0; i < 7; ++i) story.answers(TaskState::Done);  // evidence, checks, stops, a start
+    story.answers(TaskState::Failed, "worker.service ended 3 times while it started");
     ASSERT_EQ(story.last_incident().restarts, 2U) << "it is tried once more";
   }
   const std::size_t asked = asked_of(story).size();

@@ -188,13 +188,15 @@ void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time 
     call_probes(calls, now);
 }
 
-/// Only for a node without peers: if theirs time out too, that may be an overload. It takes more
+/// If the peers' requests time out too, that may be an overload. Without peers it takes more
 /// requests than one client's retries.
 bool JudgedNode::all_time_out(const BalancerSetting& setting, Time now) const {
   constexpr std::uint64_t kRequestsMin = 5;
   const Duration after = setting.given_up_after;
-  if (after == Duration{0} || !peers_.empty() || may_run_) return false;
-  return progress_.clients_gave_up(now) && progress_.unanswered().abandoned >= kRequestsMin &&
+  if (after == Duration{0} || may_run_ || !progress_.clients_gave_up(now)) return false;
+  if (!peers_.empty())
+    return breaker_.failed_trial() && found_.stands_alone(now) && stands_since_ <= now - after;
+  return progress_.unanswered().abandoned >= kRequestsMin &&
          silence_.for_users().in_all >= seconds_in(after) && now - moved_at() >= after;
 }
 

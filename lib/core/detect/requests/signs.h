@@ -8,7 +8,7 @@
 //   Slow      slowness: Suspect, 5 times     (the probe `traffic` says it)   a quick timing
 //   Canary    a wrong response or an error   (the canary's own verdict)      a good response
 //
-// Without a peer, requests that have all timed out for two minutes open it and convict.
+// Requests that have all timed out for two minutes open it and convict.
 // A canary that passes and the back-off end it too (circuit_breaker.h).
 #pragma once
 
@@ -42,7 +42,7 @@ struct NodeFindings {
   bool may_be_full = false;    // it rejects as a full node does, and requests may run there
   std::uint64_t running = 0;
   bool abandoned = false;        // a client has given up since the last progress
-  bool all_time_out = false;     // for two minutes, at a node without peers
+  bool all_time_out = false;     // for two minutes, also in a trial if it has peers
   Time newest_start;             // of its running requests
   Time served_at, served_began;  // as in Progress
   Time peers_served_at;

@@ -194,6 +194,8 @@ NextAct of_intent(const State& state, const std::string& name, const Intent& rep
       return {What::Repair, hold.until, then + ", or as soon as its requests have ended.",
               hold.until == node.hung_at ? "hang_after" : "drain_timeout"};
     case Rule::BackOff:
+      if (repaired_in_vain(state, state.incidents.at(node.incident.value())) != nullptr)
+        return {What::Repair, hold.until, then + " once more, unless it is healthy by then."};
       return {What::Repair, hold.until, then + "; it waits longer after each restart."};
     case Rule::FailedBefore:
       return {What::Repair, hold.until, then + ", after a failed try."};

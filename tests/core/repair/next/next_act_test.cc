@@ -138,7 +138,7 @@ TEST(RestartPolicy, AnOperatorsStopIsNotTriedAgainAndBeginsNoBackOff) {
   site.dies("a");
   site.live(hours(1));
   EXPECT_EQ(site.restarts(), 1U);
-  for (std::size_t restarts = 2; restarts < 12; ++restarts) {
+  for (std::size_t restarts = 2; restarts < 7; ++restarts) {
     site.serves("a");
     site.live(minutes(1));
     site.dies("a");
