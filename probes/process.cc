@@ -81,7 +81,7 @@ class ProcessProbe final : public Probe {
       start_ = processes_->start();
       served_ = false;
       port_was_closed_ = false;
-      idle_ = {};
+      idle_.begin_anew();
       preparation_ = {};
     }
     std::optional<core::EndedProcess> ended;  // the latest

@@ -1,6 +1,6 @@
 // IdleProcesses: proof of a hang from what a node's processes use. They have been idle for
 // kIdleFor, and the node has had work for the last kWorkFor without a break. Busy processes prove
-// nothing: a wedged GPU kernel spins. Pure; it has no clock. One object serves one start of a node.
+// nothing: a wedged GPU kernel spins. Pure; it has no clock.
 //
 // The watched processes may be a wrapper or a proxy, which is idle while the engine works. So they
 // must have been seen busy after their start-up, or one of them must be stopped.
@@ -49,6 +49,14 @@ class IdleProcesses {
   static constexpr Duration kOldReportFor = std::chrono::seconds(90);
   /// Samples further apart than this show nothing of the time between them.
   static constexpr Duration kGapMax = std::chrono::seconds(10);
+
+  /// For the next start. The same unit starts the same program, so what was seen to compute still
+  /// does.
+  void begin_anew() {
+    const bool computes = seen_busy_;
+    *this = {};
+    seen_busy_ = computes;
+  }
 
   /// Samples come about once a second. True: a canary is to be sent now, to find out whether the
   /// node would work.

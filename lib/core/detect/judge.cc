@@ -143,7 +143,7 @@ bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& samp
   }
   if (outcome == Outcome::CannotProbe) return false;
   Findings now;
-  if (outcome == Outcome::NoProgress && sample.outcome == Outcome::Pass) {
+  if (outcome == Outcome::NoProgress && is_progress(probe.spec.question())) {
     now = signals_.frozen(sample.node, probe.spec.options);
   }
   const auto status = sample.readings.find("status");

@@ -47,13 +47,23 @@ Outcome Signals::outcome(const std::string& service, const Question& question, c
     return progress(sample);
   }
   if (is_progress(question)) engines_[sample.node].asleep = false;  // it is not known any more
-  if (is_progress(question) && seen == Outcome::Nothing && still_stands(sample.node)) {
-    return Outcome::NoProgress;
+  if (is_progress(question) && seen == Outcome::Nothing) {
+    // llama.cpp serves its counters between two steps, so they hang when it does.
+    Engine& engine = engines_.at(sample.node);
+    if (engine.moved && sample.latency >= kStill / 2 && asked_in_vain(sample.node)) {
+      follow(engine.still_since, true, sample.at);
+      engine.looked = sample.at + sample.latency;
+      engine.stood = true;
+    }
+    if (still_stands(sample.node)) return Outcome::NoProgress;
   }
   const bool gone = is_death(seen);
   if (gone || (is_canary(question) && seen != Outcome::Timeout)) {
     const auto engine = engines_.find(sample.node);
-    if (engine != engines_.end()) engine->second.stood = engine->second.owes_canary = false;
+    if (engine != engines_.end()) {
+      engine->second.stood = engine->second.owes_canary = false;
+      if (gone) engine->second.still_since.reset();
+    }
   }
   return is_canary(question) ? canary(service, sample, seen) : seen;
 }

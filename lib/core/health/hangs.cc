@@ -211,7 +211,10 @@ bool fails_users_in_traffic(const State& state, const std::string& name) {
                         !only_observes(state, node.service);
   if (diverted || !gets_traffic(state, name)) return false;
   if (!is_stalled(node)) return node.cause_of == kUsers && node.cause == Outcome::BadStatus;
-  return node.convicted == Conviction::Stalled || witness_of(state, name).against(Standing::Silent);
+  const bool stands = answer_to(node, kProgress).cause == Outcome::NoProgress &&
+                      pending_at(state, name) == Pending::Running;
+  return stands || node.convicted == Conviction::Stalled ||
+         witness_of(state, name).against(Standing::Silent);
 }
 
 }  // namespace fettle::core

@@ -49,6 +49,16 @@ std::string cause_of(const NodeState& node) {
          (probe.empty() ? "" : " (probe `" + probe + "`)");
 }
 
+/// The same, unless the node is dead only because Fettle is restarting it for an earlier fault.
+std::string first_cause_of(const State& state, const Incident& incident) {
+  const NodeState& node = state.nodes.at(incident.node);
+  const Run* run = newest_repair(state, incident);
+  const bool restarting = run != nullptr && !is_over(run->state) && run->origin == Origin::Repair;
+  const bool follows = restarting && is_death(node.cause) && !incident.earlier_faults.empty() &&
+                       incident.earlier_faults.back().ended > run->started_at;
+  return follows ? incident.earlier_faults.back().reason : cause_of(node);
+}
+
 /// What the newest run that moves traffic has met; empty: nothing.
 std::string failed_isolation(const State& state, const Incident& incident) {
   for (const RunId id : std::views::reverse(incident.runs)) {
@@ -90,7 +100,7 @@ std::string loop_sentence(const State& state, const Incident& incident, const No
                                                        : std::ranges::any_of(incident.votes, died);
   return incident.node + (crashes ? " keeps crashing: " : " keeps failing: ") +
          std::to_string(incident.falls) + " times in " + in_words(state.now - incident.opened) +
-         (bad ? ". This time: " + cause_of(node) + "." : ".");
+         (bad ? ". This time: " + first_cause_of(state, incident) + "." : ".");
 }
 
 /// `chat-a is down and out of traffic: connection refused.`
@@ -100,7 +110,8 @@ std::string state_sentence(const State& state, const std::string& name, const No
   std::string out = traffic || outage ? "" : " and out of traffic";
   if (!outage && fails_users(state, name)) out = " and STILL GETS TRAFFIC";
   if (node.verdict == Verdict::Down) {
-    return name + " is down" + out + ": " + as_sentence(cause_of(node));
+    return name + " is down" + out + ": " +
+           as_sentence(first_cause_of(state, state.incidents.at(node.incident.value())));
   }
   if (is_stalled(node)) {
     return name + " is stalled" + out + ": it hangs, or writes a long response.";
@@ -194,7 +205,7 @@ bool is_replaced(const State& state, const NodeSpec& spec, const NodeState& node
 std::string outlook(const State& state, const Incident& incident, const NextAct& next, bool alone) {
   const Mender mender = mender_of(state, incident);
   if (mender == Mender::Person && crash_loop(incident)) {
-    return "The next alert comes when it has served for " + in_words(kCalm) + ".";
+    return "This alert resolves once it has served for " + in_words(kCalm) + ".";
   }
   const bool repairs = mender == Mender::Fettle && next.what != NextAct::What::Operator &&
                        is_bad(state.nodes.at(incident.node).verdict) &&

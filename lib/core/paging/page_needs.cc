@@ -9,9 +9,18 @@
 #include "core/health/quiet.h"
 #include "core/health/serving.h"
 #include "core/health/verdicts.h"
+#include "core/repair/next/next_act.h"
+#include "core/repair/restarts.h"
 
 namespace fettle::core {
 namespace {
+
+/// Nothing would end it within `warn_after`.
+bool hangs_for_good(const State& state, const std::string& name) {
+  const ServiceSpec* service = find_service(state.spec, state.nodes.at(name).service);
+  return state.level >= kGateNoDeadEnd && service != nullptr && is_hung(state, *service, name) &&
+         why_no_restart(state, name) && next_act(state, name).what == NextAct::What::Operator;
+}
 
 Need need_of_node(const State& state, const Incident& incident) {
   const auto found = state.nodes.find(incident.node);
@@ -32,6 +41,7 @@ Need need_of_node(const State& state, const Incident& incident) {
       !FETTLE_MUTANT(core_stuck_in_traffic_untold)) {
     need.at = std::min(need.at, incident.since + kTimeToLeaveTraffic);
   }
+  if (down && hangs_for_good(state, incident.node)) need.at = std::min(need.at, state.now);
   const bool lasts = down && needs_more_than_restart(node);
   if (hurts || lasts) need.at = incident.since + kTimeToAct;
   if (loop || FETTLE_MUTANT(core_every_fault_pages_at_once)) need.at = state.now;

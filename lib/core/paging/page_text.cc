@@ -188,7 +188,7 @@ Parts node_parts(const State& state, const AlertSubject& subject) {
     return one->service == first.service && waits_for_calm(state, *one);
   };
   const bool held = std::ranges::any_of(subject.nodes, is_held);
-  if (held) {
+  if (held && next_act(state, first.node).what != NextAct::What::Wait) {
     const std::string& why = state.panics.at(first.service).reason;
     parts.push_back({Useful, "Fettle holds back its repairs, because " + why + "."});
   }

@@ -108,6 +108,16 @@ TEST(IdleProcesses, TwentySecondsOfIdlenessWithWorkProveAHang) {
   EXPECT_EQ(engine.run(5, milliseconds(900)), 1);
 }
 
+TEST(IdleProcesses, ANewProcessOfAUnitThatHasComputedNeedNotShowThatAgain) {
+  Engine engine;
+  engine.rule.begin_anew();
+  engine.now.canary_waits = true;
+  engine.now.port_open = false;
+  EXPECT_EQ(engine.run(60), 0) << "it starts";
+  engine.now.port_open = true;
+  EXPECT_EQ(engine.run(60), 1);
+}
+
 TEST(IdleProcesses, ServingProbesIsNotBeingBusyButWaitingForACoreIs) {
   for (const bool runnable : {false, true}) {
     Engine engine;

@@ -59,6 +59,23 @@ TEST(Signals, ACanaryThatTimedOutIsWorkWhateverTheGaugesSay) {
   EXPECT_TRUE(story.signals.frozen("a", {}).frozen) << "two minutes";
 }
 
+TEST(Signals, CountersThatHangWithTheCanaryStandStill) {
+  Story story;
+  const auto unreadable = [&story] {
+    const Sample sample{.node = "a", .at = story.now, .latency = seconds(60)};
+    story.now = story.now + seconds(60);
+    return story.signals.outcome("chat", kProgress, sample, Outcome::Nothing);
+  };
+  story.reads(engine(100, 0));
+  story.reads(engine(200, 0));
+  EXPECT_EQ(unreadable(), Outcome::Nothing);
+  story.asks("a", seconds(60), Outcome::Timeout);
+  EXPECT_EQ(unreadable(), Outcome::NoProgress);
+  EXPECT_FALSE(story.signals.frozen("a", {}).frozen);
+  unreadable();
+  EXPECT_TRUE(story.signals.frozen("a", {}).frozen);
+}
+
 TEST(Signals, AnIdleEngineIsWell) {
   Story story;
   for (int i = 0; i < 100; ++i) EXPECT_EQ(story.reads(engine(200, 0)), Outcome::Pass);

@@ -200,7 +200,7 @@ TEST(Turn, OfANodeThatKeepsCrashingIsToldToo) {
   story.ends(kRestartUnit, TaskState::Failed);
   story.live(minutes(5));
   ASSERT_EQ(story.heard.size(), 2U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[1], " when it has served for 10 minutes.")) << story.heard[1];
+  EXPECT_TRUE(says(story.heard[1], " it has served for 10 minutes.")) << story.heard[1];
 }
 
 TEST(Turn, ComesOnceFettleHasTriedAsOftenAsItMay) {

@@ -129,8 +129,9 @@ NextAct without_restart(const State& state, const std::string& name, NoRestart w
   const Code code = why_no_restart(state, name).value().code;
   const NodeSpec* spec = spec_of(state, name);
   if (spec == nullptr || spec->unit.empty())
-    return none("Fettle cannot restart it: it has no `unit` or `container`. Restart it by hand.",
-                "unit");
+    return none(
+        "Fettle cannot restart it: its spec has no `unit` or `container`. Restart it by hand.",
+        "unit");
   if (code == Code::Refused)
     return none(
         "Fettle may not restart it: `allow` on its host does not list it. Restart it by hand.",
@@ -177,9 +178,10 @@ NextAct of_intent(const State& state, const std::string& name, const Intent& rep
     for (const Run& run : open_runs(state)) {
       if (run.service == node.service) at = std::max(at, deadline_of(state, run));
     }
-    return {What::Wait, at,
-            "Fettle repairs one node at a time now. The present repair goes on until " +
-                time_of(state, at) + " at most."};
+    return {
+        What::Wait, at,
+        "Several nodes failed together, so Fettle repairs one at a time. Its turn may come at " +
+            time_of(state, at) + ". Check what they share."};
   }
   if (hold.until == kNever) {
     return none("Its repair is held back with no end in sight: " + clause(hold.reason) + ".",
@@ -191,7 +193,9 @@ NextAct of_intent(const State& state, const std::string& name, const Intent& rep
       return {What::Repair, hold.until, then + ", unless it makes progress.",
               patience_with(state, *find_service(state.spec, node.service), node).key};
     case Rule::LastAnswers:
-      return {What::Repair, hold.until, then + ", or as soon as its requests have ended.",
+      return {What::Repair, hold.until,
+              does + " once its requests have ended or a hang is proven, by " +
+                  time_of(state, hold.until) + " at the latest.",
               hold.until == node.hung_at ? "hang_after" : "drain_timeout"};
     case Rule::BackOff:
       if (repaired_in_vain(state, state.incidents.at(node.incident.value())) != nullptr)

@@ -39,10 +39,8 @@ std::optional<Hold> back_off_hold(const State& state, const Incident& incident) 
   Duration wait = std::min<Duration>(kRestartBackOff * (1U << std::min(made - 1, kDoublingsMax)),
                                      kRestartBackOffMax);
   const NodeState& node = state.nodes.at(incident.node);
-  // A runtime's proxy accepts connections while the port behind it is closed.
-  const bool closed = node.cause_of.from == From::Each && node.cause != Outcome::BadStatus &&
-                      node.cause != Outcome::BadBody;
-  const bool may_still_start = restarts_in_vain(incident) > 0 && closed;
+  // While it loads, its port is closed, a runtime's proxy resets connections, or it returns 503.
+  const bool may_still_start = restarts_in_vain(incident) > 0 && node.cause_of.from == From::Each;
   if (may_still_start) wait = std::max(wait, kSlowestStart);
   if (own.newest + wait <= state.now) return std::nullopt;
   return Hold{Rule::BackOff,
@@ -69,7 +67,11 @@ std::optional<NoRestart> why_no_own_restart(const State& state, const std::strin
   if (down && is_starting(state, node)) return NoRestart::Starting;
   if (!node.proven) return NoRestart::NeverHealthy;
   if (!mended_by_restart(node)) return NoRestart::WouldNotHelp;
-  if (down && may_be_loading(state, node)) return NoRestart::MayBeLoading;
+  // A start that Fettle made gets its second try also if it never ends.
+  const bool never_loads = restarts_in_vain(state.incidents.at(node.incident.value())) > 0 &&
+                           node.cause_of.from == From::Each &&
+                           is_bad(answer_to(node, node.cause_of).verdict);
+  if (down && may_be_loading(state, node) && !never_loads) return NoRestart::MayBeLoading;
   if (why_no_restart(state, name)) return NoRestart::NotPossible;
   if (!can_restart(state, name)) return NoRestart::TurnedOff;
   // Parts that Fettle has stopped must be started again.

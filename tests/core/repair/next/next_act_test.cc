@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/paging/node_text.h"
 #include "tests/support/dead_ends.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"
@@ -225,6 +226,35 @@ TEST(NoDeadEnd, ANodeThatFailsUsersAndMayNotLeaveTrafficIsAlertedWithinAMinute) 
   site.reports("a", {.pending = Pending::Running, .convicted = Conviction::Stalled});
   site.live(seconds(35));
   EXPECT_EQ(site.heard.size(), 1U);
+}
+
+TEST(NoDeadEnd, AProvenHangThatFettleCannotRestartIsAlertedAtOnce) {
+  Site site({"a", "b", "c"}, [](ServiceSpec& service) { service.nodes[0].unit.clear(); });
+  site.stalls("a");
+  site.freezes("a");
+  site.live(seconds(5));
+  ASSERT_EQ(site.heard.size(), 1U);
+  EXPECT_TRUE(says(site.heard[0], "Restart it by hand")) << site.heard[0];
+}
+
+TEST(NoDeadEnd, AnAlertDuringARestartNamesTheHangAndNotTheClosedPort) {
+  Site site;
+  site.acts[kRestartUnit] = TaskState::Open;
+  site.stalls("a");
+  site.freezes("a");
+  site.live(seconds(5));
+  site.dies("a");
+  const Incident& incident = site.engine.state().incidents.at(site.node("a").incident.value());
+  const std::string text = fault_parts(site.engine.state(), incident, false).front().text;
+  EXPECT_TRUE(text.contains("its heartbeat stands still")) << text;
+}
+
+TEST(RestartPolicy, AStartThatNeverStopsLoadingIsTriedOnceMore) {
+  Site site;
+  site.dies("a");
+  site.finds("a", kHealth, Verdict::Down, Outcome::BadStatus, {.unavailable = true});
+  site.reports("a", {.pending = Pending::None});
+  EXPECT_EQ(site.until_restart(), minutes(15));
 }
 
 struct Fault {
