@@ -25,11 +25,11 @@ const HELD_TOKENS = 1000;
 
 class BalancerSite {
   /** Starts the engines and writes the load balancer's configuration. */
-  static async prepare(scene, kindOf) {
+  static async prepare(scene, kindOf, tokenMs = TOKEN_MS) {
     const site = new BalancerSite();
     Object.assign(site, { scene, nodes: [], port: await freePort(), requests: [], samples: 0 });
     for (const id of NAMES) {
-      const [port, engine] = [await freePort(), new Engine({ tokenMs: TOKEN_MS })];
+      const [port, engine] = [await freePort(), new Engine({ tokenMs })];
       const node = { id, name: `chat-${id}`, port, address: `127.0.0.1:${port}`, engine, prompts: [] };
       // The prompts of all requests that arrive, except the canary's.
       engine.server.on('connection', (socket) => socket.on('data', (bytes) =>
@@ -44,8 +44,8 @@ class BalancerSite {
   }
 
   /** Also starts the load balancer and fettled, and waits until all nodes have traffic. */
-  static async start(scene, kindOf, moreKeys = '') {
-    const site = await BalancerSite.prepare(scene, kindOf);
+  static async start(scene, kindOf, moreKeys = '', tokenMs = TOKEN_MS) {
+    const site = await BalancerSite.prepare(scene, kindOf, tokenMs);
     await site.kind.start();
     site.files = await memberFiles(scene, site.kind.spec + moreKeys);
     const member = fs.readFileSync(site.files.member, 'utf8');

@@ -15,7 +15,7 @@ const { playSideBySide } = require('./traffic/side_by_side.js');
 const { readTrace } = require('./traffic/trace.js');
 const { paceOf, workloadOf } = require('./traffic/workload.js');
 
-const SHARE_OF_CORES = 0.45;
+const SHARE_OF_CORES = 0.3;
 const USAGE = `usage: ./dev bench traffic [--only CASE,…] [--setups SETUP,…] [--runs N] [--seed S] [--trace FILE]
                            [--pace X] [--scale X] [--cores X] [--keep FOLDER] [--output text|json]
   --only CASE,…     TRAFFIC/CONDITION, a traffic, a condition, "faults" or "healthy" (all)

@@ -54,9 +54,8 @@ std::string first_cause_of(const State& state, const Incident& incident) {
   const NodeState& node = state.nodes.at(incident.node);
   const Run* run = newest_repair(state, incident);
   const bool restarting = run != nullptr && !is_over(run->state) && run->origin == Origin::Repair;
-  const bool follows = restarting && is_death(node.cause) && !incident.earlier_faults.empty() &&
-                       incident.earlier_faults.back().ended > run->started_at;
-  return follows ? incident.earlier_faults.back().reason : cause_of(node);
+  const bool follows = restarting && is_death(node.cause) && !is_death(incident.cause);
+  return follows ? incident.reason : cause_of(node);
 }
 
 /// What the newest run that moves traffic has met; empty: nothing.

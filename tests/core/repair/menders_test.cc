@@ -71,7 +71,9 @@ TEST(Turn, APagePromisesNoRepairThatAPanicHoldsBack) {
   story.live(seconds(30));
   ASSERT_EQ(units_of(story, kRestartUnit), Names{});
   ASSERT_FALSE(story.heard.empty());
-  EXPECT_TRUE(says(story.heard[0], "Fettle holds back its repairs")) << story.heard[0];
+  EXPECT_TRUE(says(story.heard[0],
+                   by_level("Fettle holds back its repairs", "Fettle repairs one at a time")))
+      << story.heard[0];
   EXPECT_FALSE(says(story.heard[0], "Nothing to do")) << story.heard[0];
 }
 

@@ -14,8 +14,7 @@ describe('responses of 180 s', { concurrency: 4 }, () => {
   for (const [name, kind] of Object.entries({ HAProxy: haproxy, nginx })) {
     for (const count of [1, 6]) {
       it(`${count} behind ${name} alert nobody`, { timeout: 400000 }, () => Scene.play(async (scene) => {
-        const { site, receiver } = await startAlertingSite(scene, kind);
-        for (const { engine } of site.nodes) engine.tokenMs = TOKEN_MS;
+        const { site, receiver } = await startAlertingSite(scene, kind, TOKEN_MS);
         const began = performance.now();
         const responses = Array.from({ length: count },
           (_, index) => site.complete({ tokens: TOKENS, stream: index % 2 === 1, timeoutMs: 300000 }));
