@@ -120,6 +120,7 @@ class ProcessProbe final : public Probe {
       if (usage.pids.empty()) continue;
       sample.at = std::min(sample.at, usage.at);
       sample.cpu += usage.cpu;
+      if (part->unit() == first_unit_ && usage.pids.size() > 1) sample.front_cpu = usage.main_cpu;
       sample.disk_reads += usage.disk_reads;
       sample.stopped = sample.stopped || usage.stopped;
       sample.compiles = sample.compiles || usage.compiles;

@@ -19,7 +19,8 @@ std::string would_have_been(const ordered_json& incident) {
 
 /// `chat/chat-b`, or the service alone.
 std::string subject_of(const ordered_json& incident) {
-  return cell(incident["service"]) + (incident["node"] == "" ? "" : "/" + cell(incident["node"]));
+  return cell(incident["service"]) +
+         (cell(incident["node"]) == "-" ? "" : "/" + cell(incident["node"]));
 }
 
 std::string state_of(const ordered_json& incident) {
@@ -54,7 +55,7 @@ void print_incidents(const ordered_json& answer) {
   Table table({"ID", "NODE", "VERDICT", "DETECTED", "MTTD", "MTTR", "STATE", "REASON"});
   for (const ordered_json& one : answer["incidents"]) {
     // The reason of a record of diversions says it already.
-    const std::string would = one["node"] == "" ? "" : would_have_been(one);
+    const std::string would = cell(one["node"]) == "-" ? "" : would_have_been(one);
     table.row({cell(one["id"]), subject_of(one), coloured(cell(one["verdict"])),
                time_cell(one["detected_at"]), duration_cell(one["mttd_ms"]),
                duration_cell(one["mttr_ms"]), state_of(one),

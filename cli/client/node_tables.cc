@@ -73,7 +73,8 @@ std::string runs_as(const ordered_json& node) {
 std::string next_act_text(const ordered_json& node) {
   const ordered_json next = node.value("next_act", ordered_json());
   if (!next.is_object() || next["what"] == "nothing") return "";
-  return cell(next["text"]) + (next["key"] == "" ? "" : " Setting: `" + cell(next["key"]) + "`.");
+  return cell(next["text"]) +
+         (cell(next["key"]) == "-" ? "" : " Setting: `" + cell(next["key"]) + "`.");
 }
 
 void print_unit_and_next_act(const ordered_json& node) {

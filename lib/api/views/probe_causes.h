@@ -15,7 +15,7 @@ namespace fettle::api {
 struct ProbeResult {
   core::Outcome outcome = core::Outcome::Nothing;
   std::string detail;  // empty: the result is another member's, which tells only the outcome
-  std::optional<core::ProbeCause> cause{};  // absent: only the outcome is known
+  std::optional<core::ProbeCause> cause;  // absent: only the outcome is known
 };
 
 struct Cause {

@@ -6,7 +6,7 @@ namespace fettle::core {
 namespace {
 
 /// A node that is down is probed more often, which must not end the proof.
-constexpr int kIdleCpuFactorWhileHung = 2;
+constexpr int kIdleCpuFactorWhileHung = 3;
 /// Readings between samples that are closer together are too coarse to show busy processes.
 constexpr Duration kSampleGapMin = std::chrono::milliseconds(500);
 constexpr Duration kIdleSuspectFor = std::chrono::seconds(3);
@@ -56,9 +56,11 @@ void IdleProcesses::follow_usage(const ProcessSample& sample) {
     used_.clear();
     idle_since_ = sample.at;
   }
-  used_.push_back({sample.at, sample.cpu});
+  used_.push_back({sample.at, sample.cpu - sample.front_cpu, sample.front_cpu});
   while (used_.size() > 1 && sample.at - used_[1].at >= kIdleFor) used_.pop_front();
-  while (sample.cpu - used_.front().cpu > kIdleCpu * (hung_ ? kIdleCpuFactorWhileHung : 1)) {
+  const int factor = hung_ ? kIdleCpuFactorWhileHung : 1;
+  while (used_.back().cpu - used_.front().cpu > kIdleCpu * factor ||
+         used_.back().front_cpu - used_.front().front_cpu > kFrontCpu * factor) {
     used_.pop_front();
     idle_since_ = used_.front().at;
   }

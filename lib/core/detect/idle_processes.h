@@ -17,7 +17,8 @@ struct ProcessSample {
   enum class Gpu : std::uint8_t { IdleOrNone, Busy, Unknown };
 
   Time at;
-  Duration cpu{0};  // used so far
+  Duration cpu{0};        // used so far
+  Duration front_cpu{0};  // of that, by a main process that has others to compute for it
   std::uint64_t disk_reads = 0;
   bool waits_for_disk = false;
   bool runnable = false;  // a thread runs, or waits for a core
@@ -37,9 +38,11 @@ class IdleProcesses {
  public:
   static constexpr Duration kIdleFor = std::chrono::seconds(20);
   static constexpr Duration kWorkFor = std::chrono::seconds(10);
-  /// The CPU time within kIdleFor that still is idle: a front process responds to probes. vLLM's
-  /// takes about 10 ms for each, and is asked several times a second while it is suspected.
-  static constexpr Duration kIdleCpu = std::chrono::seconds(1);
+  /// The CPU time within kIdleFor that still is idle.
+  static constexpr Duration kIdleCpu = std::chrono::milliseconds(100);
+  /// A front process may use this much more, to respond to probes. vLLM's takes about 10 ms for
+  /// each, and is asked several times a second while it is suspected.
+  static constexpr Duration kFrontCpu = std::chrono::seconds(1);
   /// On a crowded host a busy thread may get less. It is runnable in so many samples in a row.
   static constexpr int kRunnableSamples = 3;
   static constexpr double kBusyCores = 0.5;
@@ -74,7 +77,8 @@ class IdleProcesses {
  private:
   struct Used {
     Time at;
-    Duration cpu;
+    Duration cpu;  // without the front process
+    Duration front_cpu;
   };
 
   void follow_usage(const ProcessSample& sample);

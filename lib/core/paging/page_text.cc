@@ -207,8 +207,8 @@ std::string outage_advice(const State& state, const AlertSubject& subject) {
   for (const auto& [name, node] : state.nodes) {
     if (node.verdict != Verdict::Healthy || !kept_out_by_person(node)) continue;
     if (!subject.is_down(node.service)) continue;
-    return name + " is healthy, but an operator keeps it out of traffic. The quickest help: " +
-           "fettle restore " + name + ".";
+    std::string text = name + " is healthy, but an operator keeps it out of traffic. ";
+    return text.append("The quickest help: fettle restore ").append(name).append(".");
   }
   const bool unexplained = subject.nodes.empty() && !subject.outages.front()->resolved_at;
   return unexplained ? "Fettle finds no server to repair. To do: run `fettle doctor`." : "";

@@ -277,6 +277,7 @@ GroupUsage ProcessGroup::read(bool with_details) const {
     }
     usage.pids.push_back(pid);
     usage.cpu += from_ticks(stat->cpu_ticks);
+    if (pid == main_) usage.main_cpu = from_ticks(stat->cpu_ticks);
     usage.disk_reads += stat->major_faults + bytes_read_from_disk(pid);
     usage.memory_bytes += stat->pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
     usage.stopped = usage.stopped || stat->state == 'T';

@@ -57,6 +57,7 @@ struct GroupUsage {
   core::Time at;
   std::vector<pid_t> pids;  // sorted
   core::Duration cpu{0};    // with that of reaped children; it falls if a process leaves the group
+  core::Duration main_cpu{0};    // the part of the main process
   std::uint64_t disk_reads = 0;  // a sum that changes with each read from disk and major fault
   std::uint64_t memory_bytes = 0;
   bool stopped = false;   // a process is in state T

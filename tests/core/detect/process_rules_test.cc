@@ -118,14 +118,20 @@ TEST(IdleProcesses, ANewProcessOfAUnitThatHasComputedNeedNotShowThatAgain) {
   EXPECT_EQ(engine.run(60), 1);
 }
 
-TEST(IdleProcesses, ServingProbesIsNotBeingBusyButWaitingForACoreIs) {
-  for (const bool runnable : {false, true}) {
+TEST(IdleProcesses, OnlyAFrontProcessThatServesProbesIsNotBusy) {
+  const auto hangs = [](bool by_front, bool runnable) {
     Engine engine;
     engine.now.canary_waits = true;
     engine.now.runnable = runnable;
-    engine.run(60, milliseconds(30));
-    EXPECT_EQ(engine.rule.is_hung(), !runnable);
-  }
+    for (int second = 0; second < 60; ++second) {
+      if (by_front) engine.now.front_cpu += milliseconds(30);
+      engine.run(1, milliseconds(30));
+    }
+    return engine.rule.is_hung();
+  };
+  EXPECT_TRUE(hangs(true, false));
+  EXPECT_FALSE(hangs(false, false)) << "a slow engine";
+  EXPECT_FALSE(hangs(true, true)) << "it waits for a core";
 }
 
 TEST(Preparation, ACompilerOrReadingFromDiskExplainsWaitingForAWhile) {
@@ -167,7 +173,7 @@ TEST(IdleProcesses, TheWorkMustLastTenSecondsWithoutABreak) {
 
 TEST(IdleProcesses, AnyUseOrAnyDoubtIsNoProof) {
   using Change = void (*)(ProcessSample&);
-  const std::vector<Change> changes{[](ProcessSample& s) { s.cpu += milliseconds(60); },
+  const std::vector<Change> changes{[](ProcessSample& s) { s.cpu += milliseconds(9); },
                                     [](ProcessSample& s) { s.cpu -= milliseconds(9); },
                                     [](ProcessSample& s) { s.gpu = Gpu::Busy; },
                                     [](ProcessSample& s) { s.gpu = Gpu::Unknown; },

@@ -72,7 +72,9 @@ function unitsOf(files) {
 function joined(units) {
   const files = units.map(({ file }) => file);
   const together = `build/lint/${hashOf(files)}/together.cc`;
-  const textOf = (file) => (file.endsWith('.h') ? `#include "${path.resolve(file)}"` : read(file));
+  // Several of the units may be programs.
+  const textOf = (file, index) =>
+    (file.endsWith('.h') ? `#include "${path.resolve(file)}"` : read(file).replace(/^int main\(/m, `int main_${index}(`));
   fs.mkdirSync(path.dirname(together), { recursive: true });
   fs.writeFileSync(together, files.map(textOf).join('\n'));
   const folders = new Set(files.map((file) => path.resolve(file, '..')));

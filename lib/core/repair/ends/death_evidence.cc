@@ -25,10 +25,9 @@ void keep_deaths(Applying& ap, const ServiceSpec& service, const std::string& ho
     const bool several = director_hosts(state, service).size() > 1;
     keep_evidence(ap.state, *id, several ? host : "", {{key, death.text}});
     // Clients' addresses and paths stay in the evidence, which fewer may read than the timeline.
-    note(ap, *id, "requests.failed",
-         std::to_string(death.count) + (death.count == 1 ? " request" : " requests") +
-             " failed when " + name + " died. See " + key + " in: fettle incidents " +
-             std::to_string(id->value));
+    std::string text = std::to_string(death.count) + (death.count == 1 ? " request" : " requests");
+    text.append(" failed when ").append(name).append(" died. See ").append(key);
+    note(ap, *id, "requests.failed", text + " in: fettle incidents " + std::to_string(id->value));
   }
 }
 
