@@ -18,7 +18,8 @@ class DeadEnds {
   /// How the promise is broken; empty: it is kept.
   std::string check(const Engine& engine) {
     const State& state = engine.state();
-    if (state.level < kGateNoDeadEnd || !state.queues.empty() || !state.tales.empty()) return "";
+    const bool next_entry_decides = state.overdue || !state.queues.empty() || !state.tales.empty();
+    if (state.level < kGateNoDeadEnd || next_entry_decides) return "";
     for (const auto& [name, node] : state.nodes) {
       const NextAct act = next_act(state, name);
       if (act.what != NextAct::What::Operator) left_since_.erase(name);
