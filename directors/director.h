@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -62,6 +63,21 @@ struct RequestLog {
   bool is_file = false;
 };
 
+/// A server that is a container on this host, as the container runtime shows it now.
+struct ServerContainer {
+  /// Its numeric `ip:port` in each of its networks. None: it does not run.
+  std::set<std::string> addresses;
+  /// For a replica that Fettle has discovered: its Compose service as `SERVICE:PORT`, which is how
+  /// the operator lists all replicas in one line. Else empty.
+  std::string replica_of;
+  /// False: it is a discovered replica that has not passed its first canary, or has no verdict yet.
+  bool admitted = true;
+  bool judged = true;  // it has a verdict
+  friend bool operator==(const ServerContainer&, const ServerContainer&) = default;
+};
+/// By the server's name at the load balancer: `llm1:8080`, or `llm-llm-2:8080` for a replica.
+using ServerContainers = std::map<std::string, ServerContainer>;
+
 class Director {
  public:
   virtual ~Director() = default;
@@ -98,6 +114,10 @@ class Director {
   virtual void expect(const std::string& /*service*/,
                       const std::map<std::string, std::string>& /*servers*/) {}
 
+  /// The servers whose address Fettle follows, for each survey and log line from now on. It is
+  /// called on each change, and never while the runtime does not respond.
+  virtual void follow(const ServerContainers& /*containers*/) {}
+
   /// Nothing: it tells of no requests. `process`: as a survey named it.
   virtual Result<std::optional<RequestLog>> request_log(const std::string& process) const;
   /// What it wrote there of one request. Nothing: it is no such line, or not of these servers.
@@ -119,6 +139,8 @@ struct DirectorContext {
   const core::AllowList* allow = nullptr;
   bool only_reads = false;      // a survey finishes no change that was cut short
   bool may_be_stopped = false;  // the file of a load balancer that is not running is changed too
+  /// `container_socket` of the host configuration, which may change. Null or empty: the defaults.
+  const std::string* container_socket = nullptr;
 };
 
 const std::vector<core::KindSpec>& kinds();

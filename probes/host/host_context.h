@@ -6,7 +6,9 @@
 #include <typeindex>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
+#include "io/clients/container_watch.h"
 #include "io/loop/loop.h"
 
 namespace fettle::probes {
@@ -23,7 +25,18 @@ class HostContext {
 
   io::Loop& loop() const { return loop_; }
   const Settings& settings() const { return settings_; }
-  void use_container_socket(std::string path) { settings_.container_socket = std::move(path); }
+  void use_container_socket(std::string path) {
+    settings_.container_socket = std::move(path);
+    if (const auto watch = containers_.lock()) watch->use(container_sockets());
+  }
+
+  /// The host's one watch of its containers. It lives while somebody holds it.
+  std::shared_ptr<io::ContainerWatch> containers() {
+    auto watch = containers_.lock();
+    if (!watch)
+      containers_ = watch = std::make_shared<io::ContainerWatch>(loop_, container_sockets());
+    return watch;
+  }
 
   /// The host's one reader of this type, made by `Reader(*this)`. It lives while somebody holds it,
   /// so a host without such probes has no thread or child process for them.
@@ -38,9 +51,14 @@ class HostContext {
   }
 
  private:
+  std::vector<std::string> container_sockets() const {
+    return io::container_sockets(settings_.container_socket);
+  }
+
   io::Loop& loop_;
   Settings settings_;
   std::unordered_map<std::type_index, std::weak_ptr<void>> readers_;
+  std::weak_ptr<io::ContainerWatch> containers_;
 };
 
 }  // namespace fettle::probes

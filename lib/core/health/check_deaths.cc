@@ -4,6 +4,7 @@
 
 #include "core/health/agreement_hints.h"
 #include "core/health/troubles.h"
+#include "core/state/planned_facts.h"
 
 namespace fettle::core {
 namespace {
@@ -23,6 +24,12 @@ UnansweredCheck died_after(const NodeState& node) {
     }
   }
   return broke;
+}
+
+/// A drill or an operator has ended it, whatever question was under way then.
+bool has_other_cause(const State& state, const std::string& name) {
+  const Drill* drill = open_drill(state);
+  return (drill != nullptr && drill->node == name) || is_planned_stop(state.nodes.at(name));
 }
 
 std::string why_check_stopped(const std::string& service, const std::string& node,
@@ -58,6 +65,7 @@ void count_check_death(Applying& ap, const ServiceSpec& service, const std::stri
   const bool depth = after.check == ResultTest::Depth;
   NodeAgreement& own = ap.state.agreements.nodes[name];
   own.death_counted = true;
+  if (safe && has_other_cause(ap.state, name)) return;
   ServiceAgreement& all = ap.state.agreements.services[service.name];
   CheckDeaths& deaths = depth ? all.depth : all.questions;
   const std::optional<Time> before = std::exchange(deaths.latest, ap.state.now);

@@ -21,9 +21,30 @@ bool is_one_container_name(std::string_view name) {
 
 bool is_container_name(std::string_view name) {
   constexpr std::size_t kBytesMax = 200;
-  const std::size_t slash = name.find('/');
-  return name.size() <= kBytesMax && is_one_container_name(name.substr(0, slash)) &&
-         (slash == std::string_view::npos || is_one_container_name(name.substr(slash + 1)));
+  const std::string whole = without_replica(name);
+  const std::size_t slash = whole.find('/');
+  return name.size() <= kBytesMax && is_one_container_name(whole.substr(0, slash)) &&
+         (slash == std::string::npos || is_one_container_name(whole.substr(slash + 1)));
+}
+
+std::string without_replica(std::string_view name) {
+  constexpr std::size_t kDigitsMax = 6;
+  const std::string_view number = name.substr(name.rfind('/') + 1);
+  const bool is_replica = std::ranges::count(name, '/') == 2 && !number.empty() &&
+                          number.size() <= kDigitsMax && !number.starts_with('0') &&
+                          number.find_first_not_of("0123456789") == std::string_view::npos;
+  return std::string(is_replica ? name.substr(0, name.rfind('/')) : name);
+}
+
+std::string host_of_container(std::string_view name) {
+  std::string host(name);
+  std::ranges::replace(host, '/', '-');
+  return host;
+}
+
+std::string network_name_of(std::string_view name) {
+  if (without_replica(name) != name) return host_of_container(name);
+  return std::string(name.substr(name.find('/') + 1));
 }
 
 std::string unit_of_container(std::string_view name) {
@@ -42,7 +63,7 @@ std::string unit_in_words(const std::string& unit) {
 
 AllowEntry allow_entry(const std::string& word, const std::string& value) {
   if (word == "units" && is_container(value)) {
-    return {.word = "containers", .value = container_of(value)};
+    return {.word = "containers", .value = without_replica(container_of(value))};
   }
   return {.word = word, .value = value};
 }

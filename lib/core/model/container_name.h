@@ -8,8 +8,16 @@
 
 namespace fettle::core {
 
-/// True for a container's name, and for a Compose service as `PROJECT/SERVICE`.
+/// True for a container's name, for a Compose service as `PROJECT/SERVICE`, and for one of its
+/// replicas as `PROJECT/SERVICE/NUMBER`.
 bool is_container_name(std::string_view name);
+/// The name without a replica's number.
+std::string without_replica(std::string_view name);
+/// NodeSpec::address of a node that follows this container has this host: `llm-chat` for
+/// `llm/chat`.
+std::string host_of_container(std::string_view name);
+/// How other containers in its network reach it: `chat` for `llm/chat`, `llm-chat-2` for a replica.
+std::string network_name_of(std::string_view name);
 
 /// The value of `unit` for this container.
 std::string unit_of_container(std::string_view name);

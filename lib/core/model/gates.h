@@ -62,4 +62,11 @@ inline constexpr std::uint32_t kGateSafeChecks = 3;
 /// incident lists the requests that ran at a death (repair/ends/death_evidence.h).
 inline constexpr std::uint32_t kGateEndRequests = 3;
 
+/// A node's address may be that of its container, and a service may take its nodes from Compose or
+/// from its load balancer (engine/discovery.h).
+inline constexpr std::uint32_t kGateDiscovery = 3;
+
+/// What an operator stops, restarts or deploys is planned work, and no fault.
+inline constexpr std::uint32_t kGatePlannedStops = 3;
+
 }  // namespace fettle::core

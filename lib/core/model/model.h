@@ -14,6 +14,7 @@
 #include "core/model/diversion.h"
 #include "core/model/drill_spec.h"
 #include "core/model/gates.h"
+#include "core/model/spec/discover_spec.h"
 #include "core/model/spec/route_spec.h"
 #include "core/model/time.h"
 #include "core/model/words.h"
@@ -97,6 +98,9 @@ struct NodeSpec {
   NodeRole role = NodeRole::Active;
   std::vector<PartSpec> parts;      // if it runs on several machines; `host`, `unit`: of the first
   std::vector<std::string> gpus{};  // of a node without parts, as PartSpec has them
+  /// The spec gives only a `port`. `address.host` is a name that only the member on the node's host
+  /// resolves, to the address that the node's container has now (container_name.h).
+  bool follows_container = false;
   friend bool operator==(const NodeSpec&, const NodeSpec&) = default;
 };
 
@@ -166,6 +170,7 @@ struct ServiceSpec {
   Divert divert = Divert::Auto;
   Agreement agreement = Agreement::Warn;
   bool observes = false;  // `mode: observe`
+  DiscoverSpec discover;
 };
 inline constexpr Duration kHangAfter = std::chrono::minutes(10);
 /// The longest time that a node of the service may take to start.
@@ -339,6 +344,7 @@ template <typename Archive>
 void fields(Archive& ar, NodeSpec& v) {
   ar(v.name, v.address, v.host, v.zone, v.server, v.unit, v.role, v.parts);
   since(ar, kGateHostReports, v.gpus);
+  since(ar, kGateDiscovery, v.follows_container);
 }
 template <typename Archive>
 void fields(Archive& ar, TrafficSpec& v) {
@@ -373,6 +379,7 @@ void fields(Archive& ar, ServiceSpec& v) {
   since(ar, kGateDivert, v.divert);
   since(ar, kGateAgreement, v.agreement);
   since(ar, kGateObserve, v.observes);
+  since(ar, kGateDiscovery, v.discover);
 }
 template <typename Archive>
 void fields(Archive& ar, TriggerSpec& v) {

@@ -86,6 +86,7 @@ void fields(Archive& ar, NodeState& v) {
   since(ar, kGateDivert, v.convicted);
   since(ar, kGateHostReports, v.fault);
   since(ar, kGateNoDeadEnd, v.unfit_since, v.restarts);
+  since(ar, kGatePlannedStops, v.planned_stop);
 }
 template <typename Archive>
 void fields(Archive& ar, TimelineEntry& v) {

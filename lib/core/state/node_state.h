@@ -163,6 +163,7 @@ struct NodeState {
   /// What the verdict rests on, if a host reported it. It outlasts that host's loss, as by a
   /// reboot.
   HostReport fault{};
+  bool planned_stop = false;
 };
 
 }  // namespace fettle::core

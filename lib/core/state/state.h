@@ -293,6 +293,8 @@ inline bool is_stalled(const NodeState& node) { return node.stalled_at.ns != 0; 
 inline bool is_convicted(const NodeState& node) {
   return node.convicted != Conviction::None && node.cause_of == kUsers;
 }
+/// Its verdict is bad only because an operator stopped, paused, restarted or deployed it.
+inline bool is_planned_stop(const NodeState& node) { return node.planned_stop; }
 /// It should get no new requests.
 inline bool is_unfit(const NodeState& node) {
   return node.verdict == Verdict::Down || is_stalled(node);

@@ -1,6 +1,7 @@
 #include "io/clients/container_answers.h"
 
 #include <algorithm>
+#include <charconv>
 #include <ctime>
 #include <nlohmann/json.hpp>
 #include <ranges>
@@ -73,6 +74,24 @@ std::string label_of(const ListedContainer& container, const char* name) {
   return found == container.labels.end() ? "" : found->second;
 }
 
+std::vector<ContainerAddress> addresses_in(const json& container) {
+  std::vector<ContainerAddress> all;
+  for (const json& network : member_of(member_of(container, "NetworkSettings"), "Networks")) {
+    all.push_back({.ip = text_member(network, "IPAddress"),
+                   .prefix_bits = number_member(network, "IPPrefixLen"),
+                   .gateway = text_member(network, "Gateway")});
+  }
+  return all;
+}
+
+std::map<std::string, std::string> texts_in(const json& object) {
+  std::map<std::string, std::string> texts;
+  for (const auto& [key, value] : object.items()) {
+    if (value.is_string()) texts[key] = value.get<std::string>();
+  }
+  return texts;
+}
+
 /// The payload of the frames: a byte for the stream, three zeros, and the length, big-endian.
 std::string without_frames(std::string_view body) {
   constexpr std::size_t kHeadBytes = 8;
@@ -105,9 +124,9 @@ Result<std::vector<ListedContainer>> parse_container_list(std::string_view body)
       const std::string plain = name.is_string() ? without_slash(name.get<std::string>()) : "/";
       if (!plain.contains('/')) one.name = printable(beginning(plain, kRuntimeTextBytesMax));
     }
-    for (const auto& [key, value] : member_of(entry, "Labels").items()) {
-      if (value.is_string()) one.labels[key] = value.get<std::string>();
-    }
+    one.labels = texts_in(member_of(entry, "Labels"));
+    one.addresses = addresses_in(entry);
+    one.host_network = text_member(member_of(entry, "HostConfig"), "NetworkMode") == "host";
   }
   return all;
 }
@@ -115,8 +134,23 @@ Result<std::vector<ListedContainer>> parse_container_list(std::string_view body)
 std::string compose_service_of(const ListedContainer& container) {
   const std::string project = label_of(container, kComposeProject);
   const std::string service = label_of(container, kComposeService);
-  const bool one_off = label_of(container, "com.docker.compose.oneoff") == "True";
+  const bool one_off = label_of(container, "com.docker.compose.oneoff") == "True" ||
+                       container.labels.contains("com.docker.compose.hook");
   return project.empty() || service.empty() || one_off ? "" : project + "/" + service;
+}
+
+std::uint32_t replica_number_of(const ListedContainer& container) {
+  const std::string text = label_of(container, kComposeNumber);
+  std::uint32_t number = 0;
+  const std::string_view digits = text;
+  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), number);
+  return error == std::errc{} && end == digits.end() ? number : 0;
+}
+
+bool goes_by(const ListedContainer& container, const std::string& name) {
+  if (!name.contains('/')) return container.name == name;
+  const std::string service = compose_service_of(container);
+  return name == service || name == service + "/" + std::to_string(replica_number_of(container));
 }
 
 Result<ListedContainer> container_of_service(const std::vector<ListedContainer>& all,
@@ -127,9 +161,9 @@ Result<ListedContainer> container_of_service(const std::vector<ListedContainer>&
   const ListedContainer* best = nullptr;
   std::map<std::string, std::string> replicas;  // a name for each replica's number
   for (const ListedContainer& one : all) {
-    if (compose_service_of(one) != service) continue;
+    if (!goes_by(one, service)) continue;
     if (best == nullptr || rank(one) > rank(*best)) best = &one;
-    replicas.emplace(label_of(one, "com.docker.compose.container-number"), one.name);
+    replicas.emplace(label_of(one, kComposeNumber), one.name);
   }
   if (best == nullptr) return fail(Code::NotFound, "no container");
   if (replicas.size() == 1) return *best;
@@ -137,7 +171,7 @@ Result<ListedContainer> container_of_service(const std::vector<ListedContainer>&
   names.reserve(replicas.size());
   for (const auto& [number, name] : replicas) names.push_back(name);
   return fail(Code::Conflict, "the Compose service " + service + " has several containers (" +
-                                  few(names) + "): name one of them as the node's `container`");
+                                  few(names) + "): use `discover` in the place of `nodes`");
 }
 
 Result<Container> parse_container(std::string_view body) {
@@ -167,12 +201,26 @@ Result<Container> parse_container(std::string_view body) {
   container.restarts = number_member(whole, "RestartCount");
   container.stop_timeout_s = number_member(member_of(whole, "Config"), "StopTimeout");
   container.auto_remove = member_of(host, "AutoRemove") == true;
-  for (const json& network : member_of(member_of(whole, "NetworkSettings"), "Networks")) {
-    container.addresses.push_back({.ip = text_member(network, "IPAddress"),
-                                   .prefix_bits = number_member(network, "IPPrefixLen"),
-                                   .gateway = text_member(network, "Gateway")});
-  }
+  container.addresses = addresses_in(whole);
   return container;
+}
+
+std::optional<ContainerEvent> parse_container_event(std::string_view line) {
+  const json whole = runtime_json(line);
+  const json& actor = member_of(whole, "Actor");
+  const json& attributes = member_of(actor, "Attributes");
+  ContainerEvent event;
+  event.container.id = text_member(actor, "ID");
+  if (text_member(whole, "Type") != "container" || !is_container_id(event.container.id)) {
+    return std::nullopt;
+  }
+  event.container.name = text_member(attributes, "name");
+  event.container.labels = texts_in(attributes);
+  event.action = text_member(whole, "Action");
+  event.signal = text_member(attributes, "signal");
+  event.exit_code = text_member(attributes, "exitCode");
+  event.at = core::WallTime{number_member(whole, "timeNano") / 1'000'000};
+  return event;
 }
 
 ContainerEvents parse_container_events(std::string_view body, const std::string& id) {

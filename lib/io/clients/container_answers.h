@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,6 +28,15 @@ inline std::vector<std::string> container_sockets(const std::string& configured)
 
 inline constexpr const char* kComposeProject = "com.docker.compose.project";
 inline constexpr const char* kComposeService = "com.docker.compose.service";
+inline constexpr const char* kComposeNumber = "com.docker.compose.container-number";
+
+/// A running container's IPv4 address in one network.
+struct ContainerAddress {
+  std::string ip;
+  std::int64_t prefix_bits = 0;
+  std::string gateway;
+  friend bool operator==(const ContainerAddress&, const ContainerAddress&) = default;
+};
 
 /// One entry of `GET /containers/json`.
 struct ListedContainer {
@@ -35,22 +45,22 @@ struct ListedContainer {
   std::string status;  // `running`, `exited`, …
   std::int64_t created_s = 0;
   std::map<std::string, std::string> labels;
+  std::vector<ContainerAddress> addresses;
+  bool host_network = false;
+  friend bool operator==(const ListedContainer&, const ListedContainer&) = default;
 };
 Result<std::vector<ListedContainer>> parse_container_list(std::string_view body);
 
-/// `PROJECT/SERVICE`; empty if Compose did not make it, or made it for `compose run`.
+/// `PROJECT/SERVICE`; empty if Compose did not make it, or made it for `compose run` or a hook.
 std::string compose_service_of(const ListedContainer& container);
+/// Its number among the replicas of its Compose service, from 1. 0: it has none.
+std::uint32_t replica_number_of(const ListedContainer& container);
+/// Whether it goes by `name`: its own, `PROJECT/SERVICE`, or `PROJECT/SERVICE/NUMBER`.
+bool goes_by(const ListedContainer& container, const std::string& name);
 /// The one container of this Compose service. While Compose replaces it there are two: the one that
 /// runs counts, else the newer one. Conflict: the service has replicas.
 Result<ListedContainer> container_of_service(const std::vector<ListedContainer>& all,
                                              const std::string& service);
-
-/// A running container's IPv4 address in one network.
-struct ContainerAddress {
-  std::string ip;
-  std::int64_t prefix_bits = 0;
-  std::string gateway;
-};
 
 /// The response of `GET /containers/ID/json`.
 struct Container {
@@ -72,6 +82,18 @@ struct Container {
   std::vector<ContainerAddress> addresses;
 };
 Result<Container> parse_container(std::string_view body);
+
+/// One line of `GET /events` about a container.
+struct ContainerEvent {
+  /// Its ID, name and labels. Podman's events may lack the labels.
+  ListedContainer container;
+  std::string action;  // `create`, `start`, `kill`, `die`, `stop`, `pause`, `destroy`, …
+  std::string signal;  // of `kill`, as a number; Podman names none
+  std::string exit_code;
+  core::WallTime at;
+};
+/// Nothing: the line is not about a container, or cannot be read.
+std::optional<ContainerEvent> parse_container_event(std::string_view line);
 
 /// What the events of one container say about its end. 0: there is no such event.
 struct ContainerEvents {

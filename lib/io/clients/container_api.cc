@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "core/model/container_name.h"
 
 namespace fettle::io {
 namespace {
@@ -50,15 +51,26 @@ void ContainerApi::find(Done<Container> done) {
   if (slash == std::string::npos) return inspect_at(name_, std::move(done));
   const std::string filters = R"({"label":[")" + std::string(kComposeProject) + "=" +
                               name_.substr(0, slash) + R"(",")" + kComposeService + "=" +
-                              name_.substr(slash + 1) + R"("]})";
-  request("GET", "/containers/json?all=1&filters=" + url_part(filters), kRespondsWithin,
+                              core::without_replica(name_).substr(slash + 1) + R"("]})";
+  list_where("&filters=" + url_part(filters),
+             [this, done = std::move(done)](const Result<std::vector<ListedContainer>>& all) {
+               if (!all) return done(std::unexpected(all.error()));
+               const auto one = container_of_service(*all, name_);
+               if (!one) return done(std::unexpected(one.error()));
+               inspect_at(one->id, done);
+             });
+}
+
+void ContainerApi::list(Done<std::vector<ListedContainer>> done) {
+  list_where("", std::move(done));
+}
+
+void ContainerApi::list_where(const std::string& query, Done<std::vector<ListedContainer>> done) {
+  request("GET", "/containers/json?all=1" + query, kRespondsWithin,
           [this, done = std::move(done)](const Result<std::string>& body) {
             if (!body) return done(std::unexpected(body.error()));
             const auto all = parse_container_list(*body);
-            if (!all) return done(unreadable(all.error()));
-            const auto one = container_of_service(*all, name_);
-            if (!one) return done(std::unexpected(one.error()));
-            inspect_at(one->id, done);
+            done(all ? all : unreadable(all.error()));
           });
 }
 

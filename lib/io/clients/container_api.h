@@ -22,12 +22,14 @@ class ContainerApi {
   static constexpr std::size_t kBodyBytesMax = std::size_t{4} * 1024 * 1024;
 
   /// `sockets` are asked in turn, until one has the container. `name`: its name, or a Compose
-  /// service as PROJECT/SERVICE.
+  /// service as PROJECT/SERVICE, or a replica as PROJECT/SERVICE/NUMBER.
   ContainerApi(Loop& loop, std::vector<std::string> sockets, std::string name);
 
   /// Looks the name up anew, so that a container which was replaced is followed. The other calls
   /// are about the container that was found last.
   void inspect(Done<Container> done);
+  /// All containers of the first socket, also stopped ones. The name takes no part.
+  void list(Done<std::vector<ListedContainer>> done);
   /// Past events. A runtime may keep none, so a failure gives an empty result.
   void events(core::WallTime since, std::function<void(const ContainerEvents&)> done);
   void log(std::size_t lines, Done<std::vector<std::string>> done);
@@ -41,6 +43,7 @@ class ContainerApi {
 
  private:
   void find(Done<Container> done);
+  void list_where(const std::string& query, Done<std::vector<ListedContainer>> done);
   void inspect_at(const std::string& name_or_id, Done<Container> done);
   void request(const char* method, std::string path, core::Duration within, Done<std::string> done);
   [[nodiscard]] Result<std::string> body_of(HttpResult result, core::Duration within) const;
