@@ -1,5 +1,5 @@
 // The unit actions on a container, against a scripted runtime: what is ordered, and how a runtime
-// that is away, slow or wrong shows in the result. The real Podman is in e2e/containers.test.js.
+// that is away, slow or wrong shows in the result. The real ones are in e2e/containers.test.js.
 #include <gtest/gtest.h>
 
 #include <list>
@@ -292,9 +292,9 @@ TEST(ContainerFacts, TellACrashFromAnOperatorsStop) {
   EXPECT_TRUE(stays_stopped(1, "unless-stopped", {}));
 }
 
-/// The body of a chunked response that was recorded from Podman.
-std::string recorded(const std::string& name) {
-  std::ifstream file("tests/actions/data/podman/" + name + ".http");
+/// The body of a chunked response that was recorded from a real runtime.
+std::string recorded(const std::string& name, const std::string& runtime = "podman") {
+  std::ifstream file("tests/actions/data/" + runtime + "/" + name + ".http");
   std::string line;
   while (std::getline(file, line) && line != "\r") {
   }
@@ -307,11 +307,12 @@ std::string recorded(const std::string& name) {
   return body;
 }
 
-TEST(ContainerFacts, OfARealPodman) {
-  const auto facts_when = [](const std::string& state) {
-    const io::Container container = io::parse_container(recorded("inspect_" + state)).value();
-    const auto events = io::parse_container_events(recorded("events_" + state), container.id);
-    return facts_of(container, events, {container.finished.ms + 3000}, "podman");
+void expect_recorded_facts(const std::string& runtime) {
+  const auto facts_when = [&runtime](const std::string& state) {
+    const auto container = io::parse_container(recorded("inspect_" + state, runtime)).value();
+    const auto events =
+        io::parse_container_events(recorded("events_" + state, runtime), container.id);
+    return facts_of(container, events, {container.finished.ms + 3000}, runtime);
   };
   for (const std::string state : {"stopped", "stopped_with_policy", "killed", "crashed"}) {
     const core::UnitFacts facts = facts_when(state);
@@ -322,6 +323,10 @@ TEST(ContainerFacts, OfARealPodman) {
   EXPECT_EQ(facts_when("crashed").end, "exit code 137");
   EXPECT_EQ(facts_when("restarted").active, "active");
 }
+
+TEST(ContainerFacts, OfARealPodman) { expect_recorded_facts("podman"); }
+
+TEST(ContainerFacts, OfARealDockerd) { expect_recorded_facts("docker"); }
 
 TEST(ContainerFacts, OnlyAnotherAddressInItsOwnNetworkIsWrong) {
   const auto mismatch = [](const std::string& state, const std::string& host) {

@@ -8,9 +8,10 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
-const { CONTAINERS, containerOf } = require('../../support/js/container_engines.js');
+const { containerOf, containersOf } = require('../../support/js/container_engines.js');
 const { NODES, PAGER, SITE, UNITS } = require('../../support/js/heal_host.js');
-const { ENGINE: SERVER, IMAGE, Podman } = require('../../support/js/podman_host.js');
+const { ENGINE: SERVER, IMAGE } = require('../../support/js/container_runtime.js');
+const { Podman } = require('../../support/js/podman_host.js');
 const { countLost, emptyStory } = require('../beside/count.js');
 const { ServedHost, TRAFFIC } = require('../lib/served_host.js');
 
@@ -54,17 +55,17 @@ ${SITE}/trial/model_server.js --port %i --faults\n`,
 
 /** The same in containers, which share the host's /tmp for it. */
 async function startContainers(host, restart) {
-  host.podman = await Podman.start(host.systemd);
+  host.runtime = await Podman.start(host.systemd);
   for (const node of NODES) {
     const port = String(node.port);
-    await host.podman.run('run', '--detach', '--name', containerOf(node), '--restart', restart,
+    await host.runtime.run('run', '--detach', '--name', containerOf(node), '--restart', restart,
       '--publish', `127.0.0.1:${port}:${port}`, '--volume', '/tmp:/tmp',
       '--volume', `${SITE}/bench/heal/engine.sh:/engine.sh:ro`, '--entrypoint', '/engine.sh', IMAGE,
       port, ...SERVER, '--host', '0.0.0.0', '--port', port, '--faults');
   }
 }
 
-const RUNTIMES = { systemd: UNITS, podman: { ...CONTAINERS, start: startContainers } };
+const RUNTIMES = { systemd: UNITS, podman: { ...containersOf(Podman), start: startContainers } };
 
 /** {killed, gone} of a line with both times. */
 function deathOf(line) {

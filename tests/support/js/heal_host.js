@@ -91,7 +91,7 @@ class HealHost {
       furnish(tree, restart, engines);
       await engines.furnish(tree);
       await prepare(tree);
-    });
+    }, engines.shared);
     await host.run('systemd-sysusers');
     await host.run('systemctl', 'start', 'pager');
     await engines.start(host, restart);

@@ -1,5 +1,6 @@
-// Fettle repairs model servers that are containers of a real Podman, from the sandbox of its packaged
-// unit. Podman's own events count the starts, so a restart too many is seen whoever ordered it.
+// Fettle repairs model servers that are containers of a real Podman, or with FETTLE_RUNTIME=docker of a
+// real dockerd, from the sandbox of its packaged unit. The runtime's own events count the starts, so a
+// restart too many is seen whoever ordered it.
 'use strict';
 
 const assert = require('node:assert');
@@ -7,10 +8,10 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { describe, test } = require('node:test');
 const { setTimeout: pause } = require('node:timers/promises');
-const { CONTAINERS, containerOf } = require('../../support/js/container_engines.js');
+const { containerOf, containersOf, runtimeNamed } = require('../../support/js/container_engines.js');
+const { ENGINE, IMAGE, composeLabels } = require('../../support/js/container_runtime.js');
 const { eventually } = require('../../support/js/eventually.js');
 const { HealHost, NODES } = require('../../support/js/heal_host.js');
-const { ENGINE, IMAGE, Podman, composeLabels, skipWithoutPodman } = require('../../support/js/podman_host.js');
 const { runToEnd } = require('../../support/js/processes.js');
 const { Scene } = require('../../support/js/scene.js');
 const { FETTLE } = require('../../support/js/standalone.js');
@@ -21,7 +22,9 @@ const MEMBER = 'etc/fettle/fettled.yaml';
 const HEALED_MS = 180000;
 const QUIET_MS = 10000; // a restart too many would have begun by then
 const STREAM_MS = 8000;
-const skip = skipWithoutPodman(__filename);
+const Runtime = runtimeNamed(process.env.FETTLE_RUNTIME ?? 'podman');
+const CONTAINERS = containersOf(Runtime);
+const skip = Runtime.skip(__filename);
 
 /** A test on a host of its own, whose model servers are containers. `options`: for HealHost. */
 function onHost(name, options, body) {
@@ -36,8 +39,8 @@ function replaceIn(tree, file, from, to) {
 }
 
 const isOver = (run) => run !== undefined && !['running', 'waiting'].includes(run.state);
-const startsOf = (host, node) => host.podman.starts(containerOf(node));
-const statusOf = async (host, node) => (await host.podman.inspect(containerOf(node))).State.Status;
+const startsOf = (host, node) => host.runtime.starts(containerOf(node));
+const statusOf = async (host, node) => (await host.runtime.inspect(containerOf(node))).State.Status;
 const restartStep = (run) => run.steps.find((step) => step.action === 'unit.restart');
 
 const untilBack = (host, node) =>
@@ -66,22 +69,22 @@ async function assertNoAlerts(host) {
   assert.deepStrictEqual((await host.pages()).map((page) => page.text), []);
 }
 
-/** The operator's `podman VERB` holds until the operator's `podman UNDO`. */
+/** The operator's command `verb` holds until the operator's `undo`. */
 async function assertLeftAlone(host, node, [verb, undo], status) {
   const starts = await startsOf(host, node);
-  await host.podman.run(verb, containerOf(node));
+  await host.runtime.run(verb, containerOf(node));
   const { run } = await untilRepairEnds(host, node);
   assert.match(run.reason, new RegExp(`somebody (stopped|paused) container ${containerOf(node)}, so it stays`));
   await pause(QUIET_MS);
   assert.deepStrictEqual([await statusOf(host, node), await startsOf(host, node)], [status, starts]);
-  await host.podman.run(undo, containerOf(node));
+  await host.runtime.run(undo, containerOf(node));
   await untilBack(host, node);
 }
 
 /** Hangs the node so that it ignores SIGTERM, and returns in the 30 s for which its restart waits. */
 async function untilRestartIsUnderWay(host, node) {
   await host.setFault(node, { freeze: true });
-  await eventually(async () => assert.strictEqual(await statusOf(host, node), 'stopping'), HEALED_MS);
+  await eventually(async () => assert.ok(await host.runtime.isStopping(containerOf(node))), HEALED_MS);
 }
 
 async function assertRestartedOnce(host, node) {
@@ -99,10 +102,10 @@ const MIXED = {
     key: (node) => (node === A ? 'container: llm/chat' : CONTAINERS.key(node)),
     allow: `containers: ["llm/*", ${containerOf(B)}, ${RANK}]`,
     async start(host) {
-      host.podman = await Podman.start(host.systemd);
-      await host.podman.startEngine('llm-chat-1', A.port, composeLabels('llm', 'chat'));
-      for (const node of [B, C]) await host.podman.startEngine(containerOf(node), node.port);
-      await host.podman.run('run', '--detach', '--name', RANK, '--entrypoint', 'sh', IMAGE,
+      host.runtime = await Runtime.start(host.systemd);
+      await host.runtime.startEngine('llm-chat-1', A.port, composeLabels('llm', 'chat'));
+      for (const node of [B, C]) await host.runtime.startEngine(containerOf(node), node.port);
+      await host.runtime.run('run', '--detach', '--name', RANK, '--entrypoint', 'sh', IMAGE,
         '-c', 'trap exit TERM; sleep infinity & wait');
     },
   },
@@ -152,10 +155,10 @@ function makeLeader(host, name) {
 
 const killMember = (host, unit) => host.run('systemctl', 'kill', '--signal=KILL', '--kill-who=main', unit);
 
-describe('containers of a real Podman', { concurrency: 3 }, () => {
+describe(`containers of a real ${Runtime.name}`, { concurrency: 3 }, () => {
   onHost('without a restart policy', {}, async (host, t) => {
     await t.test('a killed one is explained and restarted', async () => {
-      await host.podman.crash(containerOf(A));
+      await host.runtime.crash(containerOf(A));
       const { incident } = await untilRepaired(host, A);
       assert.match(incident.evidence.log, /ready on 0\.0\.0\.0:8000/);
       assert.match(incident.evidence.container, /137/);
@@ -180,13 +183,13 @@ describe('containers of a real Podman', { concurrency: 3 }, () => {
 
   onHost('with --restart always', { restart: 'always' }, async (host, t) => {
     await t.test('a killed one is left to the policy', async () => {
-      await host.podman.crash(containerOf(A));
+      await host.runtime.crash(containerOf(A));
       await eventually(async () => assert.strictEqual(await startsOf(host, A), 2));
       await pause(QUIET_MS);
       await untilBack(host, A);
       await pause(QUIET_MS);
       assert.strictEqual(await startsOf(host, A), 2);
-      assert.strictEqual((await host.podman.inspect(containerOf(A))).RestartCount, 1);
+      assert.strictEqual((await host.runtime.inspect(containerOf(A))).RestartCount, 1);
     });
 
     await t.test('one that hangs is restarted once', async () => {
@@ -206,26 +209,26 @@ describe('containers of a real Podman', { concurrency: 3 }, () => {
 
   onHost('other ways to name containers', MIXED, async (host, t) => {
     await t.test('a Compose service is followed to its new container', async () => {
-      await host.podman.run('stop', 'llm-chat-1');
+      await host.runtime.run('stop', 'llm-chat-1');
       await untilRepairEnds(host, A);
-      await host.podman.run('rm', '--force', 'llm-chat-1');
-      await host.podman.startEngine('llm_chat_new', A.port, composeLabels('llm', 'chat'));
+      await host.runtime.run('rm', '--force', 'llm-chat-1');
+      await host.runtime.startEngine('llm_chat_new', A.port, composeLabels('llm', 'chat'));
       await untilBack(host, A);
-      await host.podman.crash('llm_chat_new');
-      const starts = async () => ({ count: await host.podman.starts('llm_chat_new') });
+      await host.runtime.crash('llm_chat_new');
+      const starts = async () => ({ count: await host.runtime.starts('llm_chat_new') });
       await host.until('it is started again', HEALED_MS, starts, ({ count }) => count === 2);
       await untilBack(host, A);
     });
 
     await t.test('both parts of a node are restarted', async () => {
-      await host.podman.crash(containerOf(B));
+      await host.runtime.crash(containerOf(B));
       const { incident } = await untilRepaired(host, B);
       assert.match(incident.evidence[`log of container ${containerOf(B)} on gpu1`], /ready on/);
-      assert.deepStrictEqual([await startsOf(host, B), await host.podman.starts(RANK)], [2, 2]);
+      assert.deepStrictEqual([await startsOf(host, B), await host.runtime.starts(RANK)], [2, 2]);
     });
 
     await t.test('one outside allow.containers is not touched', async () => {
-      await host.podman.crash(containerOf(C));
+      await host.runtime.crash(containerOf(C));
       await host.untilNode(C.name, 'is out', HEALED_MS, (node) => !node.gets_traffic);
       await assert.rejects(host.run('fettle', 'restart', C.name), /exit 4\n.*does not hold model-8103.*containers:/);
       await pause(QUIET_MS);
@@ -238,20 +241,20 @@ describe('containers of a real Podman', { concurrency: 3 }, () => {
     const told = /exit 1\n.*could not restart chat-a if it died now: there is no container model-801/s;
     await assert.rejects(host.run('fettled', '--check'), told);
     await eventually(() => assert.rejects(host.run('fettle', 'doctor'), told));
-    await host.podman.run('rename', containerOf(A), 'model-801');
+    await host.runtime.run('rename', containerOf(A), 'model-801');
     await eventually(() => host.run('fettle', 'status', '--check'), HEALED_MS);
   });
 
   onHost('a redeploy does not use up the restart', {}, async (host) => {
     const name = containerOf(A);
     await host.run('fettle', 'freeze', '--for', '10m'); // so that the restart finds the new container
-    await host.podman.run('rm', '--force', '--time', '0', name);
+    await host.runtime.remove(name);
     await host.untilNode(A.name, 'is down', HEALED_MS, (node) => node.verdict === 'down');
-    await host.podman.run('run', '--detach', '--name', name, '--publish', `127.0.0.1:${A.port}:8000`, '--entrypoint', 'sh',
+    await host.runtime.run('run', '--detach', '--name', name, '--publish', `127.0.0.1:${A.port}:8000`, '--entrypoint', 'sh',
       IMAGE, '-c', `[ -e /tmp/loaded ] || sleep 10; >/tmp/loaded; exec ${ENGINE.join(' ')} --host 0.0.0.0 --port 8000`);
     await host.run('fettle', 'unfreeze');
     assert.match(restartStep((await untilRepaired(host, A)).run).reason, /was running again already/);
-    await host.podman.crash(name);
+    await host.runtime.crash(name);
     await eventually(async () => assert.strictEqual(await statusOf(host, A), 'running'), HEALED_MS);
     await untilBack(host, A);
   });
@@ -261,7 +264,7 @@ describe('containers of a real Podman', { concurrency: 3 }, () => {
     prepare: standby,
   }, async (host) => {
     assert.strictEqual((await host.ask('nodes', C.name)).gets_traffic, false);
-    await host.podman.crash(containerOf(A));
+    await host.runtime.crash(containerOf(A));
     await untilBack(host, C);
     assert.strictEqual((await untilRepairEnds(host, A)).run.state, 'succeeded');
     await host.untilNode(A.name, 'stands by', HEALED_MS,

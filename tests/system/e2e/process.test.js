@@ -1,13 +1,12 @@
-// The probe `process` against a real systemd and a real Podman: it names the cause of an exit, and
+// The probe `process` against a real systemd, Podman and dockerd: it names the cause of an exit, and
 // keeps no node down that something else serves. `./dev bench host` measures how fast it is.
 'use strict';
 
 const assert = require('node:assert');
 const { test } = require('node:test');
 const { setTimeout: pause } = require('node:timers/promises');
-const { CONTAINERS, containerOf } = require('../../support/js/container_engines.js');
+const { RUNTIMES, containerOf, containersOf } = require('../../support/js/container_engines.js');
 const { HealHost, NODES, SITE, UNITS, unitOf } = require('../../support/js/heal_host.js');
-const { skipWithoutPodman } = require('../../support/js/podman_host.js');
 const { Scene } = require('../../support/js/scene.js');
 const { skipWithoutRoot } = require('../../support/js/systemd_host.js');
 
@@ -80,13 +79,15 @@ test('units', { timeout: 600000, skip: skipWithoutRoot(__filename) }, (t) =>
     });
   }));
 
-test('a killed container stays down with its cause until it runs again',
-  { timeout: 600000, skip: skipWithoutPodman(__filename) }, () =>
-    Scene.play(async (scene) => {
-      const host = await HealHost.boot(scene, onlyWatched(CONTAINERS));
-      await until(host, A, 'pass');
-      await host.podman.crash(containerOf(A));
-      await until(host, A, 'exited', /^its process was killed by signal 9 \(SIGKILL\)$/);
-      await host.podman.run('start', containerOf(A));
-      await until(host, A, 'pass');
-    }));
+for (const Runtime of Object.values(RUNTIMES)) {
+  test(`a killed container of ${Runtime.name} stays down with its cause until it runs again`,
+    { timeout: 600000, skip: Runtime.skip(__filename) }, () =>
+      Scene.play(async (scene) => {
+        const host = await HealHost.boot(scene, onlyWatched(containersOf(Runtime)));
+        await until(host, A, 'pass');
+        await host.runtime.crash(containerOf(A));
+        await until(host, A, 'exited', /^its process was killed by signal 9 \(SIGKILL\)$/);
+        await host.runtime.run('start', containerOf(A));
+        await until(host, A, 'pass');
+      }));
+}

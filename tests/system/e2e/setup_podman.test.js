@@ -5,13 +5,14 @@
 const assert = require('node:assert');
 const fs = require('node:fs');
 const { test } = require('node:test');
+const { composeLabels, IMAGE } = require('../../support/js/container_runtime.js');
 const { eventually } = require('../../support/js/eventually.js');
 const { NGINX } = require('../../support/js/nginx.js');
-const { Podman, addPodman, composeLabels, skipWithoutPodman, IMAGE } = require('../../support/js/podman_host.js');
+const { Podman } = require('../../support/js/podman_host.js');
 const { Scene } = require('../../support/js/scene.js');
 const { SystemdHost, install } = require('../../support/js/systemd_host.js');
 
-const OPTIONS = { timeout: 280000, skip: skipWithoutPodman(__filename) };
+const OPTIONS = { timeout: 280000, skip: Podman.skip(__filename) };
 const CONFIG = '/srv/nginx.conf';
 const NGINX_CONF = `daemon off;
 user root root;
@@ -58,7 +59,7 @@ function edited(changes, text = NGINX_CONF) {
 /** A host with Podman, nginx's program and Fettle. */
 async function boot(scene) {
   const host = await SystemdHost.boot(scene, async (tree) => {
-    await addPodman(tree);
+    Podman.furnish(tree);
     fs.copyFileSync(NGINX, `${tree}/usr/sbin/nginx`); // the image gets the host's /usr
     await install(tree, '/usr');
   });

@@ -7,7 +7,8 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
 const { eventually } = require('../../support/js/eventually.js');
-const { Podman, addPodman, IMAGE, SOCKET } = require('../../support/js/podman_host.js');
+const { IMAGE } = require('../../support/js/container_runtime.js');
+const { Podman, SOCKET } = require('../../support/js/podman_host.js');
 const { Scene, ROOT } = require('../../support/js/scene.js');
 const { SystemdHost } = require('../../support/js/systemd_host.js');
 const { packageFile, put, copy } = require('./packages.js');
@@ -30,7 +31,7 @@ ${engine('engine-a')}${engine('engine-b')}  haproxy:
 `;
 
 async function furnish(tree) {
-  await addPodman(tree);
+  Podman.furnish(tree);
   // By default each container would get the host's /usr, which would hide that of Fettle's image.
   const settings = path.join(tree, 'etc/containers/containers.conf');
   fs.writeFileSync(settings, fs.readFileSync(settings, 'utf8').replace(/^volumes = .*\n/m, ''));
