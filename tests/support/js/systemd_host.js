@@ -91,6 +91,14 @@ class SystemdHost {
     return spawn(SCRIPT, ['exec', this.folder, ...command], { stdio: ['pipe', 'pipe', 'inherit'] });
   }
 
+  /** Says how to get a shell in the host, and waits until the developer lets the test go on. */
+  async hold() {
+    const file = path.join(this.folder, 'hold');
+    fs.writeFileSync(file, '');
+    console.error(`The host is held. A shell in it: ${SCRIPT} exec ${this.folder} bash\nTo go on: rm ${file}`);
+    while (fs.existsSync(file)) await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
+  }
+
   async put(file, text) {
     await this.run('sh', '-c', 'printf %s "$2" > "$1"', 'put', file, text);
   }

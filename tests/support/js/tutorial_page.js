@@ -7,6 +7,7 @@ const path = require('node:path');
 const { ROOT } = require('./scene.js');
 
 const QUESTION = '[y/N] ';
+const COMMAND_SECONDS = '420'; // a page's command may wait for ever
 
 /** The page's code blocks, as [{language, text}]. */
 const blocksOf = (page) =>
@@ -35,7 +36,7 @@ function assertShows(output, shown) {
 /** Types a command at a terminal, and `answer` once it asks. */
 function type(host, command, answer = 'n') {
   const terminal = ['env', '-C', '/srv', 'NO_COLOR=1', 'TERM=dumb', 'SHELL=/bin/sh', 'script', '-qec'];
-  const child = host.spawn(...terminal, command, '/dev/null');
+  const child = host.spawn('timeout', COMMAND_SECONDS, ...terminal, command, '/dev/null');
   let output = '';
   child.stdout.setEncoding('utf8').on('data', (text) => {
     output += text;

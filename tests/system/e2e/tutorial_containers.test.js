@@ -1,140 +1,301 @@
-// docs/tutorial-containers.md, command by command, on a booted systemd with Docker's client and
-// Compose, Podman in the place of dockerd, and Debian's nginx. Then what docs/guide/containers.md
-// says of Compose.
+// docs/tutorial-containers.md, command by command, with a real dockerd, Compose and nginx. Then what an
+// operator does with Compose, on that host and on one whose engines are three services.
+// docs/dev/testing.md explains FETTLE_STEPS and FETTLE_HOLD, which help to debug a step.
 'use strict';
 
 const assert = require('node:assert');
-const fs = require('node:fs');
-const path = require('node:path');
 const { test } = require('node:test');
+const { setTimeout: pause } = require('node:timers/promises');
+const {
+  ComposeSite, addressOf, nameOf, COMMANDS, COMPOSE_FILE, ENGINE_IMAGE, FILES, NGINX_CONTAINER, NGINX_FILE,
+  NGINX_IMAGE, SETTLE_MS,
+} = require('../../support/js/compose_site.js');
+const { IMAGE } = require('../../support/js/container_runtime.js');
 const { eventually } = require('../../support/js/eventually.js');
-const { NGINX } = require('../../support/js/nginx.js');
-const { Podman, addPodman, skipWithoutPodman, ENGINE, IMAGE, SOCKET } = require('../../support/js/podman_host.js');
-const { ROOT, Scene } = require('../../support/js/scene.js');
-const { SystemdHost, packQuickly } = require('../../support/js/systemd_host.js');
-const { blocksOf, commandsIn, follow } = require('../../support/js/tutorial_page.js');
+const { Scene } = require('../../support/js/scene.js');
+const { follow, type } = require('../../support/js/tutorial_page.js');
 
-const PAGE = blocksOf('docs/tutorial-containers.md');
-const DOCKER = path.join(ROOT, 'build/compose/bin');
-const NGINX_FILES = path.join(ROOT, 'build/unpacked/nginx-common');
-const COMPOSE = 'docker compose -f /srv/llm/compose.yaml';
-const REPAIR_MS = 180000;
+const { FETTLE_HOLD: HOLD, FETTLE_STEPS: STEPS } = process.env;
+const OPTIONS = { timeout: HOLD ? Infinity : 1500000, skip: ComposeSite.skip(__filename) };
+const UPSTREAM_FILE = '/srv/llm/fettle/llm.conf';
+const REPAIR_MS = 300000;
+const QUIET_MS = 8000; // an act or an alert too many would have come by then
+const SLOW_CANARY_MS = 4000;
 
-function skip() {
-  const missing = [`${DOCKER}/docker`, `${DOCKER}/docker-compose`, NGINX_FILES].find((one) => !fs.existsSync(one));
-  return missing ? `needs ${missing}: put micromamba into PATH and run ./dev test --long --only slow` : skipWithoutPodman(__filename);
-}
+const until = (check) => eventually(check, SETTLE_MS);
+const placeOf = (start) => COMMANDS.findIndex(({ command }) => command.startsWith(start));
+const startsOf = (site, engines) => Promise.all(engines.map(({ Id }) => site.docker.starts(Id)));
+const nodesOf = async (site) => (await site.ask('nodes')).nodes;
+const exitOf = async (site, command) => (await type(site.host, command)).code;
 
-/** Gives the trial's model server the name of the page's image. It ignores vLLM's arguments. */
-async function addImage(podman) {
-  const [, name] = /image: (\S+)/.exec(PAGE[0].text);
-  const start = ['/bin/sh', '-c', `exec ${ENGINE.join(' ')} --host 0.0.0.0 --port 8000 --name "$HOSTNAME"`];
-  await podman.run('create', '--name', 'template', IMAGE);
-  await podman.run('commit', '--change', `ENTRYPOINT ${JSON.stringify(start)}`, 'template', `docker.io/${name}`);
-  await podman.run('rm', 'template');
-}
+/** compose.yaml but for the service nginx. */
+const withoutNginx = (text) => text.replace(/^ {2}nginx:\n( {3,}.*\n)+/m, '');
 
-/** The host as the page's reader has it. Of Fettle it has only the package's file. */
-async function boot(scene) {
-  const deb = await packQuickly(path.join(scene.folder, 'package'), '1.0');
-  const host = await SystemdHost.boot(scene, async (tree) => {
-    await addPodman(tree);
-    for (const [from, to] of [
-      [deb, `srv/${path.basename(deb)}`],
-      [`${DOCKER}/docker`, 'usr/local/bin/docker'],
-      [`${DOCKER}/docker-compose`, 'usr/local/lib/docker/cli-plugins/docker-compose'],
-      [NGINX, 'usr/sbin/nginx'],
-      [`${NGINX_FILES}/etc/nginx`, 'etc/nginx'],
-      [`${NGINX_FILES}/lib/systemd/system/nginx.service`, 'etc/systemd/system/nginx.service'],
-      [path.join(ROOT, 'tests/support/js/inside/pager.js'), 'opt/pager.js'],
-    ]) fs.cpSync(from, path.join(tree, to), { recursive: true, dereference: true });
+/** Runs `setUp`. It must restart no engine, alert nobody, and change only nginx's part of compose.yaml. */
+async function assertSparesEngines(site, setUp) {
+  const facts = async () => ({
+    engines: (await site.engines()).map(({ Id, State }) => [Id, State.StartedAt]),
+    compose: withoutNginx(await site.host.run('cat', COMPOSE_FILE)),
+    alerts: await site.alerts(),
   });
-  const podman = await Podman.start(host);
-  await addImage(podman);
-  // Without lists and sources apt cannot try the network for recommended packages.
-  await host.run('sh', '-ec', `hostname gpu1; ln -s ${SOCKET} /run/docker.sock
-    mkdir -p /srv/llm /var/lib/nginx /var/log/nginx; rm -rf /etc/haproxy /etc/apt/sources.list* /var/lib/apt/lists/*`);
-  await host.run('systemd-run', process.execPath, '/opt/pager.js', '9099', '/run/pages');
-  return { host, podman, sh: (line) => host.run('sh', '-c', line) };
+  await site.untilAllServe(3);
+  const before = await facts();
+  assert.ok(before.compose.includes(ENGINE_IMAGE) && !before.compose.includes(NGINX_IMAGE), before.compose);
+  await setUp();
+  await site.untilSettled(3);
+  assert.deepStrictEqual(await facts(), before);
 }
 
-/** The container of a Compose service, as the runtime describes it. */
-const containerOf = async ({ podman, sh }, service) => podman.inspect((await sh(`${COMPOSE} ps -aq ${service}`)).trim());
-
-/** Requests through nginx all succeed, and reach exactly these services. */
-async function assertReaches(site, services) {
-  const heads = await site.sh('curl -sSf --fail-early --max-time 5 -D - "127.0.0.1:8080/health?[1-12]"');
-  const wanted = await Promise.all(services.map(async (one) => (await containerOf(site, one)).Config.Hostname));
-  assert.deepStrictEqual(new Set(heads.match(/(?<=^x-served-by: ).*/gim)), new Set(wanted));
-}
-
-const untilReaches = (site, services) => eventually(() => assertReaches(site, services), REPAIR_MS);
-
-/** While the container still hangs, nginx sends it nothing. Then it is restarted and serves. */
-async function watchRepair(site, service, peer) {
-  const { Id, State } = await containerOf(site, service);
-  const starts = await site.podman.starts(Id);
-  const hangs = () => site.sh(`grep -q '^State:.T' /proc/${State.Pid}/status`);
-  await eventually(hangs);
-  await untilReaches(site, [peer]);
-  await hangs();
-  await untilReaches(site, [service, peer]);
-  assert.strictEqual(await site.podman.starts(Id), starts + 1);
+/** Runs `hang`. While an engine still hangs, nginx sends it nothing. Then it alone is restarted, once. */
+async function assertRepairs(site, hang) {
+  const engines = await site.engines();
+  const starts = await startsOf(site, engines);
+  const hangs = (engine) => site.sh(`grep -q '^State:.T' /proc/${engine.State.Pid}/status`).then(() => engine);
+  const watch = async () => {
+    const hung = await eventually(() => Promise.any(engines.map(hangs)));
+    await until(() => site.assertReaches(engines.filter((one) => one !== hung)));
+    await hangs(hung);
+    return hung;
+  };
+  const [, hung] = await Promise.all([hang(engines), watch()]);
+  const wanted = starts.map((count, i) => count + (engines[i] === hung ? 1 : 0));
+  await eventually(async () => assert.deepStrictEqual(await startsOf(site, engines), wanted), REPAIR_MS);
+  await site.untilSettled(engines.length);
+  await pause(QUIET_MS);
+  assert.deepStrictEqual(await startsOf(site, engines), wanted);
 }
 
 async function followPage(site) {
-  const { host, sh } = site;
-  let drills = 0;
-  for (const { language, text } of PAGE) {
-    if (language !== 'console') {
-      const file = /^# (\/\S+)\n/.exec(text);
-      assert.ok(file, `a block is a console, or begins with its file's name:\n${text}`);
-      await host.put(file[1], text);
-      continue;
+  const [install, drill] = [placeOf('apt install'), placeOf('fettle drill start')];
+  assert.ok(install >= 0 && drill > install && drill - install < 4, 'at most four commands to a repaired hang');
+  const followAll = async (from, to) => {
+    for (const step of COMMANDS.slice(from, to)) await follow(site.host, step);
+  };
+  await followAll(0, install);
+  await assertSparesEngines(site, () => followAll(install, drill));
+  await assertRepairs(site, () => followAll(drill, drill + 1));
+  await followAll(drill + 1);
+}
+
+/** A step after which `count` engines serve, and that sends no alert. */
+const planned = (count, work) => async (site) => {
+  const before = await site.alerts();
+  await work(site);
+  await site.untilSettled(count);
+  await pause(QUIET_MS);
+  await site.untilSettled(count);
+  assert.deepStrictEqual((await site.alerts()).slice(before.length), []);
+};
+
+/** `compose VERB` at one service holds, although Fettle has noticed, until `compose UNDO`. */
+const untilUndone = (verb, undo, service) => planned(3, async (site) => {
+  const engines = await site.engines();
+  const states = () => Promise.all(engines.map(async ({ Id }) => (await site.docker.inspect(Id)).State));
+  await site.compose(`${verb} ${service}`);
+  const before = await states();
+  await until(async () => assert.ok((await nodesOf(site)).some((node) => node.verdict !== 'healthy')));
+  await pause(QUIET_MS);
+  assert.deepStrictEqual(await states(), before);
+  await site.compose(`${undo} ${service}`);
+});
+
+const restart = planned(3, async (site) => {
+  const engines = await site.engines();
+  const starts = await startsOf(site, engines);
+  await site.compose('restart');
+  await site.untilSettled(3);
+  assert.deepStrictEqual(await startsOf(site, engines), starts.map((count) => count + 1));
+});
+
+const recreate = planned(3, async (site) => {
+  await site.compose('up -d --force-recreate');
+  assert.deepStrictEqual(await startsOf(site, await site.untilSettled(3)), [1, 1, 1], 'only Compose starts them');
+});
+
+/** A container that will not return first takes an engine's address, so that at least one must change. */
+const restartDockerd = planned(3, async (site) => {
+  const [first] = await site.engines();
+  await site.sh(`docker stop ${first.Id}
+    docker run --detach --rm --network llm_default --entrypoint sh ${IMAGE} -c 'trap exit TERM; sleep infinity & wait'
+    docker start ${first.Id}`);
+  const before = await site.untilSettled(3);
+  await site.sh('systemctl restart docker');
+  assert.notDeepStrictEqual((await site.untilSettled(3)).map(addressOf), before.map(addressOf));
+});
+
+/** The new replicas' health path is green at once, and each inference takes long. Only Fettle asks for one. */
+const scaleUp = planned(5, async (site) => {
+  const old = (await site.engines()).map(nameOf);
+  await site.startEnginesWith({ fault: { slow_ms: SLOW_CANARY_MS } });
+  await site.compose('up -d --scale llm=5');
+  const all = await site.engines();
+  const waiting = new Set(all.filter((one) => !old.includes(nameOf(one))));
+  assert.strictEqual(waiting.size, 2);
+  const early = [];
+  await until(async () => {
+    const reached = await site.reached();
+    for (const engine of [...waiting].filter((one) => reached.has(one.Config.Hostname))) {
+      if (/^vllm:request_success_total\S* 0$/m.test(await site.askEngine(engine, '/metrics'))) early.push(engine);
+      await site.askEngine(engine, '/fault', '-d', '{}');
+      waiting.delete(engine);
     }
-    for (const step of commandsIn(text)) {
-      const isDrill = step.command.startsWith('fettle drill start');
-      if (isDrill) drills += 1;
-      await Promise.all([follow(host, step), isDrill && watchRepair(site, 'chat-a', 'chat-b')]);
-    }
+    assert.deepStrictEqual([...waiting].map(nameOf), [], 'replicas without traffic');
+  });
+  assert.deepStrictEqual(early.map(nameOf), [], 'replicas with traffic before a canary');
+  assert.deepStrictEqual((await nodesOf(site)).map((node) => node.name).sort(), all.map(nameOf));
+});
+
+const scaleDown = planned(2, async (site) => {
+  const before = (await site.engines()).map(nameOf);
+  await site.compose('up -d --scale llm=2');
+  const left = (await site.untilSettled(2)).map(nameOf);
+  assert.deepStrictEqual((await nodesOf(site)).map((node) => node.name).sort(), left);
+  const file = await site.host.run('cat', UPSTREAM_FILE);
+  assert.deepStrictEqual(before.filter((name) => file.includes(name)), left, file);
+});
+
+const downAndUp = (count, options = '') => planned(count, async (site) => {
+  await site.compose('down');
+  await site.compose(`up -d ${options}`);
+});
+
+async function crashAndRemove(site) {
+  const name = nameOf((await site.engines()).at(-1));
+  const assertDown = async () => assert.strictEqual((await site.ask('nodes', name)).verdict, 'down');
+  await site.sh(`fettle freeze --for 10m; docker update --restart no ${name}`); // so that nobody restarts it
+  await site.docker.crash(name);
+  await until(assertDown);
+  await site.docker.run('rm', name);
+  await site.sh('fettle unfreeze');
+  await pause(QUIET_MS);
+  await assertDown();
+  assert.notStrictEqual(await exitOf(site, 'fettle status --check'), 0);
+  await site.untilAllServe(2);
+  await site.compose('up -d');
+  await site.untilSettled(3);
+}
+
+async function stopNginx(site) {
+  await site.sh('fettle doctor');
+  await site.compose('stop nginx');
+  await until(async () => assert.notStrictEqual(await exitOf(site, 'fettle status --check'), 0));
+  await until(async () => assert.notStrictEqual(await exitOf(site, 'fettle doctor'), 0));
+  await site.compose('start nginx');
+  await site.untilSettled(3);
+  await until(() => site.sh('fettle doctor'));
+}
+
+/** Fettle's file lists the operator's own servers again, and nginx logs to no socket. */
+async function assertReleased(site, servers) {
+  await site.untilAllServe(3);
+  const file = await site.host.run('cat', UPSTREAM_FILE);
+  const upstream = /^upstream llm \{[^}]*\}/m.exec(file)[0];
+  assert.deepStrictEqual(upstream.match(/(?<=^\s*server )[^;]*/gm), servers, file);
+  await site.sh(`docker exec ${NGINX_CONTAINER} nginx -t`);
+  const since = Date.now() / 1000;
+  await site.reached();
+  const log = await until(async () => {
+    const text = await site.sh(`docker logs --since ${since} ${NGINX_CONTAINER} 2>&1`);
+    assert.match(text, /health\?40 /);
+    return text;
+  });
+  assert.doesNotMatch(log, /(connect|send)\(\) failed/);
+}
+
+async function removeFettle(site) {
+  await site.sh('apt-get remove -y fettle');
+  await assertReleased(site, ['llm:8000']);
+}
+
+async function removeWhileStopped(site) {
+  await site.compose('stop llm3');
+  await until(async () => assert.match(await site.host.run('cat', UPSTREAM_FILE), /llm3:8000.* down/));
+  await site.sh('apt-get remove -y fettle');
+  await site.compose('start llm3');
+  await site.sh(`docker exec ${NGINX_CONTAINER} nginx -s reload`);
+  await assertReleased(site, ['llm1:8000', 'llm2:8000', 'llm3:8000']);
+}
+
+/** Each step begins with three engines that serve. */
+async function reset(site) {
+  await site.startEnginesWith({});
+  await site.sh('docker ps --quiet --filter status=paused | xargs --no-run-if-empty docker unpause');
+  await site.compose('up -d');
+  await site.untilSettled(3);
+}
+
+/** Runs `work`. If it fails, prints the state of the site. */
+async function explained(site, work) {
+  try {
+    await work();
+  } catch (error) {
+    console.error(`${error.message}\n${await site.report()}`);
+    if (HOLD === 'failure') await site.host.hold();
+    throw error;
   }
-  assert.strictEqual(drills, 1);
-  assert.match(await sh('cat /run/pages'), /test/);
-  const { balancers } = JSON.parse(await sh('fettle setup --dry-run --output json'));
-  assert.deepStrictEqual(balancers[0].changes, [], 'the page makes every change that setup names');
 }
 
-const untilQuiet = ({ sh }) => eventually(() => sh('fettle status --check'), REPAIR_MS);
-
-async function followsNewContainer(site) {
-  const old = await containerOf(site, 'chat-b');
-  await site.sh(`${COMPOSE} up -d --force-recreate chat-b`);
-  const { Id } = await containerOf(site, 'chat-b');
-  assert.notStrictEqual(Id, old.Id);
-  await untilReaches(site, ['chat-a', 'chat-b']);
-  await untilQuiet(site);
-  assert.strictEqual(await site.podman.starts(Id), 1, 'Fettle leaves the start to Compose');
-  await site.sh('fettle restart chat-8102');
-  assert.strictEqual(await site.podman.starts(Id), 2);
-  await untilReaches(site, ['chat-a', 'chat-b']);
-  await untilQuiet(site);
+async function plainSetUp(site) {
+  await site.compose('up -d');
+  await assertSparesEngines(site, () => site.setUp());
 }
 
-async function leavesStopped(site) {
-  const before = await containerOf(site, 'chat-a');
-  await site.sh(`${COMPOSE} stop chat-a`);
-  await eventually(async () => assert.match(await site.sh('fettle events'),
-    /somebody stopped container llm\/chat-a, so it stays stopped/), REPAIR_MS);
-  const { State } = await containerOf(site, 'chat-a');
-  assert.deepStrictEqual([State.Running, State.StartedAt], [false, before.State.StartedAt]);
-  await site.sh(`${COMPOSE} start chat-a`);
-  await untilReaches(site, ['chat-a', 'chat-b']);
+/** A test on a host of its own: `begin`, and then each of `steps` as a subtest. */
+function onSite(name, files, begin, steps) {
+  const chosen = Object.entries(steps).filter(([step]) => new RegExp(STEPS ?? '').test(`${name}: ${step}`));
+  if (chosen.length === 0) return;
+  test(name, OPTIONS, (t) =>
+    Scene.play(async (scene) => {
+      const site = await ComposeSite.boot(scene, await ComposeSite.pack(scene), files);
+      await explained(site, () => (STEPS ? plainSetUp : begin)(site));
+      if (HOLD === 'setup') await site.host.hold();
+      for (const [step, work] of chosen) {
+        await explained(site, () => reset(site));
+        await t.test(step, () => explained(site, () => work(site)));
+      }
+    }));
 }
 
-test('the tutorial with containers', { timeout: 900000, skip: skip() }, (t) =>
-  Scene.play(async (scene) => {
-    const site = await boot(scene);
-    await followPage(site);
-    await t.test('Fettle follows `up --force-recreate` to the new container', () => followsNewContainer(site));
-    await t.test('what `compose stop` stopped stays stopped', () => leavesStopped(site));
-  }));
+onSite('the tutorial with replicas', FILES, followPage, {
+  'a new replica gets traffic after its first good canary': scaleUp,
+  'a replica that is scaled away leaves': scaleDown,
+  'compose stop and start': untilUndone('stop', 'start', 'llm'),
+  'compose restart': restart,
+  'compose pause and unpause': untilUndone('pause', 'unpause', 'llm'),
+  'compose up --force-recreate': recreate,
+  'compose down, and up with fewer replicas': downAndUp(2, '--scale llm=2'),
+  'a restart of dockerd': restartDockerd,
+  'a crashed replica that is removed stays down': crashAndRemove,
+  'without nginx, status and doctor are not green': stopNginx,
+  'removal of the package leaves nginx as it was': removeFettle,
+});
+
+const SERVICES = ['llm1', 'llm2', 'llm3'];
+const NAMED = {
+  [COMPOSE_FILE]: `x-engine: &engine
+  image: ${ENGINE_IMAGE}
+  restart: unless-stopped
+
+services:
+${SERVICES.map((name) => `  ${name}:\n    <<: *engine\n`).join('')}  nginx:
+    image: ${NGINX_IMAGE}
+    restart: unless-stopped
+    depends_on: [${SERVICES.join(', ')}]
+    ports:
+      - "80:80"
+    volumes:
+      - ./nginx.conf:/etc/nginx/conf.d/default.conf:ro
+`,
+  [NGINX_FILE]: FILES[NGINX_FILE].replace(/^ *server llm:.*\n/m,
+    (line) => SERVICES.map((name) => line.replace('llm', name)).join('')),
+};
+
+onSite('three services by name', NAMED, plainSetUp, {
+  'a hung engine is restarted': (site) =>
+    assertRepairs(site, (engines) => site.sh(`kill -STOP ${engines[1].State.Pid}`)),
+  'compose stop and start': untilUndone('stop', 'start', 'llm1'),
+  'compose up --force-recreate': recreate,
+  'compose down and up': downAndUp(3),
+  'a restart of dockerd': restartDockerd,
+  'removal of the package returns an engine that was stopped': removeWhileStopped,
+});
