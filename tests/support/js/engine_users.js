@@ -13,6 +13,7 @@ const TIMEOUT_MS = 540000; // below the recommended `timeout server`
  * @property {object} body
  * @property {RegExp} expected fits a whole and right response
  * @property {Record<string, string>} [headers]
+ * @property {number} [timeoutMs] after which the user gives up
  */
 /** @typedef {{at: number, end?: number, ok: boolean, server: string, said: string}} Sent */
 
@@ -68,7 +69,7 @@ class EngineUsers {
    * @param {Question} question
    * @returns {Sent} it is filled in when the request is over
    */
-  send({ path, body, expected, headers }) {
+  send({ path, body, expected, headers, timeoutMs = TIMEOUT_MS }) {
     /** @type {Sent} */
     const one = { at: performance.now(), ok: false, server: '', said: '' };
     this.requests.push(one);
@@ -78,7 +79,7 @@ class EngineUsers {
       path,
       headers: { 'content-type': 'application/json', ...headers },
       body: JSON.stringify(body),
-      timeoutMs: TIMEOUT_MS,
+      timeoutMs,
     })
       .then((response) => {
         one.server = response.headers['x-server'] ?? '';
