@@ -25,14 +25,15 @@ const NGINX_FILE = '/srv/llm/nginx.conf';
 const [ENGINE_IMAGE, NGINX_IMAGE] = FILES[COMPOSE_FILE].match(/(?<=image: )\S+/g);
 const NGINX_CONTAINER = 'llm-nginx-1';
 const NGINX_CONTEXT = '/opt/nginx-image';
-/** This folder, in the host. */
-const SUPPORT = '/opt/support';
+/** This folder, in the host and in the engines' containers, which see the host's /usr. */
+const SUPPORT = '/usr/local/lib/support';
 const ALERTS = '/run/alerts';
 const SETTLE_MS = 120000;
 
-/** Containers see the host's /usr, so each start of an engine reads this file anew. */
+/** Each start of an engine reads this file anew. */
 const ENGINE_SETTINGS = '/usr/local/etc/engine-settings';
-const ENTRY_POINT = ['/bin/sh', '-c', `. ${ENGINE_SETTINGS}; sleep "$LOAD_SECONDS"; exec ${ENGINE.join(' ')} ` +
+const ENTRY_POINT = ['/bin/sh', '-c', `. ${ENGINE_SETTINGS}; sleep "$LOAD_SECONDS"; ` +
+  `NODE_OPTIONS=--require=${SUPPORT}/inside/cheap_model.js exec ${ENGINE.join(' ')} ` +
   `--host 0.0.0.0 --port ${ENGINE_PORT} --name "$HOSTNAME" --faults --fault "$FAULT"`];
 
 const CURL = ['curl', '-sSf', '--noproxy', '*', '--max-time', '5'];

@@ -176,7 +176,7 @@ async function crashAndRemove(site) {
 }
 
 async function stopNginx(site) {
-  await site.sh('fettle doctor');
+  await until(() => site.sh('fettle doctor'));
   await site.compose('stop nginx');
   await until(async () => assert.notStrictEqual(await exitOf(site, 'fettle status --check'), 0));
   await until(async () => assert.notStrictEqual(await exitOf(site, 'fettle doctor'), 0));
@@ -190,7 +190,8 @@ async function assertReleased(site, servers) {
   await site.untilAllServe(3);
   const file = await site.host.run('cat', UPSTREAM_FILE);
   const upstream = /^upstream llm \{[^}]*\}/m.exec(file)[0];
-  assert.deepStrictEqual(upstream.match(/(?<=^\s*server )[^;]*/gm), servers, file);
+  assert.deepStrictEqual(upstream.match(/(?<=^\s*server )[^ ;]*/gm), servers, file);
+  assert.doesNotMatch(upstream, /^\s*server [^;]* down/m);
   await site.sh(`docker exec ${NGINX_CONTAINER} nginx -t`);
   const since = Date.now() / 1000;
   await site.reached();

@@ -19,9 +19,13 @@ const CHAT = {
 async function main() {
   const bus = new Bus();
   const users = new EngineUsers(bus, port, CHAT, everyMs);
-  users.start();
+  const began = performance.now();
+  // A timer that fires late catches up, so that a busy host gets as many requests as an idle one.
+  const timer = setInterval(() => {
+    while (users.requests.length * everyMs < performance.now() - began) users.send(CHAT);
+  }, everyMs);
   await once(process.stdin.resume(), 'end');
-  users.stop();
+  clearInterval(timer);
   await bus.until('every request is over', 2 * timeoutMs, () => users.waiting().length === 0);
   console.log(JSON.stringify(users.requests.map(({ at, ok, said }) => ({ at: performance.timeOrigin + at, ok, said }))));
 }
