@@ -110,7 +110,7 @@ std::string address_mismatch(const io::Container& container, const std::string& 
   }
   if (now.empty()) return "";
   return "container " + name + " now has the address " + now + ", and the spec says " + host +
-         ". Publish its port or give it a fixed address, and correct the spec";
+         ". Write `port` in the place of `address`, and Fettle follows the container";
 }
 
 std::string state_in_words(const io::Container& container) {

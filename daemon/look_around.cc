@@ -94,7 +94,7 @@ class Looks {
                     }),
         patience_(loop_) {
     for (const auto& watch : rehearsal_.director_watches()) {
-      unseen_.insert(watch.service);
+      if (!watch.kind.empty()) unseen_.insert(watch.service);
     }
     patience_.start(kPatience, [this] { loop_.stop(); });
     directors_.only_look();
@@ -157,6 +157,7 @@ std::vector<std::string> look_around(const MemberFiles& files) {
   rehearsal.wait();
   std::vector<std::string> found = looks.unheard();
   for (const auto& [about, id] : rehearsal.state().troubles) {
+    if (about.trouble == core::Trouble::Discovery) continue;  // the rehearsal has one member
     found.push_back(rehearsal.state().incidents.at(id).reason);
   }
   return found;

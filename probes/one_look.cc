@@ -52,6 +52,10 @@ void OneLook::resolve(core::Duration timeout, Ask ask) {
       address_.host, address_.port,
       [this, number, timeout, lookup = lookup_, ask = std::move(ask)](Result<io::SockAddress> at) {
         if (*lookup != number) return;
+        // Its container does not run.
+        if (!at && at.error().code == Code::Refused) {
+          return answer(core::Outcome::Refused, at.error().what);
+        }
         if (!at) return answer(core::Outcome::CannotProbe, at.error().what);
         asks(*at, began_ + timeout - io::Loop::now(), ask);
       });

@@ -93,6 +93,11 @@ void Scheduler::hurry(const std::string& node, core::Duration gap, core::Questio
   arm();
 }
 
+void Scheduler::alarm(const std::string& node) {
+  times_.alarm(node, now());
+  arm();
+}
+
 void Scheduler::arm() {
   const core::Time due = times_.due();
   if (due == core::kNever) return timer_.stop();

@@ -35,6 +35,8 @@ class Scheduler {
 
   /// See core::LookTimes::hurry().
   void hurry(const std::string& node, core::Duration gap, core::Question which = core::kCanary);
+  /// All probes of the node run now.
+  void alarm(const std::string& node);
 
   /// Of every look since the start.
   const core::LookCounts& counts() const { return counts_; }

@@ -151,7 +151,8 @@ class Writer {
   void key(OptionSpec spec, const T& member) {
     spec = core::typed(std::move(spec), member);
     ordered_json schema = of_key(spec);
-    if (!spec.required && !spec.list) add_default(schema, spec, core::option_of(member));
+    const bool has_default = !spec.required && !spec.list && spec.type != OptionType::Address;
+    if (has_default) add_default(schema, spec, core::option_of(member));
     if (!spec.default_text.empty()) schema["default"] = spec.default_text;
     properties[spec.name] = std::move(schema);
     if (spec.required) required.push_back(spec.name);

@@ -124,6 +124,10 @@ void Agent::report(std::vector<core::Opinion> opinions) {
   loop_.post([this, opinions = std::move(opinions)] { agent_.report(opinions); });
 }
 
+void Agent::report_replicas(std::map<std::string, core::Replicas> replicas) {
+  loop_.post([this, replicas = std::move(replicas)] { agent_.report_replicas(replicas); });
+}
+
 void Agent::report_directors(std::map<std::string, core::DirectorView> views) {
   loop_.post([this, views = std::move(views)] { agent_.report_directors(views); });
 }

@@ -55,6 +55,7 @@ class Agent final : public GroupSide {
   void applied(std::function<void(Index, core::Time)> done) override;
   void directors(DirectorWatches done) override;
   void report_directors(std::map<std::string, core::DirectorView> views) override;
+  void report_replicas(std::map<std::string, core::Replicas> replicas) override;
   /// Nothing is delivered by agents.
   void alert_finished(core::command::AlertFinished) override {}
   void write(core::Command command, std::string key, core::Caller caller,

@@ -69,6 +69,7 @@ class GroupSide {
   using DirectorWatches = std::function<void(Index, std::vector<core::DirectorWatch>)>;
   virtual void directors(DirectorWatches done) = 0;
   virtual void report_directors(std::map<std::string, core::DirectorView> views) = 0;
+  virtual void report_replicas(std::map<std::string, core::Replicas> replicas) = 0;
   /// How a message that this member was to deliver fared; `by` is filled in.
   virtual void alert_finished(core::command::AlertFinished finished) = 0;
 

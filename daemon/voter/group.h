@@ -38,6 +38,7 @@ class Group final : public GroupSide, private group::Host {
   void applied(std::function<void(Index, core::Time)> done) override;
   void directors(DirectorWatches done) override;
   void report_directors(std::map<std::string, core::DirectorView> views) override;
+  void report_replicas(std::map<std::string, core::Replicas> replicas) override;
   void alert_finished(core::command::AlertFinished finished) override;
   void write(core::Command command, std::string key, core::Caller caller,
              std::function<void(Result<core::ClientAnswer>)> done) override;

@@ -38,6 +38,10 @@ void Group::report(std::vector<core::Opinion> opinions) {
   loop_.post([this, all = std::move(opinions)]() mutable { voter_.report(std::move(all)); });
 }
 
+void Group::report_replicas(std::map<std::string, core::Replicas> replicas) {
+  loop_.post([this, replicas = std::move(replicas)] { voter_.report_replicas(replicas); });
+}
+
 void Group::report_directors(std::map<std::string, core::DirectorView> views) {
   loop_.post([this, all = std::move(views)]() mutable { voter_.report_directors(std::move(all)); });
 }

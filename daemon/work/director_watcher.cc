@@ -100,6 +100,7 @@ void DirectorWatcher::add_abandoned(std::vector<core::DirectorWatch>& watches) c
 
 /// Takes over what is to be looked at; a director whose options stay keeps its past.
 void DirectorWatcher::watch(std::vector<core::DirectorWatch> watches) {
+  std::erase_if(watches, [](const core::DirectorWatch& watch) { return watch.kind.empty(); });
   if (outages_ != nullptr) outages_->steers(watches);
   if (diverter_ != nullptr) add_abandoned(watches);
   std::map<std::string, Watched> wanted;
@@ -125,6 +126,7 @@ void DirectorWatcher::watch(std::vector<core::DirectorWatch> watches) {
     if (!same || watch.servers != watched.watch.servers) {
       watched.director->expect(service, watch.servers);
     }
+    follow_containers(watched, watch);
     watched.requests.watch(watch, io::Loop::now());
     watched.deaths.watch(watch, io::Loop::now());
     for (const std::string& node : watch.diverted) {
@@ -141,6 +143,14 @@ void DirectorWatcher::watch(std::vector<core::DirectorWatch> watches) {
   std::set<std::string> logs;
   for (const auto& [service, watched] : watched_) logs.insert(watched.log);
   logs_.keep(logs);
+}
+
+void DirectorWatcher::follow_containers(Watched& watched, const core::DirectorWatch& watch) {
+  auto now = addresses_ == nullptr ? std::nullopt : addresses_->servers_of(watch);
+  if (!now || *now == watched.containers) return;
+  watched.containers = std::move(*now);
+  watched.director->follow(watched.containers);
+  hasten(watched);
 }
 
 void DirectorWatcher::look_at(const std::string& service, Watched& watched, Index applied) {

@@ -18,6 +18,7 @@
 #include "core/detect/user_requests.h"
 #include "core/model/sample.h"
 #include "core/state/command.h"
+#include "daemon/work/container_addresses.h"
 #include "daemon/work/diverter.h"
 #include "daemon/work/outage_watch.h"
 #include "daemon/work/request_logs.h"
@@ -59,6 +60,8 @@ class DirectorWatcher {
   void divert_by(Diverter& diverter, Hurry hurry);
   /// Passes polls and logged requests on to `outages`, which outlives it.
   void inform(OutageWatch& outages) { outages_ = &outages; }
+  /// Tells the load balancers where their containers are. `addresses` outlives it.
+  void follow(const ContainerAddresses& addresses) { addresses_ = &addresses; }
   /// A canary of this host has found something that looks like nonsense.
   void doubted(const std::string& node);
   /// Looks at all directors now, and from the first call on again and again by itself.
@@ -78,6 +81,7 @@ class DirectorWatcher {
     core::DirectorWatch watch;
     std::unique_ptr<directors::Director> director;
     core::UserRequests requests;
+    directors::ServerContainers containers;  // as the director was told
     core::EndOffers offers;
     core::DeathWitness deaths;
     std::string log;   // the path of its requests' log
@@ -97,6 +101,7 @@ class DirectorWatcher {
   void watch(std::vector<core::DirectorWatch> watches);
   void add_abandoned(std::vector<core::DirectorWatch>& watches) const;
   core::OutageJudge* outage_judge(const std::string& service) const;
+  void follow_containers(Watched& watched, const core::DirectorWatch& watch);
   void hasten(Watched& watched);
   void call_probes(Watched& watched);
   void look_at(const std::string& service, Watched& watched, Index applied);
@@ -114,6 +119,7 @@ class DirectorWatcher {
   Looked looked_;
   Diverter* diverter_ = nullptr;
   OutageWatch* outages_ = nullptr;
+  const ContainerAddresses* addresses_ = nullptr;
   Hurry hurry_;
   RequestLogs logs_;
   io::Timer timer_;

@@ -39,6 +39,8 @@ class Observer {
   void hurry(const std::string& node, core::Duration gap, core::Question which) {
     scheduler_.hurry(node, gap, which);
   }
+  void alarm(const std::string& node) { scheduler_.alarm(node); }
+  void use(io::Resolver::LocalHosts hosts) { resolver_.use(std::move(hosts)); }
   /// Of nodes and services that are slow, as entries of MemberFacts::lacks.
   std::map<std::string, std::string> warnings() const { return judge_.warnings(); }
   /// For a new leader.

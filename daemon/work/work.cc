@@ -28,6 +28,12 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
               {poster_, mail_, [this](const std::string& name) { return config_.secrets(name); }}),
       resolver_(loop),
       host_(loop, {config_.self, config_.container_socket, config_.data_dir}),
+      addresses_(host_,
+                 [this](const std::vector<std::string>& nodes) {
+                   for (const std::string& node : nodes) observer_.alarm(node);
+                   directors_.look();
+                 }),
+      replicas_(host_, [this](auto replicas) { group_->report_replicas(std::move(replicas)); }),
       held_(loop, config_.data_dir),
       diverter_({loop, resolver_, parser, &config_.allow}, held_, config_.allow,
                 [this] { directors_.look(); }),
@@ -48,12 +54,11 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
           {[this](const std::string& node) { return directors_.users_say(node); },
            [this](const std::string& name) { return config_.secrets(name); },
            [this](const std::string& node) { directors_.doubted(node); }, &host_}),
-      directors_(
-          {loop, resolver_, parser, &config_.allow},
-          [this](GroupSide::DirectorWatches done) { group_->directors(std::move(done)); },
-          [this](std::map<std::string, core::DirectorView> views) {
-            group_->report_directors(std::move(views));
-          }),
+      directors_({loop, resolver_, parser, &config_.allow},
+                 std::bind_front(&Work::ask_for_directors, this),
+                 [this](std::map<std::string, core::DirectorView> views) {
+                   group_->report_directors(std::move(views));
+                 }),
       at_hand_(
           loop, parser, sender_,
           [this](std::function<void(const core::NeededThings&)> done) {
@@ -84,6 +89,10 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
        .was_reset = [this](const auto& uuids) { host_.shared<probes::Gpus>()->resume(uuids); }});
   directors_.on_look(std::bind_front(&HeldFile::looked, &held_));
   directors_.inform(outages_);
+  directors_.follow(addresses_);
+  const auto local_hosts = std::bind_front(&ContainerAddresses::address_of, &addresses_);
+  resolver_.use(local_hosts);
+  observer_.use(local_hosts);
   directors_.divert_by(diverter_, std::bind_front(&Observer::hurry, &observer_));
 }
 
@@ -95,6 +104,7 @@ GroupEvents Work::events() {
           },
       .watches =
           [this](const std::vector<core::Watch>& watches) {
+            addresses_.watch(watches);
             observer_.watch(watches);
             outages_.probes(watches);
             containers_.watch(watches);
@@ -194,6 +204,14 @@ Result<io::KeyAndCertificate> Work::authority() const {
                   " signs no certificates. Ask the voter whose file has `tls.ca_key` and a "
                   "`listen.api` beyond loopback. To make a stand-alone member that voter: fettle "
                   "setup --cluster NAME --address IP");
+}
+
+void Work::ask_for_directors(GroupSide::DirectorWatches done) {
+  group_->directors(
+      [this, done = std::move(done)](Index applied, std::vector<core::DirectorWatch> watches) {
+        replicas_.watch(watches);
+        done(applied, std::move(watches));
+      });
 }
 
 /// An agent's receivers are the voters' matter.

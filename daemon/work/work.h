@@ -18,6 +18,7 @@
 #include "daemon/work/held_file.h"
 #include "daemon/work/observer.h"
 #include "daemon/work/performer.h"
+#include "daemon/work/replica_reporter.h"
 #include "io/clients/http_post.h"
 #include "probes/host/host_context.h"
 
@@ -89,6 +90,7 @@ class Work final : public api::Backend {
 
   void leader_changed(const std::string& leader, std::uint64_t generation, Term term);
   void get_ready();
+  void ask_for_directors(GroupSide::DirectorWatches done);
   void look_at_hand();
   void tell_lacks();
 
@@ -101,6 +103,8 @@ class Work final : public api::Backend {
   alerts::Sender sender_;
   io::Resolver resolver_;  // of directors: the looks at them keep their names fresh for the acts
   probes::HostContext host_;
+  ContainerAddresses addresses_;
+  ReplicaReporter replicas_;
   HeldFile held_;
   Diverter diverter_;
   Performer performer_;

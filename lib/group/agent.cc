@@ -129,6 +129,11 @@ void Agent::report_directors(std::map<std::string, core::DirectorView> views) {
   if (!voter_.empty()) edges_.send(voter_, wire::Directors{{facts_.name, std::move(views)}});
 }
 
+void Agent::report_replicas(std::map<std::string, core::Replicas> replicas) {
+  if (voter_.empty()) return;
+  edges_.send(voter_, wire::Directors{{.host = facts_.name, .replicas = std::move(replicas)}});
+}
+
 void Agent::answer(const core::TaskKey& key, core::TaskResult result) {
   if (unsent_answers_.size() >= kUnsentMax) unsent_answers_.erase(unsent_answers_.begin());
   unsent_answers_[key] = std::move(result);

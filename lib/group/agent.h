@@ -55,6 +55,7 @@ class Agent {
 
   void report(std::vector<core::Opinion> opinions);
   void report_directors(std::map<std::string, core::DirectorView> views);
+  void report_replicas(std::map<std::string, core::Replicas> replicas);
   void answer(const core::TaskKey& key, core::TaskResult result);
 
   /// What is said goes to it; empty: none has a leader.

@@ -3,6 +3,7 @@
 // decides, and the status tells whose files differ.
 #include "base/bytes.h"
 #include "core/driver/level_policy.h"
+#include "core/engine/discovery.h"
 #include "core/repair/spec_files.h"
 #include "group/voter.h"
 
@@ -43,7 +44,8 @@ void Voter::apply_files() {
     return host_.log(engine_.state().revision > 0 ? Level::Warn : Level::Info,
                      "spec.waits: " + fits.error().what);
   }
-  const bool in_force = encode(core::with_owed_nodes(state, *config_.spec)) == encode(state.spec);
+  const core::Spec next = core::with_found_nodes(state.spec, *config_.spec);
+  const bool in_force = encode(core::with_owed_nodes(state, next)) == encode(state.spec);
   if (state.revision > 0 && in_force) return;
   propose(core::command::ApplySpec{
       .spec = *config_.spec, .removal = core::command::Removal::Keep, .by = self() + "'s files"});

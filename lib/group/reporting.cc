@@ -36,6 +36,12 @@ void Voter::report_directors(std::map<std::string, core::DirectorView> views) {
   tell_leader(wire::Directors{std::move(report)});
 }
 
+void Voter::report_replicas(std::map<std::string, core::Replicas> replicas) {
+  core::command::ReportDirectors report{.host = self(), .replicas = std::move(replicas)};
+  if (raft_.leader() == self()) return hears(report);
+  tell_leader(wire::Directors{std::move(report)});
+}
+
 /// What is dropped here the next leader asks for, and is answered from the journal.
 void Voter::answer(const core::TaskKey& key, core::TaskResult result) {
   if (raft_.leader() == self()) return hears(core::command::TaskFinished{key, std::move(result)});

@@ -13,6 +13,13 @@
 namespace fettle::group {
 namespace {
 
+std::vector<std::string> hosts_with_director_watch(const core::State& state,
+                                                   const core::ServiceSpec& service) {
+  std::vector<std::string> hosts = core::director_hosts(state, service);
+  if (!service.discover.host.empty()) hosts.push_back(service.discover.host);
+  return hosts;
+}
+
 using Digests = std::map<std::string, std::uint64_t>;  // by agent
 
 void mix(std::uint64_t& digest, std::uint64_t more) {
@@ -43,7 +50,7 @@ Digests node_digests(const core::State& state, const ToldWatches::Agents& agents
         mix(digest->second, told);
       }
     }
-    for (const std::string& host : core::director_hosts(state, service)) {
+    for (const std::string& host : hosts_with_director_watch(state, service)) {
       const auto digest = digests.find(host);
       if (digest == digests.end()) continue;
       mix(digest->second, stable_hash(service.name));
@@ -56,7 +63,7 @@ Digests node_digests(const core::State& state, const ToldWatches::Agents& agents
 Digests director_digests(const core::State& state, const ToldWatches::Agents& agents) {
   Digests digests;
   for (const core::ServiceSpec& service : state.spec.services) {
-    for (const std::string& host : core::director_hosts(state, service)) {
+    for (const std::string& host : hosts_with_director_watch(state, service)) {
       if (!agents.contains(host) || digests.contains(host)) continue;
       digests[host] = stable_hash(encode(core::director_watches(state, host)));
     }

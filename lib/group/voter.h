@@ -51,6 +51,7 @@ class Voter {
   // Reports from its own host.
   void report(std::vector<core::Opinion> opinions);
   void report_directors(std::map<std::string, core::DirectorView> views);
+  void report_replicas(std::map<std::string, core::Replicas> replicas);
   void answer(const core::TaskKey& key, core::TaskResult result);
   void alert_finished(core::command::AlertFinished finished);
   void change_facts(const std::function<void(core::MemberFacts&)>& change);

@@ -54,7 +54,7 @@ class KeyParser {
   template <typename T>
   void list(const std::string& name, const char* doc, std::vector<T>&, bool needed) {
     reader_.take(name);
-    if (needed && !reader_.has("discover")) need_some(reader_, name, doc);
+    if (needed) need_some(reader_, name, doc);
   }
   void kind(const std::string& name, core::KindTable, std::string&, core::Options&) {
     reader_.take(name);

@@ -8,6 +8,7 @@
 #include "core/engine/usable.h"
 #include "core/health/slo.h"
 #include "core/model/declared.h"
+#include "spec/discover.h"
 #include "spec/keys.h"
 #include "spec/old_forms.h"
 #include "spec/text.h"
@@ -50,6 +51,21 @@ void parse_parts(Section& section, Reader& reader, core::NodeSpec& node) {
   node.unit = node.parts.front().unit;
 }
 
+/// `address`, or `port` with a container.
+void place_node(Reader& reader, core::NodeSpec& node) {
+  if (!reader.has("port")) {
+    if (!reader.has("address")) reader.need("address", "host:port, its own in the service");
+  } else if (reader.has("address")) {
+    reader.wrong(*reader.take("port"), "port", "there is an `address` too",
+                 "either `address: HOST:PORT`, or `port` with a `container`");
+  } else if (!core::is_container(node.unit) && !reader.has("container")) {
+    reader.wrong(*reader.take("port"), "port", "'" + node.name + "' has no `container`",
+                 "`address: HOST:PORT`, or `port` with a `container`");
+  } else {
+    node.address.host = core::host_of_container(core::container_of(node.unit));
+  }
+}
+
 void parse_node(Section& section, core::ServiceSpec& service, Addresses& taken, const Value& item,
                 const std::string& path) {
   Reader reader(section.report, item, path);
@@ -58,6 +74,7 @@ void parse_node(Section& section, core::ServiceSpec& service, Addresses& taken, 
   node.name = take_name(section, reader, section.names.nodes);
   take_keys(section, reader, node);
   parse_parts(section, reader, node);
+  place_node(reader, node);
   if (const char* key = unit_key(reader);
       reader.has(key) && !node.unit.empty() && node.host.empty()) {
     reader.wrong(*reader.take(key), key, "nobody can restart it: '" + node.name + "' has no host",
@@ -68,7 +85,7 @@ void parse_node(Section& section, core::ServiceSpec& service, Addresses& taken, 
                  "nobody can probe them: '" + node.name + "' has no host",
                  "`host: MEMBER`, the member on the node's machine");
   }
-  if (node.address.port != 0) {
+  if (node.address.port != 0 && !reader.has("port")) {
     const auto [first, fresh] = taken.emplace(node.address, node.name);
     if (!fresh) {
       const Value& address = *reader.take("address");
@@ -103,7 +120,10 @@ void name_servers(core::ServiceSpec& service) {
   const auto kind = std::ranges::find(kinds, service.traffic.kind, &core::KindSpec::name);
   const bool by_address = kind != kinds.end() && kind->by_address;
   for (core::NodeSpec& node : service.nodes) {
-    if (node.server.empty()) node.server = by_address ? to_string(node.address) : node.name;
+    if (!node.server.empty()) continue;
+    core::Address at = node.address;
+    if (node.follows_container) at.host = core::network_name_of(core::container_of(node.unit));
+    node.server = by_address ? to_string(at) : node.name;
   }
 }
 
@@ -241,6 +261,7 @@ void parse_service(Section& section, const Value& item, const std::string& path)
     parse_traffic(section, service.traffic, *traffic, path + ".traffic");
   }
   name_servers(service);
+  check_discover(reader, service);
   leave_out(service, section.engines.at(service.engine).probes);
   check_min_healthy(reader, service);
   check_agreement(reader, service);

@@ -108,6 +108,7 @@ std::string takes(const OptionSpec& key) {
 }
 
 std::string shown(const OptionSpec& key, const core::Option& option) {
+  if (!key.default_text.empty() || key.type == OptionType::Address) return key.default_text;
   if (const auto* text = std::get_if<std::string>(&option)) return *text;
   if (const auto* flag = std::get_if<bool>(&option)) return *flag ? "true" : "";
   if (const auto* span = std::get_if<core::Duration>(&option)) {

@@ -8,6 +8,7 @@
 #include "api/views/agreement_views.h"
 #include "api/views/host_views.h"
 #include "api/views/probe_findings.h"
+#include "api/views/unknown_servers.h"
 #include "api/views/views.h"
 #include "base/text.h"
 #include "core/detect/signals.h"
@@ -33,6 +34,12 @@ class Doctor {
       about_ = service.name;
       const std::string outage = core::reported_outage(state_, service.name);
       if (!outage.empty()) add(false, "it is down: " + outage);
+      if (service.nodes.empty()) {
+        add(false, "it has no node: none was discovered so far");
+        continue;
+      }
+      const std::string unknown = unknown_servers_of(state_, service);
+      if (!unknown.empty()) add_problem(false, unknown);
       sight(service);
       readings(service);
       engine(service);

@@ -80,6 +80,7 @@ Parts parts_of(const core::Spec& spec) {
   for (const core::ServiceSpec& service : spec.services) {
     parts["service " + service.name] = fields_of(service);
     for (const core::NodeSpec& node : service.nodes) {
+      if (service.discover.from != core::NodeSource::Spec) break;  // no file names them
       Fields& fields = parts["node " + service.name + "/" + node.name] = fields_of(node);
       for (std::size_t i = 0; i < node.parts.size(); ++i) {
         Writer writer(fields, "parts[" + std::to_string(i) + "].");

@@ -8,6 +8,7 @@
 #include "api/views/explanations.h"
 #include "api/views/or_null.h"
 #include "api/views/rollout_views.h"
+#include "api/views/unknown_servers.h"
 #include "core/cluster/lease.h"
 #include "core/health/outage_reports.h"
 #include "core/health/serving.h"
@@ -178,6 +179,11 @@ ordered_json status_view(const Snapshot& snapshot) {
     deaf.push_back(
         {{"receiver", receiver}, {"since", to_string(trouble.since)}, {"reason", trouble.reason}});
   }
+  std::vector<std::string> notes = snapshot.group.notes;
+  for (const core::ServiceSpec& service : state.spec.services) {
+    std::string unknown = unknown_servers_of(state, service);
+    if (!unknown.empty()) notes.push_back(std::move(unknown));
+  }
   const ordered_json leader =
       snapshot.group.leader.empty() ? ordered_json(nullptr) : ordered_json(snapshot.group.leader);
   return {{"cluster",
@@ -203,7 +209,7 @@ ordered_json status_view(const Snapshot& snapshot) {
           {"drills", open_drills_view(state)},
           {"doubts", doubts_view(state)},
           {"undelivered", std::move(deaf)},
-          {"notes", snapshot.group.notes}};
+          {"notes", std::move(notes)}};
 }
 
 ordered_json node_view(const core::State& state, const std::string& name) {

@@ -76,6 +76,12 @@ DirectorView UserRequests::take(const DirectorLook& look, const Log& log, Time b
   DirectorView view{.process = look.process, .servers = judge_.polled(look, logged, now)};
   view.kind = kind_.kind();
   view.backup = has_backup(look);
+  for (const auto& [name, server] : look.servers) {
+    if (losses_.contains(name) || server.view.backup || view.others.size() == kFoundMax) continue;
+    // A slot that HAProxy has not filled is no server yet.
+    const std::string& address = server.view.address.empty() ? name : server.view.address;
+    if (parse_address(address) && !address.starts_with("0.0.0.0:")) view.others[name] = address;
+  }
   view.lost = losses(now);
   view.compared = versions_.said(now);
   view.asked = {.source = source_,

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "core/cluster/state_hashes.h"
 #include "core/driver/level_policy.h"
+#include "core/engine/discovery.h"
 #include "core/engine/usable.h"
 #include "core/health/verdicts.h"
 #include "core/paging/outbox.h"
@@ -214,6 +215,7 @@ bool Duties::hears(const command::ReportDirectors& report) {
   });
   for (auto& [service, asked] : news.asked) asked_[report.host][service] = asked;
   news.asked.clear();
+  news.replicas = new_replicas(engine_.state(), report);
   hearing_.take(news);
   return hearing_.is_due();
 }

@@ -56,6 +56,10 @@ void Hearing::take(const command::ReportDirectors& news) {
   for (const auto& [service, asked] : news.asked) {
     waiting_.asked.insert_or_assign(About{news.host, service}, asked);
   }
+  for (const auto& [service, replicas] : news.replicas) {
+    const About about{news.host, service};
+    if (!on_way_ || !on_way_->replicas.contains(about)) waiting_.replicas[about] = replicas;
+  }
 }
 
 void Hearing::take(const command::TaskFinished& answer) {
@@ -70,6 +74,7 @@ std::optional<command::Heard> Hearing::next() {
   std::size_t words = kWordsMax - kept;
   move_some(waiting_.answers, on_way_->answers, words);
   move_views(words);
+  move_some(waiting_.replicas, on_way_->replicas, words);
   std::size_t counts = kCountsMax;
   move_some(waiting_.asked, on_way_->asked, counts);
   words += kept;
@@ -104,6 +109,7 @@ void Hearing::refused() {
     }
   }
   waiting_.asked.merge(on_way_->asked);
+  waiting_.replicas.merge(on_way_->replicas);
   waiting_.opinions.merge(on_way_->opinions);
   on_way_.reset();
 }
@@ -119,6 +125,9 @@ command::Heard Hearing::told(const Words& words) {
   std::map<std::string, command::ReportDirectors> by_host;
   for (const auto& [about, view] : words.views) by_host[about.first].views[about.second] = view;
   for (const auto& [about, asked] : words.asked) by_host[about.first].asked[about.second] = asked;
+  for (const auto& [about, found] : words.replicas) {
+    by_host[about.first].replicas[about.second] = found;
+  }
   for (auto& [host, report] : by_host) {
     report.host = host;
     heard.directors.push_back(std::move(report));

@@ -44,10 +44,12 @@ class Hearing {
     std::map<TaskKey, TaskResult> answers;
     std::map<About, DirectorView> views;  // by host, service
     std::map<About, Asked> asked;         // likewise
+    std::map<About, Replicas> replicas;   // likewise
     std::map<About, Said> opinions;       // by node, observer: a quorum leaves together
 
     bool empty() const {
-      return answers.empty() && views.empty() && asked.empty() && opinions.empty();
+      return answers.empty() && views.empty() && asked.empty() && replicas.empty() &&
+             opinions.empty();
     }
   };
   static command::Heard told(const Words& words);

@@ -42,6 +42,16 @@ std::unexpected<Error> needs_level(const State& state, const std::string& what,
                   why_no_raise(state, gate).value_or("the group reaches it in a moment"));
 }
 
+Status check_discovery_level(const State& state, const ServiceSpec& service) {
+  if (state.level >= kGateDiscovery) return {};
+  if (service.discover != DiscoverSpec{}) {
+    return needs_level(state, "`discover` of " + service.name, kGateDiscovery);
+  }
+  const auto node = std::ranges::find(service.nodes, true, &NodeSpec::follows_container);
+  if (node == service.nodes.end()) return {};
+  return needs_level(state, "`port` of " + node->name, kGateDiscovery);
+}
+
 }  // namespace
 
 std::optional<std::string> why_no_raise(const State& state, std::uint32_t level) {
@@ -111,6 +121,7 @@ Status check_level(const State& state, const Spec& spec) {
         return refusal("gpus", node.name, kGateHostReports);
       }
     }
+    FETTLE_CHECK(check_discovery_level(state, service));
     if (state.level < kGateEndRequests && !service.traffic.end_hung_requests) {
       return refusal("end_hung_requests", service.name, kGateEndRequests);
     }

@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "core/engine/deletions.h"
+#include "core/engine/discovery.h"
 #include "core/engine/revisions.h"
 #include "core/health/agreement.h"
 #include "core/health/assignment.h"
@@ -73,6 +74,7 @@ void remove_node(Applying& ap, const std::string& name) {
   for (const RunId id : open) cancel_run(ap, id, name + " was removed from the spec");
   resolve_at_once(ap, name, name + " was removed from the spec");
   ap.state.joined.erase(name);
+  ap.state.newcomers.erase(name);
   for (auto& [service, queue] : ap.state.queues) queue.told.erase(name);
   for (auto& [service, panic] : ap.state.panics) panic.downs.erase(name);
   ap.state.nodes.erase(name);
@@ -315,7 +317,8 @@ std::vector<Roles> new_roles(const State& state, const Spec& next) {
   return found;
 }
 
-void take_spec(Applying& ap, Spec next, const std::string& by) {
+/// All that follows for nodes, whoever has changed the spec.
+void replace_spec(Applying& ap, Spec next, bool new_revision) {
   State& state = ap.state;
   const std::vector<Roles> changed = new_roles(state, next);
   std::vector<std::string> removed;
@@ -330,7 +333,6 @@ void take_spec(Applying& ap, Spec next, const std::string& by) {
       rename(state, name, heir->name);
     }
   }
-  const std::set<std::string> corrected = corrected_receivers(state.spec, next);
   const std::vector<std::string> rewatched =
       changed_by(state, next, state.level >= kGateHostReports ? host_bytes : watch_bytes);
   for (const std::string& name : changed_by(state, next, canary_bytes)) {
@@ -342,11 +344,15 @@ void take_spec(Applying& ap, Spec next, const std::string& by) {
   });
   const ServerMoves moves = server_moves(state, next);
   for (const std::string& service : begin_to_observe(state, next)) cancel_own_runs(ap, service);
-  forget_results(ap, next);
+  forget_results(ap, next, new_revision);
+  std::erase_if(state.replicas, [&](const auto& of) {
+    const ServiceSpec* service = find_service(next, of.first);
+    return service == nullptr || service->discover != ap.service(of.first)->discover;
+  });
   for (const std::string& name : removed) remove_node(ap, name);
   ap.counted.clear();  // each census refers to the old spec
   state.spec = std::move(next);
-  ++state.revision;
+  if (new_revision) ++state.revision;
   for (const std::string& name : rewatched) state.nodes.at(name).watch_revision = 0;
   for (const std::string& name : moved) leave_address(ap, name);
   for (auto& [name, heir] : heirs) {
@@ -360,11 +366,17 @@ void take_spec(Applying& ap, Spec next, const std::string& by) {
       state.nodes.at(name).stands_for.clear();
     }
   }
-  forget_canary_deaths(ap);
+  if (new_revision) forget_canary_deaths(ap);
   forget_what_left(ap);
   forget_observed(state);
   forget_old_marks(state);
   assign(ap);
+}
+
+void take_spec(Applying& ap, Spec next, const std::string& by) {
+  const State& state = ap.state;
+  const std::set<std::string> corrected = corrected_receivers(state.spec, next);
+  replace_spec(ap, std::move(next), true);
   retry_alerts(ap, corrected);
   tell_lacks(ap);
   ap.happened({.kind = "spec.applied",
@@ -440,7 +452,7 @@ ClientAnswer apply_spec(Applying& ap, const command::ApplySpec& command) {
                                        ", yours was based on " + std::to_string(command.base));
   }
   using command::Removal;
-  Spec next = command.spec;
+  Spec next = with_found_nodes(state.spec, command.spec);
   if (command.removal != Removal::Abandon) {
     next = with_owed_nodes(state, std::move(next), command.removal == Removal::Restore);
   }
@@ -459,6 +471,11 @@ ClientAnswer apply_spec(Applying& ap, const command::ApplySpec& command) {
   }
   const std::string text = same ? "unchanged" : "revision " + std::to_string(state.revision);
   return {.text = text + left + see_off(ap, command), .number = state.revision};
+}
+
+void take_found_nodes(Applying& ap, Spec next) {
+  replace_spec(ap, std::move(next), false);
+  tell_lacks(ap);
 }
 
 void let_leavers_go(Applying& ap) {

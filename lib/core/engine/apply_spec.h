@@ -10,6 +10,9 @@ namespace fettle::core {
 /// Fettle holds isolated.
 ClientAnswer apply_spec(Applying& ap, const command::ApplySpec& command);
 
+/// `next` differs from the spec in force only in discovered nodes, so the revision stays.
+void take_found_nodes(Applying& ap, Spec next);
+
 /// Nodes that waited only for their traffic leave the spec.
 void let_leavers_go(Applying& ap);
 

@@ -33,6 +33,9 @@ std::vector<std::string> deletions(const Spec& before, const Spec& after) {
   add_missing(before.drills, after.drills, "drill", deleted);
   const NodesByName named = nodes_by_name(after);
   for (const ServiceSpec& service : before.services) {
+    const ServiceSpec* next = find_service(after, service.name);
+    const NodeSource from = service.discover.from;
+    if (from != NodeSource::Spec && next != nullptr && next->discover.from == from) continue;
     for (const NodeSpec& node : service.nodes) {
       const bool gone = !named.contains(node.name);
       if (gone && !is_leaving(node)) deleted.push_back("node " + node.name);

@@ -12,6 +12,7 @@
 #include "core/cluster/state_hashes.h"
 #include "core/cluster/tokens.h"
 #include "core/engine/apply_spec.h"
+#include "core/engine/discovery.h"
 #include "core/engine/members.h"
 #include "core/engine/revisions.h"
 #include "core/engine/settle.h"
@@ -185,7 +186,10 @@ ClientAnswer Engine::carry_out(Applying& ap, const Command& command) {
                         [&](const command::ApplySpec& c) { return apply_spec(ap, c); },
                         [&](const command::Heard& c) {
                           for (const auto& answer : c.answers) task_finished(ap, answer);
-                          for (const auto& report : c.directors) take_directors(ap, report);
+                          for (const auto& report : c.directors) {
+                            take_directors(ap, report);
+                            take_replicas(ap, report);
+                          }
                           for (const auto& report : c.opinions) take_opinions(ap, report);
                           return ClientAnswer{};
                         },
@@ -230,7 +234,10 @@ ClientAnswer Engine::carry_out(Applying& ap, const Command& command) {
                         [&](const command::RemoveAgent& c) { return remove_agent(ap, c); },
                         [&](const command::AlertBegun& c) { return alert_begun(ap, c); },
                         [&](const command::Acknowledge& c) { return acknowledge(ap, c); },
-                        [&](const command::Resolve& c) { return resolve(ap, c); },
+                        [&](const command::Resolve& c) {
+                          const auto removed = resolve_vanished(ap, c);
+                          return removed ? *removed : resolve(ap, c);
+                        },
                         [&](const command::Silence& c) { return silence(ap, c); },
                         [&](const command::EndSilence& c) { return end_silence(ap, c); },
                         [&](const command::WindowOpened& c) { return window_opened(ap, c); },
@@ -386,11 +393,10 @@ Time Engine::falls_due() const {
 
 Time Engine::find_due() const {
   if (state_.overdue) return state_.now;
-  Time due =
-      std::min({pages_due(state_), outbox_due(state_), preflight_due(state_), follow_up_due(state_),
-                beat_due(state_), quiet_due(state_), rollout_due(state_), budget_due(state_),
-                drill_due_at(state_), diversions_due(state_), end_orders_due(state_),
-                check_trials_due(state_)});
+  Time due = std::min({pages_due(state_), outbox_due(state_), preflight_due(state_),
+                       follow_up_due(state_), beat_due(state_), quiet_due(state_),
+                       rollout_due(state_), budget_due(state_), drill_due_at(state_),
+                       diversions_due(state_), end_orders_due(state_), check_trials_due(state_)});
   for (const FreezeState& freeze : state_.freezes) due = std::min(due, freeze.until);
   for (const RunRow& row : state_.runs.rows()) {
     if (row.open) due = std::min(due, due_of_run(state_, row));

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "core/engine/apply_spec.h"
+#include "core/engine/discovery.h"
 #include "core/health/agreement.h"
 #include "core/health/calm.h"
 #include "core/health/host_reports.h"
@@ -172,6 +173,7 @@ void settle(Applying& ap) {
   std::set<std::string> in_part;
   for (int round = 0; !ap.touched.empty() || !ap.news.empty(); ++round) {
     let_leavers_go(ap);
+    follow_sources(ap);
     const News news = std::exchange(ap.news, {});
     touch(ap, news);
     const auto touched = std::exchange(ap.touched, {});

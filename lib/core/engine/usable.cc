@@ -121,6 +121,9 @@ Status check_probe(const ServiceSpec& service, const ProbeSpec& probe) {
 
 Status check_service(const ServiceSpec& service, std::set<std::string>& nodes) {
   FETTLE_CHECK(check_names(service.nodes, "node", nodes));
+  if (service.discover.from != NodeSource::Spec && !service.nodes.empty()) {
+    return invalid(service.name + " has both `nodes` and `discover`");
+  }
   for (const NodeSpec& node : service.nodes) {
     if (node.role == NodeRole::Leaving) return invalid(node.name + " leaves: no spec says that");
     if (node.parts.size() > kPartsMax) return invalid(node.name + " has too many parts");

@@ -261,11 +261,11 @@ ClientAnswer accept(Applying& ap, const command::Accept& command) {
                   "compared with it"};
 }
 
-void forget_results(Applying& ap, const Spec& next) {
+void forget_results(Applying& ap, const Spec& next, bool new_revision) {
   State& state = ap.state;
   for (const ServiceSpec& service : state.spec.services) {
     if (!compares_results(state, service)) continue;
-    forget_check_deaths(ap, service);
+    if (new_revision) forget_check_deaths(ap, service);
     const ServiceSpec* after = find_service(next, service.name);
     const bool same =
         after != nullptr && compares_results(state, *after) && after->model == service.model;

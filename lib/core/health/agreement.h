@@ -33,7 +33,8 @@ ClientAnswer accept(Applying& ap, const command::Accept& command);
 
 /// Before `next` replaces the spec: drops the past of each node that leaves, or that has another
 /// service, address or model there, or is not compared.
-void forget_results(Applying& ap, const Spec& next);
+/// Only a `new_revision` lets stopped checks run again.
+void forget_results(Applying& ap, const Spec& next, bool new_revision);
 
 /// What an operator can do about a difference, as a sentence.
 std::string advice_on_difference(const std::string& name);

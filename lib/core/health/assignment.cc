@@ -103,6 +103,8 @@ void assign(Applying& ap) {
     const std::size_t count = observer_count(ap.state, service);
     for (const NodeSpec& spec : service.nodes) {
       Lookers now{ring.observers(spec.name, count, at_director), {}};
+      // No other host reaches a container's own address.
+      if (spec.follows_container) now.observers = live_ones(ap.state, {spec.host});
       if (at_director_known) now.on_site[From::Director] = directors;
       if (auto own = probing_hosts(ap.state, service, spec); !own.empty()) {
         now.on_site[From::Host] = live_ones(ap.state, std::move(own));
@@ -232,6 +234,7 @@ std::map<std::string, std::vector<Watch>> watches_of(const State& state,
           watch.parts = spec.parts;
           if (spec.parts.empty()) watch.parts = {{spec.host, spec.unit, spec.gpus}};
         }
+        watch.follows_container = spec.follows_container;
         watch.version = version_of(state, service, spec);
         watch.turn = turn_of(state, node, member);
         if (has_canary(service)) watch.hints = hints_for(state, spec.name);

@@ -50,6 +50,7 @@ struct DirectorView {
   RequestKind kind = RequestKind::Unknown;    // what most of its users ask for
   std::map<std::string, HungRequests> hung;   // by node
   std::map<std::string, DeathReport> deaths;  // by node; the recent ones
+  std::map<std::string, std::string> others;  // the servers that are no nodes, with their addresses
   friend bool operator==(const DirectorView&, const DirectorView&) = default;
 };
 

@@ -9,6 +9,8 @@
 
 namespace fettle::core {
 
+inline constexpr std::int64_t kPortMax = 65535;
+
 /// `unit` and `container` are two keys for one field (container_name.h).
 template <typename Visitor>
 void describe_unit(Visitor& v, std::string& field) {
@@ -38,8 +40,17 @@ void describe(Visitor& v, PartSpec& part) {
 
 template <typename Visitor>
 void describe(Visitor& v, NodeSpec& node) {
-  v.key({.name = "address", .required = true, .doc = "host:port, its own in the service"},
+  v.key({.name = "address", .doc = "host:port, its own in the service; required without `port`"},
         node.address);
+  std::uint32_t port = node.follows_container ? node.address.port : 0;
+  v.key({.name = "port",
+         .min = 1,
+         .max = kPortMax,
+         .doc =
+             "instead of `address`: the port inside its `container`, whose address Fettle follows"},
+        port);
+  node.follows_container = port != 0;
+  if (node.follows_container) node.address.port = static_cast<std::uint16_t>(port);
   v.key({.name = "host", .type = OptionType::Member, .doc = "the member on its machine"},
         node.host);
   v.key({.name = "zone", .doc = "its failure domain"}, node.zone);
@@ -57,6 +68,24 @@ void describe(Visitor& v, NodeSpec& node) {
         node.role);
   v.list("parts", "its machines, if it spans several", node.parts, false);
   v.later({"ports"});
+}
+
+template <typename Visitor>
+void describe(Visitor& v, DiscoverSpec& discover) {
+  v.key({.name = "from",
+         .default_text = "compose",
+         .doc = "the source; nodes: the list in the spec",
+         .words = {"nodes", "compose", "load_balancer"}},
+        discover.from);
+  v.key({.name = "compose",
+         .type = OptionType::Container,
+         .doc = "Compose services, as `PROJECT/SERVICE`: each of their containers is a node"},
+        discover.compose);
+  v.key({.name = "port", .min = 1, .max = kPortMax, .doc = "the port inside those containers"},
+        discover.port);
+  v.key({.name = "host", .type = OptionType::Member, .doc = "the member on their machine"},
+        discover.host);
+  v.later({"kind", "path", "max_nodes", "keep"});
 }
 
 }  // namespace fettle::core

@@ -109,7 +109,8 @@ struct Watch {
   CanaryHints hints{};
   std::vector<PartSpec> parts{};  // of the node, on all hosts; only if this member's is one of them
   AgreementHints agreement{};
-  std::uint64_t version = 0;  // as DirectorWatch::versions has it
+  std::uint64_t version = 0;       // as DirectorWatch::versions has it
+  bool follows_container = false;  // as NodeSpec has it; the first of `parts` is that container
 
   /// From one look of this member to its next.
   Duration interval_of(const ProbeSpec& probe) const {
@@ -153,6 +154,10 @@ struct DirectorWatch {
   Duration given_up_after{0};
   /// By node: NodeState::restarts. A new number means that its process is a new one.
   std::map<std::string, std::uint32_t> restarts{};
+  std::map<std::string, FollowedNode> followed{};  // by node
+  /// The Compose services whose replicas this member reports. If it has no load balancer of the
+  /// service, `kind` is empty and nothing else is set.
+  std::vector<std::string> compose{};
   friend bool operator==(const DirectorWatch&, const DirectorWatch&) = default;
 };
 

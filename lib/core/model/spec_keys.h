@@ -202,7 +202,8 @@ void describe(Visitor& v, ServiceSpec& service) {
          .doc = "sent with each probe: `{X-Tenant: probe}`",
          .map_of = MapOf::Headers},
         service.access.headers);
-  v.list("nodes", "what serves it", service.nodes, true);
+  v.list("nodes", "what serves it; required without `discover`", service.nodes, false);
+  v.part("discover", "instead of `nodes`: where to find them", service.discover, false);
   v.list("probes", "added to the engine profile's; the same name overrides", service.probes, false);
   v.part("traffic", "the load balancer; without it, traffic is not controlled", service.traffic,
          false);
@@ -250,7 +251,7 @@ void describe(Visitor& v, ServiceSpec& service) {
                 "waits for `fettle restore` (manual)"},
         service.failback);
   v.part("slo", "the availability target, which `fettle slo` reports on", service.slo, false);
-  v.later({"max_isolated_percent", "capacity", "slow_start", "isolate_last", "discover"});
+  v.later({"max_isolated_percent", "capacity", "slow_start", "isolate_last"});
 }
 
 template <typename Visitor>

@@ -6,6 +6,7 @@
 #include "core/health/agreement_hints.h"
 #include "core/health/director_hosts.h"
 #include "core/health/hangs.h"
+#include "core/model/container_name.h"
 #include "core/repair/diversions.h"
 #include "core/repair/ends/end_orders.h"
 #include "core/repair/spec_files.h"
@@ -32,6 +33,21 @@ Outlier outlier_of(const ServiceSpec& service) {
               integer_option(probe->options, "outlier.failures", kStandard.failures))};
 }
 
+std::map<std::string, FollowedNode> followed_at(const State& state, const ServiceSpec& service,
+                                                const std::string& member) {
+  std::map<std::string, FollowedNode> followed;
+  for (const NodeSpec& spec : service.nodes) {
+    if (!spec.follows_container || spec.host != member) continue;
+    followed[spec.name] = {
+        .container = container_of(spec.unit),
+        .port = spec.address.port,
+        .is_replica = service.discover.from == NodeSource::Compose && !is_leaving(spec),
+        .admitted = !state.newcomers.contains(spec.name),
+        .judged = state.nodes.at(spec.name).verdict != Verdict::Unknown};
+  }
+  return followed;
+}
+
 }  // namespace
 
 bool is_late(const State& state, const NodeState& node) {
@@ -51,9 +67,16 @@ bool is_late(const State& state, const NodeState& node) {
 std::vector<DirectorWatch> director_watches(const State& state, const std::string& member) {
   std::vector<DirectorWatch> watches;
   for (const ServiceSpec& service : state.spec.services) {
-    if (!has_director(state, service, member)) continue;
+    const bool discovers = service.discover.host == member;
+    if (!has_director(state, service, member)) {
+      if (discovers)
+        watches.push_back({.service = service.name, .compose = service.discover.compose});
+      continue;
+    }
     DirectorWatch watch{
         .service = service.name, .kind = service.traffic.kind, .options = service.traffic.options};
+    if (discovers) watch.compose = service.discover.compose;
+    watch.followed = followed_at(state, service, member);
     watch.outlier = outlier_of(service);
     watch.hang_after = service.hang_after;
     if (state.level >= kGateNoDeadEnd)

@@ -234,7 +234,8 @@ bool is_news(const State& state, const std::string& host, const std::string& ser
 bool same_sight(const DirectorView& a, const DirectorView& b) {
   return a.process == b.process && a.servers == b.servers && a.problem == b.problem &&
          a.backup == b.backup && a.lost == b.lost && a.compared == b.compared && a.hung == b.hung &&
-         a.deaths == b.deaths && (a.kind == b.kind || b.kind == RequestKind::Unknown);
+         a.deaths == b.deaths && a.others == b.others &&
+         (a.kind == b.kind || b.kind == RequestKind::Unknown);
 }
 
 /// The nodes of which the new look shows something else, or the first since their last act; of a
@@ -298,6 +299,11 @@ DirectorView bounded(const State& state, const std::string& service, DirectorVie
   keep_few(view.deaths);
   for (auto& [node, hung] : view.hung) hung.problem = beginning(hung.problem, kTextBytesMax);
   for (auto& [node, death] : view.deaths) death.text = beginning(death.text, kDeathTextBytesMax);
+  std::erase_if(view.others, [](const auto& other) {
+    return std::max(other.first.size(), other.second.size()) > kTextBytesMax;
+  });
+  const std::size_t others_max = state.level < kGateDiscovery ? 0 : kFoundMax;
+  while (view.others.size() > others_max) view.others.erase(std::prev(view.others.end()));
   if (state.level < kGateCanaryHints) view.kind = RequestKind::Unknown;
   // ServerView::serving only contradicts another host, and is not worth an entry without one.
   const bool several = state.level >= kGateDivert &&

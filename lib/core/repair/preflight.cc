@@ -22,6 +22,7 @@ Concern about(const std::string& service) {
 }
 
 std::string could_not(const std::vector<std::string>& nodes, const std::string& why) {
+  if (nodes.empty()) return "could not isolate a node: " + why;
   return "could not isolate " + few(nodes) + " if " + (nodes.size() == 1 ? "it" : "they") +
          " died now: " + why;
 }
@@ -79,6 +80,14 @@ std::string unnamed_agent(const State& state, const ServiceSpec& service,
   return "";
 }
 
+/// The load balancer need not show the node: its list is the source, or the node is newer.
+bool is_not_due(const State& state, const ServiceSpec& service, const NodeSpec& node,
+                const DirectorView& view) {
+  if (service.discover.from != NodeSource::Compose)
+    return service.discover.from != NodeSource::Spec;
+  return view.seen < state.nodes.at(node.name).traffic_index;
+}
+
 /// Empty: every living director is there and knows every node, as far as it was looked at.
 std::string problem_of(const State& state, const ServiceSpec& service) {
   const std::vector<std::string> hosts = director_hosts(state, service);
@@ -104,7 +113,7 @@ std::string problem_of(const State& state, const ServiceSpec& service) {
     std::vector<std::string> missing;
     std::string servers;
     for (const NodeSpec& node : service.nodes) {
-      if (view->servers.contains(node.name)) continue;
+      if (view->servers.contains(node.name) || is_not_due(state, service, node, *view)) continue;
       missing.push_back(node.name);
       servers += (servers.empty() ? "" : ", ") + server_of(node);
     }

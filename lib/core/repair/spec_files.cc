@@ -153,6 +153,7 @@ Spec with_owed_nodes(const State& state, Spec next, bool persons) {
       next.services.push_back(before);
       service = std::prev(next.services.end());
       service->nodes.clear();
+      service->discover = {};
     } else if (!same_director(*service, before)) {
       continue;  // nobody steers its old director any more
     }
@@ -173,7 +174,9 @@ std::optional<Spec> without_leavers(const State& state, const std::set<std::stri
   if (!any) return std::nullopt;
   Spec spec = state.spec;
   for (ServiceSpec& service : spec.services) std::erase_if(service.nodes, leaves);
-  std::erase_if(spec.services, [](const ServiceSpec& service) { return service.nodes.empty(); });
+  std::erase_if(spec.services, [](const ServiceSpec& service) {
+    return service.nodes.empty() && service.discover.from == NodeSource::Spec;
+  });
   return spec;
 }
 

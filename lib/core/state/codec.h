@@ -49,6 +49,7 @@ void fields(Archive& ar, DirectorView& v) {
   ar(v.process, v.servers, v.problem, v.seen, v.since, v.at, v.backup, v.lost, v.compared, v.asked);
   since(ar, kGateCanaryHints, v.kind);
   since(ar, kGateEndRequests, v.hung, v.deaths);
+  since(ar, kGateDiscovery, v.others);
 }
 template <typename Archive>
 void fields(Archive& ar, PlannedWork& v) {
@@ -232,6 +233,7 @@ void fields(Archive& ar, State& v) {
   since(ar, kGateDivert, v.diversions);
   since(ar, kGateAgreement, v.agreements);
   since(ar, kGateEndRequests, v.end_orders);
+  since(ar, kGateDiscovery, v.replicas, v.newcomers);
 }
 template <typename Archive>
 void fields(Archive& ar, Event& v) {
@@ -251,6 +253,7 @@ void fields(Archive& ar, Watch& v) {
   since(ar, kGateHostReports, v.parts);
   since(ar, kGateAgreement, v.agreement);
   since(ar, kGateRequestJudge, v.version);
+  since(ar, kGateDiscovery, v.follows_container);
 }
 template <typename Archive>
 void fields(Archive& ar, Outlier& v) {
@@ -267,6 +270,7 @@ void fields(Archive& ar, DirectorWatch& v) {
   since(ar, kGateRequestJudge, v.versions);
   since(ar, kGateEndRequests, v.hung);
   since(ar, kGateNoDeadEnd, v.given_up_after, v.restarts);
+  since(ar, kGateDiscovery, v.followed, v.compose);
 }
 
 namespace command {
@@ -327,6 +331,7 @@ void fields(Archive& ar, AlertFinished& v) {
 template <typename Archive>
 void fields(Archive& ar, ReportDirectors& v) {
   ar(v.host, v.views, v.asked);
+  since(ar, kGateDiscovery, v.replicas);
 }
 template <typename Archive>
 void fields(Archive& ar, Cancel& v) {

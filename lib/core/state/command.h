@@ -54,7 +54,8 @@ struct TaskFinished {
 struct ReportDirectors {
   std::string host;
   std::map<std::string, DirectorView> views;
-  std::map<std::string, Asked> asked{};  // how many requests came, if that is news
+  std::map<std::string, Asked> asked{};        // how many requests came, if that is news
+  std::map<std::string, Replicas> replicas{};  // of the services that discover them there
 };
 struct ReportOpinions {
   std::string observer;

@@ -82,8 +82,9 @@ enum class Trouble : std::uint8_t {
   Host,        // a node's host reports a warning sign, or most hosts of a service do
   Differs,     // a node's results differ, or those of most nodes of a service do
   Slow,        // a node has always been far slower than its peers, or all nodes have become slow
+  Discovery,   // a service's nodes are not found, or one has vanished after it failed
 };
-constexpr Trouble enum_last(Trouble) { return Trouble::Slow; }
+constexpr Trouble enum_last(Trouble) { return Trouble::Discovery; }
 std::string to_string(Trouble trouble);
 struct Concern {
   Trouble trouble = Trouble::Member;
@@ -277,6 +278,8 @@ struct State {
   std::map<std::string, Diversion> diversions;  // by node (repair/diversions.h)
   Agreements agreements;
   std::map<std::string, EndOrder> end_orders;  // by service: the newest
+  std::map<std::string, Replicas> replicas;    // by service, as last reported
+  std::set<std::string> newcomers;  // discovered replicas that have not been admitted to traffic
 };
 inline constexpr std::size_t kOutboxMax = 4096;
 using NodeRow = Table<std::string, NodeState>::Row;

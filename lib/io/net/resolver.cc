@@ -47,6 +47,7 @@ struct Resolver::Lookup {
 Resolver::~Resolver() { *alive_ = false; }
 
 std::optional<SockAddress> Resolver::known(const std::string& host, std::uint16_t port) {
+  if (const auto local = local_(host)) return *local ? parse_numeric(**local, port) : std::nullopt;
   if (auto numeric = parse_numeric(host, port)) return numeric;
   const auto cached = cache_.find(host);
   if (cached == cache_.end()) return std::nullopt;
@@ -55,20 +56,19 @@ std::optional<SockAddress> Resolver::known(const std::string& host, std::uint16_
 }
 
 void Resolver::resolve(const std::string& host, std::uint16_t port, Done done) {
-  if (auto address = known(host, port)) {
-    const auto alive = std::weak_ptr<bool>(alive_);
-    loop_.post([alive, address = *address, done = std::move(done)] {
-      if (const auto still = alive.lock(); still && *still) done(address);
-    });
-    return;
+  const auto answer = [&](Result<SockAddress> result) {
+    loop_.post(
+        [alive = std::weak_ptr<bool>(alive_), result = std::move(result), done = std::move(done)] {
+          if (const auto still = alive.lock(); still && *still) done(result);
+        });
+  };
+  if (auto address = known(host, port)) return answer(*address);
+  if (const auto local = local_(host)) {
+    return answer(*local ? fail(Code::Corrupt, "the address of " + host + " is not valid")
+                         : std::unexpected(local->error()));
   }
   if (waiting_count_ >= kWaitingMax) {
-    loop_.post([alive = std::weak_ptr<bool>(alive_), done = std::move(done)] {
-      if (const auto still = alive.lock(); still && *still) {
-        done(fail(Code::Busy, "too many names wait to be resolved"));
-      }
-    });
-    return;
+    return answer(fail(Code::Busy, "too many names wait to be resolved"));
   }
   look_up(host);
   ++waiting_count_;

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,12 @@ class Resolver {
   Resolver(const Resolver&) = delete;
   Resolver& operator=(const Resolver&) = delete;
 
+  /// A host that this member knows better than DNS: its numeric address, or why it has none now.
+  /// Nothing: it is no such host.
+  using LocalHosts = std::function<std::optional<Result<std::string>>(const std::string& host)>;
+  /// `hosts` is asked first, each time.
+  void use(LocalHosts hosts) { local_ = std::move(hosts); }
+
   /// The address now: numeric, or the last good answer; one that is not fresh is asked for again
   /// beside, so that a slow name server delays nobody.
   std::optional<SockAddress> known(const std::string& host, std::uint16_t port);
@@ -56,6 +63,7 @@ class Resolver {
   void keep(const std::string& host, std::vector<std::string> numeric);
 
   Loop& loop_;
+  LocalHosts local_ = [](const std::string&) { return std::nullopt; };
   std::map<std::string, Cached> cache_;
   std::map<std::string, std::vector<Waiting>> waiting_;
   std::deque<std::string> queue_;
