@@ -7,6 +7,7 @@
 #include "core/health/director_hosts.h"
 #include "core/health/hangs.h"
 #include "core/model/container_name.h"
+#include "core/repair/census.h"
 #include "core/repair/diversions.h"
 #include "core/repair/ends/end_orders.h"
 #include "core/repair/spec_files.h"

@@ -5,6 +5,7 @@
 #include "core/driver/level_policy.h"
 #include "core/health/canary_hints.h"
 #include "tests/core/health/agreement_story.h"
+#include "tests/support/unit_story.h"
 
 namespace fettle::core::agreement_test {
 
@@ -93,6 +94,21 @@ TEST_F(SafeChecks, OneHangStopsQuestionsThatTheNodeHasNeverAnswered) {
   passes(story, "a");
   story.live(minutes(5));
   EXPECT_FALSE(hints("a").enabled || hints("b").enabled);
+}
+
+TEST(SafeChecksInADrill, TheDrillsOwnFaultIsBlamedOnNoQuestion) {
+  Spec spec = with_canary(unit_spec({"a", "b", "c"}));
+  spec.drills = {{.name = "kill-one", .service = "chat"}};
+  EngineStory story = units_healthy(spec);
+  for (const char* node : {"a", "b", "c"}) passes(story, node);
+  story.shows("m1", {});
+  const ClientAnswer begun =
+      story.tell(command::SteerDrill{.drill = "kill-one", .node = "a", .by = "ann"});
+  ASSERT_TRUE(begun.ok) << begun.text;
+  passes(story, "a", {.unanswered = {.check = ResultTest::Questions}});
+  story.all_say("a", Verdict::Down, Outcome::Refused);
+  EXPECT_TRUE(agreement_of(story.engine.state(), "a").death_counted);
+  EXPECT_FALSE(story.engine.state().agreements.services.at("chat").questions.stopped);
 }
 
 TEST_F(SafeChecks, ACheckThatWasOnlySlowGoesOn) {
