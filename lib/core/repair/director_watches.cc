@@ -7,7 +7,6 @@
 #include "core/health/director_hosts.h"
 #include "core/health/hangs.h"
 #include "core/model/container_name.h"
-#include "core/repair/census.h"
 #include "core/repair/diversions.h"
 #include "core/repair/ends/end_orders.h"
 #include "core/repair/spec_files.h"
@@ -39,12 +38,12 @@ std::map<std::string, FollowedNode> followed_at(const State& state, const Servic
   std::map<std::string, FollowedNode> followed;
   for (const NodeSpec& spec : service.nodes) {
     if (!spec.follows_container || spec.host != member) continue;
-    followed[spec.name] = {
-        .container = container_of(spec.unit),
-        .port = spec.address.port,
-        .is_replica = service.discover.from == NodeSource::Compose && !is_leaving(spec),
-        .admitted = !state.newcomers.contains(spec.name),
-        .judged = state.nodes.at(spec.name).verdict != Verdict::Unknown};
+    followed[spec.name] = {.container = container_of(spec.unit),
+                           .port = spec.address.port,
+                           .is_replica = service.discover.from == NodeSource::Compose &&
+                                         spec.role != NodeRole::Leaving,
+                           .admitted = !state.newcomers.contains(spec.name),
+                           .judged = state.nodes.at(spec.name).verdict != Verdict::Unknown};
   }
   return followed;
 }
