@@ -4,7 +4,7 @@ set(stories
   cluster/access cluster/client_table cluster/state_hashes
   driver/duties driver/hearing driver/news
   engine/contract engine/engine engine/members engine/recovery engine/revisions engine/settle
-  engine/spec_changes engine/usable engine/waking
+  engine/discovery engine/spec_changes engine/usable engine/waking
   health/agreement health/canary health/hangs health/host_reports health/liveness
   health/outage_reports health/quiet health/safe_checks health/witness
   paging/follow_up paging/outbox paging/pages paging/pages_later paging/route

@@ -236,7 +236,8 @@ TEST_F(FromBalancer, AFailedNodeThatIsDroppedLeavesOnceItIsHealthy) {
   lists({{"a", "10.0.0.1:80"}, {"c", "10.0.0.3:80"}});
   EXPECT_EQ(nodes().size(), 3U);
   EXPECT_NE(warning(), nullptr);
-  story.returns("chat-b");
+  story.says("m1", "chat-b", Verdict::Healthy);
+  story.says("m2", "chat-b", Verdict::Healthy);
   EXPECT_EQ(nodes().size(), 2U);
   EXPECT_EQ(warning(), nullptr);
 }

@@ -36,7 +36,7 @@ test('the nodes follow the servers that an operator adds and deletes', { timeout
     await tell(`disable server ${haproxy.backend}/chat-a`);
     await eventually(async () => assert.match(await tell(`del server ${haproxy.backend}/chat-a`), /deleted/));
     await untilHealthy(files, ['chat-b', 'chat-c']);
-    await untilSays(files, SOON_MS, (status) => status.open_incidents.length === 0, 'status');
+    await untilSays(files, SOON_MS, (status) => status.open_incidents === 0, 'status');
   }));
 
 test('with a fixed list, status names a server that is no node', { timeout: 120000 }, () =>
