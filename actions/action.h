@@ -30,7 +30,11 @@ struct ActionContext {
   io::Worker& files;  // for what may take as long as a disk does
   /// The secret's text by its name; never shown, never logged.
   std::function<Result<std::string>(const std::string& name)> secrets{};
-  directors::SharedDirectors directors{{loop, resolver, files, &allow}};
+  directors::SharedDirectors directors{{.loop = loop,
+                                        .resolver = resolver,
+                                        .files = files,
+                                        .allow = &allow,
+                                        .container_socket = &door.container_socket()}};
   /// Hears of each order to a director; may be empty.
   std::function<void(const directors::DirectorKey&, const directors::ServerChange&)> on_change{};
   GpuResets gpu_resets{};

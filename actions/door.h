@@ -77,6 +77,7 @@ class Door {
   std::unique_ptr<Runtime> runtime_of(const std::string& unit);
   /// Empty: Docker's and Podman's defaults. It applies to the requests from now on.
   void use_container_socket(std::string path) { container_socket_ = std::move(path); }
+  const std::string& container_socket() const { return container_socket_; }
 
   /// Programs that run, and ended ones not reaped yet.
   std::size_t running() const { return processes_.count(); }

@@ -89,9 +89,7 @@ class Traffic final : public Action {
                        {}});
       }
     }
-    auto made =
-        directors::make(key_.first, key_.second,
-                        {context_.loop, context_.resolver, context_.files, &context_.allow});
+    auto made = directors::make(key_.first, key_.second, context_.directors.context());
     if (!made) return answer(failed(made.error().what));
     director_ = std::move(*made);
   }

@@ -71,7 +71,11 @@ class Looks {
       : rehearsal_(rehearsal),
         sender_(loop_, {poster_, mail_, load_secrets(files.member)}),
         directors_(
-            {loop_, resolver_, worker_, &files.member.allow},
+            {.loop = loop_,
+             .resolver = resolver_,
+             .files = worker_,
+             .allow = &files.member.allow,
+             .container_socket = &files.member.container_socket},
             [this](const GroupSide::DirectorWatches& done) {
               done(Index{1}, rehearsal_.director_watches());
             },

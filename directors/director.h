@@ -118,6 +118,13 @@ class Director {
   /// called on each change, and never while the runtime does not respond.
   virtual void follow(const ServerContainers& /*containers*/) {}
 
+  /// For `fettle release`: undoes what Fettle has changed beside states and weights. `logs`: also
+  /// turns the request log off. The result has a sentence for each thing that an operator should
+  /// know. Only a kind that has `withdraws()` calls `done`.
+  virtual bool withdraws() const { return false; }
+  virtual void withdraw(bool /*logs*/, core::Duration /*timeout*/,
+                        const std::function<void(Result<std::vector<std::string>>)>& /*done*/) {}
+
   /// Nothing: it tells of no requests. `process`: as a survey named it.
   virtual Result<std::optional<RequestLog>> request_log(const std::string& process) const;
   /// What it wrote there of one request. Nothing: it is no such line, or not of these servers.

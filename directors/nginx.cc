@@ -1,16 +1,19 @@
 // nginx by an included file. A change is: test, reload, wait until the old workers have stopped
-// taking requests. Beside fettled, the master's own program tests, SIGHUP reloads, and /proc shows
-// the workers. In a container, the spec's commands do that, and an optional port confirms it.
+// taking requests. The master's own program tests, SIGHUP reloads, and /proc shows the workers,
+// also in a container. With `reload`, the spec's commands do that, and an optional port confirms
+// it.
 #include <algorithm>
 #include <atomic>
 #include <csignal>
-#include <filesystem>
 #include <mutex>
 #include <thread>
 
+#include "base/text.h"
 #include "directors/files/blocking.h"
 #include "directors/files/file_balancer.h"
-#include "directors/nginx/advice.h"
+#include "directors/files/side_files.h"
+#include "directors/nginx/config_check.h"
+#include "directors/nginx/container.h"
 #include "directors/nginx/processes.h"
 #include "directors/nginx/request_log.h"
 #include "directors/nginx/running_requests.h"
@@ -22,6 +25,8 @@ namespace fettle::directors {
 namespace nginx {
 namespace {
 
+constexpr const char* kNoWorker = "nginx is down: it has no worker that takes requests";
+
 std::set<int> active_among(const std::vector<Worker>& workers) {
   std::set<int> active;
   for (const Worker& worker : workers) {
@@ -32,13 +37,15 @@ std::set<int> active_among(const std::vector<Worker>& workers) {
 
 /// A master that rejects the configuration starts no workers, and retires none. A worker that
 /// is stuck takes no requests, so it is not waited for long.
-Status reload_master(const Master& master, core::Time until) {
+Status reload_master(const Master& master, const Obsolete& obsolete, core::Time until) {
   // Another service must not take this reload for its own.
   static std::mutex one_at_a_time;
   const std::scoped_lock lock(one_at_a_time);
   const std::set<int> before = active_among(workers_of(master.pid));
+  if (before.empty()) return fail(Code::Unreachable, kNoWorker);
   if (kill(master.pid, SIGHUP) != 0) return io::system_error("reload nginx");
   core::Time patience = core::kNever;
+  bool gave_up = false;
   const auto has_new_workers = [&]() -> Status {
     const std::set<int> now = active_among(workers_of(master.pid));
     const auto old = std::ranges::count_if(now, [&](int pid) { return before.contains(pid); });
@@ -46,19 +53,20 @@ Status reload_master(const Master& master, core::Time until) {
       patience = std::min(patience, io::Loop::now() + std::chrono::seconds(2));
       if (old == 0 || io::Loop::now() >= patience) return {};
     }
+    gave_up = obsolete() || !start_ticks_of(master.pid);
+    if (gave_up) return {};
     return fail(Code::Timeout, "nginx did not reload; its error log may say why");
   };
-  return wait_until(has_new_workers, until);
+  FETTLE_CHECK(wait_until(has_new_workers, until));
+  if (!gave_up) return {};
+  return obsolete() ? obsolete_error() : fail(Code::Unreachable, "nginx ended during its reload");
 }
 
-Status test_with(const Master& master, core::Time until) {
-  std::vector<std::string> test{master.program, "-t", "-q"};
-  test.insert(test.end(), master.arguments.begin(), master.arguments.end());
-  Status tested = run_program(test, until);
-  if (!tested && tested.error().what.contains("Read-only file system")) {
-    tested.error().what += ". Add that folder to `ReadWritePaths=` with `systemctl edit fettled`";
-  }
-  return tested;
+/// `llm.logs` beside `llm.conf`.
+std::string logs_file_of(const std::string& file) {
+  const std::size_t dot = file.rfind('.');
+  return file.substr(0, dot != std::string::npos && dot > file.rfind('/') ? dot : file.size()) +
+         ".logs";
 }
 
 class Nginx final : public FileBalancer {
@@ -69,7 +77,8 @@ class Nginx final : public FileBalancer {
         requests_(core::text_option(options, "requests")),
         test_(core::list_option(options, "test")),
         reload_(core::list_option(options, "reload")),
-        read_back_(core::parse_address(core::text_option(options, "read_back"))) {}
+        read_back_(core::parse_address(core::text_option(options, "read_back"))),
+        container_(core::text_option(options, "container")) {}
 
   [[nodiscard]] std::string path() const override { return file_; }
   [[nodiscard]] bool resolves_names() const override { return true; }
@@ -83,19 +92,60 @@ class Nginx final : public FileBalancer {
     return render_upstream(text, file_, listing, read_back_ ? read_back_->port : 0);
   }
 
+  [[nodiscard]] bool needs_generation() const override { return !reload_.empty() && read_back_; }
+  void use_container_socket(const std::string& path) override { container_.use_socket(path); }
+
   Status activate(const Listing& listing, core::Time until) override {
-    if (!test_.empty()) FETTLE_CHECK(run_program(test_, until));
-    if (reload_.empty()) {
-      FETTLE_TRY(const Master master, find_master(pid_file_));
-      if (test_.empty()) FETTLE_CHECK(test_with(master, until));
-      return reload_master(master, until);
-    }
-    Status done = run_program(reload_, until);
-    if (done) done = wait_until([&] { return confirm(listing, until); }, until);
-    if (!done) return fail(Code::Io, done.error().what);  // nginx may have loaded it
-    // The master lets the old workers take requests for 100 ms after it has started the new ones.
-    std::this_thread::sleep_for(std::chrono::milliseconds(read_back_ ? 150 : 300));
+    return activate_unless([] { return false; }, listing, until);
+  }
+
+  Status activate_unless(const Obsolete& obsolete, const Listing& listing,
+                         core::Time until) override {
+    if (obsolete()) return obsolete_error();
+    if (!reload_.empty()) return activate_by_commands(listing, until);
+    FETTLE_TRY(const Master master, running_master(until));
+    // A master that rejects the files goes on with the old ones. So while the runtime is away, a
+    // reload without a test is safe; only the cause of a rejection is lost.
+    const Status tested = test(master, obsolete, until);
+    if (!tested && !runtime_failed(tested)) return tested;
+    FETTLE_CHECK(reload_master(master, obsolete, until));
+    tested_ = tested;
     return {};
+  }
+
+  bool is_stopped(core::Time until) override {
+    if (!reload_.empty()) return false;
+    const auto master = running_master(until);
+    return !master && master.error().code == Code::Unreachable;
+  }
+
+  Result<bool> switch_log(bool on) override {
+    if (on && requests_.empty()) return false;
+    const auto text = read_owned(logs_file_of(file_));
+    if (!text) return false;  // the log lines are elsewhere
+    const std::string next = with_request_log(*text, on);
+    if (next == *text) return false;
+    FETTLE_CHECK(replace_file(logs_file_of(file_), next));
+    return true;
+  }
+
+  std::vector<std::string> other_log_lines(const Listing& listing, core::Time until) override {
+    const auto master =
+        reload_.empty() ? running_master(until) : fail(Code::NotFound, "it has a `reload` command");
+    const auto places = master ? log_lines_outside(*master, listing.scope, logs_file_of(file_))
+                               : std::unexpected(master.error());
+    if (places && places->empty()) return {};
+    if (places) {
+      const std::string where =
+          container_.name().empty() ? "" : " in container " + container_.name();
+      return {
+          "nginx still sends its logs to Fettle, and logs an alert for each request. Remove the "
+          "`syslog:` lines at " +
+          joined(*places) + where + ", and reload nginx"};
+    }
+    if (read_owned(logs_file_of(file_))) return {};
+    return {"nginx's configuration was not read (" + places.error().what +
+            "). If it has `syslog:` lines for Fettle, remove them and reload nginx"};
   }
 
   [[nodiscard]] std::string unresolved_by(const Error& error,
@@ -106,8 +156,7 @@ class Nginx final : public FileBalancer {
   /// Somebody may have edited the file without a reload while fettled was not running.
   bool is_stale(const Listing& /*listing*/, bool first) override {
     if (!first || !reload_.empty()) return false;
-    const auto master = find_master(pid_file_);
-    if (master) try_test(*master);
+    const auto master = running_master(io::Loop::now() + kTrialMax);
     return master && std::ranges::any_of(active_among(workers_of(master->pid)),
                                          [this](int pid) { return started_before(pid, file_); });
   }
@@ -115,22 +164,28 @@ class Nginx final : public FileBalancer {
   Status observe(const Listing& listing, bool requests, Observation& seen,
                  core::Time until) override {
     seen.survey.costly = true;
-    seen.survey.warnings = warnings_for(listing, seen.servers_at, requests_);
-    if (!reload_.empty()) {
-      if (!read_back_) {
-        seen.survey.warnings.emplace_back(
-            "without `read_back`, only the exit code of `reload` confirms a change at nginx");
-      }
-      return confirm(listing, until);
-    }
-    FETTLE_TRY(const Master master, find_master(pid_file_));
+    Listing by_name = listing;
+    std::erase_if(by_name.servers, [&](const Listed& server) {
+      return seen.containers.contains(server.address) ||
+             !seen.survey.servers.contains(server.address);
+    });
+    seen.survey.warnings = warnings_for(by_name, seen.servers_at, requests_);
+    if (!reload_.empty()) return observe_by_commands(listing, seen, until);
+    FETTLE_TRY(const Master master, running_master(until));
     const std::vector<Worker> workers = workers_of(master.pid);
-    if (workers.empty()) return fail(Code::Unreachable, "nginx has no worker");
+    const std::set<int> active = active_among(workers);
+    if (active.empty()) return fail(Code::Unreachable, kNoWorker);
     seen.log_writer = workers.back().user;
-    FETTLE_CHECK(check_config(master, active_among(workers), listing.scope));
-    std::ranges::copy(warnings_, std::back_inserter(seen.survey.warnings));
-    if (!tested_) seen.survey.warnings.push_back("no change can be made: " + tested_.error().what);
-    if (const Status counted = count_running(workers, listing, seen); !counted) {
+    if (seen.is_watch && std::exchange(version_of_, master.pid) != master.pid) {
+      modern_ = has_modern_defaults(master);
+    }
+    FETTLE_CHECK(read_config_if_due(master, active, listing.scope));
+    std::ranges::copy(config_.warnings, std::back_inserter(seen.survey.warnings));
+    std::ranges::copy(config_.faults, std::back_inserter(seen.survey.faults));
+    seen.survey.unknowns = config_.unknowns;
+    seen.survey.confirmed = seen.survey.confirmed && config_.is_read;
+    if (seen.is_watch) FETTLE_CHECK(report_test(master, listing, seen.survey));
+    if (const Status counted = count_running(master, workers, listing, seen); !counted) {
       seen.survey.warnings.push_back(counted.error().what);
     }
     if (!requests) seen.survey.requests.reset();
@@ -144,62 +199,131 @@ class Nginx final : public FileBalancer {
   }
 
  private:
-  [[nodiscard]] Status confirm(const Listing& listing, core::Time until) const {
-    if (!read_back_ || listing.generation().empty()) return {};
-    FETTLE_TRY(const std::string body, get_body("http://" + to_string(*read_back_) + "/", until));
-    if (body == listing.generation()) return {};
-    return fail(Code::Timeout, "nginx at " + to_string(*read_back_) + " has not loaded " + file_);
+  static constexpr core::Duration kTrialMax = std::chrono::seconds(5);
+
+  [[nodiscard]] Result<Master> running_master(core::Time until) const {
+    return container_.name().empty() ? find_master(pid_file_) : container_.master(until);
   }
 
-  /// It is read again after each reload, and while it lacks the file.
-  Status check_config(const Master& master, std::set<int> active, const std::string& upstream) {
-    constexpr auto kFreshFor = std::chrono::seconds(30);
-    const core::Time now = io::Loop::now();
-    if (active == checked_workers_ && now - checked_at_ < kFreshFor) return {};
-    const auto config = master.config.empty() ? fail(Code::NotFound, "its main file was not found")
-                                              : read_config(master.config);
-    if (config) {
-      const bool included =
-          std::ranges::any_of(upstreams_in(*config), [this](const Directive* one) {
-            std::error_code unknown;
-            return std::filesystem::equivalent(one->file, file_, unknown);
-          });
-      if (!included) {
-        return fail(Code::Invalid, master.config + " does not include " + file_ +
-                                       ". Replace the `upstream " + upstream +
-                                       "` block in `http` with `include " + file_ + ";`");
-      }
-      warnings_ = warnings_for(*config, upstream, requests_);
-    } else {
-      warnings_ = {"nginx's configuration was not checked: " + config.error().what};
+  [[nodiscard]] Status test(const Master& master, const Obsolete& obsolete,
+                            core::Time until) const {
+    if (!test_.empty() || !reload_.empty())
+      return test_.empty() ? Status{} : run_program(test_, until);
+    std::vector<std::string> argv{master.program, "-t", "-q"};
+    argv.insert(argv.end(), master.arguments.begin(), master.arguments.end());
+    if (master.in_container) return container_.test(argv, obsolete, until);
+    Status tested = run_program(argv, until);
+    if (!tested && tested.error().what.contains("Read-only file system")) {
+      tested.error().what += ". Add that folder to `ReadWritePaths=` with `systemctl edit fettled`";
     }
-    if (!tested_) try_test(master);
+    return tested;
+  }
+
+  [[nodiscard]] bool runtime_failed(const Status& tested) const {
+    return !tested && tested.error().code == Code::Io && !container_.name().empty() &&
+           test_.empty();
+  }
+
+  Status activate_by_commands(const Listing& listing, core::Time until) {
+    if (!test_.empty()) FETTLE_CHECK(run_program(test_, until));
+    tested_ = {};
+    const Status reloaded = run_program(reload_, until);
+    if (!reloaded) return fail(Code::Io, reloaded.error().what);  // nginx may have loaded it
+    const Status shown = wait_until([&] { return confirm(listing, until); }, until);
+    if (!shown) return fail(Code::InDoubt, shown.error().what);
+    // The master lets the old workers take requests for 100 ms after it has started the new ones.
+    std::this_thread::sleep_for(std::chrono::milliseconds(read_back_ ? 150 : 300));
+    return {};
+  }
+
+  Status observe_by_commands(const Listing& listing, Observation& seen, core::Time until) {
+    if (!read_back_) {
+      seen.survey.warnings.emplace_back(
+          "without `read_back`, only the exit code of `reload` confirms a change at nginx");
+    }
+    if (!read_back_ || listing.generation().empty()) seen.survey.confirmed = false;
+    seen.survey.unknowns.emplace_back(
+        "with `reload`, Fettle cannot read nginx's configuration, so it is unknown whether each "
+        "location logs its requests. For nginx in a container, use `container` in its place");
+    if (test_.empty())
+      seen.survey.unknowns.emplace_back(
+          "without `test`, it is unknown whether nginx would accept a change");
+    FETTLE_CHECK(confirm(listing, until));
+    return seen.is_watch ? report_test(Master{}, listing, seen.survey) : Status{};
+  }
+
+  /// The daemon gives a file its generation before it relies on this.
+  [[nodiscard]] Status confirm(const Listing& listing, core::Time until) const {
+    if (!read_back_ || listing.generation().empty()) return {};
+    const auto body = get_body("http://" + to_string(*read_back_) + "/", until);
+    if (body == listing.generation()) return {};
+    if (body)
+      return fail(Code::Timeout, "nginx at " + to_string(*read_back_) + " has not loaded " + file_);
+    return fail(body.error().code,
+                "nginx is down, does not include " + file_ +
+                    ", or does not publish the port of `read_back`: " + body.error().what);
+  }
+
+  /// It is read again after each reload, while it lacks the file, and as often as is cheap.
+  Status read_config_if_due(const Master& master, std::set<int> active,
+                            const std::string& upstream) {
+    constexpr core::Duration kEvery = std::chrono::seconds(1);
+    constexpr int kRest = 200;
+    const core::Time began = io::Loop::now();
+    if (active == checked_workers_ && began < check_due_) return {};
+    FETTLE_TRY(ConfigCheck check,
+               check_config(master, *active.begin(),
+                            {.file = file_, .requests = requests_, .upstream = upstream},
+                            modern_.value_or(false)));
+    if (check.fingerprint != config_.fingerprint) test_due_ = {};
+    config_ = std::move(check);
     checked_workers_ = std::move(active);
-    checked_at_ = now;
+    check_due_ = began + std::max(kEvery, (io::Loop::now() - began) * kRest);
+    return {};
+  }
+
+  /// So that the first fault is not the first time that the test runs. It runs again when another
+  /// file of nginx's changes, and while it fails. A name of this file that does not resolve is no
+  /// failure, since a change would hide it.
+  Status report_test(const Master& master, const Listing& listing, Survey& survey) {
+    constexpr int kRest = 10;
+    if (const core::Time began = io::Loop::now();
+        began >= test_due_ && (!tested_ || test_due_ == core::Time{})) {
+      tested_ = test(master, [] { return false; }, began + kTrialMax);
+      test_due_ = began + std::max(kTrialMax, (io::Loop::now() - began) * kRest);
+    }
+    if (tested_) return {};
+    const Error& error = tested_.error();
+    if (error.code == Code::Unreachable) return tested_;
+    if (runtime_failed(tested_) || error.code == Code::Timeout) {
+      survey.warnings.push_back("it is unknown whether nginx would accept a change: " + error.what);
+    } else if (std::ranges::count(listing.servers, unresolved_server(error, listing),
+                                  &Listed::address) == 0) {
+      survey.faults.push_back("no change can be made: " + error.what);
+    } else {
+      return {};
+    }
+    survey.confirmed = false;
     return {};
   }
 
   /// During an upgrade of nginx's program, the old master's workers still finish their requests.
-  Status count_running(std::vector<Worker> workers, const Listing& listing, Observation& seen) {
-    if (const auto old = find_master(pid_file_ + ".oldbin"))
+  Status count_running(const Master& master, std::vector<Worker> workers, const Listing& listing,
+                       Observation& seen) {
+    if (const auto old = find_master(pid_file_ + ".oldbin"); old && !master.in_container)
       std::ranges::copy(workers_of(old->pid), std::back_inserter(workers));
+    const bool keeps = listing.keeps_connections || modern_.value_or(may_keep_);
     FETTLE_TRY(const WorkerConnections found,
-               connections_of(workers, seen.servers_at, listing.keeps_connections || may_keep_));
-    running_.take(found.to_servers, seen.survey);
+               connections_of(master, workers, seen.servers_at, keeps));
+    running_.take(found.to_servers, seen.survey, io::Loop::now());
     seen.survey.older_runs = found.older_receives;
     // Connections to a name that this host cannot resolve are not seen.
-    std::set<std::string> resolved;
+    std::set<std::string> resolved = seen.containers;
     for (const auto& [numeric, server] : seen.servers_at) resolved.insert(server);
     for (auto& [name, server] : seen.survey.servers) {
       server.may_run = server.may_run || !resolved.contains(name);
     }
     return {};
-  }
-
-  /// So that the first fault is not the first time that the test runs.
-  void try_test(const Master& master) {
-    tested_ =
-        test_.empty() ? test_with(master, io::Loop::now() + std::chrono::seconds(5)) : Status{};
   }
 
   std::string file_;
@@ -208,10 +332,14 @@ class Nginx final : public FileBalancer {
   std::vector<std::string> test_;
   std::vector<std::string> reload_;
   std::optional<core::Address> read_back_;
+  NginxContainer container_;  // without a name: nginx runs on the host
   std::set<int> checked_workers_;
-  core::Time checked_at_;
-  std::vector<std::string> warnings_;
+  core::Time check_due_;
+  ConfigCheck config_;
+  int version_of_ = 0;  // the master that `modern_` is about
+  std::optional<bool> modern_;
   Status tested_;
+  core::Time test_due_;  // zero: at once
   RunningRequests running_;
   RequestLogReader log_;  // the loop's
   std::atomic<bool> may_keep_{true};

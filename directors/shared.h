@@ -43,6 +43,7 @@ class SharedDirectors {
   SharedDirectors(const SharedDirectors&) = delete;
   SharedDirectors& operator=(const SharedDirectors&) = delete;
 
+  const DirectorContext& context() const { return context_; }
   /// `seen` is told once, on the loop, never from within, of a look that began after this call. It
   /// may come later than `within`.
   void look(const Key& key, core::Duration within, Seen seen);

@@ -26,6 +26,7 @@ using directors::HeldServers;
 using directors::ServerAdmin;
 
 constexpr core::Duration kDirectorTimeout = std::chrono::seconds(15);
+constexpr core::Duration kWithdrawTimeout = std::chrono::seconds(60);
 constexpr std::size_t kMemberBytesMax = std::size_t{1024} * 1024;
 
 /// False also if this user may not look there: the read that follows reports that.
@@ -42,6 +43,13 @@ Result<std::string> data_dir_of(const ReleaseOptions& options) {
   const spec::ParsedMember parsed = spec::parse_member({options.config, *text}, io::host_name());
   if (!parsed.member) return fail(Code::Invalid, to_string(parsed.diagnostics.front()) + advice);
   return parsed.member->data_dir;
+}
+
+/// Empty: the defaults, also if the host configuration cannot be read.
+std::string container_socket_of(const ReleaseOptions& options) {
+  const std::string text = io::read_file(options.config, kMemberBytesMax).value_or("");
+  const spec::ParsedMember parsed = spec::parse_member({options.config, text}, io::host_name());
+  return parsed.member ? parsed.member->container_socket : "";
 }
 
 using Lock = std::unique_ptr<FILE, int (*)(FILE*)>;
@@ -88,26 +96,49 @@ Status forget_kept(directors::Held& held, const std::vector<std::string>& keep) 
 class Releaser {
  public:
   explicit Releaser(const ReleaseOptions& options)
-      : dry_run_(options.dry_run), keep_(options.keep) {}
+      : dry_run_(options.dry_run),
+        logs_(options.logs),
+        keep_(options.keep),
+        container_socket_(container_socket_of(options)) {}
 
   /// Afterwards `held` has the servers that were not given back.
   void release(const DirectorKey& key, HeldServers& held) {
     const core::KindSpec* kind = directors::find_kind(key.first);
     place_ = kind == nullptr ? key.first : core::used_on_host(*kind, key.second);
     if (kind != nullptr) by_hand_.insert(kind->by_hand);
-    const Status done = give_back(key, held);
-    if (done) return;
-    for (const auto& [server, hold] : held) row(server, "failed", done.error().what);
+    const auto director =
+        directors::make(key.first, key.second,
+                        {loop_, resolver_, files_, nullptr, dry_run_, true, &container_socket_});
+    const Status done = director ? give_back(**director, held) : std::unexpected(director.error());
+    for (const auto& [server, hold] : held) {
+      if (!done) row(server, "failed", done.error().what);
+    }
+    if (director && (*director)->withdraws()) withdraw(**director);
   }
+  /// What an operator should know beside the rows.
+  const std::vector<std::string>& notes() const { return notes_; }
+  bool withdrew_all() const { return withdrew_all_; }
   const ordered_json& rows() const { return rows_; }
   const std::set<std::string>& by_hand() const { return by_hand_; }
 
  private:
-  Status give_back(const DirectorKey& key, HeldServers& held) {
-    FETTLE_TRY(const auto director,
-               directors::make(key.first, key.second,
-                               {loop_, resolver_, files_, nullptr, dry_run_, true}));
-    FETTLE_TRY(const directors::Survey before, look(*director));
+  void withdraw(directors::Director& director) {
+    Result<std::vector<std::string>> notes;
+    director.withdraw(logs_, kWithdrawTimeout, [&](Result<std::vector<std::string>> answer) {
+      notes = std::move(answer);
+      loop_.stop();
+    });
+    loop_.run();
+    if (notes) {
+      for (const std::string& note : *notes) notes_.push_back(printable(note));
+    } else if (notes.error().code != Code::NotFound) {  // a file that is gone holds nothing
+      notes_.push_back(printable(place_ + " was not restored: " + notes.error().what));
+      withdrew_all_ = false;
+    }
+  }
+
+  Status give_back(directors::Director& director, HeldServers& held) {
+    FETTLE_TRY(const directors::Survey before, look(director));
     std::map<std::string, std::string> done;     // by server: the change, for people
     std::map<std::string, std::string> refused;  // by server: the director's words
     for (const auto& [name, now] : before.servers) {
@@ -121,11 +152,11 @@ class Releaser {
                                        : 0;
       if (!wish && weight == 0) continue;
       done[name] = change_text(now, wish, weight);
-      const Status set = dry_run_ ? Status{} : undo(*director, name, now, wish, weight);
+      const Status set = dry_run_ ? Status{} : undo(director, name, now, wish, weight);
       if (!set && set.error().code != Code::Refused) return set;
       if (!set) refused[name] = ": " + set.error().what;
     }
-    FETTLE_TRY(const directors::Survey after, look(*director));
+    FETTLE_TRY(const directors::Survey after, look(director));
     for (const auto& [name, now] : after.servers) {
       if (now.weight > 0 || now.view.weight == 0) directors::note_diversion(held, name, 0);
     }
@@ -194,7 +225,11 @@ class Releaser {
   }
 
   bool dry_run_;
+  bool logs_;
   std::vector<std::string> keep_;
+  std::string container_socket_;
+  std::vector<std::string> notes_;
+  bool withdrew_all_ = true;
   io::Loop loop_;
   io::Resolver resolver_{loop_};
   io::Worker files_{"fettle-files"};
@@ -203,9 +238,8 @@ class Releaser {
   ordered_json rows_ = ordered_json::array();
 };
 
-void print_rows(const Common& common, const Releaser& releaser) {
+void print_rows(const Releaser& releaser) {
   const ordered_json& rows = releaser.rows();
-  if (common.format != Format::Table) return print_document(common.format, {{"servers", rows}});
   if (rows.empty()) return void(std::puts("this host holds no server out of traffic"));
   Table table({"SERVER", "DIRECTOR", "RESULT", "DETAIL"});
   for (const ordered_json& row : rows) {
@@ -226,6 +260,17 @@ void print_rows(const Common& common, const Releaser& releaser) {
   }
 }
 
+void print_result(const Common& common, const Releaser& releaser) {
+  if (common.format == Format::Table) {
+    print_rows(releaser);
+    for (const std::string& note : releaser.notes()) std::puts(note.c_str());
+    return;
+  }
+  ordered_json document{{"servers", releaser.rows()}};
+  if (!releaser.notes().empty()) document["notes"] = releaser.notes();
+  print_document(common.format, document);
+}
+
 Status release_all(const Common& common, const ReleaseOptions& options) {
   if (!common.server.empty()) {
     return fail(Code::Invalid, "release does not take --server. Run it on the member's host.");
@@ -244,7 +289,7 @@ Status release_all(const Common& common, const ReleaseOptions& options) {
   }
   Releaser releaser(options);
   for (auto& [key, servers] : held) releaser.release(key, servers);
-  print_rows(common, releaser);
+  print_result(common, releaser);
   if (!options.dry_run && !held.empty()) {
     FETTLE_CHECK(io::write_file_atomic(path, directors::held_bytes(held), 0600));
   }
@@ -253,7 +298,8 @@ Status release_all(const Common& common, const ReleaseOptions& options) {
     return fail(Code::Io,
                 "Some servers were not given back. Check the load balancer, then try again.");
   }
-  return {};
+  if (releaser.withdrew_all()) return {};
+  return fail(Code::Io, "A load balancer's file was not restored. Correct it, then try again.");
 }
 
 }  // namespace

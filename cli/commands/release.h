@@ -14,6 +14,7 @@ struct ReleaseOptions {
   std::string data_dir;           // empty: as the member file says
   std::vector<std::string> keep;  // servers that stay as they are, also at a later release
   bool dry_run = false;
+  bool logs = false;  // the request log is turned off too
 };
 
 /// Exit code 1: a server could not be given back; 4: the daemon runs.

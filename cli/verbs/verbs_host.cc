@@ -9,6 +9,8 @@ void add_release(CLI::App& app, Chosen& chosen) {
       "release", "undo this host's changes at load balancers; stop fettled first");
   command->add_flag("--dry-run", chosen.release.dry_run,
                     "only show the changes; also while fettled runs");
+  command->add_flag("--logs", chosen.release.logs,
+                    "also turn off nginx's request log, until fettled runs again");
   command->add_option("--keep", chosen.release.keep, "leave this server as it is, from now on")
       ->type_name("SERVER");
   command->add_option("--config", chosen.release.config, "host configuration")

@@ -189,6 +189,7 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
     }
     end_hung_requests(service, watched, *survey);
   } else {
+    watched.checked = {.unreachable = survey.error().what};
     view = watched.requests.failed(survey.error().what, began);
   }
   if (core::OutageJudge* outage = outage_judge(service); outage != nullptr) {
@@ -241,8 +242,11 @@ void DirectorWatcher::note_abilities(Watched& watched, directors::Survey& survey
   for (auto& [name, server] : survey.servers) {
     if (!kind.can.weights) server.view.weight = 1;
   }
-  watched.limits = directors::lost_guarantees(kind, survey, watched.is_logged());
-  watched.warnings = survey.warnings;
+  watched.checked = {.limits = directors::lost_guarantees(kind, survey, watched.is_logged()),
+                     .warnings = survey.warnings,
+                     .faults = survey.faults,
+                     .confirmed = survey.confirmed};
+  std::ranges::copy(survey.unknowns, std::back_inserter(watched.checked.limits));
 }
 
 /// Sees to it that the requests of a service are heard, if its director writes them somewhere.
@@ -271,11 +275,10 @@ void DirectorWatcher::heard(const std::string& log, std::string_view line) {
 std::map<std::string, api::RequestsHeard> DirectorWatcher::requests_heard() const {
   std::map<std::string, api::RequestsHeard> all;
   for (const auto& [service, watched] : watched_) {
-    all[service] = {.count = watched.requests.heard(),
-                    .problem = watched.requests.unheard(),
-                    .mark = watched.mark,
-                    .limits = watched.limits,
-                    .warnings = watched.warnings};
+    api::RequestsHeard& heard = all[service] = watched.checked;
+    heard.count = watched.requests.heard();
+    heard.problem = watched.requests.unheard();
+    heard.mark = watched.mark;
   }
   return all;
 }

@@ -82,8 +82,7 @@ class DirectorWatcher {
     core::DeathWitness deaths;
     std::string log;   // the path of its requests' log
     std::string mark;  // of the newest question that `fettle doctor` sent through it
-    std::vector<std::string> limits;
-    std::vector<std::string> warnings;
+    api::RequestsHeard checked{.polled = false};  // what its polls show, for `fettle doctor`
     bool looking = false;     // or it ends requests: a director takes one call at a time
     core::Time due;           // of the next look
     core::Time rested;        // no look before

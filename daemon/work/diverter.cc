@@ -99,7 +99,11 @@ void Diverter::end_all() {
   for (auto& [place, entry] : entries_) {
     entry.director.reset();
     const auto director = directors::make(place.first.first, place.first.second,
-                                          {loop, resolver, context_.files, &allow_});
+                                          {.loop = loop,
+                                           .resolver = resolver,
+                                           .files = context_.files,
+                                           .allow = &allow_,
+                                           .container_socket = context_.container_socket});
     if (!director || io::Loop::now() >= deadline) continue;
     std::optional<core::ServerLook> server;
     (*director)->survey(false, deadline - io::Loop::now(),

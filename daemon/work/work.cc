@@ -29,8 +29,8 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
       resolver_(loop),
       host_(loop, {config_.self, config_.container_socket, config_.data_dir}),
       held_(loop, config_.data_dir),
-      diverter_({loop, resolver_, parser, &config_.allow}, held_, config_.allow,
-                [this] { directors_.look(); }),
+      diverter_({loop, resolver_, parser, &config_.allow, false, false, &config_.container_socket},
+                held_, config_.allow, [this] { directors_.look(); }),
       performer_(
           loop, resolver_, disk, parser, store, config_.loaded, config_.allow,
           config_.container_socket,
@@ -49,7 +49,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
            [this](const std::string& name) { return config_.secrets(name); },
            [this](const std::string& node) { directors_.doubted(node); }, &host_}),
       directors_(
-          {loop, resolver_, parser, &config_.allow},
+          {loop, resolver_, parser, &config_.allow, false, false, &config_.container_socket},
           [this](GroupSide::DirectorWatches done) { group_->directors(std::move(done)); },
           [this](std::map<std::string, core::DirectorView> views) {
             group_->report_directors(std::move(views));
@@ -167,7 +167,8 @@ Status Work::start(GroupSide& group, const api::ServerConfig& api) {
 void Work::use(core::AllowList allow, std::string container_socket, alerts::Secrets secrets) {
   host_.use_container_socket(container_socket);
   containers_.configure(allow, container_socket);
-  performer_.use_container_socket(std::move(container_socket));
+  performer_.use_container_socket(container_socket);
+  config_.container_socket = std::move(container_socket);
   config_.allow = std::move(allow);
   config_.secrets = std::move(secrets);
   sender_.end_holds();

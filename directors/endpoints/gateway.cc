@@ -4,15 +4,14 @@
 
 #include "directors/endpoints/endpoints_file.h"
 #include "directors/files/blocking.h"
-#include "directors/files/owned_file.h"
+#include "directors/files/side_files.h"
 #include "directors/json_fields.h"
-#include "io/loop/files.h"
 
 namespace fettle::directors::endpoints {
 namespace {
 
 std::optional<std::string> text_at(const std::string& path) {
-  auto text = io::read_file(path, OwnedFile::kBytesMax);
+  auto text = read_owned(path);
   return text ? std::optional(std::move(*text)) : std::nullopt;
 }
 
@@ -65,6 +64,7 @@ class Gateway final : public FileBalancer {
     seen.survey.costly = !reload_.empty();
     seen.log_writer = geteuid();
     if (read_back_.empty()) {
+      seen.survey.confirmed = false;
       seen.survey.warnings.push_back("without `read_back`, nothing confirms that " + file_ +
                                      " is in force");
     }

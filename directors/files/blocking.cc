@@ -1,21 +1,18 @@
 #include "directors/files/blocking.h"
 
-#include <fcntl.h>
 #include <netdb.h>
 #include <pwd.h>
-#include <sys/stat.h>
 
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <cstdio>
+#include <cstring>
 #include <thread>
 
 #include "base/text.h"
 #include "core/model/model.h"
 #include "io/clients/http_client.h"
 #include "io/host/process.h"
-#include "io/loop/descriptor.h"
 #include "io/loop/files.h"
 
 namespace fettle::directors {
@@ -29,20 +26,6 @@ std::string on_one_line(std::string text) {
   text.erase(text.find_last_not_of(" \r\n") + 1);
   std::ranges::replace(text, '\n', ' ');
   return printable(text);
-}
-
-std::string folder_above(const std::string& path) {
-  const std::string folder = path.substr(0, path.rfind('/'));
-  return folder.empty() ? "/" : folder;
-}
-
-/// Explains the error that the unit's sandbox causes.
-std::unexpected<Error> write_error(Error error, const std::string& path) {
-  if (error.what.ends_with(std::strerror(EROFS))) {
-    error.what += ". Add `ReadWritePaths=" + folder_above(path) +
-                  "` with `systemctl edit fettled`, and restart fettled";
-  }
-  return std::unexpected(std::move(error));
 }
 
 io::HttpResult get_from(const std::string& numeric, const io::HttpRequest& request,
@@ -156,51 +139,6 @@ Result<unsigned> user_named(const std::string& user) {
   getpwnam_r(user.c_str(), &entry, buffer.data(), buffer.size(), &found);
   if (found == nullptr) return fail(Code::NotFound, "there is no user '" + user + "'");
   return found->pw_uid;
-}
-
-std::string side_folder(const std::string& path) {
-  return path.substr(0, path.rfind('/')) + "/.fettle";
-}
-
-std::string side_file(const std::string& path, std::string_view ending) {
-  return side_folder(path) + path.substr(path.rfind('/')) + std::string(ending);
-}
-
-Status make_side_folder(const std::string& path) {
-  const std::string others = io::who_could_change(folder_above(path));
-  if (!others.empty()) return fail(Code::Refused, path + " is not safe to write: " + others);
-  // Others may read both: Traefik gives up at a folder that it cannot list.
-  constexpr mode_t kMode = 0755;
-  for (const std::string& folder : {folder_above(path), side_folder(path)}) {
-    if (mkdir(folder.c_str(), kMode) == 0) {
-      chmod(folder.c_str(), kMode);
-    } else if (errno != EEXIST) {
-      return write_error(io::system_error("create " + folder).error(), path);
-    }
-  }
-  const std::string inside = io::who_could_change(side_folder(path));
-  if (!inside.empty()) return fail(Code::Refused, path + " is not safe to write: " + inside);
-  return {};
-}
-
-Status replace_file(const std::string& path, std::string_view text) {
-  const bool is_side_file = folder_above(path).ends_with("/.fettle");
-  const std::string next = is_side_file ? path + ".next" : side_file(path, ".next");
-  struct stat old{};
-  const bool exists = lstat(path.c_str(), &old) == 0;
-  if (exists && !S_ISREG(old.st_mode)) return fail(Code::Refused, path + " is not a regular file");
-  constexpr mode_t kPermissions = 0777, kPrivate = 0600, kPublic = 0644;
-  const mode_t fresh = is_side_file ? kPrivate : kPublic;
-  const Status written =
-      io::write_file_atomic(next, text, exists ? old.st_mode & kPermissions : fresh);
-  if (!written) return write_error(written.error(), path);
-  if (exists && chown(next.c_str(), old.st_uid, old.st_gid) != 0) {
-    return io::system_error("keep the owner of " + path);
-  }
-  if (std::rename(next.c_str(), path.c_str()) != 0) return io::system_error("replace " + path);
-  const io::Descriptor folder(open(folder_above(path).c_str(), O_RDONLY | O_CLOEXEC));
-  if (fsync(folder.get()) != 0) return io::system_error("fsync the folder of " + path);
-  return {};
 }
 
 }  // namespace fettle::directors

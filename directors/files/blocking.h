@@ -4,7 +4,6 @@
 #include <functional>
 #include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "base/result.h"
@@ -22,14 +21,5 @@ Status wait_until(const std::function<Status()>& check, core::Time until);
 std::set<std::string> numeric_addresses(const std::string& address);
 /// A user's number, by name or number.
 Result<unsigned> user_named(const std::string& user);
-/// Replaces `path` in one step, and keeps its mode and owner. The temporary file lies in
-/// side_folder(), where no watcher of the folder sees it.
-Status replace_file(const std::string& path, std::string_view text);
-/// The folder `.fettle` beside `path`, without a slash at its end.
-std::string side_folder(const std::string& path);
-/// A file of Fettle's own that belongs to `path`.
-std::string side_file(const std::string& path, std::string_view ending);
-/// Creates side_folder(), and the folder above it. Refused: somebody else could put a link there.
-Status make_side_folder(const std::string& path);
 
 }  // namespace fettle::directors

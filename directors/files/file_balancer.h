@@ -4,8 +4,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,7 +22,12 @@ struct Observation {
   std::string scope;
   std::map<std::string, std::string> servers_at;  // by numeric address
   std::optional<unsigned> log_writer;
+  std::set<std::string> containers;  // the servers whose addresses their runtime shows
+  bool is_watch = false;             // the daemon repeats this survey, and `fettle doctor` shows it
 };
+
+/// True once a container that the file names has stopped. It may be called often.
+using Obsolete = std::function<bool()>;
 
 class FileBalancer {
  public:
@@ -35,7 +42,7 @@ class FileBalancer {
   [[nodiscard]] virtual std::string path() const = 0;
   /// True: Fettle creates the file, and takes its servers from the spec.
   [[nodiscard]] virtual bool is_generated() const { return false; }
-  /// True: it knows its servers by what their names resolve to.
+  /// True: it knows its servers by what their names resolve to, and follows containers.
   [[nodiscard]] virtual bool resolves_names() const { return false; }
   /// An error names the file and the line.
   [[nodiscard]] virtual Result<Listing> parse(const std::string& text) const = 0;
@@ -44,6 +51,25 @@ class FileBalancer {
                                                    const Listing& listing) const = 0;
   /// Puts the file into force, and confirms that. Refused: nothing was loaded.
   virtual Status activate(const Listing& listing, core::Time until) = 0;
+  /// The same for a kind that may wait long for a name. It gives up once the file is `obsolete`.
+  /// InDoubt: it did all that it can, and the load balancer does not show the file.
+  virtual Status activate_unless(const Obsolete& /*obsolete*/, const Listing& listing,
+                                 core::Time until) {
+    return activate(listing, until);
+  }
+  /// True: it is known not to run, and will read the file at its start.
+  virtual bool is_stopped(core::Time /*until*/) { return false; }
+  /// True: only a file with a generation can be confirmed.
+  [[nodiscard]] virtual bool needs_generation() const { return false; }
+  /// `container_socket` of the host configuration.
+  virtual void use_container_socket(const std::string& /*path*/) {}
+  /// Turns the request log on or off, if it is in a file of Fettle's. True: activate() is due.
+  virtual Result<bool> switch_log(bool /*on*/) { return false; }
+  /// Sentences that name the log lines for Fettle which an operator has to remove.
+  virtual std::vector<std::string> other_log_lines(const Listing& /*listing*/,
+                                                   core::Time /*until*/) {
+    return {};
+  }
   /// The server whose name made activate() fail with this error, because it does not resolve.
   /// Empty: none did.
   [[nodiscard]] virtual std::string unresolved_by(const Error& /*error*/,
@@ -64,7 +90,7 @@ class FileBalancer {
   virtual std::vector<core::EndedRequest> read_line(std::string_view line, std::uint64_t salt) = 0;
 };
 
-/// `options`: `file`, and if given `test`, `reload`, `requests` and `requests_user`.
+/// `options`: `file`, and if given `container`, `test`, `reload`, `requests` and `requests_user`.
 std::unique_ptr<Director> make_file_director(const std::string& kind, const core::Options& options,
                                              const DirectorContext& context,
                                              std::shared_ptr<FileBalancer> balancer);

@@ -1,10 +1,13 @@
 // The Director of a FileBalancer: it hands each call to the file's queue, answers on the loop, and
 // keeps the counts that such load balancers lack from their request log.
 #include <algorithm>
+#include <atomic>
 #include <mutex>
 #include <random>
+#include <tuple>
 #include <utility>
 
+#include "core/model/container_name.h"
 #include "directors/files/blocking.h"
 #include "directors/files/file_queue.h"
 #include "directors/files/logged_counts.h"
@@ -12,6 +15,8 @@
 
 namespace fettle::directors {
 namespace {
+
+using Sentences = std::vector<std::string>;
 
 /// The way from the file's thread back to the loop. The loop may end once it is closed.
 class WayHome {
@@ -43,6 +48,11 @@ Status check_allowed(const std::string& kind, const core::Options& options,
     const std::vector<std::string> command = core::list_option(options, name);
     if (!command.empty()) FETTLE_CHECK(check("exec", command.front()));
   }
+  const std::string container = core::without_replica(core::text_option(options, "container"));
+  if (!container.empty() && allow != nullptr && !core::allows(*allow, "containers", container)) {
+    return fail(Code::Refused,
+                "this host's allow-list (allow.containers) does not hold " + container);
+  }
   return check(kind, core::text_option(options, "file"));
 }
 
@@ -54,11 +64,14 @@ class FileDirector final : public Director {
         file_(core::text_option(options_, "file")),
         allowed_(check_allowed(kind, options_, context.allow)),
         only_reads_(context.only_reads),
+        container_socket_(context.container_socket),
         balancer_(std::move(balancer)),
         queue_(FileQueue::of(file_)),
         home_(std::make_shared<WayHome>(context.loop)),
         surveyed_(context.loop),
-        changed_(context.loop) {
+        changed_(context.loop),
+        withdrawn_(context.loop) {
+    balancer_->use_container_socket(container_socket());
     if (context.may_be_stopped) queue_->tolerate_stopped();
   }
   ~FileDirector() override { home_->close(); }
@@ -71,6 +84,43 @@ class FileDirector final : public Director {
               const std::map<std::string, std::string>& servers) override {
     expected_ =
         std::make_shared<const Expected>(service, servers, core::text_option(options_, "requests"));
+  }
+
+  /// The file follows at once, and not only with the next survey.
+  void follow(const ServerContainers& containers) override {
+    if (!allowed_ || !balancer_->resolves_names()) return;
+    for (const auto& [name, container] : containers) {
+      for (const std::string& numeric : container.addresses) seen_.servers_at[numeric] = name;
+    }
+    queue_->follow(containers);
+    if (only_reads_ || follow_waits_->exchange(true)) return;
+    FileQueue::Job job;
+    job.survey = [waits = follow_waits_, balancer = balancer_,
+                  expected = expected_](OwnedFile& file) {
+      *waits = false;
+      // The next survey reports a failure that lasts.
+      std::ignore = file.observe(*balancer, *expected, false, false,
+                                 io::Loop::now() + OwnedFile::kActivationMax);
+    };
+    queue_->submit(std::move(job));
+  }
+
+  [[nodiscard]] bool withdraws() const override { return balancer_->resolves_names(); }
+
+  void withdraw(bool logs, core::Duration timeout,
+                const std::function<void(Result<Sentences>)>& done) override {
+    withdrawn_.begin(timeout, done, [this]() -> Result<Sentences> { return too_late(); });
+    if (!allowed_) return withdrawn_.answer(std::unexpected(allowed_.error()));
+    const auto take = withdrawn_.if_open(
+        [this](Result<Sentences> notes) { withdrawn_.answer(std::move(notes)); });
+    FileQueue::Job job;
+    job.survey = [take, logs, home = home_, balancer = balancer_,
+                  only_reads = only_reads_](OwnedFile& file) {
+      home->post([answer = take, notes = file.withdraw(*balancer, logs, only_reads)]() mutable {
+        answer(std::move(notes));
+      });
+    };
+    queue_->submit(std::move(job));
   }
 
   void survey(bool requests, core::Duration timeout,
@@ -87,8 +137,9 @@ class FileDirector final : public Director {
     FileQueue::Job job;
     job.survey = [take, requests, home = home_, balancer = balancer_, expected = expected_,
                   only_reads = only_reads_, user = core::text_option(options_, "requests_user"),
-                  until = io::Loop::now() + timeout](OwnedFile& file) {
+                  socket = container_socket(), until = io::Loop::now() + timeout](OwnedFile& file) {
       if (io::Loop::now() >= until) return;
+      balancer->use_container_socket(socket);
       auto seen = file.observe(*balancer, *expected, requests, only_reads, until);
       if (seen && !user.empty()) {
         const auto number = user_named(user);
@@ -189,6 +240,10 @@ class FileDirector final : public Director {
                     }});
   }
 
+  [[nodiscard]] std::string container_socket() const {
+    return container_socket_ == nullptr ? "" : *container_socket_;
+  }
+
   /// Those that matter for a change.
   [[nodiscard]] core::Options director_options() const {
     core::Options options = options_;
@@ -200,11 +255,14 @@ class FileDirector final : public Director {
   std::string file_;
   Status allowed_;
   bool only_reads_;
+  const std::string* container_socket_;
   std::shared_ptr<FileBalancer> balancer_;
   std::shared_ptr<FileQueue> queue_;
   std::shared_ptr<WayHome> home_;
   io::OneAnswer<Result<Survey>> surveyed_;
   io::OneAnswer<Status> changed_;
+  io::OneAnswer<Result<Sentences>> withdrawn_;
+  std::shared_ptr<std::atomic<bool>> follow_waits_ = std::make_shared<std::atomic<bool>>(false);
   std::shared_ptr<const Expected> expected_ = std::make_shared<const Expected>();
   std::shared_ptr<bool> wanted_ = std::make_shared<bool>(true);
   std::unique_ptr<LoggedCounts> counts_ = std::make_unique<LoggedCounts>();

@@ -37,6 +37,7 @@ class FileQueue : public std::enable_shared_from_this<FileQueue> {
   static std::shared_ptr<FileQueue> of(const std::string& path);
   void submit(Job job);
   void tolerate_stopped() { file_.tolerate_stopped(); }
+  void follow(const ServerContainers& containers) { file_.follow(containers); }
 
  private:
   void serve();

@@ -9,7 +9,8 @@
 namespace fettle::directors {
 namespace {
 
-constexpr std::uint32_t kHundredths = 100;
+constexpr const char* kAwaitsCanary = "it has not passed its first canary";
+constexpr const char* kDoesNotRun = "its container does not run";
 
 /// By their first word: `id`, `generation`, or an address.
 std::map<std::string, std::string> notes_by_key(const std::vector<std::string>& notes) {
@@ -45,32 +46,84 @@ Roster::Roster(Listing listing) : listing_(std::move(listing)) {
   for (const Listed& server : listing_.servers) {
     states_[server.address] = state_of(server, notes[server.address], usual);
   }
+  for (const auto& [address, text] : notes) {
+    const std::optional<Note> note = states_.contains(address) ? std::nullopt : parse_note(text);
+    if (!note || !is_plain_address(address) || !weight_of_group(note->group)) continue;
+    states_[address] = note->state;
+    implied_[address] = note->group;
+  }
 }
 
-/// A note is `maint own 1 now 100 wrote 1`. One that is damaged counts as none.
-Roster::State Roster::state_of(const Listed& server, const std::string& note, std::uint32_t usual) {
-  std::istringstream words(note);
-  std::string admin, label;
-  State state;
-  std::uint32_t wrote = 0;
-  words >> admin >> label >> state.own >> label >> state.now >> label >> wrote;
+/// A note is `maint own 1 now 100 wrote 1`, and may go on with `waits` or `of GROUP`. One that is
+/// damaged counts as none.
+std::optional<Roster::Note> Roster::parse_note(const std::string& text) {
+  std::istringstream words(text);
+  std::string admin, label, more;
+  Note note;
+  State& state = note.state;
+  words >> admin >> label >> state.own >> label >> state.now >> label >> note.wrote;
   if (words.fail() || state.own == 0 || state.own > kFileWeightMax ||
       state.now > state.own * kHundredths) {
-    admin = "ready";
-    wrote = state.own = server.weight > 0 ? server.weight : usual;
-    state.now = state.own * kHundredths;
+    return std::nullopt;
   }
+  words >> more >> note.group;
+  state.waits = more == "waits";
   state.disabled = admin == "disabled";
   if (admin != "ready") state.admin = admin == "drain" ? ServerAdmin::Drain : ServerAdmin::Maint;
+  return note;
+}
+
+std::string Roster::note_text(const std::string& address, const State& state, std::uint32_t wrote) {
+  return address + " " + std::string(state.disabled ? "disabled" : to_string(state.admin)) +
+         " own " + std::to_string(state.own) + " now " + std::to_string(state.now) + " wrote " +
+         std::to_string(wrote) + (state.waits ? " waits" : "");
+}
+
+Roster::State Roster::state_of(const Listed& server, const std::string& note, std::uint32_t usual) {
+  const std::uint32_t own = server.weight > 0 ? server.weight : usual;
+  auto [state, wrote, group] = parse_note(note).value_or(
+      Note{.state = {.own = own, .now = own * kHundredths}, .wrote = own});
   if (server.weight > 0 && server.weight != wrote) {
     state.own = server.weight;
     if (state.now > 0) state.now = state.own * kHundredths;
   }
-  if (server.down == (state.is_down() || server.unresolved)) return state;
+  if (server.down == (state.is_down() || state.waits || server.unresolved)) return state;
+  state.waits = false;
   state.disabled = server.down;
   state.admin = server.down ? ServerAdmin::Maint : ServerAdmin::Ready;
   if (state.now == 0) state.now = state.own * kHundredths;
   return state;
+}
+
+bool Roster::sends(const Listed& server) const {
+  const State& state = states_.at(server.address);
+  return !state.is_down() && !state.waits && !server.unresolved;
+}
+
+core::ServerLook Roster::look_of(const State& state) {
+  core::ServerLook look;
+  look.weight = state.now;
+  look.view.admin = state.admin;
+  look.view.sends = !state.is_down() && !state.waits;
+  if (!state.is_down() && state.waits) look.view.why_not = kAwaitsCanary;
+  look.out_by_weight = state.admin == ServerAdmin::Ready && state.now == 0;
+  if (look.out_by_weight) look.view.why_not = kWeightIsZero;
+  look.view.weight = state.own * kHundredths;
+  look.view.disabled = state.disabled;
+  return look;
+}
+
+core::ServerLook Roster::look_of_implied(const std::string& replica) const {
+  const std::string& group = implied_.at(replica);
+  const Listed* line = line_of(group);
+  const bool group_is_out = line != nullptr && states_.at(group).is_down();
+  core::ServerLook look = look_of(states_.at(group_is_out ? group : replica));
+  look.view.backup = line != nullptr && line->backup;
+  if (look.view.sends && (line == nullptr || line->unresolved || stopped_.contains(replica))) {
+    look.view.sends = false;
+    look.view.why_not = stopped_.contains(replica) ? kDoesNotRun : "it has no line in the file yet";
+  }
+  return look;
 }
 
 Survey Roster::survey() const {
@@ -81,16 +134,16 @@ Survey Roster::survey() const {
   survey.marks_diversions = true;
   for (const Listed& server : listing_.servers) {
     const State& state = states_.at(server.address);
-    core::ServerLook& look = survey.servers[server.address];
-    look.weight = state.now;
-    look.view.admin = state.admin;
-    look.view.sends = !state.is_down() && !server.unresolved;
-    if (!state.is_down() && server.unresolved) look.view.why_not = "its name does not resolve";
-    look.out_by_weight = state.admin == ServerAdmin::Ready && state.now == 0;
-    if (look.out_by_weight) look.view.why_not = kWeightIsZero;
-    look.view.weight = state.own * kHundredths;
+    core::ServerLook& look = survey.servers[server.address] = look_of(state);
     look.view.backup = server.backup;
-    look.view.disabled = state.disabled;
+    if (state.is_down() || !server.unresolved) continue;
+    look.view.sends = false;
+    look.view.why_not =
+        stopped_.contains(server.address) ? kDoesNotRun : "its name does not resolve";
+  }
+  for (const auto& [replica, group] : implied_) {
+    survey.servers.erase(group);
+    survey.servers[replica] = look_of_implied(replica);
   }
   return survey;
 }
@@ -123,9 +176,8 @@ void Roster::replace_servers(const std::map<std::string, std::string>& servers) 
 bool Roster::mark_unresolved(const std::string& address) {
   const auto server = std::ranges::find(listing_.servers, address, &Listed::address);
   if (server == listing_.servers.end() || server->unresolved) return false;
-  const bool other_serves = std::ranges::any_of(listing_.servers, [&](const Listed& one) {
-    return one.address != address && !one.unresolved && !states_.at(one.address).is_down();
-  });
+  const bool other_serves = std::ranges::any_of(
+      listing_.servers, [&](const Listed& one) { return one.address != address && sends(one); });
   server->unresolved = other_serves || states_.at(address).is_down();
   return server->unresolved;
 }
@@ -134,6 +186,7 @@ bool Roster::retry_unresolved() {
   bool any = false;
   for (Listed& server : listing_.servers) {
     if (!server.unresolved || states_.at(server.address).is_down()) continue;
+    if (stopped_.contains(server.address)) continue;
     server.unresolved = false;
     any = true;
   }
@@ -147,21 +200,30 @@ Listing Roster::listing(const std::string& generation) const {
     return state.now > 0 ? state.now : state.own * kHundredths;
   };
   std::uint32_t unit = kHundredths;
-  for (const auto& [address, state] : states_) unit = std::gcd(unit, wanted(state));
+  for (const Listed& one : listing_.servers) unit = std::gcd(unit, wanted(states_.at(one.address)));
   Listing next = listing_;
   next.notes = {"id " + (id_.empty() ? generation : id_), "generation " + generation};
   for (Listed& server : next.servers) {
     const State& state = states_.at(server.address);
-    server.down = state.is_down() || server.unresolved;
+    server.down = !sends(server);
     server.weight = std::min(wanted(state) / unit, kFileWeightMax);
     const bool plain = server.weight == state.own && state.now == state.own * kHundredths;
     if (plain && !server.unresolved && (state.disabled || !server.down)) continue;
-    next.notes.push_back(server.address + " " +
-                         std::string(state.disabled ? "disabled" : to_string(state.admin)) +
-                         " own " + std::to_string(state.own) + " now " + std::to_string(state.now) +
-                         " wrote " + std::to_string(server.weight));
+    next.notes.push_back(note_text(server.address, state, server.weight));
+  }
+  for (const auto& [replica, group] : implied_) {
+    const State& state = states_.at(replica);
+    if (state.is_steered()) next.notes.push_back(note_text(replica, state, 0) + " of " + group);
   }
   return next;
+}
+
+/// Lines keep their places in the file, so their order here means nothing.
+bool Roster::says_the_same(const Roster& other) const {
+  const Listing one = listing("");
+  const Listing two = other.listing("");
+  return std::ranges::is_permutation(one.servers, two.servers) &&
+         std::ranges::is_permutation(one.notes, two.notes);
 }
 
 std::vector<std::string> notes_in(std::string_view text, const std::string& scope) {

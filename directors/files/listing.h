@@ -3,11 +3,15 @@
 //
 // A file has only `down` and a weight. The notes add why a server is down, its own weight, and the
 // weight that Fettle wrote. Where the file differs from a note, a person has edited it, and wins.
+//
+// A *group* is an operator's line that names all replicas of a Compose service. Its replicas are
+// either *expanded* to a line each, or *implied* by it. The notes keep the state of implied ones.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,12 +31,14 @@ struct Listed {
   std::uint32_t weight = 1;  // 0: the format loses the weight of a server that is down
   bool backup = false;
   bool unresolved = false;  // its name did not resolve: it is down, and the file hides the name
+  std::string replica_of;   // Fettle added this line, as a copy of the one with that address
   friend bool operator==(const Listed&, const Listed&) = default;
 };
 
 struct Listing {
   std::string scope;  // the upstream or service
   std::vector<Listed> servers;
+  std::vector<Listed> expanded;  // the operator's lines that their replicas' lines stand in for
   std::vector<std::string> notes;
   std::string requests;  // a socket that the file names for its reader
   bool sticky = false;
@@ -68,20 +74,65 @@ class Roster {
   bool retry_unresolved();
   /// What the file is to say now. `generation` also becomes the id, if there is none.
   [[nodiscard]] Listing listing(const std::string& generation) const;
+  /// The file need not change in order to say what `other` has.
+  [[nodiscard]] bool says_the_same(const Roster& other) const;
+
+  /// Learns which servers are containers, and which of them run. It changes no line.
+  void take(const ServerContainers& containers);
+  /// After take(): gives replicas their lines or takes them away, and hides the names of stopped
+  /// containers. False: no server runs. The names are then plain, so that the load balancer can
+  /// start with them later, but it would reject the file now.
+  bool follow(bool balancer_runs);
+  /// Puts the operator's lines and names back, except where that would give requests to a server
+  /// that is out. Unless `for_good`, such a server also keeps its hidden name and its note.
+  void withdraw(bool for_good);
+  /// After take(): a load balancer would fail to resolve a name.
+  [[nodiscard]] bool names_stopped() const;
+  /// After take(): of the containers that get requests, by server.
+  [[nodiscard]] std::map<std::string, std::set<std::string>> addresses_in_traffic() const;
 
  private:
+  static constexpr std::uint32_t kHundredths = 100;
+
   struct State {
     ServerAdmin admin = ServerAdmin::Ready;
     bool disabled = false;  // a person marked it down
     std::uint32_t own = 1;  // the weight that a person gave it
     std::uint32_t now = 0;  // in hundredths; 0: it is diverted
+    bool waits = false;     // a replica that is kept out until its first good canary
     [[nodiscard]] bool is_down() const { return admin != ServerAdmin::Ready || now == 0; }
+    [[nodiscard]] bool is_steered() const { return is_down() || now != own * kHundredths; }
   };
+  struct Note {
+    State state;
+    std::uint32_t wrote = 0;
+    std::string group;  // of an implied replica
+  };
+  static std::optional<Note> parse_note(const std::string& text);
+  static std::string note_text(const std::string& address, const State& state, std::uint32_t wrote);
   static State state_of(const Listed& server, const std::string& note, std::uint32_t usual);
+  static core::ServerLook look_of(const State& state);
+  [[nodiscard]] core::ServerLook look_of_implied(const std::string& replica) const;
+  [[nodiscard]] bool sends(const Listed& server) const;
+
+  /// Null: there is none.
+  [[nodiscard]] const Listed* line_of(const std::string& address) const;
+  [[nodiscard]] std::optional<std::uint32_t> weight_of_group(const std::string& group) const;
+  /// The replicas of each.
+  [[nodiscard]] std::map<std::string, std::vector<std::string>> groups() const;
+  [[nodiscard]] bool wants_lines(const std::string& group, std::vector<std::string> replicas,
+                                 bool balancer_runs) const;
+  void forget_removed_replicas();
+  void expand(const std::string& group);
+  void collapse(const std::string& group);
+  void admit();
 
   Listing listing_;
   std::string id_;
-  std::map<std::string, State> states_;  // by address
+  std::map<std::string, State> states_;         // by address; of implied replicas too
+  std::map<std::string, std::string> implied_;  // by replica, its group
+  ServerContainers containers_;
+  std::set<std::string> stopped_;  // containers, and groups of which no replica runs
 };
 
 /// For formats with `#` comments: the notes of `scope`, and the text with other notes in their

@@ -12,16 +12,80 @@ namespace fettle::directors::nginx {
 namespace {
 
 // NOLINTNEXTLINE(misc-no-recursion): kConfigDepthMax bounds it
-void collect_routes(const Directive& block, const std::string& upstream, Route& around,
-                    std::vector<Route>& routes) {
+void collect_routes(const Directive& block, Route& around, std::vector<Route>& routes) {
   around.blocks.push_back(&block);
   for (const Directive& one : block.block) {
-    if (one.is_block) collect_routes(one, upstream, around, routes);
-    if (one.name == "proxy_pass" && target_of(one) == upstream) {
+    if (one.is_block) collect_routes(one, around, routes);
+    if (one.name == "proxy_pass") {
       routes.push_back({.pass = &one, .blocks = around.blocks});
     }
   }
   around.blocks.pop_back();
+}
+
+std::vector<Route> all_routes(const Directives& config) {
+  std::vector<Route> routes;
+  Route around;
+  const Directive* http = find_directive(config, "http");
+  if (http != nullptr) collect_routes(*http, around, routes);
+  return routes;
+}
+
+/// What `set` in the block or its `if`s, or a `map` there, gives the variable.
+// NOLINTNEXTLINE(misc-no-recursion): kConfigDepthMax bounds it
+void collect_values(const Directive& block, const std::string& variable,
+                    std::vector<std::string>& values) {
+  for (const Directive& one : block.block) {
+    if (one.name == "if") collect_values(one, variable, values);
+    if (one.arguments.size() != 2) continue;
+    if (one.name == "set" && one.first() == variable) values.push_back(one.arguments.back().text);
+    if (one.name != "map" || one.arguments.back().text != variable) continue;
+    for (const Directive& entry : one.block) values.push_back(entry.first());
+  }
+}
+
+/// Empty: the configuration does not show them.
+std::vector<std::string> values_of(const Route& route, const std::string& variable) {
+  if (variable == "$request_uri" || variable == "$uri") return {"/"};
+  std::vector<std::string> values;
+  for (const Directive* block : std::views::reverse(route.blocks)) {
+    collect_values(*block, variable, values);
+    const bool is_certain = std::ranges::any_of(block->block, [&](const Directive& one) {
+      return one.name == "set" && one.first() == variable;
+    });
+    if (is_certain) break;
+  }
+  return values;
+}
+
+/// Tries each value of each variable in the host. One whose values are not known may be anything.
+bool may_pass_to(const Route& route, const std::string& upstream) {
+  constexpr std::size_t kTriesMax = 4096;
+  constexpr std::string_view kNameLetters =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_";
+  std::vector<std::string> urls{route.pass->first()};
+  for (std::size_t i = 0; i < urls.size() && i < kTriesMax; ++i) {
+    std::string url = urls.at(i);
+    if (const auto at = url.find("://"); at != std::string::npos) url.erase(0, at + 3);
+    const std::size_t end = std::min(url.find_first_of("/$"), url.size());
+    const std::string host = url.substr(0, end);
+    if (host == upstream) return true;
+    if (!url.substr(end).starts_with('$') || !upstream.starts_with(host)) continue;
+    const std::size_t braces = url.substr(end).starts_with("${") ? 1 : 0;
+    const std::size_t name = end + 1 + braces;
+    const std::size_t after = std::min(url.find_first_not_of(kNameLetters, name), url.size());
+    const auto values = values_of(route, "$" + url.substr(name, after - name));
+    if (values.empty()) return true;
+    for (const std::string& value : values) {
+      urls.push_back(std::string(url).replace(end, after + braces - end, value));
+    }
+  }
+  return urls.size() > kTriesMax;
+}
+
+void sort_unique(std::vector<std::string>& texts) {
+  std::ranges::sort(texts);
+  texts.erase(std::ranges::unique(texts).begin(), texts.end());
 }
 
 /// `1h 30m`, `300`. Nothing: it has a unit that is not known here.
@@ -41,7 +105,8 @@ std::optional<double> seconds_in(std::string_view text) {
   return seconds;
 }
 
-void warn_of_route(const Route& route, const std::string& requests, std::vector<std::string>& all) {
+void warn_of_route(const Route& route, const std::string& requests, bool modern,
+                   std::vector<std::string>& all) {
   const auto warn = [&](const std::vector<const Directive*>& at, const std::string& text) {
     all.push_back((at.empty() ? route.pass : at.front())->place() + ": " + text);
   };
@@ -55,19 +120,34 @@ void warn_of_route(const Route& route, const std::string& requests, std::vector<
   }
   if (requests.empty()) return;
   const auto version = route.inherited("proxy_http_version");
-  if (version.empty() || version.front()->first() == "1.0") {
+  if (version.empty() ? !modern : version.front()->first() == "1.0") {
     warn(version,
          "with HTTP/1.0 a stream that breaks off looks whole. Set `proxy_http_version 1.1;`");
   }
-  const std::string target = "syslog:server=unix:" + requests;
+}
+
+void find_log_gaps(const Route& route, const std::string& requests, std::vector<std::string>& all) {
+  const std::string target = std::string(kLogSocket) + requests;
   for (const auto& [log, rest] :
        {std::pair("access_log", " fettle"), std::pair("error_log", " error")}) {
-    const bool there = std::ranges::any_of(route.inherited(log), [&](const Directive* one) {
-      return one->first().starts_with(target);
-    });
-    if (there) continue;
-    warn({}, std::string("Fettle does not get this `") + log + "`. Add `" + log + " " + target +
-                 ",nohostname" + rest + ";`");
+    const std::vector<const Directive*> lines = route.inherited(log);
+    const auto is_ours = [&](const Directive* one) {
+      return one->first() == target || one->first().starts_with(target + ",");
+    };
+    const auto is_off = [](const Directive* one) {
+      return one->name == "access_log" && one->first() == "off";
+    };
+    if (std::ranges::any_of(lines, is_ours) && std::ranges::none_of(lines, is_off)) continue;
+    std::string text = route.pass->place();
+    text.append(": Fettle does not get the `").append(log).append("` of `proxy_pass ");
+    text.append(printable(route.pass->first())).append("`. ");
+    text.append(std::ranges::any_of(lines, is_off) ? "Replace `access_log off` by `" : "Add `");
+    all.push_back(text.append(log)
+                      .append(" ")
+                      .append(target)
+                      .append(",nohostname")
+                      .append(rest)
+                      .append(";`"));
   }
 }
 
@@ -91,11 +171,14 @@ std::string target_of(const Directive& pass) {
 }
 
 std::vector<Route> routes_to(const Directives& config, const std::string& upstream) {
-  std::vector<Route> routes;
-  Route around;
-  if (const Directive* http = find_directive(config, "http")) {
-    collect_routes(*http, upstream, around, routes);
-  }
+  std::vector<Route> routes = all_routes(config);
+  std::erase_if(routes, [&](const Route& route) { return target_of(*route.pass) != upstream; });
+  return routes;
+}
+
+std::vector<Route> possible_routes_to(const Directives& config, const std::string& upstream) {
+  std::vector<Route> routes = all_routes(config);
+  std::erase_if(routes, [&](const Route& route) { return !may_pass_to(route, upstream); });
   return routes;
 }
 
@@ -109,17 +192,46 @@ std::vector<const Directive*> upstreams_in(const Directives& config) {
   return upstreams;
 }
 
-std::vector<std::string> warnings_for(const Directives& config, const std::string& upstream,
-                                      const std::string& requests) {
-  std::vector<std::string> all;
+Advice advice_for(const Directives& config, const std::string& upstream,
+                  const std::string& requests, bool modern) {
+  Advice advice;
+  std::vector<std::string>& all = advice.warnings;
   if (const Directive* cuts = find_directive(config, "worker_shutdown_timeout")) {
     all.push_back(cuts->place() +
                   ": after each reload, `worker_shutdown_timeout` cuts every "
                   "response that runs longer, and each of Fettle's changes is a reload. Remove it");
   }
-  for (const Route& route : routes_to(config, upstream)) warn_of_route(route, requests, all);
-  std::ranges::sort(all);
-  all.erase(std::ranges::unique(all).begin(), all.end());
+  for (const Route& route : possible_routes_to(config, upstream)) {
+    warn_of_route(route, requests, modern, all);
+    if (!requests.empty()) find_log_gaps(route, requests, advice.log_gaps);
+  }
+  sort_unique(all);
+  sort_unique(advice.log_gaps);
+  return advice;
+}
+
+std::vector<std::string> warnings_for(const Directives& config, const std::string& upstream,
+                                      const std::string& requests) {
+  Advice advice = advice_for(config, upstream, requests, false);
+  std::ranges::move(advice.log_gaps, std::back_inserter(advice.warnings));
+  sort_unique(advice.warnings);
+  return std::move(advice.warnings);
+}
+
+std::vector<const Directive*> request_log_lines(const Directives& config,
+                                                const std::string& upstream) {
+  std::vector<const Directive*> all;
+  for (const Route& route : possible_routes_to(config, upstream)) {
+    for (const Directive* access : route.inherited("access_log")) {
+      if (!access->first().starts_with(kLogSocket) || access->arguments.back().text != "fettle")
+        continue;
+      const std::string socket = access->first().substr(0, access->first().find(','));
+      all.push_back(access);
+      std::ranges::copy_if(
+          route.inherited("error_log"), std::back_inserter(all),
+          [&](const Directive* error) { return error->first().starts_with(socket); });
+    }
+  }
   return all;
 }
 
@@ -140,9 +252,10 @@ std::vector<std::string> warnings_for(const Listing& listing,
                   ". Such a server gets no requests until its name resolves");
   }
   if (!here.empty() && !requests.empty()) {
-    all.push_back(std::string(kLogNotMatched) + few(here) +
-                  ": nginx logs IP addresses, and this host cannot resolve such a name. List a "
-                  "fixed IP address in its place");
+    all.push_back(
+        std::string(kLogNotMatched) + few(here) +
+        ": nginx logs IP addresses, and this host cannot resolve such a name. Give the "
+        "node of a container `port` in the place of `address`, or list a fixed IP address");
   }
   return all;
 }

@@ -19,6 +19,9 @@ inline constexpr std::string_view kLogFormat =
 /// May stand before kLogFormat, to add the size of each request.
 inline constexpr std::string_view kLogSize = "size=$request_length ";
 
+/// Before the path in a log directive.
+inline constexpr std::string_view kLogSocket = "syslog:server=unix:";
+
 /// A `proxy_pass` to an upstream.
 struct Route {
   const Directive* pass = nullptr;
@@ -32,9 +35,23 @@ struct Route {
 std::string target_of(const Directive& pass);
 /// They point into `config`.
 std::vector<Route> routes_to(const Directives& config, const std::string& upstream);
+/// Also those that may name it by a variable, as far as `set` and `map` do not rule that out.
+std::vector<Route> possible_routes_to(const Directives& config, const std::string& upstream);
+/// The log directives of these routes that write to Fettle, once for each route.
+std::vector<const Directive*> request_log_lines(const Directives& config,
+                                                const std::string& upstream);
 /// The `upstream` blocks inside `http`.
 std::vector<const Directive*> upstreams_in(const Directives& config);
-/// Each begins with its file and line. `requests`: the socket of the request log, or empty.
+/// Each sentence begins with its file and line.
+struct Advice {
+  std::vector<std::string> warnings;
+  std::vector<std::string> log_gaps;  // routes whose requests Fettle would not see
+};
+/// `requests`: the socket of the request log as nginx sees it, or empty. `modern`: as
+/// has_modern_defaults() in processes.h.
+Advice advice_for(const Directives& config, const std::string& upstream,
+                  const std::string& requests, bool modern);
+/// All of that advice in one list.
 std::vector<std::string> warnings_for(const Directives& config, const std::string& upstream,
                                       const std::string& requests);
 /// Of the servers' names. `servers_at`: the servers by the addresses that this host resolves.

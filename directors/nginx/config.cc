@@ -1,6 +1,7 @@
 #include "directors/nginx/config.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <utility>
 
 #include "base/text.h"
@@ -130,13 +131,25 @@ class ConfigReader {
   // NOLINTNEXTLINE(misc-no-recursion): kConfigDepthMax bounds it
   Result<Directives> read(const std::string& path, std::size_t depth) {
     if (++files_ > kConfigFilesMax) return fail(Code::Invalid, "too many files are included");
-    FETTLE_TRY(const std::string text, io::read_file(path, kConfigBytesMax - bytes_));
+    FETTLE_TRY(const std::string text, io::read_file(real_path(root_, path.substr(root_.size())),
+                                                     kConfigBytesMax - bytes_));
     bytes_ += text.size();
     FETTLE_TRY(Directives parsed, parse_config(text, path));
     return expand(std::move(parsed), depth);
   }
 
  private:
+  /// Each begins with the root.
+  [[nodiscard]] std::vector<std::string> matches_of(const std::string& include) const {
+    const std::string pattern = (include.starts_with('/') ? "" : folder_) + include;
+    const std::size_t slash = pattern.rfind('/', pattern.find_first_of("*?"));
+    if (root_.empty() || slash == std::string::npos) return io::glob(root_ + pattern);
+    const std::string real = real_path(root_, pattern.substr(0, slash));
+    std::vector<std::string> paths = io::glob(real + pattern.substr(slash));
+    for (std::string& path : paths) path.replace(0, real.size(), root_ + pattern.substr(0, slash));
+    return paths;
+  }
+
   // NOLINTNEXTLINE(misc-no-recursion): kConfigDepthMax bounds it
   Result<Directives> expand(Directives directives, std::size_t depth) {
     Directives all;
@@ -147,9 +160,7 @@ class ConfigReader {
         all.push_back(std::move(one));
         continue;
       }
-      const std::string pattern =
-          root_ + (one.first().starts_with('/') ? "" : folder_) + one.first();
-      for (const std::string& path : io::glob(pattern)) {
+      for (const std::string& path : matches_of(one.first())) {
         auto included = read(path, depth + 1);
         if (!included && included.error().code != Code::Invalid) {
           return fail(Code::Invalid, one.place() + ": " + printable(included.error().what));
@@ -171,6 +182,31 @@ class ConfigReader {
 
 Result<Directives> parse_config(std::string_view text, const std::string& file) {
   return ConfigParser(text, file).block(0);
+}
+
+std::string real_path(const std::string& root, const std::string& path) {
+  if (root.empty()) return path;
+  constexpr int kLinksMax = 40;
+  std::string done;  // it has no link
+  std::string rest = path + "/";
+  for (int links = 0; !rest.empty();) {
+    const std::string part = rest.substr(0, rest.find('/'));
+    rest.erase(0, part.size() + 1);
+    if (part == "..") done.erase(std::min(done.rfind('/'), done.size()));
+    if (part.empty() || part == "." || part == "..") continue;
+    std::string next = done;
+    next.append("/").append(part);
+    std::error_code is_no_link;
+    const std::string target = std::filesystem::read_symlink(root + next, is_no_link);
+    if (is_no_link) {
+      done = std::move(next);
+      continue;
+    }
+    if (++links > kLinksMax) return "";
+    if (target.starts_with('/')) done.clear();
+    rest.insert(0, target + "/");
+  }
+  return root + done;
 }
 
 Result<Directives> read_config(const std::string& path, const std::string& root) {

@@ -45,6 +45,9 @@ Result<Directives> parse_config(std::string_view text, const std::string& file);
 /// A main file, with each `include` replaced by what it includes. It blocks.
 /// `root`: the root directory of nginx's container, which is put before each path.
 Result<Directives> read_config(const std::string& path, const std::string& root = "");
+/// Where this host finds the `path` of a container with this `root`: links are followed as inside,
+/// where an absolute one begins at that root. Empty: the links form a loop. It blocks.
+std::string real_path(const std::string& root, const std::string& path);
 /// The first of `directives` with this name, or null.
 const Directive* find_directive(const Directives& directives, std::string_view name);
 

@@ -3,10 +3,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <charconv>
 #include <filesystem>
 #include <sstream>
 
+#include "directors/nginx/config.h"
 #include "io/loop/files.h"
 #include "io/loop/loop.h"
 
@@ -36,6 +39,18 @@ std::optional<unsigned> status_number(int pid, const std::string& field) {
   std::istringstream rest(status.substr(at + field.size() + 2));
   unsigned number = 0;
   return rest >> number ? std::optional(number) : std::nullopt;
+}
+
+/// Angie is a fork of nginx with its own name in the titles.
+bool has_role(const std::string& title, const std::string& role) {
+  return title.starts_with("nginx: " + role) || title.starts_with("angie: " + role);
+}
+
+std::vector<int> children_of(int pid) {
+  std::vector<int> all;
+  std::istringstream children(proc_text(pid, "task/" + std::to_string(pid) + "/children"));
+  for (int child = 0; children >> child;) all.push_back(child);
+  return all;
 }
 
 /// The title joins the master's arguments with blanks, so only `-g` may have blanks in its value.
@@ -71,9 +86,11 @@ std::string main_file_of(Master& master) {
   if (!config.empty()) return prefix.empty() ? "" : prefix + "/" + config;
   // A build from source keeps it beside its program, and the distributions keep it in /etc.
   const std::string home = master.program.substr(0, master.program.rfind("/sbin/"));
-  for (const std::string& path : {(prefix.empty() ? home : prefix) + "/conf/nginx.conf",
-                                  std::string("/etc/nginx/nginx.conf")}) {
-    if (access(path.c_str(), R_OK) == 0) return path;
+  for (const std::string& path :
+       {(prefix.empty() ? home : prefix) + "/conf/nginx.conf",
+        std::string(master.program.ends_with("/angie") ? "/etc/angie/angie.conf"
+                                                       : "/etc/nginx/nginx.conf")}) {
+    if (access(real_path(root_of(master), path).c_str(), R_OK) == 0) return path;
   }
   return "";
 }
@@ -90,9 +107,10 @@ bool has_other_root(int pid) {
 Result<Master> master_at(int pid) {
   std::string title = proc_text(pid, "cmdline");
   title.erase(std::min(title.find('\0'), title.size()));
-  if (!title.starts_with("nginx: master process")) {
+  if (!has_role(title, "master process")) {
     return fail(Code::NotFound, "process " + std::to_string(pid) + " is no nginx master");
   }
+  if (title.starts_with("angie: ") && title.ends_with(']')) title.pop_back();  // `[COMMAND LINE]`
   Master master;
   master.pid = pid;
   master.program = link_target(proc_path(pid, "exe"));
@@ -121,37 +139,73 @@ Result<Master> find_master(const std::string& pid_file) {
   const std::optional<unsigned> user = status_number(pid, "Uid");
   if (master->in_container || (user != 0U && user != geteuid())) {
     return fail(Code::Refused, "the nginx of " + pid_file +
-                                   " runs in a container or as another user: set `test` and "
-                                   "`reload` at `traffic`");
+                                   " runs in a container or as another user: set `container`, or "
+                                   "`test` and `reload`, at `traffic`");
   }
   return master;
 }
 
+Result<Master> master_under(int pid) {
+  constexpr std::size_t kProcessesMax = 64;
+  std::vector<int> candidates{pid};
+  for (std::size_t i = 0; i < std::min(candidates.size(), kProcessesMax); ++i) {
+    auto master = master_at(candidates.at(i));
+    if (master && master->in_container) return master;
+    std::ranges::copy(children_of(candidates.at(i)), std::back_inserter(candidates));
+  }
+  return fail(Code::NotFound, "no nginx master runs under process " + std::to_string(pid));
+}
+
+std::string root_of(const Master& master) {
+  return master.in_container ? proc_path(master.pid, "root") : "";
+}
+
+std::optional<bool> has_modern_defaults(const Master& master) {
+  constexpr std::size_t kProgramBytesMax = std::size_t{64} * 1024 * 1024;
+  constexpr std::string_view kMark = "nginx version: ";
+  const std::string program =
+      io::read_file(proc_path(master.pid, "exe"), kProgramBytesMax).value_or("");
+  const std::size_t mark = program.find(kMark);
+  if (mark == std::string::npos) return std::nullopt;
+  // `nginx/1.22.1`, `openresty/1.25.3.1`
+  std::istringstream words(program.substr(mark + kMark.size(), 64));
+  std::array<int, 3> version{};
+  char dot = 0;
+  words.ignore(32, '/') >> version.at(0) >> dot >> version.at(1) >> dot >> version.at(2);
+  if (words.fail()) return std::nullopt;
+  return version >= std::array{1, 29, 7};
+}
+
 std::vector<Worker> workers_of(int master) {
   std::vector<Worker> workers;
-  std::istringstream children(proc_text(master, "task/" + std::to_string(master) + "/children"));
-  for (int pid = 0; children >> pid;) {
+  for (const int pid : children_of(master)) {
     const std::string title = proc_text(pid, "cmdline");
     const std::optional<unsigned> user = status_number(pid, "Uid");
-    if (!user || !title.starts_with("nginx: worker process")) continue;
+    if (!user || !has_role(title, "worker process")) continue;
     workers.push_back({.pid = pid, .user = *user, .retiring = title.contains("shutting down")});
   }
   return workers;
 }
 
-bool started_before(int pid, const std::string& file) {
+std::optional<std::uint64_t> start_ticks_of(int pid) {
   constexpr int kFieldsBeforeStart = 19;  // after the name, in proc_pid_stat(5)
   const std::string stat = proc_text(pid, "stat");
   std::istringstream fields(stat.substr(stat.rfind(')') + 1));
   std::string skipped;
   for (int i = 0; i < kFieldsBeforeStart; ++i) fields >> skipped;
-  double ticks = 0;
+  std::uint64_t ticks = 0;
+  return fields >> ticks ? std::optional(ticks) : std::nullopt;
+}
+
+bool started_before(int pid, const std::string& file) {
+  const std::optional<std::uint64_t> ticks = start_ticks_of(pid);
   std::error_code unknown;
   const auto changed = std::filesystem::last_write_time(file, unknown);
-  if (!(fields >> ticks) || unknown) return false;
+  if (!ticks || unknown) return false;
   using Seconds = std::chrono::duration<double>;
-  const Seconds process_age = core::Duration(io::Loop::now().ns) -
-                              Seconds(ticks / static_cast<double>(sysconf(_SC_CLK_TCK)));
+  const Seconds process_age =
+      core::Duration(io::Loop::now().ns) -
+      Seconds(static_cast<double>(*ticks) / static_cast<double>(sysconf(_SC_CLK_TCK)));
   const Seconds file_age = std::filesystem::file_time_type::clock::now() - changed;
   return process_age - file_age > std::chrono::seconds(1);
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -30,6 +31,15 @@ bool has_other_root(int pid);
 Result<Master> master_at(int pid);
 /// The master that `pid_file` names. It must run as this process's user, outside a container.
 Result<Master> find_master(const std::string& pid_file);
+/// The master in a container: its first process `pid`, or one below it.
+Result<Master> master_under(int pid);
+/// Where this host sees the master's root directory; empty outside a container.
+std::string root_of(const Master& master);
+/// From 1.29.7 on, nginx speaks HTTP/1.1 to its servers and keeps connections. Nothing: its program
+/// shows no version.
+std::optional<bool> has_modern_defaults(const Master& master);
+/// With its pid, this names a process for good. Nothing: there is no such process.
+std::optional<std::uint64_t> start_ticks_of(int pid);
 std::vector<Worker> workers_of(int master);
 /// The file was changed after the process began, by more than the clocks' coarseness.
 bool started_before(int pid, const std::string& file);

@@ -1,4 +1,4 @@
-// Which of the host's TCP connections belong to nginx's workers. It blocks.
+// Which TCP connections of their network namespace belong to nginx's workers. It blocks.
 #pragma once
 
 #include <map>
@@ -20,7 +20,7 @@ struct WorkerConnections {
 };
 
 /// `servers_at`: by numeric address. `keeps`: active workers keep connections between requests.
-Result<WorkerConnections> connections_of(const std::vector<Worker>& workers,
+Result<WorkerConnections> connections_of(const Master& master, const std::vector<Worker>& workers,
                                          const std::map<std::string, std::string>& servers_at,
                                          bool keeps);
 

@@ -80,6 +80,10 @@ struct RequestsHeard {
   std::string mark;         // of the newest question that `fettle doctor` sent through the director
   std::vector<std::string> limits{};    // the guarantees that this load balancer cannot give
   std::vector<std::string> warnings{};  // of its configuration
+  std::vector<std::string> faults{};    // they fail `fettle doctor`
+  std::string unreachable{};            // why the newest poll failed
+  bool polled = true;                   // false: no poll has ended yet
+  bool confirmed = true;                // false: nothing shows that a change would take effect
 };
 
 /// A read. It travels to the state, which may be on another host, and is answered there.

@@ -88,6 +88,10 @@ void parse_traffic(Section& section, core::TrafficSpec& traffic, const Value& va
   take_keys(section, reader, traffic);
   traffic.kind = kind->name;
   traffic.options = take_options(section, reader, *kind, {});
+  if (traffic.options.contains("container") && traffic.options.contains("reload")) {
+    reader.wrong(*reader.take("reload"), "reload", "with `container`, Fettle reloads nginx itself",
+                 "either `container` or `reload`");
+  }
   traffic.title = kind->title;
   traffic.allow = kind->allow;
   traffic.place = core::used_on_host(*kind, traffic.options);

@@ -177,6 +177,79 @@ TEST_F(NamedServers, AllStayAsTheyAreIfNoneResolves) {
   EXPECT_EQ(reloads(), 0U);
 }
 
+TEST_F(NamedServers, AStoppedContainerIsHiddenWithoutATrial) {
+  const auto one = director();
+  const ServerContainer runs{.addresses = {"10.0.0.2:2"}};
+  one->follow({{"localhost:1", {}}, {"localhost:2", runs}});
+  EXPECT_FALSE(survey(*director()).value().servers.at("localhost:1").view.sends);
+  EXPECT_TRUE(text_at(file).contains("unresolved/localhost:1 down;"));
+  ASSERT_TRUE(survey(*one));
+  EXPECT_EQ(reloads(), 1U);
+}
+
+TEST_F(NamedServers, TheFirstAddressesAreLoadedOnce) {
+  const auto one = director();
+  one->follow({{"localhost:1", {.addresses = {"10.0.0.1:1"}}}});
+  ASSERT_TRUE(survey(*one));
+  ASSERT_TRUE(survey(*one));
+  EXPECT_EQ(reloads(), 1U);
+  EXPECT_EQ(text_at(file), kNamed);
+}
+
+TEST_F(NamedServers, ARemovalLeavesNoHiddenNameAndTheDaemonTurnsTheLogOnAgain) {
+  const std::string logs = "access_log syslog:server=unix:/s fettle;\n";
+  write(folder + "/chat.logs", logs);
+  are_gone("localhost:1");
+  ASSERT_TRUE(isolate(*director(), "localhost:1"));
+  {
+    const auto releasing =
+        make("nginx", options,
+             {.loop = loop, .resolver = resolver, .files = files, .may_be_stopped = true})
+            .value();
+    ASSERT_TRUE(restore(*releasing, "localhost:1"));
+    Result<Words> notes;
+    releasing->withdraw(true, kAmple, into(notes));
+    loop.run();
+    EXPECT_TRUE(notes.value().at(0).contains("names localhost:1 again"));
+  }
+  EXPECT_TRUE(text_at(file).starts_with(kNamed)) << text_at(file);
+  EXPECT_TRUE(text_at(folder + "/chat.logs").starts_with("#"));
+  are_gone("");
+  options["requests"] = folder + "/chat.sock";
+  const auto daemon = director();
+  daemon->expect("chat", {});
+  ASSERT_TRUE(survey(*daemon));
+  EXPECT_EQ(text_at(folder + "/chat.logs"), logs);
+}
+
+TEST_F(OwnedFiles, TheDaemonRunsTheTestBeforeAnyFault) {
+  write(folder + "/broken", "unknown directive in site.conf:7");
+  const auto one = director();
+  one->expect("chat", {});
+  const Survey seen = survey(*one).value();
+  EXPECT_TRUE(seen.faults.at(0).contains("site.conf:7"));
+  EXPECT_FALSE(seen.confirmed);
+}
+
+TEST_F(OwnedFiles, TheDaemonTriesAWriteBeforeAnyFault) {
+  write(folder + "/.fettle", "no folder");
+  const auto one = director();
+  one->expect("chat", {});
+  EXPECT_TRUE(survey(*one).value().faults.at(0).starts_with("no change can be written: "));
+}
+
+TEST_F(OwnedFiles, AContainerMustBeAllowedAndItsRuntimeIsNamedWhileItIsAway) {
+  options = {{"file", file}, {"container", std::string("llm/nginx")}};
+  EXPECT_TRUE(survey(*director()).error().what.contains("allow.containers"));
+  const std::string socket = folder + "/docker.sock";
+  const auto one =
+      make("nginx", options,
+           {.loop = loop, .resolver = resolver, .files = files, .container_socket = &socket})
+          .value();
+  const Error error = survey(*one).error();
+  EXPECT_TRUE(error.what.contains("the container runtime at " + socket)) << error.what;
+}
+
 TEST_F(OwnedFiles, NothingOutsideTheAllowListIsWrittenOrRun) {
   for (const char* word : {"nginx", "exec"}) {
     const Words kept = std::exchange(allow.at(word), {});

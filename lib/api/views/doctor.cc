@@ -22,6 +22,25 @@ using nlohmann::ordered_json;
 
 namespace {
 
+constexpr const char* kCouldSteer = "its nodes could be taken out of traffic now";
+
+/// The group's state shows a load balancer's failure only after a while, and nothing of its files.
+void correct_steering(ordered_json& check, const RequestsHeard& balancer) {
+  if (!balancer.unreachable.empty()) {
+    // A reload may have delayed that one poll, so `fettle doctor` waits for a better one.
+    check.update({{"well", false},
+                  {"text", "its nodes could not be taken out of traffic: " + balancer.unreachable},
+                  {"pending", true}});
+  } else if (!balancer.polled) {
+    check.update({{"well", nullptr},
+                  {"text", "its load balancer has not been checked yet"},
+                  {"pending", true}});
+  } else if (!balancer.confirmed) {
+    check.update({{"well", nullptr},
+                  {"text", "it is unknown whether its nodes could be taken out of traffic"}});
+  }
+}
+
 class Doctor {
  public:
   Doctor(const Snapshot& snapshot, const std::map<std::string, RequestsHeard>& heard,
@@ -121,7 +140,14 @@ class Doctor {
   void reach(const core::ServiceSpec& service) {
     const bool could =
         !state_.troubles.contains({.trouble = core::Trouble::Steer, .service = service.name});
-    if (could) add(true, "its nodes could be taken out of traffic now");
+    if (!could) return;
+    if (heard_.contains(service.name) || !service.traffic.options.contains("file")) {
+      return add(true, kCouldSteer);
+    }
+    add(std::nullopt,
+        "only its load balancer's host knows whether a change can be made: run `fettle doctor` "
+        "on " +
+            joined(core::director_hosts(state_, service)));
   }
 
   void requests(const core::ServiceSpec& service) {
@@ -204,15 +230,24 @@ std::string with_balancer_checks(std::string view,
         });
     if (last == checks.rend()) continue;
     auto at = static_cast<std::ptrdiff_t>(checks.rend() - last);
-    for (const auto* texts : {&balancer.limits, &balancer.warnings}) {
+    for (const auto* texts : {&balancer.faults, &balancer.limits, &balancer.warnings}) {
+      const ordered_json well = texts == &balancer.faults ? ordered_json(false) : ordered_json();
       for (const std::string& text : *texts) {
         checks.insert(checks.begin() + at++, ordered_json{{"about", service},
-                                                          {"well", nullptr},
+                                                          {"well", well},
                                                           {"text", text},
                                                           {"warning", texts == &balancer.warnings},
                                                           {"pending", false}});
       }
     }
+    const auto steering =
+        std::find_if(checks.begin(), checks.end(), [&name = service](const ordered_json& one) {
+          return one.value("about", "") == name && one.value("text", "") == kCouldSteer;
+        });
+    if (steering != checks.end()) correct_steering(*steering, balancer);
+  }
+  if (std::ranges::any_of(checks, [](ordered_json& one) { return one["well"] == false; })) {
+    document["well"] = false;
   }
   return dump(document);
 }

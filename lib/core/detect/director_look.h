@@ -75,6 +75,9 @@ struct DirectorLook {
   bool costly = false;                        // a change can itself cost a request
   bool marks_diversions = false;              // a weight of 0 is always Fettle's
   std::vector<std::string> warnings{};  // of its configuration or version, for `fettle doctor`
+  std::vector<std::string> faults{};    // why a change would fail, or requests go unlogged
+  std::vector<std::string> unknowns{};  // what could not be checked
+  bool confirmed = true;                // false: nothing shows that a change would take effect
 };
 
 }  // namespace fettle::core

@@ -114,6 +114,9 @@ Status check_level(const State& state, const Spec& spec) {
     if (state.level < kGateEndRequests && !service.traffic.end_hung_requests) {
       return refusal("end_hung_requests", service.name, kGateEndRequests);
     }
+    if (state.level < kGateDiscovery && service.traffic.options.contains("container")) {
+      return refusal("traffic.container", service.name, kGateDiscovery);
+    }
     if (state.level < kGateDivert && service.divert != Divert::Auto) {
       return refusal("divert", service.name, kGateDivert);
     }

@@ -265,6 +265,27 @@ std::vector<std::string> parse_container_log(std::string_view body) {
   return lines;
 }
 
+std::string exec_request(const std::vector<std::string>& argv,
+                         const std::vector<std::string>& environment) {
+  const json request{
+      {"Cmd", argv}, {"Env", environment}, {"AttachStdout", true}, {"AttachStderr", true}};
+  return request.dump(-1, ' ', false, json::error_handler_t::replace);
+}
+
+Result<std::string> parse_exec_id(std::string_view body) {
+  std::string id = text_member(runtime_json(body), "Id");
+  if (is_container_id(id)) return id;
+  return fail(Code::Corrupt, "the command got no ID");
+}
+
+Result<std::int64_t> parse_exec_exit_code(std::string_view body) {
+  const json exec = runtime_json(body);
+  if (member_of(exec, "Running") == false && member_of(exec, "ExitCode").is_number_integer()) {
+    return number_member(exec, "ExitCode");
+  }
+  return fail(Code::Corrupt, "the command has no exit code");
+}
+
 std::string parse_container_error(std::string_view body) {
   std::string message = text_member(runtime_json(body), "message");
   if (!message.empty()) return message;

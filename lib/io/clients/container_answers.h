@@ -108,6 +108,13 @@ ContainerEvents parse_container_events(std::string_view body, const std::string&
 /// The lines of `GET /containers/ID/logs`, which come in frames unless it has a terminal.
 std::vector<std::string> parse_container_log(std::string_view body);
 
+/// The body of `POST /containers/ID/exec`, and the ID in its response.
+std::string exec_request(const std::vector<std::string>& argv,
+                         const std::vector<std::string>& environment);
+Result<std::string> parse_exec_id(std::string_view body);
+/// Of `GET /exec/ID/json`. Corrupt also while the command runs.
+Result<std::int64_t> parse_exec_exit_code(std::string_view body);
+
 /// The cause in an error response, as one short line.
 std::string parse_container_error(std::string_view body);
 

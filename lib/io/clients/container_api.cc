@@ -125,10 +125,40 @@ void ContainerApi::order(const std::string& verb, core::Duration kill_after, Don
           });
 }
 
+void ContainerApi::exec(const std::vector<std::string>& argv,
+                        const std::vector<std::string>& environment, Done<Ran> done) {
+  const auto created = [this, done = std::move(done)](const Result<std::string>& body) {
+    if (!body) return done(std::unexpected(body.error()));
+    const auto id = parse_exec_id(*body);
+    if (!id) return done(unreadable(id.error()));
+    start_exec(*id, done);
+  };
+  request("POST", "/containers/" + id_ + "/exec", kRespondsWithin, created,
+          exec_request(argv, environment));
+}
+
+/// The response is the command's output, and ends with it.
+void ContainerApi::start_exec(const std::string& id, Done<Ran> done) {
+  const auto ended = [this, id, done = std::move(done)](const Result<std::string>& output) {
+    if (!output) return done(std::unexpected(output.error()));
+    request("GET", "/exec/" + id + "/json", kRespondsWithin,
+            [this, done, lines = parse_container_log(*output)](const Result<std::string>& body) {
+              if (!body) return done(std::unexpected(body.error()));
+              const auto code = parse_exec_exit_code(*body);
+              if (!code) return done(unreadable(code.error()));
+              done(Ran{.exit_code = *code, .output = lines});
+            });
+  };
+  request("POST", "/exec/" + id + "/start", kRespondsWithin, ended,
+          R"({"Detach":false,"Tty":false})");
+}
+
 void ContainerApi::request(const char* method, std::string path, core::Duration within,
-                           Done<std::string> done) {
-  connection_.request({.unix_path = socket()},
-                      {.method = method, .path = std::move(path), .host = "localhost"}, within,
+                           Done<std::string> done, std::string json) {
+  HttpRequest request{.method = method, .path = std::move(path), .host = "localhost"};
+  if (!json.empty()) request.headers["Content-Type"] = "application/json";
+  request.body = std::move(json);
+  connection_.request({.unix_path = socket()}, std::move(request), within,
                       [this, within, done = std::move(done)](HttpResult result) {
                         done(body_of(std::move(result), within));
                       });

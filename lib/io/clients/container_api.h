@@ -36,6 +36,13 @@ class ContainerApi {
   /// `verb`: `start`, `stop` or `restart`. The runtime kills what has not stopped after
   /// `kill_after`. Refused: it was not carried out. With another error, it may have been.
   void order(const std::string& verb, core::Duration kill_after, Done<void> done);
+  struct Ran {
+    std::int64_t exit_code = 0;
+    std::vector<std::string> output;
+  };
+  /// Runs a command in the container, as the container's user. It goes on after give_up().
+  void exec(const std::vector<std::string>& argv, const std::vector<std::string>& environment,
+            Done<Ran> done);
   /// Ends the request under way without its callback.
   void give_up() { connection_.give_up(); }
 
@@ -45,7 +52,9 @@ class ContainerApi {
   void find(Done<Container> done);
   void list_where(const std::string& query, Done<std::vector<ListedContainer>> done);
   void inspect_at(const std::string& name_or_id, Done<Container> done);
-  void request(const char* method, std::string path, core::Duration within, Done<std::string> done);
+  void start_exec(const std::string& id, Done<Ran> done);
+  void request(const char* method, std::string path, core::Duration within, Done<std::string> done,
+               std::string json = "");
   [[nodiscard]] Result<std::string> body_of(HttpResult result, core::Duration within) const;
   [[nodiscard]] std::unexpected<Error> unreadable(const Error& error) const;
 
