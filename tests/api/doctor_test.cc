@@ -86,6 +86,21 @@ TEST_F(Doctor, OfTheQuestionsThatWentThroughItTellsTheMark) {
   EXPECT_EQ(answer["marks"], ordered_json::array({"12"}));
 }
 
+TEST_F(Doctor, SteeringIsGreenOnlyIfTheLoadBalancersHostHasProvenIt) {
+  const auto checked = [this](const RequestsHeard& balancer) {
+    heard["chat"] = balancer;
+    finds("");
+    return with_balancer_checks(answer.dump(), heard);
+  };
+  const auto is_well = [](const std::string& view) { return ordered_json::parse(view)["well"]; };
+  const std::string green = "its nodes could be taken out of traffic now";
+  EXPECT_TRUE(checked({}).contains(green));
+  EXPECT_FALSE(checked({.confirmed = false}).contains(green));
+  EXPECT_EQ(is_well(checked({.confirmed = false})), true) << "unknown is no fault";
+  EXPECT_EQ(is_well(checked({.faults = {"no change can be written"}})), false);
+  EXPECT_EQ(is_well(checked({.unreachable = "nginx is down"})), false);
+}
+
 TEST_F(Doctor, WithoutARouteNobodyIsTold) {
   EXPECT_EQ(finds("alerts go to oncall")["well"], true);
   state.spec.route.receiver.clear();
