@@ -275,7 +275,7 @@ class Nginx final : public FileBalancer {
                check_config(master, *active.begin(),
                             {.file = file_, .requests = requests_, .upstream = upstream},
                             modern_.value_or(false)));
-    if (check.fingerprint != config_.fingerprint) test_due_ = {};
+    if (check.fingerprint != config_.fingerprint) retest_from_.reset();
     config_ = std::move(check);
     checked_workers_ = std::move(active);
     check_due_ = began + std::max(kEvery, (io::Loop::now() - began) * kRest);
@@ -283,14 +283,15 @@ class Nginx final : public FileBalancer {
   }
 
   /// So that the first fault is not the first time that the test runs. It runs again when another
-  /// file of nginx's changes, and while it fails. A name of this file that does not resolve is no
-  /// failure, since a change would hide it.
+  /// file of nginx's changes, soon while it fails, and now and then for what is not read here. A
+  /// name of this file that does not resolve is no failure, since a change would hide it.
   Status report_test(const Master& master, const Listing& listing, Survey& survey) {
     constexpr int kRest = 10;
-    if (const core::Time began = io::Loop::now();
-        began >= test_due_ && (!tested_ || test_due_ == core::Time{})) {
+    const core::Duration every = std::chrono::minutes(reload_.empty() ? 10 : 1);
+    const core::Time began = io::Loop::now();
+    if (!retest_from_ || began >= *retest_from_ + (tested_ ? every : core::Duration{0})) {
       tested_ = test(master, [] { return false; }, began + kTrialMax);
-      test_due_ = began + std::max(kTrialMax, (io::Loop::now() - began) * kRest);
+      retest_from_ = began + std::max(kTrialMax, (io::Loop::now() - began) * kRest);
     }
     if (tested_) return {};
     const Error& error = tested_.error();
@@ -339,7 +340,7 @@ class Nginx final : public FileBalancer {
   int version_of_ = 0;  // the master that `modern_` is about
   std::optional<bool> modern_;
   Status tested_;
-  core::Time test_due_;  // zero: at once
+  std::optional<core::Time> retest_from_;  // nothing: the test is due
   RunningRequests running_;
   RequestLogReader log_;  // the loop's
   std::atomic<bool> may_keep_{true};
