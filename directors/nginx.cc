@@ -105,9 +105,14 @@ class Nginx final : public FileBalancer {
     if (!reload_.empty()) return activate_by_commands(listing, until);
     FETTLE_TRY(const Master master, running_master(until));
     // A master that rejects the files goes on with the old ones. So while the runtime is away, a
-    // reload without a test is safe; only the cause of a rejection is lost.
+    // reload without a test is safe; only the cause of a rejection is lost. But the master would
+    // wait in vain for a name server that is part of the runtime.
     const Status tested = test(master, obsolete, until);
     if (!tested && !runtime_failed(tested)) return tested;
+    if (!tested && names_a_host(listing) && resolves_by_docker(master)) {
+      return fail(Code::Unreachable,
+                  "nginx resolves its servers' names through Docker, and " + tested.error().what);
+    }
     FETTLE_CHECK(reload_master(master, obsolete, until));
     tested_ = tested;
     return {};

@@ -5,7 +5,9 @@
 #include <mutex>
 
 #include "base/text.h"
+#include "directors/nginx/config.h"
 #include "io/clients/container_api.h"
+#include "io/loop/files.h"
 
 namespace fettle::directors::nginx {
 namespace {
@@ -105,6 +107,12 @@ class RuntimeCalls {
 
 std::unexpected<Error> obsolete_error() {
   return fail(Code::Busy, "a container that the file names has just stopped");
+}
+
+bool resolves_by_docker(const Master& master) {
+  constexpr std::size_t kBytesMax = 65536;
+  const auto text = io::read_file(real_path(root_of(master), "/etc/resolv.conf"), kBytesMax);
+  return text && text->contains("nameserver 127.0.0.11\n");
 }
 
 Result<Master> NginxContainer::master(core::Time until) const {

@@ -14,6 +14,9 @@ namespace fettle::directors::nginx {
 /// The error of an activation that gave up because the file had become Obsolete.
 std::unexpected<Error> obsolete_error();
 
+/// Its name server is the one inside dockerd.
+bool resolves_by_docker(const Master& master);
+
 class NginxContainer {
  public:
   /// `name`: its own, or PROJECT/SERVICE.

@@ -152,6 +152,12 @@ void edit_line(std::string& next, std::string_view text, const Directive& one,
   }
 }
 
+/// nginx must resolve it.
+bool has_host_name(const Listed& server) {
+  return !server.unresolved && !server.address.starts_with('[') &&
+         server.address.find_first_not_of("0123456789.:") != std::string::npos;
+}
+
 /// A replica whose group's line is gone is an ordinary server.
 void drop_lost_groups(Listing& listing) {
   for (Listed& server : listing.servers) {
@@ -224,6 +230,10 @@ std::string with_request_log(std::string_view text, bool on) {
   return result;
 }
 
+bool names_a_host(const Listing& listing) {
+  return std::ranges::any_of(listing.servers, has_host_name);
+}
+
 std::string unresolved_server(const Error& error, const Listing& listing) {
   constexpr std::string_view kNotFound = "host not found in upstream \"";
   if (const std::size_t at = error.what.find(kNotFound); at != std::string::npos) {
@@ -231,11 +241,8 @@ std::string unresolved_server(const Error& error, const Listing& listing) {
     return with_port(error.what.substr(name, error.what.find('"', name) - name));
   }
   // A name server may not respond at all to the name of a stopped container.
-  const auto suspect = std::ranges::find_if(listing.servers, [](const Listed& server) {
-    const bool numeric = server.address.starts_with('[') ||
-                         server.address.find_first_not_of("0123456789.:") == std::string::npos;
-    return server.down && !server.unresolved && !numeric;
-  });
+  const auto suspect = std::ranges::find_if(
+      listing.servers, [](const Listed& server) { return server.down && has_host_name(server); });
   return error.code == Code::Timeout && suspect != listing.servers.end() ? suspect->address : "";
 }
 

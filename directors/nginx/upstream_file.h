@@ -18,6 +18,8 @@ Result<std::string> render_upstream(const std::string& text, const std::string& 
 /// The text of a file of log directives, with its lines for a `syslog:` socket commented out, or
 /// with exactly those back.
 std::string with_request_log(std::string_view text, bool on);
+/// A reload needs a name server.
+bool names_a_host(const Listing& listing);
 /// The server whose name nginx could not resolve, by the error of its test or reload; or empty.
 std::string unresolved_server(const Error& error, const Listing& listing);
 

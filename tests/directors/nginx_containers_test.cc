@@ -1,6 +1,7 @@
 // What nginx's file says of containers and replicas, and what is read of an nginx in a container.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 
@@ -32,7 +33,9 @@ class FollowedFile : public ::testing::Test {
   }
   void write(const Roster& wanted) {
     text = nginx::render_upstream(text, "f", wanted.listing("g"), 0).value();
-    EXPECT_TRUE(Roster(nginx::parse_upstream(text, "f").value()).says_the_same(wanted)) << text;
+    const Listing read = Roster(nginx::parse_upstream(text, "f").value()).listing("g");
+    EXPECT_TRUE(std::ranges::is_permutation(read.servers, wanted.listing("g").servers)) << text;
+    EXPECT_TRUE(std::ranges::is_permutation(read.notes, wanted.listing("g").notes)) << text;
   }
   /// False: no server runs.
   bool follow(bool nginx_runs = true) {
