@@ -39,7 +39,7 @@ void ContainerCheck::begin_round() {
   for (const Part& part : parts_) {
     const auto [word, name] = core::allow_entry("units", part.unit);
     if (!core::allows(allow_, word, name)) continue;  // the engine reports that
-    requests_.emplace_back(loop_, sockets, name)
+    requests_.emplace_back(loop_, sockets, core::container_of(part.unit))
         .inspect([this, part](const Result<io::Container>& found) { take(part, found); });
   }
   open_ = requests_.size();
