@@ -1,9 +1,11 @@
 // Changes of a load balancer's file: batches, rollback, the allow-list, and a person's edit.
 #include <gtest/gtest.h>
+#include <netinet/in.h>
 
 #include <filesystem>
 
 #include "directors/director.h"
+#include "io/loop/descriptor.h"
 #include "io/loop/file_tail.h"
 #include "io/loop/files.h"
 
@@ -229,6 +231,21 @@ TEST_F(OwnedFiles, TheDaemonRunsTheTestBeforeAnyFault) {
   const Survey seen = survey(*one).value();
   EXPECT_TRUE(seen.faults.at(0).contains("site.conf:7"));
   EXPECT_FALSE(seen.confirmed);
+}
+
+TEST_F(OwnedFiles, AFileThatNginxHasNeverShownIsNotConfirmed) {
+  const io::Descriptor closed(socket(AF_INET, SOCK_STREAM, 0));  // bound, and not listening
+  sockaddr_in address{.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+  socklen_t size = sizeof(address);
+  ASSERT_EQ(bind(closed.get(), reinterpret_cast<sockaddr*>(&address), size), 0);
+  ASSERT_EQ(getsockname(closed.get(), reinterpret_cast<sockaddr*>(&address), &size), 0);
+  options["read_back"] = "127.0.0.1:" + std::to_string(ntohs(address.sin_port));
+  EXPECT_FALSE(survey(*director("nginx", true)).value().confirmed);
+  const auto one = director();
+  one->expect("chat", {});
+  EXPECT_FALSE(survey(*one));
+  EXPECT_FALSE(survey(*one)) << "nothing has changed";
+  EXPECT_EQ(reloads(), 1U);
 }
 
 TEST_F(OwnedFiles, TheDaemonTriesAWriteBeforeAnyFault) {

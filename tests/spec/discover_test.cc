@@ -51,6 +51,7 @@ TEST(Discover, MistakesAreNamed) {
       {"discover: {compose: a, port: 80, host: h}", "'a' is no Compose service"},
       {"discover: {compose: [], port: 80, host: h}", "names no Compose service"},
       {"discover: llm/a", "discover"},
+      {compose + ", traffic: {kind: nginx, file: /a, container: a, reload: [/b]}", "either"},
       {"discover: {from: load_balancer}", "has no load balancer"},
       {std::string(kNginx) + ", discover: {from: load_balancer, port: 80}", "only for Compose"},
       {compose + ", nodes: [{name: a, address: a:80}]", "`nodes` too"},

@@ -183,6 +183,9 @@ TEST_F(FromCompose, AnOlderLevelRefusesTheKey) {
   State old;
   old.level = kGateDiscovery - 1;
   EXPECT_FALSE(check_level(old, compose_spec()));
+  Spec spec;
+  spec.services.emplace_back().traffic.options["container"] = std::string("llm/nginx");
+  EXPECT_TRUE(check_level(old, spec).error().what.contains("traffic.container"));
 }
 
 class FromBalancer : public Discovering {
