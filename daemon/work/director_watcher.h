@@ -81,13 +81,12 @@ class DirectorWatcher {
     core::DirectorWatch watch;
     std::unique_ptr<directors::Director> director;
     core::UserRequests requests;
-    directors::ServerContainers containers;  // as the director was told
+    std::optional<directors::ServerContainers> containers;  // as the director was told
     core::EndOffers offers;
     core::DeathWitness deaths;
     std::string log;   // the path of its requests' log
     std::string mark;  // of the newest question that `fettle doctor` sent through it
-    std::vector<std::string> limits;
-    std::vector<std::string> warnings;
+    api::RequestsHeard checked{.polled = false};  // what its polls show, for `fettle doctor`
     bool looking = false;     // or it ends requests: a director takes one call at a time
     core::Time due;           // of the next look
     core::Time rested;        // no look before
