@@ -10,13 +10,11 @@ void RunningRequests::ended(const Tracked& request, bool answered) {
   ++(answered || request.waited < kDoubtfulAfter ? counts.answers : counts.given_up);
 }
 
-RunningRequests::Tracked RunningRequests::follow(const ServerConnection& connection,
-                                                 core::Time now) {
+RunningRequests::Tracked RunningRequests::follow(const ServerConnection& connection) {
   const io::TcpConnection& tcp = connection.tcp;
   auto known = tracked_.extract(tcp.inode);
-  Tracked request = known.empty()
-                        ? Tracked{.id = ++ids_, .server = connection.server, .first_seen = now}
-                        : std::move(known.mapped());
+  Tracked request = known.empty() ? Tracked{.id = ++ids_, .server = connection.server}
+                                  : std::move(known.mapped());
   const bool waits = tcp.received == 0 || tcp.since_sent < tcp.since_received;
   const bool sent_again = request.responding
                               ? waits || tcp.sent > request.sent
@@ -32,22 +30,20 @@ RunningRequests::Tracked RunningRequests::follow(const ServerConnection& connect
   request.sent = tcp.sent;
   request.received = tcp.received;
   request.responding = !waits || request.tunnel;
-  request.waited = tcp.measured ? tcp.since_sent : now - request.first_seen;
-  const bool streams = tcp.measured && tcp.since_received < kQuietAfter;
-  const bool runs = waits || !connection.may_be_idle || streams;
+  request.waited = tcp.since_sent;
+  const bool runs = waits || !connection.may_be_idle || tcp.since_received < kQuietAfter;
   // A response that has gone quiet did begin, but may have stalled. So it is no sign of life.
-  if (!runs && request.runs && tcp.measured) ++counts_[request.server].given_up;
+  if (!runs && request.runs) ++counts_[request.server].given_up;
   if (!runs) ended(request, true);
   request.runs = runs;
   return request;
 }
 
-void RunningRequests::take(const std::vector<ServerConnection>& connections, Survey& survey,
-                           core::Time now) {
+void RunningRequests::take(const std::vector<ServerConnection>& connections, Survey& survey) {
   std::map<std::uint64_t, Tracked> next;
   core::RequestsLook list;
   for (const ServerConnection& connection : connections) {
-    const Tracked& request = next[connection.tcp.inode] = follow(connection, now);
+    const Tracked& request = next[connection.tcp.inode] = follow(connection);
     core::ServerLook& server = survey.servers.at(connection.server);
     if (!request.runs) {
       server.may_run = true;
@@ -55,7 +51,7 @@ void RunningRequests::take(const std::vector<ServerConnection>& connections, Sur
     }
     ++server.running;
     const bool paced = request.tunnel || connection.tcp.unread > 0 ||
-                       ((connection.may_be_idle || !connection.tcp.measured) && request.responding);
+                       (connection.may_be_idle && request.responding);
     list.running.push_back({.id = request.id,
                             .server = connection.server,
                             .answered = request.received - request.received_before,

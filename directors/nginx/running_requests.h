@@ -4,9 +4,6 @@
 // Without `keepalive` each connection is one request. With it, a connection that has received last
 // may be idle or a stream that pauses, and then a request only may run there. A retiring worker
 // closes its idle connections, so after a reload the count is exact for a server that is down.
-//
-// In a container's network the kernel shows only whether a response has begun. Its pauses are then
-// not judged, and a connection that may be idle counts only until its first byte.
 #pragma once
 
 #include <cstdint>
@@ -34,7 +31,7 @@ class RunningRequests {
   static constexpr core::Duration kDoubtfulAfter = std::chrono::seconds(1);
 
   /// Sets `running`, `may_run`, `counts` and `requests` of the survey.
-  void take(const std::vector<ServerConnection>& connections, Survey& survey, core::Time now);
+  void take(const std::vector<ServerConnection>& connections, Survey& survey);
 
  private:
   struct Tracked {
@@ -43,14 +40,13 @@ class RunningRequests {
     std::uint64_t sent = 0;
     std::uint64_t received = 0;
     std::uint64_t received_before = 0;  // its request began
-    core::Time first_seen;
     core::Duration waited{0};
     bool responding = false;
     bool tunnel = false;  // the client has sent more after the response began
     bool runs = false;
   };
 
-  Tracked follow(const ServerConnection& connection, core::Time now);
+  Tracked follow(const ServerConnection& connection);
   void ended(const Tracked& request, bool answered);
 
   std::map<std::uint64_t, Tracked> tracked_;  // by inode

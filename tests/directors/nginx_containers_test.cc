@@ -8,7 +8,6 @@
 #include "directors/files/server_addresses.h"
 #include "directors/files/side_files.h"
 #include "directors/nginx/advice.h"
-#include "directors/nginx/running_requests.h"
 #include "directors/nginx/upstream_file.h"
 
 namespace fettle::directors::nginx_containers_test {
@@ -170,25 +169,6 @@ TEST(ServerAddresses, AnAddressBelongsToTheContainerThatHasItNow) {
   EXPECT_EQ(owner({}, {}, 1), "a:80") << "its last requests are logged after its end";
   EXPECT_EQ(owner({}, runs, 2), "b:80");
   EXPECT_EQ(owner({}, {}, 60), "");
-}
-
-TEST(ContainerConnections, OnlyTheWaitForTheFirstByteIsJudged) {
-  const auto poll = [](const std::string& ack_delay) {
-    const auto tcp = io::parse_tcp_line(
-        "   1: 050012AC:B3F6 020012AC:1F90 01 00000000:00000000 00:00000000 00000000   101        "
-        "0 4711 1 0000000000000000 20 " +
-        ack_delay + " 0 10 -1");
-    EXPECT_EQ(tcp.value().inode, 4711U);
-    EXPECT_TRUE(tcp.value().remote.ends_with(":8080"));
-    Survey survey;
-    survey.servers["a"];
-    nginx::RunningRequests().take({{.tcp = tcp.value(), .server = "a"}}, survey, {});
-    EXPECT_EQ(survey.servers.at("a").running, 1U);
-    return survey.requests.value().running.at(0);
-  };
-  EXPECT_FALSE(poll("0").client_paced);
-  EXPECT_TRUE(poll("4").client_paced);
-  EXPECT_FALSE(io::parse_tcp_line("  sl  local_address rem_address   st tx_queue rx_queue"));
 }
 
 TEST(NginxRoutes, AVariableMayNameTheUpstreamUnlessItsValuesRuleThatOut) {

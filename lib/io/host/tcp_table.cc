@@ -1,23 +1,22 @@
 #include "io/host/tcp_table.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
 #include <netinet/tcp.h>
+#include <sched.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstring>
-#include <ranges>
+#include <filesystem>
 #include <string_view>
-#include <vector>
+#include <thread>
 
 #include "io/loop/descriptor.h"
-#include "io/loop/files.h"
 
 namespace fettle::io {
 namespace {
@@ -35,33 +34,15 @@ std::string_view after_padded(std::string_view bytes, std::size_t length) {
   return bytes.substr(std::min((length + 3) / 4 * 4, bytes.size()));
 }
 
-constexpr std::uint32_t kOpenTcpStates =
-    (1U << TCP_ESTABLISHED) | (1U << TCP_SYN_SENT) | (1U << TCP_CLOSE_WAIT) | (1U << TCP_LISTEN);
-
-std::string tcp_peer_text(int family, const void* address, std::uint64_t port) {
-  std::array<char, INET6_ADDRSTRLEN> text{};
-  inet_ntop(family, address, text.data(), text.size());
-  const std::string host = text.data();
-  return (family == AF_INET6 ? "[" + host + "]:" : host + ":") + std::to_string(port);
-}
-
-/// 0 if it is none.
-std::uint64_t tcp_table_number(std::string_view digits, int base = 16) {
-  std::uint64_t number = 0;
-  std::from_chars(digits.begin(), digits.end(), number, base);
-  return number;
-}
-
-std::uint64_t hex_after_colon(std::string_view field) {
-  return tcp_table_number(field.substr(field.find(':') + 1));
-}
-
 TcpConnection connection_in(std::string_view body) {
   const auto socket = value_at<inet_diag_msg>(body, 0);
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  inet_ntop(socket.idiag_family, &socket.id.idiag_dst, text.data(), text.size());
+  const std::string host = text.data();
   TcpConnection one;
   one.inode = socket.idiag_inode;
-  one.remote =
-      tcp_peer_text(socket.idiag_family, &socket.id.idiag_dst, ntohs(socket.id.idiag_dport));
+  one.remote = (socket.idiag_family == AF_INET6 ? "[" + host + "]:" : host + ":") +
+               std::to_string(ntohs(socket.id.idiag_dport));
   one.local_port = ntohs(socket.id.idiag_sport);
   one.listens = socket.idiag_state == TCP_LISTEN;
   one.unread = socket.idiag_rqueue;
@@ -82,9 +63,32 @@ TcpConnection connection_in(std::string_view body) {
   return one;
 }
 
-Status visit_family(std::uint8_t family, const std::function<void(const TcpConnection&)>& take) {
-  const Descriptor kernel(socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG));
-  if (kernel.get() < 0) return system_error("open the kernel's table of sockets");
+Result<int> open_tcp_table() {
+  const int kernel = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+  if (kernel < 0) return system_error("open the kernel's table of sockets");
+  return kernel;
+}
+
+/// A socket stays in the namespace in which it was made, so a thread enters that only to make it.
+Result<int> open_tcp_table_of(int pid) {
+  const std::string path = "/proc/" + std::to_string(pid) + "/ns/net";
+  std::error_code unknown;
+  if (pid == 0 || std::filesystem::equivalent(path, "/proc/self/ns/net", unknown)) {
+    return open_tcp_table();
+  }
+  const Descriptor network(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (network.get() < 0) return system_error("open " + path);
+  Result<int> kernel;
+  std::thread([&] {
+    kernel = setns(network.get(), CLONE_NEWNET) == 0
+                 ? open_tcp_table()
+                 : system_error("enter the container's network to count its requests");
+  }).join();
+  return kernel;
+}
+
+Status visit_family(const Descriptor& kernel, std::uint8_t family,
+                    const std::function<void(const TcpConnection&)>& take) {
   struct {
     nlmsghdr header;
     inet_diag_req_v2 body;
@@ -95,7 +99,8 @@ Status visit_family(std::uint8_t family, const std::function<void(const TcpConne
   request.body.sdiag_family = family;
   request.body.sdiag_protocol = IPPROTO_TCP;
   request.body.idiag_ext = 1U << (INET_DIAG_INFO - 1U);
-  request.body.idiag_states = kOpenTcpStates;
+  request.body.idiag_states =
+      (1U << TCP_ESTABLISHED) | (1U << TCP_SYN_SENT) | (1U << TCP_CLOSE_WAIT) | (1U << TCP_LISTEN);
   if (send(kernel.get(), &request, sizeof(request), 0) < 0) return system_error("ask for sockets");
   constexpr std::size_t kDatagramMax = 32768;
   std::string buffer(kDatagramMax, '\0');
@@ -119,59 +124,11 @@ Status visit_family(std::uint8_t family, const std::function<void(const TcpConne
 
 }  // namespace
 
-Status visit_tcp_connections(const std::function<void(const TcpConnection&)>& take) {
-  FETTLE_CHECK(visit_family(AF_INET, take));
-  return visit_family(AF_INET6, take);
-}
-
-std::optional<TcpConnection> parse_tcp_line(std::string_view line) {
-  constexpr std::size_t kLocal = 1, kRemote = 2, kState = 3, kQueues = 4, kInode = 9,
-                        kAckDelay = 13;
-  constexpr std::size_t kWordDigits = 8;
-  std::vector<std::string_view> fields;
-  for (const auto field : std::views::split(line, ' ')) {
-    if (!field.empty()) fields.emplace_back(field);
-  }
-  if (fields.size() <= kAckDelay) return std::nullopt;
-  const std::uint64_t state = tcp_table_number(fields.at(kState));
-  if (state > TCP_CLOSING || ((kOpenTcpStates >> state) & 1U) == 0) return std::nullopt;
-  // An address is printed as words in this machine's byte order.
-  const std::string_view host = fields.at(kRemote).substr(0, fields.at(kRemote).find(':'));
-  std::array<std::uint32_t, 4> words{};
-  for (std::size_t i = 0; i < words.size() && i * kWordDigits < host.size(); ++i) {
-    words.at(i) =
-        static_cast<std::uint32_t>(tcp_table_number(host.substr(i * kWordDigits, kWordDigits)));
-  }
-  TcpConnection one;
-  one.measured = false;
-  one.inode = tcp_table_number(fields.at(kInode), 10);
-  one.remote = tcp_peer_text(host.size() > kWordDigits ? AF_INET6 : AF_INET, words.data(),
-                             hex_after_colon(fields.at(kRemote)));
-  one.local_port = static_cast<std::uint16_t>(hex_after_colon(fields.at(kLocal)));
-  one.listens = state == TCP_LISTEN;
-  one.unread = hex_after_colon(fields.at(kQueues));
-  // The kernel sets the timeout of delayed acknowledgements with the first data that it receives.
-  one.received = fields.at(kAckDelay) == "0" ? 0 : 1;
-  return one;
-}
-
-Status visit_tcp_connections_of(int pid, const std::function<void(const TcpConnection&)>& take) {
-  constexpr std::size_t kTableBytesMax = std::size_t{64} * 1024 * 1024;
-  const std::string process = "/proc/" + std::to_string(pid);
-  struct stat theirs{};
-  struct stat ours{};
-  if (stat((process + "/ns/net").c_str(), &theirs) != 0 || stat("/proc/self/ns/net", &ours) != 0) {
-    return system_error("read the network namespace of process " + std::to_string(pid));
-  }
-  if (theirs.st_ino == ours.st_ino) return visit_tcp_connections(take);
-  FETTLE_TRY(std::string table, read_file(process + "/net/tcp", kTableBytesMax));
-  const auto more = read_file(process + "/net/tcp6", kTableBytesMax);
-  if (!more && more.error().code != Code::NotFound) return std::unexpected(more.error());
-  table += more.value_or("");
-  for (const auto line : std::views::split(table, '\n')) {
-    if (const auto one = parse_tcp_line(std::string_view(line))) take(*one);
-  }
-  return {};
+Status visit_tcp_connections(int pid, const std::function<void(const TcpConnection&)>& take) {
+  FETTLE_TRY(const int opened, open_tcp_table_of(pid));
+  const Descriptor kernel(opened);
+  FETTLE_CHECK(visit_family(kernel, AF_INET, take));
+  return visit_family(kernel, AF_INET6, take);
 }
 
 }  // namespace fettle::io
