@@ -27,7 +27,9 @@ FETTLE_KIND(director, .name = "director",
                          .max = 3'600'000'000'000,
                          .doc = "no shorter pause of its requests diverts a node; default: 500ms"}},
             .from = From::Director, .fault_class = FaultClass::Quality,
-            .affects = Affects::Degraded)
+            .affects = Affects::Degraded,
+            .readings = {{"waited", ValueType::Span,
+                          "how long users' requests have stood still, if they do"}})
 FETTLE_KIND(tcp, .name = "tcp", .doc = "open and close a connection to the node",
             .fault_class = FaultClass::Reachability, .affects = Affects::Down)
 FETTLE_KIND(grpc, .name = "grpc", .doc = "call gRPC's standard health check; SERVING passes",
@@ -144,6 +146,7 @@ FETTLE_KIND(process, .name = "process",
                          {"processes", ValueType::Number, "processes of the unit or container"},
                          {"memory", ValueType::Number, "the sum of their resident bytes"},
                          {"idle", ValueType::Span, "time since they last used CPU, GPU or disk"},
+                         {"waited", ValueType::Span, "the part of `idle` in which work has waited"},
                          {"preparing", ValueType::Flag,
                           "work waits while they compile kernels or load from disk"}})
 FETTLE_KIND(system, .name = "system",

@@ -123,6 +123,7 @@ class ProcessProbe final : public Probe {
       if (part->unit() == first_unit_ && usage.pids.size() > 1) sample.front_cpu = usage.main_cpu;
       sample.disk_reads += usage.disk_reads;
       sample.stopped = sample.stopped || usage.stopped;
+      sample.is_engine = sample.is_engine || usage.has_engine;
       sample.compiles = sample.compiles || usage.compiles;
       memory_bytes_ += usage.memory_bytes;
       if (!usage.details) continue;
@@ -136,6 +137,7 @@ class ProcessProbe final : public Probe {
     const bool gpu_rests = gpu_use_ == GpuUse::Idle || (gpu_use_ == GpuUse::NoGpu && !nvidia);
     if (whole && gpu_rests) sample.gpu = core::ProcessSample::Gpu::IdleOrNone;
     if (gpu_use_ == GpuUse::Busy) sample.gpu = core::ProcessSample::Gpu::Busy;
+    sample.is_engine = sample.is_engine || gpu_use_ == GpuUse::Idle;
     add_work(sample);
     if (idle_.take(sample) && context_.send_canary) context_.send_canary(node_.name());
     preparation_.take(sample, idle_.has_work());
@@ -195,6 +197,7 @@ class ProcessProbe final : public Probe {
                      {"processes", static_cast<double>(processes_->pids().size())},
                      {"memory", static_cast<double>(memory_bytes_)},
                      {"idle", std::chrono::floor<std::chrono::seconds>(idle_.idle_for())},
+                     {core::kWaited, std::chrono::floor<std::chrono::seconds>(idle_.waited())},
                      {core::kPreparing, preparation_.explains_waiting()},
                      {"gpu", std::string(gpu_use_ == GpuUse::NoGpu  ? "none"
                                          : gpu_use_ == GpuUse::Busy ? "busy"

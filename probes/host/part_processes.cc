@@ -153,7 +153,7 @@ void PartProcesses::open(const Main& main) {
       };
     }
     const auto process = std::make_shared<io::MainProcess>(*std::move(opened));
-    const io::ProcessGroup group(main.pid, main.group);
+    const io::ProcessGroup group(main.pid, main.group, container);
     return [this, main, process, group, usage = group.read(false)] {
       watch(main, process, group, usage);
     };

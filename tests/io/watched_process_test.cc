@@ -132,17 +132,34 @@ step()
 unknown = os.open('/dev/stdin', os.O_PATH | os.O_NOFOLLOW)
 step())");
   ASSERT_TRUE(script.at_step());
-  const ProcessGroup group(script.pid(), "no-such.service");
+  const ProcessGroup group(script.pid(), "no-such.service", /*is_container=*/false);
   const GroupUsage usage = group.read(/*with_details=*/true);
   EXPECT_EQ(usage.pids.size(), 2U);
   EXPECT_GE(usage.cpu, milliseconds(50));
   EXPECT_GT(usage.memory_bytes, 1'000'000U);
   EXPECT_TRUE(usage.stopped);
+  EXPECT_FALSE(usage.has_engine);
   EXPECT_FALSE(usage.details.value().other_device);
   EXPECT_FALSE(group.read(false).details.has_value());
   script.next();
   ASSERT_TRUE(script.at_step());
   EXPECT_TRUE(group.read(true).details.value().other_device);
+}
+
+TEST(ProcessGroup, AnEngineIsKnownByTheNameOfItsProcess) {
+  const Script script("ctypes.CDLL(None).prctl(15, b'VLLM::EngineCore')\nstep()");
+  ASSERT_TRUE(script.at_step());
+  EXPECT_TRUE(ProcessGroup(script.pid(), "no-such-id", true).read(false).has_engine);
+}
+
+TEST(ProcessGroup, AHealthCheckIsNoPartOfAContainerButAnEngineFromExecIs) {
+  constexpr std::uint64_t kMiB = 1U << 20U;
+  constexpr pid_t kShim = 9;
+  const std::map<pid_t, GroupMember> members{
+      {10, {kShim, kMiB}}, {11, {10, kMiB}},       // the first process, and its child
+      {20, {kShim, kMiB}}, {21, {20, 12 * kMiB}},  // sh -c curl
+      {30, {kShim, kMiB}}, {31, {30, 900 * kMiB}}, {32, {31, kMiB}}};  // sh, an engine, a compiler
+  EXPECT_EQ(visitors_among(members, 10), (std::vector<pid_t>{20, 21}));
 }
 
 }  // namespace

@@ -18,6 +18,9 @@ inline constexpr const char* kAsleep = "asleep";
 inline constexpr const char* kGiven = "given";
 /// Of the probe `process`: Findings::preparing.
 inline constexpr const char* kPreparing = "preparing";
+/// Of the probes `process` and `director`: for how long work has waited in vain. The fault that
+/// they report began that much earlier.
+inline constexpr const char* kWaited = "waited";
 
 /// Nothing: the sample is of another probe, or the engine has no such number.
 inline std::optional<double> engine_reading(const Sample& sample, const char* name) {

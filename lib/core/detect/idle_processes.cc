@@ -29,7 +29,7 @@ bool IdleProcesses::take(const ProcessSample& sample) {
   track_since(work_since_, work, sample.at);
   if (work) worked_at_ = sample.at;
 
-  const bool computes = (seen_busy_ && sample.port_open) || sample.stopped;
+  const bool computes = ((sample.is_engine || seen_busy_) && sample.port_open) || sample.stopped;
   const bool idle =
       computes && idle_for() >= kIdleFor && sample.gpu == ProcessSample::Gpu::IdleOrNone;
   hung_ = idle && (hung_ ? sample.at - worked_at_ < kEndsWithoutWork

@@ -3,9 +3,10 @@
 // nothing: a wedged GPU kernel spins. Pure; it has no clock.
 //
 // The watched processes may be a wrapper or a proxy, which is idle while the engine works. So they
-// must have been seen busy after their start-up, or one of them must be stopped.
+// must be known as an engine, or have been seen busy after their start-up, or one must be stopped.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 
@@ -25,6 +26,7 @@ struct ProcessSample {
   bool compiles = false;  // a process is a compiler
   Gpu gpu = Gpu::Unknown;
   bool stopped = false;    // one of the processes
+  bool is_engine = false;  // one is an engine's own program, or holds a GPU
   bool port_open = false;  // it has accepted a connection since the start
 
   bool canary_waits = false;   // this member's own
@@ -38,8 +40,8 @@ class IdleProcesses {
  public:
   static constexpr Duration kIdleFor = std::chrono::seconds(20);
   static constexpr Duration kWorkFor = std::chrono::seconds(10);
-  /// The CPU time within kIdleFor that still is idle.
-  static constexpr Duration kIdleCpu = std::chrono::milliseconds(100);
+  /// The CPU time within kIdleFor that still is idle. A hung llama.cpp takes 70 ms for the probes.
+  static constexpr Duration kIdleCpu = std::chrono::milliseconds(250);
   /// A front process may use this much more, to respond to probes. vLLM's takes about 10 ms for
   /// each, and is asked several times a second while it is suspected.
   static constexpr Duration kFrontCpu = std::chrono::seconds(1);
@@ -71,6 +73,10 @@ class IdleProcesses {
   /// Whether the next samples need `waits_for_disk` and a known `gpu`, which cost more to read.
   [[nodiscard]] bool needs_details() const { return hung_ || suspect_since_ != kNever; }
   [[nodiscard]] Duration idle_for() const { return last_.at - idle_since_; }
+  /// For how long work has waited at idle processes.
+  [[nodiscard]] Duration waited() const {
+    return has_work() ? std::min(idle_for(), last_.at - work_since_) : Duration{0};
+  }
   /// Between the last two samples.
   [[nodiscard]] double cores() const { return cores_; }
 

@@ -7,6 +7,7 @@
 #include <array>
 #include <charconv>
 #include <csignal>
+#include <map>
 #include <ranges>
 #include <string_view>
 
@@ -33,6 +34,11 @@ constexpr std::array<std::string_view, 11> kPlainDevices{"null",    "zero", "ful
 constexpr std::array<std::string_view, 16> kCompilers{
     "ninja", "nvcc",    "cicc", "ptxas", "cudafe++", "fatbinary", "nvlink",  "hipcc",
     "cc1",   "cc1plus", "gcc",  "g++",   "c++",      "clang",     "clang++", "neuronx-cc"};
+/// The processes in which engines compute, as /proc names them: in at most 15 characters.
+constexpr std::array<std::string_view, 3> kEnginePrograms{"llama-server", "VLLM::EngineCor",
+                                                          "sglang::schedul"};
+/// An engine that was started by `docker exec` has more memory than this, and a health check less.
+constexpr std::uint64_t kVisitorBytesMax = std::uint64_t{64} << 20U;
 
 std::uint64_t leading_number(std::string_view text) {
   std::uint64_t number = 0;
@@ -50,6 +56,8 @@ struct TaskStat {
   char state = '?';
   bool dying = false;
   bool is_compiler = false;
+  bool is_engine = false;
+  pid_t parent = 0;
   std::uint64_t major_faults = 0;
   std::uint64_t cpu_ticks = 0;
   std::uint64_t threads = 0;
@@ -87,6 +95,8 @@ Result<TaskStat> read_stat(const Descriptor& file) {
       .state = text[name_end + 2],
       .dying = (field(9) & (kExiting | kSignaled)) != 0 || (field(31) & kKillPending) != 0,
       .is_compiler = std::ranges::count(kCompilers, name) > 0,
+      .is_engine = std::ranges::count(kEnginePrograms, name) > 0,
+      .parent = static_cast<pid_t>(field(4)),
       .major_faults = field(12),
       .cpu_ticks = field(14) + field(15) + field(16) + field(17),
       .threads = field(20),
@@ -201,7 +211,37 @@ void add_details(pid_t pid, GroupUsage::Details& details) {
   }
 }
 
+std::uint64_t resident_bytes(const TaskStat& stat) {
+  return stat.pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
+void drop_visitors(std::map<pid_t, TaskStat>& stats, pid_t main) {
+  std::map<pid_t, GroupMember> members;
+  for (const auto& [pid, stat] : stats) members[pid] = {stat.parent, resident_bytes(stat)};
+  for (const pid_t pid : visitors_among(members, main)) stats.erase(pid);
+}
+
 }  // namespace
+
+std::vector<pid_t> visitors_among(const std::map<pid_t, GroupMember>& members, pid_t main) {
+  std::map<pid_t, pid_t> roots;
+  std::map<pid_t, std::uint64_t> bytes;  // by root
+  for (const auto& [pid, member] : members) {
+    pid_t root = pid;
+    // The parents were not read at one moment, so they may form a circle.
+    for (std::size_t steps = 0; steps < members.size() && root != main; ++steps) {
+      if (!members.contains(members.at(root).parent)) break;
+      root = members.at(root).parent;
+    }
+    roots[pid] = root;
+    bytes[root] += member.memory_bytes;
+  }
+  std::vector<pid_t> visitors;
+  for (const auto& [pid, root] : roots) {
+    if (root != main && bytes.at(root) <= kVisitorBytesMax) visitors.push_back(pid);
+  }
+  return visitors;
+}
 
 std::optional<MainProcess> MainProcess::open(pid_t pid) {
   MainProcess process;
@@ -246,7 +286,8 @@ MainProcess::Life MainProcess::poll() {
   return life_;
 }
 
-ProcessGroup::ProcessGroup(pid_t main, const std::string& name) : main_(main) {
+ProcessGroup::ProcessGroup(pid_t main, const std::string& name, bool is_container)
+    : main_(main), is_container_(is_container) {
   const std::string lines =
       read_file(proc_folder(main) + "/cgroup", kProcFileBytesMax).value_or("");
   for (const std::string_view line : split_at(lines, '\n')) {  // number:controllers:path
@@ -269,20 +310,23 @@ GroupUsage ProcessGroup::read(bool with_details) const {
   pids.erase(std::ranges::unique(pids).begin(), pids.end());
   GroupUsage usage;
   if (with_details) usage.details = GroupUsage::Details{};
+  std::map<pid_t, TaskStat> stats;
   for (const pid_t pid : pids) {
     const auto stat = read_stat(AT_FDCWD, proc_folder(pid) + "/stat");
-    if (!stat) {
-      if (stat.error().code != Code::NotFound) with_details = false;
-      continue;
-    }
+    if (stat) stats.emplace(pid, *stat);
+    if (!stat && stat.error().code != Code::NotFound) with_details = false;
+  }
+  if (is_container_) drop_visitors(stats, main_);
+  for (const auto& [pid, stat] : stats) {
     usage.pids.push_back(pid);
-    usage.cpu += from_ticks(stat->cpu_ticks);
-    if (pid == main_) usage.main_cpu = from_ticks(stat->cpu_ticks);
-    usage.disk_reads += stat->major_faults + bytes_read_from_disk(pid);
-    usage.memory_bytes += stat->pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
-    usage.stopped = usage.stopped || stat->state == 'T';
-    usage.compiles = usage.compiles || (stat->is_compiler && stat->state != 'Z');
-    if (with_details && (stat->state != 'Z' || stat->threads > 1)) add_details(pid, *usage.details);
+    usage.cpu += from_ticks(stat.cpu_ticks);
+    if (pid == main_) usage.main_cpu = from_ticks(stat.cpu_ticks);
+    usage.disk_reads += stat.major_faults + bytes_read_from_disk(pid);
+    usage.memory_bytes += resident_bytes(stat);
+    usage.stopped = usage.stopped || stat.state == 'T';
+    usage.has_engine = usage.has_engine || (stat.is_engine && stat.state != 'Z');
+    usage.compiles = usage.compiles || (stat.is_compiler && stat.state != 'Z');
+    if (with_details && (stat.state != 'Z' || stat.threads > 1)) add_details(pid, *usage.details);
   }
   // A process that was left out may be the one that works.
   if (!with_details || pids.size() == kUnitProcessesMax) usage.details.reset();

@@ -5,6 +5,7 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -60,21 +61,32 @@ struct GroupUsage {
   core::Duration main_cpu{0};    // the part of the main process
   std::uint64_t disk_reads = 0;  // a sum that changes with each read from disk and major fault
   std::uint64_t memory_bytes = 0;
-  bool stopped = false;   // a process is in state T
-  bool compiles = false;  // a process is a compiler or a build tool
+  bool stopped = false;     // a process is in state T
+  bool compiles = false;    // a process is a compiler or a build tool
+  bool has_engine = false;  // a process is one in which a known inference engine computes
   std::optional<Details> details;
 };
+
+struct GroupMember {
+  pid_t parent = 0;
+  std::uint64_t memory_bytes = 0;
+};
+/// The processes of a container that say nothing of its engine, such as a health check or an
+/// operator's shell: each tree that was started from outside, and is too small to be an engine.
+std::vector<pid_t> visitors_among(const std::map<pid_t, GroupMember>& members, pid_t main);
 
 /// The processes of the control group that is named after a unit or a container's ID. Where there
 /// is no such group: the main process and its descendants. At most kUnitProcessesMax.
 class ProcessGroup {
  public:
-  ProcessGroup(pid_t main, const std::string& name);
+  /// A container's visitors are left out.
+  ProcessGroup(pid_t main, const std::string& name, bool is_container);
 
   [[nodiscard]] GroupUsage read(bool with_details) const;
 
  private:
   pid_t main_;
+  bool is_container_;
   std::string folder_;  // of the control group; empty: there is none
 };
 

@@ -173,7 +173,7 @@ TEST(IdleProcesses, TheWorkMustLastTenSecondsWithoutABreak) {
 
 TEST(IdleProcesses, AnyUseOrAnyDoubtIsNoProof) {
   using Change = void (*)(ProcessSample&);
-  const std::vector<Change> changes{[](ProcessSample& s) { s.cpu += milliseconds(9); },
+  const std::vector<Change> changes{[](ProcessSample& s) { s.cpu += milliseconds(15); },
                                     [](ProcessSample& s) { s.cpu -= milliseconds(9); },
                                     [](ProcessSample& s) { s.gpu = Gpu::Busy; },
                                     [](ProcessSample& s) { s.gpu = Gpu::Unknown; },
@@ -201,6 +201,18 @@ TEST(IdleProcesses, AWrapperProvesNothingUnlessAProcessIsStopped) {
   EXPECT_EQ(wrapper.run(300), 0);
   wrapper.now.stopped = true;
   EXPECT_EQ(wrapper.run(5), 1);
+}
+
+TEST(IdleProcesses, AKnownEngineNeedNotHaveBeenSeenBusy) {
+  for (const bool is_engine : {false, true}) {
+    Engine small(milliseconds(20));
+    small.now.is_engine = is_engine;
+    small.run(60, milliseconds(20));
+    small.now.canary_waits = true;
+    small.run(25, milliseconds(7));  // twice what llama.cpp takes for the probes
+    EXPECT_EQ(small.rule.is_hung(), is_engine);
+    EXPECT_EQ(small.rule.waited(), seconds(24));
+  }
 }
 
 TEST(IdleProcesses, AStartUpBehindAnOpenPortDoesNotShowThatTheyCompute) {
