@@ -286,6 +286,11 @@ void print_drills(const ordered_json& answer) {
   }
 }
 
+const char* recovery_word(const ordered_json& report) {
+  const bool repaired = report["fault"] == "unit.kill" || report["fault"] == "unit.freeze";
+  return repaired ? "healed" : "healthy again";
+}
+
 void print_report(const ordered_json& report) {
   const std::string why = cell(report["reason"]);
   line(bold(cell(report["drill"])) + " " + coloured(cell(report["state"])) + ": " +
@@ -298,7 +303,7 @@ void print_report(const ordered_json& report) {
   after("detected", "detected_ms");
   if (report["found"] != "") line("  as: " + cell(report["found"]));
   after("out of traffic", "out_ms");
-  after("healed", "healed_ms");
+  after(recovery_word(report), "healed_ms");
   line("  requests lost: " + cell(report["requests_lost"]) + ", pages: " + cell(report["pages"]));
   for (const ordered_json& missed : report["missed"]) line("  NOT AS EXPECTED: " + cell(missed));
 }

@@ -25,6 +25,8 @@ void print_foreseen(const ordered_json& foreseen);
 void print_rollouts(const ordered_json& answer);
 void print_drills(const ordered_json& answer);
 void print_revisions(const ordered_json& answer);
+/// What a report's `healed_ms` is called. Fettle heals no fault that only the drill can end.
+const char* recovery_word(const ordered_json& report);
 /// One drill that has begun.
 void print_report(const ordered_json& report);
 void print_silences(const ordered_json& answer);

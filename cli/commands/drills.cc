@@ -16,7 +16,7 @@ std::string stand_of(const ordered_json& report) {
                                  : std::string(", ") + what + " after " + cell(report[key]) + " ms";
   };
   return cell(report["state"]) + after("detected", "detected_ms") +
-         after("out of traffic", "out_ms") + after("healed", "healed_ms");
+         after("out of traffic", "out_ms") + after(recovery_word(report), "healed_ms");
 }
 
 /// Tells each change on stderr, until it is over. Exit code 1: it did not pass.

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/health/standing.h"
+#include "core/repair/run_history.h"
 #include "core/repair/run_steps.h"
 
 namespace fettle::core {
@@ -34,7 +35,29 @@ void compare(const char* what, std::int64_t most, std::uint64_t found,
                    std::to_string(most));
 }
 
+/// A step that repairs the node has begun, and has not failed.
+bool has_repair_begun(const State& state, const Drill& drill) {
+  if (!drill.incident || !state.incidents.contains(*drill.incident)) return false;
+  const auto ends_it = [&](const StepProgress& step) {
+    const bool acts = step.state == StepState::Running || step.state == StepState::Succeeded;
+    return step.means.destructive && step.node == drill.node && acts;
+  };
+  return newest_run(state, state.incidents.at(*drill.incident), [&](const Run& run) {
+           return run.mode != Mode::Observe && std::ranges::any_of(run.steps, ends_it);
+         }) != nullptr;
+}
+
 }  // namespace
+
+bool is_unrepaired(const State& state, const Drill& drill) {
+  const DrillScore& score = drill.score;
+  if (!score.detected_ms) return false;
+  if (drill.spec.fault == Fault::Kill) return !score.healed_ms;
+  if (drill.spec.fault != Fault::Freeze || state.level < kGateNoDeadEnd) return false;
+  // While the group is away, the host's own timer ends the fault.
+  const bool in_time = score.healed_ms && *score.healed_ms < to_ms(drill.spec.lasts);
+  return !in_time && !has_repair_begun(state, drill);
+}
 
 bool is_well_again(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
@@ -56,7 +79,10 @@ void take_score(State& state, Drill& drill) {
       score.out_ms = since_began(drill, *incident.isolated_at);
     }
     score.healed_ms.reset();  // it may have been well for a moment only
-    if (incident.resolved_at) score.healed_ms = since_began(drill, *incident.resolved_at);
+    const bool by_drill = score.helped && state.level >= kGateNoDeadEnd;
+    if (incident.resolved_at && !by_drill) {
+      score.healed_ms = since_began(drill, *incident.resolved_at);
+    }
     score.requests_lost = incident.lost.all();
     const auto page = incident.page ? state.incidents.find(*incident.page) : state.incidents.end();
     if (page != state.incidents.end()) score.pages = std::max(score.pages, page->second.alarms);
@@ -82,7 +108,12 @@ std::vector<std::string> what_was_missed(const Drill& drill) {
   } else if (!score.detected_ms && !FETTLE_MUTANT(core_unseen_drill_passes)) {
     missed.emplace_back("nobody saw the fault");
   }
-  if (score.helped) missed.push_back("nobody but the drill started " + drill.node + " again");
+  if (score.helped && drill.spec.fault == Fault::Freeze) {
+    missed.push_back("nothing restarted " + drill.node + " within " + to_string(drill.spec.lasts) +
+                     " (`lasts`), so the drill ended the hang itself");
+  } else if (score.helped) {
+    missed.push_back("nobody but the drill started " + drill.node + " again");
+  }
   if (score.detected_ms) compare("detected", expect.detected, score.detected_ms, missed);
   compare("out of traffic", expect.out, score.out_ms, missed);
   compare("healed", expect.healed, score.healed_ms, missed);

@@ -11,6 +11,10 @@ namespace fettle::core {
 /// Keeps what is known by now of the fault and its end.
 void take_score(State& state, Drill& drill);
 
+/// As the drill ends its fault: a repair should have ended it, and none has. Nothing repairs a
+/// stopped unit, a firewall rule or load, so those faults are the drill's to end.
+bool is_unrepaired(const State& state, const Drill& drill);
+
 /// The node is healthy, and in traffic or a standby.
 bool is_well_again(const State& state, const std::string& node);
 

@@ -104,9 +104,7 @@ bool is_there(const State& state, const Drill& drill) {
 void end_fault(Applying& ap, Drill& drill, const std::string& why) {
   drill.state = DrillState::Ending;
   drill.reason = why;
-  const DrillScore& score = drill.score;
-  const bool sick = score.detected_ms && !score.healed_ms;
-  drill.score.helped = drill.spec.fault == Fault::Kill && sick;
+  drill.score.helped = is_unrepaired(ap.state, drill);
   drill.until = ap.state.now + start_period_of(*ap.service(drill.spec.service)) + kWellWithin;
   drill.again = ap.state.now + kCountedWithin;
   if (!why.empty()) tell(ap, drill, "drill.stopped", why);

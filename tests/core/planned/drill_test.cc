@@ -247,6 +247,46 @@ TEST_F(Drills, FailIfOnlyTheirOwnEndStartsAKilledNode) {
   EXPECT_EQ(drill().state, DrillState::Failed);
 }
 
+TEST_F(Drills, FailIfOnlyTheirOwnTimerEndsAHang) {
+  applies([](Spec& spec) { spec.drills[0].fault = Fault::Freeze; });
+  is_broken("a");
+  story.all_say("a", Verdict::Degraded, Outcome::Timeout);
+  story.pass(minutes(1));
+  host_has_done(kMend);
+  story.all_say("a", Verdict::Healthy);
+  story.pass(kCountedWithin);
+  EXPECT_EQ(drill().state, DrillState::Failed);
+  EXPECT_EQ(drill().score.healed_ms, std::nullopt);
+  EXPECT_EQ(drill().missed,
+            Names{"nothing restarted a within 1m (`lasts`), so the drill ended the hang itself"});
+}
+
+TEST_F(Drills, PassIfARestartEndedTheHangAndTheModelStillLoads) {
+  applies([](Spec& spec) { spec.drills[0].fault = Fault::Freeze; });
+  is_broken("a");
+  dies(story, "a");
+  host_has_done(kEvidence);
+  host_has_done(kRestartUnit);
+  story.pass(minutes(1));
+  host_has_done(kMend);
+  story.all_say("a", Verdict::Healthy);
+  is_done(story, kRestore, "a");
+  story.pass(kCountedWithin);
+  EXPECT_EQ(drill().state, DrillState::Passed);
+  EXPECT_EQ(drill().score.healed_ms, 60'000);
+}
+
+TEST_F(Drills, PassIfOnlyTheyCanEndTheFault) {
+  applies([](Spec& spec) { spec.drills[0].fault = Fault::Stop; });
+  is_broken("a");
+  story.all_say("a", Verdict::Degraded, Outcome::Timeout);
+  story.pass(minutes(1));
+  host_has_done(kMend);
+  story.all_say("a", Verdict::Healthy);
+  story.pass(kCountedWithin);
+  EXPECT_EQ(drill().state, DrillState::Passed);
+}
+
 TEST_F(Drills, EndAtOnceWhenAPersonNeedsTheService) {
   is_broken("a");
   story.tell(command::Freeze{.service = "chat", .length = hours(1), .by = "bob"});
