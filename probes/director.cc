@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "core/detect/engine_reading.h"
 #include "core/detect/requests/users_say.h"
 #include "io/loop/one_answer.h"
 #include "probes/probe.h"
@@ -13,7 +14,9 @@ namespace fettle::probes {
 namespace {
 
 Look seen(const core::UsersSay& users) {
-  return {users.outcome, beginning(users.why, kDetailBytesMax)};
+  Look look{users.outcome, beginning(users.why, kDetailBytesMax)};
+  if (users.waited > core::Duration{0}) look.readings[core::kWaited] = users.waited;
+  return look;
 }
 
 class DirectorProbe final : public Probe {

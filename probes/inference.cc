@@ -76,6 +76,7 @@ class InferenceProbe final : public Probe {
   InferenceProbe(const core::ProbeSpec& spec, const Target& target, ProbeContext& context)
       : spec_(question_of(spec, target)),
         root_(api_root_of(spec_.path)),
+        model_(target.model.id),
         revision_(revision_of(spec, target)),
         pace_(core::integer_option(spec.options, "every_requests", -1)),
         decides_(spec.affects == core::Affects::Down),
@@ -360,9 +361,20 @@ class InferenceProbe final : public Probe {
     if (search_) record().failed = node_.record().canary_in_doubt;
     // A node that only differs does not hang, so its idle model must be left to expire.
     if (look.agreement.differs) node_.record().canary_in_doubt = false;
+    if (look.outcome == Outcome::WrongModel) look.host.text = with_declared(look);
     look.pace = pace();
     chooser_.ollama().add_cpu_fallback(look);
     return look;
+  }
+
+  /// What the node serves, and what the spec names in its place.
+  std::string with_declared(const Look& look) const {
+    constexpr std::size_t kServedBytesMax = 100;
+    const std::string served = beginning(look.detail, kServedBytesMax);
+    if (look.readings.contains("revision")) {
+      return served + ", but `model.revision` is " + revision_.declared;
+    }
+    return model_.empty() ? look.detail : served + ", but `model.id` is " + model_;
   }
 
   std::uint32_t pace() const {
@@ -380,6 +392,7 @@ class InferenceProbe final : public Probe {
 
   Question spec_;
   ApiRoot root_;
+  std::string model_;  // `model.id`; empty: any
   Revision revision_;
   std::int64_t pace_;       // `every_requests`; -1: not set
   bool decides_;            // it can make the node down

@@ -27,7 +27,6 @@ void MetricsGate::pass(core::Duration timeout, Probe::Done done, Open open) {
     if (look.outcome == core::Outcome::Pass) {
       return open(model_.empty() ? "" : "model=" + url_part(model_) + "&autoload=false");
     }
-    if (look.outcome == core::Outcome::Refused) look.cause.obstacle = core::Obstacle::NoMetrics;
     if (look.outcome != core::Outcome::CannotProbe) look.outcome = core::Outcome::Nothing;
     done(std::move(look));
   };

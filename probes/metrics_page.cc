@@ -24,6 +24,8 @@ MetricsPage::MetricsPage(const Target& target, const core::Options& options, Wan
     : path_(core::text_option(options, "path")),
       wanted_(std::move(wanted)),
       unseen_(unseen),
+      has_own_port_(at_port(target, core::integer_option(options, "port", 0)).address !=
+                    target.address),
       asker_(at_port(target, core::integer_option(options, "port", 0)), context) {
   if (path_.empty()) path_ = "/metrics";
   asker_.set_on_body(
@@ -33,7 +35,8 @@ MetricsPage::MetricsPage(const Target& target, const core::Options& options, Wan
 void MetricsPage::look(core::Duration timeout, Probe::Done done, Judge judge) {
   const auto told = [this, unseen = unseen_, done = std::move(done)](Look look) {
     const bool seen = look.outcome == core::Outcome::Pass || look.outcome == core::Outcome::Nothing;
-    if (look.outcome == core::Outcome::Refused) look.cause.obstacle = core::Obstacle::NoMetrics;
+    const bool port_closed = has_own_port_ && look.outcome == core::Outcome::Refused;
+    if (port_closed) look.cause.obstacle = core::Obstacle::NoMetrics;
     if (!seen && look.outcome != core::Outcome::CannotProbe) look.outcome = unseen;
     if (look.outcome == core::Outcome::Pass && counters_) look.ranks = counters_->ranks();
     done(std::move(look));

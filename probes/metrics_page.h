@@ -37,6 +37,7 @@ class MetricsPage {
   std::string path_;
   Wanted wanted_;
   core::Outcome unseen_;
+  bool has_own_port_;  // the node's own port is not closed for lack of a flag
   std::optional<Counters> counters_;
   Asker asker_;
 };

@@ -39,10 +39,13 @@ void print_votes(const ordered_json& votes) {
   line("");
 }
 
-/// `fault 2026-01-01 11:04:00, detected after 2.4 s`, and what else has happened so far.
+/// `first sign 2026-01-01 11:04:00, detected after 2.4 s`, and what else has happened so far. An
+/// MTTD of zero means that no earlier sign is known.
 std::string times_of(const ordered_json& incident) {
-  std::string text = "fault " + time_cell(incident["fault_at"]) + ", detected after " +
-                     duration_cell(incident["mttd_ms"]);
+  std::string text = incident["mttd_ms"] == 0
+                         ? "detected " + time_cell(incident["detected_at"])
+                         : "first sign " + time_cell(incident["fault_at"]) + ", detected after " +
+                               duration_cell(incident["mttd_ms"]);
   if (!incident["isolated_at"].is_null())
     text += ", isolated " + time_cell(incident["isolated_at"]);
   if (incident["resolved_at"].is_null()) return text + ", still open";

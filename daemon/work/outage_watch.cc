@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/health/history.h"
 #include "core/health/outage_reports.h"
 
 namespace fettle::daemon {
@@ -49,7 +50,9 @@ bool OutageWatch::judge(core::Time now) {
   std::map<std::string, std::string> reports;
   for (auto& [service, judge] : judges_) {
     const std::string& outage = judge.judge(now);
-    if (!outage.empty()) reports[core::outage_key(service)] = outage;
+    if (outage.empty()) continue;
+    reports[core::outage_key(service)] = outage;
+    reports[core::outage_age_key(service)] = std::to_string(core::to_ms(judge.age_when_found()));
   }
   return std::exchange(reports_, reports) != reports;
 }

@@ -137,6 +137,13 @@ TEST_F(DoctorCauses, MissingMetricsOnlyWarnAndNameTheEnginesFlag) {
   EXPECT_TRUE(text.contains("`--enable-metrics`")) << text;
 }
 
+TEST_F(DoctorCauses, AServerThatRefusesConnectionsLacksNoFlag) {
+  newest("progress", Outcome::Nothing, {Obstacle::NoMetrics});
+  results.push_back({.probe = "port", .looks = {{Outcome::Refused}}});
+  EXPECT_EQ(findings(), "warn progress ");
+  EXPECT_FALSE(text.contains("--metrics")) << text;
+}
+
 TEST_F(DoctorCauses, AnOptionalProbeThatCannotProbeOnlyWarnsAlsoAsAnIncident) {
   observer_says({.question = service().probes[2].question(), .blind = true});
   state.troubles[{.trouble = core::Trouble::Blind, .node = "chat-b"}] = IncidentId{17};

@@ -86,6 +86,18 @@ TEST_F(Doctor, OfTheQuestionsThatWentThroughItTellsTheMark) {
   EXPECT_EQ(answer["marks"], ordered_json::array({"12"}));
 }
 
+TEST_F(Doctor, AServiceThatIsDownOrHasAnOpenOutageFails) {
+  state.nodes.at("chat-b").verdict = core::Verdict::Down;
+  EXPECT_EQ(finds("it is down")["well"], false);
+  state.nodes.at("chat-b").verdict = core::Verdict::Healthy;
+  state.outages["chat"] = IncidentId{17};
+  state.incidents.at(IncidentId{17}).verdict = core::Verdict::Degraded;
+  EXPECT_EQ(finds("its outage is open")["well"], false);
+  state.incidents.at(IncidentId{17}).resolved_at = kExampleTime;
+  finds("");
+  EXPECT_EQ(answer["well"], true);
+}
+
 TEST_F(Doctor, WithoutARouteNobodyIsTold) {
   EXPECT_EQ(finds("alerts go to oncall")["well"], true);
   state.spec.route.receiver.clear();

@@ -33,6 +33,7 @@ TEST_F(Asking, AnotherModelThanDeclaredIsFoundBeforeAQuestion) {
   const Look seen = look(server, "inference", {}, {"llama"});
   EXPECT_EQ(seen.outcome, Outcome::WrongModel);
   EXPECT_EQ(seen.detail, "it serves qwen, lora");
+  EXPECT_EQ(seen.host.text, "it serves qwen, lora, but `model.id` is llama");
   EXPECT_EQ(server.requests(), 1);
 }
 
@@ -50,6 +51,7 @@ TEST_F(Asking, AnotherRevisionThanDeclaredIsFoundBeforeAQuestion) {
   const Look other = sees(http(R"({"sha":"7ae6"})"));
   EXPECT_EQ(other.outcome, Outcome::WrongModel);
   EXPECT_EQ(other.detail, "it serves revision 7ae6");
+  EXPECT_EQ(other.host.text, "it serves revision 7ae6, but `model.revision` is 7ae5");
   EXPECT_EQ(other.readings.at("revision"), core::Value(std::string("7ae6")));
   for (const std::string& page : {http("{}"), http(R"({"sha":null})"), http("no JSON"),
                                   http(R"({"sha":"7ae5"})", "404 Not Found")}) {

@@ -31,8 +31,7 @@ class Doctor {
   ordered_json checks() {
     for (const core::ServiceSpec& service : state_.spec.services) {
       about_ = service.name;
-      const std::string outage = core::reported_outage(state_, service.name);
-      if (!outage.empty()) add(false, "it is down: " + outage);
+      outage(service.name);
       sight(service);
       readings(service);
       engine(service);
@@ -66,6 +65,25 @@ class Doctor {
   void add_problem(bool fails, std::string text) {
     add(fails ? std::optional(false) : std::nullopt, std::move(text));
     checks_.back()["warning"] = !fails;
+  }
+
+  /// Null: the service has no open outage.
+  const core::Incident* open_outage(const std::string& service) const {
+    const auto id = state_.outages.find(service);
+    if (id == state_.outages.end() || !state_.incidents.contains(id->second)) return nullptr;
+    const core::Incident& incident = state_.incidents.at(id->second);
+    return incident.resolved_at ? nullptr : &incident;
+  }
+
+  void outage(const std::string& service) {
+    if (const std::string shown = core::shown_outage(state_, service); !shown.empty()) {
+      add(false, "it is down: " + shown);
+    } else if (const core::Incident* open = open_outage(service); open != nullptr) {
+      add(false, (open->verdict == core::Verdict::Down ? "it is down: " : "its outage is open: ") +
+                     open->reason + ". More: fettle incidents " + std::to_string(open->id.value));
+    } else if (core::service_verdict(state_, service) == core::Verdict::Down) {
+      add(false, "it is down: none of its nodes is healthy. More: fettle status");
+    }
   }
 
   /// Do its probes see something?

@@ -71,7 +71,17 @@ class NodeProbes {
     const Cause cause = cause_of(service_, probe, *result);
     const std::optional<ProbeStatus> status = status_of(probe, *result, cause);
     if (!status) return std::nullopt;
-    return ProbeProblem{*status, &probe, result->detail, cause};
+    const bool follows = *status == ProbeStatus::NoData && is_unreachable();
+    return ProbeProblem{*status, &probe, result->detail, follows ? Cause{} : cause};
+  }
+
+  /// That explains missing metrics, whatever flags the server has.
+  bool is_unreachable() const {
+    return std::ranges::any_of(service_.probes, [this](const core::ProbeSpec& probe) {
+      const auto result = probe.from == core::From::Each ? failing_result(probe) : std::nullopt;
+      return result &&
+             (core::is_death(result->outcome) || result->outcome == core::Outcome::Timeout);
+    });
   }
 
   /// Absent: nothing for doctor. A fault of a node that worked is for `fettle status`.

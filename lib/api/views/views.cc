@@ -109,7 +109,7 @@ ordered_json services_view(const core::State& state) {
     }
     list.push_back({{"name", service.name},
                     {"verdict", to_string(core::shown_verdict(state, service.name))},
-                    {"outage", core::reported_outage(state, service.name)},
+                    {"outage", core::shown_outage(state, service.name)},
                     {"steered", !service.traffic.kind.empty()},
                     {"mode", mode_of(service)},
                     {"builtin", builtin_of(state, service)},

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "core/detect/engine_reading.h"
 
 namespace fettle::core {
 namespace {
@@ -24,6 +25,15 @@ void bump(std::uint32_t& count) {
 }
 
 Time ended(const Sample& sample) { return sample.at + sample.latency; }
+
+/// When the fault began that a failed sample shows.
+Time fault_start(const Sample& sample) {
+  const auto reading = sample.readings.find(kWaited);
+  if (!is_on_site(sample.from) || reading == sample.readings.end()) return sample.at;
+  const auto* waited = std::get_if<Duration>(&reading->second);
+  return waited != nullptr && sample.outcome == Outcome::NoProgress ? sample.at - *waited
+                                                                    : sample.at;
+}
 
 }  // namespace
 
@@ -253,6 +263,7 @@ bool Judge::count(ProbeState& probe, const Sample& sample, Outcome seen, Outcome
     return true;
   }
   const bool doubts = outcome == Outcome::NoProgress && probe.spec.from == From::Director;
+  if (doubts && !probe.doubts) probe.doubts_began = fault_start(sample);
   if (std::exchange(probe.doubts, doubts) != doubts) return true;
   if (doubts) return false;
   const bool full = outcome == Outcome::Full;
@@ -301,7 +312,7 @@ bool Judge::may_pass_by(const ProbeState& probe, const Sample& sample) {
 }
 
 bool Judge::count_failure(ProbeState& probe, const Sample& sample, Outcome outcome) {
-  if (probe.failures == 0) probe.streak_began = sample.at;
+  if (probe.failures == 0) probe.streak_began = fault_start(sample);
   bump(probe.failures);
   if (!only_degrades(outcome)) bump(probe.hard_failures);
   if (only_degrades(outcome) && probe.spec.from == From::Host) probe.hard_failures = 0;
@@ -341,6 +352,7 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
     opinion.blind = opinion.blind || probe.blind >= probe.spec.fall;
     opinion.late = opinion.late || is_late(probe);
     opinion.calls = opinion.calls || calls(probe);
+    if (probe.doubts) opinion.age = std::max(opinion.age, now - probe.doubts_began);
     if (!probe.host.gpus.empty()) opinion.host.gpus = probe.host.gpus;
     if (probe.agreement.differs || opinion.agreement == AgreementReport{}) {
       opinion.agreement = probe.agreement;
@@ -372,7 +384,8 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
   const bool early = question.from == From::Host && opinion.grade == Verdict::Degraded &&
                      ungraded && !opinion.blind;
   if (graded && !early && (is_bad(opinion.grade) || !ungraded)) {
-    opinion.age = std::max(now - began, Duration{0});
+    const bool only_doubts = opinion.age > Duration{0} && !is_bad(opinion.grade);
+    if (!only_doubts) opinion.age = std::max(now - began, Duration{0});
     return opinion;
   }
   if (!opinion.blind && !opinion.calls && (!nothing || ungraded)) return std::nullopt;

@@ -111,6 +111,7 @@ class Judge {
     Time looked;                     // its newest look
     Time streak_began;               // first sample of the current streak of passes or failures
     Time grade_began;                // first sample of the streak that led to the grade
+    Time doubts_began;               // users' requests have stood still since then, if `doubts`
     std::optional<Time> passed;      // its newest sample that did
     bool ever_passed = false;
     bool process_passed = false;  // since the node was last seen dead

@@ -231,6 +231,20 @@ Answer weigh_difference(const State& state, const std::string& name, Answer cana
   return canary;
 }
 
+bool is_wrong_after_start(const State& state, Outcome cause) {
+  return cause == Outcome::Differs ||
+         (state.level >= kGateNoDeadEnd && cause == Outcome::WrongModel);
+}
+
+std::string advice_on_model(const State& state, const std::string& name) {
+  const ServiceSpec* service = find_service(state.spec, state.nodes.at(name).service);
+  if (service == nullptr || (service->model.id.empty() && service->model.revision.empty())) {
+    return "let " + name + " serve the model that users ask for";
+  }
+  return "let " + name + " serve the model that the spec names, or edit `model.id`" +
+         (service->model.revision.empty() ? "" : " or `model.revision`") + " there";
+}
+
 ClientAnswer accept(Applying& ap, const command::Accept& command) {
   // As for a restart, a node comes before a service of the same name.
   const auto node = ap.state.nodes.find(command.name);
@@ -238,6 +252,14 @@ ClientAnswer accept(Applying& ap, const command::Accept& command) {
   const ServiceSpec* service = ap.service(one ? node->second.service : command.name);
   if (service == nullptr)
     return refused(Code::NotFound, "no node or service named " + command.name);
+  for (const NodeSpec& spec : service->nodes) {
+    const NodeState& its = ap.state.nodes.at(spec.name);
+    const bool wrong = is_bad(its.verdict) && its.cause == Outcome::WrongModel;
+    if (ap.state.level < kGateNoDeadEnd || !wrong || (one && spec.name != command.name)) continue;
+    return refused(Code::Conflict, "`fettle accept` takes new results, not another model. " +
+                                       spec.name + ": " + its.reason +
+                                       ". To do: " + advice_on_model(ap.state, spec.name));
+  }
   if (service->observes) {
     return refused(Code::Invalid,
                    "the results of " + service->name + " are not compared in observe mode");

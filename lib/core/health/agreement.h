@@ -15,6 +15,9 @@ namespace fettle::core {
 /// A node that is down for such a cause must agree before it returns to traffic.
 bool computes_wrongly(Outcome cause);
 
+/// Such a cause may appear while a node is down for its restart, and is news to an operator then.
+bool is_wrong_after_start(const State& state, Outcome cause);
+
 /// Takes the agreement report of an observer's new opinion, before that replaces the held one.
 /// True: a baseline has changed, and vet_baselines() must follow.
 bool take_agreement(Applying& ap, const std::string& observer, const Opinion& opinion);
@@ -37,5 +40,7 @@ void forget_results(Applying& ap, const Spec& next);
 
 /// What an operator can do about a difference, as a sentence.
 std::string advice_on_difference(const std::string& name);
+/// The same for another model than the spec names, without the full stop: `let a serve …`.
+std::string advice_on_model(const State& state, const std::string& name);
 
 }  // namespace fettle::core

@@ -5,6 +5,7 @@
 
 #include "core/health/director_hosts.h"
 #include "core/health/incidents.h"
+#include "core/health/outage_reports.h"
 #include "core/health/verdicts.h"
 
 namespace fettle::core {
@@ -65,16 +66,6 @@ Duration failed_ago(const State& state, const NodeState& node) {
     return std::chrono::milliseconds(state.wall.ms - node.admin_since.ms);
   }
   return node.unsent_since.ns == 0 ? Duration{0} : state.now - node.unsent_since;
-}
-
-/// How long ago the last of its servers failed.
-Duration unserved_for(const State& state, const std::string& service) {
-  Duration last = kSeenWithin;
-  for (const auto& [name, node] : state.nodes) {
-    if (node.service != service || node.role != NodeRole::Active) continue;
-    last = std::min(last, failed_ago(state, node));
-  }
-  return std::max(last, Duration{0});
 }
 
 Tally tally_of(const Incident& incident) {
@@ -140,6 +131,15 @@ void take_asked(Applying& ap, const std::string& host, const std::string& servic
   add(history, ap.state.wall,
       {.requests = more.requests, .lost = std::min(more.lost, more.requests)});
   ap.touched.insert(service);
+}
+
+Duration unserved_for(const State& state, const std::string& service) {
+  Duration last = kSeenWithin;
+  for (const auto& [name, node] : state.nodes) {
+    if (node.service != service || node.role != NodeRole::Active) continue;
+    last = std::min(last, failed_ago(state, node));
+  }
+  return std::max(last, reported_outage_age(state, service));
 }
 
 void note_serving(Applying& ap, const std::string& service) {

@@ -26,6 +26,8 @@ inline constexpr Stretches kMoments{&History::moments, 300'000, 73};
 /// What a director's host has counted by now.
 void take_asked(Applying& ap, const std::string& host, const std::string& service,
                 const Asked& asked);
+/// How long ago the last of its servers failed, or its reported outage began.
+Duration unserved_for(const State& state, const std::string& service);
 /// Keeps since when nobody of the service answers, or for how long nobody did.
 void note_serving(Applying& ap, const std::string& service);
 /// The fault of a node is over.

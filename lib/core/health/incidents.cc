@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "core/health/agreement.h"
+#include "core/health/assignment.h"
 #include "core/health/at_directors.h"
 #include "core/health/history.h"
 #include "core/health/host_reports.h"
@@ -13,6 +15,7 @@
 #include "core/health/serving.h"
 #include "core/health/troubles.h"
 #include "core/health/verdicts.h"
+#include "core/health/votes.h"
 #include "core/model/words.h"
 #include "core/state/planned_facts.h"
 #include "core/state/run_facts.h"
@@ -95,9 +98,22 @@ void count_fall(const State& state, Incident& incident, const NodeState& node, V
   if (!killed) ++incident.crashes;
 }
 
+/// For how long users' requests have stood still at a node that stalls. That is no vote.
+Duration users_waited(const State& state, const NodeState& node) {
+  Duration longest{0};
+  if (state.level < kGateNoDeadEnd || !is_slowness(node.cause)) return longest;
+  for (const std::string& member : lookers_from(node, kUsers.from)) {
+    const ClassOpinion* said = said_by(node, member, kUsers);
+    if (said == nullptr || !said->calls) continue;
+    longest = std::max(longest, said->age + (state.now - node.opinions.at(member).at));
+  }
+  return longest;
+}
+
 /// It is detected now; it began as long ago as an observer sees it.
-void date(Incident& incident, WallTime now) {
-  incident.mttd_ms = 0;
+void date(const State& state, Incident& incident, const NodeState& node) {
+  const WallTime now = state.wall;
+  incident.mttd_ms = to_ms(users_waited(state, node));
   for (const Vote& vote : incident.votes) {
     if (is_bad(vote.opinion)) incident.mttd_ms = std::max(incident.mttd_ms, vote.age_ms);
   }
@@ -164,7 +180,7 @@ void open(Applying& ap, const std::string& name, NodeState& node, Verdict before
   if (last != nullptr) reopen(ap, *last);
   Incident& incident = last != nullptr ? *last : new_incident(ap, node.service, name);
   describe(ap, incident, node);
-  if (!same) date(incident, ap.state.wall);
+  if (!same) date(ap.state, incident, node);
   node.incident = node.last_incident = incident.id;
   incident.work = work;
   incident.planned = planned;
@@ -218,7 +234,10 @@ void begin_outage(Applying& ap, const std::string& service, const std::string& r
   incident.severity = Severity::Critical;
   incident.verdict = Verdict::Down;
   incident.since = ap.state.now;
-  incident.fault_at = incident.detected_at = ap.state.wall;
+  const bool dated = ap.state.level >= kGateNoDeadEnd;
+  incident.mttd_ms = dated ? to_ms(unserved_for(ap.state, service)) : 0;
+  incident.detected_at = ap.state.wall;
+  incident.fault_at = WallTime{ap.state.wall.ms - incident.mttd_ms};
   incident.reason_since.reset();
   ++incident.falls;
   incident.reason = reason;
@@ -286,7 +305,9 @@ void fault_changed(Applying& ap, const std::string& name) {
     describe(ap, incident, node);
   }
   // People may have been told to restart it.
-  if (needs_more_than_restart(node) || node.cause == Outcome::Differs) incident.told = {};
+  if (needs_more_than_restart(node) || is_wrong_after_start(ap.state, node.cause)) {
+    incident.told = {};
+  }
   note(ap, incident.id, "verdict.changed", node.reason);
 }
 

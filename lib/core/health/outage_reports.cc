@@ -1,6 +1,7 @@
 #include "core/health/outage_reports.h"
 
 #include <algorithm>
+#include <charconv>
 #include <map>
 #include <set>
 
@@ -9,6 +10,24 @@
 #include "core/health/quiet.h"
 
 namespace fettle::core {
+namespace {
+
+/// The problem at each load balancer of the service. None if one has no problem, or is not heard.
+std::vector<std::string> balancer_problems(const State& state, const std::string& service) {
+  const ServiceSpec* spec = find_service(state.spec, service);
+  if (spec == nullptr) return {};
+  std::vector<std::string> problems;
+  for (const std::string& host : director_hosts(state, *spec)) {
+    const auto views = state.directors.find(host);
+    if (views == state.directors.end() || !is_live(state, host)) return {};
+    const auto view = views->second.find(service);
+    if (view == views->second.end() || view->second.problem.empty()) return {};
+    problems.push_back(view->second.problem);
+  }
+  return problems;
+}
+
+}  // namespace
 
 std::string reported_outage(const State& state, const std::string& service) {
   if (state.level < kGateOutage) return "";
@@ -34,6 +53,20 @@ std::string reported_outage(const State& state, const std::string& service) {
   return reports.size() * 2 > observers.size() ? reports.begin()->second : "";
 }
 
+Duration reported_outage_age(const State& state, const std::string& service) {
+  constexpr std::uint32_t kAgeMsMax = 24 * 3600 * 1000;
+  if (reported_outage(state, service).empty()) return Duration{0};
+  std::uint32_t longest = 0;
+  for (const auto& [name, facts] : state.members) {
+    const auto age = facts.lacks.find(outage_age_key(service));
+    if (age == facts.lacks.end() || !is_live(state, name)) continue;
+    std::uint32_t ms = 0;
+    std::from_chars(age->second.data(), age->second.data() + age->second.size(), ms);
+    longest = std::max(longest, std::min(ms, kAgeMsMax));
+  }
+  return std::chrono::milliseconds(longest);
+}
+
 bool is_outage_expected(const State& state, const std::string& service) {
   return std::ranges::all_of(state.nodes, [&](const auto& entry) {
     const auto& [name, node] = entry;
@@ -42,8 +75,20 @@ bool is_outage_expected(const State& state, const std::string& service) {
   });
 }
 
+std::string shown_outage(const State& state, const std::string& service) {
+  const std::vector<std::string> problems = balancer_problems(state, service);
+  const bool down = !problems.empty() && std::ranges::all_of(problems, says_balancer_is_down);
+  return down ? problems.front() : reported_outage(state, service);
+}
+
 Verdict shown_verdict(const State& state, const std::string& service) {
-  return reported_outage(state, service).empty() ? service_verdict(state, service) : Verdict::Down;
+  if (!shown_outage(state, service).empty()) return Verdict::Down;
+  const Verdict verdict = service_verdict(state, service);
+  const auto trouble = state.troubles.find({.trouble = Trouble::Steer, .service = service});
+  const bool away = trouble != state.troubles.end() &&
+                    state.incidents.at(trouble->second).severity == Severity::Critical &&
+                    !balancer_problems(state, service).empty();
+  return away && verdict == Verdict::Healthy ? Verdict::Unknown : verdict;
 }
 
 }  // namespace fettle::core

@@ -11,15 +11,30 @@ namespace fettle::core {
 /// The report's key in MemberFacts::lacks. A member's facts travel in its hello, which can get no
 /// new field.
 inline std::string outage_key(const std::string& service) { return "outage/" + service; }
+/// Beside it: for how many milliseconds the outage had lasted when the member found it.
+inline std::string outage_age_key(const std::string& service) { return "outage-age/" + service; }
 
 /// What users suffer, as a clause; empty: no outage is reported. The host of one load balancer
 /// decides alone. Without a load balancer it takes most of the members that probe the service.
 std::string reported_outage(const State& state, const std::string& service);
 
+/// How long a reported outage had lasted when it was found; zero: none is reported.
+Duration reported_outage_age(const State& state, const std::string& service);
+
+/// A load balancer's DirectorView::problem says that it does not run. For words only: no rule may
+/// depend on it.
+inline bool says_balancer_is_down(const std::string& problem) {
+  return problem.contains(" is down: ");
+}
+
 /// An operator has silenced each active node, or is at work on it.
 bool is_outage_expected(const State& state, const std::string& service);
 
-/// The verdict that views and metrics show: `down` while an outage is reported.
+/// For views: the reported outage, or that every load balancer of the service is down.
+std::string shown_outage(const State& state, const std::string& service);
+
+/// The verdict that views and metrics show: `down` during shown_outage(), and never `healthy` while
+/// no load balancer responds.
 Verdict shown_verdict(const State& state, const std::string& service);
 
 }  // namespace fettle::core

@@ -57,6 +57,10 @@ std::string reason_of(const Applying& ap, const std::string& name, const NodeSta
   const ClassOpinion* differs = reported_difference(ap.state, name);
   if (worst.cause == Outcome::Differs && differs != nullptr) return differs->agreement.text + who;
   if (const std::string& fault = node.fault.text; !fault.empty()) {
+    const bool names_models = ap.state.level >= kGateNoDeadEnd &&
+                              worst.cause == Outcome::WrongModel &&
+                              node.fault.remedy == Remedy::None;
+    if (names_models) return text + ": " + fault + who;
     const bool follows = worst.verdict == Verdict::Down && node.cause_of.from != From::Host;
     return follows ? fault + "; now: " + text + who : fault + who;
   }
@@ -312,7 +316,7 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
     if (was_stalled) ap.count_again(name);
     return take_turns(ap, service, name);
   }
-  const bool now_differs = worst.cause == Outcome::Differs && node.cause != Outcome::Differs;
+  const bool now_differs = is_wrong_after_start(ap.state, worst.cause) && node.cause != worst.cause;
   if (is_bad(worst.verdict)) {
     node.cause = worst.cause;
     node.cause_of = whole.question;

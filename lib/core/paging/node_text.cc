@@ -5,6 +5,7 @@
 #include <ranges>
 
 #include "base/text.h"
+#include "core/health/agreement.h"
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
@@ -156,7 +157,7 @@ std::string remedy(const State& state, const Incident& incident, const NodeSpec&
   }
   if (needs_more_than_restart(node)) return "";
   if (node.cause == Outcome::WrongModel) {
-    return "To do: let " + incident.node + " serve the model that the spec names.";
+    return "To do: " + advice_on_model(state, incident.node) + ".";
   }
   if (!node.proven) return "To do: check that it is started, and that its address is right.";
   const bool loop = crash_loop(incident) && spec.unit.empty();
@@ -177,6 +178,8 @@ std::vector<AlertPart> act_parts(const State& state, const Incident& incident, c
         "To do: check the weights and the GPUs. If the model was changed on purpose, run "
         "`fettle accept " +
         incident.node + "`.";
+  } else if (next.text.empty() && node.cause == Outcome::WrongModel) {
+    advice = remedy(state, incident, spec);
   } else if (next.text.empty() && node.cause != Outcome::Asleep) {
     advice = "Fettle does not repair a node that still serves. To do: check its load and its log.";
   }

@@ -226,7 +226,10 @@ std::string loss_sentence(const Losses& lost) {
 /// Of the newest fault, or of a whole crash loop.
 std::string duration_sentence(const State& state, const Incident& incident) {
   const bool loop = crash_loop(incident) && !incident.timeline.empty();
-  const WallTime from = loop ? incident.timeline.front().at : incident.detected_at;
+  constexpr std::int64_t kSecondMs = 1000;  // the sentence has no finer times
+  const std::int64_t unseen = (incident.detected_at.ms - incident.fault_at.ms) / kSecondMs;
+  const WallTime began{incident.detected_at.ms - (unseen * kSecondMs)};
+  const WallTime from = loop ? incident.timeline.front().at : began;
   const WallTime to = incident.resolved_at.value_or(state.wall);
   const Duration length = std::chrono::milliseconds(to.ms - from.ms);
   const bool exact = length < std::chrono::minutes(2);

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
+#include "core/health/outage_reports.h"
 #include "core/health/standing.h"
 #include "core/health/troubles.h"
 #include "core/model/allow.h"
@@ -126,11 +127,14 @@ std::string nobody_knows(const State& state, const ServiceSpec& service, bool kn
   });
   if (!was_there) return "";
   std::string text;
+  bool down = state.level >= kGateNoDeadEnd;
   for (const std::string& host : director_hosts(state, service)) {
     const DirectorView* view = view_of(state, host, service.name);
     const bool heard = view != nullptr && is_live(state, host);
+    down = down && heard && says_balancer_is_down(view->problem);
     text += (text.empty() ? "" : "; ") + host + ": " + (heard ? view->problem : "the host is lost");
   }
+  if (down) return service.name + " gets no requests. On " + text;
   // The cause may also be a configuration that a running load balancer rejects.
   const char* what = state.level >= kGateFreeWording
                          ? "its load balancer is down, or Fettle cannot steer it"

@@ -449,5 +449,23 @@ TEST(Judge, ADirectorThatSeesNoProgressCallsOthersAndSaysNothingOfTheNode) {
   EXPECT_FALSE(moves->classes.front().calls);
 }
 
+TEST(Judge, AFaultIsAsOldAsTheWorkThatHasWaited) {
+  for (const From from : {From::Host, From::Director}) {
+    ProbeSpec probe = http_probe();
+    probe.from = from;
+    probe.fall = 1;
+    Judge judge;
+    judge.watch({watch_of("chat-a", {probe})});
+    const Judgement judgement = judge.observe({.node = "chat-a",
+                                               .probe = "live",
+                                               .outcome = Outcome::NoProgress,
+                                               .at = Time{} + seconds(100),
+                                               .readings = {{"waited", Duration(seconds(20))}},
+                                               .from = from},
+                                              {});
+    EXPECT_EQ(judgement.opinion.value().classes.at(0).age, seconds(20));
+  }
+}
+
 }  // namespace judge_test
 }  // namespace fettle::core

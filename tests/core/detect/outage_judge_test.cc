@@ -309,5 +309,16 @@ TEST(Outage, EndsOnlyWhenRequestsAreServedAndStaysEnded) {
       0);
 }
 
+TEST(Outage, IsAsOldAsItsFirstFailureOrItsStandstill) {
+  Site failing;
+  const int failed = failing.until_change(minutes(2), [&] { failing.fails("a"); });
+  EXPECT_EQ(failing.judge.age_when_found(), seconds(failed - 1));
+  Site hung;
+  hung.begin("a", 5);
+  const int stood = hung.until_change(minutes(2));
+  EXPECT_GE(hung.judge.age_when_found(), OutageJudge::kStandsAfter);
+  EXPECT_LE(hung.judge.age_when_found(), seconds(stood));
+}
+
 }  // namespace outage_judge_test
 }  // namespace fettle::core

@@ -119,6 +119,24 @@ TEST(UserRequests, WhatTheUsersLoseIsToldOnceASecondWhileTheNodeIsBad) {
             service.view.lost);
 }
 
+TEST(UserRequests, AClientThatGaveUpWithoutAByteHasLostItsRequest) {
+  Service service;
+  service.serve(10);
+  const auto leaves = [&](Duration took) {
+    service.requests.heard(
+        {.server = "srv-a", .ending = Ending::Left, .speaks = true, .took = took}, service.now);
+  };
+  leaves(seconds(5));  // others were served meanwhile
+  service.now = service.now + seconds(21);
+  leaves(seconds(1));  // it changed its mind
+  leaves(seconds(20));
+  DirectorWatch watch{.service = "chat", .servers = {{"a", "srv-a"}, {"b", "srv-b"}}};
+  watch.bad["a"] = Outcome::NoProgress;
+  service.requests.watch(watch, service.now);
+  service.serve(1);
+  EXPECT_EQ(service.view.lost.at("a"), (Losses{.failed = 1}));
+}
+
 TEST(UserRequests, RequestsThatWereEndedOnACommandAreLostOnceAndBlameNoNode) {
   Service service;
   service.serve(10);

@@ -245,6 +245,24 @@ TEST_F(Agreeing, AcceptMakesTheNextResultItsPastWhateverThePeersSay) {
   EXPECT_EQ(hints("a").references.at(0).own, result_at(0));
 }
 
+TEST_F(Agreeing, AcceptRefusesAnotherModelAndNamesTheKey) {
+  applies([](ServiceSpec& service) { service.model.id = "old"; });
+  all_agree(story);
+  const std::string names = "it serves new, but `model.id` is old";
+  canaries(story, "b",
+           {.grade = Verdict::Down, .outcome = Outcome::WrongModel, .host = {.text = names}});
+  EXPECT_TRUE(story.node("b").reason.starts_with("serves another model: " + names));
+  for (const char* name : {"b", "chat"}) {
+    const ClientAnswer answer = story.tell(command::Accept{name, "ann", ""});
+    EXPECT_FALSE(answer.ok);
+    EXPECT_TRUE(answer.text.contains(names) && answer.text.contains("edit `model.id`"));
+  }
+  EXPECT_TRUE(story.tell(command::Accept{"a", "ann", ""}).ok);
+  story.live(minutes(3));
+  const std::string alert = firing_text(story.engine.state(), {*story.node("b").incident}, "").text;
+  EXPECT_TRUE(alert.contains(names) && alert.contains("edit `model.id`")) << alert;
+}
+
 TEST_F(Agreeing, AcceptHoldsForEachModelOfTheNode) {
   const auto of_second_model = [](int distance) {
     Fingerprint result = result_at(distance);

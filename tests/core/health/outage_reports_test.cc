@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/paging/page_text.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
@@ -116,6 +117,38 @@ TEST(OutageReports, ChangeNothingAtAnOlderLevel) {
   story.everything_is_healthy();
   reports(story, "m1");
   EXPECT_TRUE(story.engine.state().incidents.empty());
+}
+
+TEST(OutageReports, DateTheOutageFromItsFirstFailure) {
+  EngineStory story = healthy();
+  story.pass(hours(1));
+  MemberFacts facts = story.engine.state().members.at("m1");
+  facts.lacks = {{outage_key("chat"), kClause}, {outage_age_key("chat"), "45000"}};
+  story.meets(facts);
+  story.pass(std::chrono::seconds(15));
+  reports(story, "m1", false);
+  EXPECT_EQ(story.last_incident().mttr_ms, 60'000);
+  const std::string text = resolved_text(story.engine.state(), {story.last_incident().id}, {}).text;
+  EXPECT_TRUE(text.contains("(00:59:15 UTC to 01:00:15 UTC)")) << text;
+}
+
+TEST(LoadBalancerDown, IsNamedAndItsServiceIsNotHealthy) {
+  const std::string down = "nginx is down: container llm/nginx does not run";
+  for (const std::string& problem : {down, std::string("llm.conf:3: unknown directive")}) {
+    EngineStory story = healthy();
+    story.shows("m1", {});
+    story.cannot_see("m1", problem);
+    story.pass(std::chrono::seconds(10));
+    story.pass(std::chrono::seconds(3));
+    const State& state = story.engine.state();
+    EXPECT_EQ(shown_verdict(state, "chat"), problem == down ? Verdict::Down : Verdict::Unknown);
+    EXPECT_EQ(shown_outage(state, "chat"), problem == down ? down : "");
+    ASSERT_EQ(alerts(story).size(), 1U);
+    EXPECT_TRUE(alerts(story)[0].text.contains(problem));
+    EXPECT_EQ(alerts(story)[0].text.contains("cannot steer"), problem != down);
+    story.shows("m1", {});
+    EXPECT_EQ(shown_verdict(story.engine.state(), "chat"), Verdict::Healthy);
+  }
 }
 
 }  // namespace outage_reports_test

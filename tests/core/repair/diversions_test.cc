@@ -46,6 +46,19 @@ struct Fleet {
   ToldStory story;
 };
 
+TEST(Convictions, OfAStallAreDatedFromWhenUsersBeganToWait) {
+  Spec spec = unit_spec({"a", "b", "c"});
+  spec.services[0].probes.push_back(
+      {.name = "traffic", .kind = "tcp", .from = kUsers.from, .fault_class = kUsers.fault_class});
+  Fleet fleet(spec);
+  fleet.story.says(
+      "m1", "a",
+      {.question = kUsers, .grade = Verdict::Healthy, .age = seconds(20), .calls = true});
+  fleet.story.pass(seconds(3));
+  fleet.convicts("a", Conviction::Stalled);
+  EXPECT_EQ(fleet.story.last_incident().mttd_ms, 23'000);
+}
+
 TEST(Diversions, FollowTheSuspicionAndAreNoVerdict) {
   Fleet fleet;
   const std::size_t incidents = fleet.story.engine.state().incidents.size();

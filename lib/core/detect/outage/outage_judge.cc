@@ -210,6 +210,7 @@ OutageJudge::Tally OutageJudge::tally(Time now) const {
   Tally all{.served = served_.count(now) + passed_canaries_.count(now)};
   const auto add_failed = [&](const RecentCount& failed) {
     all.failed += failed.count(now);
+    if (failed.count(now) > 0) all.failing_for = std::max(all.failing_for, failed.age(now));
     all.old = all.old || failed.count(now) > failed.count(now, kTimeToRepair);
   };
   add_failed(failed_);
@@ -225,8 +226,9 @@ OutageJudge::Tally OutageJudge::tally(Time now) const {
     if (canaries_count) add_failed(node.failed_canaries);
     // What is left at an isolated node is no outage while the others serve.
     if (!node.stands_still(now) || (!node.gets_traffic && all.served > 0)) continue;
-    const bool hung =
-        node.has_counters(now) || now - node.silent_since.value_or(now) >= hang_after_;
+    const Duration silent_for = now - node.silent_since.value_or(now);
+    all.still_for = std::min(all.still_for.value_or(silent_for), silent_for);
+    const bool hung = node.has_counters(now) || silent_for >= hang_after_;
     if (hung) all.still += node.waiting;
     all.still += node.given_up.count(now) + (canaries_count ? node.late_canaries.count(now) : 0);
   }
@@ -251,6 +253,7 @@ const std::string& OutageJudge::judge(Time now) {
     if (bad >= kFailedMin && bad > all.served && (all.still > 0 || all.old) && goes_on) {
       outage_ = std::to_string(bad) + " of " + std::to_string(bad + all.served) +
                 " requests failed or stood still within a minute";
+      age_when_found_ = std::max(all.failing_for, all.still_for.value_or(Duration{0}));
     }
     return outage_;
   }

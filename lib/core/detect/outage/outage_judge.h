@@ -50,6 +50,8 @@ class OutageJudge {
   /// To be called about once a second. Returns what began the outage, as a clause that stays the
   /// same until a request shows that it is over. Empty: there is none.
   const std::string& judge(Time now);
+  /// How long the present outage had lasted when judge() found it.
+  [[nodiscard]] Duration age_when_found() const { return age_when_found_; }
 
  private:
   struct Counters {
@@ -90,6 +92,8 @@ class OutageJudge {
     std::int64_t failed = 0;
     std::int64_t still = 0;
     bool old = false;  // failures began kTimeToRepair ago or more
+    Duration failing_for{0};
+    std::optional<Duration> still_for;  // of the node that was the last to stand still
   };
 
   static void take_counters(Node& node, const Sample& sample);
@@ -116,6 +120,7 @@ class OutageJudge {
   Time canary_passed_at_, canary_failed_at_;
   Time bad_at_;  // when anything last failed or stood still
   std::string outage_;
+  Duration age_when_found_{0};
 };
 
 }  // namespace fettle::core

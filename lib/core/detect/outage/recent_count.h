@@ -31,6 +31,13 @@ class RecentCount {
     return std::max<std::int64_t>(sum, 0);
   }
 
+  /// How long ago the oldest one within kWindow was; zero: there is none.
+  [[nodiscard]] Duration age(Time now) const {
+    const auto oldest = std::ranges::find_if(
+        seconds_, [now](const Second& one) { return one.count > 0 && now - one.began < kWindow; });
+    return oldest == seconds_.end() ? Duration{0} : now - oldest->began;
+  }
+
   void clear() { seconds_.clear(); }
 
  private:

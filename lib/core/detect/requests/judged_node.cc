@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "core/detect/engine_reading.h"
+#include "core/detect/outage/outage_judge.h"
 
 namespace fettle::core {
 namespace {
@@ -109,9 +110,15 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
     calls.try_emplace({name_, kCanary}, kCallGap);
   }
   if (failed) return request.ending == Ending::Cut ? Loss::Cut : Loss::Failed;
+  const bool left = request.ending == Ending::Left;
+  // The first clients give up before any test knows that the node stands still.
+  const bool in_vain = request.speaks && request.took >= OutageJudge::kPatienceMin &&
+                       progress_.at(Progress::Response) <= at - request.took;
+  if (left && (stands || (in_vain && !request.streamed))) {
+    return request.streamed ? Loss::Cut : Loss::Failed;
+  }
   const bool late = whole ? request.took > Duration{0} && time(timing_of(request, at), setting)
-                          : request.ending == Ending::Left &&
-                                (stands || found_.slowness.level >= TestFinding::Suspect);
+                          : left && found_.slowness.level >= TestFinding::Suspect;
   return late ? std::optional(Loss::Late) : std::nullopt;
 }
 
@@ -273,8 +280,10 @@ UsersSay JudgedNode::say(Time now) const {
   const auto& [errors, slowness] = std::tie(found_.errors, found_.slowness);
   const bool stands = found_.stands_alone(now) &&
                       (found_.in_traffic || !FETTLE_MUTANT(judge_isolation_erases_evidence));
+  const std::chrono::duration<double> waited(stands ? found_.silence.seconds : 0);
   const auto as = [&](Outcome outcome, const char* why) {
-    return UsersSay{outcome, why, stands ? found_.silence.requests : 0, progress_.running()};
+    return UsersSay{outcome, why, stands ? found_.silence.requests : 0, progress_.running(),
+                    std::chrono::floor<std::chrono::milliseconds>(waited)};
   };
   const auto is_recent = [&](Time at) {
     return found_.in_traffic && at > returned_at_ && now - at < kQuietAfter;

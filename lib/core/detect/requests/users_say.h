@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string>
 
+#include "core/model/time.h"
 #include "core/model/words.h"
 
 namespace fettle::core {
@@ -14,6 +15,7 @@ struct UsersSay {
   /// Requests that stand still there or were given up, if a peer serves its own meanwhile.
   std::uint64_t unanswered = 0;
   std::uint64_t running = 0;  // all that the load balancer has there now
+  Duration waited{0};         // how long the `unanswered` ones have stood still
 };
 
 }  // namespace fettle::core

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "core/health/agreement.h"
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/observed.h"
@@ -104,7 +105,7 @@ NextAct without_restart(const State& state, const std::string& name, NoRestart w
       if (needs_more_than_restart(node))
         return none(std::string(advice_on(node.fault.remedy)) + ".");
       if (node.cause == Outcome::WrongModel)
-        return none("A restart will not help. Load the right model, or correct `model`.", "model");
+        return none("A restart will not help: " + advice_on_model(state, name) + ".", "model");
       return none("A restart will not help, so Fettle makes none. Check the server.");
     case NoRestart::MayBeLoading:
       if (is_convicted(node))
