@@ -8,6 +8,7 @@
 #include "api/views/agreement_views.h"
 #include "api/views/host_views.h"
 #include "api/views/probe_findings.h"
+#include "api/views/unknown_servers.h"
 #include "api/views/views.h"
 #include "base/text.h"
 #include "core/detect/signals.h"
@@ -32,6 +33,12 @@ class Doctor {
     for (const core::ServiceSpec& service : state_.spec.services) {
       about_ = service.name;
       outage(service.name);
+      if (service.nodes.empty()) {
+        add(false, "it has no node: none was discovered so far");
+        continue;
+      }
+      const std::string unknown = unknown_servers_of(state_, service);
+      if (!unknown.empty()) add_problem(false, unknown);
       sight(service);
       readings(service);
       engine(service);
