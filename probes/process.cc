@@ -150,7 +150,9 @@ class ProcessProbe final : public Probe {
     sample.canary_responded = node_.record().canary_responded;
     sample.requests_run = users.running > 0;
     sample.requests_wait = users.unanswered > 0;
-    sample.work_reported = node_.hints().has_work;
+    // A frozen server fails its health probe, so it gets no canary that could wait there.
+    const core::CanaryHints hints = node_.hints();
+    sample.work_reported = hints.has_work || (sample.stopped && hints.must_prove);
   }
 
   /// Until the port first opens after a start, and after an exit.
