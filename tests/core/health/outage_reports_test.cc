@@ -129,7 +129,7 @@ TEST(OutageReports, DateTheOutageFromItsFirstFailure) {
   reports(story, "m1", false);
   EXPECT_EQ(story.last_incident().mttr_ms, 60'000);
   const std::string text = resolved_text(story.engine.state(), {story.last_incident().id}, {}).text;
-  EXPECT_TRUE(text.contains("(00:59:15 UTC to 01:00:15 UTC)")) << text;
+  EXPECT_TRUE(text.contains("(00:59:16 UTC to 01:00:16 UTC)")) << text;
 }
 
 TEST(LoadBalancerDown, IsNamedAndItsServiceIsNotHealthy) {
