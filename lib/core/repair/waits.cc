@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "core/health/agreement.h"
 #include "core/health/agreement_hints.h"
 #include "core/health/hangs.h"
 #include "core/health/panic.h"
@@ -188,9 +189,10 @@ bool answers_badly(const NodeState& node) {
   return node.verdict == Verdict::Degraded || (node.verdict == Verdict::Down && wrong);
 }
 
-/// The node is down for a difference that each observer began to see after `since`.
+/// The node is down for a difference or another model that each observer began to see after
+/// `since`.
 bool differs_anew(const State& state, const NodeState& node, Time since) {
-  if (node.verdict != Verdict::Down || node.cause != Outcome::Differs) return false;
+  if (node.verdict != Verdict::Down || !is_wrong_after_start(state, node.cause)) return false;
   std::vector<Vote> votes = votes_of(state, node);
   std::erase_if(votes, [](const Vote& vote) { return !is_bad(vote.opinion); });
   return !votes.empty() && std::ranges::all_of(votes, [&](const Vote& vote) {
@@ -228,7 +230,8 @@ Wait health_wait(const State& state, const Run& run) {
   }
   // The model has loaded, so the rest of the start period would only delay the alert.
   if (run.origin == Origin::Repair && differs_anew(state, node, step.began)) {
-    return {.late = name + " still differs after its restart: " + node.reason, .in_vain = true};
+    const char* does = node.cause == Outcome::Differs ? " still differs" : " is down";
+    return {.late = name + does + " after its restart: " + node.reason, .in_vain = true};
   }
   const bool is_own = run.origin == Origin::Repair && state.level >= kGateNoDeadEnd;
   if (node.verdict != Verdict::Healthy) {

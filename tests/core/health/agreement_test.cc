@@ -346,6 +346,14 @@ TEST(AgreeingUnits, ARestartHasFailedAsSoonAsTheNewProcessDiffersToo) {
   EXPECT_EQ(story.acted_on(kRestore), Names{"b"});
 }
 
+TEST(AgreeingUnits, ARestartHasFailedAsSoonAsTheNewProcessServesAnotherModel) {
+  EngineStory story = restarted_for_a_difference();
+  canaries(story, "b", {});
+  story.pass(seconds(5));
+  canaries(story, "b", {.grade = Verdict::Down, .outcome = Outcome::WrongModel});
+  EXPECT_EQ(story.last_run().state, RunState::Failed);
+}
+
 TEST(AgreeingUnits, AnOperatorsRestartDoesNotWaitBehindOneThatWasInVain) {
   EngineStory story = restarted_for_a_difference();
   const RunId repair = story.last_run().id;

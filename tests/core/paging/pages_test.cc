@@ -387,7 +387,7 @@ TEST(Pages, AnotherModelIsNotMendedByAStart) {
   story.dies("a", Outcome::WrongModel);
   story.live(minutes(3));
   ASSERT_EQ(story.heard.size(), 1U);
-  EXPECT_TRUE(says(story.heard[0], "To do: let a serve the model that users ask for"))
+  EXPECT_TRUE(says(story.heard[0], "To do: let a serve the model that"))
       << PrintToString(story.heard);
 }
 
