@@ -6,6 +6,7 @@
 
 #include "actions/unit_visits.h"
 #include "base/text.h"
+#include "core/model/container_name.h"
 #include "io/loop/one_answer.h"
 #include "io/net/address.h"
 
@@ -21,7 +22,8 @@ class BreakVisit final : public Door::Visit {
         runtime_(std::move(runtime)),
         order_(request.order),
         known_(request.known),
-        ends_(request.ends) {
+        ends_(request.ends),
+        follows_(request.follows_container) {
     done_ = std::string(to_string(order_.fault)) + (request.ends ? " has ended" : " has begun");
   }
 
@@ -31,14 +33,23 @@ class BreakVisit final : public Door::Visit {
     });
     const std::string why = why_not(allow);
     if (!why.empty()) return answer_.answer({core::TaskState::Refused, "this host: " + why, {}});
-    if (!core::needs_unit(order_.fault) || order_.fault == core::Fault::Load) return run({});
-    runtime_->commands(answer_.if_open([this](const Result<UnitCommands>& commands) {
-      if (commands) return run(*commands);
+    const bool at_port = !core::needs_unit(order_.fault) || order_.fault == core::Fault::Load;
+    if (at_port && (ends_ || !follows_)) return run({});
+    runtime_->commands(answer_.if_open([this, at_port](const Result<UnitCommands>& commands) {
+      if (commands) return at_port ? run_at_container(*commands) : run(*commands);
       answer_.answer({core::TaskState::Failed, commands.error().what, {}});
     }));
   }
 
  private:
+  void run_at_container(const UnitCommands& container) {
+    if (!container.runs) {
+      return answer_.answer(
+          {core::TaskState::Refused, core::unit_in_words(order_.unit) + " does not run", {}});
+    }
+    order_.address.host = container.addresses.empty() ? kHostNetwork : container.addresses.front();
+    run(container);
+  }
   void run(const UnitCommands& commands) {
     programs_ = ends_ ? ends(order_, commands) : begins(order_, commands);
     const auto is_missing = [](const HostProgram& program) { return program.argv.empty(); };
@@ -48,7 +59,7 @@ class BreakVisit final : public Door::Visit {
   std::string why_not(const core::AllowList& allow) const {
     if (!known_) return "this version does not know the fault";
     const bool loads = order_.fault == core::Fault::Load;
-    if (loads && !io::is_own(order_.address.host)) {
+    if (loads && !follows_ && !io::is_own(order_.address.host)) {
       return to_string(order_.address) + " is not an IP address of this host";
     }
     const std::string why = core::why_not_order(order_);
@@ -83,6 +94,7 @@ class BreakVisit final : public Door::Visit {
   core::FaultOrder order_;
   bool known_;
   bool ends_;
+  bool follows_;
   std::vector<HostProgram> programs_;
   std::string done_;
   std::size_t at_ = 0;

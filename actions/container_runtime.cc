@@ -7,6 +7,7 @@
 #include "actions/runtime.h"
 #include "io/clients/container_api.h"
 #include "io/loop/one_answer.h"
+#include "io/net/address.h"
 
 namespace fettle::actions {
 namespace {
@@ -25,6 +26,15 @@ Argv signal_command(const char* signal, const std::vector<io::UnitProcess>& proc
   Argv argv{"/bin/kill", "-s", signal};
   for (const io::UnitProcess& process : processes) argv.push_back(std::to_string(process.pid));
   return argv;
+}
+
+/// The host's network is listed without an address.
+std::vector<std::string> addresses_of(const io::Container& container) {
+  std::vector<std::string> all;
+  for (const io::ContainerAddress& address : container.addresses) {
+    if (io::parse_numeric(address.ip, 0)) all.push_back(address.ip);
+  }
+  return all;
 }
 
 /// Signals go to the processes directly: a kill by the API counts as an operator's stop, which
@@ -49,7 +59,9 @@ UnitCommands commands_for(const io::Container& container, const std::string& soc
                         .freeze = signal_command("STOP", processes),
                         .thaw = signal_command("CONT", processes),
                         .why_missing = "this member sees no process of container " +
-                                       container.name + ", which is " + container.status};
+                                       container.name + ", which is " + container.status,
+                        .runs = container.status == "running",
+                        .addresses = addresses_of(container)};
   // The others end with the first.
   std::erase_if(processes, [&](const io::UnitProcess& process) {
     return std::cmp_not_equal(process.pid, container.pid);
@@ -88,14 +100,16 @@ class ContainerRuntime final : public Runtime {
     poll_.start(Duration{0}, [this] { report_(under_way()); });
     const char* verb = what == Ask::Start ? "start" : what == Ask::Stop ? "stop" : "restart";
     watched_.order(verb, order.kill_after,
-                   [this, stops_within = order.kill_after](const Status& status) {
+                   [this, killed_at = io::Loop::now() + order.kill_after,
+                    stops_within = order.kill_after](const Status& status) {
                      poll_.stop();
                      if (!status && status.error().code == Code::Refused) {
-                       return report_(std::unexpected(status.error()));
-                     }
-                     if (!status)
+                       still_ends_ = ordered_ != Ask::Start && io::Loop::now() >= killed_at;
+                       if (!still_ends_) return report_(std::unexpected(status.error()));
+                     } else if (!status) {
                        doubt_ = {.error = status.error(),
                                  .until = io::Loop::now() + stops_within + kRecoversWithin};
+                     }
                      poll();
                    });
   }
@@ -114,6 +128,13 @@ class ContainerRuntime final : public Runtime {
 
   [[nodiscard]] std::string why_not_at(const std::string& host) const override {
     return address_mismatch(container_, name_, host);
+  }
+
+  [[nodiscard]] std::vector<std::string> addresses() const override {
+    if (container_.status != "running") return {};
+    std::vector<std::string> own = addresses_of(container_);
+    if (own.empty()) own.emplace_back(kHostNetwork);
+    return own;
   }
 
   void commands(Done<UnitCommands> done) override {
@@ -181,6 +202,13 @@ class ContainerRuntime final : public Runtime {
     core::UnitFacts facts = facts_of(container_, events, io::Loop::wall_now(), program);
     if (!facts.end.empty()) last_end_ = facts.end;
     facts.end = last_end_;
+    const bool ended = container_.status == "exited" || container_.status == "stopped";
+    still_ends_ = still_ends_ && facts.invocation == last_.invocation;
+    if (still_ends_ && !ended) {
+      facts = under_way();
+    } else if (std::exchange(still_ends_, false) && ordered_ == Ask::Restart) {
+      return ask(Ask::Start, {});
+    }
     if (doubt_) {
       const bool done =
           ordered_ == Ask::Stop ? facts.active == "inactive" : facts.invocation != last_.invocation;
@@ -215,6 +243,9 @@ class ContainerRuntime final : public Runtime {
   std::string last_end_ = "its exit code is unknown";  // the state loses it at the next start
   Ask ordered_ = Ask::Nothing;
   std::optional<Doubt> doubt_;
+  /// The order failed after the kill. Docker waits only about 12 s for a killed container, which an
+  /// engine may need to free its memory. It then skips the start, and the restart policy is off.
+  bool still_ends_ = false;
   std::optional<core::Time> failing_since_;
 };
 

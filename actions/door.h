@@ -39,6 +39,8 @@ struct OrderUnit {
   std::optional<io::SockAddress> address;  // where it then listens
   core::Duration within{0};
   std::string host{};  // of that address, as the spec has it
+  /// Not 0: it listens at this port of whichever addresses the container has, not at `address`.
+  std::uint16_t container_port = 0;
 };
 /// Reads what explains the state of a unit or container on the allow-list. Changes nothing.
 struct ExplainUnit {
@@ -53,6 +55,7 @@ struct BreakNode {
   core::FaultOrder order;
   bool known = true;  // this version has such a fault
   bool ends = false;
+  bool follows_container = false;  // only the port of `order.address` counts
   core::Duration within{0};
 };
 using Request = std::variant<RunProgram, OrderUnit, ExplainUnit, BreakNode>;

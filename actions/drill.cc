@@ -13,6 +13,7 @@ class DrillAct final : public Action {
 
   void start(const core::Task& task, core::Duration within, Done done) override {
     BreakNode request{.ends = ends_, .within = within};
+    request.follows_container = core::flag_option(task.input, "follows_container");
     core::FaultOrder& order = request.order;
     const std::string fault = core::text_option(task.input, "fault");
     core::take_option(fault, order.fault);

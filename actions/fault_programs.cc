@@ -1,5 +1,6 @@
 #include "actions/fault_programs.h"
 
+#include "base/text.h"
 #include "core/model/ip_range.h"
 
 namespace fettle::actions {
@@ -8,6 +9,7 @@ namespace {
 using core::Fault;
 using core::FaultOrder;
 
+constexpr const char* kNft = "/usr/sbin/nft";
 constexpr const char* kLoad = "fettle-drill-load.service";
 constexpr const char* kTimer = "fettle-drill-end.timer";
 /// So many requests are at the node at a time.
@@ -25,24 +27,32 @@ std::string only_to(const std::string& host) {
   return (host.contains(':') ? "ip6 daddr " : "ip daddr ") + host + " ";
 }
 
-/// A table of its own, which nobody else writes to; `rule`: what becomes of packets to the port.
-/// They are met before anything sends them on, to a container for instance.
-HostProgram lose_packets(const FaultOrder& order, const std::string& rule) {
-  const std::string port = std::to_string(order.address.port);
-  return {{"/usr/sbin/nft",
-           "table inet fettle_drill\n"
-           "delete table inet fettle_drill\n"
-           "table inet fettle_drill {\n"
-           "  set ports { type inet_service; flags timeout; elements = { " +
-               port + " timeout " + seconds_of(order.lasts) +
-               " }; }\n"
-               "  chain arriving {\n"
-               "    type filter hook prerouting priority -150; policy accept;\n"
-               "    " +
-               only_to(order.address.host) + "tcp dport @ports " + rule +
-               "\n"
-               "  }\n"
-               "}"}};
+std::string chain_at(const std::string& hook, const std::string& rule) {
+  return "  chain at_" + hook + " {\n    type filter hook " + hook +
+         " priority -150; policy accept;\n    " + rule + "\n  }\n";
+}
+
+/// A table of its own, which nobody else writes to; `fate`: what becomes of packets to the port.
+/// Each packet meets one rule, once.
+HostProgram lose_packets(const FaultOrder& order, const std::vector<std::string>& of_container,
+                         const std::string& fate) {
+  const std::string rule = "tcp dport @ports " + fate;
+  std::string chains;
+  if (of_container.empty()) {
+    // Before anything sends them on. The host's own packets may never reach `prerouting`.
+    const std::string to = only_to(order.address.host);
+    chains = chain_at("prerouting", "iif != lo " + to + rule) +
+             chain_at("output", (to.empty() ? "oif lo " : to) + rule);
+  } else {
+    // Only the bridge sees the packets of other containers.
+    chains = chain_at("postrouting", "ip daddr { " + joined(of_container, ", ") + " } " + rule);
+  }
+  const std::string table =
+      std::string("table ") + (of_container.empty() ? "inet" : "bridge") + " fettle_drill";
+  return {{kNft, table + "\ndelete " + table + "\n" + table +
+                     " {\n  set ports { type inet_service; flags timeout; elements = { " +
+                     std::to_string(order.address.port) + " timeout " + seconds_of(order.lasts) +
+                     " }; }\n" + chains + "}"}};
 }
 
 HostProgram forget_end() { return {.argv = {kSystemctl, "stop", kTimer}, .may_fail = true}; }
@@ -93,9 +103,9 @@ std::vector<HostProgram> begins(const FaultOrder& order, const UnitCommands& uni
     case Fault::Freeze:
       return ended_by_timer(order, unit.freeze, unit.thaw);
     case Fault::Drop:
-      return {lose_packets(order, "drop")};
+      return {lose_packets(order, unit.addresses, "drop")};
     case Fault::Delay:  // TCP sends them again after a while
-      return {lose_packets(order, "numgen random mod 10 < 4 drop")};
+      return {lose_packets(order, unit.addresses, "numgen random mod 10 < 4 drop")};
     case Fault::Load:
       break;
   }
@@ -112,8 +122,8 @@ std::vector<HostProgram> ends(const FaultOrder& order, const UnitCommands& unit)
       return {{.argv = unit.thaw, .may_fail = true}, forget_end()};
     case Fault::Drop:
     case Fault::Delay:
-      return {
-          {.argv = {"/usr/sbin/nft", "table inet fettle_drill\ndelete table inet fettle_drill"}}};
+      return {{.argv = {kNft, "table inet fettle_drill\ndelete table inet fettle_drill"}},
+              {.argv = {kNft, "delete table bridge fettle_drill"}, .may_fail = true}};
     case Fault::Load:
       break;
   }

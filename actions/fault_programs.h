@@ -10,6 +10,8 @@
 namespace fettle::actions {
 
 inline constexpr const char* kSystemctl = "/usr/bin/systemctl";
+/// The address of a running container that has none of its own.
+inline constexpr const char* kHostNetwork = "127.0.0.1";
 
 using Argv = std::vector<std::string>;
 
@@ -21,6 +23,8 @@ struct UnitCommands {
   Argv freeze;
   Argv thaw;
   std::string why_missing;
+  bool runs = false;                   // only of a container
+  std::vector<std::string> addresses;  // of a container, in its bridge networks
 };
 
 struct HostProgram {
@@ -28,7 +32,8 @@ struct HostProgram {
   bool may_fail = false;  // there may be nothing to do
 };
 
-/// What begins the fault, one program after the other.
+/// What begins the fault, one program after the other. With `unit.addresses`, packets to those are
+/// lost, and not to the order's host.
 std::vector<HostProgram> begins(const core::FaultOrder& order, const UnitCommands& unit);
 /// What ends it, also if it never began.
 std::vector<HostProgram> ends(const core::FaultOrder& order, const UnitCommands& unit);

@@ -11,13 +11,13 @@
 #include "core/model/model.h"
 #include "io/host/unit_processes.h"
 #include "io/loop/one_answer.h"
+#include "io/net/held_knock.h"
 #include "io/net/knock.h"
 
 namespace fettle::actions {
 namespace {
 
 constexpr core::Duration kKnockEvery = std::chrono::milliseconds(500);
-constexpr core::Duration kHeldFor = std::chrono::milliseconds(300);
 
 using Processes = std::vector<io::UnitProcess>;
 
@@ -31,6 +31,7 @@ class UnitVisit final : public Door::Visit {
         answer_(loop),
         tick_(loop),
         knock_(loop),
+        held_(loop),
         again_(loop),
         runtime_(std::move(runtime)) {}
 
@@ -54,7 +55,9 @@ class UnitVisit final : public Door::Visit {
   void heard(const Result<core::UnitFacts>& facts) {
     if (over_) return;
     if (facts) return follow(work_.heard(io::Loop::now(), *facts));
-    if (!asked_ && facts.error().code == Code::Io) return finish(core::not_now(facts.error().what));
+    // Docker answers no question about a container while it starts it or handles its exit.
+    const bool busy = facts.error().code == Code::Io || facts.error().code == Code::Timeout;
+    if (!asked_ && busy) return finish(core::not_now(facts.error().what));
     const bool refused = !asked_ || facts.error().code == Code::Refused;
     finish({refused ? core::TaskState::Failed : core::TaskState::InDoubt, facts.error().what, {}});
   }
@@ -69,7 +72,7 @@ class UnitVisit final : public Door::Visit {
     if (next.again != core::kNever) {
       tick_.start(next.again - io::Loop::now(), [this] { follow(work_.tick(io::Loop::now())); });
     }
-    if (!work_.awaits_port() || !request_.address) return;
+    if (!work_.awaits_port()) return;
     // Whatever accepts at such an address is another container.
     if (std::string why = runtime_->why_not_at(request_.host); !why.empty()) {
       over_ = true;
@@ -80,22 +83,18 @@ class UnitVisit final : public Door::Visit {
 
   void knock() {
     knocking_ = true;
-    if (!core::is_container(request_.order.unit)) {
-      return knock_.at(*request_.address,
-                       [this](std::optional<io::End> end, const std::string&) { knocked(!end); });
-    }
-    // A proxy of the runtime accepts at a published port, and closes if nothing listens behind it.
-    held_ = std::make_unique<io::Stream>(loop_);
-    held_->connect_tcp(*request_.address,
-                       {.on_open =
-                            [this] {
-                              again_.start(kHeldFor, [this] {
-                                held_.reset();
-                                knocked(true);
-                              });
-                            },
-                        .on_data = [](std::string_view) {},
-                        .on_end = [this](io::End, const std::string&) { knocked(false); }});
+    const std::optional<io::SockAddress> to = address();
+    if (!to) return knocked(false);
+    const auto done = [this](std::optional<io::End> end, const std::string&) { knocked(!end); };
+    if (core::is_container(request_.order.unit)) return held_.at(*to, done);
+    knock_.at(*to, done);
+  }
+
+  /// A start may give a container other addresses.
+  std::optional<io::SockAddress> address() const {
+    if (request_.container_port == 0) return request_.address;
+    auto all = std::make_shared<io::NameAddresses>(runtime_->addresses());
+    return all->numeric.empty() ? std::nullopt : io::any_of(all, request_.container_port);
   }
 
   void knocked(bool accepts) {
@@ -145,7 +144,7 @@ class UnitVisit final : public Door::Visit {
   io::OneAnswer<core::TaskResult> answer_;
   io::Timer tick_;
   io::Knock knock_;
-  std::unique_ptr<io::Stream> held_;
+  io::HeldKnock held_;
   io::Timer again_;
   Processes old_;  // of the unit, before anything was asked
   std::unique_ptr<Runtime> runtime_;

@@ -45,6 +45,8 @@ class Runtime {
   virtual void read(std::size_t log_lines, Done<UnitReading> done) = 0;
   /// Why it cannot be reached at `host`, by the state that watch() reported last. Empty: it may be.
   [[nodiscard]] virtual std::string why_not_at(const std::string& /*host*/) const { return ""; }
+  /// Where this host reaches a container, by that state too. Empty: it does not run.
+  [[nodiscard]] virtual std::vector<std::string> addresses() const { return {}; }
   /// For drills.
   virtual void commands(Done<UnitCommands> done) = 0;
 };

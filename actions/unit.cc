@@ -74,6 +74,12 @@ class UnitAction final : public Action {
     if (fault.count() > 0) order.fault_age = fault - within;
     order.by_person = core::flag_option(task.input, "by_person");
     const auto node = core::parse_address(core::text_option(task.input, "node_address"));
+    if (node && core::flag_option(task.input, "follows_container")) {
+      order.serves = order.what != What::Stop;
+      visit_ = context_.door.ask(
+          OrderUnit{.order = order, .within = within, .container_port = node->port}, done);
+      return;
+    }
     address_.find(task.input, [this, order, end, host = node ? node->host : "",
                                done = std::move(done)](Addressed::At address) {
       OrderUnit request{order, std::move(address), end - io::Loop::now(), host};

@@ -16,6 +16,7 @@ class Traefik final : public FileBalancer {
         service_(core::text_option(options, "service_name")),
         url_(core::text_option(options, "api")) {
     if (url_.ends_with('/')) url_.pop_back();
+    version_url_ = url_ + "/api/version";
     url_ += "/api/http/services/" + url_part(service_) + "@file";
   }
 
@@ -42,6 +43,7 @@ class Traefik final : public FileBalancer {
   Status observe(const Listing& listing, bool /*requests*/, Observation& seen,
                  core::Time until) override {
     seen.survey.costly = true;  // at each change it forgets its own health checks
+    FETTLE_CHECK(check_version(until));
     FETTLE_TRY(const auto servers, loaded(listing, until));
     for (auto& [address, look] : seen.survey.servers) {
       look.check_fails = servers.contains(address) && servers.at(address).check_fails;
@@ -61,6 +63,18 @@ class Traefik final : public FileBalancer {
   }
 
  private:
+  /// Traefik 2 has no weight at a server. A version that it does not tell is taken for a good one.
+  Status check_version(core::Time until) {
+    if (version_checked_) return {};
+    const auto body = get_body(version_url_, until);
+    if (body && is_traefik_2(*body)) {
+      return fail(Code::Invalid,
+                  version_url_ + ": this is Traefik 2, which Fettle cannot steer. Use Traefik 3");
+    }
+    version_checked_ = body || body.error().code != Code::Unreachable;
+    return {};
+  }
+
   /// It fails unless Traefik has each server of the listing, with its weight.
   [[nodiscard]] Result<std::map<std::string, LoadedServer>> loaded(const Listing& listing,
                                                                    core::Time until) const {
@@ -79,6 +93,8 @@ class Traefik final : public FileBalancer {
   std::string file_;
   std::string service_;
   std::string url_;
+  std::string version_url_;
+  bool version_checked_ = false;
 };
 
 }  // namespace

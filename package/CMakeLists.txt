@@ -56,7 +56,7 @@ set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS
 set(deb_needs systemd)
 set(rpm_needs systemd)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS libraries.txt)
-file(STRINGS libraries.txt rows REGEX "^l")
+file(STRINGS libraries.txt rows REGEX "^lib")
 foreach(row IN LISTS rows)
   string(REGEX MATCH "^([^ ]+) +\\|([^|]*)\\| (.*)" row "${row}")
   list(APPEND deb_needs "${CMAKE_MATCH_3}")

@@ -1,6 +1,7 @@
 // The probe `gpu`: what the host's GPUs mean for one node (core/detect/gpu_judge.h). It responds
 // from memory. Only in its first moments does it wait for its sources, so that a restart of the
 // daemon neither ends a fault nor invents one.
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -64,6 +65,8 @@ class GpuProbe final : public Probe {
     node_.start = start ? std::optional(start->monotonic) : std::nullopt;
     node_.pids = processes_->pids();
     node_.starting = probed_.record().starting;
+    node_.canary_failed = std::ranges::any_of(probed_.record().models,
+                                              [](const auto& one) { return one.second.failed; });
     core::GpuFinding finding = gpus_->evaluate(node_);
     finding.report = core::bounded(std::move(finding.report));
     return finding;

@@ -9,7 +9,9 @@
 #include "core/detect/engine_reading.h"
 #include "core/detect/idle_processes.h"
 #include "core/detect/preparation.h"
+#include "core/model/container_name.h"
 #include "io/loop/one_answer.h"
+#include "io/net/held_knock.h"
 #include "io/net/knock.h"
 #include "probes/host/gpus.h"
 #include "probes/host/host_context.h"
@@ -39,7 +41,11 @@ class ProcessProbe final : public Probe {
         node_(target, context),
         answer_(context.loop),
         knock_(context.loop),
-        port_(target.address, context, [this] { knock_.stop(); }) {
+        held_knock_(context.loop),
+        port_(target.address, context, [this] {
+          knock_.stop();
+          held_knock_.stop();
+        }) {
     if (context.host == nullptr) return;
     processes_ = NodeProcesses::of(*context.host, target);
     if (processes_->parts().empty()) return;
@@ -167,9 +173,11 @@ class ProcessProbe final : public Probe {
       alarm_on_news();
     };
     port_.begin(kPortAcceptsWithin, tried, [this](const io::SockAddress& to) {
-      knock_.at(to, [this](std::optional<io::End> end, const std::string& text) {
+      const auto knocked = [this](std::optional<io::End> end, const std::string& text) {
         port_.answer(end ? outcome_of(*end) : Outcome::Pass, text);
-      });
+      };
+      if (!served_ && core::is_container(first_unit_)) return held_knock_.at(to, knocked);
+      knock_.at(to, knocked);
     });
   }
 
@@ -207,6 +215,7 @@ class ProcessProbe final : public Probe {
   ProbedNode node_;
   io::OneAnswer<Look> answer_;
   io::Knock knock_;
+  io::HeldKnock held_knock_;
   OneLook port_;
   core::Time made_at_ = io::Loop::now();
   bool trying_port_ = false;

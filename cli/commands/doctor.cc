@@ -9,6 +9,7 @@
 
 #include "cli/client/tables.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/selinux.h"
 #include "core/model/doctors_mark.h"
 #include "directors/files/listing.h"
 #include "spec/reader.h"
@@ -24,7 +25,8 @@ std::string why_not_heard(const ordered_json& checks) {
     if (text.starts_with(directors::kLogNotMatched)) return "A likely cause: " + text;
   }
   return "Did it reach a node, does the load balancer have the log line for `requests`, and is it "
-         "on this host?";
+         "on this host?" +
+         selinux_advice();
 }
 
 /// Sends a GET there, and waits until the member has heard of this very one.

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "base/text.h"
 #include "directors/endpoints/endpoints_file.h"
 #include "directors/files/blocking.h"
 #include "directors/files/owned_file.h"
@@ -88,6 +89,11 @@ class Gateway final : public FileBalancer {
     if (read_back_.empty()) return "";
     FETTLE_TRY(std::string body, get_body(read_back_, until));
     if (body.contains(listing.generation())) return body;
+    const std::string why = text_of(parse_json(body, "").value_or(nlohmann::json{}), "error");
+    if (!why.empty()) {
+      constexpr std::size_t kErrorBytesMax = 200;
+      return fail(Code::Timeout, read_back_ + ": " + printable(beginning(why, kErrorBytesMax)));
+    }
     return fail(Code::Timeout, read_back_ + " does not show the generation of " + file_);
   }
 

@@ -22,6 +22,11 @@ Result<std::map<std::string, LoadedServer>> read_service(std::string_view body,
   return loaded;
 }
 
+bool is_traefik_2(std::string_view body) {
+  const std::string version = text_of(parse_json(body, "").value_or(nlohmann::json{}), "Version");
+  return version.starts_with("2.") || version.starts_with("v2.");
+}
+
 std::optional<core::EndedRequest> read_access_line(std::string_view line, std::uint64_t salt) {
   constexpr std::string_view kProvider = "@file";
   constexpr double kStatusMax = 999, kClientLeft = 499, kNumberMax = 1e17;

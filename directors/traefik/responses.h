@@ -20,6 +20,8 @@ struct LoadedServer {
 /// The body of `/api/http/services/NAME@file`, by address.
 Result<std::map<std::string, LoadedServer>> read_service(std::string_view body,
                                                          const std::string& url);
+/// By the body of `/api/version`.
+bool is_traefik_2(std::string_view body);
 /// Nothing: the line is of no request that reached a server of the file provider.
 std::optional<core::EndedRequest> read_access_line(std::string_view line, std::uint64_t salt);
 

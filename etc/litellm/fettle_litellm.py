@@ -35,6 +35,7 @@ WEIGHT_MAX = 1 << 31
 CAUSES_MAX = 16
 TEXT_CHARACTERS_MAX = 256
 WARN_EVERY_SECONDS = 60
+LEFT = "fettle_client_left"  # a key in the details of a call
 
 Address = tuple[str, int]
 Json = dict[str, Any]
@@ -154,11 +155,17 @@ def choose(model: str, deployments: list[Json], lists: list[EndpointList]) -> li
         return candidates
     mean = sum(listed) / len(listed)  # keeps the share of a deployment that no list has
     weights = [own_weight(one) * (weight or mean) for one, weight in ready]
-    if router is not None and not (router.enable_tag_filtering or router.enable_pre_call_checks):
+    ordered = any(one["litellm_params"].get("order") is not None for one in candidates)
+    if router and not (ordered or router.enable_tag_filtering or router.enable_pre_call_checks):
         return random.choices(candidates, weights)
     # These filters run later, and might reject a single pick. Only simple-shuffle reads `weight`.
     return [{**one, "litellm_params": {**one["litellm_params"], "weight": weight}}
             for one, weight in zip(candidates, weights)]
+
+
+def metadata_of(call: Json) -> Json:
+    parameters = call.get("litellm_params") or {}
+    return {**(parameters.get("metadata") or {}), **(parameters.get("litellm_metadata") or {})}
 
 
 def failure_of(call: Json) -> Json | None:
@@ -193,8 +200,12 @@ class Handler(CustomLogger):  # type: ignore[misc]
         self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.socket.setblocking(False)
 
-    async def generations(self) -> dict[str, list[str]]:
+    async def generations(self) -> Json:
         """Fettle reads back here that its change is in force, and what no deployment matches."""
+        router = getattr(proxy(), "llm_router", None)
+        if getattr(router, "routing_strategy", None) == "usage-based-routing":
+            return {"generations": [], "error": "LiteLLM does not ask the plug-in under the "
+                    "routing_strategy usage-based-routing. Use usage-based-routing-v2"}
         lists = self.lists.refresh()
         unknown: list[str] = []
         with contained("list the deployments"):
@@ -206,9 +217,8 @@ class Handler(CustomLogger):  # type: ignore[misc]
 
     def report(self, call: Json, ending: Json, end: datetime) -> None:
         """Sends one datagram to each list that has the call's endpoint. It never waits."""
-        parameters = call.get("litellm_params") or {}
-        metadata = parameters.get("litellm_metadata") or parameters.get("metadata") or {}
-        address = address_of(parameters.get("api_base"))
+        metadata = metadata_of(call)
+        address = address_of((call.get("litellm_params") or {}).get("api_base"))
         began = call.get("api_call_start_time") or end
         request = {
             "path": str(metadata.get("user_api_key_request_route") or "/")[:TEXT_CHARACTERS_MAX],
@@ -232,7 +242,9 @@ class Handler(CustomLogger):  # type: ignore[misc]
     async def async_log_success_event(self, kwargs: Json, response_obj: Any, start_time: datetime,
                                       end_time: datetime) -> None:
         with contained("report a request"):
-            if not kwargs.get("cache_hit"):
+            # Newer versions log a success for a stream that its client left, to bill its tokens.
+            left = kwargs.get(LEFT) or metadata_of(kwargs).get("client_disconnected")
+            if not left and not kwargs.get("cache_hit"):
                 self.report(kwargs, {"status": 200, "bytes": size_of(response_obj)}, end_time)
 
     async def async_log_failure_event(self, kwargs: Json, response_obj: Any, start_time: datetime,
@@ -244,13 +256,14 @@ class Handler(CustomLogger):  # type: ignore[misc]
     async def async_post_call_streaming_iterator_hook(
             self, response: AsyncIterator[Any], request_data: Json,
             **_: object) -> AsyncIterator[Any]:
-        """LiteLLM logs neither success nor failure for a stream that its client leaves."""
+        """Reports a stream that its client leaves, for which LiteLLM logs no failure."""
         try:
             async for chunk in response:
                 yield chunk
         except (asyncio.CancelledError, GeneratorExit):
             with contained("report a request"):
                 call = request_data["litellm_logging_obj"].model_call_details
+                call[LEFT] = True
                 self.report(call, {"status": 200, "left": True}, datetime.now())
             raise
 

@@ -108,19 +108,50 @@ class OnAContainer : public testing::Test {
     EXPECT_TRUE(result.text.contains(text)) << result.text;
   }
   /// The node listens on a free port from now on.
-  void serves() {
+  void serves(const std::string& ip = "127.0.0.1") {
     for (auto port = static_cast<std::uint16_t>(21000 + (getpid() % 5000)); port < 32000; ++port) {
       node = std::make_unique<io::Listener>(loop);
-      const auto at = io::parse_numeric("127.0.0.1", port).value_or(io::SockAddress{});
+      const auto at = io::parse_numeric(ip, port).value_or(io::SockAddress{});
       const auto accept = [this](uv_stream_t* from, bool) {
         io::Stream& client = clients.emplace_back(loop);
         client.accept(from, false,
                       {.on_open = [] {}, .on_data = [](auto) {}, .on_end = [](auto&&...) {}});
         if (only_proxy) client.reset();
       };
-      input["node_address"] = "127.0.0.1:" + std::to_string(port);
+      input["node_address"] = ip + ":" + std::to_string(port);
       if (node->listen_tcp(at, accept)) return;
     }
+  }
+  /// The node is the second replica of a Compose service, and the spec gives only its port.
+  void is_followed() {
+    const std::string address = core::text_option(input, "node_address");
+    input["node_address"] = input["address"] = "llm-chat-2" + address.substr(address.find(':'));
+    input["unit"] = std::string("container/llm/chat/2");
+    input["follows_container"] = true;
+    container["Name"] = "/llm-chat-2";
+    list = {listed('b', "running", "1"), listed('a', "running", "2")};
+    allow = {{"containers", {"llm/chat"}}};
+  }
+  void has_address(const std::string& ip) {
+    container["NetworkSettings"]["Networks"]["llm"] = {{"IPAddress", ip}, {"IPPrefixLen", 24}};
+  }
+  /// As dockerd does with a container that outlasts its kill: it fails the order, and the container
+  /// exits later.
+  void dies_slowly() {
+    input["kill_after"] = core::Duration(1);
+    container["HostConfig"]["RestartPolicy"]["Name"] = "unless-stopped";
+    on_order = [this] {
+      if (orders.size() > 1) {
+        EXPECT_EQ(container["State"]["Status"], "exited");
+        runs_since(seconds(0));
+        return response(204, "");
+      }
+      on_inspect = [this, polls = 0]() mutable {
+        if (++polls == 3) exited(137, seconds(0));
+      };
+      return response(500,
+                      R"({"message": "tried to kill container, but did not receive an exit"})");
+    };
   }
 
   Programs folder;
@@ -172,6 +203,61 @@ TEST_F(OnAContainer, ARestartThatChangesItsAddressSaysSo) {
   ends_as(TaskState::Failed,
           "container chat now has the address 127.0.0.9, and the spec says 127.0.0.1");
   EXPECT_EQ(orders.size(), 1U);
+}
+
+TEST_F(OnAContainer, AFollowedOneIsAwaitedAtTheAddressThatItsRestartGaveIt) {
+  serves("127.0.0.9");
+  is_followed();
+  has_address("127.0.0.8");
+  ends_as(TaskState::Failed, "accepts no connection yet", seconds(2));
+  on_order = [this] {
+    runs_since(seconds(0));
+    has_address("127.0.0.9");
+    return response(204, "");
+  };
+  runs_since(minutes(10));
+  ends_as(TaskState::Done, "container llm/chat/2 started");
+}
+
+TEST_F(OnAContainer, AFollowedOneThatHadExitedIsAwaitedInTheHostsNetwork) {
+  serves();
+  is_followed();
+  has_address("");
+  exited(1);
+  ends_as(TaskState::Done, "container llm/chat/2 started");
+}
+
+TEST_F(OnAContainer, ADrillNeedsTheAddressOfAFollowedOne) {
+  serves();
+  is_followed();
+  exited(1);
+  input["fault"] = std::string("load");
+  input["lasts"] = core::Duration(minutes(1));
+  const core::TaskResult result = does("drill.break");
+  EXPECT_EQ(result.state, TaskState::Refused);
+  EXPECT_EQ(result.text, "container llm/chat/2 does not run");
+}
+
+TEST_F(OnAContainer, OneThatOutlastsItsKillIsStartedOnceItHasExited) {
+  serves();
+  dies_slowly();
+  ends_as(TaskState::Done, "container chat started");
+  EXPECT_EQ(orders, (Orders{"restart?t=1", "start"}));
+}
+
+TEST_F(OnAContainer, OneThatOutlastsTheKillOfAStopIsOnlyAwaited) {
+  dies_slowly();
+  EXPECT_EQ(does("unit.stop").state, TaskState::Done);
+  EXPECT_EQ(container["State"]["Status"], "exited");
+  EXPECT_EQ(orders, Orders{"stop?t=1"});
+}
+
+TEST_F(OnAContainer, ARuntimeThatIsSilentBeforeTheOrderMeansNotNow) {
+  always = "silence";
+  const core::TaskResult result = does("unit.restart", minutes(1));
+  EXPECT_EQ(result.state, TaskState::Refused);
+  EXPECT_TRUE(core::flag_option(result.output, core::kLater));
+  EXPECT_TRUE(result.text.contains("did not respond within 10s")) << result.text;
 }
 
 TEST_F(OnAContainer, OnlyWhatItsHostAllows) {

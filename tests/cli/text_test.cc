@@ -12,8 +12,10 @@
 #include "cli/client/output.h"
 #include "cli/client/tables.h"
 #include "cli/client/timeline.h"
+#include "cli/commands/selinux.h"
 #include "core/model/container_name.h"
 #include "core/repair/next/next_act.h"
+#include "tests/actions/programs.h"
 #include "tests/api/example_state.h"
 
 namespace fettle::cli::text_test {
@@ -51,6 +53,16 @@ ordered_json a_restart() {
 
 core::TimelineEntry entry_at(std::int64_t second, const std::string& what, const std::string& why) {
   return {core::WallTime{api::kExampleTime.ms + (second * 1000)}, Index{1}, what, why};
+}
+
+TEST(SelinuxAdvice, IsGivenOnlyWhereItEnforces) {
+  const Programs folder;
+  const std::string mode = folder.path("enforce");
+  EXPECT_EQ(selinux_advice(mode), "");
+  std::ofstream(mode) << "0";
+  EXPECT_EQ(selinux_advice(mode), "");
+  std::ofstream(mode) << "1";
+  EXPECT_TRUE(selinux_advice(mode).ends_with("examples/selinux/fettle.cil"));
 }
 
 TEST(CliText, TheViewsHaveTheEnginesNextAct) {

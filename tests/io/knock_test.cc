@@ -5,6 +5,7 @@
 
 #include <optional>
 
+#include "io/net/held_knock.h"
 #include "tests/probes/bad_server.h"
 
 namespace fettle::io::knock_test {
@@ -59,6 +60,22 @@ TEST_F(Knocking, OneThatIsStoppedIsSilentAndCanKnockAgain) {
   });
   EXPECT_EQ(knock_at("127.0.0.1", server.port()), std::nullopt);
   EXPECT_FALSE(heard);
+}
+
+TEST_F(Knocking, AHeldOneTellsAProxyThatClosesFromAListener) {
+  HeldKnock held(loop_);
+  const auto listens = [&](const BadServer::Treat& treat) {
+    const BadServer server(treat);
+    std::optional<End> how;
+    held.at(*parse_numeric("127.0.0.1", server.port()), [&](std::optional<End> end, const auto&) {
+      how = end;
+      loop_.stop();
+    });
+    loop_.run();
+    return !how;
+  };
+  EXPECT_FALSE(listens([](BadServer::Peer&, int) {}));
+  EXPECT_TRUE(listens(hold));
 }
 
 TEST_F(Knocking, AnyOfManyMayEndTheOthers) {

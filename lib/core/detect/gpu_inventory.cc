@@ -101,6 +101,7 @@ void GpuInventory::read(const GpuReading& reading, Duration now) {
     if (reading.access == GpuAccess::Lost) gpu->arrivals.clear();
     gpu->remap_pending = reading.remap_pending.value_or(gpu->remap_pending);
     gpu->remap_failed = reading.remap_failed.value_or(gpu->remap_failed);
+    if (reading.recovery.value_or(gpu->recovery) != gpu->recovery) gpu->recovery_since = now;
     gpu->recovery = reading.recovery.value_or(gpu->recovery);
     if (reading.utilization.value_or(0) > 0) gpu->busy_at = now;
     if (reading.pids) note_gpu_processes(*gpu, *reading.pids, now);

@@ -35,6 +35,7 @@ struct KnownGpu {
   // Not stored:
   GpuReading last;
   std::optional<Duration> read_at;  // the last reading that did not fail
+  Duration recovery_since{0};
   std::optional<Duration> busy_at;
   std::optional<Duration> hot_since;
   Duration hot_at{0};

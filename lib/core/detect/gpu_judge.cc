@@ -19,6 +19,10 @@ struct GpuProblem {
 
 bool takes_down(const GpuProblem& problem) { return problem.outcome != Outcome::Warned; }
 
+bool asks_for_reboot(const KnownGpu& gpu) {
+  return gpu.recovery == GpuReading::kReboot || gpu.recovery == GpuReading::kSystemReboot;
+}
+
 /// By index, or by UUID or its beginning, as CUDA_VISIBLE_DEVICES does. `0:1` is a MIG instance.
 bool declares_gpu(const std::string& word, const KnownGpu& gpu) {
   if (const std::size_t comma = word.find(','); comma != std::string::npos) {
@@ -200,6 +204,22 @@ class GpuEvaluation {
     });
   }
 
+  /// After some faults of one GPU the driver marks all of them. They are read one by one, so only a
+  /// later reading of another GPU shows that the mark is this one's alone.
+  [[nodiscard]] bool may_be_marked_for_another(const KnownGpu& gpu) const {
+    constexpr Duration kReadEvery = std::chrono::seconds(1);
+    const GpuList others =
+        gpus_that([&](const KnownGpu& one) { return &one != &gpu && one.index; });
+    return !others.empty() && std::ranges::none_of(others, [&](const KnownGpu* other) {
+      return !asks_for_reboot(*other) && !is_lost(*other) && other->read_at &&
+             *other->read_at >= gpu.recovery_since + kReadEvery;
+    });
+  }
+
+  [[nodiscard]] bool seems_to_serve() const {
+    return !node_.canary_failed && !node_.starting && (!memory_.start || !node_.pids.empty());
+  }
+
   /// The Xids come first: among equal problems the first is reported, and a code says most.
   void add_problems_of(const KnownGpu& gpu, std::vector<GpuProblem>& problems) const {
     const std::string title = title_of(gpu);
@@ -223,11 +243,19 @@ class GpuEvaluation {
     add_if(gpu.access == GpuAccess::Lost, GpuLost, Remedy::Reboot, "is lost to the driver");
     add_if(gpu.remap_failed, GpuFault, Remedy::Replace, "failed to remap a memory row");
     add_if(new_errors, GpuFault, Remedy::Reset, "had an uncorrectable memory error");
-    add_if(gpu.recovery == GpuReading::kReboot, GpuFault, Remedy::Reboot,
+    const bool only_marked = asks_for_reboot(gpu) && gpu.access == GpuAccess::Ok &&
+                             std::ranges::count(problems, &gpu, &GpuProblem::gpu) == 0 &&
+                             seems_to_serve() && may_be_marked_for_another(gpu);
+    add_if(only_marked, Warned, Remedy::None,
+           "is marked for a reboot by the driver, but shows no fault of its own");
+    add_if(asks_for_reboot(gpu) && !only_marked, GpuFault, Remedy::Reboot,
            "is marked for a reboot by the driver");
+    add_if(gpu.recovery == GpuReading::kBusReset, GpuFault, Remedy::Reboot,
+           "is marked for a reset of its bus by the driver");
     add_if(to_reset || gpu.access == GpuAccess::NeedsReset, GpuFault, Remedy::Reset,
            "is marked for a reset by the driver");
-    add_if(gpu.recovery > GpuReading::kDrainAndReset, Warned, Remedy::None,
+    const bool known = to_reset || asks_for_reboot(gpu) || gpu.recovery == GpuReading::kBusReset;
+    add_if(gpu.recovery != 0 && !known, Warned, Remedy::None,
            "is marked for a recovery action by the driver (see `nvidia-smi -q`)");
     add_if(gpu.remap_pending, Warned, Remedy::Reset, "will remap a memory row at its next reset");
     add_if(gpu.hot_since && gpu.hot_at - *gpu.hot_since >= GpuInventory::kHotFor, Warned,

@@ -30,6 +30,7 @@ struct GpuNode {
   std::optional<Duration> start;          // of its main process, if one was seen
   XidOverrides overrides;
   bool starting = false;  // its port is not open yet
+  bool canary_failed = false;
 };
 
 struct GpuFinding {

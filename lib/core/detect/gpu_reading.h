@@ -17,6 +17,8 @@ struct GpuReading {
   static constexpr std::uint32_t kReboot = 2;
   static constexpr std::uint32_t kDrainPeers = 3;
   static constexpr std::uint32_t kDrainAndReset = 4;
+  static constexpr std::uint32_t kBusReset = 6;  // this and the next since driver 615
+  static constexpr std::uint32_t kSystemReboot = 7;
 
   std::uint32_t index = 0;
   GpuAccess access = GpuAccess::Ok;

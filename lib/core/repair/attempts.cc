@@ -132,6 +132,7 @@ void add_unit(const Applying& ap, const Run& run, const NodeSpec& spec, const st
   input["unit"] = unit;
   const bool listens = part == nullptr || step.means.does == Does::Explain;
   if (unit == spec.unit && listens) input["node_address"] = to_string(spec.address);
+  if (spec.follows_container) input["follows_container"] = true;
   input["by_person"] = run.by_person;
   // Then Fettle itself may have stopped it.
   input["again"] = step.attempt > step.act || step.halted_until.ns != 0 ||

@@ -165,6 +165,7 @@ PlaybookSpec drill_playbook(const Spec& spec, const DrillSpec& drill, const std:
                 {"unit", node.unit},
                 {"address", to_string(node.address)},
                 {"model", service_of(spec, name)->model.id}};
+  if (node.follows_container) step.input["follows_container"] = true;
   return {.name = FETTLE_WORD("operator-drill"),
           .origin = Origin::Order,
           .mode = Mode::Enforce,

@@ -206,6 +206,42 @@ TEST_F(GpuRules, AResetEndsAnXidForGoodButNotWhatNvmlShows) {
   EXPECT_EQ(outcome(a_), Outcome::GpuFault);
 }
 
+TEST_F(GpuRules, TheRebootMarkOfAllGpusOnlyWarnsANodeThatStillServes) {
+  const std::string marked = "GPU 0 of gpu2 is marked for a reboot by the driver";
+  gpus_[0].recovery = GpuReading::kReboot;
+  pass(seconds(1));
+  EXPECT_EQ(outcome(a_), Outcome::Warned) << "the other GPU may not have been read yet";
+  gpus_[1].recovery = GpuReading::kReboot;
+  xid(1, 95);
+  expect(b_, Outcome::GpuFault, Remedy::Reboot,
+         "GPU 1 of gpu2 is marked for a reboot by the driver");
+  lose(1);
+  pass(minutes(1));
+  expect(a_, Outcome::Warned, Remedy::None, marked + ", but shows no fault of its own");
+  EXPECT_FALSE(of(a_).report.gpus.at(0).faulty);
+  a_.canary_failed = true;
+  expect(a_, Outcome::GpuFault, Remedy::Reboot, marked);
+  a_.canary_failed = false;
+  a_.pids.clear();
+  expect(a_, Outcome::GpuFault, Remedy::Reboot, marked);
+}
+
+TEST_F(GpuRules, TheMarkOfOneGpuIsItsOwnFault) {
+  for (const auto action :
+       {GpuReading::kReboot, GpuReading::kBusReset, GpuReading::kSystemReboot}) {
+    gpus_[0].recovery = action;
+    pass(seconds(2));
+    EXPECT_EQ(outcome(a_), Outcome::GpuFault) << action;
+    EXPECT_EQ(of(a_).report.remedy, Remedy::Reboot) << action;
+    EXPECT_EQ(outcome(b_), Outcome::Pass);
+  }
+  for (const std::uint32_t other : {5U, 8U}) {
+    gpus_[0].recovery = other;
+    pass(seconds(2));
+    EXPECT_EQ(outcome(a_), Outcome::Warned) << other;
+  }
+}
+
 TEST_F(GpuRules, OnlyARiseOfTheEccCounterIsAFault) {
   inventory_ = {};
   gpus_[0].ecc_errors = 3;

@@ -75,6 +75,16 @@ describe('the probe gpu', { concurrency: true }, () => {
     await shows('b', 'healthy');
   });
 
+  story('a lost GPU makes the driver mark all, and takes only its own node down', async ({ nvml, start, shows }) => {
+    await start();
+    await shows('b', 'healthy');
+    nvml.set(1, { recovery: 2 });
+    nvml.set(0, { recovery: 2 });
+    nvml.xid(1, 79, 'GPU has fallen off the bus.');
+    await shows('b', 'down', /Xid 79/);
+    await shows('a', 'degraded', /marked for a reboot by the driver, but shows no fault of its own/);
+  });
+
   story('Xid 79 outlives the daemon; harmless lines do nothing', async ({ nvml, start, shows }, scene) => {
     const daemon = await start();
     await shows('a', 'healthy');

@@ -11,6 +11,7 @@ const { unavailable } = require('../../balancers/programs.js');
 const { BalancerSite } = require('../../balancers/site.js');
 const { eventually } = require('../../support/js/eventually.js');
 const { request } = require('../../support/js/http.js');
+const { runToEnd } = require('../../support/js/processes.js');
 const { Scene } = require('../../support/js/scene.js');
 
 const options = { timeout: 400000, skip: unavailable('litellm') };
@@ -84,6 +85,7 @@ async function endingsAreReported(t, site) {
     a.engine.setFault(fault);
     await site.complete(asked);
     // Parsing fails if there is more than one report.
+    if (wanted.left) await scene.bus.pass(1000);
     const { seconds, ...report } = await eventually(() => JSON.parse(fs.readFileSync(log).subarray(from)));
     assert.ok(seconds > 0, `${seconds}`);
     assert.deepStrictEqual(report,
@@ -113,6 +115,19 @@ test('the plug-in', options, (t) =>
     const site = await start(scene, 'disable_cooldowns: true');
     await listsAreFollowed(t, site);
     await endingsAreReported(t, site);
+  }));
+
+test('the plug-in under what newer versions do', () =>
+  runToEnd('python3', [path.join(__dirname, '../../balancers/litellm_plugin_test.py')]));
+
+test('no list is in force under a strategy that never asks the plug-in', options, () =>
+  Scene.play(async (scene) => {
+    const site = await start(scene, 'routing_strategy: usage-based-routing');
+    site.write(site.list([0, 0, 1]));
+    await eventually(async () => assert.ok(!await site.complete() && site.a.prompts.length > 0));
+    const { body } = await request({ port: site.port, path: '/fettle/generations', timeoutMs: 30000 });
+    assert.deepStrictEqual(JSON.parse(body).generations, []);
+    assert.match(JSON.parse(body).error, /Use usage-based-routing-v2/);
   }));
 
 test('a node stays out while LiteLLM cools the others down', options, () =>

@@ -37,6 +37,9 @@ try unshare --net true
 try mount -o remount,rw /usr
 try touch /etc/written
 try setpriv --reuid 1 true
+for path in /sys/bus/pci /sys/devices /sys/devices/system /sys/kernel; do
+  findmnt -no VFS-OPTIONS -T $path | tail -n 1 | cut -c 1-2
+done >/srv/sysfs
 `,
   'etc/systemd/system/model@.service': `[Service]
 User=nobody
@@ -107,6 +110,12 @@ test('the sandbox', { timeout: 280000, skip: skipWithoutRoot(__filename) }, (t) 
         'cannot unshare', 'cannot mount', 'cannot touch', 'cannot setpriv',
       ]);
     });
+
+    await t.test("nvidia-smi may write to PCI devices, and not to the kernel's settings",
+      { skip: !fs.existsSync('/sys/bus/pci') && 'this machine has no PCI bus' }, async () => {
+        const own = (await host.run('findmnt', '-no', 'VFS-OPTIONS', '/sys')).slice(0, 2);
+        assert.deepStrictEqual((await host.run('cat', '/srv/sysfs')).trim().split('\n'), [own, own, 'ro', 'ro']);
+      });
 
     await t.test('a drill drops packets, and lets them pass again', async () => {
       await host.run('fettle', 'drill', 'start', 'drop', '--no-wait');

@@ -23,5 +23,6 @@ fetch() {
 }
 
 # As near to RHEL 9 and Ubuntu 22.04 as conda-forge has them. Like RHEL's, this libcurl has no symbol versions.
-fetch base sysroot_linux-64=2.34 libstdcxx-ng=11 libgcc-ng=11
+platform=$(uname -m)
+fetch base "sysroot_linux-${platform/x86_64/64}=2.34" libstdcxx-ng=11 libgcc-ng=11
 fetch libraries libcurl=7.81 openssl=3.0 libsystemd0=249

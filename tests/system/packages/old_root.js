@@ -3,13 +3,15 @@
 
 const assert = require('node:assert');
 const fs = require('node:fs');
+const os = require('node:os');
 const path = require('node:path');
 const { runToEnd } = require('../../support/js/processes.js');
 const { TOOLS, packageFile, put, copy } = require('./packages.js');
 
-const GLIBC = path.join(TOOLS, 'base/x86_64-conda-linux-gnu/sysroot/lib64');
+const GLIBC = path.join(TOOLS, `base/${os.machine()}-conda-linux-gnu/sysroot/lib64`);
 /** Each library comes from the first folder that has it. */
-const SOURCES = [GLIBC, path.join(TOOLS, 'base/lib'), path.join(TOOLS, 'libraries/lib'), '/usr/lib/x86_64-linux-gnu'];
+const SOURCES = [GLIBC, path.join(TOOLS, 'base/lib'), path.join(TOOLS, 'libraries/lib'),
+  `/usr/lib/${os.machine()}-linux-gnu`];
 
 async function addLibraries(root) {
   const requires = await runToEnd('rpm', ['--query', '--package', '--requires', packageFile('.rpm')]);
@@ -30,6 +32,7 @@ async function addLibraries(root) {
 async function makeOldRoot(folder, prefix, shared) {
   const root = path.join(folder, 'root');
   await addLibraries(root);
+  fs.symlinkSync('lib64', path.join(root, 'lib')); // where programs for Arm name their loader
   for (const name of ['proc', 'dev', shared]) fs.mkdirSync(path.join(root, name), { recursive: true });
   put(root, 'etc/passwd', 'root:x:0:0::/:/nonexistent\n');
   put(root, 'etc/nsswitch.conf', 'hosts: files dns\n');
