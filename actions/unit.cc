@@ -74,18 +74,18 @@ class UnitAction final : public Action {
     if (fault.count() > 0) order.fault_age = fault - within;
     order.by_person = core::flag_option(task.input, "by_person");
     const auto node = core::parse_address(core::text_option(task.input, "node_address"));
-    if (node && core::flag_option(task.input, "follows_container")) {
-      order.serves = order.what != What::Stop;
-      visit_ = context_.door.ask(
-          OrderUnit{.order = order, .within = within, .container_port = node->port}, done);
-      return;
-    }
-    address_.find(task.input, [this, order, end, host = node ? node->host : "",
-                               done = std::move(done)](Addressed::At address) {
-      OrderUnit request{order, std::move(address), end - io::Loop::now(), host};
-      request.order.serves = request.address && request.order.what != What::Stop;
+    const bool follows = node && core::flag_option(task.input, "follows_container");
+    const auto ask = [this, order, end, node, follows,
+                      done = std::move(done)](Addressed::At address) {
+      OrderUnit request{order, std::move(address), end - io::Loop::now(), node ? node->host : ""};
+      if (follows) request.container_port = node->port;
+      request.order.serves = (follows || request.address) && request.order.what != What::Stop;
       visit_ = context_.door.ask(std::move(request), done);
-    });
+    };
+    // The resolver refuses a container's outdated address, which the restart has to name.
+    const Addressed::At numeric = node ? io::parse_numeric(node->host, node->port) : std::nullopt;
+    if (follows || numeric) return ask(numeric);
+    address_.find(task.input, ask);
   }
 
   void inspect(const core::JournalEntry& entry, core::Duration ago, Found found) override {

@@ -198,6 +198,9 @@ TEST_F(OnAContainer, TheProxyOfAPublishedPortIsNotTheEngine) {
 
 TEST_F(OnAContainer, ARestartThatChangesItsAddressSaysSo) {
   serves();  // as another container would, which got the old address
+  resolver.use([](const std::string&) -> Result<std::string> {
+    return fail(Code::Invalid, "as fettled's does for an outdated address");
+  });
   container["NetworkSettings"]["Networks"]["llm"] = {{"IPAddress", "127.0.0.9"},
                                                      {"IPPrefixLen", 24}};
   ends_as(TaskState::Failed,

@@ -61,9 +61,9 @@ inline std::string undocumented(const KindSpec& kind, bool acts = true) {
   if (kind.doc.empty()) return kind.name;
   for (const OptionSpec& option : kind.options) {
     // The engine adds these to the input of a task (core/traffic.cc, core/attempts.cc).
-    static const std::set<std::string> kTaken{"node",         "service",   "step",     "director",
-                                              "server",       "pid",       "found",    "set",
-                                              "node_address", "by_person", "fault_age"};
+    static const std::set<std::string> kTaken{
+        "node",  "service", "step",         "director",  "server",    "pid",
+        "found", "set",     "node_address", "by_person", "fault_age", "follows_container"};
     const bool bounded = option.type != OptionType::Integer || option.min < option.max;
     const bool allowed = !option.on_host || !kind.allow.empty();
     if (option.doc.empty() || !bounded || !allowed || (acts && kTaken.contains(option.name))) {
