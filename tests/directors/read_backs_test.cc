@@ -58,7 +58,7 @@ TEST_F(ReadBacks, Traefik2IsRefused) {
 }
 
 TEST_F(ReadBacks, AGatewaysOwnErrorIsShown) {
-  std::ofstream(file) << R"({"service": "chat", "generation": "1", "endpoints": []})";
+  std::ofstream(file) << R"({"service": "chat", "fettle": ["generation 7"], "endpoints": []})";
   const std::string why =
       trouble("litellm", {}, "url", "", R"({"generations": [], "error": "another\nstrategy"})");
   EXPECT_TRUE(why.ends_with(R"(/fettle/generations: another\x0astrategy)")) << why;
