@@ -9,11 +9,13 @@
 
 namespace fettle::cli {
 
-Result<std::string> run_system_program(std::vector<std::string> argv) {
+Result<std::string> run_system_program(std::vector<std::string> argv,
+                                       const std::vector<std::string>& environment) {
   constexpr core::Duration kRunMax = std::chrono::minutes(2);
   constexpr std::size_t kSaidBytesMax = 4096;
   const std::string command = "`" + joined(argv, " ") + "`";
-  for (const char* folder : {"/usr/sbin/", "/usr/bin/", "/bin/", "/usr/local/sbin/"}) {
+  for (const char* folder :
+       {"/usr/sbin/", "/usr/bin/", "/bin/", "/usr/local/sbin/", "/usr/local/bin/", "/snap/bin/"}) {
     if (access((folder + argv[0]).c_str(), X_OK) != 0) continue;
     argv[0] = folder + argv[0];
     break;
@@ -22,10 +24,11 @@ Result<std::string> run_system_program(std::vector<std::string> argv) {
   io::Loop loop;
   io::Processes processes(loop);
   std::optional<io::ProcessEnd> end;
-  const auto process = processes.start({argv, {}, kSaidBytesMax}, [&](io::ProcessEnd ended) {
-    end = std::move(ended);
-    loop.stop();
-  });
+  const auto process =
+      processes.start({argv, environment, kSaidBytesMax}, [&](io::ProcessEnd ended) {
+        end = std::move(ended);
+        loop.stop();
+      });
   if (!process) return std::unexpected(process.error());
   io::Timer limit(loop);
   limit.start(kRunMax, [&] { loop.stop(); });

@@ -15,6 +15,8 @@ Status start_service(const Common& common);
 
 /// Runs a program of the system's folders, such as {"systemctl", "stop", "fettled"}, for at most
 /// two minutes. Returns its output. An exit code other than 0 is an error.
-Result<std::string> run_system_program(std::vector<std::string> argv);
+/// `environment`: all of it, as NAME=value.
+Result<std::string> run_system_program(std::vector<std::string> argv,
+                                       const std::vector<std::string>& environment = {});
 
 }  // namespace fettle::cli

@@ -3,16 +3,19 @@
 
 #include <map>
 
+#include "cli/setup/edit/edits.h"
 #include "cli/setup/haproxy.h"
 
 namespace fettle::cli::setup {
 
-/// Something that the operator must change in the load balancer's own files.
-struct Change {
-  std::string text;  // begins with the file and line, if there is one
-  Words lines;       // to copy
+/// One that setup writes.
+struct File {
+  std::string path;
+  std::string text;
+  bool secret = false;                // mode 0600, and never shown
+  std::optional<std::string> before;  // its text now; absent: it is new
 
-  bool operator==(const Change&) const = default;
+  bool changes() const { return before != text; }
 };
 
 /// An upstream of nginx, a service of Traefik, or a model of LiteLLM.
@@ -27,19 +30,16 @@ struct Pool {
   std::optional<std::string> before;  // the text of `file` now, if there is a `copy`
   std::vector<Change> changes;
   std::string service;  // set by the plan
+  std::vector<Edit> edits;
+  std::optional<File> logs;  // NAME.logs, which nginx's locations include
+  std::string sandbox;       // the line that opens the file's folder to fettled; empty: it is open
+  Words discover;            // the Compose services whose replicas are its servers
 };
 
 /// A server outside any pool.
 struct DirectServer {
   std::string place;     // file and line
   core::Address listed;  // as it stands there
-};
-
-/// The script through which Fettle tests and reloads an nginx in a container.
-struct Script {
-  std::string path;                   // empty: none is needed
-  std::string text;                   // empty: the operator has one there
-  std::optional<std::string> before;  // the text at `path` now
 };
 
 struct Balancer {
@@ -50,7 +50,8 @@ struct Balancer {
   std::map<core::Address, DirectServer> direct;
   std::vector<Change> changes;  // needed once, if Fettle steers any pool
   std::string container;        // that it runs in; empty: none, or setup does not know it
-  Script script;
+  Editable editable;
+  std::string not_edited;  // why `changes` has what setup could make itself; set by the plan
 };
 
 /// The pool from which the plan made this service, with its load balancer; both null: none.

@@ -13,11 +13,12 @@ void show_host_paths(const Container& container, Result<Balancer>& balancer) {
   if (!balancer) return show(balancer.error().what);
   balancer->container = container.name;
   bool unmounted = false;
+  const auto show_change = [&](Change& change) {
+    show(change.text);
+    unmounted = unmounted || change.text.starts_with(container.name + ":/");
+  };
   const auto show_all = [&](std::vector<Change>& changes) {
-    for (Change& change : changes) {
-      show(change.text);
-      unmounted = unmounted || change.text.starts_with(container.name + ":/");
-    }
+    std::ranges::for_each(changes, show_change);
   };
   show(balancer->config);
   show_all(balancer->changes);
@@ -26,6 +27,7 @@ void show_host_paths(const Container& container, Result<Balancer>& balancer) {
     show(pool.place);
     show(pool.copy);
     show_all(pool.changes);
+    std::ranges::for_each(pool.edits, show_change, &Edit::by_hand);
   }
   if (!unmounted) return;
   balancer->changes.push_back({"A file named " + container.name +
@@ -94,6 +96,8 @@ void refuse(Pool& pool, const std::string& why) {
                    pool.name + "."}};
   pool.file.clear();
   pool.copy.clear();
+  pool.edits.clear();
+  pool.logs.reset();
 }
 
 void check_writable(Pool& pool) {
@@ -110,10 +114,7 @@ void check_writable(Pool& pool) {
   const auto lies_in = [&](const std::string& top) { return pool.file.starts_with(top + "/"); };
   if (std::ranges::any_of(Words{"/etc", "/usr", "/home", "/root"}, lies_in) &&
       std::ranges::none_of(Words{"/etc/nginx/fettle", "/etc/traefik"}, lies_in)) {
-    pool.changes.push_back(
-        {"The sandbox of fettled closes " + folder +
-             ". Run `systemctl edit fettled`, add these lines, and restart fettled:",
-         {"[Service]", "ReadWritePaths=" + folder}});
+    pool.sandbox = "ReadWritePaths=-" + folder;
   }
 }
 

@@ -17,13 +17,17 @@ struct Started {
   std::string folder;                    // its working directory
   std::optional<unsigned> user;          // absent: it does not run
   const Container* container = nullptr;  // that it runs in; the paths above are then its own
+  // Only for nginx.
+  int pid = 0;         // of its master; 0: it does not run
+  Words command;       // its program, and the flags that name its files
+  bool edits = false;  // setup may edit its files, so Fettle's folder may be the project's
 
   /// What to put before its paths to read them.
   std::string root() const { return container == nullptr ? "" : container->root; }
 };
 
+Result<Balancer> read_nginx(const Started& started);
 /// `ports`: those in use on this host.
-Result<Balancer> read_nginx(const Started& started, const std::set<std::uint16_t>& ports);
 Result<Balancer> read_traefik(const Started& started, const std::set<std::uint16_t>& ports,
                               Words& notes);
 Result<Balancer> read_litellm(const Started& started, Words& notes);
@@ -58,7 +62,7 @@ std::string unique_stem(const std::string& name, std::set<std::string>& taken);
 /// Fettle will only watch the pool's servers. `why` begins with the file and line.
 void refuse(Pool& pool, const std::string& why);
 
-/// Adds what would keep fettled from rewriting the pool's file.
+/// Adds what would keep fettled from rewriting the pool's file, and sets `sandbox`.
 void check_writable(Pool& pool);
 
 }  // namespace fettle::cli::setup

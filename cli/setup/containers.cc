@@ -133,12 +133,40 @@ std::set<core::Address> addresses_for(const Containers& containers, const Contai
                              : one.name == listed.host || one.service == listed.host ||
                                    has(network.aliases, listed.host);
       if (!named) continue;
-      addresses.insert(
-          published_address(one, listed.port).value_or(core::Address{network.ip, listed.port}));
+      const core::Address own{network.ip, listed.port};
+      addresses.insert(can_follow(one) ? own : published_address(one, listed.port).value_or(own));
       break;
     }
   }
   return addresses.empty() ? std::set{listed} : addresses;
+}
+
+/// Compose gave it the name that its replicas would have. `container_name` forbids replicas.
+bool can_scale(const Container& container) {
+  return container.number > 0 && std::ranges::any_of(Words{"-", "_"}, [&](const auto& between) {
+           return container.name ==
+                  joined({container.project, container.service, std::to_string(container.number)},
+                         between);
+         });
+}
+
+/// Gives the pool a server for each replica, if all of its servers name Compose services.
+bool take_replicas(const Containers& containers, const Container& from, Pool& pool) {
+  std::vector<Server> replicas;
+  std::vector<core::Address> addresses;
+  for (const Server& server : pool.servers) {
+    if (!server.address) return false;
+    for (const core::Address& address : addresses_for(containers, from, *server.address)) {
+      const Container* one = container_at(containers, address, false);
+      if (one == nullptr || one->service != server.address->host) return false;
+      Server& replica = replicas.emplace_back(server);
+      replica.listed = std::exchange(replica.address, address);
+      addresses.push_back(address);
+    }
+  }
+  pool.discover = services_to_discover(containers, addresses);
+  if (!pool.discover.empty()) pool.servers = std::move(replicas);
+  return !pool.discover.empty();
 }
 
 Change option_wanted(const Container& container, const std::string& why, const std::string& key,
@@ -160,6 +188,7 @@ void share_networks(Containers& containers) {
       return has({"container:" + one.id, "container:" + one.name}, member.network_mode);
     });
     if (owner == containers.end()) continue;
+    member.joins_network = true;
     member.network_mode = owner->network_mode;
     member.ports = owner->ports;
     member.networks = owner->networks;
@@ -218,6 +247,31 @@ std::string reason_not_to_restart(const Container& container) {
   return container.no_restart.empty() ? "" : it + " " + container.no_restart;
 }
 
+bool can_follow(const Container& container) {
+  return container.unit.empty() && !container.joins_network && !container.networks.empty() &&
+         reason_not_to_restart(container).empty();
+}
+
+bool is_fixed_at(const Container& container, const std::string& ip) {
+  return std::ranges::any_of(
+      container.networks, [&](const auto& one) { return one.second.ip == ip && one.second.fixed; });
+}
+
+Words services_to_discover(const Containers& containers,
+                           const std::vector<core::Address>& addresses) {
+  Words services;
+  bool has_replicas = false;
+  for (const core::Address& address : addresses) {
+    const Container* one = container_at(containers, address, false);
+    if (one == nullptr || !can_follow(*one) || !can_scale(*one)) return {};
+    if (address.port != addresses.front().port) return {};
+    has_replicas = has_replicas || one->is_replica();
+    const std::string service = one->project + "/" + one->service;
+    if (!has(services, service)) services.push_back(service);
+  }
+  return has_replicas || addresses.size() == 1 ? services : Words{};
+}
+
 std::vector<core::Address> engine_addresses(const Containers& containers,
                                             const Container& container) {
   std::vector<core::Address> addresses;
@@ -229,7 +283,9 @@ std::vector<core::Address> engine_addresses(const Containers& containers,
     };
     if (!may_be_at(port.inside) && !may_be_at(port.host.port)) continue;
     if (!seen.insert(port.inside).second) continue;
-    addresses.push_back(*published_address(container, port.inside));
+    addresses.push_back(!port.lasting && can_follow(container)
+                            ? core::Address{container.networks.begin()->second.ip, port.inside}
+                            : *published_address(container, port.inside));
   }
   const auto port = engine_port(container);
   if (!addresses.empty() || !port) return addresses;
@@ -237,6 +293,7 @@ std::vector<core::Address> engine_addresses(const Containers& containers,
     const std::vector<ContainerNetwork> shared = shared_with(container, other);
     if (runs_proxy(other) && !shared.empty()) return {{shared.front().ip, *port}};
   }
+  if (can_follow(container)) return {{container.networks.begin()->second.ip, *port}};
   return addresses;
 }
 
@@ -256,18 +313,21 @@ std::optional<Change> stable_address_wanted(const Containers& containers, const 
                                             const core::Address& address,
                                             std::set<std::uint16_t>& used_ports) {
   const Container* container = container_at(containers, address, false);
-  const auto is_fixed = [&](const auto& one) {
-    return one.second.ip == address.host && one.second.fixed;
-  };
-  if (container == nullptr || std::ranges::any_of(container->networks, is_fixed)) return {};
+  if (container == nullptr || is_fixed_at(*container, address.host)) return {};
+  const std::string risk =
+      "A restart can change the address " + address.host + ", and " + node + " is then lost. ";
+  if (container->is_replica()) {  // it can have neither a fixed address nor a fixed port
+    return Change{risk + "Let the load balancer use the name " + container->name +
+                  ", or nginx the name " + container->service +
+                  " for all replicas, and run `fettle setup --replace`."};
+  }
   std::uint16_t port = 8101;
   while (port < UINT16_MAX && !used_ports.insert(port).second) ++port;
   const std::string why =
-      "A restart can change the address " + address.host + ", and " + node +
-      " is then lost. Give its container a fixed address (`ipv4_address`, `--ip`)" +
+      risk + "Let a load balancer in its network use its name, and run `fettle setup --replace`. " +
+      "Or give its container a fixed address (`ipv4_address`, `--ip`)" +
       (container->podman ? ", unless it has one: Podman does not show that." : ".") +
-      " Or publish its port, let the load balancer use its name or that port, and run `fettle "
-      "setup --replace`.";
+      " Or publish its port, and let the load balancer use that.";
   return port_wanted(*container, why, port, address.port);
 }
 
@@ -275,6 +335,7 @@ void translate_servers(const Containers& containers, const Container& from, Bala
                        Words& notes) {
   if (from.network_mode == "host") return;
   for (Pool& pool : balancer.pools) {
+    if (balancer.kind == "nginx" && take_replicas(containers, from, pool)) continue;
     for (Server& server : pool.servers) {
       if (!server.address) continue;
       const std::set<core::Address> addresses = addresses_for(containers, from, *server.address);
@@ -282,7 +343,7 @@ void translate_servers(const Containers& containers, const Container& from, Bala
         notes.push_back(pool.place + ": " + server.name + " stands for " +
                         std::to_string(addresses.size()) +
                         " containers. To let Fettle take one out of traffic, list each by itself.");
-        server.address.reset();
+        server.listed = std::exchange(server.address, std::nullopt);
       } else if (*addresses.begin() != *server.address) {
         server.listed = std::exchange(server.address, *addresses.begin());
       }

@@ -13,6 +13,7 @@ namespace fettle::cli::setup {
 struct PublishedPort {
   core::Address host;  // `0.0.0.0` and `::` stand for every address
   std::uint16_t inside = 0;
+  bool lasting = true;  // false: the runtime picks the host's port at each start
 };
 
 struct ContainerNetwork {
@@ -43,6 +44,13 @@ struct Container {
   std::string root;        // its root directory, as this host sees it
   std::string unit;        // that runs it and no other container; empty: none
   std::string no_restart;  // why the runtime's list forbids a restart, as a predicate
+
+  std::map<std::string, std::string> labels;
+  std::uint32_t number = 0;    // among the replicas of its Compose service; 0: it has none
+  bool joins_network = false;  // it lives in the network namespace of another container
+
+  /// Its Compose service has other containers too.
+  bool is_replica() const { return !service.empty() && spec_name == name; }
 };
 using Containers = std::vector<Container>;
 
@@ -71,6 +79,17 @@ const Container* container_at(const Containers& containers, const core::Address&
 /// Why Fettle must not restart this container for an engine, as a clause. Empty: it may.
 std::string reason_not_to_restart(const Container& container);
 
+/// True if a node can have `container` and `port`, so that Fettle follows this one's address.
+bool can_follow(const Container& container);
+
+/// True if the runtime shows that this IP address of the container was asked for.
+bool is_fixed_at(const Container& container, const std::string& ip);
+
+/// For `discover`: the Compose services of the containers with these addresses. Empty unless they
+/// have one port and can be scaled, and one of them has replicas or there is only one.
+Words services_to_discover(const Containers& containers,
+                           const std::vector<core::Address>& addresses);
+
 /// Where this container probably serves an engine's HTTP. Other ports must not be queried.
 std::vector<core::Address> engine_addresses(const Containers& containers,
                                             const Container& container);
@@ -85,7 +104,8 @@ std::optional<Change> stable_address_wanted(const Containers& containers, const 
                                             std::set<std::uint16_t>& used_ports);
 
 /// For a load balancer in the container `from`: replaces each server's address by the one at which
-/// the host reaches it, and keeps the other in `listed`.
+/// the host reaches it, and keeps the other in `listed`. Where nginx lists Compose services that
+/// can be discovered, each replica becomes a server.
 void translate_servers(const Containers& containers, const Container& from, Balancer& balancer,
                        Words& notes);
 

@@ -1,6 +1,7 @@
 #include "cli/setup/deaths.h"
 
 #include "core/driver/rehearsal.h"
+#include "core/model/container_name.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -32,6 +33,20 @@ std::vector<Step> play_death(const core::Spec& spec, const std::string& node) {
   return steps;
 }
 
+/// Gives a service with `discover` the replicas of now as its nodes.
+void list_replicas(const Plan& plan, core::ServiceSpec& spec) {
+  const auto service = std::ranges::find(plan.services, spec.name, &Service::name);
+  if (service == plan.services.end() || service->discover.empty()) return;
+  spec.discover = {};
+  for (const Node& node : service->nodes) {
+    spec.nodes.push_back({.name = node.name,
+                          .address = node.address,
+                          .host = plan.member.name,
+                          .server = node.name,
+                          .unit = core::unit_of_container(node.asked.container)});
+  }
+}
+
 }  // namespace
 
 std::vector<Death> play_deaths(const Plan& plan) {
@@ -42,6 +57,7 @@ std::vector<Death> play_deaths(const Plan& plan) {
   std::size_t nodes = 0;
   for (core::ServiceSpec& service : spec.services) {
     if (!service.traffic.kind.empty()) service.traffic.hosts = {plan.member.name};
+    list_replicas(plan, service);
     nodes += service.nodes.size();
   }
   std::multimap<std::size_t, std::string> by_place;

@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "cli/setup/config_files.h"
+#include "cli/setup/edit/connect.h"
 #include "cli/setup/listeners.h"
 #include "cli/setup/look.h"
 #include "directors/nginx/processes.h"
@@ -53,15 +54,23 @@ bool exists_for(const Started& started, const std::string& path) {
 
 /// `master.config` goes by this host's files unless -c names it.
 void take_nginx_in_container(const directors::nginx::Master& master, Started& started) {
-  started.arguments = master.arguments;
-  const auto workers = directors::nginx::workers_of(master.pid);
-  if (!workers.empty()) started.user = workers.back().user;
   if (has(master.arguments, "-c")) return;
   const Words usual{"/etc/nginx/nginx.conf", "/usr/local/nginx/conf/nginx.conf",
                     "/usr/local/openresty/nginx/conf/nginx.conf"};
   const auto main =
       std::ranges::find_if(usual, [&](const auto& path) { return exists_for(started, path); });
   started.config = main == usual.end() ? "" : *main;
+}
+
+/// Without -g, whose words the process's title does not keep apart.
+void take_master(const directors::nginx::Master& master, Started& started) {
+  started.config = master.config;
+  started.pid = master.pid;
+  started.command = {master.program};
+  for (std::size_t i = 1; i < master.arguments.size(); i += 2) {
+    const std::string& flag = master.arguments[i - 1];
+    if (flag != "-g") started.command.insert(started.command.end(), {flag, master.arguments[i]});
+  }
 }
 
 /// Traefik's own order, without the places in a user's home.
@@ -102,7 +111,7 @@ std::optional<Process> process_as(const std::string& kind, const std::string& pa
   if (kind == "nginx") {
     if (!started.arguments.front().starts_with("nginx: master")) return {};
     const auto master = directors::nginx::master_at(pid_of(path));
-    if (master) started.config = master->config;
+    if (master) take_master(*master, started);
     if (master && started.container != nullptr) take_nginx_in_container(*master, started);
   }
   return process;
@@ -112,7 +121,7 @@ Result<Balancer> read_files(const std::string& kind, const Started& started, Fou
   if (kind == "traefik") return read_traefik(started, found.ports, found.notes);
   if (kind == "litellm") return read_litellm(started, found.notes);
   if (started.config.empty()) return fail(Code::NotFound, "its main file was not found");
-  return read_nginx(started, found.ports);
+  return read_nginx(started);
 }
 
 Result<Balancer> read_balancer(const std::string& kind, const Started& started, Found& found) {
@@ -120,7 +129,12 @@ Result<Balancer> read_balancer(const std::string& kind, const Started& started, 
   if (started.container == nullptr) return balancer;
   for (std::string& note : found.notes) note = with_host_paths(*started.container, note);
   show_host_paths(*started.container, balancer);
-  if (balancer) translate_servers(found.containers, *started.container, *balancer, found.notes);
+  if (!balancer) return balancer;
+  translate_servers(found.containers, *started.container, *balancer, found.notes);
+  Editable& editable = balancer->editable;
+  const bool recreates =
+      std::ranges::any_of(editable.files, [](const auto& one) { return one.second.recreates; });
+  if (started.edits && recreates && editable.no_recreate.empty()) check_compose(editable);
   return balancer;
 }
 
@@ -200,7 +214,10 @@ Status find_balancers(const Options& options, const ProcessTable& table, Found& 
       auto process = process_as(program.kind, path, table, found.containers);
       if (process) processes.push_back(std::move(*process));
     }
-    for (Process& process : processes) process.rank = rank_of(program, process, found);
+    for (Process& process : processes) {
+      process.started.edits = options.edit;
+      process.rank = rank_of(program, process, found);
+    }
     std::ranges::stable_sort(processes, {}, &Process::rank);
     if (const std::string& file = options.*program.config; !file.empty()) {
       FETTLE_CHECK(take_named(program, file, processes, found));

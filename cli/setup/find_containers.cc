@@ -55,6 +55,16 @@ std::vector<PublishedPort> published_in(const nlohmann::json& ports) {
   return all;
 }
 
+/// Of `HostConfig.PortBindings`: a host's port that is missing or a range is picked at each start.
+void mark_changing_ports(const nlohmann::json& bindings, std::vector<PublishedPort>& ports) {
+  for (PublishedPort& port : ports) {
+    for (const auto& binding : json_at(bindings, {std::to_string(port.inside) + "/tcp"})) {
+      const std::string asked = json_text(binding, {"HostPort"});
+      if (asked.empty() || asked == "0" || asked.contains('-')) port.lasting = false;
+    }
+  }
+}
+
 /// Adds what only setup needs of `GET /containers/ID/json`. No variable's value is kept.
 void take_details(std::string_view body, Container& container) {
   constexpr int kDepthMax = 16;
@@ -70,6 +80,7 @@ void take_details(std::string_view body, Container& container) {
   }
   container.network_mode = json_text(root, {"HostConfig", "NetworkMode"});
   container.ports = published_in(json_at(root, {"NetworkSettings", "Ports"}));
+  mark_changing_ports(json_at(root, {"HostConfig", "PortBindings"}), container.ports);
   for (const auto& entry : json_at(root, {"NetworkSettings", "Networks"}).items()) {
     const std::string ip = json_text(entry.value(), {"IPAddress"});
     if (!io::parse_numeric(ip, 0)) continue;
@@ -143,6 +154,8 @@ class RuntimeReader {
         core::is_container_name(compose)) {
       container.project = compose.substr(0, compose.find('/'));
       container.service = compose.substr(compose.find('/') + 1);
+      container.labels = listed.labels;
+      container.number = io::replica_number_of(listed);
       const auto only = io::container_of_service(all, compose);
       if (only && only->id == listed.id) container.spec_name = compose;
     }

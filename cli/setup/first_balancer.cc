@@ -129,7 +129,11 @@ void offer_balancer(const Found& found, Plan& plan) {
     }
   }
   if (several.empty()) return;
-  if (found.balancers.empty() && found.haproxy.proxies.empty() && !found.other_balancer) {
+  std::erase_if(several, [](const Service& service) {  // HAProxy would not follow their addresses
+    return std::ranges::any_of(service.nodes, &Node::follows);
+  });
+  if (!several.empty() && found.balancers.empty() && found.haproxy.proxies.empty() &&
+      !found.other_balancer) {
     offer_haproxy(found, several, plan);
   }
   plan.notes.emplace_back(

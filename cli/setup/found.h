@@ -18,6 +18,8 @@ inline constexpr const char* kSpecPattern = "/etc/fettle/conf.d/*.yaml";
 inline constexpr const char* kSpecPath = "/etc/fettle/conf.d/services.yaml";
 inline constexpr const char* kSecretPath = "/etc/fettle/secrets/oncall_url";
 inline constexpr const char* kTlsFolder = "/etc/fettle/tls/";
+inline constexpr const char* kOriginalsFolder = "/etc/fettle/originals";
+inline constexpr const char* kDropInPath = "/etc/systemd/system/fettled.service.d/setup.conf";
 inline constexpr const char* kHaproxyPath = "/etc/haproxy/haproxy.cfg";
 inline constexpr const char* kHaproxyBesidePath = "/etc/haproxy/fettle.cfg";
 
@@ -39,6 +41,7 @@ struct Options {
   Words backends;
   Words nodes;
   std::string container_socket;
+  bool edit = false;
 };
 
 /// A server that was asked what it is.

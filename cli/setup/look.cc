@@ -325,7 +325,7 @@ Result<std::optional<std::string>> read_if_there(const std::string& path) {
 Result<Found> look(const Options& options) {
   Found found{.host_name = io::host_name()};
   Words paths = io::glob(kSpecPattern);
-  paths.emplace_back(kMemberPath);
+  paths.insert(paths.end(), {kMemberPath, kDropInPath});
   if (!options.receiver.empty()) paths.emplace_back(kSecretPath);
   for (const std::string& path : paths) {
     FETTLE_TRY(const auto text, read_if_there(path));

@@ -1,12 +1,13 @@
-// Reads nginx's upstreams, and says what the operator must change so that Fettle can steer them.
+// Reads nginx's upstreams, and finds what must change in its files so that Fettle can steer them.
 #include <fnmatch.h>
-#include <unistd.h>
 
 #include <filesystem>
 #include <functional>
 
 #include "base/text.h"
 #include "cli/setup/config_files.h"
+#include "cli/setup/edit/nginx_host.h"
+#include "cli/setup/edit/nginx_logs.h"
 #include "cli/setup/look.h"
 #include "directors/nginx/advice.h"
 #include "directors/nginx/upstream_file.h"
@@ -20,9 +21,6 @@ using nginx::Directive;
 using nginx::Directives;
 
 constexpr const char* kUsualPidFile = "/run/nginx.pid";
-constexpr const char* kHostFolder = "/etc/nginx/fettle";  // the sandbox of fettled leaves it open
-constexpr const char* kScriptPath = "/usr/local/lib/fettle/nginx";
-constexpr std::uint16_t kFirstReadBackPort = 8099;
 
 /// Calls `visit` for each directive, at any depth.
 void walk(const Directives& directives, const std::function<void(const Directive&)>& visit) {
@@ -44,93 +42,69 @@ Server upstream_server(const Directive& line) {
   return server;
 }
 
-std::string shell_word(const std::string& text) {
-  if (text.find_first_not_of("-abcdefghijklmnopqrstuvwxyz") == std::string::npos) return text;
-  if (scalar(text) == text) return text;
-  std::string word = "'";
-  for (const char c : ascii(text)) word += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return word + "'";
-}
+/// Where Fettle's files for one upstream lie.
+struct PoolPlace {
+  std::string file;       // as the reader names it
+  std::string on_host;    // the same for fettled
+  std::string socket;     // as nginx sees it
+  std::string volume;     // that nginx's container lacks
+  bool in_place = false;  // the upstream stands in that file already
+};
 
-/// Through the socket, since the sandbox of fettled does not let Podman enter a container.
-std::string client_of(const Container& container) {
-  const std::string program = container.podman ? "podman" : "docker";
-  std::string path = "/usr/bin/" + program;
-  for (const char* folder : {"/snap/bin/", "/usr/local/bin/", "/usr/bin/"}) {
-    if (access((folder + program).c_str(), X_OK) == 0) path = folder + program;
-  }
-  return path + (container.podman ? " --url unix://" : " --host unix://") +
-         shell_word(container.socket);
-}
-
-/// `allow.exec` gets this script, because with docker itself a spec could run any container.
-Status add_script(const Started& started, Balancer& balancer) {
-  const Container& container = *started.container;
-  std::string command = client_of(container) + " exec " + shell_word(container.name) + " nginx";
-  for (std::size_t i = 1; i < started.arguments.size(); i += 2) {
-    const std::string& flag = started.arguments[i - 1];
-    if (flag != "-g") command += " " + flag + " " + shell_word(started.arguments[i]);
-  }
-  Script& script = balancer.script;
-  script.path = kScriptPath;
-  script.text =
-      "#!/bin/sh\n# Written by `fettle setup`. It only tests or reloads nginx in its container.\n"
-      "case \"$*\" in \"-t\" | \"-s reload\") exec " +
-      command + " \"$@\" ;; esac\nexit 2\n";
-  FETTLE_TRY(script.before, read_if_there(script.path));
-  if (!script.before || script.before == script.text) return {};
-  if (!script.before->contains(container.name)) {
-    balancer.changes.push_back({script.path + " exists, and setup keeps it. With the arguments " +
-                                    "`-t` or `-s reload` it must run:",
-                                {command + " \"$@\""}});
-  }
-  script.text.clear();
-  return {};
+std::string with_ending(const std::string& file, const char* ending) {
+  return std::filesystem::path(file).replace_extension(ending);
 }
 
 class NginxReader {
  public:
-  NginxReader(const Started& started, std::set<std::uint16_t> ports, Directives config)
-      : container_(started.container),
+  NginxReader(const Started& started, Directives config)
+      : started_(started),
+        container_(started.container),
         root_(started.root()),
-        user_(started.user.value_or(0)),
         path_(root_ + started.config),
         folder_(folder_of(path_)),
-        ports_(std::move(ports)),
-        config_(std::move(config)) {}
+        files_{.config = std::move(config), .default_logs = default_logs(started)},
+        locations_(locations_in(files_.config)),
+        editable_(editable_nginx(started)) {}
 
   Result<Balancer> read() {
     Balancer balancer{.kind = "nginx", .title = "nginx", .config = path_};
-    const Directive* http = nginx::find_directive(config_, "http");
+    const Directive* http = nginx::find_directive(files_.config, "http");
     if (http == nullptr) {
       return fail(Code::Invalid, path_ + ":1: no `http` block; expected nginx's main file");
     }
     FETTLE_CHECK(read_sources());
-    upstreams_ = nginx::upstreams_in(config_);
+    upstreams_ = nginx::upstreams_in(files_.config);
     if (upstreams_.size() > kProxiesMax) return fail(Code::Invalid, path_ + ": too many upstreams");
     walk(http->block, [&](const Directive& one) { take_pass(one, balancer); });
-    advise_format(*http, balancer.changes);
+    read_formats(*http, balancer.changes);
     if (container_ == nullptr && !pid_file().starts_with('/')) {
       balancer.changes.push_back({path_ + ": no `pid` line has an absolute path. If nginx's pid " +
                                   "file is not " + kUsualPidFile + ", set `traffic.pid_file`."});
     }
     for (const Directive* upstream : upstreams_) {
       FETTLE_TRY(Pool pool, pool_for(*upstream));
+      for (const Edit& edit : pool.edits) {
+        if (editable_.files.contains(edit.file)) continue;
+        editable_.files[edit.file] = user_file(started_, edit.file, files_.texts.at(edit.file));
+      }
       balancer.pools.push_back(std::move(pool));
     }
+    balancer.editable = std::move(editable_);
     return balancer;
   }
 
  private:
   /// The text of each file, and its `include` lines, which the tree no longer has.
   Status read_sources() {
+    std::map<std::string, std::string>& texts = files_.texts;
     Words paths{path_};
     while (!paths.empty()) {  // read_config() has bounded the includes
       const std::string path = paths.back();
       paths.pop_back();
-      if (texts_.contains(path)) continue;
-      FETTLE_TRY(texts_[path], io::read_file(path, nginx::kConfigBytesMax));
-      FETTLE_TRY(const Directives own, nginx::parse_config(texts_[path], path));
+      if (texts.contains(path)) continue;
+      FETTLE_TRY(texts[path], io::read_file(path, nginx::kConfigBytesMax));
+      FETTLE_TRY(const Directives own, nginx::parse_config(texts[path], path));
       walk(own, [&](const Directive& one) {
         if (one.name != "include" || one.arguments.size() != 1) return;
         const std::string pattern =
@@ -139,239 +113,209 @@ class NginxReader {
         std::ranges::copy(io::glob(pattern), std::back_inserter(paths));
       });
     }
+    std::string changed;  // the offsets in the tree must be those of the texts
+    walk(files_.config, [&](const Directive& one) {
+      const bool same = texts.contains(one.file) && one.end <= texts.at(one.file).size() &&
+                        std::string_view(";}").contains(texts.at(one.file).at(one.end - 1));
+      if (!same) changed = one.file;
+    });
+    if (!changed.empty()) return fail(Code::Conflict, changed + " changed while setup read it");
     return {};
   }
 
-  /// As it stands in its file.
-  std::string source_of(const Directive& one) {
-    const std::string& text = texts_[one.file];
-    return text.substr(std::min(one.begin, text.size()), one.end - one.begin);
+  /// The file and line of an `include` with a wildcard that matches `path`; empty: there is none.
+  std::string wildcard_for(const std::string& path) const {
+    const auto include = std::ranges::find_if(includes_, [&](const auto& one) {
+      return one.first != path && fnmatch(one.first.c_str(), path.c_str(), FNM_PATHNAME) == 0;
+    });
+    return include == includes_.end() ? "" : include->second;
   }
 
   std::string pid_file() const {
-    const Directive* pid = nginx::find_directive(config_, "pid");
+    const Directive* pid = nginx::find_directive(files_.config, "pid");
     return pid == nullptr ? "" : pid->first();
   }
 
-  void take_pass(const Directive& one, Balancer& balancer) {
-    if (!one.name.ends_with("_pass")) return;
-    const std::string target = nginx::target_of(one);
-    if (one.name != "proxy_pass") {
-      not_http_.insert(target);
-    } else if (target.empty()) {
-      passes_by_variable_ = true;
-    } else if (std::ranges::count(upstreams_, target, &Directive::first) == 0) {
-      const Server server = server_at_url(one.first().substr(0, one.first().find('$')));
-      if (server.address && !is_hosted(server))
-        balancer.direct.emplace(*server.address, DirectServer{one.place(), *server.address});
-    }
+  void take_pass(const Directive& one, Balancer& balancer) const {
+    const std::string target = one.name == "proxy_pass" ? nginx::target_of(one) : "";
+    if (target.empty() || std::ranges::count(upstreams_, target, &Directive::first) > 0) return;
+    const Server server = server_at_url(one.first().substr(0, one.first().find('$')));
+    if (server.address && !is_hosted(server))
+      balancer.direct.emplace(*server.address, DirectServer{one.place(), *server.address});
   }
 
   /// As nginx sees it.
   std::string inside(const std::string& path) const { return path.substr(root_.size()); }
 
-  bool is_mounted(const Directive& one) const {
-    return !host_path(*container_, inside(one.file)).empty();
+  static std::string format_line(const std::string& name) {
+    return "log_format " + name + " '" + std::string(nginx::kLogFormat) + "';";
   }
 
-  void advise_format(const Directive& http, std::vector<Change>& changes) const {
-    const std::string line = "log_format fettle '" + std::string(nginx::kLogFormat) + "';";
+  void read_formats(const Directive& http, std::vector<Change>& changes) {
     for (const Directive& one : http.block) {
-      if (one.name != "log_format" || one.first() != "fettle") continue;
+      if (one.name != "log_format") continue;
+      if (one.first() != "fettle" && !one.first().starts_with("fettle_")) continue;
+      formats_.insert(one.first());
       std::string format;
       for (std::size_t i = 1; i < one.arguments.size(); ++i) format += one.arguments[i].text;
       if (format.starts_with(nginx::kLogSize)) format.erase(0, nginx::kLogSize.size());
-      if (format == nginx::kLogFormat) return;
-      changes.push_back({one.place() + ": Fettle cannot read this format. Replace it by:", {line}});
-      return;
+      if (format == nginx::kLogFormat) continue;
+      changes.push_back({one.place() + ": Fettle cannot read this format. Replace it by:",
+                         {format_line(one.first())}});
     }
-    if (container_ != nullptr && !is_mounted(http)) {  // the image's main file stays as it is
-      const auto first = std::ranges::find_if(http.block, [&](const Directive& one) {
-        return has({"upstream", "server"}, one.name) && one.file != http.file &&
-               folder_of(one.file) != folder_ + "/fettle";
-      });
-      if (first != http.block.end()) {
-        changes.push_back({first->place() + ": add this above that line:", {line}});
-        return;
-      }
-    }
-    changes.push_back({http.place() + ": add this at the top of the `http` block:", {line}});
   }
 
-  /// A location's own log lines replace those that it inherited, so these are repeated.
-  void advise_logs(const nginx::Route& route, const std::string& socket, Pool& pool) {
-    nginx::Route outer = route;  // without an `if` around the proxy_pass
-    while (outer.blocks.size() > 1 && outer.blocks.back()->name != "location") {
-      outer.blocks.pop_back();
+  PoolPlace place_for(const Directive& upstream, const std::string& stem) const {
+    const std::string now = path_from("/", upstream.file);
+    const std::string usual = path_from(folder_, "fettle");
+    SharedFolder folder{inside(usual), usual};
+    if (container_ != nullptr) {
+      folder = shared_folder(started_, folder.inside, inside(now), [&](const std::string& path) {
+        return !wildcard_for(root_ + path).empty();
+      });
     }
-    const Directive& location = *outer.blocks.back();
-    const std::string target = "syslog:server=unix:" + socket + ",nohostname";
-    Change change{location.place() + ": add this inside the `location` block:"};
-    for (const std::string name : {"access_log", "error_log"}) {
-      std::vector<const Directive*> logs = outer.inherited(name);
-      if (logs.empty()) {
-        for (const Directive& one : config_) {
-          if (one.name == name) logs.push_back(&one);
-        }
-      }
-      const auto is_ours = [&](const Directive* log) { return log->first().contains(socket); };
-      if (std::ranges::any_of(logs, is_ours)) continue;
-      const bool own = nginx::find_directive(location.block, name) != nullptr;
-      for (const Directive* log : logs) {
-        const bool off = name == "access_log" && log->first() == "off";
-        if (off && own) pool.changes.push_back({log->place() + ": remove `access_log off;`."});
-        if (!off && !own) change.lines.push_back(joined(split(source_of(*log), "\t\r\n"), " "));
-      }
-      if (logs.empty())
-        change.lines.push_back("# To keep nginx's default " + name + ", name it here.");
-      change.lines.push_back(
-          joined({name, target, name == "access_log" ? "fettle;" : "error;"}, " "));
-    }
-    if (!change.lines.empty()) pool.changes.push_back(std::move(change));
+    const bool in_place = folder_of(inside(now)) == folder.inside;
+    const std::string name = in_place ? now.substr(now.rfind('/')) : "/" + stem + ".conf";
+    return {
+        .file = root_ + folder.inside + name,
+        .on_host = folder.on_host + name,
+        .socket = (container_ == nullptr ? "/run/fettle" : folder.inside) + "/" + stem + ".sock",
+        .volume = folder.volume,
+        .in_place = in_place};
   }
 
   /// Fails, with file and line, if Fettle cannot take this block as it is.
-  Status check_block(const Directive& upstream, const std::string& file, bool in_place) {
-    const std::string text = in_place ? texts_[upstream.file]
-                                      : std::string(upstream.line - 1, '\n') + source_of(upstream);
+  Status check_block(const Directive& upstream, const PoolPlace& place) const {
+    const std::string text =
+        place.in_place ? files_.texts.at(upstream.file)
+                       : std::string(upstream.line - 1, '\n') + files_.source_of(upstream);
     FETTLE_CHECK(nginx::parse_upstream(text, upstream.file));
-    const auto include = std::ranges::find_if(includes_, [&](const auto& one) {
-      return fnmatch(one.first.c_str(), file.c_str(), FNM_PATHNAME) == 0;
-    });
-    if (in_place || include == includes_.end()) return {};
-    return fail(Code::Conflict, upstream.place() + ": " + include->second +
+    if (place.in_place && !place.volume.empty()) {
+      return fail(Code::Conflict, upstream.place() + ": Fettle replaces this file, so its whole " +
+                                      "folder must be mounted");
+    }
+    const std::string include =
+        includes_.contains(place.file) ? includes_.at(place.file) : wildcard_for(place.file);
+    if (place.in_place || include.empty()) return {};
+    return fail(Code::Conflict, upstream.place() + ": " + include +
                                     " would include a copy at once, and nginx refuses an upstream "
                                     "that is defined twice; move this block to " +
-                                    file);
+                                    place.file);
   }
 
-  Status copy_block(const Directive& upstream, const std::string& file, Pool& pool) {
-    const std::string block = source_of(upstream);
-    if (!block.contains("upstream") || !block.ends_with('}')) {
-      return fail(Code::Conflict, upstream.file + " changed while setup read it");
-    }
+  Status move_block(const Directive& upstream, const PoolPlace& place, Pool& pool) const {
+    const std::string block = files_.source_of(upstream);
     pool.copy = "# Copied by `fettle setup` from " + ascii(upstream.file) +
-                ". Fettle edits `down` and `weight` here.\n" + block + "\n";
+                ". Fettle edits the `server` lines here.\n" + block + "\n";
     FETTLE_TRY(pool.before, read_if_there(pool.file));
     const auto last = upstream.line + static_cast<std::size_t>(std::ranges::count(block, '\n'));
-    pool.changes.push_back({upstream.place() + ": replace the block `upstream " + pool.name +
-                                "`, which ends in line " + std::to_string(last) + ", by:",
-                            {"include " + inside(file) + ";"}});
+    const std::string include = "include " + inside(place.file) + ";";
+    pool.edits.push_back({{upstream.place() + ": replace the block `upstream " + pool.name +
+                               "`, which ends in line " + std::to_string(last) + ", by:",
+                           {include}},
+                          upstream.file,
+                          {upstream.begin, upstream.end, include}});
     return {};
   }
 
-  /// The port of the `server` that Fettle appends to the file, else a free one.
-  std::uint16_t read_back_port(const std::string& file) {
-    std::optional<std::uint16_t> own;
-    std::set<std::uint16_t> taken;
-    walk(config_, [&](const Directive& one) {
-      if (one.name != "listen") return;
-      const std::string port = one.first().substr(one.first().rfind(':') + 1);
-      const auto at = core::parse_address("host:" + port);
-      if (at) taken.insert(at->port);
-      if (at && path_from("/", one.file) == file) own = at->port;
-    });
-    if (own) return *own;
-    std::uint16_t port = kFirstReadBackPort;
-    for (; port < UINT16_MAX; ++port) {
-      const bool ready = published_address(*container_, port) == core::Address{"127.0.0.1", port};
-      if (taken.contains(port) || (ports_.contains(port) && !ready)) continue;
-      if (read_backs_.insert(port).second) break;
+  /// nginx must read a format before its first use. Both point into the `http` block.
+  void define_format(const std::string& name, const Directive& upstream, const Directive* first_use,
+                     Pool& pool) const {
+    if (formats_.contains(name)) return;
+    const std::string line = format_line(name);
+    if (!pool.copy.empty() && (first_use == nullptr || &upstream < first_use)) {
+      pool.copy.insert(pool.copy.find('\n') + 1, line + "\n");
+    } else if (first_use != nullptr) {
+      const Splice splice =
+          before_directive(files_.texts.at(first_use->file), first_use->begin, line);
+      pool.edits.push_back(
+          {{first_use->place() + ": add this above that line:", {line}}, first_use->file, splice});
     }
-    return port;
   }
 
-  /// Sets the host's path of `file` and the settings for a container, and says what that lacks.
-  void place_on_host(const std::string& file, const std::string& stem, Pool& pool) {
-    const std::string folder = folder_of(inside(file));
-    std::string on_host = host_path(*container_, folder);
-    if (on_host.empty()) {
-      on_host = kHostFolder;
-      pool.changes.push_back(mount_wanted(*container_, "nginx must see Fettle's file and socket.",
-                                          on_host + ":" + folder + ":ro"));
+  Status connect_logs(const Directive& upstream, const std::vector<NginxLocation>& locations,
+                      const PoolPlace& place, const std::string& stem, Pool& pool) const {
+    LogTarget target{place.socket, "fettle_" + stem, with_ending(place.file, ".logs")};
+    if (wildcard_for(target.file).empty()) target.include = inside(target.file);
+    const LogPlan plan = plan_logs(files_, locations, target);
+    define_format(target.format, upstream, plan.first_use, pool);
+    std::ranges::copy(plan.edits, std::back_inserter(pool.edits));
+    std::ranges::copy(plan.changes, std::back_inserter(pool.changes));
+    if (plan.text) {
+      pool.logs = File{with_ending(pool.file, ".logs"), *plan.text};
+      FETTLE_TRY(pool.logs->before, read_if_there(pool.logs->path));
     }
-    pool.file = on_host + file.substr(file.rfind('/'));
-    const std::uint16_t port = read_back_port(file);
-    const auto published = published_address(*container_, port);
-    if (container_->network_mode != "host" && (!published || published->port != port)) {
-      pool.changes.push_back(
-          port_wanted(*container_, "nginx confirms each change at a port.", port, port));
+    if (!locations.empty()) return {};
+    pool.changes.push_back(
+        {pool.place + ": no `proxy_pass` names this upstream. Add this to each location that " +
+             "reaches it, and repeat the log lines that the location inherited:",
+         syslog_lines(target)});
+    return {};
+  }
+
+  void add_settings(const PoolPlace& place, Pool& pool) const {
+    pool.file = place.on_host;
+    if (container_ != nullptr) {
+      const std::string socket = place.socket.substr(place.socket.rfind('/'));
+      pool.settings = {{"container", container_->spec_name},
+                       {"requests", folder_of(pool.file) + socket}};
+      return;
     }
-    pool.settings = {{"read_back", "127.0.0.1:" + std::to_string(port)},
-                     {"requests", on_host + "/" + stem + ".sock"},
-                     {"requests_user", std::to_string(user_)}};
+    pool.settings = {{"requests", place.socket}};
+    if (const std::string pid = pid_file(); pid.starts_with('/') && pid != kUsualPidFile) {
+      pool.settings.emplace_back("pid_file", path_from("/", pid));
+    }
   }
 
   Result<Pool> pool_for(const Directive& upstream) {
-    const std::vector<nginx::Route> routes = nginx::routes_to(config_, upstream.first());
     Pool pool{.name = upstream.first(), .place = upstream.place()};
-    pool.http = !routes.empty() || (passes_by_variable_ && !not_http_.contains(pool.name));
+    std::vector<NginxLocation> locations = locations_;
+    std::erase_if(locations, [&](const auto& one) { return !one.upstreams.contains(pool.name); });
+    pool.http = !locations.empty();
     for (const Directive& one : upstream.block) {
       if (one.name != "server" || pool.servers.size() >= kServersMax) continue;
       pool.servers.push_back(upstream_server(one));
     }
     const std::string stem = unique_stem(pool.name, stems_);
-    const std::string ours = path_from(folder_, "fettle");
-    const bool in_place = folder_of(path_from("/", upstream.file)) == ours;
-    const std::string file = in_place ? path_from("/", upstream.file) : ours + "/" + stem + ".conf";
-    if (const Status usable = check_block(upstream, file, in_place); !usable) {
+    const PoolPlace place = place_for(upstream, stem);
+    if (const Status usable = check_block(upstream, place); !usable) {
       refuse(pool, usable.error().what);
       return pool;
     }
-    if (container_ != nullptr && in_place && host_path(*container_, inside(ours)).empty()) {
-      refuse(pool, pool.place + ": Fettle replaces this file, so its whole folder must be mounted");
-      return pool;
+    add_settings(place, pool);
+    if (!place.in_place) FETTLE_CHECK(move_block(upstream, place, pool));
+    FETTLE_CHECK(connect_logs(upstream, locations, place, stem, pool));
+    if (!place.volume.empty()) {
+      pool.edits.push_back(volume_edit(*container_, place.volume, editable_));
     }
-    const std::string socket =
-        (container_ == nullptr ? "/run/fettle" : inside(ours)) + "/" + stem + ".sock";
-    if (container_ != nullptr) {
-      place_on_host(file, stem, pool);
-    } else {
-      pool.file = file;
-      pool.settings = {{"requests", socket}};
-      if (const std::string pid = pid_file(); pid.starts_with('/') && pid != kUsualPidFile) {
-        pool.settings.emplace_back("pid_file", path_from("/", pid));
-      }
-    }
-    if (!in_place) FETTLE_CHECK(copy_block(upstream, file, pool));
-    for (const nginx::Route& route : routes) advise_logs(route, socket, pool);
-    if (routes.empty()) {
-      const std::string target = " syslog:server=unix:" + socket + ",nohostname ";
-      pool.changes.push_back(
-          {pool.place + ": no `proxy_pass` names this upstream. Add this to each location that " +
-               "reaches it, and repeat the log lines that the location inherited:",
-           {"access_log" + target + "fettle;", "error_log" + target + "error;"}});
-    }
-    for (const std::string& warning : nginx::warnings_for(config_, pool.name, socket)) {
-      if (!warning.contains(socket)) pool.changes.push_back({warning});  // else advised above
+    for (const std::string& warning : nginx::warnings_for(files_.config, pool.name, "")) {
+      pool.changes.push_back({warning});
     }
     check_writable(pool);
+    const bool is_hidden = pool.file.starts_with("/tmp/") || pool.file.starts_with("/var/tmp/");
+    if (container_ != nullptr && is_hidden) pool.sandbox = "BindPaths=-" + folder_of(pool.file);
     return pool;
   }
 
+  const Started& started_;
   const Container* container_;
   std::string root_;  // each path that is read begins with it
-  unsigned user_;     // in a container: that of the workers
   std::string path_;
   std::string folder_;
-  std::set<std::uint16_t> ports_;
-  std::set<std::uint16_t> read_backs_;
-  Directives config_;
+  NginxFiles files_;
+  std::vector<NginxLocation> locations_;
+  Editable editable_;
   std::vector<const Directive*> upstreams_;
-  std::map<std::string, std::string> texts_;     // by path
   std::map<std::string, std::string> includes_;  // file and line, by pattern
-  std::set<std::string> not_http_;  // the targets of fastcgi_pass, grpc_pass and others
-  bool passes_by_variable_ = false;
-  std::set<std::string> stems_{"fettle"};  // /run/fettle/fettle.sock is the daemon's own
+  std::set<std::string> formats_;                // the names of Fettle's that are defined
+  std::set<std::string> stems_{"fettle"};        // /run/fettle/fettle.sock is the daemon's own
 };
 
 }  // namespace
 
-Result<Balancer> read_nginx(const Started& started, const std::set<std::uint16_t>& ports) {
+Result<Balancer> read_nginx(const Started& started) {
   FETTLE_TRY(Directives directives, nginx::read_config(started.config, started.root()));
-  FETTLE_TRY(Balancer balancer, NginxReader(started, ports, std::move(directives)).read());
-  if (started.container != nullptr) FETTLE_CHECK(add_script(started, balancer));
-  return balancer;
+  return NginxReader(started, std::move(directives)).read();
 }
 
 }  // namespace fettle::cli::setup

@@ -4,6 +4,7 @@
 #include "cli/setup/first_balancer.h"
 #include "cli/setup/pools.h"
 #include "cli/setup/yaml.h"
+#include "core/model/container_name.h"
 #include "core/model/ip_range.h"
 #include "spec/document.h"
 #include "spec/parse.h"
@@ -82,7 +83,11 @@ void check_spec(const Found& found, const std::string& text, Plan& plan) {
   }
   std::map<core::Address, std::string> ours;
   for (const Service& service : plan.services) {
-    for (const Node& node : service.nodes) ours[node.address] = node.name;
+    for (const Node& node : service.nodes) {
+      ours[node.address] = node.name;
+      if (node.follows)
+        ours[{core::host_of_container(node.asked.container), node.address.port}] = node.name;
+    }
   }
   for (const core::ServiceSpec& other : plan.spec->services) {
     if (std::ranges::count(plan.services, other.name, &Service::name) > 0) continue;
@@ -136,7 +141,10 @@ Status take_services(const Found& found, const Options& options, Plan& plan) {
   std::set<std::uint16_t> ports = found.ports;
   for (const Service& service : plan.services) {
     backends.insert(backends.end(), service.backends.begin(), service.backends.end());
+    const bool listed =
+        !service.backends.empty() || pool_of(plan.balancers, service.name).second != nullptr;
     for (const Node& node : service.nodes) {
+      if (node.follows && (node.by_name || !listed)) continue;
       auto change = stable_address_wanted(found.containers, node.name, node.address, ports);
       if (change) plan.container_changes.push_back(std::move(*change));
     }
@@ -176,6 +184,9 @@ Result<Plan> propose(const Found& found, const Options& options, const OldMember
   }
   if (plan.founds_group) member += group_yaml(name, options);
   FETTLE_TRY(plan.member, read_member(found, member, "The member file would not be valid."));
+  if (std::string lines = drop_in_text(plan); !lines.empty()) {
+    plan.files.push_back(file_at(found, kDropInPath, std::move(lines)));
+  }
   if (!options.receiver.empty()) {
     plan.files.push_back(file_at(found, kSecretPath, options.receiver + "\n", true));
   }

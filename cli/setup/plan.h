@@ -8,16 +8,6 @@
 
 namespace fettle::cli::setup {
 
-struct File {
-  std::string path;
-  std::string text;
-  bool secret = false;                // mode 0600, and never shown
-  std::optional<std::string> before;  // its text now; absent: it is new
-  bool program = false;               // mode 0755
-
-  bool changes() const { return before != text; }
-};
-
 struct Plan {
   spec::MemberFile member;
   std::optional<core::Spec> spec;  // with the user's other files; absent if the spec is not touched
@@ -27,6 +17,7 @@ struct Plan {
   Words advice;                     // for HAProxy's configuration
   std::vector<Balancer> balancers;  // with the pools that became services, and all changes
   std::vector<Change> container_changes;
+  std::optional<Connection> connection;  // absent: setup leaves nginx and its files alone
   Words notes;
   std::string obstacle;          // why the plan can only be shown; empty: it can be carried out
   std::string container_socket;  // for the member file; empty: the default

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "base/text.h"
+#include "cli/setup/edit/connection.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -13,6 +14,12 @@ bool has_engine(const Found& found, const Pool& pool) {
     const Identity& is = found.servers.at(*server.address).identity;
     return !is.engine.empty() || is.hidden_by_key;
   });
+}
+
+/// translate_servers() has left out a name of several containers, and said so.
+bool names_replicas(const Pool& pool) {
+  return std::ranges::any_of(pool.servers,
+                             [](const Server& server) { return !server.address && server.listed; });
 }
 
 /// The proposed service that has a node at this address, or null.
@@ -37,18 +44,33 @@ std::string objection_to(const Pool& pool, const Plan& plan) {
   return any ? "" : "none of its servers has a fixed host and port.";
 }
 
-/// The servers that have an address, named `chat-8001` or `chat-gpu2` by what tells them apart.
-Proxy backend_for(const Pool& pool, const std::string& name) {
+/// The name by which the operator knows the server's container. Empty: it has none.
+std::string container_name(const Found& found, const Pool& pool, const Server& server) {
+  const Container* own = container_at(found.containers, *server.address, false);
+  if (own != nullptr && !pool.discover.empty()) return own->name;
+  if (own != nullptr && server.listed && can_follow(*own)) return server.listed->host;
+  const auto asked = found.servers.find(*server.address);
+  const std::string in = asked == found.servers.end() ? "" : asked->second.container;
+  return in.substr(in.rfind('/') + 1);
+}
+
+/// The servers that have an address, named as their containers, or else `chat-8001` or `chat-gpu2`
+/// by what tells them apart.
+Proxy backend_for(const Found& found, const Pool& pool, const std::string& name) {
   Proxy backend{.name = name, .http = true, .servers = pool.servers};
   std::erase_if(backend.servers, [](const Server& server) { return !server.address; });
   std::set<std::string> hosts;
   std::set<std::uint16_t> ports;
+  std::multiset<std::string> containers;
   for (const Server& server : backend.servers) {
+    containers.insert(container_name(found, pool, server));
     hosts.insert(server.listed.value_or(*server.address).host);
     ports.insert(server.listed.value_or(*server.address).port);
   }
   for (Server& server : backend.servers) {
     const core::Address at = server.listed.value_or(*server.address);
+    server.name = container_name(found, pool, server);
+    if (!server.name.empty() && containers.count(server.name) == 1) continue;
     server.name = name;
     if (hosts.size() > 1) server.name += "-" + at.host;
     if (hosts.size() == 1 || ports.size() > 1) server.name += "-" + std::to_string(at.port);
@@ -60,20 +82,21 @@ Proxy backend_for(const Pool& pool, const std::string& name) {
 Service service_for(const Found& found, const Pool& pool, Plan& plan) {
   constexpr std::size_t kStemBytesMax = 24;  // leaves room for the address in a node's name
   const std::string stem = name_from(pool.name).substr(0, kStemBytesMax);
-  Found view{.socket = pool.file, .servers = found.servers};
+  Found view{.socket = pool.file, .servers = found.servers, .containers = found.containers};
   for (std::size_t attempt = 1;; ++attempt) {  // ends: the plan has finitely many names
     const std::string name = attempt == 1 ? stem : stem + "-" + std::to_string(attempt);
-    view.haproxy.proxies = {backend_for(pool, name)};
+    view.haproxy.proxies = {backend_for(found, pool, name)};
     Words notes;
-    Service service = choose_services(view, {.backends = {name}}, notes).at(0);
+    Service service = choose_services(view, {.backends = {name}}, notes, plan.services).at(0);
     if (std::ranges::count(plan.services, service.name, &Service::name) > 0) continue;
     plan.notes.insert(plan.notes.end(), notes.begin(), notes.end());
     service.backends.clear();
     service.socket.clear();
     for (Node& node : service.nodes) {  // known by its address
       const auto listed = std::ranges::find(pool.servers, node.address, &Server::address)->listed;
-      node.server = listed ? to_string(*listed) : "";
+      node.server = listed || node.follows ? to_string(listed.value_or(node.address)) : "";
     }
+    set_discovery(found.containers, pool.discover, service);
     return service;
   }
 }
@@ -92,6 +115,7 @@ void add_pool(const Found& found, Pool pool, Balancer& used, Plan& plan) {
   pool.service = service.name;
   plan.services.push_back(std::move(service));
   if (!pool.copy.empty()) plan.files.push_back({pool.file, pool.copy, false, pool.before});
+  if (pool.logs) plan.files.push_back(*pool.logs);
   used.pools.push_back(std::move(pool));
 }
 
@@ -117,24 +141,17 @@ void add_pools(const Found& found, const Options& options, Plan& plan) {
       if (has(options.backends, pool.name) ||
           (is_candidate(pool, options) && has_engine(found, pool))) {
         add_pool(found, pool, used, plan);
-      } else if (options.backends.empty()) {
+      } else if (options.backends.empty() && !names_replicas(pool)) {
         others.push_back(pool.name);
       }
     }
     if (!others.empty()) {
       plan.notes.push_back("Left out of " + balancer.title + ": " + few(others) +
-                           ". No server answered as a known engine. To choose yourself, pass "
+                           ". Setup found no inference engine there. To choose yourself, pass "
                            "--backend NAME for each.");
     }
     const auto is_steered = [](const Pool& pool) { return !pool.file.empty(); };
-    if (std::ranges::any_of(used.pools, is_steered)) {
-      used.changes = balancer.changes;
-      used.script = balancer.script;
-    }
-    if (const Script& script = used.script; !script.text.empty()) {
-      plan.files.push_back(
-          {.path = script.path, .text = script.text, .before = script.before, .program = true});
-    }
+    if (std::ranges::any_of(used.pools, is_steered)) used.changes = balancer.changes;
     for (const Pool& pool : used.pools) {
       for (const Change& change : pool.changes) {
         if (std::ranges::count(used.changes, change) == 0) used.changes.push_back(change);
@@ -142,8 +159,10 @@ void add_pools(const Found& found, const Options& options, Plan& plan) {
     }
     for (const auto& [address, server] : balancer.direct) {
       if (service_at(plan, address) == nullptr) continue;
-      used.changes.push_back(upstream_wanted(server.place, server.listed));
+      const Change change = upstream_wanted(server.place, server.listed);
+      if (std::ranges::count(used.changes, change) == 0) used.changes.push_back(change);
     }
+    plan_connection(balancer.editable, options.edit, used, plan);
     plan.balancers.push_back(std::move(used));
   }
 }

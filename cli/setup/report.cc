@@ -27,16 +27,46 @@ void print_changes(const std::string& title, const std::vector<Change>& changes)
 
 void print_changes(const Balancer& balancer) {
   if (balancer.changes.empty()) return;
-  print_changes(balancer.kind == "haproxy"
-                    ? "No load balancer was found"
-                    : "Change this at " + balancer.title + " (setup never edits your files)",
+  print_changes(balancer.kind == "haproxy" ? "No load balancer was found"
+                                           : "Change this at " + balancer.title + " yourself",
                 balancer.changes);
   if (balancer.kind != "nginx") return;
+  if (!balancer.not_edited.empty()) std::printf("  %s\n", printable(balancer.not_edited).c_str());
   std::printf("  Line numbers are those before any change. Afterwards: %s\n",
               balancer.container.empty()
                   ? "nginx -t && nginx -s reload"
                   : "create nginx's container anew, as by\n  docker compose up -d --force-recreate "
                     "--no-deps SERVICE");
+}
+
+void print_edits(const Connection& connection) {
+  for (const EditedFile& file : connection.files) {
+    heading("Edit " + printable(file.path));
+    for (std::string line : file.diff) {
+      std::ranges::replace(line, '\t', ' ');
+      std::printf("  %s\n", printable(line).c_str());
+    }
+  }
+  std::printf("\nSetup keeps the originals in %s, and puts them back if nginx fails.\n",
+              kOriginalsFolder);
+  if (!connection.recreates) {
+    std::printf("It reloads nginx.\n");
+    return;
+  }
+  std::printf("It recreates only the container of %s. %s\n",
+              printable(connection.nginx.container).c_str(),
+              bold("That cuts the requests that run through nginx.").c_str());
+}
+
+ordered_json edits_document(const Plan& plan) {
+  ordered_json edits = ordered_json::array();
+  if (!plan.connection) return edits;
+  for (const EditedFile& file : plan.connection->files) {
+    Words diff = file.diff;
+    for (std::string& line : diff) line = printable(line);
+    edits.push_back({{"path", file.path}, {"diff", diff}});
+  }
+  return edits;
 }
 
 ordered_json changes_document(const std::vector<Change>& all) {
@@ -52,7 +82,8 @@ ordered_json balancers_document(const Plan& plan) {
   for (const Balancer& balancer : plan.balancers) {
     balancers.push_back({{"kind", balancer.kind},
                          {"config", balancer.config},
-                         {"changes", changes_document(balancer.changes)}});
+                         {"changes", changes_document(balancer.changes)},
+                         {"not_edited", balancer.not_edited}});
   }
   return balancers;
 }
@@ -166,13 +197,14 @@ void print_plan(const Plan& plan, const std::vector<Death>& deaths) {
   print_changes("Change this at your containers (required)", plan.container_changes);
   print_items("Please note", plan.notes);
   print_items("Files", changes);
+  if (plan.connection) print_edits(*plan.connection);
   std::printf("\n");
 }
 
 void print_next_steps(const Plan& plan) {
   std::printf("fettled is running. Next:\n");
   for (const Balancer& balancer : plan.balancers) {
-    if (balancer.changes.empty()) continue;
+    if (balancer.changes.empty() || plan.connection) continue;
     std::printf("  # first follow the steps for %s above\n", balancer.title.c_str());
   }
   if (!plan.container_changes.empty()) std::printf("  # first change your containers as above\n");
@@ -183,6 +215,7 @@ void print_next_steps(const Plan& plan) {
   for (const Service& service : plan.services) {
     if (!service.no_drill.empty()) continue;
     std::printf("  fettle drill start %s    # kills one server\n", service.drill().c_str());
+    std::printf("  fettle drill start %s    # freezes one\n", service.hang_drill().c_str());
   }
   if (plan.founds_group) std::printf("  fettle member invite NAME --role voter    # or agent\n");
   const bool tls = plan.member.api_beyond_loopback;
@@ -211,6 +244,8 @@ ordered_json document_of(const Found& found, const Plan& plan, const std::vector
            {{"files", found.haproxy_files}, {"socket", found.socket}, {"advice", plan.advice}}},
           {"balancers", balancers_document(plan)},
           {"container_changes", changes_document(plan.container_changes)},
+          {"edits", edits_document(plan)},
+          {"recreates_nginx", plan.connection && plan.connection->recreates},
           {"gpus", found.gpus},
           {"host_access", problems_by_key(found.access)},
           {"nodes", nodes_document(plan, true)},

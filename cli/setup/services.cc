@@ -14,6 +14,12 @@ Asked asked_at(const Found& found, const core::Address& address) {
   return found.servers.contains(address) ? found.servers.at(address) : Asked{};
 }
 
+bool follows_container(const Found& found, const Node& node) {
+  const Container* container = container_at(found.containers, node.address, false);
+  if (container == nullptr || !can_follow(*container) || node.asked.container.empty()) return false;
+  return !node.slot && (node.by_name || !is_fixed_at(*container, node.address.host));
+}
+
 bool answers_plain_http(const Found& found, const Server& server) {
   if (!server.address) return false;
   const Identity identity = asked_at(found, *server.address).identity;
@@ -30,7 +36,7 @@ std::vector<Server> as_they_answer(const Found& found, std::vector<Server> serve
   for (Server& server : servers) {
     const auto& resolved = server.resolved;
     if (resolved && is_silent_name(found, server) && asked_at(found, *resolved).identity.answers) {
-      server.address = resolved;
+      server.listed = std::exchange(server.address, resolved);
     }
   }
   return servers;
@@ -60,7 +66,9 @@ std::vector<Node> nodes_of(const Found& found, const Proxy& backend, Words& note
                        .address = *server.address,
                        .backup = server.options.backup,
                        .asked = asked_at(found, *server.address),
-                       .slot = server.slot});
+                       .slot = server.slot,
+                       .by_name = server.listed.has_value()});
+      nodes.back().follows = follows_container(found, nodes.back());
     }
   }
   for (const auto& [why, servers] : left_out) {
@@ -182,7 +190,7 @@ std::vector<Service> from_backends(const Found& found, const Options& options, W
   }
   if (others.empty()) return services;
   notes.push_back("Backends left out: " + few(others) +
-                  ". They are not in `mode http`, or no server answered as a known engine. "
+                  ". They are not in `mode http`, or have no inference engine that setup knows. "
                   "To choose backends yourself, pass --backend NAME for each.");
   return services;
 }
@@ -192,7 +200,8 @@ void add_loose(const Found& found, const Options& options, std::vector<Service>&
                Words& notes) {
   std::map<std::tuple<std::string, std::string, bool>, std::vector<Node>> groups;
   for (const core::Address& address : found.loose) {
-    const Node node{.address = address, .asked = asked_at(found, address)};
+    Node node{.address = address, .asked = asked_at(found, address)};
+    node.follows = follows_container(found, node);
     const std::string where = to_string(address);
     if (!is_engine(node) && !has(options.nodes, where)) {
       note_access(where, name_from(""), "--node " + where, {node}, notes);
@@ -205,6 +214,11 @@ void add_loose(const Found& found, const Options& options, std::vector<Service>&
     const auto& [engine, model, tls] = kind;
     const std::string name = model.empty() ? engine : model.substr(model.rfind('/') + 1);
     services.push_back({.name = lower_case(name), .nodes = nodes});
+    std::vector<core::Address> addresses;
+    for (const Node& node : nodes) addresses.push_back(node.address);
+    if (!std::ranges::all_of(nodes, &Node::follows)) continue;
+    set_discovery(found.containers, services_to_discover(found.containers, addresses),
+                  services.back());
   }
 }
 
@@ -214,21 +228,32 @@ std::string unique_name(const std::string& wish, std::set<std::string>& taken) {
   return name;
 }
 
-void give_names(std::vector<Service>& services) {
+/// As the operator knows it: by its name at the load balancer, else by its container.
+std::string own_name(const Node& node) {
+  if (!node.server.empty()) return node.server;
+  return node.asked.container.substr(node.asked.container.rfind('/') + 1);
+}
+
+void give_names(std::vector<Service>& services, const std::vector<Service>& earlier) {
   std::set<std::string> service_names{"fettle"};  // the service of Fettle's own incidents
   std::set<std::string> node_names;
-  std::multiset<std::string> servers;
+  std::multiset<std::string> own_names;
+  for (const Service& service : earlier) {
+    for (const Node& node : service.nodes) node_names.insert(node.name);
+  }
   for (const Service& service : services) {
-    for (const Node& node : service.nodes) servers.insert(node.server);
+    for (const Node& node : service.nodes) {
+      if (node.name.empty()) own_names.insert(own_name(node));
+      node_names.insert(node.name);
+    }
   }
   for (Service& service : services) {
     service.name = unique_name(service.name, service_names);
     for (Node& node : service.nodes) {
-      const bool clear = !node.server.empty() && servers.count(node.server) == 1;
-      std::string own = node.server.empty() ? std::to_string(node.address.port) : node.server;
-      if (const std::string& in = node.asked.container; node.server.empty() && !in.empty()) {
-        own = in.substr(in.rfind('/') + 1);
-      }
+      if (!node.name.empty()) continue;  // a replica
+      std::string own = own_name(node);
+      const bool clear = !own.empty() && own_names.count(own) == 1 && !node_names.contains(own);
+      if (own.empty()) own = std::to_string(node.address.port);
       node.name = unique_name(clear ? own : service.name + "-" + own, node_names);
     }
   }
@@ -321,10 +346,22 @@ std::map<core::Address, ServerOptions> addresses_of_silent_names(const Found& fo
   return servers;
 }
 
-std::vector<Service> choose_services(const Found& found, const Options& options, Words& notes) {
+void set_discovery(const Containers& containers, Words discover, Service& service) {
+  service.discover = std::move(discover);
+  if (service.discover.empty()) return;
+  for (Node& node : service.nodes) {
+    const Container& one = *container_at(containers, node.address, false);
+    node.name = one.name;
+    node.asked.container = joined({one.project, one.service, std::to_string(one.number)}, "/");
+  }
+  std::ranges::sort(service.nodes, {}, &Node::name);
+}
+
+std::vector<Service> choose_services(const Found& found, const Options& options, Words& notes,
+                                     const std::vector<Service>& earlier) {
   std::vector<Service> services = from_backends(found, options, notes);
   add_loose(found, options, services, notes);
-  give_names(services);
+  give_names(services, earlier);
   std::multiset<std::string> units;
   for (const Service& service : services) {
     for (const Node& node : service.nodes) units.insert(node.asked.restarts());

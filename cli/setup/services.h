@@ -11,7 +11,9 @@ struct Node {
   core::Address address;
   bool backup = false;
   Asked asked;
-  bool slot = false;  // of a `server-template`
+  bool slot = false;     // of a `server-template`
+  bool by_name = false;  // the load balancer resolves a name to its container's address
+  bool follows = false;  // it gets `port`; `address` is only where its container is now
 };
 
 struct Service {
@@ -24,7 +26,10 @@ struct Service {
   std::string no_drill;    // why it gets no drill; empty: it gets one
   std::string drill_node;  // empty: the drill may kill any node
 
+  Words discover;  // the Compose services that give it its nodes; `nodes` has those of now
+
   std::string drill() const { return name + "-kill"; }
+  std::string hang_drill() const { return name + "-hang"; }
 };
 
 /// True if the servers of this backend may get HTTP requests from setup.
@@ -34,7 +39,12 @@ bool is_candidate(const Proxy& backend, const Options& options);
 /// know names that this host does not: it has its own `resolvers`, or runs in a container.
 std::map<core::Address, ServerOptions> addresses_of_silent_names(const Found& found);
 
-/// Adds to `notes` what was left out, and what a person must still do.
-std::vector<Service> choose_services(const Found& found, const Options& options, Words& notes);
+/// Adds to `notes` what was left out, and what a person must still do. No node gets a name that
+/// one of `earlier` has.
+std::vector<Service> choose_services(const Found& found, const Options& options, Words& notes,
+                                     const std::vector<Service>& earlier = {});
+
+/// Gives the service `discover`, and its nodes the containers that the daemon will find.
+void set_discovery(const Containers& containers, Words discover, Service& service);
 
 }  // namespace fettle::cli::setup

@@ -29,11 +29,14 @@ Status check_call(const Common& common, const Options& options) {
   return {};
 }
 
-Status confirm(const Common& common) {
+Status confirm(const Common& common, const Plan& plan) {
   if (common.format != Format::Table || isatty(STDIN_FILENO) != 1) {
-    return fail(Code::Invalid, "Nothing was written. Pass --yes to accept without a question.");
+    return fail(Code::Invalid, std::string("Nothing was written. Pass --yes") +
+                                   (plan.connection ? " --edit" : "") +
+                                   " to accept without a question.");
   }
-  std::fprintf(stderr, "Write these files and start fettled? [y/N] ");
+  std::fprintf(stderr, "%s and start fettled? [y/N] ",
+               plan.connection ? "Make these changes" : "Write these files");
   std::array<char, 256> line{};
   const bool read = std::fgets(line.data(), line.size(), stdin) != nullptr;
   const std::string answer = joined(split(lower_case(line.data()), " \r\n"));
@@ -61,9 +64,10 @@ Status carry_out(Common common, const Options& options, const Plan& plan, Words&
   if (!plan.obstacle.empty()) return fail(Code::Conflict, "Nothing was written. " + plan.obstacle);
   common.socket = plan.member.listen_socket;
   Client client({.socket = common.socket});
-  if (std::ranges::none_of(plan.files, &File::changes) && client.get_text("/readyz")) return {};
-  if (!options.yes) FETTLE_CHECK(confirm(common));
-  FETTLE_CHECK(write_plan(plan, written));
+  const bool changes = plan.connection || std::ranges::any_of(plan.files, &File::changes);
+  if (!changes && client.get_text("/readyz")) return {};
+  if (!options.yes) FETTLE_CHECK(confirm(common, plan));
+  FETTLE_CHECK(write_plan(plan, options, written));
   FETTLE_CHECK(start_service(common));
   await_verdicts(client, plan);
   return {};
@@ -101,7 +105,9 @@ Status set_up(const Common& common, const Options& options) {
 
 int run(const Common& common, const Options& options) {
   std::signal(SIGPIPE, SIG_IGN);  // a server may hang up during a question
-  const Status done = set_up(common, options);
+  Options meant = options;        // an operator who is asked sees the edits first
+  meant.edit = options.edit || (!options.yes && common.format == Format::Table);
+  const Status done = set_up(common, meant);
   std::fflush(stdout);
   return done ? 0 : say(done.error());
 }

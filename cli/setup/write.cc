@@ -5,6 +5,7 @@
 #include <filesystem>
 
 #include "cli/commands/service.h"
+#include "cli/setup/edit/connect.h"
 #include "cli/setup/look.h"
 #include "io/loop/descriptor.h"
 #include "io/loop/files.h"
@@ -14,7 +15,7 @@
 namespace fettle::cli::setup {
 namespace {
 
-constexpr mode_t kSecretMode = 0600, kPublicMode = 0644, kProgramMode = 0755, kFolderMode = 0755;
+constexpr mode_t kSecretMode = 0600, kPublicMode = 0644, kFolderMode = 0755;
 constexpr int kCopiesMax = 1000;
 
 bool has_data(const Plan& plan) {
@@ -44,20 +45,73 @@ Result<std::string> keep_copy(const std::string& path, const std::string& text) 
   return fail(Code::Io, "There are too many copies " + path + ".old-*. Delete some.");
 }
 
-Status write_one(const File& file, Words& written) {
+Status make_folders_for(const std::string& path) {
   std::filesystem::path folder;
-  for (const auto& part : std::filesystem::path(file.path).parent_path()) {
+  for (const auto& part : std::filesystem::path(path).parent_path()) {
     folder /= part;
-    if (mkdir(folder.c_str(), kFolderMode) == 0 || errno == EEXIST) continue;
-    return io::system_error("mkdir " + folder.string());
+    if (mkdir(folder.c_str(), kFolderMode) == 0) {
+      chmod(folder.c_str(), kFolderMode);  // nginx's workers must reach the socket, at any umask
+    } else if (errno != EEXIST) {
+      return io::system_error("mkdir " + folder.string());
+    }
   }
+  return {};
+}
+
+Status write_one(const File& file, Words& written) {
+  FETTLE_CHECK(make_folders_for(file.path));
   if (file.before) {
     FETTLE_TRY(const std::string copy, keep_copy(file.path, *file.before));
     written.push_back(copy);
   }
-  const mode_t open_mode = file.program ? kProgramMode : kPublicMode;
-  FETTLE_CHECK(io::write_file_atomic(file.path, file.text, file.secret ? kSecretMode : open_mode));
+  FETTLE_CHECK(
+      io::write_file_atomic(file.path, file.text, file.secret ? kSecretMode : kPublicMode));
   written.push_back(file.path);
+  return {};
+}
+
+bool is_read_by_nginx(const Plan& plan, const File& file) {
+  return plan.connection && has(plan.connection->includes, file.path);
+}
+
+/// The copies do not lie beside the files, where an `include` with a wildcard would read them.
+Status prepare_nginx(const Plan& plan, Words& written) {
+  for (const EditedFile& file : plan.connection->files) {
+    FETTLE_CHECK(make_folders_for(kOriginalsFolder + file.path));
+    FETTLE_TRY(const std::string copy, keep_copy(kOriginalsFolder + file.path, file.before));
+    written.push_back(copy);
+  }
+  for (const File& file : plan.files) {
+    if (is_read_by_nginx(plan, file) && file.changes()) FETTLE_CHECK(write_one(file, written));
+  }
+  return {};
+}
+
+/// Removes the new files for an nginx that does not read them, and their folder if it is empty.
+void withdraw_from_nginx(const Plan& plan, Words& written) {
+  for (const File& file : plan.files) {
+    if (!is_read_by_nginx(plan, file) || file.before) continue;
+    unlink(file.path.c_str());
+    rmdir(std::filesystem::path(file.path).parent_path().c_str());
+    std::erase(written, file.path);
+  }
+}
+
+Status write_for_nginx(const Plan& plan, const Options& options, Words& written) {
+  const Connection& connection = *plan.connection;
+  if (const Status passes = test_nginx(connection.nginx); !passes) {
+    return fail(Code::Conflict, "Nothing was written. nginx's files must pass its test before " +
+                                    ("setup edits them, but " + passes.error().what));
+  }
+  for (const EditedFile& file : connection.files) {
+    if (io::read_file(file.path, file.before.size()).value_or("") == file.before) continue;
+    return fail(Code::Conflict, file.path + " changed while setup waited. Run setup again.");
+  }
+  Status done = prepare_nginx(plan, written);
+  if (done) done = connect_nginx(connection, options);
+  if (!done && done.error().code != Code::Corrupt) withdraw_from_nginx(plan, written);
+  if (!done) return fail(Code::Io, done.error().what);
+  for (const EditedFile& file : connection.files) written.push_back(file.path);
   return {};
 }
 
@@ -113,19 +167,24 @@ void check_data(Plan& plan) {
   }
 }
 
-Status write_plan(const Plan& plan, Words& written) {
+Status write_plan(const Plan& plan, const Options& options, Words& written) {
   for (const File& file : plan.files) {
     FETTLE_TRY(const auto now, read_if_there(file.path));
     if (now == file.before) continue;
     return fail(Code::Conflict, file.path + " changed while setup waited. Run setup again.");
   }
+  if (plan.connection) FETTLE_CHECK(write_for_nginx(plan, options, written));
   for (const File& file : plan.files) {
+    if (is_read_by_nginx(plan, file)) continue;
     if (file.path == kMemberPath && plan.founds_group && has_data(plan)) {
       FETTLE_CHECK(convert_data(plan, file));
     } else if (file.path == kMemberPath && plan.founds_group) {
       FETTLE_CHECK(write_one({spec::founding_mark(plan.member), ""}, written));
     }
     if (file.changes()) FETTLE_CHECK(write_one(file, written));
+  }
+  if (has(written, kDropInPath) && access("/run/systemd/system", F_OK) == 0) {
+    FETTLE_CHECK(run_system_program({"systemctl", "daemon-reload"}));
   }
   return {};
 }

@@ -14,6 +14,7 @@ void check_data(Plan& plan);
 
 /// Writes the files that change, and keeps a copy of each old one. Appends each path to `written`,
 /// also if a later file fails. Stops the daemon if a stand-alone member becomes a group.
-Status write_plan(const Plan& plan, Words& written);
+/// It connects nginx first, so a failure there leaves Fettle's configuration as it was.
+Status write_plan(const Plan& plan, const Options& options, Words& written);
 
 }  // namespace fettle::cli::setup

@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "cli/setup/access_advice.h"
+#include "core/model/container_name.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -37,18 +38,34 @@ std::string about(const Asked& asked) {
   return "No restart: that needs a member on the node's host, and `host` and `unit` here.";
 }
 
+std::string discover_yaml(const std::string& member, const Service& service) {
+  return choice(4, "Each replica is a node, also after `--scale`. Fettle restarts one that fails.",
+                "discover: {compose: " + list_of(service.discover) +
+                    ", port: " + std::to_string(service.nodes.front().address.port) +
+                    ", host: " + scalar(member) + "}");
+}
+
+/// What the spec takes for a node without `server`.
+std::string default_server(const Service& service, const Node& node) {
+  if (!node.follows || !service.backends.empty()) return node.name;
+  return to_string(core::Address{core::network_name_of(node.asked.container), node.address.port});
+}
+
 std::string nodes_yaml(const std::string& member, const Service& service) {
+  if (!service.discover.empty()) return discover_yaml(member, service);
   std::string text = "    nodes:\n";
   std::string said;
   for (const Node& node : service.nodes) {
     const std::string why = (node.backup ? "A `backup` server. " : "") + about(node.asked);
     if (why != std::exchange(said, why)) text += choice(6, why);
-    text += "      - {name: " + scalar(node.name) + ", address: " + scalar(to_string(node.address));
-    if (!node.server.empty() && node.server != node.name)
+    text += "      - {name: " + scalar(node.name);
+    if (!node.follows) text += ", address: " + scalar(to_string(node.address));
+    if (!node.server.empty() && node.server != default_server(service, node))
       text += ", server: " + scalar(node.server);
     if (node.asked.local) text += ", host: " + scalar(member);
     if (!node.asked.unit.empty()) text += ", unit: " + scalar(node.asked.unit);
     if (!node.asked.container.empty()) text += ", container: " + scalar(node.asked.container);
+    if (node.follows) text += ", port: " + std::to_string(node.address.port);
     text += "}\n";
   }
   return text;
@@ -101,10 +118,6 @@ std::string pool_yaml(const Balancer& balancer, const Pool& pool) {
   if (pool.file.empty()) return choice(4, "No `traffic`: see what setup says to change.");
   std::string text = choice(4, "Fettle takes a failed node out of traffic here.", "traffic:");
   text += "      kind: " + balancer.kind + "\n      file: " + scalar(pool.file) + "\n";
-  if (const std::string& script = balancer.script.path; !script.empty()) {
-    text += "      test: [" + scalar(script) + ", -t]\n";
-    text += "      reload: [" + scalar(script) + ", -s, reload]\n";
-  }
   for (const auto& [key, value] : pool.settings) {
     text += "      " + key + ": " + scalar(value) + "\n";
   }
@@ -163,6 +176,10 @@ std::string drills_yaml(const std::vector<Service>& services) {
         choice(2, "Kills one server, but only when you run: fettle drill start " + service.drill(),
                "- {name: " + scalar(service.drill()) + ", service: " + scalar(service.name) + node +
                    ", fault: unit.kill}");
+    drills += choice(
+        2, "Freezes one server. `lasts` leaves time for its restart and for loading the model.",
+        "- {name: " + scalar(service.hang_drill()) + ", service: " + scalar(service.name) + node +
+            ", fault: unit.freeze, lasts: 25m}");
   }
   return none + (drills.empty() ? "" : "drills:\n" + drills);
 }
@@ -177,27 +194,53 @@ std::string allowed_files(const Plan& plan) {
     if (files.empty()) continue;
     text += choice(2, "The files through which Fettle steers " + balancer.title + ".",
                    balancer.kind + ": " + list_of(files));
-    if (balancer.script.path.empty()) continue;
-    text += choice(2, "Tests and reloads " + balancer.title + " in its container.",
-                   "exec: " + list_of({balancer.script.path}));
   }
   return text;
 }
 
+/// Those of the nodes, and those of the load balancers that Fettle reloads.
+Words allowed_containers(const Plan& plan) {
+  Words containers;
+  const auto add = [&](const std::string& name) {
+    if (!name.empty() && !has(containers, name)) containers.push_back(name);
+  };
+  for (const Service& service : plan.services) {
+    for (const Node& node : service.nodes) add(core::without_replica(node.asked.container));
+  }
+  for (const Balancer& balancer : plan.balancers) {
+    for (const Pool& pool : balancer.pools) {
+      for (const auto& [key, value] : pool.settings) {
+        if (key == "container" && !pool.file.empty()) add(value);
+      }
+    }
+  }
+  return containers;
+}
+
 }  // namespace
+
+std::string drop_in_text(const Plan& plan) {
+  Words lines;
+  for (const Balancer& balancer : plan.balancers) {
+    for (const Pool& pool : balancer.pools) {
+      if (!pool.sandbox.empty() && !has(lines, pool.sandbox)) lines.push_back(pool.sandbox);
+    }
+  }
+  if (lines.empty()) return "";
+  return "# Written by `fettle setup`: fettled keeps a load balancer's files here.\n[Service]\n" +
+         joined(lines, "\n") + "\n";
+}
 
 std::string member_yaml(const std::string& member, const Plan& plan) {
   const std::string files = allowed_files(plan);
   std::string socket;
   Words units;
-  Words containers;
+  const Words containers = allowed_containers(plan);
   for (const Service& service : plan.services) {
     if (!service.socket.empty()) socket = service.socket;
     for (const Node& node : service.nodes) {
       if (!node.asked.unit.empty() && !has(units, node.asked.unit))
         units.push_back(node.asked.unit);
-      if (!node.asked.container.empty() && !has(containers, node.asked.container))
-        containers.push_back(node.asked.container);
     }
   }
   std::string text = kHeading;
@@ -216,7 +259,8 @@ std::string member_yaml(const std::string& member, const Plan& plan) {
   text += files;
   if (!units.empty()) text += choice(2, "The model servers' units.", "units: " + list_of(units));
   if (!containers.empty())
-    text += choice(2, "The model servers' containers.", "containers: " + list_of(containers));
+    text += choice(2, "The containers that Fettle restarts, or in which it reloads nginx.",
+                   "containers: " + list_of(containers));
   return text;
 }
 

@@ -14,4 +14,7 @@ std::string group_yaml(const std::string& member, const Options& options);
 
 std::string spec_yaml(const std::string& member, const Plan& plan, const Options& options);
 
+/// The drop-in of fettled.service that opens the load balancers' folders. Empty: none is needed.
+std::string drop_in_text(const Plan& plan);
+
 }  // namespace fettle::cli::setup

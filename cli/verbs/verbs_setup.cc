@@ -13,6 +13,8 @@ void add_setup(CLI::App& app, Chosen& chosen) {
   auto* verb = app.add_subcommand(
       "setup", "find the load balancer and model servers, propose the files, and start fettled");
   verb->add_flag("-y,--yes", options->yes, "accept the proposal without asking");
+  verb->add_flag("--edit", options->edit,
+                 "with --yes: also edit nginx's files and its Compose service, and apply that");
   verb->add_flag("--dry-run", options->dry_run, "show the proposal and change nothing");
   verb->add_flag("--replace", options->replace, "replace files that differ; keeps a copy of each");
   const auto add = [verb](const char* name, const char* type, auto& into, const char* help) {
