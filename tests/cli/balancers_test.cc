@@ -44,8 +44,7 @@ class SetupBalancers : public testing::Test {
                              "http {\n" +
                                  http + "\nserver {\nlocation / {\n" + location +
                                  "proxy_read_timeout 10m; proxy_http_version 1.1;\n" +
-                                 "proxy_pass http://chat/v1/;\n}\n}\n}\n")},
-                      {});
+                                 "proxy_pass http://chat/v1/;\n}\n}\n}\n")});
   }
 
   Result<Balancer> traefik(const Started& started) { return read_traefik(started, {8080}, notes_); }
@@ -99,14 +98,14 @@ TEST_F(SetupBalancers, AnUpstreamIsCopiedAsItIsAndEachChangeHasItsLine) {
   EXPECT_EQ(plan.member.allow, (std::map<std::string, Words>{{"nginx", {file}}}));
   EXPECT_EQ(plan.spec->services.at(0).nodes.at(1).name, "chat-10.0.0.2");
   EXPECT_TRUE(plan.services.at(0).nodes.at(1).backup);
-  EXPECT_EQ(
-      changes_in(plan),
-      joined({"/nginx.conf:2: add this at the top of the `http` block:", kFormat,
-              "/nginx.conf:4: replace the block `upstream chat`, which ends in line 8, by:",
-              "include /fettle/chat.conf;", "/nginx.conf:10: add this inside the `location` block:",
-              "access_log \"/var/log/a b.log\" main;", kAccess, "error_log /var/log/e.log warn;",
-              kErrors, ""},
-             "\n"));
+  EXPECT_EQ(changes_in(plan),
+            "/nginx.conf:4: replace the block `upstream chat`, which ends in line 8, by:\n"
+            "include /fettle/chat.conf;\n/nginx.conf:10: add this inside the `location` block:\n"
+            "include /fettle/chat.logs;\n");
+  EXPECT_TRUE(plan.files.at(1).text.ends_with(
+      "\naccess_log \"/var/log/a b.log\" main;\nerror_log /var/log/e.log warn;\n"
+      "access_log syslog:server=unix:/run/fettle/chat.sock,nohostname fettle_chat;\n" +
+      kErrors + "\n"));
 }
 
 TEST_F(SetupBalancers, ACompleteNginxNeedsNoChangeAndNoCopy) {
@@ -119,11 +118,13 @@ TEST_F(SetupBalancers, ACompleteNginxNeedsNoChangeAndNoCopy) {
 }
 
 TEST_F(SetupBalancers, ALocationsOwnLogsAreNotRepeated) {
-  const std::string changes = changes_in(plan_for(
-      {nginx("log_format fettle x;" + kUpstream, "access_log off; error_log /e;").value()}));
+  const Plan plan = plan_for(
+      {nginx("log_format fettle x;" + kUpstream, "access_log off; error_log /e;").value()});
+  const std::string changes = changes_in(plan);
   EXPECT_TRUE(changes.contains("/nginx.conf:3: Fettle cannot read this format")) << changes;
   EXPECT_TRUE(changes.contains("/nginx.conf:10: remove `access_log off;`")) << changes;
-  EXPECT_TRUE(changes.ends_with("block:\n" + kAccess + "\n" + kErrors + "\n")) << changes;
+  EXPECT_TRUE(changes.contains("block:\ninclude /fettle/chat.logs;\n")) << changes;
+  EXPECT_EQ(split(plan.files.at(1).text, "\n").size(), 3U) << plan.files.at(1).text;
 }
 
 TEST_F(SetupBalancers, AnUpstreamThatCannotBeCopiedSafelyIsOnlyWatched) {
@@ -196,7 +197,7 @@ TEST_F(SetupBalancers, ABrokenFileIsNamedWithItsLine) {
   const std::string site = write("site.conf", "server {\n listen 80\n}\n");
   EXPECT_TRUE(nginx("include site.conf;").error().what.starts_with(site + ":3: "));
   EXPECT_TRUE(
-      read_nginx({write("a.conf", "server {}")}, {}).error().what.contains("a.conf:1: no `http`"));
+      read_nginx({write("a.conf", "server {}")}).error().what.contains("a.conf:1: no `http`"));
   const std::string yaml = write("bad.yaml", "a: 1\nb: 2\n  c: 3\n");
   EXPECT_TRUE(read_litellm({yaml}, notes_).error().what.starts_with(yaml + ":3:"));
   EXPECT_TRUE(traefik({yaml}).error().what.starts_with(yaml + ":3:"));
@@ -204,10 +205,15 @@ TEST_F(SetupBalancers, ABrokenFileIsNamedWithItsLine) {
   EXPECT_FALSE(read_litellm({folder_}, notes_));
 }
 
-TEST_F(SetupBalancers, AFolderThatTheSandboxClosesIsNamed) {
+TEST_F(SetupBalancers, AFolderThatTheSandboxClosesIsOpened) {
   Pool pool{.file = "/usr/local/nginx/conf/fettle/chat.conf"};
   check_writable(pool);
-  EXPECT_EQ(pool.changes.back().lines.at(1), "ReadWritePaths=/usr/local/nginx/conf/fettle");
+  pool.servers = {server_at_url("http://h:8000")};
+  pool.name = "chat";
+  const File drop_in = plan_for({{.kind = "nginx", .pools = {pool}}}).files.at(0);
+  EXPECT_EQ(drop_in.path, kDropInPath);
+  EXPECT_TRUE(
+      drop_in.text.ends_with("\n[Service]\nReadWritePaths=-/usr/local/nginx/conf/fettle\n"));
   pool = {.file = "/srv/*/chat.conf", .copy = "x"};
   check_writable(pool);
   EXPECT_EQ(pool.file + pool.copy, "");

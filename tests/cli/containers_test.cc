@@ -42,6 +42,8 @@ TEST(SetupContainers, OnlyPortsThatMayBeAnEnginesAreQueried) {
   one.ports = {{{"0.0.0.0", 1}, 9000}, {{"::", 1}, 9000}, {{"0.0.0.0", 2}, 29500}};
   EXPECT_EQ(addresses_of({one}), "127.0.0.1:1");
   one.ports.clear();
+  EXPECT_EQ(addresses_of({one}), "10.89.0.2:9000");
+  one.unit = "llm.service";  // Fettle cannot follow its address
   EXPECT_EQ(addresses_of({one}), "");
   Container proxy = container("lb", 3, "/entrypoint.sh traefik");
   EXPECT_EQ(addresses_of({one, proxy}), "10.89.0.2:9000");
@@ -53,9 +55,17 @@ TEST(SetupContainers, OnlyPortsThatMayBeAnEnginesAreQueried) {
   EXPECT_EQ(addresses_of({one, proxy}), "");
 }
 
-TEST(SetupContainers, AnEngineThatPublishesNoPortIsNamed) {
+TEST(SetupContainers, APortThatTheRuntimePicksIsNoAddress) {
+  Container one = engine("a", 2);
+  one.ports[0].lasting = false;
+  EXPECT_EQ(addresses_of({one}), "10.89.0.2:8000");
+}
+
+TEST(SetupContainers, AnEngineThatCannotBeReachedIsNamed) {
   const auto note = [](const Container& one) { return note_if_unpublished({one}, one); };
   Container one = container("a", 2, "ollama serve");
+  EXPECT_EQ(note(one), "");
+  one.networks.clear();
   EXPECT_TRUE(note(one).starts_with("The container a is left out")) << note(one);
   EXPECT_TRUE(note(one).contains("the port 11434"));
   one.network_mode = "host";
@@ -123,6 +133,27 @@ TEST(SetupContainers, WithoutTheSocketNoUnitOfSeveralContainersIsProposed) {
   EXPECT_TRUE(owns_unit({{}, {"7"}, "/usr/bin/conmon", "chat.service"}, "7", "/usr/bin/conmon"));
 }
 
+TEST(SetupContainers, EnginesWithoutALoadBalancerAreFollowed) {
+  Found found{.host_name = "gpu1"};
+  for (const int number : {2, 3}) {
+    Container one = container("llm-chat-" + std::to_string(number), number, "vllm serve");
+    found.loose.push_back({one.networks["llm"].ip, 8000});
+    found.servers[found.loose.back()] = {
+        .identity = {true, "vllm"}, .local = true, .container = one.name};
+    found.containers.push_back(one);
+  }
+  const Plan plain = make_plan(found, {}).value();
+  EXPECT_EQ(plain.files.at(0).path, kSpecPath);
+  EXPECT_TRUE(plain.spec.value().services.at(0).nodes.at(1).follows_container);
+  EXPECT_TRUE(plain.container_changes.empty());
+  for (Container& one : found.containers) {
+    one.project = "llm";
+    one.service = "chat";
+    one.number = static_cast<std::uint32_t>(one.pid - 100);
+  }
+  EXPECT_EQ(make_plan(found, {})->spec.value().services.at(0).discover.compose, Words{"llm/chat"});
+}
+
 /// A load balancer in the container `lb`, beside two engines, of which only `a` publishes its port.
 class SetupInContainer : public testing::Test {
  protected:
@@ -142,7 +173,7 @@ class SetupInContainer : public testing::Test {
     show_host_paths(all_[0], balancer);
     Found found{.host_name = "gpu1", .balancers = {balancer.value()}, .containers = all_};
     translate_servers(all_, all_[0], found.balancers[0], found.notes);
-    found.servers[{"127.0.0.1", 8102}] = {
+    found.servers[{"10.89.0.2", 8000}] = {
         .identity = {true, "vllm"}, .local = true, .container = "llm/a"};
     found.servers[{"10.89.0.3", 8000}] = {
         .identity = {true, "vllm"}, .local = true, .container = "b"};
@@ -158,7 +189,7 @@ class SetupInContainer : public testing::Test {
   Plan nginx() {
     write("/root/etc/nginx/nginx.conf", "http { include /etc/nginx/conf.d/*.conf; }");
     const Started started{.config = "/etc/nginx/nginx.conf", .user = 101, .container = all_.data()};
-    return plan_for(read_nginx(started, {8099}));
+    return plan_for(read_nginx(started));
   }
 
   static std::string setting(const Plan& plan, const std::string& key) {
@@ -173,36 +204,43 @@ class SetupInContainer : public testing::Test {
 const std::string kUpstream = "upstream chat { server a:8000; server b-alias:8000; }\n";
 const std::string kServer = "server { location / { proxy_pass http://chat; } }\n";
 
-TEST_F(SetupInContainer, NginxGetsAScriptAMountAndItsServersByName) {
+TEST_F(SetupInContainer, NginxGetsAMountAndItsServersByName) {
   write("/root/etc/nginx/conf.d/default.conf", kUpstream + kServer);
   all_[0].mounts = {{"/etc/nginx/conf.d/default.conf", "/srv/llm/chat.conf"}};
   const Plan plan = nginx();
   const std::vector<core::NodeSpec>& nodes = plan.spec.value().services.at(0).nodes;
-  EXPECT_EQ(nodes.at(0).name + " " + nodes.at(0).server, "chat-a a:8000");
-  EXPECT_EQ(to_string(nodes.at(1).address) + " " + nodes.at(1).server,
-            "10.89.0.3:8000 b-alias:8000");
+  EXPECT_EQ(nodes.at(0).name + " " + nodes.at(0).server, "a a:8000");
+  EXPECT_EQ(nodes.at(1).name + " " + nodes.at(1).server, "b-alias b-alias:8000");
+  EXPECT_TRUE(nodes.at(0).follows_container && nodes.at(1).follows_container);
   EXPECT_EQ(plan.member.allow,
-            (std::map<std::string, Words>{{"containers", {"llm/a", "b"}},
-                                          {"exec", {"/usr/local/lib/fettle/nginx"}},
+            (std::map<std::string, Words>{{"containers", {"llm/a", "b", "lb"}},
                                           {"nginx", {"/etc/nginx/fettle/chat.conf"}}}));
-  EXPECT_EQ(setting(plan, "requests") + " " + setting(plan, "requests_user"),
-            "/etc/nginx/fettle/chat.sock 101");
-  EXPECT_EQ(setting(plan, "read_back"), "127.0.0.1:8100");
+  EXPECT_EQ(setting(plan, "requests") + " " + setting(plan, "container"),
+            "/etc/nginx/fettle/chat.sock lb");
   for (const char* wanted :
-       {"/srv/llm/chat.conf:1: add this above that line:\nlog_format fettle",
-        "\n--volume /etc/nginx/fettle:/etc/nginx/fettle:ro\n", "\n--publish 127.0.0.1:8100:8100\n",
-        "/srv/llm/chat.conf:2: add this inside", "unix:/etc/nginx/fettle/chat.sock,"}) {
+       {"\n--volume /etc/nginx/fettle:/etc/nginx/fettle:ro\n",
+        "/srv/llm/chat.conf:2: add this inside", "\ninclude /etc/nginx/fettle/chat.logs;\n"}) {
     EXPECT_TRUE(changes_.contains(wanted)) << wanted << "\n" << changes_;
   }
-  EXPECT_FALSE(changes_.contains("/run/fettle") || changes_.contains(folder_)) << changes_;
-  EXPECT_TRUE(plan.files.at(1).program);
-  EXPECT_TRUE(
-      plan.files.at(1).text.contains("docker --host unix:///run/docker.sock exec lb nginx"));
+  EXPECT_FALSE(changes_.contains("--publish") || changes_.contains(folder_)) << changes_;
+  EXPECT_TRUE(plan.files.at(1).text.contains("unix:/etc/nginx/fettle/chat.sock,"));
+  EXPECT_TRUE(plan.container_changes.empty());
+}
+
+TEST_F(SetupInContainer, AListedAddressMustBeFixed) {
+  write("/root/etc/nginx/conf.d/default.conf",
+        "upstream chat { server 10.89.0.3:8000; }" + kServer);
+  const Plan plan = nginx();
+  EXPECT_EQ(plan.spec.value().services.at(0).nodes.at(0).server, "10.89.0.3:8000");
   ASSERT_EQ(plan.container_changes.size(), 1U);
-  EXPECT_TRUE(plan.container_changes[0].text.contains("10.89.0.3, and chat-b-alias is then lost"));
+  EXPECT_TRUE(plan.container_changes[0].text.contains("10.89.0.3, and b is then lost"));
   EXPECT_EQ(plan.container_changes[0].lines, Words{"--publish 127.0.0.1:8101:8000"});
+  all_[2].service = "chat";  // a replica: a fixed port would keep the others from starting
+  EXPECT_EQ(nginx().container_changes.at(0).lines, Words{});
   all_[2].networks["llm"].fixed = true;
-  EXPECT_TRUE(nginx().container_changes.empty());
+  const Plan fixed = nginx();
+  EXPECT_TRUE(fixed.container_changes.empty());
+  EXPECT_FALSE(fixed.spec.value().services.at(0).nodes.at(0).follows_container);
 }
 
 TEST_F(SetupInContainer, AMountedFolderOfNginxIsUsedWhereItIs) {
@@ -211,13 +249,11 @@ TEST_F(SetupInContainer, AMountedFolderOfNginxIsUsedWhereItIs) {
   EXPECT_EQ(nginx().spec.value().services.at(0).traffic.kind, "");
   EXPECT_TRUE(changes_.contains("lb:/etc/nginx/fettle/chat.conf:1: ")) << changes_;
   all_[0].mounts = {{"/etc/nginx", "/srv/other"}, {"/etc/nginx/fettle", "/srv/steered"}};
-  all_[0].ports = {{{"127.0.0.1", 8099}, 8099}};
   write("/root/etc/nginx/fettle/chat.conf", kUpstream);
   const Plan plan = nginx();
-  EXPECT_EQ(
-      setting(plan, "file") + " " + setting(plan, "requests") + " " + setting(plan, "read_back"),
-      "/srv/steered/chat.conf /srv/steered/chat.sock 127.0.0.1:8099");
-  EXPECT_TRUE(changes_.contains("unix:/etc/nginx/fettle/chat.sock,")) << changes_;
+  EXPECT_EQ(setting(plan, "file") + " " + setting(plan, "requests"),
+            "/srv/steered/chat.conf /srv/steered/chat.sock");
+  EXPECT_TRUE(changes_.contains("add this above that line:\nlog_format fettle_chat")) << changes_;
   EXPECT_FALSE(changes_.contains("--volume") || changes_.contains("--publish")) << changes_;
 }
 

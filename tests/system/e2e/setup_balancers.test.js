@@ -152,6 +152,48 @@ test('after the changes that setup names, Fettle steers nginx', OPTIONS, () =>
   }),
 );
 
+/**
+ * Starts nginx with this main file.
+ * @param {Scene} scene
+ * @param {string} text
+ */
+async function startNginx(scene, text) {
+  scene.processes.start('nginx', NGINX, ['-c', put(MAIN, text), '-e', '/run/error.log']);
+  await eventually(() => reached(8100), 10000);
+}
+
+test('with --edit, setup connects nginx itself, and a second run changes nothing', OPTIONS, () =>
+  withEngines(async (scene) => {
+    await startNginx(scene, NGINX_CONF);
+    const { ino } = fs.statSync(MAIN);
+    await accept('--edit');
+    assert.strictEqual(read(MAIN), NGINX_CONF
+      .replace(/upstream chat [^}]*\}/, 'include /etc/nginx/fettle/chat.conf;')
+      .replace('\t\t\tproxy_pass', '\t\t\tinclude /etc/nginx/fettle/chat.logs;\n$&'));
+    assert.strictEqual(fs.statSync(MAIN).ino, ino);
+    assert.strictEqual(read(`/etc/fettle/originals${MAIN}.old-1`), NGINX_CONF);
+    await eventually(async () => {
+      await reached(8100);
+      assert.match(read('/run/error.log'), /syslog/, 'nginx sends its log to a socket that is not there yet');
+    }, 10000);
+    const { edits, files, balancers } = await propose('--edit');
+    assert.deepStrictEqual([edits, balancers[0].changes], [[], []]);
+    assert.deepStrictEqual(files.map((/** @type {any} */ file) => file.change), ['keep', 'keep']);
+  }),
+);
+
+test('edits that nginx refuses are taken back', OPTIONS, () =>
+  withEngines(async (scene) => {
+    const late = NGINX_CONF.replace(/\}\n$/, 'log_format fettle_chat x;\n}\n');
+    await startNginx(scene, late);
+    await assert.rejects(runToEnd(FETTLE, ['setup', '--yes', '--edit']),
+      /unknown log format.*Your files are as they were/s);
+    assert.strictEqual(read(MAIN), late);
+    assert.ok(!fs.existsSync('/etc/nginx/fettle') && !fs.existsSync(MEMBER));
+    assert.deepStrictEqual(await reached(8100), PORTS);
+  }),
+);
+
 test('a broken configuration is named with its line, and nothing is written', OPTIONS, () =>
   withEngines(async () => {
     put(MAIN, NGINX_CONF.replace('max_fails=3;', ''));
@@ -281,7 +323,7 @@ test('containers are found by their published ports, at both default sockets', O
     await listenAt(scene, '/run/docker.sock', runtimeWith([plain]));
     assert.deepStrictEqual(await containersFound(), ['127.0.0.1:8101 llm/chat', '127.0.0.1:8102 plain']);
     await accept();
-    assert.match(read(SPEC), /\{name: tiny-chat, address: "127.0.0.1:8101", host: \S+, container: llm\/chat\}/);
+    assert.match(read(SPEC), /\{name: chat, address: "127.0.0.1:8101", host: \S+, container: llm\/chat\}/);
     assert.match(read(MEMBER), /\nallow:\n.*\n {2}containers: \[plain, llm\/chat\]\n$/);
     assert.doesNotMatch(read(MEMBER), /container_socket/);
 

@@ -81,13 +81,12 @@ test('fettle setup at a real Podman', OPTIONS, (t) =>
         podman run -d --name b --network llm --ip 10.89.7.3 ${serve(8000)}
         ${untilUp('127.0.0.1:8101')}; ${untilUp('10.89.7.3:8000')}; ${runNginx([])}`);
       const first = await setup('--yes');
-      assert.deepStrictEqual(found(first), ['10.89.7.3:8000 |b', '127.0.0.1:8101 |llm/a']);
+      assert.deepStrictEqual(found(first), ['10.89.7.2:8000 |llm/a', '10.89.7.3:8000 |b']);
       const { changes } = first.balancers[0];
       await host.put(CONFIG, edited(changes));
       await sh(runNginx(optionsIn(changes)));
-      await eventually(() => sh('fettle isolate chat-a --force'), 30000);
-      await eventually(() => sh("grep 'server a:8000.* down' /etc/nginx/fettle/chat.conf && fettle status | grep -w isolated"), 30000);
-      await eventually(() => sh('grep -F "return 200 $(curl -sf --noproxy "*" 127.0.0.1:8099);" /etc/nginx/fettle/chat.conf'), 30000);
+      await eventually(() => sh('fettle isolate a --force'), 30000);
+      await eventually(() => sh("grep 'server .* down' /etc/nginx/fettle/chat.conf && fettle status | grep -w isolated"), 30000);
       const again = await setup('--dry-run');
       assert.deepStrictEqual([again.balancers[0].changes, again.obstacle], [[], '']);
     });
@@ -120,28 +119,26 @@ test('engines that publish no port, and that nginx knows by name', OPTIONS, (t) 
       podman run -d --name b --network llm ${serve(8000)}
       ${untilUp('10.89.7.50:8000')}; ${untilUp('10.89.7.2:8000')}; ${runNginx([], '')}`);
     const plan = await setup('--yes');
-    assert.match(plan.container_changes.at(-1).text, /can change the address 10\.89\.7\.2, and chat-b is then lost/);
+    assert.deepStrictEqual(plan.container_changes, []);
     const { changes } = plan.balancers[0];
     await host.put(CONFIG, edited(changes, config));
     await sh(runNginx(optionsIn(changes), ''));
     await until("fettle status | grep '2 healthy'; fettle doctor | grep 'could be taken out'");
 
-    await t.test('doctor says why it hears no request', () =>
-      sh("fettle doctor --through http://127.0.0.1:8080/v1/models | grep 'likely cause: .* matched to a:8000, b:8000'"));
+    await t.test('doctor matches the request log to the names', () =>
+      sh("fettle doctor --through http://127.0.0.1:8080/v1/models | grep 'arrived in the request log'"));
 
     await t.test('a stopped one leaves traffic, and returns', async () => {
       await podman.run('stop', '--time', '0', 'a');
-      await until("fettle nodes chat-a | grep -w isolated; grep 'unresolved/a:8000 down' /etc/nginx/fettle/chat.conf");
+      await until("fettle nodes a | grep -w isolated; grep 'server .* down' /etc/nginx/fettle/chat.conf");
       await podman.run('start', 'a');
-      await until("grep 'server a:8000.*;' /etc/nginx/fettle/chat.conf | grep -v down; fettle status --check");
+      await until("fettle status | grep '2 healthy'; fettle status --check");
     });
 
-    await t.test('a killed one is restarted without a drain, and its new address is reported', async () => {
+    await t.test('a killed one is restarted, and followed to its new address', async () => {
       await podman.crash('b');
-      const moved = 'container b now has the address 10.89.7.[0-9]*, and the spec says 10.89.7.2';
-      await until(`fettle --output json runs | grep '${moved}'`);
-      await sh(`fettled --check 2>&1 | grep 'chat-b has a wrong address: ${moved}'`);
-      await sh("grep 'b:8000.* down' /etc/nginx/fettle/chat.conf");
+      await until("podman inspect -f '{{.NetworkSettings.Networks.llm.IPAddress}}' b | grep . | grep -vx 10.89.7.2");
+      await until("fettle status | grep '2 healthy'; fettle status --check");
     });
   }),
 );
