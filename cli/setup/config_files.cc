@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "core/model/urls.h"
 #include "io/loop/files.h"
+#include "io/loop/folder.h"
 
 namespace fettle::cli::setup {
 
@@ -100,6 +101,11 @@ void refuse(Pool& pool, const std::string& why) {
   pool.logs.reset();
 }
 
+std::string reason_not_to_write(const std::string& folder) {
+  const auto opened = io::Folder::open(folder);
+  return opened || opened.error().code != Code::Refused ? "" : opened.error().what;
+}
+
 void check_writable(Pool& pool) {
   if (scalar(pool.file) != pool.file) {  // `allow` would take `*` for a pattern
     refuse(pool,
@@ -107,9 +113,8 @@ void check_writable(Pool& pool) {
     return;
   }
   const std::string folder = folder_of(pool.file);
-  if (const std::string who = io::who_could_change(folder); !who.empty()) {
-    pool.changes.push_back(
-        {"Fettle writes to " + folder + " only if root alone can change it, but " + who + "."});
+  if (const std::string why = reason_not_to_write(folder); !why.empty()) {
+    pool.changes.push_back({"Fettle cannot keep its file in " + folder + ": " + why + "."});
   }
   const auto lies_in = [&](const std::string& top) { return pool.file.starts_with(top + "/"); };
   if (std::ranges::any_of(Words{"/etc", "/usr", "/home", "/root"}, lies_in) &&

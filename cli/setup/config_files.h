@@ -62,6 +62,9 @@ std::string unique_stem(const std::string& name, std::set<std::string>& taken);
 /// Fettle will only watch the pool's servers. `why` begins with the file and line.
 void refuse(Pool& pool, const std::string& why);
 
+/// Why fettled would refuse to write in this folder, which need not exist; empty: it would not.
+std::string reason_not_to_write(const std::string& folder);
+
 /// Adds what would keep fettled from rewriting the pool's file, and sets `sandbox`.
 void check_writable(Pool& pool);
 

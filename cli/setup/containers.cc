@@ -269,6 +269,7 @@ Words services_to_discover(const Containers& containers,
     const std::string service = one->project + "/" + one->service;
     if (!has(services, service)) services.push_back(service);
   }
+  std::ranges::sort(services);
   return has_replicas || addresses.size() == 1 ? services : Words{};
 }
 

@@ -42,6 +42,17 @@ Server upstream_server(const Directive& line) {
   return server;
 }
 
+/// The operator's own, of a file in which fettled may have hidden names and added replicas.
+std::vector<Server> own_servers(directors::Listing listing) {
+  std::vector<Server> servers;
+  std::ranges::copy(listing.expanded, std::back_inserter(listing.servers));
+  for (const directors::Listed& one : listing.servers) {
+    if (!one.replica_of.empty() || servers.size() >= kServersMax) continue;
+    servers.push_back({one.address, core::parse_address(one.address), {.backup = one.backup}});
+  }
+  return servers;
+}
+
 /// Where Fettle's files for one upstream lie.
 struct PoolPlace {
   std::string file;       // as the reader names it
@@ -99,11 +110,15 @@ class NginxReader {
   Status read_sources() {
     std::map<std::string, std::string>& texts = files_.texts;
     Words paths{path_};
+    walk(files_.config, [&](const Directive& one) {
+      if (one.file != paths.back()) paths.push_back(one.file);
+    });
     while (!paths.empty()) {  // read_config() has bounded the includes
       const std::string path = paths.back();
       paths.pop_back();
       if (texts.contains(path)) continue;
-      FETTLE_TRY(texts[path], io::read_file(path, nginx::kConfigBytesMax));
+      const std::string real = nginx::real_path(root_, inside(path));
+      FETTLE_TRY(texts[path], io::read_file(real, nginx::kConfigBytesMax));
       FETTLE_TRY(const Directives own, nginx::parse_config(texts[path], path));
       walk(own, [&](const Directive& one) {
         if (one.name != "include" || one.arguments.size() != 1) return;
@@ -136,8 +151,10 @@ class NginxReader {
     return pid == nullptr ? "" : pid->first();
   }
 
-  void take_pass(const Directive& one, Balancer& balancer) const {
-    const std::string target = one.name == "proxy_pass" ? nginx::target_of(one) : "";
+  void take_pass(const Directive& one, Balancer& balancer) {
+    if (!one.name.ends_with("_pass")) return;
+    const std::string target = nginx::target_of(one);
+    if (one.name != "proxy_pass") return void(not_http_.insert(target));
     if (target.empty() || std::ranges::count(upstreams_, target, &Directive::first) > 0) return;
     const Server server = server_at_url(one.first().substr(0, one.first().find('$')));
     if (server.address && !is_hosted(server))
@@ -185,18 +202,18 @@ class NginxReader {
   }
 
   /// Fails, with file and line, if Fettle cannot take this block as it is.
-  Status check_block(const Directive& upstream, const PoolPlace& place) const {
+  Result<directors::Listing> check_block(const Directive& upstream, const PoolPlace& place) const {
     const std::string text =
         place.in_place ? files_.texts.at(upstream.file)
                        : std::string(upstream.line - 1, '\n') + files_.source_of(upstream);
-    FETTLE_CHECK(nginx::parse_upstream(text, upstream.file));
+    FETTLE_TRY(directors::Listing listing, nginx::parse_upstream(text, upstream.file));
     if (place.in_place && !place.volume.empty()) {
       return fail(Code::Conflict, upstream.place() + ": Fettle replaces this file, so its whole " +
                                       "folder must be mounted");
     }
     const std::string include =
         includes_.contains(place.file) ? includes_.at(place.file) : wildcard_for(place.file);
-    if (place.in_place || include.empty()) return {};
+    if (place.in_place || include.empty()) return listing;
     return fail(Code::Conflict, upstream.place() + ": " + include +
                                     " would include a copy at once, and nginx refuses an upstream "
                                     "that is defined twice; move this block to " +
@@ -271,17 +288,20 @@ class NginxReader {
     Pool pool{.name = upstream.first(), .place = upstream.place()};
     std::vector<NginxLocation> locations = locations_;
     std::erase_if(locations, [&](const auto& one) { return !one.upstreams.contains(pool.name); });
-    pool.http = !locations.empty();
+    pool.http = not_http_.contains(pool.name) ? !nginx::routes_to(files_.config, pool.name).empty()
+                                              : !locations.empty();
     for (const Directive& one : upstream.block) {
       if (one.name != "server" || pool.servers.size() >= kServersMax) continue;
       pool.servers.push_back(upstream_server(one));
     }
     const std::string stem = unique_stem(pool.name, stems_);
     const PoolPlace place = place_for(upstream, stem);
-    if (const Status usable = check_block(upstream, place); !usable) {
-      refuse(pool, usable.error().what);
+    const Result<directors::Listing> listing = check_block(upstream, place);
+    if (!listing) {
+      refuse(pool, listing.error().what);
       return pool;
     }
+    if (place.in_place) pool.servers = own_servers(*listing);
     add_settings(place, pool);
     if (!place.in_place) FETTLE_CHECK(move_block(upstream, place, pool));
     FETTLE_CHECK(connect_logs(upstream, locations, place, stem, pool));
@@ -307,8 +327,9 @@ class NginxReader {
   Editable editable_;
   std::vector<const Directive*> upstreams_;
   std::map<std::string, std::string> includes_;  // file and line, by pattern
-  std::set<std::string> formats_;                // the names of Fettle's that are defined
-  std::set<std::string> stems_{"fettle"};        // /run/fettle/fettle.sock is the daemon's own
+  std::set<std::string> not_http_;         // the targets of fastcgi_pass, grpc_pass and others
+  std::set<std::string> formats_;          // the names of Fettle's that are defined
+  std::set<std::string> stems_{"fettle"};  // /run/fettle/fettle.sock is the daemon's own
 };
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "cli/setup/look.h"
 #include "io/loop/descriptor.h"
 #include "io/loop/files.h"
+#include "io/loop/folder.h"
 #include "io/net/certificates.h"
 #include "spec/founding.h"
 
@@ -74,15 +75,36 @@ bool is_read_by_nginx(const Plan& plan, const File& file) {
   return plan.connection && has(plan.connection->includes, file.path);
 }
 
+/// The folder and the file belong to whoever owns the folder above, as the rest of a project does.
+/// That user could put a link there, so none is followed.
+Status write_beside_nginx(const File& file, Words& written) {
+  const std::string path = io::folder_of(file.path);
+  FETTLE_CHECK(make_folders_for(path));
+  FETTLE_TRY(const io::Folder above, io::Folder::open(io::folder_of(path)));
+  FETTLE_TRY(const io::Folder folder, above.make(io::name_in_folder(path)));
+  FETTLE_TRY(struct stat like, folder.status_of("."));
+  like.st_mode = kPublicMode;
+  FETTLE_CHECK(folder.create(io::name_in_folder(file.path), file.text, like));
+  written.push_back(file.path);
+  return {};
+}
+
+Status keep_original(const std::string& path, const std::string& text, Words& written) {
+  FETTLE_CHECK(make_folders_for(kOriginalsFolder + path));
+  FETTLE_TRY(const std::string copy, keep_copy(kOriginalsFolder + path, text));
+  written.push_back(copy);
+  return {};
+}
+
 /// The copies do not lie beside the files, where an `include` with a wildcard would read them.
 Status prepare_nginx(const Plan& plan, Words& written) {
   for (const EditedFile& file : plan.connection->files) {
-    FETTLE_CHECK(make_folders_for(kOriginalsFolder + file.path));
-    FETTLE_TRY(const std::string copy, keep_copy(kOriginalsFolder + file.path, file.before));
-    written.push_back(copy);
+    FETTLE_CHECK(keep_original(file.path, file.before, written));
   }
   for (const File& file : plan.files) {
-    if (is_read_by_nginx(plan, file) && file.changes()) FETTLE_CHECK(write_one(file, written));
+    if (!is_read_by_nginx(plan, file) || !file.changes()) continue;
+    if (file.before) FETTLE_CHECK(keep_original(file.path, *file.before, written));
+    FETTLE_CHECK(write_beside_nginx(file, written));
   }
   return {};
 }

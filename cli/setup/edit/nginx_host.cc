@@ -8,7 +8,7 @@
 
 #include "base/text.h"
 #include "cli/setup/edit/compose_file.h"
-#include "core/model/container_name.h"
+#include "directors/nginx/config.h"
 #include "io/loop/files.h"
 
 namespace fettle::cli::setup {
@@ -48,7 +48,7 @@ bool suits_fettled(const std::string& folder) {
   return scalar(folder) == folder && folder.starts_with('/') &&
          folder.size() + kSocketNameBytes < sizeof(sockaddr_un::sun_path) &&
          std::filesystem::is_directory(folder_of(folder), ignored) &&
-         !std::filesystem::is_regular_file(folder, ignored) && io::who_could_change(folder).empty();
+         !std::filesystem::is_regular_file(folder, ignored) && reason_not_to_write(folder).empty();
 }
 
 std::string reason_not_to_recreate(const Container& container) {
@@ -170,11 +170,13 @@ Editable editable_nginx(const Started& started) {
 UserFile user_file(const Started& started, const std::string& path, const std::string& text) {
   UserFile file{.path = path, .text = text, .obstacle = ""};
   if (started.container == nullptr) return file;
-  const std::string inside = path_from("/", path.substr(started.root().size()));
+  const std::string root = started.root();
+  const std::string real = directors::nginx::real_path(root, path.substr(root.size()));
+  const std::string inside = real.substr(std::min(root.size(), real.size()));
   file.path = host_path(*started.container, inside);
   file.obstacle = reason_not_to_edit(*started.container, inside, file);
   std::error_code ignored;  // a file that is mounted alone, and that an editor has replaced
-  file.recreates = !std::filesystem::equivalent(path, file.path, ignored);
+  file.recreates = !std::filesystem::equivalent(real, file.path, ignored);
   return file;
 }
 

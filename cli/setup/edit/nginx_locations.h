@@ -16,8 +16,7 @@ struct NginxLocation {
   [[nodiscard]] const directors::nginx::Directive& block() const { return *route.blocks.back(); }
 };
 
-/// Those that may reach an upstream, in the order of the files. They point into `config`. A
-/// variable that `set` and `map` do not decide may name any upstream that takes HTTP.
+/// Those that may reach an upstream. They point into `config`.
 std::vector<NginxLocation> locations_in(const directors::nginx::Directives& config);
 
 }  // namespace fettle::cli::setup

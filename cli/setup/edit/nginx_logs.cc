@@ -140,7 +140,8 @@ class LogPlanner {
   void add_lines(const Needs& needs) {
     const NginxLocation& location = *needs.location;
     if (!needs.missing.empty()) {
-      if (plan_.first_use == nullptr) plan_.first_use = location.route.blocks.at(1);
+      const nginx::Directive* server = location.route.blocks.at(1);
+      if (plan_.first_use == nullptr || server < plan_.first_use) plan_.first_use = server;
       const bool fits =
           repeated_.empty() || (repeated_ == needs.inherited && location.upstreams.size() == 1);
       const bool includes =
