@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "cli/setup/config_files.h"
 #include "cli/setup/deaths.h"
-#include "directors/nginx/advice.h"
+#include "directors/nginx/upstream_file.h"
 
 namespace fettle::cli::setup::compose_project_test {
 
@@ -151,10 +151,12 @@ TEST_F(ComposeProject, TheEditsConnectNginxAndASecondRunHasNone) {
   EXPECT_EQ(text_of(second, kSpecPath), text_of(first, kSpecPath));
 
   mount("/fettle/llm.logs", "/etc/nginx/fettle/llm.logs",
-        "access_log /a;\nerror_log /e;\n# gone\n");
-  const Plan after_removal = plan();
-  EXPECT_EQ(text_of(after_removal, project_ + "/fettle/llm.logs"), logs);
-  EXPECT_TRUE(after_removal.connection.value().files.empty());
+        directors::nginx::with_request_log(logs, false));
+  EXPECT_FALSE(plan().connection) << "fettled turns the log on again";
+  mount("/fettle/llm.conf", "/etc/nginx/fettle/llm.conf",
+        "upstream llm {\nserver p-llm-1:8000 down; # fettle: replica of llm:8000\n"
+        "server unix:/fettle-replicas/llm:8000 down;\n}\n");
+  EXPECT_EQ(text_of(plan(), kSpecPath), text_of(first, kSpecPath));
 }
 
 TEST_F(ComposeProject, TheFormatPrecedesAServerThatStandsAboveItsUpstream) {

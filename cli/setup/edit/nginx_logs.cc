@@ -5,6 +5,7 @@
 #include <iterator>
 
 #include "base/text.h"
+#include "directors/nginx/upstream_file.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -112,9 +113,10 @@ class LogPlanner {
     return needs;
   }
 
-  /// Takes its other lines for `repeated_`. True if it has Fettle's two.
+  /// Takes its other lines for `repeated_`. True if it has Fettle's two, or fettled will put them
+  /// back.
   bool read_own_file() {
-    const std::string& text = files_.texts.at(target_.file);
+    const std::string text = nginx::with_request_log(files_.texts.at(target_.file), true);
     std::size_t ours = 0;
     for (const auto& one : nginx::parse_config(text, target_.file).value_or(nginx::Directives{})) {
       if (is_ours(one)) {
