@@ -50,11 +50,8 @@ Status make_folders_for(const std::string& path) {
   std::filesystem::path folder;
   for (const auto& part : std::filesystem::path(path).parent_path()) {
     folder /= part;
-    if (mkdir(folder.c_str(), kFolderMode) == 0) {
-      chmod(folder.c_str(), kFolderMode);  // nginx's workers must reach the socket, at any umask
-    } else if (errno != EEXIST) {
-      return io::system_error("mkdir " + folder.string());
-    }
+    if (mkdir(folder.c_str(), kFolderMode) == 0 || errno == EEXIST) continue;
+    return io::system_error("mkdir " + folder.string());
   }
   return {};
 }

@@ -174,7 +174,7 @@ test('with --edit, setup connects nginx itself, and a second run changes nothing
     assert.strictEqual(read(`/etc/fettle/originals${MAIN}.old-1`), NGINX_CONF);
     await eventually(async () => {
       await reached(8100);
-      assert.match(read('/run/error.log'), /syslog/, 'nginx sends its log to a socket that is not there yet');
+      assert.match(read('/run/error.log'), /connect\(\) failed/, 'nginx sends its log to a socket that is not there yet');
     }, 10000);
     const { edits, files, balancers } = await propose('--edit');
     assert.deepStrictEqual([edits, balancers[0].changes], [[], []]);
