@@ -183,6 +183,9 @@ TEST_F(FromCompose, AnOlderLevelRefusesTheKey) {
   State old;
   old.level = kGateDiscovery - 1;
   EXPECT_FALSE(check_level(old, compose_spec()));
+  Spec spec;
+  spec.services.emplace_back().traffic.options["container"] = std::string("llm/nginx");
+  EXPECT_TRUE(check_level(old, spec).error().what.contains("traffic.container"));
 }
 
 class FromBalancer : public Discovering {
@@ -236,7 +239,8 @@ TEST_F(FromBalancer, AFailedNodeThatIsDroppedLeavesOnceItIsHealthy) {
   lists({{"a", "10.0.0.1:80"}, {"c", "10.0.0.3:80"}});
   EXPECT_EQ(nodes().size(), 3U);
   EXPECT_NE(warning(), nullptr);
-  story.returns("chat-b");
+  story.says("m1", "chat-b", Verdict::Healthy);
+  story.says("m2", "chat-b", Verdict::Healthy);
   EXPECT_EQ(nodes().size(), 2U);
   EXPECT_EQ(warning(), nullptr);
 }
