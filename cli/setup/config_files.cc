@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "core/model/urls.h"
 #include "io/loop/files.h"
+#include "io/loop/folder.h"
 
 namespace fettle::cli::setup {
 
@@ -13,11 +14,12 @@ void show_host_paths(const Container& container, Result<Balancer>& balancer) {
   if (!balancer) return show(balancer.error().what);
   balancer->container = container.name;
   bool unmounted = false;
+  const auto show_change = [&](Change& change) {
+    show(change.text);
+    unmounted = unmounted || change.text.starts_with(container.name + ":/");
+  };
   const auto show_all = [&](std::vector<Change>& changes) {
-    for (Change& change : changes) {
-      show(change.text);
-      unmounted = unmounted || change.text.starts_with(container.name + ":/");
-    }
+    std::ranges::for_each(changes, show_change);
   };
   show(balancer->config);
   show_all(balancer->changes);
@@ -26,6 +28,7 @@ void show_host_paths(const Container& container, Result<Balancer>& balancer) {
     show(pool.place);
     show(pool.copy);
     show_all(pool.changes);
+    std::ranges::for_each(pool.edits, show_change, &Edit::by_hand);
   }
   if (!unmounted) return;
   balancer->changes.push_back({"A file named " + container.name +
@@ -94,6 +97,13 @@ void refuse(Pool& pool, const std::string& why) {
                    pool.name + "."}};
   pool.file.clear();
   pool.copy.clear();
+  pool.edits.clear();
+  pool.logs.reset();
+}
+
+std::string reason_not_to_write(const std::string& folder) {
+  const auto opened = io::Folder::open(folder);
+  return opened || opened.error().code != Code::Refused ? "" : opened.error().what;
 }
 
 void check_writable(Pool& pool) {
@@ -103,17 +113,13 @@ void check_writable(Pool& pool) {
     return;
   }
   const std::string folder = folder_of(pool.file);
-  if (const std::string who = io::who_could_change(folder); !who.empty()) {
-    pool.changes.push_back(
-        {"Fettle writes to " + folder + " only if root alone can change it, but " + who + "."});
+  if (const std::string why = reason_not_to_write(folder); !why.empty()) {
+    pool.changes.push_back({"Fettle cannot keep its file in " + folder + ": " + why + "."});
   }
   const auto lies_in = [&](const std::string& top) { return pool.file.starts_with(top + "/"); };
   if (std::ranges::any_of(Words{"/etc", "/usr", "/home", "/root"}, lies_in) &&
       std::ranges::none_of(Words{"/etc/nginx/fettle", "/etc/traefik"}, lies_in)) {
-    pool.changes.push_back(
-        {"The sandbox of fettled closes " + folder +
-             ". Run `systemctl edit fettled`, add these lines, and restart fettled:",
-         {"[Service]", "ReadWritePaths=" + folder}});
+    pool.sandbox = "ReadWritePaths=-" + folder;
   }
 }
 
