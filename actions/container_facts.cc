@@ -7,14 +7,9 @@
 namespace fettle::actions {
 namespace {
 
+using io::kEventsLag;
+using io::kPolicyLag;
 using std::chrono::milliseconds;
-using std::chrono::seconds;
-
-/// Podman writes the events of an end shortly after the state shows it. And a stop may be the first
-/// half of a restart.
-constexpr seconds kEventsLag(2);
-/// Podman has no status for a container that its restart policy is about to start.
-constexpr seconds kPolicyLag(10);
 
 std::string end_of(const io::Container& container) {
   if (!container.error.empty()) return container.error;
@@ -22,27 +17,6 @@ std::string end_of(const io::Container& container) {
   if (container.finished.ms == 0 || !ended) return "";
   return "exit code " + std::to_string(container.exit_code) +
          (container.oom_killed ? ", out of memory (OOMKilled)" : "");
-}
-
-bool policy_restarts(const io::Container& container) {
-  if (container.restart_policy != "on-failure") return container.restart_policy != "no";
-  return container.exit_code != 0 &&
-         (container.restarts_max == 0 || container.restarts < container.restarts_max);
-}
-
-/// Docker still says `running` while it waits for a container to stop.
-bool is_being_stopped(const io::Container& container, const io::ContainerEvents& events,
-                      core::WallTime now) {
-  const seconds patience(std::clamp<std::int64_t>(container.stop_timeout_s, 60, 3600));
-  return events.signalled > container.started &&
-         milliseconds(now.ms - events.signalled.ms) < patience + kEventsLag;
-}
-
-bool has_stop_event(const io::Container& container, const io::ContainerEvents& events) {
-  // Podman's `kill` may be any signal, such as one that reloads.
-  constexpr milliseconds kEndsWithin = std::chrono::minutes(2);
-  return events.stopped > container.started &&
-         milliseconds(container.finished.ms - events.stopped.ms) < kEndsWithin;
 }
 
 /// Where the runtime has kept no events. A doubt counts as an operator's stop.
@@ -99,6 +73,13 @@ core::UnitFacts facts_of(const io::Container& container,
   }
   if (facts.restarting) facts.active = "activating";
   return facts;
+}
+
+io::ContainerEvents with_kept(io::ContainerEvents events, const io::ContainerEvents& kept) {
+  events.died = std::max(events.died, kept.died);
+  events.signalled = std::max(events.signalled, kept.signalled);
+  events.stopped = std::max(events.stopped, kept.stopped);
+  return events;
 }
 
 std::string address_mismatch(const io::Container& container, const std::string& name,

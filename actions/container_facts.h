@@ -15,6 +15,9 @@ core::UnitFacts facts_of(const io::Container& container,
                          const std::optional<io::ContainerEvents>& events, core::WallTime now,
                          const std::string& program);
 
+/// What the runtime still has, and what was seen while it happened.
+io::ContainerEvents with_kept(io::ContainerEvents events, const io::ContainerEvents& kept);
+
 /// For the evidence of an incident.
 std::string state_in_words(const io::Container& container);
 

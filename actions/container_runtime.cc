@@ -65,10 +65,11 @@ UnitCommands commands_for(const io::Container& container, const std::string& soc
 class ContainerRuntime final : public Runtime {
  public:
   ContainerRuntime(io::Loop& loop, io::Worker& files, const std::vector<std::string>& sockets,
-                   const std::string& name)
+                   const std::string& name, KeptEvents kept)
       : loop_(loop),
         files_(files),
         name_(name),
+        kept_(std::move(kept)),
         watched_(loop, sockets, name),
         read_(loop, sockets, name),
         poll_(loop),
@@ -155,7 +156,8 @@ class ContainerRuntime final : public Runtime {
       const bool decided = ordered_ != Ask::Nothing || (runs && last_.active == "active");
       if (decided && !again) return report(std::nullopt);
       watched_.events(again ? before.started : found->started,
-                      [this, decided](const io::ContainerEvents& events) {
+                      [this, decided](io::ContainerEvents events) {
+                        if (kept_) events = with_kept(events, kept_(container_.id));
                         if (!events.exit_code.empty()) last_end_ = "exit code " + events.exit_code;
                         report(decided ? std::nullopt : std::optional(events));
                       });
@@ -204,6 +206,7 @@ class ContainerRuntime final : public Runtime {
   io::Loop& loop_;
   io::Worker& files_;
   std::string name_;
+  KeptEvents kept_;
   io::ContainerApi watched_;  // polls and orders
   io::ContainerApi read_;
   io::Timer poll_;
@@ -221,8 +224,10 @@ class ContainerRuntime final : public Runtime {
 }  // namespace
 
 std::unique_ptr<Runtime> container_runtime(io::Loop& loop, io::Worker& files,
-                                           const std::string& socket, const std::string& name) {
-  return std::make_unique<ContainerRuntime>(loop, files, io::container_sockets(socket), name);
+                                           const std::string& socket, const std::string& name,
+                                           KeptEvents kept) {
+  return std::make_unique<ContainerRuntime>(loop, files, io::container_sockets(socket), name,
+                                            std::move(kept));
 }
 
 }  // namespace fettle::actions

@@ -166,7 +166,8 @@ std::unique_ptr<Door::Visit> Door::ask(Request request, Done done) {
 
 std::unique_ptr<Runtime> Door::runtime_of(const std::string& unit) {
   if (!core::is_container(unit)) return systemd_runtime(loop_, files_, unit);
-  return container_runtime(loop_, files_, container_socket_, core::container_of(unit));
+  return container_runtime(loop_, files_, container_socket_, core::container_of(unit),
+                           kept_events_);
 }
 
 std::unique_ptr<Door::Visit> Door::begin(RunProgram request, Done done) {

@@ -77,6 +77,7 @@ class Door {
   std::unique_ptr<Runtime> runtime_of(const std::string& unit);
   /// Empty: Docker's and Podman's defaults. It applies to the requests from now on.
   void use_container_socket(std::string path) { container_socket_ = std::move(path); }
+  void use_kept_events(KeptEvents kept) { kept_events_ = std::move(kept); }
 
   /// Programs that run, and ended ones not reaped yet.
   std::size_t running() const { return processes_.count(); }
@@ -91,6 +92,7 @@ class Door {
   io::Worker& files_;
   const core::AllowList& allow_;
   std::string container_socket_;
+  KeptEvents kept_events_;
   io::Processes processes_;
 };
 

@@ -12,6 +12,7 @@
 #include "actions/fault_programs.h"
 #include "base/result.h"
 #include "core/act/unit_work.h"
+#include "io/clients/container_answers.h"
 #include "io/host/unit_processes.h"
 #include "io/loop/loop.h"
 #include "io/loop/worker.h"
@@ -51,9 +52,12 @@ class Runtime {
 
 /// `files` runs what reads /proc and the journal. It and the loop outlive the result.
 std::unique_ptr<Runtime> systemd_runtime(io::Loop& loop, io::Worker& files, std::string unit);
-/// `socket`: empty for the defaults.
+/// The events that this member has seen of the container with that ID.
+using KeptEvents = std::function<io::ContainerEvents(const std::string& id)>;
+/// `socket`: empty for the defaults. `kept` may be empty.
 std::unique_ptr<Runtime> container_runtime(io::Loop& loop, io::Worker& files,
-                                           const std::string& socket, const std::string& name);
+                                           const std::string& socket, const std::string& name,
+                                           KeptEvents kept);
 
 /// How long a runtime waits for the `files` thread. The action's own deadline is usually earlier.
 inline constexpr core::Duration kReadWithin = std::chrono::minutes(1);

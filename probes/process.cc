@@ -1,6 +1,7 @@
 // The node's processes on its own host. Happy path: they live → Pass, with what they use.
 // Failures: the main process has ended (core::ProcessExit); the processes are idle while work waits
 // (core::IdleProcesses). Without a unit or container there is nothing to see.
+// A node that is being stopped or is paused fails at once; the report says so (core::StopJudge).
 #include <algorithm>
 #include <cmath>
 #include <utility>
@@ -59,7 +60,7 @@ class ProcessProbe final : public Probe {
     }
     Look look = current();
     look.detail = beginning(std::move(look.detail), kDetailBytesMax);
-    reported_ = look.host.text;
+    reported_ = look.host;
     answer_.begin(timeout, std::move(done), [look] { return look; });
     answer_.answer(std::move(look));
   }
@@ -72,18 +73,23 @@ class ProcessProbe final : public Probe {
   }
 
   void alarm_on_news() {
-    const std::string text = current().host.text;
-    if (std::exchange(reported_, text) != text && on_alarm_) on_alarm_();
+    const core::HostReport report = current().host;
+    if (std::exchange(reported_, report) != report && on_alarm_) on_alarm_();
   }
 
   void follow_processes() {
     if (start_ != processes_->start()) {
       start_ = processes_->start();
       served_ = false;
+      stopped_ = false;
       port_was_closed_ = false;
       idle_.begin_anew();
       preparation_ = {};
     }
+    const auto has_ended = [](const auto& part) { return part->state().ended.has_value(); };
+    const bool no_successor = stopped_ && std::ranges::any_of(processes_->parts(), has_ended);
+    stopped_ = start_ && (stop_sign() == core::StopSign::Stopped || no_successor);
+    if (std::ranges::any_of(processes_->parts(), &PartProcesses::awaits_runtime)) return;
     std::optional<core::EndedProcess> ended;  // the latest
     core::Time ended_at;
     for (const auto& part : processes_->parts()) {
@@ -173,10 +179,25 @@ class ProcessProbe final : public Probe {
     });
   }
 
+  [[nodiscard]] core::StopSign stop_sign() const {
+    core::StopSign sign = core::StopSign::None;
+    for (const auto& part : processes_->parts()) sign = std::max(sign, part->stop_sign());
+    return sign;
+  }
+
   [[nodiscard]] Look current() const {
     if (!processes_) return {Outcome::Nothing, "this member does not read its host"};
+    Look look = of_processes();
+    look.host.stop = stop_sign();
+    return look;
+  }
+
+  [[nodiscard]] Look of_processes() const {
     if (const std::string text = exit_.fault(); !text.empty())
       return process_fault(Outcome::Exited, text);
+    if (stopped_ && !exit_.is_dismissed()) return process_fault(Outcome::Exited, "it was stopped");
+    if (stop_sign() == core::StopSign::Paused)
+      return process_fault(Outcome::Exited, "its container is paused");
     if (processes_->pids().empty()) {
       const bool blocked = !processes_->parts().empty() && processes_->parts()[0]->state().blocked;
       return {blocked ? Outcome::CannotProbe : Outcome::Nothing, processes_->why_unknown()};
@@ -212,12 +233,13 @@ class ProcessProbe final : public Probe {
   bool trying_port_ = false;
   bool all_parts_local_ = false;  // and each has a unit or container
   std::string first_unit_;        // of the part that serves the port, if that is local
-  std::string reported_;          // the fault that the scheduler knows of
+  core::HostReport reported_;     // what the scheduler knows of
 
   // Of the present start.
   std::optional<NodeProcesses::Start> start_;
   bool served_ = false;  // the port has accepted a connection
   bool port_was_closed_ = false;
+  bool stopped_ = false;  // on an order
   core::ProcessExit exit_;
   core::IdleProcesses idle_;
   core::Preparation preparation_;

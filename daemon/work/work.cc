@@ -81,6 +81,8 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
       readying_(loop),
       telling_time_(loop) {
   performer_.on_change(std::bind_front(&HeldFile::changed, &held_));
+  performer_.use_kept_events(
+      [this](const std::string& id) { return host_.containers()->events_of(id); });
   performer_.use_gpu_reader(
       {.release =
            [this](std::function<void(bool)> done) {

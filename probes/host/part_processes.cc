@@ -11,6 +11,7 @@
 #include "io/host/unit_processes.h"
 #include "io/loop/poller.h"
 #include "probes/host/host_context.h"
+#include "probes/host/runtime_facts.h"
 
 namespace fettle::probes {
 namespace {
@@ -22,6 +23,8 @@ using OnLoop = std::function<void()>;
 /// Without a main process the runtime is asked again, the more rarely the longer that lasts.
 constexpr core::Duration kAskGapMin = std::chrono::milliseconds(200);
 constexpr core::Duration kAskGapMax = std::chrono::seconds(10);
+/// The report of an exit waits at most this long for the runtime.
+constexpr core::Duration kRuntimeRespondsWithin = std::chrono::milliseconds(50);
 
 ExitCause exit_cause(int wait_status) {
   if (wait_status == 0) return {};
@@ -62,15 +65,22 @@ struct PartProcesses::Pollers {
   io::Poller usage;
 };
 
-PartProcesses::PartProcesses(HostContext& host, std::string unit, std::function<void()> changed)
+PartProcesses::PartProcesses(HostContext& host, std::string unit, core::Duration start_period,
+                             std::function<void()> changed)
     : host_(host),
       unit_(std::move(unit)),
       changed_(std::move(changed)),
       pollers_(host.shared<Pollers>()),
+      stops_(io::Loop::now(), start_period),
+      runtime_due_(host.loop()),
       unknown_since_(io::Loop::now()),
       ask_(host.loop()) {
   state_.why_unknown = "the processes of " + core::unit_in_words(unit_) + " are not known yet";
-  ask_.start(core::Duration{0}, [this] { ask(); });
+  if (core::is_container(unit_)) watch_container();
+  ask_.start(core::Duration{0}, [this] {
+    ask();
+    changed_();  // its first sign must not come after the observers' verdict
+  });
 }
 
 PartProcesses::~PartProcesses() = default;
@@ -86,6 +96,8 @@ void PartProcesses::ask_later() {
 void PartProcesses::ask_systemd() {
   if (systemd_) return systemd_->read_again();
   systemd_ = std::make_unique<io::Unit>(host_.loop(), unit_, [this](Result<core::UnitFacts> unit) {
+    take_run_facts(unit ? run_facts_of(*unit) : core::RunFacts{});
+    runtime_responded();
     if (!unit) {
       systemd_.reset();
       return runtime_failed(unit.error());
@@ -99,17 +111,82 @@ void PartProcesses::ask_systemd() {
 }
 
 void PartProcesses::ask_container_runtime() {
+  outdated_ = inspecting_;
   if (std::exchange(inspecting_, true)) return;
   const auto sockets = io::container_sockets(host_.settings().container_socket);
   container_ = std::make_unique<io::ContainerApi>(host_.loop(), sockets, core::container_of(unit_));
   container_->inspect([this](const Result<io::Container>& found) {
     inspecting_ = false;
-    if (!found) return runtime_failed(found.error());
-    // A container in status `restarting` or `stopped` may still show the PID that it had.
-    const bool runs = found->status == "running" || found->status == "paused";
-    runtime_names(runs ? static_cast<pid_t>(found->pid) : 0, found->id, exit_cause(*found),
-                  found->status == "exited" && found->exit_code != 0);
+    take_container(found);
+    if (outdated_) return ask_.start(core::Duration{0}, [this] { ask(); });
+    runtime_responded();
   });
+}
+
+/// Events of a runtime's start are lost, so its list is followed too.
+void PartProcesses::watch_container() {
+  containers_ = host_.containers();
+  on_events_ = containers_->subscribe_to_events(
+      [this](const io::ContainerEvent& event) { take_event(event); });
+  on_containers_ = containers_->subscribe([this] {
+    const auto found = containers_->find(core::container_of(unit_));
+    const std::string listed = found ? found->id + found->status : found.error().what;
+    if (std::exchange(listed_, listed) != listed) ask();
+  });
+}
+
+void PartProcesses::take_event(const io::ContainerEvent& event) {
+  const bool known = inspected_ && inspected_->id == event.container.id;
+  if (!known && !io::goes_by(event.container, core::container_of(unit_))) return;
+  if (known) {
+    events_ = containers_->events_of(inspected_->id);
+    // Its node leaves traffic before it refuses connections.
+    if (event.action == "kill") judge_container();
+  }
+  unknown_since_ = io::Loop::now();
+  ask();
+}
+
+void PartProcesses::take_container(const Result<io::Container>& found) {
+  if (!found) {
+    const Code code = found.error().code;
+    removed_ = removed_ || code == Code::NotFound;
+    if (code == Code::NotFound || code == Code::Conflict) {
+      judge_container();
+    } else {
+      stops_.lost_runtime(io::Loop::now());
+      changed_();
+    }
+    return runtime_failed(found.error());
+  }
+  if (!inspected_ || inspected_->id != found->id) events_ = containers_->events_of(found->id);
+  inspected_ = *found;
+  removed_ = false;
+  judge_container();
+  // A container in status `restarting` or `stopped` may still show the PID that it had.
+  const bool runs = found->status == "running" || found->status == "paused";
+  runtime_names(runs ? static_cast<pid_t>(found->pid) : 0, found->id, exit_cause(*found),
+                found->status == "exited" && found->exit_code != 0);
+  // No event says that a container has outlived its signal.
+  if (found->status != "paused" && stop_sign() == core::StopSign::Stopped) ask_later();
+}
+
+void PartProcesses::judge_container() {
+  if (!inspected_) return take_run_facts({});
+  const bool gone = removed_ && !lives();  // else it may only have another name
+  take_run_facts(gone ? run_facts_of_removed(*inspected_, events_)
+                      : run_facts_of(*inspected_, events_, io::Loop::wall_now()));
+}
+
+void PartProcesses::take_run_facts(const core::RunFacts& facts) {
+  const core::StopSign before = stop_sign();
+  stops_.heard(io::Loop::now(), facts);
+  if (stop_sign() != before) changed_();
+}
+
+void PartProcesses::runtime_responded() {
+  runtime_due_.stop();
+  if (std::exchange(awaits_runtime_, false)) changed_();
 }
 
 void PartProcesses::runtime_failed(const Error& error) {
@@ -164,7 +241,7 @@ void PartProcesses::open(const Main& main) {
 void PartProcesses::watch(const Main& main, const std::shared_ptr<io::MainProcess>& process,
                           const io::ProcessGroup& group, io::GroupUsage usage) {
   opening_.reset();
-  ask_.stop();
+  if (!outdated_) ask_.stop();
   cause_ = {};
   state_ = {.settled = true, .main = main, .usage = std::move(usage)};
   state_.main->began = process->began();
@@ -190,6 +267,8 @@ void PartProcesses::ends(bool gone, int wait_status) {
     state_.usage = {};
     state_.why_unknown = core::unit_in_words(unit_) + " has no main process";
     sampling_.reset();
+    awaits_runtime_ = true;
+    runtime_due_.start(kRuntimeRespondsWithin, [this] { runtime_responded(); });
   }
   state_.ended->gone = gone;
   const ExitCause cause = exit_cause(wait_status);

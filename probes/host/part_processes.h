@@ -1,7 +1,7 @@
 // PartProcesses: the processes of one unit or container on this host. Happy path: its runtime names
 // the main process → that is polled until it ends → the runtime names the cause, and later the next
 // main process. Failures: no runtime, no such unit, PIDs of another namespace; each is tried again.
-// It only reads. Work loop only.
+// It also follows who ended or started it (core::StopJudge). It only reads. Work loop only.
 #pragma once
 
 #include <sys/types.h>
@@ -13,11 +13,15 @@
 #include <string>
 
 #include "core/detect/process_exit.h"
+#include "core/detect/stop_judge.h"
+#include "io/clients/container_answers.h"
 #include "io/host/watched_process.h"
+#include "io/loop/loop.h"
 #include "io/loop/timer.h"
 
 namespace fettle::io {
 class ContainerApi;
+class ContainerWatch;
 class Unit;
 }  // namespace fettle::io
 
@@ -48,13 +52,17 @@ class PartProcesses {
 
   /// `unit`: as in core::PartSpec. `changed` is called after each change of state(), never from
   /// within a call. It must not destroy this object.
-  PartProcesses(HostContext& host, std::string unit, std::function<void()> changed);
+  PartProcesses(HostContext& host, std::string unit, core::Duration start_period,
+                std::function<void()> changed);
   ~PartProcesses();
   PartProcesses(const PartProcesses&) = delete;
   PartProcesses& operator=(const PartProcesses&) = delete;
 
   [[nodiscard]] const State& state() const { return state_; }
   [[nodiscard]] const std::string& unit() const { return unit_; }
+  [[nodiscard]] core::StopSign stop_sign() const { return stops_.sign(io::Loop::now()); }
+  /// Its process has just ended, and its runtime is about to say whether on an order.
+  [[nodiscard]] bool awaits_runtime() const { return awaits_runtime_; }
   void want_details(bool wanted) { *details_ = wanted; }
 
  private:
@@ -65,6 +73,12 @@ class PartProcesses {
   void ask_later();
   void ask_systemd();
   void ask_container_runtime();
+  void watch_container();
+  void take_event(const io::ContainerEvent& event);
+  void take_container(const Result<io::Container>& found);
+  void judge_container();
+  void take_run_facts(const core::RunFacts& facts);
+  void runtime_responded();
   void runtime_failed(const Error& error);
   void runtime_names(pid_t pid, const std::string& group, core::ExitCause cause, bool failed);
   void not_known(std::string why, bool blocked = false);
@@ -82,6 +96,17 @@ class PartProcesses {
   std::unique_ptr<io::Unit> systemd_;
   std::unique_ptr<io::ContainerApi> container_;
   bool inspecting_ = false;
+  bool outdated_ = false;  // something has happened since that inspection began
+  core::StopJudge stops_;
+  std::optional<io::Container> inspected_;  // the newest that was found
+  io::ContainerEvents events_;              // of that one
+  bool removed_ = false;
+  bool awaits_runtime_ = false;
+  io::Timer runtime_due_;
+  std::shared_ptr<io::ContainerWatch> containers_;
+  std::shared_ptr<void> on_events_;
+  std::shared_ptr<void> on_containers_;
+  std::string listed_;  // its ID and status, as `containers_` had them last
   core::Time unknown_since_;
   io::Timer ask_;
   std::shared_ptr<std::atomic<bool>> details_ = std::make_shared<std::atomic<bool>>(false);

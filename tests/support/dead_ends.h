@@ -37,12 +37,14 @@ class DeadEnds {
     const State& state = engine.state();
     const NodeState& node = state.nodes.at(name);
     if (act.what == NextAct::What::Nothing) {
-      const bool is_meant = kept_out_by_person(node) || node.cause == Outcome::Asleep;
+      const bool is_meant = kept_out_by_person(node) || node.cause == Outcome::Asleep ||
+                            (is_planned_stop(node) && !node.planned_stop.starting);
       return is_unfit(node) && !is_meant ? " does not serve, and has no next act" : "";
     }
     if (act.at == kNever || act.text.empty()) return " has a next act without a time";
     // A wait ends by a host's report, and a run has timers of its own.
-    const bool needs_timer = act.what != NextAct::What::Wait && ids_at(state, name).empty();
+    const bool needs_timer =
+        is_planned_stop(node) || (act.what != NextAct::What::Wait && ids_at(state, name).empty());
     const bool overslept = act.at > state.now && engine.next_wake() > act.at;
     return needs_timer && overslept ? " has a next act for which nothing wakes the engine" : "";
   }

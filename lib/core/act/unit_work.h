@@ -33,6 +33,8 @@ struct UnitFacts {
   bool restarting = false;    // it has ended, and its restart policy is about to start it again
   std::string how_to_start;   // commands for an operator
   std::string how_to_inspect;
+  /// By its restart policy, since it was last started on an order. Only of a unit.
+  std::uint32_t restarts = 0;
 };
 /// It runs, or is on its way.
 bool is_up(const UnitFacts& facts);

@@ -170,10 +170,13 @@ bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& samp
 bool Judge::note_host(ProbeState& probe, const Sample& sample, Outcome outcome) {
   const bool decides =
       is_bad(probe.grade) ? outcome == probe.outcome : outcome != Outcome::CannotProbe;
-  if (!decides || sample.host == probe.host) return false;
-  HostReport report = is_bad(probe.grade) ? sample.host : HostReport{.gpus = sample.host.gpus};
+  const bool other_sign = std::exchange(probe.host.stop, sample.host.stop) != sample.host.stop;
+  if (!decides || sample.host == probe.host) return other_sign;
+  HostReport report = is_bad(probe.grade)
+                          ? sample.host
+                          : HostReport{.gpus = sample.host.gpus, .stop = sample.host.stop};
   report = bounded(std::move(report));
-  return std::exchange(probe.host, report) != report;
+  return std::exchange(probe.host, report) != report || other_sign;
 }
 
 /// True: the report has changed. The first report of a difference stands for the later ones, whose
@@ -342,6 +345,7 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
     opinion.late = opinion.late || is_late(probe);
     opinion.calls = opinion.calls || calls(probe);
     if (!probe.host.gpus.empty()) opinion.host.gpus = probe.host.gpus;
+    opinion.host.stop = std::max(opinion.host.stop, probe.host.stop);
     if (probe.agreement.differs || opinion.agreement == AgreementReport{}) {
       opinion.agreement = probe.agreement;
     }
@@ -375,7 +379,8 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
     opinion.age = std::max(now - began, Duration{0});
     return opinion;
   }
-  if (!opinion.blind && !opinion.calls && (!nothing || ungraded)) return std::nullopt;
+  const bool has_news = opinion.blind || opinion.calls || opinion.host.stop != StopSign::None;
+  if (!has_news && (!nothing || ungraded)) return std::nullopt;
   opinion.grade = Verdict::Unknown;
   opinion.outcome = nothing && !opinion.blind ? Outcome::Nothing : Outcome::CannotProbe;
   return opinion;

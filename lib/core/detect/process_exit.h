@@ -50,6 +50,9 @@ class ProcessExit {
   /// The result of a try that began while asks_for_port() held.
   void port_tried(Time at, bool accepts);
 
+  /// Something else serves the port.
+  [[nodiscard]] bool is_dismissed() const { return dismissed_; }
+
   /// Why the node is down; empty: it is not.
   [[nodiscard]] std::string fault() const;
 

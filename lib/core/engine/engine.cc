@@ -118,7 +118,7 @@ Time node_due(const State& state, const std::string& name, const NodeState& node
   const Time starts = node.start_until.ns == 0 ? kNever : node.start_until;
   return std::min({starts, node.weigh_at, node.mute_at, waiting_due(state, node),
                    maintenance_due(node), reminder_due(state, node), blind_due(state, name, node),
-                   unsent_due(state, name, node)});
+                   unsent_due(state, name, node), node.planned_stop.until});
 }
 
 Time due_of_run(const State& state, const RunRow& row) {
@@ -157,7 +157,8 @@ void pass_time(Applying& ap) {
     const std::string& name = row.key;
     NodeState& node = ap.state.nodes.at(name);
     ap.news.nodes.insert(name);
-    if (node.mute_at <= ap.state.now || (is_stalled(node) && node.hung_at <= ap.state.now)) {
+    if (std::min(node.mute_at, node.planned_stop.until) <= ap.state.now ||
+        (is_stalled(node) && node.hung_at <= ap.state.now)) {
       update_verdict(ap, name);
       ap.touched.insert(node.service);
     }

@@ -77,6 +77,7 @@ void count_canary_death(Applying& ap, const ServiceSpec& service, const std::str
   if (!after_canary) return;
   if (is_canary_stopped(ap.state, service.name) || canary_ever_passed(ap.state, service)) return;
   node.death_counted = true;
+  if (is_planned_stop(node)) return;
   if (++ap.state.canary_deaths[service.name] < kCanaryDeathsMax) return;
   ap.watches_changed = true;
   open_trouble(ap, about_canary(service.name),

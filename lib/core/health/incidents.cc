@@ -10,6 +10,7 @@
 #include "core/health/observed.h"
 #include "core/health/outage_reports.h"
 #include "core/health/panic.h"
+#include "core/health/planned_stops.h"
 #include "core/health/serving.h"
 #include "core/health/troubles.h"
 #include "core/health/verdicts.h"
@@ -207,11 +208,22 @@ bool may_be_sent_soon(const State& state, const std::string& service) {
   });
 }
 
+/// `: chat-a is stopped by an operator`; empty: no node of the service has a planned stop.
+std::string planned_cause(const State& state, const std::string& service) {
+  if (!state.planned_stops.contains(service)) return "";
+  const auto planned = std::ranges::find_if(state.nodes, [&](const auto& entry) {
+    return entry.second.service == service && is_planned_stop(entry.second);
+  });
+  if (planned == state.nodes.end()) return "";
+  return ": " + planned->first + " is " + planned_stop_in_words(planned->second);
+}
+
 /// Nobody answers, for the first time or once more.
-void begin_outage(Applying& ap, const std::string& service, const std::string& reason) {
+Incident& begin_outage(Applying& ap, const std::string& service, const std::string& reason) {
+  const bool planned = is_near_planned_stop(ap.state, service, ap.state.now);
   const auto last = ap.state.outages.find(service);
   Incident* before = nullptr;
-  if (last != ap.state.outages.end()) before = to_continue(ap.state, last->second, false);
+  if (last != ap.state.outages.end()) before = to_continue(ap.state, last->second, planned);
   if (before != nullptr) reopen(ap, *before);
   Incident& incident = before != nullptr ? *before : new_incident(ap, service, "");
   ap.state.outages[service] = incident.id;
@@ -220,9 +232,11 @@ void begin_outage(Applying& ap, const std::string& service, const std::string& r
   incident.since = ap.state.now;
   incident.fault_at = incident.detected_at = ap.state.wall;
   incident.reason_since.reset();
-  ++incident.falls;
+  incident.planned = planned;
+  if (!planned) ++incident.falls;
   incident.reason = reason;
   tell_opened(ap, incident, service + " is down: " + incident.reason + times(incident.falls));
+  return incident;
 }
 
 }  // namespace
@@ -288,6 +302,15 @@ void fault_changed(Applying& ap, const std::string& name) {
   // People may have been told to restart it.
   if (needs_more_than_restart(node) || node.cause == Outcome::Differs) incident.told = {};
   note(ap, incident.id, "verdict.changed", node.reason);
+}
+
+void open_late_return(Applying& ap, const std::string& name) {
+  NodeState& node = ap.state.nodes.at(name);
+  Incident& incident = new_incident(ap, node.service, name);
+  incident.reason = "it has not returned to traffic after a planned stop";
+  incident.isolated_at = node.admin_since;
+  node.incident = node.last_incident = incident.id;
+  tell_opened(ap, incident, name + " is healthy, but " + incident.reason);
 }
 
 void resolve_if_over(Applying& ap, const std::string& name) {
@@ -361,14 +384,18 @@ void update_outage(Applying& ap, const std::string& service) {
   const Serving serving = serving_of(ap.state, service);
   const bool none_serves = serving.active > 0 && serving.serving == 0;
   const bool nobody = none_serves || !reported.empty();
+  const std::string planned = none_serves ? planned_cause(ap.state, service) : "";
   if (outage == nullptr) {
     // Nodes that were never seen to answer may still start: they alone are no outage.
     if (none_serves && serving.gone > 0 && !may_be_sent_soon(ap.state, service)) {
       begin_outage(ap, service,
-                   serving.down > 0 ? shares(serving, "answers", "does not answer")
-                                    : shares(serving, "gets traffic", "gets no traffic"));
+                   serving.down > 0 || !planned.empty()
+                       ? shares(serving, "answers", "does not answer") + planned
+                       : shares(serving, "gets traffic", "gets no traffic"));
     } else if (!reported.empty() && !is_outage_expected(ap.state, service)) {
-      begin_outage(ap, service, reported);
+      Incident& begun = begin_outage(ap, service, reported);
+      // Its grace counts from the first failures, and a host reports those only after half of it.
+      if (begun.planned) begun.since = std::max(ap.state.now - kPlannedGrace / 2, Time{1});
     }
     return;
   }
@@ -381,7 +408,7 @@ void update_outage(Applying& ap, const std::string& service) {
       serving.serving > 1 ? worded(ap.state, "answers again", "answer again") : "answers again";
   outage->reason = nobody && !none_serves
                        ? reported
-                       : shares(serving, nobody ? "answers" : again, "does not answer");
+                       : shares(serving, nobody ? "answers" : again, "does not answer") + planned;
   if (now == outage->verdict) return;
   if (ap.state.level >= kGateShortAlerts) outage->reason_since = ap.state.wall;
   if (nobody && ap.state.now - outage->since >= kCalm) {
@@ -393,7 +420,8 @@ void update_outage(Applying& ap, const std::string& service) {
   }
   outage->verdict = now;
   outage->since = ap.state.now;
-  if (nobody) ++outage->falls;
+  if (nobody) outage->planned = is_near_planned_stop(ap.state, service, ap.state.now);
+  if (nobody && !outage->planned) ++outage->falls;
   note(ap, outage->id, "verdict.changed", outage->reason);
 }
 
@@ -417,6 +445,8 @@ void resolve_of_removed_services(Applying& ap) {
     }
     at = ap.state.outages.erase(at);
   }
+  std::erase_if(ap.state.planned_stops,
+                [&](const auto& stop) { return ap.service(stop.first) == nullptr; });
   std::erase_if(ap.state.panics,
                 [&](const auto& panic) { return ap.service(panic.first) == nullptr; });
 }

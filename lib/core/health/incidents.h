@@ -20,6 +20,9 @@ void verdict_changed(Applying& ap, const std::string& node, Verdict before);
 /// The verdict stays bad, and the node's host has named its cause (NodeState::fault).
 void fault_changed(Applying& ap, const std::string& name);
 
+/// The node is healthy after a planned stop, and Fettle has not put it back into traffic in time.
+void open_late_return(Applying& ap, const std::string& name);
+
 /// Resolves the node's incident if the node is healthy and nothing of Fettle keeps it out.
 void resolve_if_over(Applying& ap, const std::string& node);
 

@@ -156,7 +156,8 @@ bool is_hushed(const State& state, const Incident& incident) {
   const auto node = state.nodes.find(incident.node);
   const bool by_person = node != state.nodes.end() && kept_out_by_person(node->second) &&
                          !still_hurts(state, incident.node, node->second);
-  const bool planned = by_person || is_planned_work(state, incident);
+  const bool stopped = node != state.nodes.end() && is_planned_stop(node->second);
+  const bool planned = by_person || stopped || is_planned_work(state, incident);
   return (planned && !FETTLE_MUTANT(core_planned_work_pages)) || is_quiet(state, incident.node);
 }
 

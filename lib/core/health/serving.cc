@@ -82,7 +82,9 @@ Serving serving_of(const State& state, const std::string& service) {
     ++found.active;
     if (node.timed && is_starting(state, node.value())) continue;
     if (down || !traffic) ++found.gone;
-    if (down && !(node.timed && kept_out_by_person(node.value()))) ++found.down;
+    const bool meant =
+        node.timed && (kept_out_by_person(node.value()) || is_planned_stop(node.value()));
+    if (down && !meant) ++found.down;
   }
   return found;
 }

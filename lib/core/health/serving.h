@@ -27,7 +27,7 @@ struct Serving {
   std::size_t serving = 0;  // nodes that do, standbys included
   // Of those that have answered once, or had their time to start:
   std::size_t gone = 0;  // nodes that are down or out of traffic
-  std::size_t down = 0;  // nodes that are down and that no person took out
+  std::size_t down = 0;  // nodes that are down and that no person took out or stopped
 
   bool few() const { return serving * 2 < active; }
 };

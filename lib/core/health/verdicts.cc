@@ -13,6 +13,7 @@
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
+#include "core/health/planned_stops.h"
 #include "core/health/standing.h"
 #include "core/health/votes.h"
 
@@ -229,8 +230,7 @@ Whole weigh_all(const State& state, const ServiceSpec& service, const std::strin
 
 void record(Applying& ap, const std::string& name, NodeState& node, Verdict verdict,
             std::string reason) {
-  const Verdict before = node.verdict;
-  node.verdict = verdict;
+  const Verdict before = std::exchange(node.verdict, verdict);
   node.reason = std::move(reason);
   if (before == verdict) return;
   node.since = ap.state.wall;
@@ -242,7 +242,29 @@ void record(Applying& ap, const std::string& name, NodeState& node, Verdict verd
                .incident = node.incident,
                .value = std::string(to_string(verdict)),
                .reason = node.reason.empty() ? "its probes pass" : node.reason});
-  verdict_changed(ap, name, before);
+}
+
+/// `starting after a pause; now: connection refused`.
+std::string planned_reason(const NodeState& node, Verdict verdict) {
+  const bool effect =
+      node.planned_stop.starting && is_bad(verdict) && node.cause != Outcome::Exited;
+  return planned_stop_in_words(node) +
+         (effect ? "; now: " + std::string(in_plain_words(node.cause)) : "");
+}
+
+/// Gives the node its verdict. `keeps_reason`: nobody has anything newer to say of it.
+void conclude(Applying& ap, const ServiceSpec& service, const std::string& name, const Whole& whole,
+              bool keeps_reason) {
+  NodeState& node = ap.state.nodes.at(name);
+  const Verdict verdict = whole.worst.verdict;
+  // A fault that follows a planned stop begins now.
+  const bool was_planned = is_planned_stop(node);
+  const Verdict before = was_planned ? Verdict::Unknown : node.verdict;
+  update_planned_stop(ap, service, name, verdict, whole.passed);
+  if (is_planned_stop(node)) return record(ap, name, node, verdict, planned_reason(node, verdict));
+  record(ap, name, node, verdict,
+         keeps_reason && !was_planned ? node.reason : reason_of(ap, name, node, whole.worst));
+  if (before != verdict) verdict_changed(ap, name, before);
 }
 
 }  // namespace
@@ -308,6 +330,8 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
                                node.verdict == Verdict::Healthy && (whole.passed || node.busy));
   if (worst.verdict == Verdict::Unknown && whole.awaits_canary && stays) {
     weigh_waiting(ap.state, service, name, whole.question, worst);
+    worst = {node.verdict, node.cause};
+    conclude(ap, service, name, whole, true);
     date_unfitness(ap.state, node);
     if (was_stalled) ap.count_again(name);
     return take_turns(ap, service, name);
@@ -335,8 +359,7 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   const bool nobody_left =
       is_bad(worst.verdict) && worst.verdict == node.verdict && worst.votes == 0;
   const bool same_verdict = node.verdict == worst.verdict;
-  record(ap, name, node, worst.verdict,
-         nobody_left ? node.reason : reason_of(ap, name, node, worst));
+  conclude(ap, service, name, whole, nobody_left);
   date_unfitness(ap.state, node);
   const bool new_remedy = new_fault && node.fault.remedy != Remedy::None;
   if (same_verdict && (new_remedy || now_differs)) fault_changed(ap, name);

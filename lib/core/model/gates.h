@@ -66,7 +66,7 @@ inline constexpr std::uint32_t kGateEndRequests = 3;
 /// from its load balancer (engine/discovery.h).
 inline constexpr std::uint32_t kGateDiscovery = 3;
 
-/// What an operator stops, restarts or deploys is planned work, and no fault.
+/// What an operator stops, restarts or deploys is no fault (health/planned_stops.h).
 inline constexpr std::uint32_t kGatePlannedStops = 3;
 
 }  // namespace fettle::core

@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "core/model/gates.h"
+#include "core/model/time.h"
 
 namespace fettle::core {
 
@@ -19,6 +21,21 @@ constexpr Remedy enum_last(Remedy /*any*/) { return Remedy::Replace; }
 std::string_view to_string(Remedy remedy);
 /// `A restart will not help: the host needs a reboot`. Empty for None and Restart.
 std::string_view advice_on(Remedy remedy);
+
+/// Who ended or started a node's process (detect/stop_judge.h). Of several parts the last counts.
+enum class StopSign : std::uint8_t {
+  None,
+  Awaited,      // it has not run since this member started, and may be about to
+  Starting,     // somebody started or resumed it a short while ago, and no restart policy did
+  RuntimeAway,  // its container runtime has just stopped responding
+  ByItself,     // it ended without an order, or could not be started
+  Pending,      // it has ended, and its runtime may still name an order
+  Paused,
+  Stopped  // or being stopped, or removed
+};
+constexpr StopSign enum_last(StopSign /*any*/) { return StopSign::Stopped; }
+/// Planned work may fail users for this long without an alert. A start may take at least as long.
+inline constexpr Duration kPlannedGrace = std::chrono::seconds(60);
 
 /// A GPU that a node uses.
 struct NodeGpu {
@@ -36,7 +53,8 @@ struct HostReport {
   /// The fault, as a clause that names no node: `GPU 3 of gpu2 fell off the bus (Xid 79)`.
   std::string text;
   Remedy remedy = Remedy::None;
-  std::vector<NodeGpu> gpus;  // also while there is no fault
+  std::vector<NodeGpu> gpus;       // also while there is no fault
+  StopSign stop = StopSign::None;  // the same
   friend bool operator==(const HostReport&, const HostReport&) = default;
 };
 
@@ -51,6 +69,7 @@ template <typename Archive>
 void fields(Archive& ar, HostReport& v) {
   prose(ar, v.text);
   ar(v.remedy, v.gpus);
+  since(ar, kGatePlannedStops, v.stop);
 }
 
 }  // namespace fettle::core

@@ -9,6 +9,7 @@
 #include "core/health/quiet.h"
 #include "core/health/serving.h"
 #include "core/health/verdicts.h"
+#include "core/paging/planned_grace.h"
 #include "core/repair/next/next_act.h"
 #include "core/repair/restarts.h"
 
@@ -75,6 +76,9 @@ Need need_of(const State& state, const Incident& incident) {
   if (incident.severity == Severity::Critical) need.at = state.now;
   // People know that it goes down again and again; that it stays down is news.
   if (loop && incident.told.again_and_again) need.at = incident.since + kCalm;
+  const Time grace = end_of_grace(state, incident);
+  if (grace == kNever) return {};
+  need.at = std::max(need.at, grace);
   return need;
 }
 

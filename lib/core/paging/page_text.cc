@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
+#include "core/health/planned_stops.h"
 #include "core/health/serving.h"
 #include "core/paging/alert_subject.h"
 #include "core/paging/node_text.h"
@@ -210,6 +211,10 @@ std::string outage_advice(const State& state, const AlertSubject& subject) {
     std::string text = name + " is healthy, but an operator keeps it out of traffic. ";
     return text.append("The quickest help: fettle restore ").append(name).append(".");
   }
+  const bool planned = std::ranges::any_of(state.nodes, [&](const auto& entry) {
+    return is_planned_stop(entry.second) && subject.is_down(entry.second.service);
+  });
+  if (planned) return "Fettle does not repair planned work. To do: finish it, or start a server.";
   const bool unexplained = subject.nodes.empty() && !subject.outages.front()->resolved_at;
   return unexplained ? "Fettle finds no server to repair. To do: run `fettle doctor`." : "";
 }
@@ -306,6 +311,14 @@ std::string reminder_text(const State& state, const std::vector<std::string>& no
   const std::string since = clock_time(state.nodes.at(first).admin_since, state.wall);
   std::string too;
   if (!others.empty()) too = listed(others) + (others.size() == 1 ? " is" : " are") + " out too.";
+  if (const NodeState& node = state.nodes.at(first); !kept_out_by_person(node)) {
+    const std::string began = clock_time(node.planned_stop.since, state.wall);
+    return fit_alert({{Needed, first + " has been " + planned_stop_in_words(node) + " since " +
+                                   began + "."},
+                      {Useful, too},
+                      {Needed, "Start it again, or remove it from the spec."}})
+        .text;
+  }
   return fit_alert(
              {{Needed, "An operator has kept " + first + " out of traffic since " + since + "."},
               {Useful, too},

@@ -16,6 +16,7 @@
 #include "core/paging/page_needs.h"
 #include "core/paging/page_severity.h"
 #include "core/paging/page_text.h"
+#include "core/paging/planned_grace.h"
 #include "core/paging/run_notices.h"
 #include "core/paging/tales.h"
 #include "core/paging/unsaid.h"
@@ -227,7 +228,7 @@ void close_pages(Applying& ap) {
   }
 }
 
-/// Nobody is paged for a node that a person took out; once a day all who read know that it is.
+/// Nobody is paged for a node that a person took out or stopped; once a day all are reminded.
 void remind(Applying& ap, const ServiceSpec& service) {
   std::vector<std::string> out;
   bool due = false;
@@ -235,7 +236,7 @@ void remind(Applying& ap, const ServiceSpec& service) {
     if (!row.timed || row.service != service.name) continue;
     NodeState& node = ap.state.nodes.at(row.key);
     const bool ends = (node.work ? node.work->until : node.out_until) != kNever;
-    if (!kept_out_by_person(node) || ends) {
+    if ((!kept_out_by_person(node) && !is_planned_stop(node)) || ends) {
       node.reminded = Time{};
       continue;
     }
@@ -377,6 +378,7 @@ Time pages_due(const State& state) {
     at(incident.since + kTimeToAct);
     if (state.level >= kGateNoDeadEnd) at(incident.since + kTimeToLeaveTraffic);
     at(incident.since + state.spec.route.warn_after);
+    if (!state.planned_stops.empty()) at(end_of_grace(state, incident.value()));
   }
   for (const auto& [service, id] : state.outages) {
     const auto found = state.incidents.find(id);

@@ -109,7 +109,9 @@ bool Census::update(const std::string& name) {
 Census::Counted Census::count(const NodeRow& node) const {
   if (!is_active(node, staying_)) return {};
   const bool held = node.pending && held_out_at_a_director(state_, node.key, node.value());
-  if (held || is_out(node, leaving_[node.place])) return {.out = true};
+  if (held || is_out(node, leaving_[node.place])) {
+    return {.out = !node.timed || !is_planned_stop(node.value())};
+  }
   return {.in_service = true,
           .healthy = node.verdict == Verdict::Healthy,
           .able = node.verdict != Verdict::Down && !node.stalled};

@@ -93,6 +93,11 @@ bool leaves(const State& state, const std::string& node) {
   });
 }
 
+/// A planned stop takes no share of `max_isolated`, unless that lets no node out at all.
+bool has_room_out(const ServiceSpec& service, const NodeState& node, const Census::Others& others) {
+  return (is_planned_stop(node) ? 0 : others.out) < service.max_isolated;
+}
+
 Hold too_many_out(const ServiceSpec& service, const Census::Others& others) {
   const std::string most = std::to_string(service.max_isolated);
   return {Rule::MaxIsolated,
@@ -137,7 +142,9 @@ void guard_capacity(const State& state, const ServiceSpec& service, const std::s
     holds.push_back({Rule::NoDirector, "no " + balancer_word(state) + " of " + service.name +
                                            " can be asked, so nobody knows who gets traffic"});
   }
-  if (others.out >= service.max_isolated) holds.push_back(too_many_out(service, others));
+  if (!has_room_out(service, state.nodes.at(name), others)) {
+    holds.push_back(too_many_out(service, others));
+  }
   if (state.nodes.at(name).verdict == Verdict::Healthy && others.healthy < service.min_healthy) {
     holds.push_back({Rule::MinHealthy, "only " + std::to_string(others.healthy) +
                                            " healthy nodes would stay in service, and at least " +
@@ -205,7 +212,7 @@ void guard_mistakes(const State& state, const ServiceSpec& service, const std::s
          "most nodes of " + service.name + " are late: the verdicts on the others come first",
          node.verdict_at + kVerdictsWithin});
   }
-  if (others.out < service.max_isolated) return;
+  if (has_room_out(service, node, others)) return;
   if (!proof) {
     Hold hold = too_many_out(service, others);
     hold.reason += "; " + name + " follows as soon as a request fails there";

@@ -35,7 +35,7 @@ bool has_failed(const NodeState& node) {
 bool is_no_crash(const State& state, const NodeState& node) {
   const bool planned = node.incident && state.incidents.at(*node.incident).planned;
   const bool out_before = kept_out_by_person(node) && node.admin_since.ms < node.since.ms;
-  return !node.proven || planned || out_before;
+  return !node.proven || planned || out_before || is_planned_stop(node);
 }
 
 /// Who is missing, and who can help, in the order of the spec: the first helps the first.

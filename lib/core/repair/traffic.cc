@@ -34,7 +34,9 @@ bool was_out_before(const NodeState& node, const Run& run) {
 void isolated(Applying& ap, const Run& run) {
   NodeState& node = ap.state.nodes.at(run.steps[run.step].node);
   const bool kept_out = node.admin != Admin::InService;  // re-asserted: it was out before
-  if (!kept_out && !is_stalled(node)) {                  // a long response is no relapse
+  if (!kept_out && is_planned_stop(node)) {
+    node.relapses = 0;
+  } else if (!kept_out && !is_stalled(node)) {  // a long response is no relapse
     const bool again =
         node.isolated_time.ns != 0 && ap.state.now - node.isolated_time < kRelapseWindow;
     node.relapses = again ? node.relapses + 1 : 0;

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/health/panic.h"
+#include "core/health/planned_stops.h"
 #include "core/health/standing.h"
 #include "core/health/verdicts.h"
 #include "core/model/expression.h"
@@ -99,6 +100,10 @@ void continue_runs(Applying& ap, const std::string& name) {
     const bool relapsed = run.node == name && node.verdict == Verdict::Down;
     if (relapsed && restoring(run) && !run.by_person) {
       cancel_run(ap, id, name + " relapsed: " + node.reason);
+    }
+    const bool needless = run.node == name && is_planned_stop(node) && run.incident;
+    if (needless && !run.by_person && !is_builtin(run.origin) && !run.cancelling) {
+      cancel_run(ap, id, name + " is " + node.reason);
     }
     const bool for_healthy = playbook_of(ap.state, run).trigger.verdict == Trigger::Healthy;
     const bool recovered = run.node == name && node.verdict == Verdict::Healthy && !for_healthy;
@@ -213,6 +218,7 @@ std::vector<Hold> repair_holds(const Weighed& at, const PlaybookSpec& playbook) 
   };
   add(in_doubt_hold(state, node, playbook));
   add(pace_hold(state, playbook, name));
+  add(pending_sign_hold(state, node));
   const bool harmless = std::ranges::none_of(playbook.steps, [](const StepSpec& step) {
     const Meaning& means = step.declared.means;
     return means.destructive || means.lowers || moves_traffic(means.does);
@@ -345,6 +351,7 @@ std::optional<Intent> restart_intent(const Weighed& at) {
 std::optional<Intent> repair_intent(const Weighed& at, const OpenRuns& open) {
   const auto& [state, name, node, census] = at;
   if (node.owner == Owner::Person || open.any || node.verdict == Verdict::Unknown) return {};
+  if (is_planned_stop(node)) return std::nullopt;
   if (may_be_of_version(state, name)) return std::nullopt;  // its rollout takes it back
   if (node.verdict == Verdict::Healthy && node.admin == Admin::InService) return std::nullopt;
   auto playbooks = matching(state, name, true);

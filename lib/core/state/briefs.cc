@@ -13,6 +13,7 @@ NodeBrief brief_of(const NodeState& node) {
                       node.blind_since.ns != 0 || node.unsent_since.ns != 0;
   const bool ends = node.weigh_at != kNever || node.mute_at != kNever || is_stalled(node) ||
                     node.waits_until.ns != 0;
+  const bool planned = is_planned_stop(node) || node.planned_stop.until != kNever;
   // Whether it may serve depends on how many of its peers do.
   const bool differs = is_bad(node.verdict) && node.cause == Outcome::Differs;
   return {.service = node.service,
@@ -27,7 +28,7 @@ NodeBrief brief_of(const NodeState& node) {
           .pending = !node.pending_hosts.empty(),
           .stalled = is_stalled(node),
           .calm = in_place && !node.waits && !node.work && !doubt && !owed && !differs,
-          .timed = counts || ends || node.work || kept_out_by_person(node)};
+          .timed = counts || ends || planned || node.work || kept_out_by_person(node)};
 }
 
 IncidentBrief brief_of(const Incident& incident) {

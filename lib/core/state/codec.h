@@ -233,6 +233,7 @@ void fields(Archive& ar, State& v) {
   since(ar, kGateDivert, v.diversions);
   since(ar, kGateAgreement, v.agreements);
   since(ar, kGateEndRequests, v.end_orders);
+  since(ar, kGatePlannedStops, v.planned_stops);
   since(ar, kGateDiscovery, v.replicas, v.newcomers);
 }
 template <typename Archive>

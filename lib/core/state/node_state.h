@@ -70,6 +70,21 @@ struct PlannedWork {
   bool slept = false;        // its engine has reported sleep since it left
 };
 
+/// An operator's stop, restart or deploy of a node (health/planned_stops.h).
+struct PlannedStop {
+  StopSign sign = StopSign::None;   // the newest of its hosts
+  bool spent = false;               // that sign explains no fault any more
+  StopSign cause = StopSign::None;  // of the planned stop; None: there is none
+  bool starting = false;            // a new process runs
+  WallTime since;
+  /// Then it becomes a fault. After its end: then the node should be in traffic again.
+  Time until = kNever;
+};
+template <typename Archive>
+void fields(Archive& ar, PlannedStop& v) {
+  ar(v.sign, v.spent, v.cause, v.starting, v.since, v.until);
+}
+
 /// How the canary of a node stands (core/canaries.h).
 struct CanaryStand {
   enum class How : std::uint8_t {
@@ -163,7 +178,7 @@ struct NodeState {
   /// What the verdict rests on, if a host reported it. It outlasts that host's loss, as by a
   /// reboot.
   HostReport fault{};
-  bool planned_stop = false;
+  PlannedStop planned_stop;
 };
 
 }  // namespace fettle::core

@@ -278,7 +278,10 @@ struct State {
   std::map<std::string, Diversion> diversions;  // by node (repair/diversions.h)
   Agreements agreements;
   std::map<std::string, EndOrder> end_orders;  // by service: the newest
-  std::map<std::string, Replicas> replicas;    // by service, as last reported
+  /// By service: when a planned stop of a node last began, went on to its start, or ended. Zero:
+  /// none has, but a host may have been booting.
+  std::map<std::string, Time> planned_stops;
+  std::map<std::string, Replicas> replicas;  // by service, as last reported
   std::set<std::string> newcomers;  // discovered replicas that have not been admitted to traffic
 };
 inline constexpr std::size_t kOutboxMax = 4096;
@@ -297,7 +300,9 @@ inline bool is_convicted(const NodeState& node) {
   return node.convicted != Conviction::None && node.cause_of == kUsers;
 }
 /// Its verdict is bad only because an operator stopped, paused, restarted or deployed it.
-inline bool is_planned_stop(const NodeState& node) { return node.planned_stop; }
+inline bool is_planned_stop(const NodeState& node) {
+  return node.planned_stop.cause != StopSign::None;
+}
 /// It should get no new requests.
 inline bool is_unfit(const NodeState& node) {
   return node.verdict == Verdict::Down || is_stalled(node);

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <ranges>
 #include <set>
+#include <utility>
 
 #include "base/text.h"
 
@@ -223,33 +224,58 @@ std::optional<ContainerEvent> parse_container_event(std::string_view line) {
   return event;
 }
 
-ContainerEvents parse_container_events(std::string_view body, const std::string& id) {
+void add_event(ContainerEvents& events, const ContainerEvent& event) {
   static const std::set<std::string> kEndingSignals{"2", "3", "9", "15"};
+  const std::string& action = event.action;
+  const bool ends = action == "kill" && kEndingSignals.contains(event.signal);
+  if (action == "die" || action == "died") {
+    events.died = event.at;
+    events.exit_code = event.exit_code;
+    events.cleaned_up = false;
+  }
+  // Podman 4.3 mostly writes no `stop` event. But its stop cleans up, beside the cleanup that
+  // follows every end.
+  const bool cleans_again = action == "cleanup" && std::exchange(events.cleaned_up, true);
+  if (ends) events.signalled = std::max(events.signalled, event.at);
+  // Podman does not name the signal.
+  if (ends || cleans_again || action == "stop" || (action == "kill" && event.signal.empty())) {
+    events.stopped = std::max(events.stopped, event.at);
+  }
+}
+
+ContainerEvents parse_container_events(std::string_view body, const std::string& id) {
   ContainerEvents events;
-  int cleanups = 0;  // since the newest end
   for (const auto line : std::views::split(body, '\n')) {
     const json event = runtime_json(std::string_view(line));
     const json& actor = member_of(event, "Actor");
     if (text_member(actor, "ID") != id) continue;
-    const core::WallTime at{number_member(event, "timeNano") / 1'000'000};
-    const std::string action = text_member(event, "Action");
-    // Podman does not name the signal.
-    const std::string signal = text_member(member_of(actor, "Attributes"), "signal");
-    const bool ends = action == "kill" && kEndingSignals.contains(signal);
-    if (action == "die" || action == "died") {
-      events.died = at;
-      events.exit_code = text_member(member_of(actor, "Attributes"), "exitCode");
-      cleanups = 0;
-    }
-    // Podman 4.3 mostly writes no `stop` event. But its stop cleans up, beside the cleanup that
-    // follows every end.
-    const bool cleans_again = action == "cleanup" && ++cleanups > 1;
-    if (ends) events.signalled = std::max(events.signalled, at);
-    if (ends || cleans_again || action == "stop" || (action == "kill" && signal.empty())) {
-      events.stopped = std::max(events.stopped, at);
-    }
+    const json& attributes = member_of(actor, "Attributes");
+    add_event(events, {.action = text_member(event, "Action"),
+                       .signal = text_member(attributes, "signal"),
+                       .exit_code = text_member(attributes, "exitCode"),
+                       .at = core::WallTime{number_member(event, "timeNano") / 1'000'000}});
   }
   return events;
+}
+
+bool policy_restarts(const Container& container) {
+  if (container.restart_policy != "on-failure") return container.restart_policy != "no";
+  return container.exit_code != 0 &&
+         (container.restarts_max == 0 || container.restarts < container.restarts_max);
+}
+
+bool is_being_stopped(const Container& container, const ContainerEvents& events,
+                      core::WallTime now) {
+  const std::chrono::seconds patience(std::clamp<std::int64_t>(container.stop_timeout_s, 60, 3600));
+  return events.signalled > container.started &&
+         std::chrono::milliseconds(now.ms - events.signalled.ms) < patience + kEventsLag;
+}
+
+bool has_stop_event(const Container& container, const ContainerEvents& events) {
+  // Podman's `kill` may be any signal, such as one that reloads.
+  constexpr std::chrono::milliseconds kEndsWithin = std::chrono::minutes(2);
+  return events.stopped > container.started &&
+         std::chrono::milliseconds(container.finished.ms - events.stopped.ms) < kEndsWithin;
 }
 
 std::vector<std::string> parse_container_log(std::string_view body) {

@@ -101,9 +101,26 @@ struct ContainerEvents {
   core::WallTime signalled;  // somebody had the runtime send it a signal that ends a process
   core::WallTime stopped;    // somebody's `stop` or `kill` was carried out
   std::string exit_code;     // of the newest end
+  bool cleaned_up = false;   // by Podman, since then
 };
+/// Events come in the order in which they happened.
+void add_event(ContainerEvents& events, const ContainerEvent& event);
 /// The newest of each kind in a response of `GET /events`. Lines that cannot be read are skipped.
 ContainerEvents parse_container_events(std::string_view body, const std::string& id);
+
+/// Podman writes the events of an end shortly after the state shows it. And a stop may be the first
+/// half of a restart.
+inline constexpr std::chrono::seconds kEventsLag(2);
+/// Podman has no status for a container that its restart policy is about to start.
+inline constexpr std::chrono::seconds kPolicyLag(10);
+
+/// Its restart policy starts it after the way in which it has ended, unless it was stopped.
+bool policy_restarts(const Container& container);
+/// Docker still says `running` while it waits for a container to stop.
+bool is_being_stopped(const Container& container, const ContainerEvents& events,
+                      core::WallTime now);
+/// An order has ended it.
+bool has_stop_event(const Container& container, const ContainerEvents& events);
 
 /// The lines of `GET /containers/ID/logs`, which come in frames unless it has a terminal.
 std::vector<std::string> parse_container_log(std::string_view body);

@@ -221,8 +221,21 @@ std::shared_ptr<void> ContainerWatch::subscribe_to_events(
 
 void ContainerWatch::tell_change() { call_listeners(listeners_); }
 
+ContainerEvents ContainerWatch::events_of(const std::string& id) const {
+  const auto kept = kept_events_.find(id);
+  return kept == kept_events_.end() ? ContainerEvents{} : kept->second;
+}
+
 void ContainerWatch::tell_event(const ContainerEvent& event) {
+  constexpr std::size_t kKeptMax = 4096;
+  const std::string& id = event.container.id;
+  if (kept_events_.size() >= kKeptMax && !kept_events_.contains(id)) {
+    kept_events_.erase(std::ranges::min_element(kept_events_, {},
+                                                [](const auto& kept) { return kept.second.died; }));
+  }
+  add_event(kept_events_[id], event);
   call_listeners(event_listeners_, event);
+  if (event.action == "destroy" || event.action == "remove") kept_events_.erase(id);
 }
 
 }  // namespace fettle::io

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -39,6 +40,10 @@ class ContainerWatch {
   /// is no error.
   [[nodiscard]] Result<std::vector<ListedContainer>> replicas_of(const std::string& service) const;
 
+  /// What the events that were seen say of the container with this ID. Docker itself keeps only
+  /// its newest 256 events.
+  [[nodiscard]] ContainerEvents events_of(const std::string& id) const;
+
   /// The listeners are called on the loop, never from within, for as long as the result is held.
   /// `changed`: the results of the calls above may be different now.
   [[nodiscard]] std::shared_ptr<void> subscribe(std::function<void()> changed);
@@ -57,6 +62,7 @@ class ContainerWatch {
   Loop& loop_;
   std::vector<std::string> sockets_;
   std::vector<std::unique_ptr<Runtime>> runtimes_;
+  std::map<std::string, ContainerEvents> kept_events_;  // by ID, until it is removed
   std::vector<std::weak_ptr<std::function<void()>>> listeners_;
   std::vector<std::weak_ptr<std::function<void(const ContainerEvent&)>>> event_listeners_;
 };

@@ -44,6 +44,7 @@ struct Properties {
     if (name == "ActiveState") return text(reply, facts.active);
     if (name == "Result") return text(reply, facts.result);
     if (name == "MainPID") return sd_bus_message_read(reply, "v", "u", &facts.pid);
+    if (name == "NRestarts") return sd_bus_message_read(reply, "v", "u", &facts.restarts);
     if (name == "ExecMainCode") return sd_bus_message_read(reply, "v", "i", &end_code);
     if (name == "ExecMainStatus") return sd_bus_message_read(reply, "v", "i", &end_status);
     if (name == "ExecMainStartTimestampMonotonic") return moment(reply, moments.began);

@@ -7,6 +7,7 @@
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/observed.h"
+#include "core/health/planned_stops.h"
 #include "core/health/standing.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/restart_policy.h"
@@ -225,6 +226,16 @@ NextAct of_return(const State& state, const std::string& name) {
           "It is healthy, and gets traffic again at " + time_of(state, hold.until) + "."};
 }
 
+NextAct of_planned_stop(const State& state, const NodeState& node) {
+  const PlannedStop& stop = node.planned_stop;
+  const std::string is = "It is " + planned_stop_in_words(node);
+  if (stop.until == kNever)
+    return {.text = is + ", so Fettle leaves it alone. It gets traffic again once it is healthy."};
+  return {What::Wait, stop.until,
+          is + ". That becomes a fault unless it is healthy by " + time_of(state, stop.until) + ".",
+          stop.starting ? "start_period" : ""};
+}
+
 NextAct of_fault(const State& state, const ServiceSpec& service, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   if (is_stalled(node)) return of_stall(state, service, name);
@@ -270,6 +281,7 @@ std::string_view to_string(NextAct::What what) {
 NextAct next_act(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   const ServiceSpec* service = find_service(state.spec, node.service);
+  if (is_planned_stop(node)) return next::of_planned_stop(state, node);
   if (service == nullptr || !node.incident || kept_out_by_person(node)) return {};
   if (is_bad(node.verdict) && node.cause == Outcome::Asleep) return {};
   const Incident& incident = state.incidents.at(*node.incident);

@@ -1,0 +1,36 @@
+// Planned stops: what an operator stops, pauses, restarts or deploys is no fault. The node's host
+// gives the sign (detect/stop_judge.h). Such a node has a bad verdict and leaves traffic, but has
+// no incident, so nothing counts, repairs or alerts it. Steps of apply().
+//
+// The stop lasts until the node is healthy. It becomes an ordinary fault if the new process ends by
+// itself, has a fault that no start explains, or is not healthy within the start period. A fault
+// that was there before stays one, and Fettle's own restarts and drills are no planned stops.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "core/state/applying.h"
+#include "core/state/hold.h"
+
+namespace fettle::core {
+
+/// Observers may find a node down this much before its host's sign arrives.
+inline constexpr Duration kSignComesWithin = std::chrono::seconds(5);
+
+/// Updates NodeState::planned_stop for the verdict that the node is about to get. `passed`: its
+/// probes pass now, and not only as remembered.
+void update_planned_stop(Applying& ap, const ServiceSpec& service, const std::string& name,
+                         Verdict verdict, bool passed);
+
+/// `stopped by an operator`, `starting after a pause`. Only if is_planned_stop().
+std::string planned_stop_in_words(const NodeState& node);
+
+/// No repair begins while the node's host may still learn that an operator stopped it.
+std::optional<Hold> pending_sign_hold(const State& state, const NodeState& node);
+
+/// A planned stop in the service began, went on to its start or ended less than kPlannedGrace
+/// before `at`, or later. Or a host of its nodes may still be booting.
+bool is_near_planned_stop(const State& state, const std::string& service, Time at);
+
+}  // namespace fettle::core

@@ -1,0 +1,53 @@
+#include "core/paging/planned_grace.h"
+
+#include <algorithm>
+
+#include "core/health/incidents.h"
+#include "core/health/planned_stops.h"
+#include "core/repair/at_hand.h"
+#include "core/repair/limits.h"
+#include "core/repair/parts.h"
+
+namespace fettle::core {
+namespace {
+
+/// The member could not restart the node's container, because that or its runtime is not there.
+bool lacks_stopped_container(const State& state, const std::string& thing) {
+  return std::ranges::any_of(state.nodes, [&](const auto& entry) {
+    const NodeSpec* spec = is_planned_stop(entry.second) ? spec_of(state, entry.first) : nullptr;
+    return spec != nullptr && std::ranges::any_of(parts_of(*spec), [&](const PartSpec& part) {
+             return container_key(part.host, part.unit) == thing;
+           });
+  });
+}
+
+Time grace_of_trouble(const State& state, const Concern& about, const Incident& incident) {
+  if (about.trouble == Trouble::Lacks) {
+    return lacks_stopped_container(state, about.thing) ? kNever : Time{};
+  }
+  const auto node = state.nodes.find(about.node);
+  const bool has_node = node != state.nodes.end();
+  const bool follows = about.trouble == Trouble::Blind || about.trouble == Trouble::Diverted;
+  if (follows && has_node && is_planned_stop(node->second)) return kNever;
+  const std::string& service = has_node ? node->second.service : about.service;
+  if (!is_near_planned_stop(state, service, incident.since)) return Time{};
+  // A load balancer has been away for a while when that becomes critical.
+  const Duration before = incident.severity == Severity::Critical ? kDirectorsAway : Duration{0};
+  return incident.since + (kPlannedGrace - before);
+}
+
+}  // namespace
+
+Time end_of_grace(const State& state, const Incident& incident) {
+  if (state.planned_stops.empty() || !incident.node.empty() || incident.page) return Time{};
+  if (is_outage(state, incident)) {
+    if (!incident.planned) return Time{};
+    return incident.verdict == Verdict::Down ? incident.since + kPlannedGrace : kNever;
+  }
+  const auto trouble =
+      std::ranges::find(state.troubles, incident.id, [](const auto& one) { return one.second; });
+  return trouble == state.troubles.end() ? Time{}
+                                         : grace_of_trouble(state, trouble->first, incident);
+}
+
+}  // namespace fettle::core

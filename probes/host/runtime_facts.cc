@@ -1,0 +1,75 @@
+#include "probes/host/runtime_facts.h"
+
+#include <algorithm>
+
+namespace fettle::probes {
+namespace {
+
+using RunIs = core::RunFacts::Is;
+
+RunIs state_of_unit(const core::UnitFacts& unit) {
+  // systemd also deactivates a unit after a crash, but without a job.
+  if (unit.active == "deactivating") return unit.job ? RunIs::Stopped : RunIs::JustEnded;
+  if (core::is_up(unit)) return RunIs::Running;
+  if (unit.job) return RunIs::Queued;
+  if (unit.active == "activating") return RunIs::Ended;  // it waits for `RestartSec`
+  if (unit.told_to_stop) return RunIs::Stopped;
+  return unit.forgotten ? RunIs::Unknown : RunIs::Ended;
+}
+
+RunIs state_of_ended(const io::Container& container, const io::ContainerEvents& events,
+                     core::WallTime now) {
+  if (!container.error.empty()) return RunIs::StartFailed;
+  if (container.started.ms == 0 || io::has_stop_event(container, events)) return RunIs::Stopped;
+  const std::chrono::milliseconds ago(now.ms - container.finished.ms);
+  if (std::chrono::abs(ago) < io::kEventsLag) return RunIs::JustEnded;
+  if (events.died > container.started) return RunIs::Ended;
+  // Only an operator's stop keeps a restart policy from acting.
+  const bool stopped = io::policy_restarts(container) && ago >= io::kPolicyLag;
+  return stopped ? RunIs::Stopped : RunIs::Unknown;
+}
+
+RunIs state_of_container(const io::Container& container, const io::ContainerEvents& events,
+                         core::WallTime now) {
+  const std::string& status = container.status;
+  if (status == "restarting") return RunIs::Ended;
+  if (status == "stopping") return RunIs::Stopped;
+  if (status != "running" && status != "paused") return state_of_ended(container, events, now);
+  if (io::is_being_stopped(container, events, now)) return RunIs::Stopped;
+  return status == "paused" ? RunIs::Paused : RunIs::Running;
+}
+
+core::RunFacts facts_with(RunIs is, const io::Container& container) {
+  return {.is = is,
+          .name = container.id,
+          .start = std::to_string(container.started.ms),
+          .restarts = static_cast<std::uint64_t>(std::max<std::int64_t>(container.restarts, 0))};
+}
+
+}  // namespace
+
+core::RunFacts run_facts_of(const core::UnitFacts& unit) {
+  return {.is = state_of_unit(unit),
+          .name = "unit",
+          .start = unit.invocation,
+          .age = unit.age,
+          .restarts = unit.restarts};
+}
+
+core::RunFacts run_facts_of(const io::Container& container, const io::ContainerEvents& events,
+                            core::WallTime now) {
+  core::RunFacts facts = facts_with(state_of_container(container, events, now), container);
+  constexpr std::int64_t kYearMs = std::int64_t{365} * 24 * 3600 * 1000;
+  facts.age = std::chrono::milliseconds(
+      std::clamp<std::int64_t>(now.ms - container.started.ms, 0, kYearMs));
+  return facts;
+}
+
+/// One that is started with `--rm` is also removed after a crash.
+core::RunFacts run_facts_of_removed(const io::Container& container,
+                                    const io::ContainerEvents& events) {
+  const bool crashed = container.auto_remove && events.stopped <= container.started;
+  return facts_with(crashed ? RunIs::Ended : RunIs::Stopped, container);
+}
+
+}  // namespace fettle::probes
