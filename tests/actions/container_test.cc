@@ -285,6 +285,8 @@ TEST(ContainerFacts, TellACrashFromAnOperatorsStop) {
   EXPECT_TRUE(stays_stopped(1, "no", {.died = {900'000}, .stopped = {900'100}}));
   EXPECT_FALSE(stays_stopped(1, "no", {.died = {900'000}, .stopped = {99'000}}))
       << "an earlier one";
+  EXPECT_FALSE(stays_stopped(137, "no", with_kept({}, {.died = {900'000}})))
+      << "the runtime has forgotten the crash";
   // Without events:
   EXPECT_FALSE(stays_stopped(1, "no", {}));
   EXPECT_FALSE(stays_stopped(137, "no", {}, true));

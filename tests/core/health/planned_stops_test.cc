@@ -212,7 +212,7 @@ TEST(PlannedStops, AStartExplainsNothingOnceTheNodeWasHealthy) {
 
 TEST(PlannedStops, ASignThatComesAMomentLateWithdrawsTheFault) {
   Host host;
-  host.acts[kExplainUnit] = TaskState::Open;
+  host.acts[kEvidence] = TaskState::Open;
   host.reports("a", Verdict::Down, StopSign::Pending);
   ASSERT_TRUE(host.node("a").incident);
   host.live(seconds(1));
@@ -220,13 +220,13 @@ TEST(PlannedStops, ASignThatComesAMomentLateWithdrawsTheFault) {
   EXPECT_TRUE(host.is_planned("a"));
   EXPECT_TRUE(host.last_incident().resolved_at && host.last_incident().planned);
   EXPECT_EQ(host.last_incident().falls, 0U);
-  EXPECT_TRUE(units_of(host, kExplainUnit).empty());
+  EXPECT_TRUE(units_of(host, kEvidence).empty());
 
   host.dies("b");  // the observers are first, and the repair begins
   host.no_request_runs();
-  ASSERT_EQ(units_of(host, kExplainUnit).size(), 1U);
+  ASSERT_EQ(units_of(host, kEvidence).size(), 1U);
   host.reports("b", Verdict::Down, StopSign::Stopped);
-  host.ends(kExplainUnit, TaskState::Done);
+  host.ends(kEvidence, TaskState::Done);
   host.live(hours(1));
   EXPECT_TRUE(host.is_planned("b"));
   EXPECT_EQ(host.restarts(), 0U);
@@ -234,7 +234,7 @@ TEST(PlannedStops, ASignThatComesAMomentLateWithdrawsTheFault) {
 
 TEST(PlannedStops, AFaultStaysOneIfSomebodyThenStopsTheNode) {
   Host host;
-  host.acts[kExplainUnit] = TaskState::Open;
+  host.acts[kEvidence] = TaskState::Open;
   host.crashes("a");
   host.reports("a", Verdict::Down, StopSign::Stopped);
   EXPECT_FALSE(host.is_planned("a"));

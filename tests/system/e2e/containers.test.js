@@ -43,6 +43,9 @@ const restartStep = (run) => run.steps.find((step) => step.action === 'unit.rest
 const untilBack = (host, node) =>
   host.untilNode(node.name, 'is back', HEALED_MS, (seen) => seen.verdict === 'healthy' && seen.gets_traffic);
 
+const untilPlanned = (host, node, reason) =>
+  host.untilNode(node.name, 'is out for planned work', HEALED_MS, (seen) => reason.test(seen.reason) && !seen.gets_traffic);
+
 /** {incident, run} of the node's newest incident, once its built-in restart is over. */
 function untilRepairEnds(host, node) {
   const read = async () => {
@@ -70,8 +73,7 @@ async function assertNoAlerts(host) {
 async function assertLeftAlone(host, node, [verb, undo], status) {
   const starts = await startsOf(host, node);
   await host.podman.run(verb, containerOf(node));
-  const { run } = await untilRepairEnds(host, node);
-  assert.match(run.reason, new RegExp(`somebody (stopped|paused) container ${containerOf(node)}, so it stays`));
+  await untilPlanned(host, node, /^(stopped|paused) by an operator$/);
   await pause(QUIET_MS);
   assert.deepStrictEqual([await statusOf(host, node), await startsOf(host, node)], [status, starts]);
   await host.podman.run(undo, containerOf(node));
@@ -207,7 +209,7 @@ describe('containers of a real Podman', { concurrency: 3 }, () => {
   onHost('other ways to name containers', MIXED, async (host, t) => {
     await t.test('a Compose service is followed to its new container', async () => {
       await host.podman.run('stop', 'llm-chat-1');
-      await untilRepairEnds(host, A);
+      await untilPlanned(host, A, /^stopped by an operator$/);
       await host.podman.run('rm', '--force', 'llm-chat-1');
       await host.podman.startEngine('llm_chat_new', A.port, composeLabels('llm', 'chat'));
       await untilBack(host, A);
@@ -244,13 +246,13 @@ describe('containers of a real Podman', { concurrency: 3 }, () => {
 
   onHost('a redeploy does not use up the restart', {}, async (host) => {
     const name = containerOf(A);
-    await host.run('fettle', 'freeze', '--for', '10m'); // so that the restart finds the new container
     await host.podman.run('rm', '--force', '--time', '0', name);
     await host.untilNode(A.name, 'is down', HEALED_MS, (node) => node.verdict === 'down');
     await host.podman.run('run', '--detach', '--name', name, '--publish', `127.0.0.1:${A.port}:8000`, '--entrypoint', 'sh',
       IMAGE, '-c', `[ -e /tmp/loaded ] || sleep 10; >/tmp/loaded; exec ${ENGINE.join(' ')} --host 0.0.0.0 --port 8000`);
-    await host.run('fettle', 'unfreeze');
-    assert.match(restartStep((await untilRepaired(host, A)).run).reason, /was running again already/);
+    await untilPlanned(host, A, /^starting after an operator's restart or deploy/);
+    await untilBack(host, A);
+    assert.deepStrictEqual((await host.ask('runs')).runs.filter((run) => run.playbook === 'builtin-restart'), []);
     await host.podman.crash(name);
     await eventually(async () => assert.strictEqual(await statusOf(host, A), 'running'), HEALED_MS);
     await untilBack(host, A);

@@ -95,10 +95,8 @@ test('what can be mended is restarted once, and nobody is woken', { timeout: 600
       await t.test('one that a person stopped stays stopped', async () => {
         const rank = await pidOfRank(C);
         await host.run('systemctl', 'stop', unitOf(C));
-        const over = (run) => run && run.state === 'failed';
-        const look = async () => runOf(host, await incidentOf(host, C), 'builtin-restart');
-        const run = await host.until('the restart is refused', HEALED_MS, look, over);
-        assert.match(run.reason, /somebody stopped model@8103\.service, so it stays stopped/);
+        const stopped = (node) => node.reason === 'stopped by an operator' && !node.gets_traffic;
+        assert.strictEqual((await host.untilNode(C.name, 'is out', HEALED_MS, stopped)).incident, null);
         assert.strictEqual(await host.pidOf(C), 0);
         assert.strictEqual(await pidOfRank(C), rank, 'its other unit is left alone');
         await host.run('systemctl', 'start', unitOf(C));

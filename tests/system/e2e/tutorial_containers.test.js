@@ -124,7 +124,7 @@ async function leavesStopped(site) {
   const before = await containerOf(site, 'chat-a');
   await site.sh(`${COMPOSE} stop chat-a`);
   await eventually(async () => assert.match(await site.sh('fettle events'),
-    /somebody stopped container llm\/chat-a, so it stays stopped/), REPAIR_MS);
+    /stopped by an operator/), REPAIR_MS);
   const { State } = await containerOf(site, 'chat-a');
   assert.deepStrictEqual([State.Running, State.StartedAt], [false, before.State.StartedAt]);
   await site.sh(`${COMPOSE} start chat-a`);
