@@ -38,12 +38,12 @@ std::map<std::string, FollowedNode> followed_at(const State& state, const Servic
   std::map<std::string, FollowedNode> followed;
   for (const NodeSpec& spec : service.nodes) {
     if (!spec.follows_container || spec.host != member) continue;
-    followed[spec.name] = {
-        .container = container_of(spec.unit),
-        .port = spec.address.port,
-        .is_replica = service.discover.from == NodeSource::Compose && !is_leaving(spec),
-        .admitted = !state.newcomers.contains(spec.name),
-        .judged = state.nodes.at(spec.name).verdict != Verdict::Unknown};
+    followed[spec.name] = {.container = container_of(spec.unit),
+                           .port = spec.address.port,
+                           .is_replica = service.discover.from == NodeSource::Compose &&
+                                         spec.role != NodeRole::Leaving,
+                           .admitted = !state.newcomers.contains(spec.name),
+                           .judged = state.nodes.at(spec.name).verdict != Verdict::Unknown};
   }
   return followed;
 }
