@@ -72,7 +72,7 @@ std::string runs_as(const ordered_json& node) {
 
 std::string next_act_text(const ordered_json& node) {
   const ordered_json next = node.value("next_act", ordered_json());
-  if (!next.is_object() || next["what"] == "nothing") return "";
+  if (!next.is_object() || next.value("text", "").empty()) return "";
   return cell(next["text"]) +
          (cell(next["key"]) == "-" ? "" : " Setting: `" + cell(next["key"]) + "`.");
 }

@@ -32,6 +32,7 @@ std::optional<Intent> as_observed(const State& state, const std::string& name,
   const auto place = returns ? place_for(state, name) : std::nullopt;
   if (origin == Origin::Reassertion || (returns && !place)) return intent;
   if (origin == Origin::Repair && FETTLE_MUTANT(core_observing_service_restarts)) return intent;
+  if (is_planned_stop(state.nodes.at(place.value_or(name)))) return std::nullopt;  // no record
   intent->observed = true;
   const auto incident = state.nodes.at(place.value_or(name)).incident;
   if (incident && state.incidents.at(*incident).observed.contains(intent->playbook.name)) {

@@ -5,7 +5,6 @@
 
 #include "core/health/incidents.h"
 #include "core/health/panic.h"
-#include "core/health/troubles.h"
 #include "tests/support/dead_ends.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"
@@ -255,6 +254,18 @@ TEST(PlannedStops, FettlesOwnRestartIsNotAnOperators) {
   host.starts("a");
   EXPECT_FALSE(host.is_planned("a"));
   EXPECT_TRUE(host.node("a").incident);
+}
+
+TEST(PlannedStops, InObserveModeNothingIsRecorded) {
+  Host host;
+  Spec spec = host.engine.state().spec;
+  spec.services.front().observes = true;
+  ASSERT_TRUE(host.tell(command::ApplySpec{.spec = spec, .by = "test"}).ok);
+  host.stops("a");
+  host.live(hours(1));
+  EXPECT_TRUE(host.is_planned("a"));
+  EXPECT_TRUE(host.engine.state().runs.empty());
+  EXPECT_TRUE(host.heard.empty());
 }
 
 TEST(PlannedStops, AHealthyNodeThatDoesNotReturnToTrafficIsAlerted) {
