@@ -81,6 +81,7 @@ class Door {
   /// Empty: Docker's and Podman's defaults. It applies to the requests from now on.
   void use_container_socket(std::string path) { container_socket_ = std::move(path); }
   const std::string& container_socket() const { return container_socket_; }
+  void use_kept_events(KeptEvents kept) { kept_events_ = std::move(kept); }
 
   /// Programs that run, and ended ones not reaped yet.
   std::size_t running() const { return processes_.count(); }
@@ -95,6 +96,7 @@ class Door {
   io::Worker& files_;
   const core::AllowList& allow_;
   std::string container_socket_;
+  KeptEvents kept_events_;
   io::Processes processes_;
 };
 

@@ -180,10 +180,13 @@ bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& samp
 bool Judge::note_host(ProbeState& probe, const Sample& sample, Outcome outcome) {
   const bool decides =
       is_bad(probe.grade) ? outcome == probe.outcome : outcome != Outcome::CannotProbe;
-  if (!decides || sample.host == probe.host) return false;
-  HostReport report = is_bad(probe.grade) ? sample.host : HostReport{.gpus = sample.host.gpus};
+  const bool other_sign = std::exchange(probe.host.stop, sample.host.stop) != sample.host.stop;
+  if (!decides || sample.host == probe.host) return other_sign;
+  HostReport report = is_bad(probe.grade)
+                          ? sample.host
+                          : HostReport{.gpus = sample.host.gpus, .stop = sample.host.stop};
   report = bounded(std::move(report));
-  return std::exchange(probe.host, report) != report;
+  return std::exchange(probe.host, report) != report || other_sign;
 }
 
 /// True: the report has changed. The first report of a difference stands for the later ones, whose
@@ -354,6 +357,7 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
     opinion.calls = opinion.calls || calls(probe);
     if (probe.doubts) opinion.age = std::max(opinion.age, now - probe.doubts_began);
     if (!probe.host.gpus.empty()) opinion.host.gpus = probe.host.gpus;
+    opinion.host.stop = std::max(opinion.host.stop, probe.host.stop);
     if (probe.agreement.differs || opinion.agreement == AgreementReport{}) {
       opinion.agreement = probe.agreement;
     }
@@ -388,7 +392,8 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
     if (!only_doubts) opinion.age = std::max(now - began, Duration{0});
     return opinion;
   }
-  if (!opinion.blind && !opinion.calls && (!nothing || ungraded)) return std::nullopt;
+  const bool has_news = opinion.blind || opinion.calls || opinion.host.stop != StopSign::None;
+  if (!has_news && (!nothing || ungraded)) return std::nullopt;
   opinion.grade = Verdict::Unknown;
   opinion.outcome = nothing && !opinion.blind ? Outcome::Nothing : Outcome::CannotProbe;
   return opinion;
