@@ -70,6 +70,7 @@ class Host : public ToldStory {
 
 TEST(PlannedStops, RestartsByAnOperatorAreNoIncidentAndNoRelapse) {
   Host host;
+  const std::size_t incidents = host.engine.state().incidents.size();
   for (int i = 0; i < 4; ++i) {
     host.reports("a", Verdict::Down, StopSign::Stopped);
     EXPECT_TRUE(host.is_out("a")) << "before it refuses a connection";
@@ -83,7 +84,7 @@ TEST(PlannedStops, RestartsByAnOperatorAreNoIncidentAndNoRelapse) {
     EXPECT_FALSE(host.is_out("a"));
   }
   host.live(hours(1));
-  EXPECT_TRUE(host.engine.state().incidents.empty());
+  EXPECT_EQ(host.engine.state().incidents.size(), incidents);
   EXPECT_EQ(host.restarts(), 0U);
   EXPECT_TRUE(host.heard.empty());
 }
