@@ -223,7 +223,8 @@ std::vector<const Directive*> request_log_lines(const Directives& config,
   std::vector<const Directive*> all;
   for (const Route& route : possible_routes_to(config, upstream)) {
     for (const Directive* access : route.inherited("access_log")) {
-      if (!access->first().starts_with(kLogSocket) || access->arguments.back().text != "fettle")
+      if (!access->first().starts_with(kLogSocket) ||
+          !access->arguments.back().text.starts_with("fettle"))
         continue;
       const std::string socket = access->first().substr(0, access->first().find(','));
       all.push_back(access);

@@ -125,7 +125,7 @@ class NginxConnections : public ::testing::Test {
                                 .received = received,
                                 .since_sent = seconds(sent_ago),
                                 .since_received = seconds(received_ago)};
-    running.take({{.tcp = tcp, .server = "a", .may_be_idle = kept}}, survey, core::Time{});
+    running.take({{.tcp = tcp, .server = "a", .may_be_idle = kept}}, survey);
     return survey;
   }
   static core::RequestLook request_of(const Survey& survey) {
