@@ -65,10 +65,11 @@ core::RunFacts run_facts_of(const io::Container& container, const io::ContainerE
   return facts;
 }
 
-/// One that is started with `--rm` is also removed after a crash.
+/// The removal of one that has crashed is no stop. With `--rm` it follows each crash.
 core::RunFacts run_facts_of_removed(const io::Container& container,
                                     const io::ContainerEvents& events) {
-  const bool crashed = container.auto_remove && events.stopped <= container.started;
+  const bool had_ended = container.auto_remove || events.died > container.started;
+  const bool crashed = had_ended && events.stopped <= container.started;
   return facts_with(crashed ? RunIs::Ended : RunIs::Stopped, container);
 }
 

@@ -107,6 +107,15 @@ TEST(StopSigns, APauseEndsWithAStartThatLastsForTheStartPeriod) {
   EXPECT_EQ(one.after(minutes(1)), None);
 }
 
+TEST(StopSigns, TheRemovalOfACrashedContainerIsNoStop) {
+  Watched one;
+  one.container.status = "exited";
+  one.container.finished = one.events.died = one.now;
+  EXPECT_EQ(one.inspects(), Pending);
+  one.judge.heard(time_of(one.now), run_facts_of_removed(one.container, one.events));
+  EXPECT_EQ(one.after(seconds(1)), ByItself);
+}
+
 TEST(StopSigns, AContainerThatOutlivesItsSignalIsNotStopped) {
   Watched one;
   one.events.signalled = one.events.stopped = one.now;
