@@ -72,7 +72,8 @@ struct ServerContainer {
   std::string replica_of;
   /// False: it is a discovered replica that has not passed its first canary, or has no verdict yet.
   bool admitted = true;
-  bool judged = true;  // it has a verdict
+  bool judged = true;     // it has a verdict
+  bool observes = false;  // only an order may change the load balancer
   friend bool operator==(const ServerContainer&, const ServerContainer&) = default;
 };
 /// By the server's name at the load balancer: `llm1:8080`, or `llm-llm-2:8080` for a replica.

@@ -17,7 +17,7 @@ FETTLE_KIND(nginx, .name = "nginx", .doc = "nginx, by an included file with one 
                          .doc = "nginx's container: its name, or PROJECT/SERVICE in Compose"},
                         {.name = "pid_file", .type = OptionType::File,
                          .default_text = "/run/nginx.pid",
-                         .doc = "the pid file of nginx's master; unused with `container` or `reload`"},
+                         .doc = "its master's pid file; unused with `container` or `reload`"},
                         {.name = "test", .type = OptionType::Argv,
                          .doc = "a command that tests the configuration, before `reload`"},
                         {.name = "reload", .type = OptionType::Argv,

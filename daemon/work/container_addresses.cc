@@ -106,6 +106,7 @@ std::optional<directors::ServerContainers> ContainerAddresses::servers_of(
     }
     server.admitted = followed.admitted;
     server.judged = followed.judged;
+    server.observes = followed.observes;
   }
   return servers;
 }

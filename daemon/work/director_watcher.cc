@@ -139,10 +139,32 @@ void DirectorWatcher::watch(std::vector<core::DirectorWatch> watches) {
     wanted.emplace(service, std::move(watched));
   }
   if (diverter_ != nullptr) diverter_->want(std::move(diverted));
+  withdraw_from_unwanted(wanted);
   watched_ = std::move(wanted);
   std::set<std::string> logs;
   for (const auto& [service, watched] : watched_) logs.insert(watched.log);
   logs_.keep(logs);
+}
+
+/// A file that no service steers any more must not go on naming the containers of this moment.
+void DirectorWatcher::withdraw_from_unwanted(const std::map<std::string, Watched>& wanted) {
+  const auto file_of = [](const Watched& one) {
+    return core::text_option(one.watch.options, "file");
+  };
+  std::erase_if(withdrawing_, [](const auto& one) { return one.second < io::Loop::now(); });
+  for (auto& [service, old] : watched_) {
+    if (!old.director || !old.director->withdraws() || !old.containers || old.containers->empty())
+      continue;
+    const auto is_same = [&](const auto& one) { return file_of(one.second) == file_of(old); };
+    if (std::ranges::any_of(wanted, is_same)) continue;
+    constexpr core::Duration kWithin = std::chrono::seconds(30);
+    old.director->withdraw(false, kWithin, [](const Result<std::vector<std::string>>& notes) {
+      for (const std::string& note : notes ? *notes : std::vector{notes.error().what}) {
+        log::warn("director.withdrawn: " + note);
+      }
+    });
+    withdrawing_.emplace_back(std::move(old.director), io::Loop::now() + kWithin);
+  }
 }
 
 void DirectorWatcher::follow_containers(Watched& watched, const core::DirectorWatch& watch) {
@@ -164,8 +186,11 @@ void DirectorWatcher::look_at(const std::string& service, Watched& watched, Inde
   watched.due = now + (closely ? kCloselyEvery : kEvery);
   watched.director->survey(
       requests, kLookTimeout,
-      [this, service, applied, now, requests](Result<directors::Survey> survey) {
-        Watched& looked = watched_.at(service);
+      [this, service, applied, now, requests,
+       director = watched.director.get()](Result<directors::Survey> survey) {
+        const auto found = watched_.find(service);
+        if (found == watched_.end() || found->second.director.get() != director) return;
+        Watched& looked = found->second;
         const core::Time ended = io::Loop::now();
         const core::Duration rest = (ended - now) * kRest;
         const bool hastened = looked.due == core::Time{} && looked.rested == core::Time{};

@@ -100,6 +100,7 @@ class DirectorWatcher {
   void watch(std::vector<core::DirectorWatch> watches);
   void add_abandoned(std::vector<core::DirectorWatch>& watches) const;
   core::OutageJudge* outage_judge(const std::string& service) const;
+  void withdraw_from_unwanted(const std::map<std::string, Watched>& wanted);
   void follow_containers(Watched& watched, const core::DirectorWatch& watch);
   void hasten(Watched& watched);
   void call_probes(Watched& watched);
@@ -124,6 +125,7 @@ class DirectorWatcher {
   io::Timer timer_;
   bool asking_ = false;                     // for the watches
   std::map<std::string, Watched> watched_;  // by service
+  std::vector<std::pair<std::unique_ptr<directors::Director>, core::Time>> withdrawing_;  // until
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -241,6 +241,15 @@ Status OwnedFile::follow_containers(FileBalancer& balancer, Contents& contents,
   return following_.note(done);
 }
 
+/// In observe mode the file has the operator's own lines, unless an order needs others.
+Status OwnedFile::stand_back(FileBalancer& balancer, Contents& contents) {
+  Roster plain = roster_of(contents.listing);
+  plain.withdraw(false);
+  if (plain.says_the_same(Roster(contents.listing)) || plain.names_stopped()) return {};
+  if (following_.holds()) return following_.failure;
+  return following_.note(commit(balancer, contents, plain));
+}
+
 Status OwnedFile::keep_current(FileBalancer& balancer, Contents& contents, bool is_watch,
                                core::Time until) {
   if (tolerates_stopped_) return settle(balancer, contents, false);
@@ -251,19 +260,25 @@ Status OwnedFile::keep_current(FileBalancer& balancer, Contents& contents, bool 
   }
   const bool runs = !balancer.is_stopped(until);
   const auto known = containers();
+  const bool observes = known && !known->empty() && known->begin()->second.observes;
   Roster wanted = roster_of(contents.listing);
-  if (!known && !runs) wanted.withdraw(false);
+  if (observes || (!known && !runs)) wanted.withdraw(false);
   // Once the last replica is removed, nothing shows any more that its group's line is a
   // container's.
-  const bool is_idle = known && (!wanted.follow(runs) ||
-                                 (known->empty() && idle_text_ == contents.text && contents.text));
+  const bool is_idle =
+      known && !observes &&
+      (!wanted.follow(runs) || (known->empty() && idle_text_ == contents.text && contents.text));
   if (is_idle || !runs) {
     FETTLE_CHECK(only_write(balancer, contents, wanted));
     idle_text_ = is_idle ? contents.text : std::nullopt;
     return {};
   }
   idle_text_.reset();
-  if (known) FETTLE_CHECK(follow_containers(balancer, contents, wanted));
+  if (observes) {
+    FETTLE_CHECK(stand_back(balancer, contents));
+  } else if (known) {
+    FETTLE_CHECK(follow_containers(balancer, contents, wanted));
+  }
   if (is_watch && balancer.needs_generation() && contents.listing.generation().empty()) {
     if (settling_.holds()) return settling_.failure;
     FETTLE_CHECK(settling_.note(commit(balancer, contents, roster_of(contents.listing))));

@@ -87,6 +87,7 @@ class OwnedFile {
   Status follow_spec(FileBalancer& balancer, Contents& contents, const Expected& expected,
                      bool only_reads);
   Status follow_containers(FileBalancer& balancer, Contents& contents, const Roster& wanted);
+  Status stand_back(FileBalancer& balancer, Contents& contents);
   Status keep_current(FileBalancer& balancer, Contents& contents, bool is_watch, core::Time until);
   void check_writing(const std::string& path, Survey& survey);
 

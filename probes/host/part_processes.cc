@@ -130,9 +130,20 @@ void PartProcesses::watch_container() {
       [this](const io::ContainerEvent& event) { take_event(event); });
   on_containers_ = containers_->subscribe([this] {
     const auto found = containers_->find(core::container_of(unit_));
+    if (!found && found.error().code == Code::Unreachable) check_stop_event();
     const std::string listed = found ? found->id + found->status : found.error().what;
     if (std::exchange(listed_, listed) != listed) ask();
   });
+}
+
+/// The watch takes a stop back if it was the runtime's own shutdown.
+void PartProcesses::check_stop_event() {
+  if (!inspected_ || removed_ || events_.stopped.ms == 0) return;
+  const io::ContainerEvents kept = containers_->events_of(inspected_->id);
+  if (kept.stopped.ms != 0) return;
+  events_ = kept;
+  stops_.ended_with_runtime(io::Loop::now());
+  changed_();
 }
 
 void PartProcesses::take_event(const io::ContainerEvent& event) {

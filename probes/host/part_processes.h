@@ -74,6 +74,7 @@ class PartProcesses {
   void ask_systemd();
   void ask_container_runtime();
   void watch_container();
+  void check_stop_event();
   void take_event(const io::ContainerEvent& event);
   void take_container(const Result<io::Container>& found);
   void judge_container();

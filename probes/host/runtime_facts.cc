@@ -23,10 +23,7 @@ RunIs state_of_ended(const io::Container& container, const io::ContainerEvents& 
   if (container.started.ms == 0 || io::has_stop_event(container, events)) return RunIs::Stopped;
   const std::chrono::milliseconds ago(now.ms - container.finished.ms);
   if (std::chrono::abs(ago) < io::kEventsLag) return RunIs::JustEnded;
-  if (events.died > container.started) return RunIs::Ended;
-  // Only an operator's stop keeps a restart policy from acting.
-  const bool stopped = io::policy_restarts(container) && ago >= io::kPolicyLag;
-  return stopped ? RunIs::Stopped : RunIs::Unknown;
+  return events.died > container.started ? RunIs::Ended : RunIs::Unknown;
 }
 
 RunIs state_of_container(const io::Container& container, const io::ContainerEvents& events,
@@ -59,9 +56,11 @@ core::RunFacts run_facts_of(const core::UnitFacts& unit) {
 core::RunFacts run_facts_of(const io::Container& container, const io::ContainerEvents& events,
                             core::WallTime now) {
   core::RunFacts facts = facts_with(state_of_container(container, events, now), container);
+  constexpr std::int64_t kStopsWithinMs = 60'000;
   constexpr std::int64_t kYearMs = std::int64_t{365} * 24 * 3600 * 1000;
   facts.age = std::chrono::milliseconds(
       std::clamp<std::int64_t>(now.ms - container.started.ms, 0, kYearMs));
+  facts.after_order = events.stopped.ms >= events.died.ms - kStopsWithinMs;
   return facts;
 }
 

@@ -1,9 +1,9 @@
 // What a runtime says of a unit or container, as core::StopJudge takes it. No I/O.
 #pragma once
 
-#include "core/act/unit_work.h"
 #include "core/detect/stop_judge.h"
 #include "io/clients/container_answers.h"
+#include "io/host/unit.h"
 
 namespace fettle::probes {
 

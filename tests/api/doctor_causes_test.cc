@@ -165,6 +165,7 @@ TEST_F(DoctorCauses, ACanaryThatRestsOnlyWarnsButAFullServerHasNotPassed) {
 }
 
 TEST_F(DoctorCauses, AnEngineThatWasToldToSleepGetsNoCanaryAndOnlyWarns) {
+  state.nodes.at("chat-a").verdict = core::Verdict::Healthy;  // else the service is down
   node().canary_passed = false;
   node().verdict = core::Verdict::Degraded;
   node().cause = Outcome::Asleep;

@@ -52,7 +52,10 @@ class Containers : public testing::Test {
   void happens(const std::string& action, int number) {
     ASSERT_TRUE(until([this] { return events != nullptr; }));
     const json actor{{"ID", replica(number, "")["Id"]}};
-    events->write(json{{"Type", "container"}, {"Action", action}, {"Actor", actor}}.dump() + "\n");
+    events->write(
+        json{{"Type", "container"}, {"Action", action}, {"Actor", actor}, {"timeNano", 9'000'000}}
+            .dump() +
+        "\n");
   }
   bool until(const std::function<bool()>& holds) { return turn_until(loop, holds); }
 
@@ -115,6 +118,24 @@ TEST_F(Containers, ARuntimeThatIsAwayOrWrongIsNamedAndRefusesNothing) {
   events->finish();
   EXPECT_TRUE(becomes("the container runtime at " + socket + " has gone away"));
   EXPECT_FALSE(is_refused());
+}
+
+TEST_F(Containers, AStopIsAnOrderOnlyIfTheRuntimeRespondsAfterIt) {
+  watch("llm-a-1", true);
+  ASSERT_TRUE(becomes("172.18.0.2"));
+  const auto is_stopped = [this](int number) {
+    return host.containers()->events_of(replica(number, "")["Id"]).stopped.ms != 0;
+  };
+  list = json::array({replica(1, ""), replica(2, "172.18.0.3")});
+  happens("stop", 1);
+  ASSERT_TRUE(becomes("does not run"));
+  hangs = true;
+  happens("stop", 2);
+  ASSERT_TRUE(until([&] { return is_stopped(2); }));
+  events->finish();
+  ASSERT_TRUE(becomes("has gone away"));
+  EXPECT_TRUE(is_stopped(1));
+  EXPECT_FALSE(is_stopped(2));
 }
 
 TEST_F(Containers, AFixedAddressIsNotProbedOnceTheContainerHasAnother) {

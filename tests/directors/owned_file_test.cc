@@ -189,6 +189,15 @@ TEST_F(NamedServers, AStoppedContainerIsHiddenWithoutATrial) {
   EXPECT_EQ(reloads(), 1U);
 }
 
+TEST_F(NamedServers, InObserveModeNoContainerChangesTheFile) {
+  const auto one = director();
+  one->follow({{"localhost:1", {.observes = true}},
+               {"localhost:2", {.addresses = {"10.0.0.2:2"}, .observes = true}}});
+  ASSERT_TRUE(survey(*one));
+  EXPECT_EQ(reloads(), 0U);
+  EXPECT_EQ(text_at(file), kNamed);
+}
+
 TEST_F(NamedServers, TheFirstAddressesAreLoadedOnce) {
   const auto one = director();
   one->follow({{"localhost:1", {.addresses = {"10.0.0.1:1"}}}});

@@ -133,6 +133,28 @@ TEST(StopSigns, AnExitWithoutAnOrderIsACrashWhateverItsCode) {
   EXPECT_EQ(one.inspects(), ByItself);
 }
 
+TEST(StopSigns, AStartFromOutsideRightAfterACrashIsNoDeploy) {
+  Watched one;
+  one.container.status = "exited";
+  one.container.finished = one.events.died = one.now;
+  EXPECT_EQ(one.inspects(), Pending);
+  one.after(seconds(1));
+  one.container.status = "running";
+  one.container.started = one.now;
+  EXPECT_EQ(one.inspects(), ByItself);
+}
+
+TEST(StopSigns, AContainerThatTheRuntimesShutdownLeftStoppedIsAFault) {
+  Watched one;
+  one.container.status = "exited";
+  one.container.finished = one.events.died = one.events.stopped = one.now;
+  EXPECT_EQ(one.inspects(), Stopped);
+  one.events.stopped = {};
+  one.judge.ended_with_runtime(time_of(one.now));
+  EXPECT_EQ(one.after(seconds(10)), RuntimeAway);
+  EXPECT_EQ(one.inspects(), ByItself);
+}
+
 TEST(StopSigns, AStartThatFailsEndsAStop) {
   Watched one;
   one.container.status = "exited";

@@ -137,9 +137,15 @@ Status take_back(const Connection& connection, const Options& options, const Err
 
 Status edit_and_apply(const Connection& connection, const Options& options) {
   const RunningNginx& nginx = connection.nginx;
-  // A second container fails for reasons of its own if the service has a fixed address, or if its
-  // entry point makes files that nginx needs.
-  const bool can_test = !connection.recreates || test_in_new_container(nginx);
+  const Status can_test = connection.recreates ? test_in_new_container(nginx) : Status{};
+  // With a fixed address the service cannot run twice. Any other failure may come from a file that
+  // only the running container has, and which a new one would lose.
+  if (!can_test && !lower_case(can_test.error().what).contains("address already in use")) {
+    return fail(Code::Refused,
+                "a new container of nginx fails its test even without the edits, so setup has left "
+                "nginx and your files alone: " +
+                    can_test.error().what + "\nTo make the edits yourself: fettle setup --yes");
+  }
   Status done = overwrite_all(connection, &EditedFile::text);
   if (done && can_test) {
     done = connection.recreates ? test_in_new_container(nginx) : test_nginx(nginx);

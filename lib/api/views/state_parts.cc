@@ -26,7 +26,8 @@ void take_nodes(const State& from, State& to) {
        &State::panics, &State::canaries, &State::directors, &State::troubles, &State::outages,
        &State::deaf, &State::lost, &State::joined, &State::observed, &State::silences,
        &State::windows, &State::rollouts, &State::drills, &State::doubts, &State::canary_deaths,
-       &State::diversions, &State::agreements, &State::replicas, &State::newcomers);
+       &State::diversions, &State::agreements, &State::replicas, &State::newcomers,
+       &State::planned_stops);
 }
 
 }  // namespace

@@ -58,7 +58,9 @@ void StopJudge::runs(Time now, const RunFacts& facts) {
   }
   // An operator's start sets the count back, or leaves it.
   const bool by_policy = facts.restarts != 0 && (!same_name || facts.restarts != restarts_);
-  if (by_policy) return set(StopSign::ByItself, now - facts.age + kPlannedGrace);
+  // Something outside the runtime may start it too, such as a unit that runs `docker start`.
+  const bool after_crash = same_name && sign_ == StopSign::Pending && !facts.after_order;
+  if (by_policy || after_crash) return set(StopSign::ByItself, now - facts.age + kPlannedGrace);
   set(StopSign::Starting, now - facts.age + starts_within_);
 }
 

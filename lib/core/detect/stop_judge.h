@@ -28,6 +28,7 @@ struct RunFacts {
   std::string start;           // differs for each start under that name
   Duration age{0};             // of that start, while it runs
   std::uint64_t restarts = 0;  // by its restart policy
+  bool after_order = true;     // false: it is known that no order ended the start before
 };
 
 class StopJudge {
@@ -38,6 +39,8 @@ class StopJudge {
   void heard(Time now, const RunFacts& facts);
   /// The runtime does not respond.
   void lost_runtime(Time now);
+  /// What looked like an order was the runtime's own shutdown, so it should start again.
+  void ended_with_runtime(Time now) { set(StopSign::RuntimeAway, now + kPlannedGrace); }
 
   [[nodiscard]] StopSign sign(Time now) const;
 

@@ -140,6 +140,7 @@ bool has_left(const Applying& ap, const Concern& about) {
   const ServiceSpec* service =
       ap.service(about.node.empty() ? about.service : node->second.service);
   if (service == nullptr) return true;
+  if (about.trouble == Trouble::Discovery) return service->discover.from == NodeSource::Spec;
   return !about.host.empty() && !has_director(ap.state, *service, about.host);
 }
 

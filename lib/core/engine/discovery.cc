@@ -79,7 +79,8 @@ NodeChanges changes_of(const State& state, const ServiceSpec& service) {
     } else if (removes && !had_failed(state, node.name)) {
       changes.left.push_back(node.name);
     } else {
-      if (removes) changes.vanished.insert(node.name);
+      const bool known = state.troubles.contains(about_vanished(node.name));
+      if (removes || known) changes.vanished.insert(node.name);
       changes.nodes.push_back(node);
     }
   }

@@ -42,8 +42,9 @@ std::map<std::string, FollowedNode> followed_at(const State& state, const Servic
                            .port = spec.address.port,
                            .is_replica = service.discover.from == NodeSource::Compose &&
                                          spec.role != NodeRole::Leaving,
-                           .admitted = !state.newcomers.contains(spec.name),
-                           .judged = state.nodes.at(spec.name).verdict != Verdict::Unknown};
+                           .admitted = service.observes || !state.newcomers.contains(spec.name),
+                           .judged = state.nodes.at(spec.name).verdict != Verdict::Unknown,
+                           .observes = service.observes};
   }
   return followed;
 }

@@ -71,6 +71,8 @@ class ContainerWatch::Runtime {
     listing_ = true;
     outdated_ = false;
     ended_.clear();
+    being_confirmed_.merge(unconfirmed_);
+    unconfirmed_.clear();
     api_.list([this](const Result<std::vector<ListedContainer>>& all) { take_list(all); });
   }
 
@@ -79,9 +81,16 @@ class ContainerWatch::Runtime {
     const HttpRequest request{.path = "/events?filters=" + url_part(R"({"type":["container"]})"),
                               .host = "localhost"};
     events_.request({.unix_path = socket_}, request, kNoDeadline, [this](const HttpResult&) {
+      // A runtime that shuts down closes its API, and then stops its containers as if on an order.
+      unconfirmed_.merge(being_confirmed_);
+      being_confirmed_.clear();
+      const bool stopped_any = !unconfirmed_.empty();
+      for (const std::string& id : std::exchange(unconfirmed_, {})) watch_.forget_stop(id);
       // The runtime may be restarting, and then its containers get other addresses.
       if (list_ && *list_) {
         take(fail(Code::Unreachable, "the container runtime at " + socket_ + " has gone away"));
+      } else if (stopped_any) {
+        watch_.tell_change();
       }
       outdated_ = true;
       if (!listing_) list_in(kRetryEvery);
@@ -95,6 +104,7 @@ class ContainerWatch::Runtime {
     const bool hears = all && events_.busy();
     list_in(!hears ? kRetryEvery : outdated_ ? kGathers : kListEvery);
     if (!all) return take(fail(Code::Unreachable, all.error().what));
+    being_confirmed_.clear();
     take(std::move(all));
   }
 
@@ -128,6 +138,7 @@ class ContainerWatch::Runtime {
   }
 
   void take_event(const ContainerEvent& event) {
+    if (event.action == "kill" || event.action == "stop") unconfirmed_.insert(event.container.id);
     watch_.tell_event(event);
     if (ends_container(event.action)) {
       ended_.insert(event.container.id);
@@ -144,6 +155,9 @@ class ContainerWatch::Runtime {
   std::string line_;  // of an event, without its end
   std::optional<Result<std::vector<ListedContainer>>> list_;
   std::set<std::string> ended_;  // IDs, since the newest request for the list began
+  /// The IDs of containers that were stopped, until a later request for the list has a response.
+  std::set<std::string> unconfirmed_;
+  std::set<std::string> being_confirmed_;
   bool listing_ = false;
   bool outdated_ = false;  // an event came after that request began
   bool has_responded_ = false;
@@ -224,6 +238,11 @@ void ContainerWatch::tell_change() { call_listeners(listeners_); }
 ContainerEvents ContainerWatch::events_of(const std::string& id) const {
   const auto kept = kept_events_.find(id);
   return kept == kept_events_.end() ? ContainerEvents{} : kept->second;
+}
+
+void ContainerWatch::forget_stop(const std::string& id) {
+  const auto kept = kept_events_.find(id);
+  if (kept != kept_events_.end()) kept->second.signalled = kept->second.stopped = {};
 }
 
 void ContainerWatch::tell_event(const ContainerEvent& event) {

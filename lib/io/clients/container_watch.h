@@ -56,6 +56,7 @@ class ContainerWatch {
   class Runtime;
 
   [[nodiscard]] Result<std::vector<ListedContainer>> all_named(const std::string& name) const;
+  void forget_stop(const std::string& id);
   void tell_change();
   void tell_event(const ContainerEvent& event);
 

@@ -132,6 +132,8 @@ TEST_F(FromCompose, OneThatVanishesAfterFailingStaysDownUntilItIsResolved) {
   EXPECT_EQ(story.node("llm-a-2").verdict, Verdict::Down);
   ASSERT_NE(warning(), nullptr);
   const IncidentId id = warning()->id;
+  has({});
+  has({1, 3});
   EXPECT_TRUE(warning()->reason.ends_with("fettle resolve " + std::to_string(id.value)));
   EXPECT_TRUE(story.tell(command::Resolve{id, "ann", ""}).ok);
   EXPECT_EQ(nodes(), (Names{"llm-a-1", "llm-a-3"}));
@@ -170,6 +172,13 @@ TEST_F(FromCompose, OnlyTheNamedHostAndServicesCount) {
   EXPECT_EQ(warning()->reason,
             "cannot discover the nodes of chat: m1 has no container of the Compose service llm/a");
   has({1});
+  EXPECT_EQ(warning(), nullptr);
+}
+
+TEST_F(FromCompose, TheWarningEndsWhenTheSpecListsTheNodesItself) {
+  has({});
+  ASSERT_NE(warning(), nullptr);
+  ASSERT_TRUE(story.tell(command::ApplySpec{.spec = story_spec({"a"}), .by = "ann"}).ok);
   EXPECT_EQ(warning(), nullptr);
 }
 

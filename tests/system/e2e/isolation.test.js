@@ -96,7 +96,9 @@ test('forced with restore it leaves once it has its traffic back', { timeout: 12
 
     await nodes[1].start();
     const left = await untilSays(files, RESTORED_MS, (status) => status.services[0].total === 2, 'status');
-    assert.deepStrictEqual(left.notes, []);
+    assert.deepStrictEqual(left.notes, [
+      'HAProxy also lists chat-b for chat, which Fettle does not watch. Add it to `nodes` or `discover`',
+    ]);
     assert.strictEqual(watch.states.get('chat-b'), 'ready');
   }),
 );

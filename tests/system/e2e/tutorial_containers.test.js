@@ -175,6 +175,23 @@ async function crashAndRemove(site) {
   await site.untilSettled(3);
 }
 
+/** Without a restart policy, dockerd does not start what its own shutdown has stopped. */
+async function leftStoppedByDockerd(site) {
+  const name = nameOf((await site.engines()).at(-1));
+  await site.sh(`docker update --restart no ${name}; systemctl restart docker`);
+  await site.untilSettled(3);
+}
+
+async function dropService(site) {
+  const spec = '/etc/fettle/conf.d/services.yaml';
+  await site.sh(`cp ${spec} /run/spec`);
+  await site.host.put(spec, 'version: 1\nservices: [{name: llm, engine: vllm, discover: {compose: llm/llm, port: 8000, host: gpu1}}]\n');
+  await site.sh('systemctl reload fettled');
+  await until(async () => assert.match(await site.host.run('cat', UPSTREAM_FILE), /^ *server llm:8000;/m));
+  await site.sh(`cp /run/spec ${spec}; systemctl reload fettled`);
+  await until(async () => assert.match(await site.host.run('cat', UPSTREAM_FILE), /replica of llm:8000/));
+}
+
 async function stopNginx(site) {
   await until(() => site.sh('fettle doctor'));
   await site.compose('stop nginx');
@@ -266,6 +283,8 @@ onSite('the tutorial with replicas', FILES, followPage, {
   'compose up --force-recreate': recreate,
   'compose down, and up with fewer replicas': downAndUp(2, '--scale llm=2'),
   'a restart of dockerd': restartDockerd,
+  'a replica that a restart of dockerd leaves stopped is started': leftStoppedByDockerd,
+  'without `traffic` the own line returns': dropService,
   'a crashed replica that is removed stays down': crashAndRemove,
   'without nginx, status and doctor are not green': stopNginx,
   'removal of the package leaves nginx as it was': removeFettle,

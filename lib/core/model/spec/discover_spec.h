@@ -45,6 +45,7 @@ struct FollowedNode {
   bool is_replica = false;  // it was discovered
   bool admitted = true;     // to traffic
   bool judged = true;       // it has a verdict
+  bool observes = false;    // as its service does
   friend bool operator==(const FollowedNode&, const FollowedNode&) = default;
 };
 
@@ -59,7 +60,7 @@ void fields(Archive& ar, Replicas& v) {
 }
 template <typename Archive>
 void fields(Archive& ar, FollowedNode& v) {
-  ar(v.container, v.port, v.is_replica, v.admitted, v.judged);
+  ar(v.container, v.port, v.is_replica, v.admitted, v.judged, v.observes);
 }
 
 }  // namespace fettle::core
