@@ -126,6 +126,10 @@ class Director {
   virtual void withdraw(bool /*logs*/, core::Duration /*timeout*/,
                         const std::function<void(Result<std::vector<std::string>>)>& /*done*/) {}
 
+  /// The daemon ends. Leaves the load balancer's file so that it can start without the daemon,
+  /// whatever containers there are by then. It blocks, for a short while.
+  virtual void leave() {}
+
   /// Nothing: it tells of no requests. `process`: as a survey named it.
   virtual Result<std::optional<RequestLog>> request_log(const std::string& process) const;
   /// What it wrote there of one request. Nothing: it is no such line, or not of these servers.

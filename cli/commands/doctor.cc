@@ -8,10 +8,12 @@
 #include <thread>
 
 #include "cli/client/tables.h"
+#include "cli/client/unverified_tls.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/selinux.h"
 #include "core/model/doctors_mark.h"
 #include "directors/files/listing.h"
+#include "spec/forms.h"
 #include "spec/reader.h"
 
 namespace fettle::cli {
@@ -24,7 +26,8 @@ std::string why_not_heard(const ordered_json& checks) {
     const std::string text = one.value("text", "");
     if (text.starts_with(directors::kLogNotMatched)) return "A likely cause: " + text;
   }
-  return "Did it reach a node, does the load balancer have the log line for `requests`, and is it "
+  return "Did it reach a node and no redirect, does the load balancer have the log line for "
+         "`requests`, and is it "
          "on this host?" +
          selinux_advice();
 }
@@ -42,7 +45,15 @@ ordered_json send_through(Client& client, const std::string& url, const ordered_
   const std::size_t path = std::min(url.find('/', host), url.size());
   const std::size_t name = url[host] == '[' ? url.find(']', host) : host;  // IPv6 has colons too
   const bool has_port = url.find(':', name) < path;
-  Client director({.server = url.substr(0, path) + (has_port ? "" : ":80")});
+  const bool secure = url.starts_with("https://");
+  Daemon at{.server = url.substr(0, path) + (has_port ? "" : secure ? ":443" : ":80")};
+  if (secure) {
+    const auto named = spec::read_address(at.server, spec::Scheme::Either);
+    const auto tls = unverified_tls(named ? named->host : "");
+    if (!tls) return check(false, "no TLS to " + url + ": " + tls.error().what);
+    at.tls = *tls;
+  }
+  Client director(at);
   const std::string mark = std::to_string(std::random_device{}());
   std::string question = path == url.size() ? "/" : url.substr(path);
   question += question.contains('?') ? "&" : "?";
@@ -88,8 +99,9 @@ Result<ordered_json> settled_checks(Client& client) {
 
 int doctor(const Common& common, const std::string& through,
            void (*add_local_checks)(ordered_json&)) {
-  if (!through.empty() && !(through.starts_with("http://") && spec::is_url(through))) {
-    return say({Code::Invalid, "--through: '" + through + "' is not a valid http:// address"});
+  if (!through.empty() && !spec::is_url(through)) {
+    return say(
+        {Code::Invalid, "--through: '" + through + "' is not a valid http:// or https:// address"});
   }
   Client client(common);
   auto answer = settled_checks(client);

@@ -4,6 +4,7 @@
 
 #include <list>
 
+#include "cli/client/unverified_tls.h"
 #include "cli/setup/tls_client.h"
 #include "io/clients/http_client.h"
 #include "io/net/resolver.h"
@@ -54,7 +55,7 @@ class Interview {
 
   void skip_verifying(const std::string& problem) {
     problem_ = problem;
-    const auto context = TlsClient::unverified(server_name());
+    const auto context = unverified_tls(server_name());
     context ? use(Way::Unverified, *context) : finish();
   }
 

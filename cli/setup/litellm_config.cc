@@ -14,9 +14,26 @@ std::string place_in(const std::string& file, const spec::Value& value) {
   return file + ":" + std::to_string(value.place.line);
 }
 
-/// The plug-in matches by address, so a server that several models share is taken once.
-void take_deployments(const std::string& file, const spec::Value& root,
-                      std::set<core::Address>& seen, std::vector<Pool>& pools, Words& notes) {
+using Deployments = std::set<std::pair<std::string, core::Address>>;  // a model, and its server
+
+/// The plug-in matches by address, so a server that several models share is taken once: for the
+/// model that has the most servers.
+void share_out_servers(std::vector<Pool>& pools) {
+  std::vector<Pool*> by_size;
+  by_size.reserve(pools.size());
+  for (Pool& pool : pools) by_size.push_back(&pool);
+  std::ranges::stable_sort(by_size, std::greater{},
+                           [](Pool* pool) { return pool->servers.size(); });
+  std::set<std::optional<core::Address>> taken;
+  for (Pool* pool : by_size) {
+    std::erase_if(pool->servers,
+                  [&](const Server& one) { return !taken.insert(one.address).second; });
+  }
+  std::erase_if(pools, [](const Pool& pool) { return pool.servers.empty(); });
+}
+
+void take_deployments(const std::string& file, const spec::Value& root, Deployments& seen,
+                      std::vector<Pool>& pools, Words& notes) {
   for (const spec::Value& deployment : value_at(root, {"model_list"}).list) {
     const spec::Value& base = value_at(deployment, {"litellm_params", "api_base"});
     if (base.text.empty()) continue;
@@ -28,8 +45,8 @@ void take_deployments(const std::string& file, const spec::Value& root,
                       " To steer it, add its address to the service's nodes.");
       continue;
     }
-    if (seen.size() >= kServersMax || !seen.insert(*server.address).second) continue;
     const std::string& name = value_at(deployment, {"model_name"}).text;
+    if (seen.size() >= kServersMax || !seen.emplace(name, *server.address).second) continue;
     if (std::ranges::count(pools, name, &Pool::name) == 0) {
       pools.push_back({.name = name, .place = place_in(file, deployment)});
     }
@@ -84,13 +101,14 @@ Result<Balancer> read_litellm(const Started& started, Words& notes) {
                                    std::to_string(kIncludesMax) + " files are included");
   }
   Balancer balancer{.kind = "litellm", .title = "LiteLLM", .config = file};
-  std::set<core::Address> seen;
+  Deployments seen;
   take_deployments(file, root, seen, balancer.pools, notes);
   for (const spec::Value& include : includes) {
     const std::string path = path_from(folder_of(file), include.text);
     FETTLE_TRY(const spec::Value included, read_yaml(path));
     take_deployments(path, included, seen, balancer.pools, notes);
   }
+  share_out_servers(balancer.pools);
   advise_plugin(file, root, balancer.changes);
   const std::string url = proxy_url(started.arguments);
   if (!started.user) {

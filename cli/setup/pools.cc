@@ -119,6 +119,24 @@ void add_pool(const Found& found, Pool pool, Balancer& used, Plan& plan) {
   used.pools.push_back(std::move(pool));
 }
 
+/// A node is steered in one pool only, and that is worth most where it has peers. Pools that share
+/// no server with a larger one keep their order.
+std::vector<Pool> largest_first(std::vector<Pool> pools) {
+  std::map<core::Address, std::size_t> largest;  // the size of the largest pool with that server
+  for (const Pool& pool : pools) {
+    for (const Server& server : pool.servers) {
+      if (!server.address) continue;
+      largest[*server.address] = std::max(largest[*server.address], pool.servers.size());
+    }
+  }
+  std::ranges::stable_partition(pools, [&](const Pool& pool) {
+    return std::ranges::none_of(pool.servers, [&](const Server& server) {
+      return server.address && largest.at(*server.address) > pool.servers.size();
+    });
+  });
+  return pools;
+}
+
 Change upstream_wanted(const std::string& place, const core::Address& address) {
   return {place + ": `proxy_pass` goes straight to " + to_string(address) +
               ", so Fettle can watch this server but not steer its traffic. With two or more "
@@ -137,7 +155,7 @@ void add_pools(const Found& found, const Options& options, Plan& plan) {
     Balancer used{.kind = balancer.kind, .title = balancer.title, .config = balancer.config};
     used.container = balancer.container;
     Words others;
-    for (const Pool& pool : balancer.pools) {
+    for (const Pool& pool : largest_first(balancer.pools)) {
       if (has(options.backends, pool.name) ||
           (is_candidate(pool, options) && has_engine(found, pool))) {
         add_pool(found, pool, used, plan);

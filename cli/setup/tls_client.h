@@ -17,10 +17,6 @@ class TlsClient {
   /// Verifies the certificate of `server` against the file `ca`, as the daemon's probes do.
   Context verifying(const std::string& ca, const std::string& server);
 
-  /// Accepts any certificate. Setup uses it only to learn which engine a server is. It sends no
-  /// secret, and trusts the responses no more than those of plain HTTP.
-  static Context unverified(const std::string& server);
-
  private:
   std::map<std::string, Context> by_ca_;
 };

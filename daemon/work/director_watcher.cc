@@ -19,6 +19,12 @@ DirectorWatcher::DirectorWatcher(directors::DirectorContext context, Watches wat
 
 DirectorWatcher::~DirectorWatcher() { *alive_ = false; }
 
+void DirectorWatcher::leave() {
+  timer_.stop();
+  asking_ = true;  // so that nothing sets the timer again
+  for (auto& [service, watched] : watched_) watched.director->leave();
+}
+
 void DirectorWatcher::look() {
   for (auto& [service, watched] : watched_) watched.due = core::Time{};
   ask();

@@ -64,6 +64,8 @@ class DirectorWatcher {
   void follow(const ContainerAddresses& addresses) { addresses_ = &addresses; }
   /// A canary of this host has found something that looks like nonsense.
   void doubted(const std::string& node);
+  /// After the loop has stopped. See Director::leave().
+  void leave();
   /// Looks at all directors now, and from the first call on again and again by itself.
   void look();
   /// What a probe of this host saw of a node; `counted`: core::Judgement::counted.

@@ -244,6 +244,7 @@ void Work::close() {
   telling_time_.stop();
   server_.reset();
   diverter_.end_all();
+  directors_.leave();
 }
 
 void Work::leader_changed(const std::string& leader, std::uint64_t generation, Term term) {

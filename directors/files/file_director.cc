@@ -2,6 +2,7 @@
 // keeps the counts that such load balancers lack from their request log.
 #include <algorithm>
 #include <atomic>
+#include <future>
 #include <mutex>
 #include <random>
 #include <tuple>
@@ -103,6 +104,19 @@ class FileDirector final : public Director {
                                  io::Loop::now() + OwnedFile::kActivationMax);
     };
     queue_->submit(std::move(job));
+  }
+
+  void leave() override {
+    if (!allowed_ || only_reads_ || !withdraws()) return;
+    auto done = std::make_shared<std::promise<void>>();
+    const std::future<void> written = done->get_future();
+    FileQueue::Job job;
+    job.survey = [done, balancer = balancer_](OwnedFile& file) {
+      std::ignore = file.leave(*balancer);
+      done->set_value();
+    };
+    queue_->submit(std::move(job));
+    written.wait_for(std::chrono::seconds(3));
   }
 
   [[nodiscard]] bool withdraws() const override { return balancer_->resolves_names(); }

@@ -337,6 +337,15 @@ Status OwnedFile::change(FileBalancer& balancer, const std::vector<ServerEdit>& 
   return commit(balancer, *contents, roster);
 }
 
+/// The load balancer goes on with what it has loaded.
+Status OwnedFile::leave(const FileBalancer& balancer) {
+  FETTLE_TRY(Contents contents, read(balancer, false));
+  if (contents.listing.expanded.empty()) return {};
+  Roster plain = roster_of(contents.listing);
+  plain.withdraw(false);
+  return only_write(balancer, contents, plain);
+}
+
 /// What resolves is put into force. The other names are only written back: the load balancer goes
 /// on with what it has loaded, and its next reload is as it would be without Fettle.
 Result<std::vector<std::string>> OwnedFile::withdraw(FileBalancer& balancer, bool logs,

@@ -53,6 +53,8 @@ class OwnedFile {
                               bool only_reads, core::Time until);
   /// All edits in one change. Refused: the file and the load balancer are as before.
   Status change(FileBalancer& balancer, const std::vector<ServerEdit>& edits);
+  /// See Director::leave().
+  Status leave(const FileBalancer& balancer);
   /// See Director::withdraw().
   Result<std::vector<std::string>> withdraw(FileBalancer& balancer, bool logs, bool only_reads);
 

@@ -71,6 +71,34 @@ std::set<std::string> files_of(const std::vector<Route>& routes) {
   return files;
 }
 
+/// Also those whose names Fettle has hidden in the path of a socket.
+std::set<std::string> server_names_in(const Directive& upstream) {
+  std::set<std::string> names;
+  for (const Directive& one : upstream.block) {
+    const std::string name = one.first();
+    if (one.name == "server") names.insert(name.substr(name.rfind('/') + 1));
+  }
+  return names;
+}
+
+/// Another upstream goes on sending to a server that Fettle has taken out. That is a fault where it
+/// has a peer to send to instead. One in the folder of Fettle's file is another service's.
+void check_other_upstreams(const MasterFiles& files, const Directives& config,
+                           const Directive& ours, ConfigCheck& check) {
+  const std::set<std::string> own = server_names_in(ours);
+  for (const Directive* other : upstreams_in(config)) {
+    const std::set<std::string> names = server_names_in(*other);
+    const auto shared = std::ranges::find_first_of(names, own);
+    const bool beside = io::folder_of(other->file) == io::folder_of(ours.file);
+    if (beside || names.size() < 2 || shared == names.end()) continue;
+    if (routes_to(config, other->first()).empty()) continue;
+    std::string text = files.inside(other->place());
+    text.append(": the upstream ").append(printable(other->first())).append(" also sends to ");
+    text.append(printable(*shared)).append(", and Fettle does not steer it. Pass its requests to ");
+    check.faults.push_back(text.append(ours.first()).append(", or steer that upstream instead"));
+  }
+}
+
 std::unexpected<Error> not_included(const Master& master, const SteeredFile& steered) {
   const std::string name = io::name_in_folder(steered.file);
   const std::string mount = "Mount " + io::folder_of(steered.file) +
@@ -106,6 +134,7 @@ Result<ConfigCheck> check_config(const Master& master, int worker, const Steered
   ConfigCheck check{.is_read = true, .fingerprint = stable_hash(words)};
   for (const std::string& text : advice.warnings) check.warnings.push_back(files.inside(text));
   for (const std::string& text : advice.log_gaps) check.faults.push_back(files.inside(text));
+  check_other_upstreams(files, *config, **ours, check);
   const std::vector<Route> routes = possible_routes_to(*config, steered.upstream);
   if (routes.empty()) {
     check.unknowns.push_back("no `proxy_pass` names the upstream " + steered.upstream +

@@ -298,6 +298,19 @@ model_list:
   EXPECT_TRUE(read_litellm(started, notes_).value().changes.empty());
 }
 
+TEST_F(SetupBalancers, AHostOfSeveralModelsJoinsTheModelWithTheMostHosts) {
+  const std::string file = write("c.yaml", R"(
+model_list:
+  - {model_name: embed, litellm_params: {api_base: "http://h1:8000"}}
+  - {model_name: chat, litellm_params: {api_base: "http://h1:8000"}}
+  - {model_name: chat, litellm_params: {api_base: "http://h2:8000"}}
+)");
+  const std::vector<Pool> pools = read_litellm({file}, notes_).value().pools;
+  ASSERT_EQ(pools.size(), 1U);
+  EXPECT_EQ(pools[0].name, "chat");
+  EXPECT_EQ(pools[0].servers.size(), 2U);
+}
+
 TEST(SetupListeners, LitellmIsNoEngine) {
   EXPECT_FALSE(may_be_engine({{"0.0.0.0", 8000}, {}, "/v/bin/python3.12 -u /v/bin/litellm -c x"}));
   EXPECT_TRUE(may_be_engine({{"0.0.0.0", 8000}, {}, "python3 serve.py litellm"}));

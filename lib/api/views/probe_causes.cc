@@ -74,9 +74,10 @@ std::optional<Cause> tls_cause(const core::ServiceSpec& service, const ProbeResu
 std::optional<Cause> health_cause(const core::ServiceSpec& service, const core::ProbeSpec& probe,
                                   const ProbeResult& result) {
   if (result.outcome == Outcome::Refused) {
-    return Cause{"",
-                 "Nothing listens there. Check the node's `address`, and that the server runs. "
-                 "Some engines open their port only when the model is loaded."};
+    return Cause{
+        "",
+        "Nothing listens there. Check the node's `address` or `port`, and that the server runs. "
+        "Some engines open their port only when the model is loaded."};
   }
   if (has_status(result, 503)) {
     return Cause{"loading",

@@ -10,6 +10,7 @@
 #include "core/engine/node_sources.h"
 #include "core/health/canaries.h"
 #include "core/health/troubles.h"
+#include "core/model/container_name.h"
 #include "core/model/spec_keys.h"
 
 namespace fettle::core {
@@ -172,6 +173,12 @@ Spec with_found_nodes(const Spec& before, Spec next) {
     if (from == NodeSource::Spec || old == nullptr || old->discover.from != from) continue;
     service.nodes = old->nodes;
     service.nodes.resize(staying_of(*old));
+    std::erase_if(service.nodes, [&](const NodeSpec& node) {
+      const std::string of = without_replica(container_of(node.unit));
+      const DiscoverSpec& now = service.discover;
+      return from == NodeSource::Compose &&
+             (node.host != now.host || std::ranges::count(now.compose, of) == 0);
+    });
     // The spec's own nodes keep their names.
     std::erase_if(service.nodes, [&](const NodeSpec& node) {
       return std::ranges::any_of(next.services, [&](const ServiceSpec& other) {

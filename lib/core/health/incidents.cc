@@ -405,7 +405,8 @@ void update_outage(Applying& ap, const std::string& service) {
   const Serving serving = serving_of(ap.state, service);
   const bool none_serves = serving.active > 0 && serving.serving == 0;
   const bool nobody = none_serves || !reported.empty();
-  const std::string planned = none_serves ? planned_cause(ap.state, service) : "";
+  const std::string planned =
+      none_serves && serving.down == 0 ? planned_cause(ap.state, service) : "";
   if (outage == nullptr) {
     // Nodes that were never seen to answer may still start: they alone are no outage.
     if (none_serves && serving.gone > 0 && !may_be_sent_soon(ap.state, service)) {

@@ -214,7 +214,8 @@ std::string outage_advice(const State& state, const AlertSubject& subject) {
   const bool planned = std::ranges::any_of(state.nodes, [&](const auto& entry) {
     return is_planned_stop(entry.second) && subject.is_down(entry.second.service);
   });
-  if (planned) return "Fettle does not repair planned work. To do: finish it, or start a server.";
+  if (planned && subject.nodes.empty())
+    return "Fettle does not repair planned work. To do: finish it, or start a server.";
   const bool unexplained = subject.nodes.empty() && !subject.outages.front()->resolved_at;
   return unexplained ? "Fettle finds no server to repair. To do: run `fettle doctor`." : "";
 }

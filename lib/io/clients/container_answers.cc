@@ -171,8 +171,9 @@ Result<ListedContainer> container_of_service(const std::vector<ListedContainer>&
   std::vector<std::string> names;
   names.reserve(replicas.size());
   for (const auto& [number, name] : replicas) names.push_back(name);
-  return fail(Code::Conflict, "the Compose service " + service + " has several containers (" +
-                                  few(names) + "): use `discover` in the place of `nodes`");
+  return fail(Code::Conflict,
+              "the Compose service " + service + " has several containers (" + few(names) +
+                  "): name one as PROJECT/SERVICE/NUMBER. For engines, use `discover`");
 }
 
 Result<Container> parse_container(std::string_view body) {

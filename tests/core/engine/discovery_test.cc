@@ -162,6 +162,16 @@ TEST_F(FromCompose, ASpecThatIsAppliedAgainKeepsTheNodes) {
   EXPECT_EQ(spec_of(state(), "llm-a-1")->address.port, 9000);
 }
 
+TEST_F(FromCompose, AMistypedServiceKeepsNoNodeOfTheOldOneAndWarns) {
+  serves({1, 2});
+  Spec next = compose_spec();
+  next.services[0].discover.compose = {"llm/typo"};
+  ASSERT_TRUE(story.tell(command::ApplySpec{.spec = next, .by = "ann"}).ok);
+  has({});
+  EXPECT_TRUE(nodes().empty());
+  EXPECT_NE(warning(), nullptr);
+}
+
 TEST_F(FromCompose, OnlyTheNamedHostAndServicesCount) {
   story.tell(report({1}, "m2"));
   command::ReportDirectors foreign = report({});

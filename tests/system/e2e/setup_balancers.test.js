@@ -182,6 +182,28 @@ test('with --edit, setup connects nginx itself, and a second run changes nothing
   }),
 );
 
+test('setup steers the largest upstream; doctor names another, and reaches nginx by HTTPS', OPTIONS, () =>
+  withEngines(async (scene) => {
+    await runToEnd('openssl', ['req', '-x509', '-config', '/dev/null', '-newkey', 'ed25519', '-nodes', '-subj', '/CN=other',
+      '-keyout', '/run/tls.key', '-out', '/run/tls.pem']);
+    await startNginx(scene, NGINX_CONF
+      .replace('\tupstream chat', '\tupstream one { server 127.0.0.1:8101; }\n$&')
+      .replace('\tserver {', '\tupstream both { server 127.0.0.1:8101; server 127.0.0.1:8102; }\n$&')
+      .replace('\t\tlocation /', `listen 127.0.0.1:8443 ssl; ssl_certificate /run/tls.pem; ssl_certificate_key /run/tls.key;
+        location /one { proxy_pass http://one; } location /both { proxy_pass http://both; }\n$&`));
+    await accept('--edit');
+    assert.deepStrictEqual(fs.readdirSync('/etc/nginx/fettle').filter((name) => name.endsWith('.conf')), ['chat.conf']);
+    fs.mkdirSync('/run/fettle', { recursive: true });
+    scene.processes.start('fettled', path.join(BIN, 'fettled'), ['--config', MEMBER]);
+    await eventually(() => {
+      const { stdout } = spawnSync(FETTLE, ['doctor', '--through', 'https://127.0.0.1:8443/v1/models'], { encoding: 'utf8' });
+      assert.match(stdout, /ok +a request to https:.* arrived in the request log/);
+      assert.match(stdout, /BAD .*the upstream both also sends to 127.0.0.1:8101/);
+      assert.doesNotMatch(stdout, /the upstream one/);
+    }, 40000);
+  }),
+);
+
 test('edits that nginx refuses are taken back', OPTIONS, () =>
   withEngines(async (scene) => {
     const late = NGINX_CONF.replace(/\}\n$/, 'log_format fettle_chat x;\n}\n');

@@ -192,6 +192,16 @@ async function dropService(site) {
   await until(async () => assert.match(await site.host.run('cat', UPSTREAM_FILE), /replica of llm:8000/));
 }
 
+async function withoutFettled(site) {
+  await site.sh('systemctl stop fettled');
+  await site.compose('down');
+  await site.compose('up -d --scale llm=2');
+  await site.untilAllServe(2);
+  await site.compose('up -d');
+  await site.sh('systemctl start fettled');
+  await site.untilSettled(3);
+}
+
 async function stopNginx(site) {
   await until(() => site.sh('fettle doctor'));
   await site.compose('stop nginx');
@@ -285,6 +295,7 @@ onSite('the tutorial with replicas', FILES, followPage, {
   'a restart of dockerd': restartDockerd,
   'a replica that a restart of dockerd leaves stopped is started': leftStoppedByDockerd,
   'without `traffic` the own line returns': dropService,
+  'nginx starts with fewer replicas while fettled is stopped': withoutFettled,
   'a crashed replica that is removed stays down': crashAndRemove,
   'without nginx, status and doctor are not green': stopNginx,
   'removal of the package leaves nginx as it was': removeFettle,
