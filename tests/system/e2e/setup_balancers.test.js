@@ -195,8 +195,8 @@ test('setup steers the largest upstream; doctor names another, and reaches nginx
     assert.deepStrictEqual(fs.readdirSync('/etc/nginx/fettle').filter((name) => name.endsWith('.conf')), ['chat.conf']);
     fs.mkdirSync('/run/fettle', { recursive: true });
     scene.processes.start('fettled', path.join(BIN, 'fettled'), ['--config', MEMBER]);
-    await eventually(() => {
-      const { stdout } = spawnSync(FETTLE, ['doctor', '--through', 'https://127.0.0.1:8443/v1/models'], { encoding: 'utf8' });
+    await eventually(async () => {
+      const stdout = await runToEnd('sh', ['-c', `! ${FETTLE} doctor --through https://127.0.0.1:8443/v1/models`]);
       assert.match(stdout, /ok +a request to https:.* arrived in the request log/);
       assert.match(stdout, /BAD .*the upstream both also sends to 127.0.0.1:8101/);
       assert.doesNotMatch(stdout, /the upstream one/);
