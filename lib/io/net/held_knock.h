@@ -20,6 +20,7 @@ class HeldKnock {
   void at(const SockAddress& to, const Knock::Done& done) {
     const auto tell = [this, done](std::optional<End> end, const std::string& text) {
       const Knock::Done kept = done;  // stop() destroys the caller's copy
+      // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): the same holds for the text
       const std::string why = text;
       stop();
       kept(end, why);
