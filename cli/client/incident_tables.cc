@@ -91,7 +91,9 @@ void print_incident(const ordered_json& incident) {
   if (const std::string would = would_have_been(incident); !would.empty()) {
     line("would have been: " + would);
   }
-  line("its users lost: " + losses_text(incident["lost"]));
+  line("its users lost: " + (cell(incident["node"]) == "-"
+                                 ? "unknown; only the incidents of nodes count lost requests"
+                                 : losses_text(incident["lost"])));
   for (const ordered_json& reason : incident["blocked_by"]) line("blocked by: " + cell(reason));
   line("");
   if (!incident.value("single_host", false) && !incident["votes"].empty()) {

@@ -105,7 +105,7 @@ export const runsAs = ({ unit, container }) =>
  * @param {{next_act?: {what: string, text: string, key: string}}} node
  */
 export function nextAct({ next_act: next }) {
-  if (!next || next.what === 'nothing') return '';
+  if (!next?.text) return '';
   return next.key ? `${next.text} Setting: \`${next.key}\`.` : next.text;
 }
 

@@ -143,7 +143,8 @@ test('the next act names its key, and a node that needs none has no text', async
   const { nextAct } = await load('model');
   const next = { what: 'wait', text: 'Fettle restarts it.', key: 'hang_after' };
   assert.equal(nextAct({ next_act: next }), 'Fettle restarts it. Setting: `hang_after`.');
-  assert.equal(nextAct({ next_act: { ...next, what: 'nothing' } }), '');
+  assert.equal(nextAct({ next_act: { what: 'nothing', text: '', key: '' } }), '');
+  assert.equal(nextAct({ next_act: { what: 'nothing', text: 'It is paused.', key: '' } }), 'It is paused.');
 });
 
 test("no sentence of the web UI, the CLI's output or the API's views has a private word", () => {
