@@ -40,8 +40,9 @@ class IdleProcesses {
  public:
   static constexpr Duration kIdleFor = std::chrono::seconds(20);
   static constexpr Duration kWorkFor = std::chrono::seconds(10);
-  /// The CPU time within kIdleFor that still is idle. A hung llama.cpp takes 70 ms for the probes.
-  static constexpr Duration kIdleCpu = std::chrono::milliseconds(250);
+  /// The CPU time within kIdleFor that still is idle. A hung llama.cpp takes 70 ms for the probes,
+  /// and an engine that gets a hundredth of a core 200 ms.
+  static constexpr Duration kIdleCpu = std::chrono::milliseconds(150);
   /// A front process may use this much more, to respond to probes. vLLM's takes about 10 ms for
   /// each, and is asked several times a second while it is suspected.
   static constexpr Duration kFrontCpu = std::chrono::seconds(1);

@@ -13,6 +13,7 @@
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
 #include "core/health/panic.h"
+#include "core/health/planned_stops.h"
 #include "core/health/slo.h"
 #include "core/health/troubles.h"
 #include "core/health/verdicts.h"
@@ -27,6 +28,7 @@
 #include "core/repair/drift.h"
 #include "core/repair/maintenance.h"
 #include "core/repair/preflight.h"
+#include "core/repair/run_history.h"
 #include "core/repair/runs.h"
 #include "core/repair/weigh.h"
 
@@ -36,10 +38,17 @@ namespace {
 /// To start a run costs as much as weighing so many nodes.
 constexpr std::size_t kCostOfStart = 9;
 
+bool was_found_stopped(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  return node.planned_stop.sign != StopSign::None && node.incident &&
+         was_stopped_by_operator(state, state.incidents.at(*node.incident));
+}
+
 /// Answers what it cost.
 std::size_t take(Applying& ap, const std::string& node) {
   const std::uint64_t runs = ap.state.next_run;
   if (update_agreement(ap, node)) update_verdict(ap, node);
+  if (was_found_stopped(ap.state, node) && take_late_stop(ap, node)) update_verdict(ap, node);
   continue_maintenance(ap, node);
   weigh(ap, node);
   update_blind(ap, node);

@@ -136,16 +136,20 @@ void check_return(Applying& ap, const std::string& name, Verdict verdict) {
   if (kept_out && !node.incident && verdict == Verdict::Healthy) open_late_return(ap, name);
 }
 
+void begin_planned_stop(Applying& ap, const ServiceSpec& service, const std::string& name) {
+  PlannedStop& stop = ap.state.nodes.at(name).planned_stop;
+  follow_sign(ap.state, service, stop);
+  stop.since = ap.state.wall;
+  withdraw_fall(ap, name);
+}
+
 void begin_if_explained(Applying& ap, const ServiceSpec& service, const std::string& name,
                         StopSign before) {
   NodeState& node = ap.state.nodes.at(name);
   PlannedStop& stop = node.planned_stop;
   if (stop.spent || !explains_absence(stop.sign)) return;
   stop.spent = has_fault_of_its_own(node) || !may_be_planned(ap.state, node, before);
-  if (stop.spent) return;
-  follow_sign(ap.state, service, stop);
-  stop.since = ap.state.wall;
-  withdraw_fall(ap, name);
+  if (!stop.spent) begin_planned_stop(ap, service, name);
 }
 
 /// While the node has no planned stop.
@@ -200,6 +204,20 @@ void update_planned_stop(Applying& ap, const ServiceSpec& service, const std::st
   }
   if (is_planned_stop(node)) node.fault = {};  // how its process ended is no cause
   note_change(ap, name, before);
+}
+
+bool take_late_stop(Applying& ap, const std::string& name) {
+  NodeState& node = ap.state.nodes.at(name);
+  if (!node.incident || !is_bad(node.verdict) || !is_operators_order(node.planned_stop.sign))
+    return false;
+  const Incident& incident = ap.state.incidents.at(*node.incident);
+  const bool is_new = incident.falls <= 1 && ap.state.now - incident.since <= kPlannedGrace;
+  if (!is_new || is_slowness(incident.cause) || has_fault_of_its_own(node)) return false;
+  const PlannedStop before = node.planned_stop;
+  node.planned_stop.spent = false;
+  begin_planned_stop(ap, *ap.service(node.service), name);
+  note_change(ap, name, before);
+  return true;
 }
 
 std::string planned_stop_in_words(const NodeState& node) {

@@ -23,6 +23,10 @@ inline constexpr Duration kSignComesWithin = std::chrono::seconds(5);
 void update_planned_stop(Applying& ap, const ServiceSpec& service, const std::string& name,
                          Verdict verdict, bool passed);
 
+/// The node's host has refused to restart it, because an operator had stopped it: the sign came
+/// only after that restart had begun, as Podman's may. True: the fault has become a planned stop.
+bool take_late_stop(Applying& ap, const std::string& name);
+
 /// `stopped by an operator`, `starting after a pause`. Only if is_planned_stop().
 std::string planned_stop_in_words(const NodeState& node);
 

@@ -173,7 +173,7 @@ TEST(IdleProcesses, TheWorkMustLastTenSecondsWithoutABreak) {
 
 TEST(IdleProcesses, AnyUseOrAnyDoubtIsNoProof) {
   using Change = void (*)(ProcessSample&);
-  const std::vector<Change> changes{[](ProcessSample& s) { s.cpu += milliseconds(15); },
+  const std::vector<Change> changes{[](ProcessSample& s) { s.cpu += milliseconds(9); },
                                     [](ProcessSample& s) { s.cpu -= milliseconds(9); },
                                     [](ProcessSample& s) { s.gpu = Gpu::Busy; },
                                     [](ProcessSample& s) { s.gpu = Gpu::Unknown; },

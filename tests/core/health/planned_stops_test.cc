@@ -68,6 +68,20 @@ class Host : public ToldStory {
   DeadEnds dead_ends_;
 };
 
+TEST(PlannedStops, ASignThatComesDuringTheRestartCountsOnceTheHostRefusesThat) {
+  Host host;
+  host.acts[kRestartUnit] = TaskState::Open;
+  host.dies("a");
+  ASSERT_EQ(host.restarts(), 1U);
+  host.reports("a", Verdict::Down, StopSign::Stopped);
+  EXPECT_FALSE(host.is_planned("a")) << "it may be Fettle's own stop";
+  host.ends(kRestartUnit, TaskState::Refused);
+  host.live(minutes(30));
+  EXPECT_TRUE(host.is_planned("a"));
+  EXPECT_EQ(host.node("a").reason, "stopped by an operator");
+  EXPECT_TRUE(host.heard.empty());
+}
+
 TEST(PlannedStops, RestartsByAnOperatorAreNoIncidentAndNoRelapse) {
   Host host;
   const std::size_t incidents = host.engine.state().incidents.size();

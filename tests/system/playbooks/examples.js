@@ -39,7 +39,7 @@ function wholeFile(text) {
   const service = SERVICE.replace(/^.*model:.*\n/m, /^ {4}(auth|model)/m.test(text) ? '' : '$&');
   if (text.startsWith('      - ')) return `version: 1\n${service}    probes:\n${text}`;
   if (text.startsWith('    ')) return `version: 1\n${service}${text}`;
-  if (/^services:/m.test(text)) return `version: 1\n${text}${/^ {4}nodes:/m.test(text) ? '' : NODES}`;
+  if (/^services:/m.test(text)) return `version: 1\n${text}${/^ {4}(nodes|discover):/m.test(text) ? '' : NODES}`;
   const receivers = /^receivers:/m.test(text) ? '' : RECEIVERS;
   return `version: 1\n${SERVICE}${TRAFFIC}${receivers}${text}`;
 }
