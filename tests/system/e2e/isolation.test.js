@@ -95,7 +95,8 @@ test('forced with restore it leaves once it has its traffic back', { timeout: 12
     assert.match(kept.notes.join(), /chat-b is not in the files any more/);
 
     await nodes[1].start();
-    const left = await untilSays(files, RESTORED_MS, (status) => status.services[0].total === 2, 'status');
+    const left = await untilSays(files, RESTORED_MS, (status) =>
+      status.services[0].total === 2 && status.notes.length > 0, 'status');
     assert.deepStrictEqual(left.notes, [
       'HAProxy also lists chat-b for chat, which Fettle does not watch. Add it to `nodes` or `discover`',
     ]);
