@@ -187,13 +187,24 @@ class Unit::Bus {
     }
     bus->path_ = path;
     const int watched = sd_bus_match_signal_async(bus->bus_, nullptr, nullptr, path, kProperties,
-                                                  "PropertiesChanged", on_change, nullptr, self);
+                                                  "PropertiesChanged", on_signal, nullptr, self);
     if (watched < 0) {
       bus->tell(fail(Code::Io, "systemd's news cannot be heard: " + error_of(watched)));
       return 0;
     }
     bus->read();
     return 0;
+  }
+  /// systemd forgets a disabled unit as soon as it has stopped, which may be before it is read
+  /// again. But it signals each state, and only an order leaves a job at a unit that deactivates.
+  static int on_signal(sd_bus_message* signal, void* self, sd_bus_error* error) {
+    auto* bus = static_cast<Bus*>(self);
+    if (sd_bus_message_skip(signal, "s") >= 0) bus->note_state(facts_in(signal));
+    return on_change(signal, self, error);
+  }
+  void note_state(const Result<core::UnitFacts>& facts) {
+    if (!facts || facts->active.empty() || facts->active == "inactive") return;
+    stop_ordered_ = facts->active == "deactivating" && facts->job;
   }
   static int on_change(sd_bus_message*, void* self, sd_bus_error*) {
     static_cast<Bus*>(self)->read();
@@ -210,7 +221,10 @@ class Unit::Bus {
     if (sd_bus_message_get_error(reply) != nullptr) {
       bus->tell(fail(Code::Io, "systemd does not tell of " + bus->name_));
     } else if (bus->asked_ == 0) {
-      bus->tell(facts_in(reply));
+      Result<core::UnitFacts> facts = facts_in(reply);
+      bus->note_state(facts);
+      if (facts && facts->forgotten) facts->told_to_stop = bus->stop_ordered_;
+      bus->tell(std::move(facts));
     }
     return 0;
   }
@@ -286,8 +300,9 @@ class Unit::Bus {
   sd_bus* bus_ = nullptr;
   Handle<uv_poll_t> poll_;
   std::string path_;
-  int asked_ = 0;    // orders that systemd has not taken yet
-  int reading_ = 0;  // one question is out, and so many changes less one have come since
+  int asked_ = 0;              // orders that systemd has not taken yet
+  int reading_ = 0;            // one question is out, and so many changes less one have come since
+  bool stop_ordered_ = false;  // its newest state before `inactive` was a stop on an order
   std::optional<Result<core::UnitFacts>> told_;
 };
 

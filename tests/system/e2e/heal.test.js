@@ -94,7 +94,11 @@ test('what can be mended is restarted once, and nobody is woken', { timeout: 600
 
       await t.test('one that a person stopped stays stopped', async () => {
         const rank = await pidOfRank(C);
+        // systemd forgets the unit before fettled can read it, as on a busy host.
+        const signal = (name) => host.run('systemctl', 'kill', '--kill-who=main', `--signal=${name}`, 'fettled');
+        await signal('STOP');
         await host.run('systemctl', 'stop', unitOf(C));
+        await signal('CONT');
         const stopped = (node) => node.reason === 'stopped by an operator' && !node.gets_traffic;
         assert.strictEqual((await host.untilNode(C.name, 'is out', HEALED_MS, stopped)).incident, null);
         assert.strictEqual(await host.pidOf(C), 0);
