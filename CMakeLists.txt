@@ -189,7 +189,8 @@ function(fettle_test name)
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set(beyond ${arg_LINKS})
   list(REMOVE_ITEM beyond fettle_base fettle_core fettle_raft fettle_group fettle_spec fettle_proposal
-    fettle_migration nlohmann_json::nlohmann_json)
+    fettle_migration fettle_gateway_formats fettle_gateway_protocol fettle_gateway_rules
+    nlohmann_json::nlohmann_json)
   if(NOT beyond)
     list(APPEND labels pure)
     add_dependencies(pure_tests ${name})
@@ -246,7 +247,7 @@ function(fettle_node_test name file)
 endfunction()
 
 foreach(folder lib/base lib/core lib/raft lib/group lib/spec lib/io lib/store lib/api lib/manual
-               lib/migration directors probes actions alerts cli daemon systemd tests)
+               lib/migration gateway directors probes actions alerts cli daemon systemd tests)
   add_subdirectory(${folder})
 endforeach()
 foreach(target fettle_core fettle_raft fettle_group fettle_spec fettle_io fettle_api fettle_probes

@@ -1,0 +1,57 @@
+// What the gateway knows of a request by its path and body. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace fettle::gateway {
+
+/// Which events its response has, if it is a stream.
+enum class Api : std::uint8_t {
+  Other,  // no final event is known
+  Chat,
+  Completions,
+  Responses,
+  Messages,  // Anthropic's
+  OllamaChat,
+  OllamaGenerate,
+  LlamaCompletion  // llama.cpp's own `/completion` and `/infill`
+};
+
+struct Route {
+  enum class Is : std::uint8_t {
+    Closed,     // it passes only if the service lists it
+    Inference,  // it may be repeated
+    ModelList,  // `GET /v1/models`
+    Other       // it passes, and is not repeated: lists, versions, stored responses, `OPTIONS`
+  };
+  Is is = Is::Closed;
+  Api api = Api::Other;
+  std::string stored_id;  // the stored response that the path names
+};
+/// `path`: without its query, as it was sent. Only an exact spelling passes.
+Route route_of(std::string_view method, std::string_view path);
+
+struct RequestFacts {
+  std::string model;      // empty: it names none
+  std::string stored_id;  // the stored response that it follows
+  /// It refers to state at a server in any way, or leaves work behind (`background`).
+  bool stateful = false;
+  /// The same for all turns of one conversation, and different for others, even with the same
+  /// system prompt. 0: it is no conversation.
+  std::uint64_t conversation = 0;
+};
+/// `body` may be only the beginning of the body, a form with a file, or anything else. What cannot
+/// be read stays empty: the engine judges the request. The cost is linear, and small.
+RequestFacts read_request(Api api, std::string_view content_type, std::string_view body);
+
+/// The `id` of a response of the Responses API, by the beginning of its body, be that JSON or an
+/// event. Empty: it has none.
+std::string stored_id_in(std::string_view beginning);
+
+/// An error in the form of the API, which its SDKs raise. `code`: such as `no_server`.
+std::string error_body(Api api, std::uint16_t status, std::string_view code,
+                       std::string_view message);
+
+}  // namespace fettle::gateway

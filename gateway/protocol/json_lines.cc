@@ -1,0 +1,282 @@
+#include "gateway/protocol/json_lines.h"
+
+#include <algorithm>
+#include <array>
+#include <limits>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <type_traits>
+
+namespace fettle::gateway {
+namespace lines {
+
+using Json = nlohmann::json;
+template <std::size_t N>
+using Names = std::array<std::string_view, N>;
+
+constexpr Names<3> names(Admin /*of*/) { return {"ready", "drain", "maint"}; }
+constexpr Names<kAttemptEnds> names(AttemptEnd /*of*/) {
+  return {"whole", "not_connected", "failed", "cut", "refused", "left", "overtaken", "dropped"};
+}
+constexpr Names<3> names(Saved /*of*/) { return {"moved", "continued", "waited"}; }
+constexpr Names<11> names(Lost /*of*/) {
+  return {"server_error", "not_repeatable", "not_continuable", "unproven",    "two_deaths", "fatal",
+          "refused",      "attempts",       "no_server",       "client_left", "shutdown"};
+}
+// The alternatives of a variant. It is written as an object with one of these keys.
+constexpr Names<7> names(const Order* /*of*/) {
+  return {"configure", "keep_only", "set", "suspicions", "end_attempts", "survey", "follow"};
+}
+constexpr Names<2> names(const Report* /*of*/) { return {"attempt", "rescue"}; }
+constexpr Names<2> names(const std::variant<Saved, Lost>* /*of*/) { return {"saved", "lost"}; }
+
+template <typename T, typename Of>
+concept Is = std::is_same_v<std::remove_const_t<T>, Of>;
+
+// Each lists the fields of one structure, for writing and for reading.
+void each(Is<TlsConfig> auto& v, auto&& f) {
+  f("ca", v.ca), f("cert", v.cert), f("key", v.key), f("server_name", v.server_name);
+}
+void each(Is<ServerConfig> auto& v, auto&& f) {
+  f("name", v.name), f("host", v.host), f("port", v.port), f("tls", v.tls);
+  f("version", v.version), f("backup", v.backup), f("starts_as", v.starts_as);
+}
+void each(Is<ServiceConfig> auto& v, auto&& f) {
+  f("name", v.name), f("listen", v.listen), f("models", v.models);
+  f("health_path", v.health_path), f("paths", v.paths), f("wait_us", v.wait);
+  f("body_max", v.body_max), f("last_node", v.last_node);
+  f("proven", v.continuation.proven), f("servers", v.servers);
+}
+void each(Is<Configure> auto& v, auto&& f) { each(v.service, f); }
+void each(Is<KeepOnly> auto& v, auto&& f) { f("services", v.services); }
+void each(Is<SetServer> auto& v, auto&& f) {
+  f("service", v.service), f("server", v.server), f("admin", v.admin), f("weight", v.weight);
+}
+void each(Is<Suspicions> auto& v, auto&& f) {
+  f("service", v.service), f("hanging", v.hanging), f("failing", v.failing);
+  f("full", v.full), f("recovering", v.recovering);
+}
+void each(Is<EndAttempts> auto& v, auto&& f) { f("service", v.service), f("server", v.server); }
+void each(Is<Survey> auto& v, auto&& f) { f("service", v.service), f("requests", v.requests); }
+void each(Is<Follow> auto& /*v*/, auto&& /*f*/) {}
+void each(Is<ServerStatus> auto& v, auto&& f) {
+  f("name", v.name), f("admin", v.admin), f("weight", v.weight), f("backup", v.backup);
+  f("check_fails", v.check_fails), f("running", v.running), f("ended", v.ended);
+}
+void each(Is<RunningAttempt> auto& v, auto&& f) {
+  f("id", v.id), f("server", v.server), f("inference", v.inference);
+  f("request_bytes", v.request_bytes), f("age_us", v.age), f("progress", v.progress);
+  f("first_token_us", v.first_token), f("client_paced", v.client_paced);
+}
+void each(Is<ServiceStatus> auto& v, auto&& f) {
+  f("listen", v.listen), f("listen_fails", v.listen_fails), f("servers", v.servers);
+  f("running", v.running), f("requests", v.requests), f("saved", v.saved), f("lost", v.lost);
+  f("waiting", v.waiting);
+}
+void each(Is<Reply> auto& v, auto&& f) {
+  f("error", v.error), f("not_found", v.not_found), f("process", v.process);
+  f("version", v.version), f("older_runs", v.older_runs), f("status", v.status);
+}
+void each(Is<Origin> auto& v, auto&& f) {
+  f("client", v.client), f("method", v.method), f("path", v.path), f("bytes", v.bytes);
+  f("agent", v.agent);
+}
+void each(Is<AttemptReport> auto& v, auto&& f) {
+  f("service", v.service), f("server", v.server), f("end", v.end), each(v.origin, f);
+  f("inference", v.inference), f("status", v.status), f("streamed", v.streamed);
+  f("took_us", v.took), f("first_token_us", v.first_token), f("progress", v.progress);
+}
+void each(Is<RescueReport> auto& v, auto&& f) {
+  f("service", v.service), f("server", v.server), each(v.origin, f), f("result", v.result);
+  f("had_begun", v.had_begun), f("pause_us", v.pause);
+}
+
+template <typename T>
+concept Optional = requires(T v) { v.has_value(); };
+template <typename T>
+concept Variant = requires(T v) { v.index(); };
+template <typename T>
+concept Map = requires { typename T::mapped_type; };
+template <typename T>
+concept List = requires(T v) { v.begin(); };
+
+/// Writes the text directly: a survey may list tens of thousands of attempts.
+class Writer {
+ public:
+  template <typename T>
+  void value(const T& v) {
+    if constexpr (Is<T, bool>) {
+      out += v ? "true" : "false";
+    } else if constexpr (std::is_integral_v<T>) {
+      out += std::to_string(v);
+    } else if constexpr (Is<T, Duration>) {
+      value(std::chrono::ceil<std::chrono::microseconds>(std::max(v, Duration{0})).count());
+    } else if constexpr (std::is_convertible_v<T, std::string_view>) {
+      text(v);
+    } else if constexpr (std::is_enum_v<T>) {
+      text(name_of(v));
+    } else {
+      container(v);
+    }
+  }
+
+  std::string out;
+
+ private:
+  template <typename T>
+  void container(const T& v) {
+    out += List<T> && !Map<T> ? '[' : '{';
+    if constexpr (Variant<T>) {
+      std::visit([&](const auto& one) { field(names(&v).at(v.index()), one); }, v);
+    } else if constexpr (Map<T>) {
+      for (const auto& [key, one] : v) field(key, one);
+    } else if constexpr (List<T>) {
+      for (const auto& one : v) value(one), out += ',';
+    } else {
+      each(v, [&](std::string_view key, const auto& one) { field(key, one); });
+    }
+    if (out.back() == ',') out.pop_back();
+    out += List<T> && !Map<T> ? ']' : '}';
+  }
+
+  template <typename T>
+  void field(std::string_view key, const T& v) {
+    if constexpr (Optional<T>) {
+      if (v) field(key, *v);
+    } else {
+      text(key), out += ':', value(v), out += ',';
+    }
+  }
+
+  void text(std::string_view v) {
+    const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
+    if (std::ranges::all_of(v, is_plain)) {
+      out.append(1, '"').append(v).append(1, '"');
+    } else {
+      out += Json(v).dump(-1, ' ', false, Json::error_handler_t::replace);
+    }
+  }
+};
+
+/// Each returns false for a value of the wrong form. `place` then names it.
+class Reader {
+ public:
+  template <typename T>
+  bool value(const Json& from, T& v) {
+    if constexpr (Is<T, bool> || Is<T, std::string>) {
+      if (from.type() != Json(T{}).type()) return false;
+      from.get_to(v);
+      return true;
+    } else if constexpr (std::is_integral_v<T>) {
+      return number(from, std::numeric_limits<T>::max(), v);
+    } else if constexpr (Is<T, Duration>) {
+      constexpr std::uint64_t kYearUs = std::uint64_t{365} * 24 * 3600 * 1000 * 1000;
+      std::int64_t us = 0;
+      const bool read = number(from, kYearUs, us);
+      v = std::chrono::microseconds(us);
+      return read;
+    } else if constexpr (std::is_enum_v<T>) {
+      return word(from, v);
+    } else if constexpr (Optional<T>) {
+      return from.is_null() || value(from, v.emplace());
+    } else if constexpr (List<T> && !Map<T>) {
+      return from.is_array() && list(from, v);
+    } else {
+      return from.is_object() && object(from, v);
+    }
+  }
+
+  std::string place;
+
+ private:
+  template <typename T>
+  static bool number(const Json& from, std::uint64_t most, T& v) {
+    if (!from.is_number_unsigned() || from.get<std::uint64_t>() > most) return false;
+    from.get_to(v);
+    return true;
+  }
+
+  template <typename T>
+  static bool word(const Json& from, T& v) {
+    const auto all = names(v);
+    const auto found = std::ranges::find(all, from.is_string() ? from.get<std::string>() : "");
+    if (found != all.end()) v = static_cast<T>(found - all.begin());
+    return found != all.end();
+  }
+
+  template <typename T>
+  bool list(const Json& from, T& v) {
+    for (const Json& item : from) {
+      typename T::value_type one{};
+      if (!value(item, one)) return false;
+      v.insert(v.end(), std::move(one));
+    }
+    return true;
+  }
+
+  template <typename T>
+  bool object(const Json& from, T& v) {
+    bool good = true;
+    if constexpr (Variant<T>) {
+      good = alternative(from, v);
+    } else if constexpr (Map<T>) {
+      for (const auto& item : from.items()) good = good && value(item.value(), v[item.key()]);
+    } else {
+      each(v, [&](std::string_view key, auto& one) { good = good && field(from, key, one); });
+    }
+    return good;
+  }
+
+  template <typename T, std::size_t I = 0>
+  bool alternative(const Json& from, T& v) {
+    if constexpr (I == std::variant_size_v<T>) {
+      return false;
+    } else {
+      const std::string_view key = names(&v).at(I);
+      if (from.contains(key)) return field(from, key, v.template emplace<I>());
+      return alternative<T, I + 1>(from, v);
+    }
+  }
+
+  bool field(const Json& from, std::string_view key, auto& v) {
+    const auto found = from.find(key);
+    if (found == from.end() || value(*found, v)) return true;
+    place = place.empty() ? std::string(key) : std::string(key) + "." + place;
+    return false;
+  }
+};
+
+std::string write(const auto& message) {
+  Writer writer;
+  writer.value(message);
+  writer.out += '\n';
+  return std::move(writer.out);
+}
+
+template <typename T>
+Result<T> read(std::string_view line) {
+  const Json json = Json::parse(line, nullptr, false);
+  if (!json.is_object()) return fail(Code::Invalid, "the message is no JSON object");
+  Reader reader;
+  T message{};
+  if (reader.value(json, message)) return message;
+  if (reader.place.empty()) return fail(Code::Invalid, "the kind of message is not known");
+  return fail(Code::Invalid, "`" + reader.place + "` has a wrong type or value");
+}
+
+}  // namespace lines
+
+std::string_view name_of(Admin admin) { return lines::names(admin).at(std::size_t(admin)); }
+std::string_view name_of(AttemptEnd end) { return lines::names(end).at(std::size_t(end)); }
+std::string_view name_of(Saved how) { return lines::names(how).at(std::size_t(how)); }
+std::string_view name_of(Lost why) { return lines::names(why).at(std::size_t(why)); }
+
+std::string to_line(const Order& order) { return lines::write(order); }
+std::string to_line(const Reply& reply) { return lines::write(reply); }
+std::string to_line(const Report& report) { return lines::write(report); }
+
+Result<Order> parse_order(std::string_view line) { return lines::read<Order>(line); }
+Result<Reply> parse_reply(std::string_view line) { return lines::read<Reply>(line); }
+Result<Report> parse_report(std::string_view line) { return lines::read<Report>(line); }
+
+}  // namespace fettle::gateway

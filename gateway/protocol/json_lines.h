@@ -1,0 +1,27 @@
+// The messages of messages.h as lines of JSON: `{"survey":{"service":"chat"}}`. A missing field has
+// its default. Pure.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "gateway/protocol/messages.h"
+
+namespace fettle::gateway {
+
+/// Of an order or a report. A reply grows by about 150 bytes for each running attempt.
+inline constexpr std::size_t kOrderBytesMax = std::size_t{4} << 20U;
+
+/// Each ends with a newline.
+std::string to_line(const Order& order);
+std::string to_line(const Reply& reply);
+std::string to_line(const Report& report);
+
+/// Invalid: it is no such message, or a value is out of range. The text names the field.
+Result<Order> parse_order(std::string_view line);
+Result<Reply> parse_reply(std::string_view line);
+Result<Report> parse_report(std::string_view line);
+
+}  // namespace fettle::gateway

@@ -1,0 +1,233 @@
+// What fettled and the gateway say to each other. No message holds a user's text or a key.
+// The gateway listens on a unix socket; a message is one line of JSON (json_lines.h). A reader
+// ignores fields that it does not know, so the two programs may be of different releases.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "core/model/time.h"
+#include "gateway/formats/continuation.h"
+
+namespace fettle::gateway {
+
+using core::Duration;
+using core::Time;
+
+inline constexpr const char* kDefaultSocket = "/run/fettle-gateway/control.sock";
+
+enum class Admin : std::uint8_t { Ready, Drain, Maint };
+
+/// PEM files that the gateway's user can read. An empty `ca` stands for the system's.
+struct TlsConfig {
+  std::string ca;
+  std::string cert;
+  std::string key;
+  std::string server_name;  // empty: the server's host
+  friend bool operator==(const TlsConfig&, const TlsConfig&) = default;
+};
+
+struct ServerConfig {
+  static constexpr std::uint32_t kWeight = 100;
+
+  std::string name;  // unique in its service
+  std::string host;  // a name or a numeric address; empty: it has none now
+  std::uint16_t port = 0;
+  std::optional<TlsConfig> tls;
+  /// A stream continues only at a server with the same text here.
+  std::string version;
+  bool backup = false;             // it gets requests only while no other server can
+  Admin starts_as = Admin::Ready;  // only for a server that the gateway does not know yet
+  friend bool operator==(const ServerConfig&, const ServerConfig&) = default;
+};
+
+struct ServiceConfig {
+  std::string name;
+  std::string listen;  // numeric `ip:port` or `[ip]:port`; services may share it
+  /// Where services share a listener, a request goes to the one that lists its `model`, or else to
+  /// the one that lists none.
+  std::vector<std::string> models;
+  /// A server is taken to live while a GET of it has a status below 500.
+  std::string health_path = "/health";
+  /// Paths that pass beside the inference paths, for any method. A final `*` matches any rest.
+  std::vector<std::string> paths;
+  Duration wait = std::chrono::minutes(2);           // of a request, while no server can take it
+  std::uint64_t body_max = std::uint64_t{8} << 20U;  // a larger request gets no second attempt
+  bool last_node = true;  // a request that may have ended a server may move to the last one
+  Continuation continuation;
+  std::vector<ServerConfig> servers;
+  friend bool operator==(const ServiceConfig&, const ServiceConfig&) = default;
+};
+
+/// Adds or replaces one service, and saves the list. Servers that stay keep their state and weight.
+/// Requests at a server that has left run to their end. Nothing changes if it fails.
+struct Configure {
+  ServiceConfig service;
+};
+
+/// Removes all services but these. Their requests run to their end.
+struct KeepOnly {
+  std::vector<std::string> services;
+};
+
+/// Changes one server, and saves the list. It ends no request.
+struct SetServer {
+  std::string service;
+  std::string server;
+  std::optional<Admin> admin;
+  std::optional<std::uint32_t> weight;  // 0: new requests go there only if no other server is left
+};
+
+/// What fettled thinks of a service's servers. It replaces the previous one, and is forgotten after
+/// kValidFor.
+struct Suspicions {
+  static constexpr Duration kValidFor = std::chrono::seconds(10);
+
+  std::string service;
+  std::vector<std::string> hanging;  // their silent requests are also started at a peer
+  std::vector<std::string> failing;  // their error responses move to a peer
+  std::vector<std::string> full;     // they have a queue, and are passed over while a peer has none
+  bool recovering = false;           // a restart, a start or a standby is on its way
+};
+
+/// Closes the attempts at a server. Their requests move, or wait for a server, or fail.
+struct EndAttempts {
+  std::string service;
+  std::string server;
+};
+
+struct Survey {
+  std::string service;
+  bool requests = false;  // with ServiceStatus::running
+};
+
+/// The connection gets no reply. It gets a Report for each attempt and rescue from now on, of all
+/// services. The gateway closes it if more than 8 MiB wait there.
+struct Follow {};
+
+using Order = std::variant<Configure, KeepOnly, SetServer, Suspicions, EndAttempts, Survey, Follow>;
+
+/// How one attempt at one server ended.
+enum class AttemptEnd : std::uint8_t {
+  Whole,         // a status below 400, to the end of the response
+  NotConnected,  // the request was never sent
+  Failed,        // no response, an invalid one, or a 5xx other than 503
+  Cut,           // the response began, and then broke off or had an error event
+  Refused,       // a 4xx or 503
+  Left,          // the client left
+  Overtaken,     // it was silent, and an attempt at a peer moved first
+  Dropped        // the gateway closed it for a reason that says nothing of the server
+};
+inline constexpr std::size_t kAttemptEnds = 8;
+
+struct ServerStatus {
+  std::string name;
+  Admin admin = Admin::Ready;
+  std::uint32_t weight = ServerConfig::kWeight;
+  bool backup = false;
+  std::string check_fails;    // why the gateway's own check keeps requests away; empty: it does not
+  std::uint64_t running = 0;  // attempts
+  std::map<std::string, std::uint64_t> ended;  // attempts since the start, by name_of(AttemptEnd)
+};
+
+struct RunningAttempt {
+  std::uint64_t id = 0;  // unique in the process
+  std::string server;
+  bool inference = false;
+  std::uint64_t request_bytes = 0;  // of the body; for a continued stream with the text so far
+  Duration age{0};
+  /// Bytes of the response's body. Of an event stream only those of events with tokens, so neither
+  /// keep-alive comments nor an opening event.
+  std::uint64_t progress = 0;
+  Duration first_token{0};    // from its start; zero: none yet
+  bool client_paced = false;  // the client still sends, or does not read
+};
+
+struct ServiceStatus {
+  std::string listen;
+  /// Why nothing listens there, which the gateway tries again each second. Empty: it listens.
+  std::string listen_fails;
+  std::vector<ServerStatus> servers;
+  std::optional<std::vector<RunningAttempt>> running;
+  // Counts of users' requests since the start of the process.
+  std::uint64_t requests = 0;                  // that have ended
+  std::map<std::string, std::uint64_t> saved;  // by name_of(Saved)
+  std::map<std::string, std::uint64_t> lost;   // by name_of(Lost)
+  std::uint64_t waiting = 0;                   // now, for a server
+};
+
+struct Reply {
+  std::string error;        // empty: done
+  bool not_found = false;   // the error is that there is no such service or server
+  std::string process;      // differs after each start and upgrade
+  std::string version;      // of the program
+  bool older_runs = false;  // a process from before an upgrade still finishes its requests
+  std::optional<ServiceStatus> status;  // of a Survey
+};
+
+/// A request as an operator would look it up. The texts are printable, and at most 200 bytes.
+struct Origin {
+  std::string client;  // its address
+  std::string method;
+  std::string path;  // without a query
+  std::uint64_t bytes = 0;
+  std::string agent;  // its `User-Agent`
+};
+
+/// Sent at once when an attempt ends. It does not say what the client got.
+struct AttemptReport {
+  std::string service;
+  std::string server;
+  AttemptEnd end = AttemptEnd::Whole;
+  Origin origin;
+  bool inference = false;
+  std::uint16_t status = 0;  // 0: there was none
+  bool streamed = false;     // the response was a stream of events
+  Duration took{0};
+  Duration first_token{0};     // zero: there was none
+  std::uint64_t progress = 0;  // as in RunningAttempt
+};
+
+enum class Saved : std::uint8_t {
+  Moved,      // it began anew at another server, or at a restarted one
+  Continued,  // its stream went on where it had stopped
+  Waited      // no server could take it at first
+};
+
+enum class Lost : std::uint8_t {
+  ServerError,     // the server's own error was passed on: it lives, and is not suspected
+  NotRepeatable,   // it is no inference, refers to state at its server, or was too large to keep
+  NotContinuable,  // a part was sent, and the rest cannot be asked for
+  Unproven,        // the same, only because the engine has not passed the proof
+  TwoDeaths,       // it ran at two servers when they died
+  Fatal,           // the same without a token, so it is refused when it comes again
+  Refused,         // such a request came again
+  Attempts,        // three attempts failed
+  NoServer,        // it waited in vain, or too many wait
+  ClientLeft,      // while it was being rescued
+  Shutdown         // the gateway was stopped, or the request took longer than any may
+};
+
+/// Sent when a request ends that had a failed attempt, waited, or was refused as fatal.
+struct RescueReport {
+  std::string service;
+  std::string server;  // of its first failed attempt; empty: it had none
+  Origin origin;
+  std::variant<Saved, Lost> result;
+  bool had_begun = false;  // the client had got tokens before the first failure
+  Duration pause{0};       // the longest time between tokens that a rescue cost
+};
+
+using Report = std::variant<AttemptReport, RescueReport>;
+
+/// The names in messages and metrics: `not_connected`, `continued`, `two_deaths`.
+std::string_view name_of(Admin admin);
+std::string_view name_of(AttemptEnd end);
+std::string_view name_of(Saved how);
+std::string_view name_of(Lost why);
+
+}  // namespace fettle::gateway
