@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `./dev balancers`: gets the real Traefik, LiteLLM and Caddy. The programs are linked into
-# build/balancers/bin, where the tests look. docs/dev/testing.md explains it.
+# build/balancers/bin, where the tests look. docs/dev/testing.md explains it. With --peers it gets
+# the programs with which the benchmarks compare the gateway.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -11,11 +12,15 @@ declare -A version=([traefik]=3.7.1 [litellm]=1.82.6 [caddy]=2.11.2)
 # conda-forge's litellm is the library alone. Its proxy needs these too.
 declare -A also=([litellm]="python=3.12 apscheduler backoff boto3 cryptography email-validator
   fastapi=0.136 orjson pyjwt pynacl python-multipart pyyaml rich uvicorn uvloop websockets")
+# The benchmarks' peers, from their makers on PyPI. conda-forge's LiteLLM cannot continue a stream.
+declare -A on_pypi=([smg]=smg==1.13.0 [litellm-peer]="litellm[proxy]==1.114.1")
 
 usage() {
   cat >&2 <<'TEXT'
 usage: ./dev balancers [--only traefik|litellm|caddy] [--from-path] [--if-possible] [--record]
+       ./dev balancers --peers | --only smg|litellm-peer
   --only NAME     this load balancer alone
+  --peers         the benchmarks' peers instead, from PyPI: the router smg and a newer LiteLLM
   --from-path     use the program in PATH, even where conda-forge is available
   --if-possible   exit with 0 also if a load balancer is not available
   --record        record the captures of nginx and Traefik in tests/directors/data/
@@ -61,9 +66,25 @@ from_conda_forge() {
   ln -sfn "../$name/bin/$name" "$folder/bin/$name"
 }
 
+# Only wheels, so that installing runs no code of a package.
+from_pypi() {
+  local name=$1 wanted=${on_pypi[$1]}
+  if [ "$(cat "$folder/$name/wanted" 2>/dev/null)" != "$wanted" ]; then
+    say "installing $wanted from PyPI"
+    rm -rf "${folder:?}/$name"
+    if ! { python3 -m venv "$folder/$name" && timeout "$install_seconds" "$folder/$name/bin/pip" \
+      install --only-binary :all: --no-compile "$wanted"; } >"$folder/$name.log" 2>&1; then
+      say "pip could not install $wanted; see $folder/$name.log"
+      return 1
+    fi
+    echo "$wanted" >"$folder/$name/wanted"
+  fi
+  ln -sfn "../$name/bin/${name%-peer}" "$folder/bin/$name"
+}
+
 from_path() {
   local found
-  found=$(command -v "$1") || return 1
+  found=$(command -v "${1%-peer}") || return 1
   ln -sfn "$(realpath "$found")" "$folder/bin/$1"
 }
 
@@ -71,6 +92,8 @@ get() {
   local name=$1
   if [ "$only_path" = yes ]; then
     from_path "$name"
+  elif [ -n "${on_pypi[$name]:-}" ]; then
+    [[ -x $folder/bin/$name && $(readlink "$folder/bin/$name") == /* ]] || from_pypi "$name"
   else
     # A link to a program outside stays: --from-path made it.
     [[ -x $folder/bin/$name && $(readlink "$folder/bin/$name") == /* ]] ||
@@ -83,13 +106,14 @@ only_path=no optional=no record=no
 while [ $# -gt 0 ]; do
   case $1 in
     --only)
-      [[ ${2:-} =~ ^(traefik|litellm|caddy)$ ]] || {
-        say "'${2:-}' cannot be installed here (expected traefik, litellm or caddy)"
+      [[ ${2:-} =~ ^(traefik|litellm|caddy|smg|litellm-peer)$ ]] || {
+        say "'${2:-}' cannot be installed here (expected traefik, litellm, caddy, smg or litellm-peer)"
         exit 2
       }
       names=("$2")
       shift
       ;;
+    --peers) names=(smg litellm-peer) ;;
     --from-path) only_path=yes ;;
     --if-possible) optional=yes ;;
     --record) record=yes ;;
@@ -105,6 +129,9 @@ complete=yes
 for name in "${names[@]}"; do
   if get "$name"; then
     say "$name is $(realpath "$folder/bin/$name")"
+  elif [ -n "${on_pypi[$name]:-}" ]; then
+    complete=no
+    say "$name is not available, so the benchmarks run without it"
   else
     complete=no
     say "$name is not available, so its tests are skipped. To get it, put micromamba, conda or" \

@@ -19,12 +19,10 @@ const { nginxCommand, nginxConfig, startNginx } = require('../support/js/nginx.j
 const { runToEnd } = require('../support/js/processes.js');
 const { READY_MS, ROOT, freePort } = require('../support/js/scene.js');
 const { examples, withAllow } = require('./examples.js');
-const { programOf } = require('./programs.js');
+const { LITELLM_OFFLINE, programOf } = require('./programs.js');
 
 const PROCESS = 'balancer';
 const LITELLM_READY_MS = 180000;
-const LITELLM_OFFLINE = ['MODEL_COST_MAP', 'ANTHROPIC_BETA_HEADERS', 'BLOG_POSTS', 'POLICY_TEMPLATES']
-  .map((name) => `LITELLM_LOCAL_${name}=True`).concat('HF_HUB_OFFLINE=1', 'LITELLM_MODE=PRODUCTION');
 
 const specOf = (nodes, traffic) => `version: 1
 services:

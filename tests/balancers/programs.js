@@ -1,4 +1,4 @@
-// Where balancers.sh has put Traefik, LiteLLM and Caddy.
+// Where balancers.sh has put Traefik, LiteLLM, Caddy and the benchmarks' peers, and how LiteLLM stays offline.
 'use strict';
 
 const fs = require('node:fs');
@@ -15,4 +15,11 @@ function unavailable(name) {
   return `needs ${name}: put it, micromamba or conda into PATH and run ./dev balancers`;
 }
 
-module.exports = { programOf, unavailable };
+/** The same for a peer of the benchmarks. Without a name it is false. */
+const missingPeer = (name) => Boolean(name && unavailable(name)) && `${name} is not installed: run ./dev balancers --peers`;
+
+/** LiteLLM's environment, so that it downloads nothing. */
+const LITELLM_OFFLINE = ['MODEL_COST_MAP', 'ANTHROPIC_BETA_HEADERS', 'BLOG_POSTS', 'POLICY_TEMPLATES', 'AUTOROUTER_PRESETS']
+  .map((name) => `LITELLM_LOCAL_${name}=True`).concat('HF_HUB_OFFLINE=1', 'LITELLM_MODE=PRODUCTION');
+
+module.exports = { LITELLM_OFFLINE, missingPeer, programOf, unavailable };

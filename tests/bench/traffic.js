@@ -4,6 +4,7 @@
 
 const os = require('node:os');
 const path = require('node:path');
+const { missingPeer } = require('../balancers/programs.js');
 const { round } = require('./lib/figures.js');
 const { readOptions } = require('./lib/options.js');
 const { CASES, FAULTS, HEALTHY_CHAT, TRAFFICS, select, traceCases } = require('./traffic/cases.js');
@@ -22,7 +23,8 @@ const USAGE = `usage: ./dev bench traffic [--only CASE,…] [--setups SETUP,…]
                     traffic: ${Object.keys(TRAFFICS).join(', ')}; with --trace: trace
                     faults: ${FAULTS.join(', ')}
                     healthy: equal; under chat also ${Object.keys(HEALTHY_CHAT).join(', ')}
-  --setups SETUP,…  ${Object.keys(SETUPS).join(', ')} (those that the case needs)
+  --setups SETUP,…  ${Object.keys(SETUPS).join(', ')}
+                    (those that the case needs, and that are installed)
   --runs N          runs of each case, each with other traffic; the figures are pooled (1)
   --seed S          of the first run (1)
   --trace FILE      replay this trace: Azure's CSV, Mooncake's JSON lines, or a CSV with the
@@ -52,6 +54,8 @@ function take(values, whole) {
   const setups = values.setups?.split(',');
   const unknown = setups?.find((name) => !Object.hasOwn(SETUPS, name));
   if (unknown !== undefined) throw new Error(`--setups: '${unknown}' is not a set-up`);
+  const missing = setups?.map((name) => missingPeer(SETUPS[name].needs)).find(Boolean);
+  if (missing) throw new Error(`--setups: ${missing}`);
   if (values.pace !== undefined && values.trace === undefined) throw new Error('--pace needs --trace');
   const trace = values.trace === undefined ? undefined : readTrace(values.trace);
   const pace = trace && number('pace', 0.001, 100, paceOf(trace));
@@ -70,11 +74,12 @@ function take(values, whole) {
 /** @param {Options} options @returns {(Job & {seed: number})[]} */
 function jobsOf({ cases, setups, runs, seed, scale, trace, keep }) {
   const seeds = Array.from({ length: runs }, (_, run) => seed + run);
+  const installed = Object.keys(SETUPS).filter((name) => !missingPeer(SETUPS[name].needs));
   return cases.flatMap((one) => seeds.map((own) => ({
     case: one,
     seed: own,
     workload: workloadOf(one, { seed: own, scale, trace }),
-    setups: Object.keys(SETUPS).filter((name) => setups?.includes(name) ?? SETUPS[name].plays.includes(one.fault ? 'faults' : 'healthy')),
+    setups: installed.filter((name) => setups?.includes(name) ?? SETUPS[name].plays.includes(one.fault ? 'faults' : 'healthy')),
     keep: keep && path.join(keep, one.name.replace('/', '-'), `seed-${own}`),
   })));
 }
@@ -116,6 +121,7 @@ async function main() {
   const { rows, unplayed, machine } = await play(options);
   const { missed, unchecked } = judge(rows);
   if (options.scale < 1) unchecked.push('with --scale below 1, a healthy fleet may end before a warning is due');
+  if (!options.setups) unchecked.push(...Object.values(SETUPS).flatMap(({ needs }) => missingPeer(needs) || []));
   const broken = [...unplayed, ...missed];
   const overloaded = machine.runs.filter((run) => run.overloaded);
   console.log(tablesOf(rows));

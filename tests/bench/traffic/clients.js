@@ -1,12 +1,15 @@
 // The users: each sends one request at its time, checks every token, and never tries again.
 'use strict';
 
+const { randomBytes } = require('node:crypto');
 const http = require('node:http');
 const { MODEL, promptOf, textOf } = require('./model.js');
 
 /** A stream's user gives up after so long without a token. A comment is no token. */
 const PATIENCE = { firstTokenS: 60, pauseS: 30 };
 const CHECK_MS = 250;
+/** Every request has it. Only LiteLLM checks it. */
+const API_KEY = `sk-${randomBytes(24).toString('hex')}`;
 
 /**
  * @typedef {import('./workload.js').Request} Request
@@ -16,21 +19,29 @@ const CHECK_MS = 250;
  * @property {number} ended
  * @property {string} failure empty if the response was whole, right and in time
  * @property {number | null} firstToken seconds that a stream waited for it; null if none came
+ * @property {number} pause a stream's longest wait for a token that came, the first one too, in seconds
  */
 
 /** What a response has said so far. */
 class Reading {
   text = '';
-  finished = false;
+  /** @type {Set<string>} */
+  ids = new Set();
+  finishes = 0;
+  dones = 0;
+  afterEnd = false;
   error = false;
   #rest = '';
 
   /** @param {string} json a whole response, or an event's data */
   take(json) {
     try {
-      const [choice] = JSON.parse(json).choices;
-      this.text += (choice?.delta ?? choice?.message)?.content ?? '';
-      this.finished ||= Boolean(choice?.finish_reason);
+      const { id, choices: [choice] } = JSON.parse(json);
+      const text = (choice?.delta ?? choice?.message)?.content ?? '';
+      this.afterEnd ||= this.dones > 0 || (this.finishes > 0 && text !== '');
+      this.ids.add(id);
+      this.text += text;
+      if (choice?.finish_reason) this.finishes += 1;
     } catch {
       this.error = true;
     }
@@ -40,14 +51,19 @@ class Reading {
   takeEvents(piece) {
     const lines = (this.#rest + piece).split('\n');
     this.#rest = lines.pop() ?? '';
-    for (const line of lines) if (line.startsWith('data:') && !line.startsWith('data: [DONE]')) this.take(line.slice(5));
+    for (const line of lines) {
+      if (line.startsWith('data: [DONE]')) this.dones += 1;
+      else if (line.startsWith('data:')) this.take(line.slice(5));
+    }
   }
 
-  /** @param {string} expected */
-  failure(expected) {
+  /** @param {string} expected @param {boolean} stream */
+  failure(expected, stream) {
     if (this.error) return 'error event';
-    if (!this.finished) return 'cut';
-    return this.text === expected ? '' : 'wrong text';
+    if (this.finishes === 0 || (stream && this.dones === 0)) return 'cut';
+    if (this.finishes > 1 || this.dones > 1 || this.afterEnd) return 'two ends';
+    if (this.text !== expected) return 'wrong text';
+    return this.ids.size > 1 ? 'two ids' : '';
   }
 }
 
@@ -59,14 +75,14 @@ class Reading {
  * @returns {Promise<Outcome>}
  */
 function send(port, request, clock, patience = PATIENCE) {
-  const { id, client, stream, output } = request;
-  const prompt = promptOf(id, request.prompt, request.unfit);
+  const { client, stream, output } = request;
+  const prompt = promptOf(request);
   const [reading, began] = [new Reading(), clock()];
   /** @type {Outcome} */
-  const outcome = { request, began, ended: began, failure: '', firstToken: null };
+  const outcome = { request, began, ended: began, failure: '', firstToken: null, pause: 0 };
   let tokenAt = began;
   return new Promise((resolve) => {
-    const headers = { 'content-type': 'application/json', 'x-request-id': id };
+    const headers = { 'content-type': 'application/json', authorization: `Bearer ${API_KEY}` };
     const where = { host: '127.0.0.1', port, localAddress: `127.0.1.${1 + client}`, agent: false };
     const call = http.request({ ...where, method: 'POST', path: '/v1/chat/completions', headers });
     const end = (/** @type {string} */ failure) => {
@@ -89,16 +105,17 @@ function send(port, request, clock, patience = PATIENCE) {
         const before = reading.text.length;
         reading.takeEvents(piece);
         if (reading.text.length === before) return;
+        outcome.pause = Math.max(outcome.pause, clock() - tokenAt);
         tokenAt = clock();
         outcome.firstToken ??= tokenAt - began;
       });
       response.on('end', () => {
         if (!stream) reading.take(body);
-        end(reading.failure(textOf(prompt, output)));
+        end(reading.failure(textOf(prompt, output), stream));
       });
     });
-    call.end(JSON.stringify({ model: MODEL, messages: [{ role: 'user', content: prompt }], max_tokens: output, stream }));
+    call.end(JSON.stringify({ model: MODEL, messages: [{ role: 'user', content: prompt }], stream }));
   });
 }
 
-module.exports = { send };
+module.exports = { API_KEY, Reading, send };

@@ -8,9 +8,9 @@ const { median, quantile, round } = require('../lib/figures.js');
  * @property {Date} startedAt
  * @property {number} seconds during which requests arrive
  * @property {string[]} nodes
- * @property {{at: number, node: string, streams: number} | null} fault
+ * @property {{at: number, node: string, streams: number[]} | null} fault `streams`: the requests that streamed at the node then
  * @property {(import('./clients.js').Outcome & {node: string | null})[]} outcomes
- * @property {import('./haproxy_watch.js').Change[]} changes at the load balancer
+ * @property {import('./haproxy_watch.js').Change[] | null} changes at the load balancer; null if it does not show them
  * @property {{at: number, node: string, verdict: string, reason: string}[]} verdicts `degraded` or `down`
  * @property {{at: number, severity: string, text: string}[]} alerts
  *
@@ -23,7 +23,7 @@ const sum = (list, of) => list.reduce((total, one) => total + of(one), 0);
 
 /**
  * The spans in which a node got no new requests.
- * @type {(changes: Recording['changes'], node: string) => {from: number, to: number}[]}
+ * @type {(changes: import('./haproxy_watch.js').Change[], node: string) => {from: number, to: number}[]}
  */
 function spansOut(changes, node) {
   const spans = [];
@@ -45,16 +45,17 @@ function figuresOf({ seconds, nodes, fault, outcomes, changes, verdicts, alerts 
   const reasons = {};
   for (const { failure } of bad) reasons[failure] = (reasons[failure] ?? 0) + 1;
   const healthyUntil = (/** @type {string} */ node) => (node === fault?.node ? faultAt : seconds);
-  const needless = nodes.flatMap((node) => spansOut(changes, node)
+  const needless = nodes.flatMap((node) => spansOut(changes ?? [], node)
     .map(({ from, to }) => Math.min(to, healthyUntil(node)) - from).filter((lasts) => lasts > 0));
-  const [out, ...again] = fault ? spansOut(changes, fault.node).filter(({ to }) => to > faultAt) : [];
+  const [out, ...again] = fault ? spansOut(changes ?? [], fault.node).filter(({ to }) => to > faultAt) : [];
   return {
     requests: counted.length,
     bad: bad.length,
     bad_running: bad.filter((one) => one.began < faultAt && one.ended >= faultAt).length,
     bad_after: bad.filter((one) => one.began >= faultAt).length,
     reasons,
-    streams_at_fault: fault?.streams ?? null,
+    streams_at_fault: fault?.streams.length ?? null,
+    watched: changes !== null,
     out_after_s: out ? round(Math.max(0, out.from - faultAt), 2) : null,
     returns: out ? [out, ...again].filter(({ to }) => to < Infinity).length : 0,
     diversions: needless.length,
@@ -64,6 +65,8 @@ function figuresOf({ seconds, nodes, fault, outcomes, changes, verdicts, alerts 
     alerts,
     // A stream that got no token is never quicker than one that was served.
     firstTokens: counted.filter((one) => one.request.stream).map((one) => one.firstToken ?? Infinity),
+    // The pause of a lost stream never ends.
+    pauses: counted.filter((one) => fault?.streams.includes(one.request.id)).map((one) => (one.failure ? Infinity : one.pause)),
   };
 }
 
@@ -76,11 +79,16 @@ function statistic(values, of) {
 /** Counts are summed, and quantiles are those of all requests together. @param {Figures[]} runs */
 function pool(runs) {
   const firstTokens = runs.flatMap((run) => run.firstTokens);
+  const pauses = runs.flatMap((run) => run.pauses);
   return {
     requests: sum(runs, (run) => run.requests),
     bad: sum(runs, (run) => run.bad),
     bad_running: sum(runs, (run) => run.bad_running),
     bad_after: sum(runs, (run) => run.bad_after),
+    streams_hit: pauses.length,
+    pause_p50_s: statistic(pauses, median),
+    pause_max_s: statistic(pauses, (values) => Math.max(...values)),
+    watched: runs.every((run) => run.watched),
     out_after_s: statistic(runs.map((run) => run.out_after_s ?? Infinity), median),
     diversions: sum(runs, (run) => run.diversions),
     diverted_share: round(sum(runs, (run) => run.diverted_s) / sum(runs, (run) => run.node_s), 5),
@@ -89,7 +97,7 @@ function pool(runs) {
     streams: firstTokens.length,
     first_token_p50_s: statistic(firstTokens, median),
     first_token_p90_s: statistic(firstTokens, (values) => quantile(values, 0.9)),
-    runs: runs.map(({ firstTokens: _, ...figures }) => figures),
+    runs: runs.map(({ firstTokens: _, pauses: __, ...figures }) => figures),
   };
 }
 
@@ -100,7 +108,7 @@ function timelineOf({ startedAt, fault, outcomes, changes, verdicts, alerts }) {
     return { at: began, ended: round(ended, 2), failure, node, id, stream, prompt, output, unfit };
   });
   const start = { at: 0, started_at: startedAt };
-  return [start, ...(fault ? [{ ...fault, fault: true }] : []), ...bad, ...changes, ...verdicts, ...alerts]
+  return [start, ...(fault ? [{ ...fault, fault: true }] : []), ...bad, ...(changes ?? []), ...verdicts, ...alerts]
     .sort((a, b) => a.at - b.at)
     .map((one) => ({ ...one, at: round(one.at, 2) }));
 }

@@ -5,19 +5,19 @@
 const fs = require('node:fs');
 const path = require('node:path');
 const { Events } = require('../../support/js/events.js');
-const { request, untilAnswers } = require('../../support/js/http.js');
+const { request } = require('../../support/js/http.js');
 const { runToEnd } = require('../../support/js/processes.js');
 const { Receiver } = require('../../support/js/receiver.js');
-const { READY_MS, Scene, freePort } = require('../../support/js/scene.js');
-const { FETTLE, FETTLED, allHealthy } = require('../../support/js/standalone.js');
-const { memberFile } = require('../beside/configs.js');
+const { Scene, freePort } = require('../../support/js/scene.js');
+const { FETTLE, allHealthy } = require('../../support/js/standalone.js');
+const { startMember } = require('../lib/member.js');
 const { send } = require('./clients.js');
 const { Server } = require('./server.js');
 
 const NODES = ['chat-a', 'chat-b', 'chat-c'];
 const HEALTHY_MS = 60000;
 const POLL_MS = 500;
-const KEPT = ['logs', 'etc', 'var', 'haproxy.cfg', 'chat.yaml', 'fettled.yaml'];
+const KEPT = ['logs', 'etc', 'var', 'haproxy.cfg', 'gateway.json', 'litellm.yaml', 'chat.yaml', 'fettled.yaml'];
 
 class Fleet {
   scene = new Scene();
@@ -29,6 +29,7 @@ class Fleet {
   /** @param {import('./cases.js').Case} theCase @param {import('./setups.js').Setup} setup */
   constructor(theCase, setup) {
     this.fault = theCase.fault;
+    this.traffic = theCase.traffic;
     this.setup = setup;
     this.servers = theCase.speeds.map((speed) => new Server(theCase.machine, speed));
   }
@@ -41,21 +42,17 @@ class Fleet {
       await server.listen(servers[i].port);
     }
     const [port, hook] = [(this.port = await freePort()), await freePort()];
-    this.front = await setup.start(scene, { port, hook, servers }, setup);
-    await untilAnswers(scene.bus, `${setup.title} responds`, READY_MS, { port, path: '/health' });
+    this.front = await setup.start(scene, { port, hook, servers, traffic: this.traffic }, setup);
     if (setup.fettle) await this.#startFettle(this.front, hook);
+    await this.front.ready?.();
   }
 
   /** @param {import('./setups.js').Front} front @param {number} hook */
-  async #startFettle({ spec, allow }, hook) {
+  async #startFettle(front, hook) {
     const { scene, cli } = this;
-    const api = await freePort();
     await this.receiver.listen(hook);
     scene.atEnd(() => this.receiver.close());
-    const places = { spec: scene.write('chat.yaml', spec), socket: 'none', data: path.join(scene.folder, 'data'), api, cli };
-    await runToEnd(FETTLE, ['validate', '-f', places.spec]);
-    const member = memberFile(places).replace(/^allow: .*/m, `allow: ${allow}`);
-    scene.processes.start('fettled', FETTLED, ['--config', scene.write('fettled.yaml', member)]);
+    const { api } = await startMember(scene, /** @type {import('../lib/member.js').Files} */ (front.files), cli);
     this.events.follow('fettled', api);
     scene.atEnd(() => this.events.close());
     for (const end = performance.now() + HEALTHY_MS; performance.now() < end;) {
@@ -74,14 +71,14 @@ class Fleet {
    */
   async play({ requests, seconds, faultAt, target }) {
     const { bus } = this.scene;
-    const watch = /** @type {import('./setups.js').Front} */ (this.front).watch();
+    const watch = /** @type {import('./setups.js').Front} */ (this.front).watch?.();
     const startAt = performance.now();
     const clock = (at = performance.now()) => (at - startAt) / 1000;
     const until = (/** @type {number} */ at) => (at > clock() ? bus.pass(1000 * (at - clock())) : undefined);
     /** @type {import('./count.js').Recording['fault']} */
     let fault = null;
     const fail = () => {
-      const streams = this.servers[target].jobs.filter((job) => job.stream && job.id !== '').length;
+      const streams = this.servers[target].jobs.filter((job) => job.stream && job.user !== '').map((job) => Number(job.user));
       fault = { at: clock(), node: NODES[target], streams };
       this.servers[target].fail(/** @type {import('./server.js').Fault} */ (this.fault));
     };
@@ -99,12 +96,12 @@ class Fleet {
       return {
         seconds, fault, nodes: NODES, startedAt: new Date(performance.timeOrigin + startAt),
         outcomes: outcomes.map((one) => ({ ...one, node: nodeOf(one.request.id) })),
-        changes: watch.changes.map((one) => ({ ...one, at: clock(one.at) })),
+        changes: watch?.changes.map((one) => ({ ...one, at: clock(one.at) })) ?? null,
         ...this.#told(clock),
       };
     } finally {
       clearTimeout(timer);
-      watch.close();
+      watch?.close();
     }
   }
 

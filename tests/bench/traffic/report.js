@@ -63,9 +63,12 @@ function faultTables(rows) {
     ['ratio to the best peer', ...ratios('ratio')],
     ['the same, of those that began after', ...ratios('ratio_after')],
   ];
-  const cases = rows.map((row) => [row.case, ...Object.values(row.setups).map((one) => `${badCell(one)}, ${time(one.out_after_s)}`)]);
+  const cells = (/** @type {(one: Row['setups'][string]) => string} */ of) => rows.map((row) => [row.case, ...Object.values(row.setups).map(of)]);
+  const cases = cells((one) => `${badCell(one)}${one.watched ? `, ${time(one.out_after_s)}` : ''}`);
+  const pauses = cells((one) => (one.streams_hit > 0 ? [one.pause_p50_s, one.pause_max_s].map((s) => (s === null ? 'lost' : `${s} s`)).join(' / ') : ''));
   return [
     ['Each case: bad requests, and the time until the faulty server is out of traffic', table(['case', ...titles], cases)],
+    ['The longest pause of each stream that ran at the faulty server: median / worst', table(['case', ...titles], pauses)],
     ['Bad requests for each fault: all (ran when it began + began after it [+ ended before it])', table(['fault', ...titles], sums)],
   ];
 }
@@ -76,7 +79,7 @@ function healthyTable(rows) {
     const { title, fettle, without = '' } = SETUPS[name];
     const [p90, usual] = [one.first_token_p90_s, row.setups[without]?.first_token_p90_s];
     return [
-      i === 0 ? row.case : '', title, `${one.bad} of ${one.requests}`, `${round(100 * one.diverted_share, 2)}%`,
+      i === 0 ? row.case : '', title, `${one.bad} of ${one.requests}`, one.watched ? `${round(100 * one.diverted_share, 2)}%` : '',
       ...(fettle ? [one.bad_verdicts, one.alerts] : ['', '']),
       one.streams > 0 ? `${time(one.first_token_p50_s)} / ${time(p90)}` : '', p90 && usual ? round(p90 / usual, 2) : '',
     ];

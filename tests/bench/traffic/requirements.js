@@ -10,6 +10,9 @@ const FIRST_TOKEN = { factor: 1.1, seconds: 0.2 };
 const HANG = { streams: 20, seconds: 3 };
 const HANGS = ['hang', 'keepalive'];
 const HALVED = [...HANGS, 'slow'].map((fault) => `chat/${fault}`);
+/** The faults of which the gateway saves every request, with the limit of the median pause under chat traffic.
+ * @type {Record<string, number>} */
+const SAVED_WITHIN_S = { kill: 3, dead: 3, hang: 6, keepalive: 6 };
 
 /**
  * @typedef {import('./count.js').Pooled} Pooled
@@ -61,6 +64,25 @@ function judgeAgainstExpert(rows, { missed, unchecked }) {
   compare('the sum of the other faults', both.filter((row) => !HALVED.includes(row.case)), false);
 }
 
+/** @type {(rows: Row[], findings: Findings) => void} */
+function judgeGateway(rows, { missed, unchecked }) {
+  const { title } = SETUPS.gateway;
+  const others = rows.filter(({ fault }) => fault && !SAVED_WITHIN_S[fault]);
+  for (const row of rows.filter((one) => !others.includes(one))) {
+    const { bad, streams_hit: hit, pause_p50_s: pause } = row.setups.gateway;
+    if (bad > 0) missed.push(`${row.case}, ${title}: bad requests: ${bad}; none is allowed`);
+    if (!row.fault || !row.case.startsWith('chat/')) continue;
+    const limit = SAVED_WITHIN_S[row.fault];
+    if (hit === 0) unchecked.push(`${row.case}, ${title}: the fault hit no stream`);
+    else if ((pause ?? Infinity) >= limit) {
+      missed.push(`${row.case}, ${title}: the median stream ${pause === null ? 'was lost' : `paused for ${pause} s`}; it must pause for less than ${limit} s`);
+    }
+  }
+  if (others.some(({ setups }) => !setups.fettle)) return void unchecked.push(`${title}: the other faults need the set-up fettle`);
+  const [own, behind] = ['gateway', 'fettle'].map((name) => sum(others, (row) => row.setups[name].bad));
+  if (own > behind) missed.push(`the sum of the other faults, ${title}: bad requests: ${own}; the limit is the ${behind} of ${SETUPS.fettle.title}`);
+}
+
 /** @param {Row[]} rows @returns {Findings} */
 function judge(rows) {
   /** @type {Findings} */
@@ -70,6 +92,7 @@ function judge(rows) {
     judgeHangs(rows.filter((row) => HANGS.includes(row.fault ?? '')), name, findings);
   }
   judgeAgainstExpert(rows.filter((row) => row.fault), findings);
+  judgeGateway(rows.filter((row) => row.setups.gateway), findings);
   return findings;
 }
 

@@ -1,10 +1,11 @@
 // An emulated vLLM 0.10: its HTTP API and its faults, around the scheduler of batcher.js.
 'use strict';
 
+const { randomUUID } = require('node:crypto');
 const { once } = require('node:events');
 const http = require('node:http');
 const { Batcher } = require('./batcher.js');
-const { CONTEXT_TOKENS, MODEL, UNFIT, tokensIn, writerOf } = require('./model.js');
+const { CONTEXT_TOKENS, MODEL, UNFIT, readPrompt, tokensIn, tokensWritten, writerOf } = require('./model.js');
 
 const TOKENS_DEFAULT = 16;
 const SLOW_FACTOR = 15;
@@ -17,8 +18,9 @@ const DONE = 'data: [DONE]\n\n';
 
 /**
  * @typedef {'kill' | 'dead' | 'hang' | 'keepalive' | 'slow' | 'garbage' | 'errors'} Fault
- * @typedef {import('./batcher.js').Job & {response: http.ServerResponse, id: string, chat: boolean,
- *   stream: boolean, logprobs: boolean, write: () => string, tokens: string[]}} Job
+ * @typedef {import('./batcher.js').Job & {response: http.ServerResponse, id: string, user: string, chat: boolean,
+ *   stream: boolean, logprobs: boolean, finish: string, write: () => string, tokens: string[]}} Job
+ *   `user`: the number of a user's request; empty for a probe
  */
 
 /** @type {(code: number, message: string) => object} */
@@ -35,12 +37,12 @@ function reply(response, status, body) {
 }
 
 /** @type {(job: Job, choice: object, last: boolean) => object} */
-const completionOf = ({ id, chat, stream }, choice, last) => ({
-  id: `${chat ? 'chat' : ''}cmpl-${id.padStart(32, '0')}`,
+const completionOf = ({ id, chat, stream, finish }, choice, last) => ({
+  id: `${chat ? 'chat' : ''}cmpl-${id}`,
   object: chat ? `chat.completion${stream ? '.chunk' : ''}` : 'text_completion',
   created: 1766300000,
   model: MODEL,
-  choices: [{ index: 0, logprobs: null, ...choice, finish_reason: last ? 'length' : null }],
+  choices: [{ index: 0, logprobs: null, ...choice, finish_reason: last ? finish : null }],
 });
 
 /** @param {Job} job */
@@ -54,10 +56,23 @@ function wholeResponse(job) {
   };
 }
 
+/**
+ * The prompt, and the beginning of the response that the request supplies. As in vLLM, a last message of the
+ * assistant is such a beginning only with `continue_final_message`. Otherwise a new response follows it.
+ * @type {(asked: any, chat: boolean) => {text: string, prefix: string}}
+ */
+function contextOf(asked, chat) {
+  if (!chat) return { text: String(asked.prompt), prefix: '' };
+  const texts = asked.messages.map((/** @type {{content: string}} */ one) => String(one.content));
+  if (!asked.continue_final_message) return { text: texts.join('\n'), prefix: '' };
+  if (asked.add_generation_prompt !== false) throw new Error('continue_final_message needs add_generation_prompt: false');
+  return { text: texts.slice(0, -1).join('\n'), prefix: texts.at(-1) };
+}
+
 class Server {
   /** @type {Fault | null} */
   fault = null;
-  /** @type {Set<string>} the X-Request-Id of each request that arrived */
+  /** @type {Set<string>} the number of each user's request that arrived */
   received = new Set();
   /** @type {NodeJS.Timeout | undefined} */
   #stepTimer;
@@ -135,27 +150,32 @@ class Server {
   }
 
   /** @param {http.IncomingMessage} request @param {string} body @param {http.ServerResponse} response */
-  #post({ url, headers }, body, response) {
+  #post({ url }, body, response) {
     const chat = url === '/v1/chat/completions';
     if (!chat && url !== '/v1/completions') return reply(response, 404, { detail: 'Not Found' });
-    const id = String(headers['x-request-id'] ?? '');
-    this.received.add(id);
-    let asked, text;
+    let asked, text, prefix;
     try {
       asked = JSON.parse(body);
-      text = String(chat ? asked.messages.at(-1).content : asked.prompt);
-    } catch {
-      return reply(response, 400, errorOf(400, 'the body is not a request for a completion'));
+      ({ text, prefix } = contextOf(asked, chat));
+    } catch (error) {
+      return reply(response, 400, errorOf(400, `the body is not a request for a completion: ${error}`));
     }
-    const [prompt, output] = [tokensIn(text), asked.max_tokens ?? TOKENS_DEFAULT];
+    const { id: user, output: whole } = readPrompt(text);
+    this.received.add(user);
+    // There is no prefix cache, so a request that moves here is read in full, with its text so far.
+    const written = tokensWritten(prefix);
+    const [prompt, left] = [tokensIn(text) + written, whole - written];
+    const output = Math.min(Math.max(1, left), asked.max_tokens ?? (user ? Infinity : TOKENS_DEFAULT));
     if (!Number.isInteger(output) || output < 1 || prompt + output > CONTEXT_TOKENS) {
       return reply(response, 400, errorOf(400, `This model's maximum context length is ${CONTEXT_TOKENS} tokens.`));
     }
     if (this.fault === 'dead') return reply(response, 500, errorOf(500, ENGINE_DEAD));
     if (this.fault === 'errors' || text.startsWith(UNFIT)) return reply(response, 500, errorOf(500, 'internal error'));
     const [stream, logprobs] = [Boolean(asked.stream), Boolean(asked.logprobs)];
+    const [id, finish] = [randomUUID().replaceAll('-', ''), output < left ? 'length' : 'stop'];
+    const write = left > 0 ? writerOf(text, prefix) : () => '';
     /** @type {Job} */
-    const job = { prompt, output, read: 0, made: 0, response, id, chat, stream, logprobs, write: writerOf(text), tokens: [] };
+    const job = { prompt, output, read: 0, made: 0, response, id, user, chat, stream, logprobs, finish, write, tokens: [] };
     if (stream) response.writeHead(200, { 'content-type': 'text/event-stream; charset=utf-8' }).flushHeaders();
     response.on('close', () => this.batcher.remove(job));
     this.batcher.waiting.add(job);

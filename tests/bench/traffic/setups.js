@@ -5,26 +5,38 @@
 const fs = require('node:fs');
 const path = require('node:path');
 const { examples, withAllow } = require('../../balancers/examples.js');
+const { untilAnswers } = require('../../support/js/http.js');
 const { nginxConfig, startNginx } = require('../../support/js/nginx.js');
 const { NginxWatch } = require('../../support/js/nginx_watch.js');
+const { READY_MS } = require('../../support/js/scene.js');
 const beside = require('../beside/configs.js');
+const { startGateway } = require('../lib/gateway.js');
+const { startRouter } = require('../lib/router.js');
+const { GatewayWatch } = require('./gateway_watch.js');
 const { HaproxyWatch } = require('./haproxy_watch.js');
+const { startLitellm } = require('./litellm.js');
 
 const CONNECTIONS_MAX = 2000;
 const NGINX_POLL_MS = 200;
 
 /**
  * @typedef {import('../../support/js/scene.js').Scene} Scene
- * @typedef {{port: number, hook: number, servers: {name: string, port: number}[]}} Places
+ * @typedef {{port: number, hook: number, servers: {name: string, port: number}[], traffic: string}} Places
  * @typedef {{changes: import('./haproxy_watch.js').Change[], close: () => void}} Watch
- * @typedef {{spec: string, allow: string, watch: () => Watch}} Front `spec` and `allow` are for Fettle
+ *
+ * @typedef {object} Front
+ * @property {import('../lib/member.js').Files} [files] for Fettle
+ * @property {() => Watch} [watch] none if the load balancer does not show which servers get requests
+ * @property {() => Promise<void>} [ready] waits for what comes only after Fettle's start
  *
  * @typedef {object} Setup
  * @property {string} title
  * @property {(scene: Scene, places: Places, setup: Setup) => Promise<Front>} start
  * @property {('faults' | 'healthy')[]} plays by default
  * @property {boolean} [fettle] it runs fettled; the others are the peers
- * @property {string} [without] the same set-up without Fettle
+ * @property {string} [without] the set-up without Fettle to which a healthy fleet is compared
+ * @property {string} [needs] a program of `./dev balancers --peers`
+ * @property {number} [cost] its CPU, as a multiple of a fleet's behind HAProxy
  * @property {string} [backend] HAProxy's, in the place of the recommended one
  */
 
@@ -54,32 +66,36 @@ function haproxyConfig(folder, { port, servers }, { fettle, backend }) {
   return backend ? replaced(text, /^backend [^]*?(?=^ *server )/m, backend) : text;
 }
 
+/** @type {(scene: Scene, port: number, setup: Setup) => Promise<void>} */
+const responds = (scene, port, { title }) => untilAnswers(scene.bus, `${title} responds`, READY_MS, { port, path: '/health' });
+
 /** @type {Setup['start']} */
 async function haproxy(scene, places, setup) {
   const [socket, requests] = ['haproxy.sock', 'fettle.sock'].map((name) => path.join(scene.folder, name));
   const file = scene.write('haproxy.cfg', haproxyConfig(scene.folder, places, setup));
   scene.processes.start('haproxy', 'haproxy', ['-db', '-f', file]);
+  await responds(scene, places.port, setup);
   return {
-    spec: beside.serviceFile({ ...places, socket, requests }),
-    allow: `{haproxy: [${socket}]}`,
+    files: { spec: beside.serviceFile({ ...places, socket, requests }), allow: `{haproxy: [${socket}]}` },
     watch: () => new HaproxyWatch(socket, (error) => scene.bus.fail(error)),
   };
 }
 
 /** @type {Setup['start']} */
-async function nginx(scene, { port, hook, servers }, { fettle }) {
+async function nginx(scene, { port, hook, servers }, setup) {
   const config = nginxConfig(scene.folder, port, servers);
   const example = examples('nginx', scene.folder, servers.map((one) => ({ address: `127.0.0.1:${one.port}` })), {
     'listen 8080': `listen 127.0.0.1:${port}`,
     '/run/nginx.pid': config.pidFile,
     '/run/fettle/': `${scene.folder}/etc/nginx/fettle/`,
   });
-  const site = fettle ? example('site.conf') : replaced(example('site.conf'), /^.*_log syslog:.*\n/gm, '');
+  const site = setup.fettle ? example('site.conf') : replaced(example('site.conf'), /^.*_log syslog:.*\n/gm, '');
   config.upstreamFile = scene.write('etc/nginx/fettle/chat.conf', example('upstream.conf'));
   config.text = replaced(config.text, / {2}log_format.*/s, `  include ${scene.write('etc/nginx/conf.d/chat.conf', site)};\n}\n`);
   config.text = replaced(config.text, /(worker_connections) \d+/, `$1 ${2 * CONNECTIONS_MAX}`);
   for (const folder of [config.prefix, 'var/log/nginx']) fs.mkdirSync(path.resolve(scene.folder, folder), { recursive: true });
   const master = await startNginx(scene.processes, config);
+  await responds(scene, port, setup);
   const watch = () => {
     const seen = new NginxWatch(scene.bus, config.upstreamFile, servers);
     /** @type {Watch['changes']} */
@@ -92,17 +108,29 @@ async function nginx(scene, { port, hook, servers }, { fettle }) {
     return { changes, close: () => seen.close() };
   };
   const receiver = `receivers: [{name: oncall, kind: webhook, url: "http://127.0.0.1:${hook}/hook"}]\nroute: {receiver: oncall}\n`;
-  return { ...withAllow(example('chat.yaml') + receiver), watch };
+  return { files: withAllow(example('chat.yaml') + receiver), watch };
 }
+
+/** @type {Setup['start']} */
+async function gateway(scene, places) {
+  const { files, socket, proven } = await startGateway(scene, places);
+  return { files, ready: proven, watch: () => new GatewayWatch(socket, (error) => scene.bus.fail(error)) };
+}
+
+/** @type {(start: (scene: Scene, places: Places) => Promise<unknown>) => Setup['start']} */
+const unwatched = (start) => (scene, places) => start(scene, places).then(() => ({}));
 
 /** @type {Record<string, Setup>} */
 const SETUPS = {
+  gateway: { title: 'Fettle with the gateway', start: gateway, plays: ['faults', 'healthy'], fettle: true, without: 'haproxy' },
   fettle: { title: 'Fettle with HAProxy', start: haproxy, plays: ['faults', 'healthy'], fettle: true, without: 'haproxy' },
   haproxy: { title: 'HAProxy alone', start: haproxy, plays: ['healthy'] },
   expert: { title: 'expert HAProxy', start: haproxy, plays: ['faults', 'healthy'], backend: expertBackend('5s') },
   expert_1s: { title: 'expert, 1 s checks', start: haproxy, plays: ['faults'], backend: expertBackend('1s') },
   fettle_nginx: { title: 'Fettle with nginx', start: nginx, plays: ['faults', 'healthy'], fettle: true, without: 'nginx' },
   nginx: { title: 'nginx alone', start: nginx, plays: ['healthy'] },
+  smg: { title: 'smg', start: unwatched(startRouter), plays: ['faults', 'healthy'], needs: 'smg' },
+  litellm: { title: 'LiteLLM', start: unwatched(startLitellm), plays: ['faults'], needs: 'litellm-peer', cost: 10 },
 };
 
 module.exports = { SETUPS };

@@ -7,6 +7,7 @@ const os = require('node:os');
 const path = require('node:path');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { round } = require('../lib/figures.js');
+const { SETUPS } = require('./setups.js');
 
 const STAGGER_MS = 2000; // starting a job costs more than running it
 const SAMPLE_MS = 5000;
@@ -45,7 +46,7 @@ const playInWorker = (job, onQuiet) =>
   });
 
 /** @param {Job} job */
-const coresOf = (job) => job.case.cores * job.setups.length;
+const coresOf = (job) => job.setups.reduce((sum, name) => sum + job.case.cores * (SETUPS[name].cost ?? 1), 0);
 
 /**
  * The costliest jobs start first. A job gives its cores back with its last request; what follows is mostly waiting.

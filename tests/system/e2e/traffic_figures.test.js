@@ -7,7 +7,8 @@ const { figuresOf, pool } = require('../../bench/traffic/count.js');
 const { sumsOf, tablesOf } = require('../../bench/traffic/report.js');
 const { judge } = require('../../bench/traffic/requirements.js');
 
-const FAULT = { at: 40, node: 'b', streams: 20 };
+const idsTo = (count) => [...Array(count).keys()];
+const FAULT = { at: 40, node: 'b', streams: idsTo(20) };
 const outcome = (began, ended, failure = '', request = {}) =>
   ({ began, ended, failure, firstToken: 1, request: { stream: true, ...request } });
 const many = (count, one) => Array(count).fill(one);
@@ -87,12 +88,52 @@ test("hangs and slowness under chat may cost half of the expert's later requests
 });
 
 test('each hang with 20 streams is diverted within 3 s', () => {
-  const hang = (streams, at) => ({ fault: { ...FAULT, streams }, changes: at ? out('b', at) : [] });
+  const hang = (streams, at) => ({ fault: { ...FAULT, streams: idsTo(streams) }, changes: at ? out('b', at) : [] });
   const found = (...runs) => judge([rowOf('chat/keepalive', 'keepalive', { fettle_nginx: runs })]);
   assert.deepStrictEqual(found(hang(20, 43), hang(19, 90)).missed, []);
   assert.match(found(hang(20, 41), hang(20, 41), hang(20, 43.1)).missed.join(), /diverted after 3.1 s/);
   assert.match(found(hang(25)).missed.join(), /25 streams was never diverted/);
   assert.match(found(hang(19, 41)).unchecked.join(), /no hang had 20 streams/);
+});
+
+/** A run in which the fault hit streams with these pauses, or lost them. Fifty others had no pause. */
+const pausing = (...pauses) => ({
+  fault: FAULT, changes: out('b', 41),
+  outcomes: [
+    ...pauses.map((pause, id) => ({ ...outcome(30, 60, pause === 'lost' ? 'cut' : '', { id }), pause: pause === 'lost' ? 0 : pause })),
+    ...many(50, { ...outcome(30, 60, '', { id: 99 }), pause: 0 }),
+  ],
+});
+
+test('with the gateway, four faults lose no request, and pause the median chat stream for less than 3 or 6 s', () => {
+  for (const [fault, limit] of Object.entries({ kill: 3, dead: 3, hang: 6, keepalive: 6 })) {
+    const found = (traffic, ...pauses) => judge([rowOf(`${traffic}/${fault}`, fault, { gateway: pausing(...pauses) })]);
+    assert.deepStrictEqual(found('chat', 1, limit - 0.01, 20).missed, []);
+    assert.deepStrictEqual(found('long', 20).missed, []);
+    assert.match(found('chat', 1, limit, 20).missed.join(), new RegExp(`paused for ${limit} s; it must pause for less than ${limit} s`));
+    assert.match(found('code', 1, 1, 'lost').missed.join(), /bad requests: 1; none is allowed/);
+    assert.match(found('chat', 1, 'lost', 'lost').missed.join(), /the median stream was lost/);
+    assert.match(found('chat').unchecked.join(), /the fault hit no stream/);
+  }
+});
+
+test('with the gateway, the other faults cost no more than behind HAProxy, and a healthy fleet loses nothing', () => {
+  const rest = (slow) => judge([
+    rowOf('chat/slow', 'slow', { gateway: losing(slow), fettle: losing(2) }),
+    rowOf('code/errors', 'errors', { gateway: losing(0), fettle: losing(3) }),
+    rowOf('chat/kill', 'kill', { gateway: pausing(1), fettle: losing(50) }),
+  ]).missed;
+  assert.deepStrictEqual(rest(5), []);
+  assert.match(rest(6).join(), /the sum of the other faults.*: 66; the limit is the 65 of Fettle with HAProxy/);
+  assert.match(judge([rowOf('chat/slow', 'slow', { gateway: losing(9) })]).unchecked.join(), /other faults need the set-up fettle/);
+  const lost = { outcomes: [outcome(0, 1, 'late')] };
+  assert.match(judge([rowOf('chat/equal', null, { gateway: lost, haproxy: lost })]).missed.join(), /bad requests: 1; none is allowed/);
+});
+
+test('the tables show pauses, and no time until a server is out where the peer does not show it', () => {
+  const tables = tablesOf([rowOf('chat/kill', 'kill', { gateway: pausing(1, 2, 4), smg: { ...pausing(1, 1, 'lost'), changes: null } })]);
+  assert.match(tables, /\| chat\/kill \| 0 \(0 \+ 0\), 1 s +\| 1 \(1 \+ 0\) +\|/);
+  assert.match(tables, /\| chat\/kill \| 2 s \/ 4 s +\| 1 s \/ lost +\|/);
 });
 
 test('what lacks its set-up for comparison is reported as not checked', () => {

@@ -7,7 +7,8 @@ const fs = require('node:fs');
 const path = require('node:path');
 const test = require('node:test');
 const { Batcher } = require('../../bench/traffic/batcher.js');
-const { send } = require('../../bench/traffic/clients.js');
+const { Reading, send } = require('../../bench/traffic/clients.js');
+const { promptOf, textOf, writerOf } = require('../../bench/traffic/model.js');
 const { Server } = require('../../bench/traffic/server.js');
 const { eventually } = require('../../support/js/eventually.js');
 const { request } = require('../../support/js/http.js');
@@ -57,11 +58,51 @@ test("a stream's header comes at once, and its role with the first token", async
   const { server, port } = await serve(t);
   const body = JSON.stringify({ messages: [{ content: 'hello' }], max_tokens: 1, stream: true });
   const post = () => fetch(`http://127.0.0.1:${port}/v1/chat/completions`, { method: 'POST', body });
-  assert.match(await (await post()).text(), /^data: .*"role":"assistant","content":"".*\n\ndata: .*"content":" \w+".*\n\ndata: \[DONE\]\n\n$/);
+  assert.match(await (await post()).text(), /^data: .*"role":"assistant","content":"".*\n\ndata: .*"content":"[^"]+".*\n\ndata: \[DONE\]\n\n$/);
   server.fail('keepalive');
   const { value } = await (await post()).body.getReader().read();
   assert.match(Buffer.from(value).toString(), /^(:\n\n)+$/);
   assert.match((await request({ port, path: '/metrics' })).body, /num_requests_running\S+ 0\n.*num_requests_waiting\S+ 0\n/);
+});
+
+test('a response continues from each token as in vLLM, and the text so far is read as a prompt', async (t) => {
+  const { server, port } = await serve(t);
+  const prompt = promptOf({ id: 1, prompt: 20, output: 60 });
+  const [tokens, whole] = [Array.from({ length: 60 }, writerOf(prompt)), textOf(prompt, 60)];
+  for (const kind of [/^ $/, /^\n$/, /^\d$/]) assert.ok(tokens.some((one) => kind.test(one)), `no token matches ${kind}`);
+  for (let cut = 1; cut < 60; cut += 1) {
+    const prefix = tokens.slice(0, cut).join('');
+    assert.deepStrictEqual([writerOf(prompt, prefix)(), writerOf(prompt + prefix)()], [tokens[cut], tokens[cut]]);
+  }
+  const prefix = tokens.slice(0, 50).join('');
+  const messages = [{ role: 'user', content: prompt }, { role: 'assistant', content: prefix }];
+  const post = (more) => request({ port, method: 'POST', path: '/v1/chat/completions', body: JSON.stringify({ messages, ...more }), timeoutMs: 20000 });
+  const continuing = { continue_final_message: true, add_generation_prompt: false };
+  const { choices: [rest], usage } = JSON.parse((await post(continuing)).body);
+  assert.deepStrictEqual([prefix + rest.message.content, rest.finish_reason, usage.prompt_tokens], [whole, 'stop', 70]);
+  const [anew] = JSON.parse((await post({ max_tokens: 10 })).body).choices;
+  assert.notStrictEqual(prefix + anew.message.content, whole);
+  assert.strictEqual((await post({ continue_final_message: true })).status, 400);
+  assert.ok(server.received.has('1'));
+});
+
+test('a stream is whole only with its exact text, one id and one end', () => {
+  const event = (content, finish = null, id = 'a') => `data: ${JSON.stringify({ id, choices: [{ delta: { content }, finish_reason: finish }] })}\n\n`;
+  const [first, last, done] = [event('x'), event('y', 'stop'), 'data: [DONE]\n\n'];
+  const failureOf = (...events) => {
+    const reading = new Reading();
+    reading.takeEvents(events.join(''));
+    return reading.failure('xy', true);
+  };
+  assert.strictEqual(failureOf(first, ': wait\n\n', last, 'data: {"id":"a","choices":[],"usage":{}}\n\n', done), '');
+  assert.strictEqual(failureOf(first, first, last, done), 'wrong text');
+  assert.strictEqual(failureOf(last, done), 'wrong text');
+  assert.strictEqual(failureOf(first, event('y', 'stop', 'b'), done), 'two ids');
+  assert.strictEqual(failureOf(first, last), 'cut');
+  assert.strictEqual(failureOf(first, event('y'), done), 'cut');
+  assert.strictEqual(failureOf(first, last, done, done), 'two ends');
+  assert.strictEqual(failureOf(event('x', 'stop'), last, done), 'two ends');
+  assert.strictEqual(failureOf(first, done, last), 'two ends');
 });
 
 // What a running stream, a running whole response and a later stream get, and the status of /health.
@@ -89,15 +130,18 @@ test('each fault costs the requests that it should', { concurrency: true }, asyn
   })));
 });
 
-test('the command replays a trace behind the files of etc/, and counts the streams that a kill cuts', () => Scene.play(async (scene) => {
+test('the command replays a trace behind the files of etc/, and counts the streams that a kill cuts or the gateway saves', () => Scene.play(async (scene) => {
   const trace = scene.write('trace.csv', 'seconds,prompt_tokens,output_tokens\n0,100,40\n0.1,100,40\n');
   const keep = path.join(scene.folder, 'kept');
-  const args = ['--trace', trace, '--only', 'kill', '--scale', '0.05', '--keep', keep, '--output', 'json'];
+  const setups = ['gateway', 'fettle', 'expert', 'expert_1s', 'fettle_nginx'];
+  const args = ['--trace', trace, '--only', 'kill', '--setups', setups.join(), '--scale', '0.05', '--keep', keep, '--output', 'json'];
   const { stdout, stderr, status } = spawnSync(process.execPath, [path.join(ROOT, 'tests/bench/traffic.js'), ...args], { encoding: 'utf8' });
   const { faults, ok } = JSON.parse(stdout.trimEnd().split('\n').at(-1));
   assert.strictEqual(status, ok ? 0 : 1);
-  assert.deepStrictEqual(Object.keys(faults[0]?.setups ?? {}), ['fettle', 'expert', 'expert_1s', 'fettle_nginx'], stderr);
-  for (const one of Object.values(faults[0].setups)) {
+  assert.deepStrictEqual(Object.keys(faults[0]?.setups ?? {}), setups, stderr);
+  const { gateway, ...cutting } = faults[0].setups;
+  assert.ok(gateway.streams_hit > 0 && gateway.bad === 0, JSON.stringify(gateway));
+  for (const one of Object.values(cutting)) {
     assert.strictEqual(one.requests, faults[0].setups.expert.requests);
     assert.ok(one.bad_running > 0 && one.bad < one.requests / 2, JSON.stringify(one));
   }

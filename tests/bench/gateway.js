@@ -1,0 +1,100 @@
+// The benchmark `gateway`: what does relaying a stream cost at the gateway, at HAProxy and at the router smg,
+// each on one core? tests/bench/README.md has the method.
+'use strict';
+
+const { execFileSync } = require('node:child_process');
+const fs = require('node:fs');
+const { missingPeer } = require('../balancers/programs.js');
+const { figuresOf, judge, medianOf, tableOf } = require('./gateway/figures.js');
+const { PROXIES } = require('./gateway/proxies.js');
+const { runOnce } = require('./gateway/run.js');
+const { readOptions } = require('./lib/options.js');
+
+/** Events a second in each stream, by the number of streams. No core relays 10,000 streams at a GPU's pace.
+ * @type {Record<string, number>} */
+const RATES = { 400: 25, 1000: 1, 2000: 1, 5000: 1, 10000: 1 };
+const REQUESTS = 1000;
+const DIRECT_SECONDS = 2;
+const SPARE_FILES = 200;
+const USAGE = `usage: ./dev bench gateway [--only STREAMS,…] [--setups SETUP,…] [--seconds S] [--runs N] [--output text|json]
+  --only STREAMS,…  ${Object.keys(RATES).join(', ')} (all)
+  --setups SETUP,…  ${Object.keys(PROXIES).join(', ')} (those that are installed)
+  --seconds S       measured time of each run (6)
+  --runs N          runs of each size and set-up; each figure is their median (1)
+  --output json     the last line of stdout is one JSON object with all figures`;
+
+/** @typedef {ReturnType<typeof take> & {cases: string[], runs: number, json: boolean}} Options */
+
+/**
+ * @param {Record<string, string | undefined>} values
+ * @param {(name: string, low: number, high: number) => number} whole
+ */
+function take(values, whole) {
+  const setups = values.setups?.split(',') ?? Object.keys(PROXIES).filter((name) => !missingPeer(PROXIES[name].needs));
+  for (const name of setups) {
+    const problem = Object.hasOwn(PROXIES, name) ? missingPeer(PROXIES[name].needs) : `'${name}' is not a set-up`;
+    if (problem) throw new Error(`--setups: ${problem}`);
+  }
+  return { setups, seconds: whole('seconds', 1, 600) };
+}
+
+/** Moves this process to one core, and returns a command that executes a program on another. */
+function pin() {
+  const allowed = /^Cpus_allowed_list:\s*(\S+)/m.exec(fs.readFileSync('/proc/self/status', 'utf8'))?.[1] ?? '';
+  const [first, last] = [allowed.split(/\D/)[0], allowed.split(/\D/).at(-1) ?? ''];
+  if (first === last) throw new Error('this benchmark needs two cores');
+  execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', first, String(process.pid)]);
+  return ['taskset', '--cpu-list', last];
+}
+
+/** A stream takes two descriptors of the proxy, and two of the load. */
+function streamsMax() {
+  const files = Number(/^Max open files\s+(\d+)/m.exec(fs.readFileSync('/proc/self/limits', 'utf8'))?.[1]);
+  return Math.floor((files - SPARE_FILES) / 2);
+}
+
+/** The set-ups take turns, so that a change in the machine's speed meets all.
+ * @param {import('./gateway/run.js').Plan} plan @param {Options} options @param {string[]} pinned */
+async function measure(plan, { setups, runs }, pinned) {
+  const { streams, rate } = plan;
+  const direct = await runOnce(null, { ...plan, seconds: DIRECT_SECONDS }, pinned);
+  /** @type {Record<string, import('./gateway/figures.js').Figures[]>} */
+  const all = {};
+  const failures = [];
+  for (const name of Array(runs).fill(setups).flat()) {
+    const label = `${streams} streams, ${PROXIES[name].title}`;
+    try {
+      const figures = figuresOf(plan, await runOnce(name, plan, pinned), direct);
+      (all[name] ??= []).push(figures);
+      console.error(`${label}: ${figures.cpu_us} µs for each event`);
+    } catch (error) {
+      failures.push(`${label}: ${error instanceof Error ? error.message : error}`);
+    }
+  }
+  const proxies = Object.fromEntries(Object.entries(all).map(([name, figures]) => [name, medianOf(figures)]));
+  return { streams, rate, proxies, runs: all, direct: direct.seen, failures };
+}
+
+async function main() {
+  const own = { setups: { type: 'string' }, seconds: { type: 'string', default: '6' } };
+  const options = /** @type {Options} */ (readOptions({ usage: USAGE, cases: RATES, own, take }));
+  const [pinned, most, rows] = [pin(), streamsMax(), []];
+  const sizes = Object.keys(RATES).filter((size) => options.cases.includes(size)).map(Number);
+  for (const size of sizes) {
+    rows.push(await measure({ streams: Math.min(size, most), rate: RATES[size], seconds: options.seconds, requests: REQUESTS }, options, pinned));
+  }
+  const { missed, unchecked } = judge(rows);
+  if (sizes.some((size) => size > most)) unchecked.push(`more than ${most} streams need a higher limit of open files (ulimit -n)`);
+  const broken = [...rows.flatMap((row) => row.failures), ...missed];
+  console.log(`Latencies are those added to a direct connection's.\n\n${tableOf(rows)}`);
+  for (const text of broken) console.log(`broken  ${text}`);
+  for (const text of unchecked) console.log(`not checked  ${text}`);
+  const ok = broken.length === 0;
+  if (options.json) console.log(JSON.stringify({ bench: 'gateway', settings: { runs: options.runs, seconds: options.seconds }, rows, ok, broken, unchecked }));
+  if (!ok) process.exitCode = 1;
+}
+
+main().catch((error) => {
+  console.error(error.stack);
+  process.exit(1);
+});

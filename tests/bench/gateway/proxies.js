@@ -1,0 +1,54 @@
+// What stands between the load's clients and its servers. Each runs on one core.
+'use strict';
+
+const path = require('node:path');
+const { untilAnswers } = require('../../support/js/http.js');
+const { READY_MS, freePort } = require('../../support/js/scene.js');
+const { startGateway } = require('../lib/gateway.js');
+const { startMember } = require('../lib/member.js');
+const { startRouter } = require('../lib/router.js');
+
+/**
+ * @typedef {import('../../support/js/scene.js').Scene} Scene
+ * @typedef {{port: number, servers: {name: string, port: number}[], streams: number}} Places
+ * @typedef {(scene: Scene, places: Places, pinned: string[]) => Promise<{pid: number, fettled?: number}>} Start
+ *   `pinned`: a command that executes a program on the proxy's core
+ */
+
+/** @type {Start} */
+async function gateway(scene, places, pinned) {
+  const { pid, files, proven } = await startGateway(scene, { ...places, hook: await freePort() }, pinned);
+  const member = await startMember(scene, files, path.join(scene.folder, 'cli.sock'));
+  await proven();
+  return { pid, fettled: member.pid };
+}
+
+/** @type {Start} */
+async function haproxy(scene, { port, servers, streams }, [command, ...pinned]) {
+  const file = scene.write('haproxy.cfg', `global
+    nbthread 1
+    maxconn ${streams + 10}
+defaults
+    mode http
+    option http-no-delay
+    http-reuse always
+    timeout connect 5s
+    timeout client 10m
+    timeout server 10m
+listen chat
+    bind 127.0.0.1:${port}
+    balance leastconn
+${servers.map((one) => `    server ${one.name} 127.0.0.1:${one.port}\n`).join('')}`);
+  const { pid } = scene.processes.start('haproxy', command, [...pinned, 'haproxy', '-db', '-f', file]);
+  await untilAnswers(scene.bus, 'HAProxy responds', READY_MS, { port, path: '/health' });
+  return { pid };
+}
+
+/** @type {Record<string, {title: string, start: Start, needs?: string}>} */
+const PROXIES = {
+  gateway: { title: 'gateway', start: gateway },
+  haproxy: { title: 'HAProxy', start: haproxy },
+  smg: { title: 'smg', start: startRouter, needs: 'smg' },
+};
+
+module.exports = { PROXIES };
