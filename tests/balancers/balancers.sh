@@ -13,7 +13,7 @@ declare -A version=([traefik]=3.7.1 [litellm]=1.82.6 [caddy]=2.11.2)
 declare -A also=([litellm]="python=3.12 apscheduler backoff boto3 cryptography email-validator
   fastapi=0.136 orjson pyjwt pynacl python-multipart pyyaml rich uvicorn uvloop websockets")
 # The benchmarks' peers, from their makers on PyPI. conda-forge's LiteLLM cannot continue a stream.
-declare -A on_pypi=([smg]=smg==1.13.0 [litellm-peer]="litellm[proxy]==1.114.1")
+declare -A on_pypi=([smg]=smg==1.13.0 [litellm-peer]=litellm==1.114.1)
 
 usage() {
   cat >&2 <<'TEXT'
@@ -66,14 +66,26 @@ from_conda_forge() {
   ln -sfn "../$name/bin/$name" "$folder/bin/$name"
 }
 
-# Only wheels, so that installing runs no code of a package.
+# pip_install NAME ARGUMENTS: only wheels, so that installing runs no code of a package.
+pip_install() {
+  timeout "$install_seconds" "$folder/$1/bin/pip" install --only-binary :all: --no-compile "${@:2}"
+}
+
+# What `litellm[proxy]` adds, without the enterprise package and the migrations of a database.
+add_litellm_proxy() {
+  sed -nE "s/^Requires-Dist: (.*)extra == 'proxy'$/\1python_version >= '3'/p" \
+    "$folder"/litellm-peer/lib/python*/site-packages/litellm-[0-9]*.dist-info/METADATA |
+    grep -vE '^litellm-(enterprise|proxy-extras)' >"$folder/litellm-peer/proxy.txt" &&
+    pip_install litellm-peer --requirement "$folder/litellm-peer/proxy.txt"
+}
+
 from_pypi() {
   local name=$1 wanted=${on_pypi[$1]}
   if [ "$(cat "$folder/$name/wanted" 2>/dev/null)" != "$wanted" ]; then
     say "installing $wanted from PyPI"
     rm -rf "${folder:?}/$name"
-    if ! { python3 -m venv "$folder/$name" && timeout "$install_seconds" "$folder/$name/bin/pip" \
-      install --only-binary :all: --no-compile "$wanted"; } >"$folder/$name.log" 2>&1; then
+    if ! { python3 -m venv "$folder/$name" && pip_install "$name" "$wanted" &&
+      { [ "$name" != litellm-peer ] || add_litellm_proxy; }; } >"$folder/$name.log" 2>&1; then
       say "pip could not install $wanted; see $folder/$name.log"
       return 1
     fi

@@ -9,11 +9,11 @@ const { until } = require('./until.js');
 const OPTIONS = {
   backend: 'vllm',
   policy: 'least_load',
+  'load-monitor-interval': 1,
   'max-concurrent-requests': 0,
   'health-check-interval-secs': 1,
   'health-failure-threshold': 2,
   'cb-failure-threshold': 3,
-  'request-timeout-secs': 1800,
   'worker-startup-check-interval': 1,
   'log-level': 'warn',
 };

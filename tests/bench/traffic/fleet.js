@@ -31,7 +31,7 @@ class Fleet {
     this.fault = theCase.fault;
     this.traffic = theCase.traffic;
     this.setup = setup;
-    this.servers = theCase.speeds.map((speed) => new Server(theCase.machine, speed));
+    this.servers = theCase.speeds.map((speed) => new Server(theCase.machine, speed, setup.streamInterval));
   }
 
   async start() {

@@ -5,10 +5,11 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { LITELLM_OFFLINE, programOf } = require('../../balancers/programs.js');
 const { untilAnswers } = require('../../support/js/http.js');
-const { API_KEY } = require('./clients.js');
+const { API_KEY, send } = require('./clients.js');
 const { MODEL } = require('./model.js');
 
 const READY_MS = 180000;
+const WARM_UP_ID = 1e9;
 const HOOK = 'litellm_prefill.py';
 /** In seconds. LiteLLM finds a hang only by these, so each traffic gets the shortest that its healthy requests allow.
  * @type {Record<string, {stream_timeout: number, timeout: number}>} */
@@ -53,6 +54,12 @@ async function startLitellm(scene, places) {
     programOf('litellm-peer'), '--config', config, '--host', '127.0.0.1', '--port', String(places.port),
   ]);
   await untilAnswers(scene.bus, 'LiteLLM responds', READY_MS, { port: places.port, path: '/health/liveliness' });
+  // LiteLLM loads much of its code with the first request of each kind.
+  for (const stream of [true, false]) {
+    const request = { id: WARM_UP_ID, at: 0, client: 0, prompt: 20, output: 5, stream, unfit: false, deadline: READY_MS / 1000 };
+    const { failure } = await send(places.port, request, () => performance.now() / 1000);
+    if (failure) throw new Error(`LiteLLM's first request failed: ${failure}`);
+  }
 }
 
 module.exports = { startLitellm };

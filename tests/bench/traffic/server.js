@@ -79,8 +79,13 @@ class Server {
   /** @type {NodeJS.Timeout | undefined} */
   #faultTimer;
 
-  /** @param {import('./batcher.js').Machine} machine @param {number} [speed] */
-  constructor(machine, speed = 1) {
+  /**
+   * @param {import('./batcher.js').Machine} machine
+   * @param {number} [speed]
+   * @param {number} [streamInterval] tokens in an event, as with vLLM's `--stream-interval`; the first is sent at once
+   */
+  constructor(machine, speed = 1, streamInterval = 1) {
+    this.streamInterval = streamInterval;
     this.batcher = new Batcher(machine);
     this.speed = speed;
     this.http = http.createServer((request, response) => {
@@ -196,14 +201,13 @@ class Server {
 
   /** Sends or keeps the job's newest token. @param {Job} job */
   #send(job) {
-    const token = this.fault === 'garbage' ? '!' : job.write();
+    job.tokens.push(this.fault === 'garbage' ? '!' : job.write());
     const last = job.made === job.output;
-    if (!job.stream) {
-      job.tokens.push(token);
-      return last && reply(job.response, 200, wholeResponse(job));
-    }
+    if (!job.stream) return last && reply(job.response, 200, wholeResponse(job));
+    if (!last && job.made > 1 && job.tokens.length < this.streamInterval) return;
+    const text = job.tokens.splice(0).join('');
     const role = job.chat && job.made === 1 ? eventOf(completionOf(job, { delta: { role: 'assistant', content: '' } }, false)) : '';
-    const events = role + eventOf(completionOf(job, job.chat ? { delta: { content: token } } : { text: token }, last));
+    const events = role + eventOf(completionOf(job, job.chat ? { delta: { content: text } } : { text }, last));
     if (last) job.response.end(events + DONE);
     else job.response.write(events);
   }

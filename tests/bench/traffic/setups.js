@@ -36,6 +36,7 @@ const NGINX_POLL_MS = 200;
  * @property {boolean} [fettle] it runs fettled; the others are the peers
  * @property {string} [without] the set-up without Fettle to which a healthy fleet is compared
  * @property {string} [needs] a program of `./dev balancers --peers`
+ * @property {number} [streamInterval] tokens in each of its servers' events
  * @property {number} [cost] its CPU, as a multiple of a fleet's behind HAProxy
  * @property {string} [backend] HAProxy's, in the place of the recommended one
  */
@@ -130,7 +131,7 @@ const SETUPS = {
   fettle_nginx: { title: 'Fettle with nginx', start: nginx, plays: ['faults', 'healthy'], fettle: true, without: 'nginx' },
   nginx: { title: 'nginx alone', start: nginx, plays: ['healthy'] },
   smg: { title: 'smg', start: unwatched(startRouter), plays: ['faults', 'healthy'], needs: 'smg' },
-  litellm: { title: 'LiteLLM', start: unwatched(startLitellm), plays: ['faults'], needs: 'litellm-peer', cost: 10 },
+  litellm: { title: 'LiteLLM', start: unwatched(startLitellm), plays: ['faults'], needs: 'litellm-peer', streamInterval: 10, cost: 5 },
 };
 
 module.exports = { SETUPS };
