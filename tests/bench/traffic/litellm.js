@@ -32,8 +32,8 @@ const configOf = ({ servers, traffic }) => ({
     enable_mid_stream_fallback_continuation: true,
     fallbacks: [{ [MODEL]: [MODEL] }],
     num_retries: 2,
-    allowed_fails: 2,
-    cooldown_time: 30,
+    allowed_fails: 3,
+    cooldown_time: 10,
   },
   litellm_settings: { callbacks: `${path.parse(HOOK).name}.handler` },
   general_settings: {
