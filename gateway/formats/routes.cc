@@ -1,0 +1,175 @@
+// The paths that pass by default. None of them changes or reveals the state of a server.
+#include <algorithm>
+#include <optional>
+
+#include "gateway/formats/request.h"
+
+namespace fettle::gateway {
+namespace {
+
+struct KnownPath {
+  std::string_view method;
+  /// `*` is one segment, `#` is one that names a stored response, and a final `+` is one or more.
+  std::string_view pattern;
+  Route::Is is = Route::Is::Inference;
+  Api api = Api::Other;
+};
+
+constexpr auto kInferencePath = Route::Is::Inference;
+constexpr auto kOtherPath = Route::Is::Other;
+
+constexpr KnownPath kKnownPaths[] = {
+    // OpenAI's and Anthropic's APIs
+    {"POST", "/v1/chat/completions", kInferencePath, Api::Chat},
+    {"POST", "/v1/completions", kInferencePath, Api::Completions},
+    {"POST", "/v1/responses", kInferencePath, Api::Responses},
+    {"POST", "/v1/messages", kInferencePath, Api::Messages},
+    {"POST", "/v1/embeddings"},
+    {"POST", "/v1/audio/transcriptions"},
+    {"POST", "/v1/audio/translations"},
+    {"POST", "/v1/audio/speech"},
+    {"POST", "/v1/images/generations"},
+    {"POST", "/v1/images/edits"},
+    {"POST", "/v1/images/variations"},
+    {"POST", "/v1/moderations"},
+    {"GET", "/v1/models", Route::Is::ModelList},
+    {"GET", "/v1/models/+", kOtherPath},
+    {"GET", "/v1/audio/voices", kOtherPath},
+    {"POST", "/v1/messages/count_tokens", kOtherPath},
+    {"POST", "/v1/responses/input_tokens", kOtherPath},
+    {"GET", "/v1/responses/#", kOtherPath, Api::Responses},
+    {"DELETE", "/v1/responses/#", kOtherPath},
+    {"POST", "/v1/responses/#/cancel", kOtherPath},
+    {"GET", "/v1/responses/#/input_items", kOtherPath},
+    // vLLM and SGLang
+    {"POST", "/rerank"},
+    {"POST", "/v1/rerank"},
+    {"POST", "/v2/rerank"},
+    {"POST", "/v2/embed"},
+    {"POST", "/score"},
+    {"POST", "/v1/score"},
+    {"POST", "/classify"},
+    {"POST", "/v1/classify"},
+    {"POST", "/pooling"},
+    {"POST", "/invocations"},
+    {"POST", "/generate"},
+    {"POST", "/encode"},
+    {"POST", "/tokenize", kOtherPath},
+    {"POST", "/detokenize", kOtherPath},
+    {"POST", "/v1/tokenize", kOtherPath},
+    {"POST", "/v1/detokenize", kOtherPath},
+    {"GET", "/version", kOtherPath},
+    // llama.cpp
+    {"POST", "/chat/completions", kInferencePath, Api::Chat},
+    {"POST", "/responses", kInferencePath, Api::Responses},
+    {"POST", "/completion", kInferencePath, Api::LlamaCompletion},
+    {"POST", "/completions", kInferencePath, Api::LlamaCompletion},
+    {"POST", "/infill", kInferencePath, Api::LlamaCompletion},
+    {"POST", "/embedding"},
+    {"POST", "/embeddings"},
+    {"POST", "/reranking"},
+    {"POST", "/v1/reranking"},
+    {"POST", "/apply-template", kOtherPath},
+    {"GET", "/models", kOtherPath},
+    // Ollama. Api::OllamaGenerate gives the form of errors where there is no stream.
+    {"POST", "/api/chat", kInferencePath, Api::OllamaChat},
+    {"POST", "/api/generate", kInferencePath, Api::OllamaGenerate},
+    {"POST", "/api/embed", kInferencePath, Api::OllamaGenerate},
+    {"POST", "/api/embeddings", kInferencePath, Api::OllamaGenerate},
+    {"POST", "/api/show", kOtherPath, Api::OllamaGenerate},
+    {"GET", "/api/tags", kOtherPath, Api::OllamaGenerate},
+    {"GET", "/api/ps", kOtherPath, Api::OllamaGenerate},
+    {"GET", "/api/version", kOtherPath, Api::OllamaGenerate},
+    {"GET", "/", kOtherPath},  // its clients begin with this
+    // TGI and TEI
+    {"POST", "/"},
+    {"POST", "/generate_stream"},
+    {"POST", "/embed"},
+    {"POST", "/embed_all"},
+    {"POST", "/embed_sparse"},
+    {"POST", "/predict"},
+    {"POST", "/similarity"},
+    {"POST", "/decode", kOtherPath},
+    {"POST", "/chat_tokenize", kOtherPath},
+    {"GET", "/info", kOtherPath},
+    // Triton
+    {"POST", "/v2/models/*/infer"},
+    {"POST", "/v2/models/*/generate"},
+    {"POST", "/v2/models/*/generate_stream"},
+    {"POST", "/v2/models/*/versions/*/infer"},
+    {"POST", "/v2/models/*/versions/*/generate"},
+    {"POST", "/v2/models/*/versions/*/generate_stream"},
+    {"GET", "/v2", kOtherPath},
+    {"GET", "/v2/health/live", kOtherPath},
+    {"GET", "/v2/health/ready", kOtherPath},
+    {"GET", "/v2/models/*/ready", kOtherPath},
+    {"GET", "/v2/models/*/config", kOtherPath},
+    {"GET", "/v2/models/*/versions/*", kOtherPath},
+    {"GET", "/v2/models/*/versions/*/ready", kOtherPath},
+    {"GET", "/v2/models/*/versions/*/config", kOtherPath},
+    {"GET", "/v2/models/stats", Route::Is::Closed},
+    {"GET", "/v2/models/*", kOtherPath},
+    // whisper.cpp, and the image servers with the API of Stable Diffusion's web UI
+    {"POST", "/inference"},
+    {"POST", "/sdapi/v1/txt2img"},
+    {"POST", "/sdapi/v1/img2img"},
+};
+
+/// No server or proxy can read it as another path: no dot segment, escape, `;` or backslash.
+bool is_plain_segment(std::string_view segment) {
+  if (segment.find_first_not_of('.') == std::string_view::npos) return false;
+  return std::ranges::all_of(segment, [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+           std::string_view("-_.:@").contains(c);
+  });
+}
+
+/// The SDKs send the slash in a model's name as `%2F`.
+bool is_plain_model_name(std::string_view name) {
+  std::size_t begin = 0;
+  for (std::size_t at = 0; at < name.size(); ++at) {
+    const std::string_view next = name.substr(at, 3);
+    if (name[at] != '/' && next != "%2F" && next != "%2f") continue;
+    if (!is_plain_segment(name.substr(begin, at - begin))) return false;
+    if (name[at] == '%') at += 2;
+    begin = at + 1;
+  }
+  return is_plain_segment(name.substr(begin));
+}
+
+/// If the path matches: the stored response that it names, or an empty text.
+std::optional<std::string_view> match_path(std::string_view pattern, std::string_view path) {
+  std::string_view stored_id;
+  for (const char c : pattern) {
+    if (c == '+') return is_plain_model_name(path) ? std::optional(stored_id) : std::nullopt;
+    if (c == '*' || c == '#') {
+      const std::string_view segment = path.substr(0, path.find('/'));
+      if (!is_plain_segment(segment)) return std::nullopt;
+      if (c == '#') stored_id = segment;
+      path.remove_prefix(segment.size());
+    } else if (path.starts_with(c)) {
+      path.remove_prefix(1);
+    } else {
+      return std::nullopt;
+    }
+  }
+  return path.empty() ? std::optional(stored_id) : std::nullopt;
+}
+
+}  // namespace
+
+Route route_of(std::string_view method, std::string_view path) {
+  const bool only_asks = method == "OPTIONS" || method == "HEAD";
+  const std::string_view listed = method == "HEAD" ? "GET" : method;
+  for (const KnownPath& known : kKnownPaths) {
+    if (known.method != listed && method != "OPTIONS") continue;
+    const auto stored_id = match_path(known.pattern, path);
+    if (!stored_id) continue;
+    if (known.is == Route::Is::Closed) break;
+    if (only_asks) return {.is = Route::Is::Other, .api = Api::Other, .stored_id = ""};
+    return {.is = known.is, .api = known.api, .stored_id = std::string(*stored_id)};
+  }
+  return {};
+}
+
+}  // namespace fettle::gateway

@@ -1,0 +1,76 @@
+#include "gateway/formats/seam.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace fettle::gateway {
+
+Seam::Seam(RestPlan plan, std::string_view sent)
+    : echo_{std::move(plan.echo)},
+      reasoning_echo_{std::move(plan.reasoning_echo)},
+      blanks_{std::move(plan.blanks)} {
+  for (const std::string_view stop : plan.stops) {
+    for (std::size_t begun = 1; begun < stop.size(); ++begun) {
+      if (sent.ends_with(stop.substr(0, begun))) stop_ends_.emplace_back(stop.substr(begun));
+    }
+  }
+}
+
+void Seam::Repeat::drop_from(std::string_view& fresh) {
+  for (; is_due() && !fresh.empty(); ++seen) {
+    // By whole characters: two different ones may begin with the same byte.
+    std::size_t length = 1;
+    while (length < fresh.size() && (fresh[length] & 0xC0) == 0x80) ++length;
+    if (text.compare(seen, length, fresh, 0, length) != 0) {
+      seen = text.size();
+      return;
+    }
+    fresh.remove_prefix(length);
+    seen += length - 1;
+  }
+}
+
+void Seam::Repeat::drop_loosely_from(std::string_view& fresh) {
+  const auto is_blank = [](char c) { return c == ' ' || c == '\n' || c == '\t' || c == '\r'; };
+  while (is_due() && !fresh.empty()) {
+    if (text[seen] != fresh.front() && is_blank(text[seen])) {
+      ++seen;
+    } else if (text[seen] != fresh.front() && is_blank(fresh.front())) {
+      fresh.remove_prefix(1);
+    } else {
+      std::size_t length = 1;
+      while (length < fresh.size() && (fresh[length] & 0xC0) == 0x80) ++length;
+      std::string_view character = fresh.substr(0, length);
+      drop_from(character);
+      fresh.remove_prefix(length - character.size());
+    }
+  }
+}
+
+bool Seam::is_open() const {
+  return echo_.is_due() || reasoning_echo_.is_due() || blanks_.is_due() || !stop_ends_.empty();
+}
+
+std::string Seam::pass_text(std::string_view text, bool is_last) {
+  if (!text.empty()) reasoning_echo_ = {};
+  echo_.drop_loosely_from(text);
+  blanks_.drop_from(text);
+  held_ += text;
+  stopped_ = std::ranges::any_of(stop_ends_, [&](auto& end) { return held_.starts_with(end); });
+  if (stopped_) return "";
+  std::erase_if(stop_ends_, [&](auto& end) { return is_last || !end.starts_with(held_); });
+  return stop_ends_.empty() ? std::exchange(held_, "") : "";
+}
+
+std::string Seam::pass_reasoning(std::string_view reasoning) {
+  reasoning_echo_.drop_loosely_from(reasoning);
+  return std::string(reasoning);
+}
+
+std::size_t Seam::kept_bytes() const {
+  std::size_t bytes = echo_.text.size() + reasoning_echo_.text.size() + blanks_.text.size();
+  for (const std::string& end : stop_ends_) bytes += end.size();
+  return bytes;
+}
+
+}  // namespace fettle::gateway
