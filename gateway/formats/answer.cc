@@ -1,7 +1,6 @@
 #include "gateway/formats/answer.h"
 
 #include <algorithm>
-#include <format>
 #include <utility>
 
 #include "gateway/formats/event.h"
@@ -231,13 +230,14 @@ std::string Answer::State::own_event(std::string_view members) const {
   };
   const std::string_view model = or_else(written.model, R"("")");
   if (api == Api::OllamaChat) {
-    return framed(framing, std::format(R"({{"model":{},"created_at":{},{}}})", model,
-                                       or_else(created, "null"), members));
+    return framed(framing, spans::filled(R"({"model":$,"created_at":$,$})", model,
+                                         or_else(created, "null"), members));
   }
-  return framed(framing, std::format(R"({{"id":{},"object":"{}","created":{},"model":{},{}}})",
-                                     or_else(id, R"("")"),
-                                     api == Api::Chat ? "chat.completion.chunk" : "text_completion",
-                                     or_else(created, "0"), model, members));
+  return framed(
+      framing,
+      spans::filled(R"({"id":$,"object":"$","created":$,"model":$,$})", or_else(id, R"("")"),
+                    api == Api::Chat ? "chat.completion.chunk" : "text_completion",
+                    or_else(created, "0"), model, members));
 }
 
 /// `finish_reason`: empty if the client has one.
@@ -246,19 +246,19 @@ std::string Answer::State::closing(std::string_view finish_reason, bool with_usa
   const std::int64_t prompt =
       prompt_tokens.value_or(static_cast<std::int64_t>(body_bytes / kBytesPerPromptToken));
   if (api == Api::OllamaChat) {
-    return own_event(std::format(R"("message":{{"role":"assistant","content":""}},"done":true,)"
-                                 R"("done_reason":"{}","prompt_eval_count":{},"eval_count":{})",
-                                 finish_reason, prompt, written.tokens));
+    return own_event(spans::filled(R"("message":{"role":"assistant","content":""},"done":true,)"
+                                   R"("done_reason":"$","prompt_eval_count":$,"eval_count":$)",
+                                   finish_reason, prompt, written.tokens));
   }
   std::string events;
   if (!finish_reason.empty()) {
     events = own_event(
-        std::format(R"("choices":[{{"index":0,{},"logprobs":null,"finish_reason":"{}"}}])",
-                    api == Api::Chat ? R"("delta":{})" : R"("text":"")", finish_reason));
+        spans::filled(R"("choices":[{"index":0,$,"logprobs":null,"finish_reason":"$"}])",
+                      api == Api::Chat ? R"("delta":{})" : R"("text":"")", finish_reason));
   }
   if (with_usage && !has_usage) {
-    events += own_event(std::format(
-        R"("choices":[],"usage":{{"prompt_tokens":{},"completion_tokens":{},"total_tokens":{}}})",
+    events += own_event(spans::filled(
+        R"("choices":[],"usage":{"prompt_tokens":$,"completion_tokens":$,"total_tokens":$})",
         prompt, written.tokens, prompt + written.tokens));
   }
   return events + framed(framing, "[DONE]");
@@ -336,8 +336,8 @@ std::string Answer::error_event(std::string_view code, std::string_view message)
   const Api api = state_->api;
   std::string data = error_body(api, 502, code, message);
   if (api == Api::Responses) {  // its own form, and `error` for the SDKs, which raise only that
-    data = std::format(R"({{"type":"error","code":{},"message":{},"param":null,{})",
-                       spans::quote(code), spans::quote(message), data.substr(1));
+    data = spans::filled(R"({"type":"error","code":$,"message":$,"param":null,$)",
+                         spans::quote(code), spans::quote(message), data.substr(1));
   }
   const bool is_named = state_->framing == Framing::ServerSentEvents &&
                         (api == Api::Responses || api == Api::Messages);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 
 namespace fettle::gateway::spans {
 
@@ -74,6 +75,25 @@ class Scanner {
 /// Of equal keys the last counts, as in the engines. Empty: there is none.
 std::string_view member(std::string_view object, std::string_view key);
 std::string_view last_item(std::string_view array);
+
+/// `form` with each `$` replaced by the next value, which is a number or is JSON already.
+template <class... Values>
+std::string filled(std::string_view form, const Values&... values) {
+  std::string out;
+  const auto fill = [&]<class Value>(const Value& value) {
+    const std::size_t place = form.find('$');
+    out += form.substr(0, place);
+    form.remove_prefix(place + 1);
+    if constexpr (std::is_integral_v<Value>) {
+      out += std::to_string(value);
+    } else {
+      out += value;
+    }
+  };
+  (fill(values), ...);
+  out += form;
+  return out;
+}
 
 /// `part` lies in `whole`.
 std::string spliced(std::string_view whole, std::string_view part, std::string_view replacement);

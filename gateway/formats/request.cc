@@ -1,7 +1,6 @@
 #include "gateway/formats/request.h"
 
 #include <algorithm>
-#include <format>
 
 #include "base/bytes.h"
 #include "gateway/formats/json_spans.h"
@@ -90,7 +89,7 @@ std::string model_in_form(std::string_view content_type, std::string_view body) 
   if (boundary.starts_with('"')) boundary.remove_prefix(1);
   boundary = boundary.substr(0, boundary.find_first_of("\";"));
   if (boundary.empty() || boundary.size() > kBoundaryBytesMax) return "";
-  const std::string delimiter = std::format("\r\n--{}", boundary);
+  const std::string delimiter = std::string("\r\n--").append(boundary);
   for (int parts = 0; parts < kPartsMax; ++parts) {
     const std::size_t end = body.find(delimiter);
     if (end == kNone) break;
@@ -145,14 +144,14 @@ std::string error_body(Api api, std::uint16_t status, std::string_view code,
   const std::string word = spans::quote(code);
   const std::string text = spans::quote(message);
   if (api == Api::OllamaChat || api == Api::OllamaGenerate) {
-    return std::format(R"({{"error":{},"code":{}}})", text, word);
+    return spans::filled(R"({"error":$,"code":$})", text, word);
   }
   if (api == Api::Messages) {
-    return std::format(R"({{"type":"error","error":{{"type":"{}","message":{},"code":{}}}}})",
-                       anthropic_error_type(status), text, word);
+    return spans::filled(R"({"type":"error","error":{"type":"$","message":$,"code":$}})",
+                         anthropic_error_type(status), text, word);
   }
-  return std::format(R"({{"error":{{"message":{},"type":"{}","param":null,"code":{}}}}})", text,
-                     status < 500 ? "invalid_request_error" : "server_error", word);
+  return spans::filled(R"({"error":{"message":$,"type":"$","param":null,"code":$}})", text,
+                       status < 500 ? "invalid_request_error" : "server_error", word);
 }
 
 }  // namespace fettle::gateway

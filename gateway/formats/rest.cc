@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <format>
 #include <map>
 
 #include "gateway/formats/json_spans.h"
@@ -149,6 +148,23 @@ std::optional<std::vector<std::string>> stops_of(const AskedFor& asked) {
   return stops;
 }
 
+bool must_trim(const method::Words& words, std::string_view text,
+               const std::vector<std::string>& stops) {
+  // Under any template, `transformers` trims the end of a message that begins with white space.
+  const bool begins_blank = without_trailing_blanks(text.substr(0, 1)).empty();
+  // With stop sequences vLLM cuts its events within tokens, and a word's lone blank derails models.
+  const bool may_be_half_a_token = !stops.empty() && text.ends_with(' ');
+  return words.contains(method::kTrims) || (words.contains(method::kFlags) && begins_blank) ||
+         may_be_half_a_token;
+}
+
+/// `transformers` cuts the prompt after the last occurrence of the text, even within such a mark.
+bool is_part_of_end_mark(std::string_view text) {
+  constexpr std::string_view kEndMarks =
+      "<|im_end|><|eot_id|><end_of_turn></s><|end|><|endoftext|><|return|><|end_of_text|>";
+  return kEndMarks.contains(text.substr(std::min(text.find_first_not_of(" \n"), text.size())));
+}
+
 /// The JSON string `value`, with `text` at its end.
 std::string lengthened(std::string_view value, std::string_view text) {
   return std::string(value.substr(0, value.size() - 1)).append(spans::quote(text), 1);
@@ -184,11 +200,10 @@ std::optional<std::string> with_unfinished_message(std::string_view body, const 
     request = spans::spliced(body, content, spans::quote(whole.append(text)));
   } else {
     if (asked["add_generation_prompt"] == "false") return std::nullopt;
-    std::string message =
-        std::format(R"(,{{"role":"assistant","content":{}}})", spans::quote(text));
+    std::string message = spans::filled(R"(,{"role":"assistant","content":$})", spans::quote(text));
     if (!written.reasoning.empty()) {
-      message.insert(message.size() - 1, std::format(R"(,"{}":{})", written.reasoning_key,
-                                                     spans::quote(written.reasoning)));
+      message.insert(message.size() - 1, spans::filled(R"(,"$":$)", written.reasoning_key,
+                                                       spans::quote(written.reasoning)));
     }
     request = spans::spliced(body, last.substr(last.size()), message);
   }
@@ -262,7 +277,10 @@ std::expected<RestPlan, NoRest> plan_rest(Api api, std::string_view body, const 
   if (words == nullptr || !is_proven(*words, asked, written)) {
     return std::unexpected(NoRest::Unproven);
   }
-  const std::string_view text = words->contains(method::kTrims) ? trimmed : written.text;
+  if (words->contains(method::kFlags) && is_part_of_end_mark(trimmed)) {
+    return std::unexpected(NoRest::NotContinuable);
+  }
+  const std::string_view text = must_trim(*words, written.text, *stops) ? trimmed : written.text;
   auto request = api == Api::Completions
                      ? with_longer_prompt(body, asked, text)
                      : with_unfinished_message(body, asked, written, text, *words);
@@ -281,7 +299,7 @@ std::expected<RestPlan, NoRest> plan_rest(Api api, std::string_view body, const 
   if (api == Api::Completions && asked["max_tokens"].empty() && !asked.budget()) {
     const auto budget = default_budget(*words, spent);
     if (!budget) return std::unexpected(NoRest::Unproven);
-    if (*budget > 0) {
+    if (*budget > 0 && *budget >= spent) {
       const std::int64_t left = std::max<std::int64_t>(*budget - spent, 1);
       plan.body = spans::with_member(*plan.body, "max_tokens", std::to_string(left));
     }
