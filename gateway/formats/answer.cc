@@ -14,17 +14,32 @@ namespace {
 constexpr std::size_t kEventNameBytesMax = 1024;  // of an id or a model
 constexpr std::size_t kBytesPerPromptToken = 4;   // for an estimate
 
-/// A lower bound, so that no answer is cut short. Tokenizers split before each word, and have few
-/// tokens of more than four Chinese characters.
-std::int64_t least_tokens_in(std::string_view text) {
-  std::int64_t words = 1;
-  std::int64_t wide = 0;
-  for (std::size_t at = 1; at < text.size(); ++at) {
-    if (text[at - 1] > ' ' && text[at] == ' ' && at + 1 < text.size() && text[at + 1] > ' ')
-      ++words;
-    if ((text[at] & 0xF0) == 0xE0) ++wide;
+/// A lower bound of the tokens in a text, for events that hold several: tokenizers split before
+/// each word, and a token has fewer than three Chinese characters on average.
+class LeastTokens {
+ public:
+  void add(std::string_view text) {
+    for (const char c : text) {
+      const auto byte = static_cast<unsigned char>(c);
+      if ((byte & 0xF0U) == 0xE0) {
+        thirds_ += 1;
+      } else if (after_blank_ && byte > ' ') {
+        thirds_ += 3;
+      }
+      after_blank_ = byte <= ' ';
+    }
   }
-  return words + (wide / 4);
+  [[nodiscard]] std::int64_t count() const { return thirds_ / 3; }
+
+ private:
+  std::int64_t thirds_ = 0;
+  bool after_blank_ = true;
+};
+
+bool is_terminated(Framing framing, std::string_view event) {
+  if (!event.ends_with('\n')) return false;
+  return framing == Framing::JsonLines || event.ends_with("\n\n") || event.ends_with("\n\r\n") ||
+         event.size() <= 2;
 }
 
 /// Adds `more` to a count in `object`, if it is there.
@@ -78,6 +93,7 @@ struct Answer::State {
   std::int64_t unfinished_tokens = 0;  // parts of a character that has not been sent
   std::optional<std::int64_t> prompt_tokens;
   Written written;
+  LeastTokens least_tokens;
   std::string id;  // in JSON, as is `created`
   std::string created;
   std::string joined;
@@ -137,7 +153,7 @@ void Answer::State::note_output(const EventParts& parts) {
     const std::size_t before = kept.size();
     spans::append_text(value, kept);
     const std::string_view fresh = std::string_view(kept).substr(before);
-    written.tokens += least_tokens_in(fresh);
+    least_tokens.add(fresh);
     return fresh;
   };
   if (!parts.reasoning.empty()) {
@@ -150,6 +166,7 @@ void Answer::State::note_output(const EventParts& parts) {
     });
     written.blank_tokens = is_blank ? written.blank_tokens + 1 : 0;
   }
+  written.tokens = std::max(written.tokens + 1, least_tokens.count());
 }
 
 /// The event's data, with the text that is new and with a role only if the client has none.
@@ -284,8 +301,13 @@ EventIs Answer::take(std::string_view event, std::string& out) {
   State& state = *state_;
   const EventParts parts = read_event(state.api, state.framing, event, state.joined);
   if (parts.is == EventIs::Error) return EventIs::Error;
+  // The body has ended within this event. Whatever follows it must not be glued to it.
+  const bool is_torn =
+      !is_terminated(state.framing, event) && parts.is != EventIs::Last && !is_whole();
+  if (is_torn && (parts.is == EventIs::Idle || parts.malformed)) return EventIs::Idle;
   if (state.switched) return state.take_after_switch(parts, event, out);
   out += event;
+  if (is_torn) out += state.framing == Framing::JsonLines ? "\n" : "\n\n";
   state.note(parts);
   return parts.is;
 }
@@ -324,6 +346,7 @@ void Answer::switch_to(std::string_view body, const Continuation& continuation) 
   if (!plan->body) {
     state.written.reasoning.clear();
     state.written.tokens = 0;
+    state.least_tokens = {};
     state.written.blank_tokens = 0;
   }
   const std::int64_t spent = plan->spent;

@@ -49,6 +49,7 @@ class Answer {
 
   /// An event of the present attempt. Appends to `out` what the client gets: until switch_to(),
   /// exactly `event`. For Error it appends nothing, and nothing changes. This is the hot path.
+  /// Of a stream that is not whole, an unterminated rest is terminated or, if it is torn, dropped.
   EventIs take(std::string_view event, std::string& out);
 
   /// The client has got text, reasoning or a tool call.

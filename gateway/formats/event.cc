@@ -53,7 +53,7 @@ class EventReader {
   EventIs read() {
     scan_.members([this](std::string_view key) { read_member(key); });
     if (failed_) return EventIs::Error;
-    if (scan_.failed() || !parts_.data.starts_with('{')) return unknown();
+    if (is_malformed()) return unknown();
     if (type_ == R"("ping")" || type_ == R"("keepalive")") return EventIs::Idle;
     if (!is_continuable(api_)) return kind_without_text();
     if (done_) return EventIs::Last;
@@ -67,10 +67,15 @@ class EventReader {
   }
 
  private:
+  [[nodiscard]] bool is_malformed() const {
+    return scan_.failed() || !parts_.data.starts_with('{');
+  }
+
   EventIs unknown() {
     const std::string_view data = parts_.data;
     parts_ = {};
     parts_.data = data;
+    parts_.malformed = is_malformed();
     parts_.opaque = true;
     return EventIs::Tokens;
   }

@@ -25,8 +25,9 @@ struct EventParts {
   std::uint8_t index = 0;          // of the choice
   std::uint8_t finishes = 0;       // choices with a finish reason
   bool has_role = false;
-  bool opens = false;   // the opening event of an API that cannot hide a second one
-  bool opaque = false;  // it has a tool call, or other output that no request can continue
+  bool malformed = false;  // its data is no JSON object
+  bool opens = false;      // the opening event of an API that cannot hide a second one
+  bool opaque = false;     // it has a tool call, or other output that no request can continue
 };
 
 /// Whether its events are read for their text.

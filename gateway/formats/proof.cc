@@ -2,7 +2,7 @@
 // the outcomes so far, up to the first request that has none.
 //
 // A correct engine costs 4 requests until plain chat is proven, and about 20 in all (30 with
-// Ollama). The worst case is 46 for each chat API and 29 for completions. Each asks for at most 40
+// Ollama). The worst case is 42 for each chat API and 25 for completions. Each asks for at most 40
 // tokens, except the samples of a model that reasons, which may have 768.
 #include "gateway/formats/proof.h"
 
@@ -23,8 +23,8 @@ constexpr std::size_t kAliasBytesMax = 512;
 
 // Their answers have lines, and digits, before which most tokenizers have a token of one blank.
 constexpr std::string_view kProofMessages =
-    R"("messages":[{"role":"user","content":"Repeat these lines exactly:\n\n)"
-    R"(Day 1 is Monday.\nDay 2 is Tuesday.\nDay 3 is Wednesday.\nDay 4 is Thursday."}$])";
+    R"("messages":[{"role":"user","content":)"
+    R"("Write a numbered list of the 7 days of the week, like \"1. Monday is day 1\"."}$])";
 constexpr std::string_view kProofPrompt =
     R"("prompt":"Day 1 is Monday.\nDay 2 is Tuesday.\nDay 3 is")";
 constexpr std::string_view kProofTools =

@@ -32,7 +32,7 @@ class Proof {
   /// Nothing: the proof has ended. The same again until responded().
   [[nodiscard]] std::optional<Request> next() const;
   /// The whole response to next(). After a 5xx, a 429 or no response, do not call it, but send the
-  /// request again later.
+  /// request again later. Engines also refuse a feature with a 500, so pass on a 5xx that persists.
   void responded(std::uint16_t status, std::string_view content_type, std::string_view body);
 
   /// What is proven so far. Plain chat comes first.

@@ -148,10 +148,14 @@ std::optional<std::vector<std::string>> stops_of(const AskedFor& asked) {
   return stops;
 }
 
+bool begins_with_blank(std::string_view text) {
+  return without_trailing_blanks(text.substr(0, 1)).empty();
+}
+
 bool must_trim(const method::Words& words, std::string_view text,
                const std::vector<std::string>& stops) {
   // Under any template, `transformers` trims the end of a message that begins with white space.
-  const bool begins_blank = without_trailing_blanks(text.substr(0, 1)).empty();
+  const bool begins_blank = begins_with_blank(text);
   // With stop sequences vLLM cuts its events within tokens, and a word's lone blank derails models.
   const bool may_be_half_a_token = !stops.empty() && text.ends_with(' ');
   return words.contains(method::kTrims) || (words.contains(method::kFlags) && begins_blank) ||
@@ -192,7 +196,8 @@ std::optional<std::string> with_unfinished_message(std::string_view body, const 
     if (!content.starts_with('"') || !written.reasoning.empty()) return std::nullopt;
     // An engine that trims wrote its text after the trimmed message. One that echoes sent both.
     const std::string begun = spans::text_of(content);
-    std::string whole(words.contains(method::kTrims) ? without_trailing_blanks(begun) : begun);
+    const bool was_trimmed = words.contains(method::kTrims) && begins_with_blank(text);
+    std::string whole(was_trimmed ? without_trailing_blanks(begun) : begun);
     if (words.contains(method::kEchoes)) {
       if (!text.starts_with(without_trailing_blanks(begun))) return std::nullopt;
       whole.clear();

@@ -92,17 +92,17 @@ std::vector<std::size_t> cuts_of(const Sample& sample, CutAt at) {
 
   const std::string_view start = without_outer_blanks(text.substr(begin)).substr(0, kMatchBytesMin);
   std::vector<std::size_t> cuts;
+  std::vector<std::size_t> within_events;
   for (std::size_t length = begin + 1; length < end; ++length) {
     if (!is_cut_at(text, length, at)) continue;
     const std::string_view sent = without_outer_blanks(text.substr(begin, length - begin));
     const std::string_view rest = without_outer_blanks(text.substr(length));
     if (sent.size() > 1 && rest.size() >= kMatchBytesMin && !rest.starts_with(start)) {
-      cuts.push_back(length);
+      (std::ranges::binary_search(sample.text_ends, length) ? cuts : within_events)
+          .push_back(length);
     }
   }
-  std::ranges::stable_partition(cuts, [&](std::size_t length) {
-    return std::ranges::binary_search(sample.text_ends, length);
-  });
+  cuts.insert(cuts.end(), within_events.begin(), within_events.end());
   cuts.resize(std::min(cuts.size(), kTriesPerCut));
   return cuts;
 }
