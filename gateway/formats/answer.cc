@@ -191,8 +191,7 @@ std::string Answer::State::with_new_choice(const EventParts& parts, bool& says_n
     has_lost = has_output;
     has_output = !text.empty() || !reasoning.empty();
   }
-  const bool needs_role = api == Api::Chat && !has_role(parts.index);
-  if (needs_role && !parts.has_role) fresh = spans::with_member(fresh, "role", R"("assistant")");
+  const bool needs_role = api == Api::Chat && parts.has_role && !has_role(parts.index);
   // Ollama has the role in each event.
   if (api == Api::Chat && !needs_role && parts.has_role) {
     fresh = spans::without_member(fresh, "role");
@@ -292,9 +291,7 @@ Answer::~Answer() = default;
 
 EventIs Answer::classify(std::string_view event) const {
   std::string joined;
-  const EventParts parts = read_event(state_->api, state_->framing, event, joined);
-  // Idle events of such an attempt are dropped, and no client can do without this one.
-  return parts.opens ? EventIs::Tokens : parts.is;
+  return read_event(state_->api, state_->framing, event, joined).is;
 }
 
 EventIs Answer::take(std::string_view event, std::string& out) {
@@ -340,8 +337,7 @@ void Answer::switch_to(std::string_view body, const Continuation& continuation) 
   State& state = *state_;
   auto plan = state.plan(body, continuation);
   const bool has_got_nothing = !state.has_tokens && state.id.empty() && state.roles == 0;
-  // A chat needs the role, which may have been among the dropped events.
-  if (!plan || !is_continuable(state.api) || (has_got_nothing && state.api != Api::Chat)) return;
+  if (!plan || has_got_nothing) return;
   state.unfinished_tokens = 0;
   if (!plan->body) {
     state.written.reasoning.clear();

@@ -68,7 +68,7 @@ class Answer {
   [[nodiscard]] std::expected<Rest, NoRest> rest(std::string_view body,
                                                  const Continuation& continuation) const;
   /// The events from now on are those of an attempt that was made by rest(), with the same
-  /// arguments. Its Idle events until now were dropped.
+  /// arguments. take() needs all of them, also the Idle ones until now and those after Last.
   void switch_to(std::string_view body, const Continuation& continuation);
 
   /// Ends the stream so that the SDKs raise an error. No closing event follows it.

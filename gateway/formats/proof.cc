@@ -32,6 +32,8 @@ constexpr std::string_view kProofTools =
     R"("The weather in a city","parameters":{"type":"object","properties":)"
     R"({"city":{"type":"string"}},"required":["city"]}}}])";
 constexpr std::string_view kProofStop = R"(,"stop":["@@@"])";
+constexpr std::string_view kOllamaTemplateHint =
+    ". The model's TEMPLATE must leave a last assistant message open";
 /// No model begins its answer so.
 constexpr std::string_view kForeignText = "Quartz owl 73 says";
 
@@ -104,7 +106,11 @@ class ApiProof {
         plain = past_reasoning(first);
       }
     }
-    if (const std::string why = find_method(plain); !why.empty()) return limit("", why);
+    if (const std::string why = find_method(plain); !why.empty()) {
+      const bool blames_template =
+          engine_ == "ollama" && api_ != Api::Completions && plain.sample->is_whole;
+      return limit("", blames_template ? why + std::string(kOllamaTemplateHint) : why);
+    }
     words = method_;
     words.insert(plain.sample->kind());
     const std::string& alias = plain.sample->model;

@@ -45,6 +45,11 @@ Seeds frame_seeds();
 Seeds command_seeds();
 Seeds snapshot_seeds();
 
+// format_targets.cc
+bool run_json_spans(std::string_view input);
+bool run_gateway_requests(std::string_view input);
+bool run_gateway_streams(std::string_view input);
+
 // text_targets.cc
 bool run_haproxy_answers(std::string_view input);
 bool run_haproxy_log(std::string_view input);

@@ -1,0 +1,174 @@
+// The proof against engines with each known habit and fault.
+#include "gateway/formats/proof.h"
+
+#include <gtest/gtest.h>
+
+#include "gateway/formats/method.h"
+#include "tests/gateway/formats/streams.h"
+
+namespace fettle::gateway::streams {
+namespace {
+
+/// Its model always writes `tokens`. It has only the API of chat.
+struct HabitEngine {
+  std::vector<std::string> tokens = {"One", " is", " ", "1",  ".",  "\n",   "Two",
+                                     " is", " ",   "2", ".",  "\n", "Six",  " is",
+                                     " ",   "6",   ".", "\n", "So", " long"};
+  bool needs_flags = false;
+  bool begins_anew = false;
+  bool trims = false;
+  bool echoes = false;
+  bool drops_first_blank = false;
+  bool adds_a_newline = false;
+  bool refuses_tools = false;
+  bool reasons = false;
+  bool always_reasons = false;
+  bool refuses_while_reasoning = false;
+  bool reads_rest_as_reasoning = false;
+
+  [[nodiscard]] std::optional<std::string> respond(Json request) const {
+    Json& last = request["messages"].back();
+    const bool continues = last["role"] == "assistant" && !begins_anew &&
+                           (!needs_flags || request["continue_final_message"] == true);
+    const bool is_reasoning =
+        always_reasons || (reasons && request["chat_template_kwargs"]["enable_thinking"] != false);
+    if (refuses_tools && request.contains("tools")) return std::nullopt;
+    if (continues && is_reasoning && refuses_while_reasoning) return std::nullopt;
+    std::string said = continues ? last["content"] : "";
+    if (trims) said.erase(said.find_last_not_of(" \n") + 1);
+
+    std::string stream = chunk({{"role", "assistant"}});
+    int left = request["max_tokens"];
+    for (int i = 0; i < 50 && is_reasoning && !continues && left > 0; ++i, --left) {
+      stream += chunk({{"reasoning_content", " hm"}});
+    }
+    if (echoes) stream += says(said);
+    if (continues && adds_a_newline) stream += says("\n");
+    const bool is_misread = continues && is_reasoning && reads_rest_as_reasoning;
+    std::size_t skipped = said.size();
+    bool is_first = continues;
+    for (const std::string& token : tokens) {
+      std::string text = token.substr(std::min(skipped, token.size()));
+      skipped -= token.size() - text.size();
+      if (text.empty() || left-- <= 0) continue;
+      if (std::exchange(is_first, false) && drops_first_blank && text[0] == ' ') text.erase(0, 1);
+      stream += chunk({{is_misread ? "reasoning_content" : "content", text}});
+    }
+    return stream + chunk(Json::object(), "length") + "data: [DONE]\n\n";
+  }
+};
+
+struct Proved {
+  explicit Proved(const HabitEngine& engine, const char* profile = "vllm") {
+    Proof proof(profile, "m");
+    while (const auto request = proof.next()) {
+      if (++requests > 42 + 25) throw std::runtime_error("more requests than the bound");
+      const Json body = Json::parse(request->body);
+      EXPECT_LE(body.at("max_tokens"), engine.reasons || engine.always_reasons ? 768 : 40);
+      const auto stream = body.contains("messages") ? engine.respond(body) : std::nullopt;
+      proof.responded(stream ? 200 : 400, "text/event-stream", stream.value_or("{}"));
+      if (proof.result().proven.empty()) until_first = requests + 1;
+    }
+    Continuation result = proof.result();
+    in_words = proven_in_words(result);
+    for (const std::string& word : result.proven["m"]["chat"]) words += word + " ";
+    limits = proof.limits();
+  }
+
+  int requests = 0;
+  int until_first = 0;
+  std::string words;
+  std::string in_words;
+  std::vector<std::string> limits;
+};
+
+TEST(ProofOfContinuation, FindsTheMethodInFourRequests) {
+  const Proved flags({.needs_flags = true});
+  EXPECT_EQ(flags.words, "flags logprobs stop text tools ");
+  EXPECT_EQ(flags.until_first, 4);
+  EXPECT_EQ(flags.in_words, "chat, also with tools, stop and logprobs");
+  EXPECT_EQ(Proved({}, "llamacpp").words, "logprobs stop text tools ");
+  EXPECT_EQ(Proved({.needs_flags = true}, "").words, flags.words);
+}
+
+TEST(ProofOfContinuation, FindsTrimmingAndEchoes) {
+  EXPECT_EQ(Proved({.trims = true}, "").words, "logprobs stop text tools trims ");
+  EXPECT_EQ(Proved({.echoes = true}, "").words, "echoes logprobs stop text tools ");
+  EXPECT_EQ(Proved({.trims = true, .echoes = true}, "").words,
+            "echoes logprobs stop text tools trims ");
+}
+
+TEST(ProofOfContinuation, FailsWithAnEngineThatSpoilsTheSeam) {
+  EXPECT_EQ(Proved({.begins_anew = true}).words, "");
+  EXPECT_EQ(Proved({.drops_first_blank = true}).words, "");
+  EXPECT_EQ(Proved({.adds_a_newline = true}).words, "");
+  EXPECT_EQ(Proved({.begins_anew = true}).limits.at(0),
+            "Streams of chat are not continued: an answer that was cut went on differently.");
+}
+
+TEST(ProofOfContinuation, AModelThatRecitesInACircleProvesOnlyAnEngineThatContinues) {
+  HabitEngine engine{.tokens = {}};
+  for (int i = 0; i < 20; ++i) engine.tokens.insert(engine.tokens.end(), {" tick", " tock"});
+  EXPECT_EQ(Proved(engine, "").words, "logprobs stop text tools trims ");
+  engine.begins_anew = true;
+  EXPECT_EQ(Proved(engine, "").words, "");
+  engine.tokens.assign(40, " tick");
+  EXPECT_EQ(Proved(engine, "").words, "");
+}
+
+TEST(ProofOfContinuation, ReasoningHasItsOwnProof) {
+  EXPECT_EQ(Proved({.reasons = true}, "").words, "logprobs reasoning stop text tools ");
+  EXPECT_EQ(Proved({.always_reasons = true}, "").words, "logprobs reasoning stop tools ");
+  EXPECT_EQ(Proved({.reasons = true, .reads_rest_as_reasoning = true}, "").words,
+            "logprobs stop text tools ");
+  const Proved refused({.reasons = true, .refuses_while_reasoning = true}, "");
+  EXPECT_EQ(refused.words, "logprobs stop text tools ");
+  EXPECT_EQ(refused.limits.at(0),
+            "Streams of chat with text after reasoning are not continued: the server refused to "
+            "continue with status 400.");
+}
+
+TEST(ProofOfContinuation, InlineReasoningIsCutWithinAndAfter) {
+  HabitEngine engine;
+  engine.tokens.insert(engine.tokens.begin(), {"<think>", "Let", " me", " see", "</think>"});
+  Proof proof("", "m");
+  while (const auto request = proof.next()) {
+    const auto stream =
+        request->path.contains("chat") ? engine.respond(Json::parse(request->body)) : "";
+    proof.responded(200, "text/event-stream", stream.value());
+  }
+  EXPECT_EQ(proof.result().proven.at("m").at("chat"),
+            (method::Words{"after_think", "in_think", "logprobs", "stop", "tools"}));
+}
+
+TEST(ProofOfContinuation, ARefusedFeatureLeavesTheOthers) {
+  const Proved proved({.refuses_tools = true}, "");
+  EXPECT_EQ(proved.words, "logprobs stop text ");
+  EXPECT_EQ(proved.limits.size(), 2U);  // and completions
+}
+
+TEST(ProofOfContinuation, MeasuresTheDefaultBudgetOfCompletions) {
+  Proof proof("vllm", "$m");
+  while (const auto request = proof.next()) {
+    const Json body = Json::parse(request->body);
+    EXPECT_EQ(body["model"], "$m");
+    // It counts on from the last number that it wrote.
+    const std::string prompt = body.value("prompt", "");
+    const std::size_t mark = prompt.rfind('#');
+    const int first = mark == std::string::npos ? 0 : std::stoi(prompt.substr(mark + 1)) + 1;
+    const int budget = body.value("max_tokens", 16);
+    std::string stream;
+    for (int i = 0; i < budget; ++i) {
+      const Json choice = {{"text", " #" + std::to_string(first + i)},
+                           {"finish_reason", i + 1 == budget ? "length" : ""}};
+      stream +=
+          sse({{"choices", Json::array({choice})}, {"usage", {{"completion_tokens", i + 1}}}});
+    }
+    proof.responded(prompt.empty() ? 404 : 200, "text/event-stream", stream);
+  }
+  EXPECT_EQ(proof.result().proven.at("$m").at("completions"),
+            (method::Words{"budget=16", "logprobs", "stop", "text", "trims"}));
+}
+
+}  // namespace
+}  // namespace fettle::gateway::streams
