@@ -111,8 +111,8 @@ std::optional<std::int64_t> integer_of(std::string_view value) {
   if (value.ends_with(".0")) value.remove_suffix(2);
   if (value.empty() || value.size() > 15) return std::nullopt;
   std::int64_t number = 0;
-  const char* const end = value.data() + value.size();
-  if (std::from_chars(value.data(), end, number).ptr != end) return std::nullopt;
+  const auto read = std::from_chars(value.data(), value.data() + value.size(), number);
+  if (read.ptr != value.data() + value.size()) return std::nullopt;
   return number;
 }
 

@@ -97,7 +97,7 @@ void expect_whole_after_every_cut(const std::string& name, Api api) {
   ASSERT_GT(capture.events.size(), 10U);
   const Seen uncut(capture.framing, capture.bytes);
   for (std::size_t cut = 0; cut < capture.events.size(); ++cut) {
-    SCOPED_TRACE(name + " after " + std::to_string(cut));
+    SCOPED_TRACE(testing::Message() << name << " after " << cut);
     const Seen seen(capture.framing, got_with_cut(capture, cut, uncut.completion_tokens));
     EXPECT_EQ(seen.text, uncut.text);
     // llama.cpp and Ollama change `created` within a stream themselves.

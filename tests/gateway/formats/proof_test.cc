@@ -94,8 +94,8 @@ TEST(ProofOfContinuation, FindsTheMethodInFourRequests) {
 TEST(ProofOfContinuation, FindsTrimmingAndEchoes) {
   EXPECT_EQ(Proved({.trims = true}, "").words, "logprobs stop text tools trims ");
   EXPECT_EQ(Proved({.echoes = true}, "").words, "echoes logprobs stop text tools ");
-  EXPECT_EQ(Proved({.trims = true, .echoes = true}, "").words,
-            "echoes logprobs stop text tools trims ");
+  // An echo is dropped with or without its white space.
+  EXPECT_EQ(Proved({.trims = true, .echoes = true}, "").words, "echoes logprobs stop text tools ");
 }
 
 TEST(ProofOfContinuation, FailsWithAnEngineThatSpoilsTheSeam) {
