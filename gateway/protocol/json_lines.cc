@@ -78,6 +78,7 @@ void each(Is<ServiceStatus> auto& v, auto&& f) {
 void each(Is<Reply> auto& v, auto&& f) {
   f("error", v.error), f("not_found", v.not_found), f("process", v.process);
   f("version", v.version), f("older_runs", v.older_runs), f("status", v.status);
+  f("save_fails", v.save_fails);
 }
 void each(Is<Origin> auto& v, auto&& f) {
   f("client", v.client), f("method", v.method), f("path", v.path), f("bytes", v.bytes);

@@ -168,6 +168,7 @@ struct Reply {
   std::string process;      // differs after each start and upgrade
   std::string version;      // of the program
   bool older_runs = false;  // a process from before an upgrade still finishes its requests
+  std::string save_fails;   // why its list is not saved; empty: it is
   std::optional<ServiceStatus> status;  // of a Survey
 };
 

@@ -433,7 +433,8 @@ void Stream::written(std::size_t bytes, int status) noexcept {
   backlog_bytes_ -= bytes;
   if (ended_) return;
   if (status != 0) return end(end_of(status), uv_strerror(status));
-  if (finishing_ && backlog_bytes_ == 0) end(End::Eof, "finished");
+  if (finishing_ && backlog_bytes_ == 0) return end(End::Eof, "finished");
+  if (events_.on_written) events_.on_written();
 }
 
 void Stream::finish() {

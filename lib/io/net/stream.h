@@ -51,6 +51,8 @@ struct StreamEvents {
   /// Of a server with TLS: a client's first message is here (ClientHelloSeen), asked once. False:
   /// the handshake waits, and nothing is read, until go_on(). Must not destroy the stream.
   ClientHelloSeen on_client_hello;
+  /// Bytes that had to wait have left, so backlog() is smaller.
+  std::function<void()> on_written;
 };
 
 class Stream {
@@ -93,6 +95,11 @@ class Stream {
   /// at the peer.
   void rest(core::Duration time, std::function<void()> then);
 
+  /// Reads nothing while it is held, and so does not notice the peer's close either.
+  void hold_reading(bool held);
+  /// Without TLS: the peer reads the end of the stream after what was written. Reading goes on.
+  void shut_writing();
+
   /// Queues bytes; they leave as soon as the socket takes them, with TLS at the end of the loop's
   /// turn: what is written in one turn goes in as few records as it fits. Nothing after on_end.
   void write(std::string_view bytes);
@@ -103,6 +110,8 @@ class Stream {
 
   bool open() const { return open_; }
   std::size_t backlog() const { return backlog_bytes_ + plain_.size(); }
+  /// Numeric, without the port. Empty: it is no TCP connection, or has ended.
+  std::string peer_ip() const;
   /// The first DNS name in the verified peer certificate; empty without TLS.
   const std::string& peer_name() const { return peer_.dns; }
   /// Likewise the first URI.
@@ -159,6 +168,7 @@ class Stream {
   bool open_ = false;
   bool ended_ = false;
   bool finishing_ = false;
+  bool reading_held_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

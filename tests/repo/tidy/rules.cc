@@ -99,11 +99,11 @@ Findings check_foreign_headers(const File& file) {
       {"yaml-cpp/", {"spec", "directors", "cli"}},
       {"libwebsockets.h", {"api"}},
       {"curl/", {"io"}},
-      {"llhttp.h", {"io"}},
+      {"llhttp.h", {"io", "gateway"}},
       {"systemd/", {"io"}},
-      {"CLI/", {"cli", "daemon", "manual"}},
-      {"openssl/", {"io", "alerts", "daemon"}},
-      {"nlohmann/", {"alerts", "api", "cli", "directors", "io", "probes"}}};
+      {"CLI/", {"cli", "daemon", "gateway", "manual"}},
+      {"openssl/", {"io", "alerts", "daemon", "gateway"}},
+      {"nlohmann/", {"alerts", "api", "cli", "directors", "gateway", "io", "probes"}}};
   Findings wrong;
   const auto lines = lines_of(file.text);
   for (std::size_t i = 0; i < lines.size(); ++i) {

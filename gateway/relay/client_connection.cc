@@ -1,0 +1,207 @@
+#include "gateway/relay/client_connection.h"
+
+#include <utility>
+
+#include "gateway/relay/http_writer.h"
+
+namespace fettle::gateway {
+namespace {
+
+/// After its response, what a client still sends is dropped for this long. A close with unread
+/// bytes would be a reset, which can destroy the response.
+constexpr Duration kLingerFor = std::chrono::seconds(5);
+
+Refusal upload_too_large() {
+  return {status::kTooLarge, "too_large", "The body of the request is above 1 GiB."};
+}
+
+/// A proxy on this host knows the client better. Its own entry is the last.
+std::string client_behind(const std::string& peer, const Headers& headers) {
+  const std::string_view list = value_of(headers, "x-forwarded-for");
+  if (list.empty() || !(peer.starts_with("127.") || peer == "::1")) return peer;
+  return std::string(list.substr(list.find_last_of(", ") + 1));
+}
+
+}  // namespace
+
+ClientConnection::ClientConnection(ClientSide& side, std::string listener)
+    : side_(side),
+      listener_(std::move(listener)),
+      stream_(side.loop),
+      reader_(HttpReader::Of::Requests, *this),
+      reads_since_(io::Loop::now()),
+      written_at_(reads_since_) {}
+
+void ClientConnection::accept(uv_stream_t* listener) {
+  stream_.set_backlog_max(2 * kEventBytesMax);
+  stream_.accept(listener, false,
+                 {.on_data = [this](std::string_view bytes) { received(bytes); },
+                  .on_end = [this](io::End /*how*/, const std::string& /*text*/) { close(); },
+                  .on_written = [this] { written(); }});
+  address_ = stream_.peer_ip();
+}
+
+void ClientConnection::begin_reading(Reads what) {
+  reads_ = what;
+  reads_since_ = received_at_ = io::Loop::now();
+}
+
+void ClientConnection::received(std::string_view bytes) {
+  received_at_ = io::Loop::now();
+  side_.output.gather([&] {
+    if (reads_ == Reads::Nothing) begin_reading(Reads::Head);
+    if (reads_ == Reads::Head || reads_ == Reads::Body) bytes.remove_prefix(reader_.read(bytes));
+    if (reader_.failure() && reads_ != Reads::NoMore) {
+      reject({reader_.failure()->status, "bad_request",
+              std::string("The request is invalid. ") + reader_.failure()->why + "."});
+    }
+  });
+  if (reads_ != Reads::Later || bytes.empty()) return;
+  unread_ += bytes;
+  update_reading();
+}
+
+/// It goes on reading while a response is under way, to notice that the client leaves.
+void ClientConnection::update_reading() {
+  const bool held = (reads_ == Reads::Body && upload_held_) ||
+                    (reads_ == Reads::Later && unread_.size() > kHeadBytesMax);
+  stream_.hold_reading(held);
+}
+
+void ClientConnection::hold_upload(bool held) {
+  if (std::exchange(upload_held_, held) == held) return;
+  received_at_ = io::Loop::now();
+  update_reading();
+}
+
+void ClientConnection::on_head(MessageHead head) {
+  begin_reading(Reads::Body);
+  present_ = {.is_head = head.method == "HEAD",
+              .is_http_1_0 = head.is_http_1_0,
+              .keep_alive = head.keep_alive,
+              .has_body = head.chunked || head.length.value_or(0) > 0};
+  if (head.length.value_or(0) > kUploadBytesMax) return reject(upload_too_large());
+  std::string client = client_behind(address_, head.headers);
+  RequestHead request{
+      .method = std::move(head.method),
+      .target = std::move(head.text),
+      .headers = std::move(head.headers),
+      .length = head.chunked ? std::nullopt : std::optional(head.length.value_or(0)),
+      .client = std::move(client)};
+  intake_ = std::make_unique<Intake>(side_.services, listener_, std::move(request), *this);
+  if (!head.expects_continue || head.is_http_1_0 || present_.responding) return;
+  side_.output.write(stream_, [](std::string& out) { out += "HTTP/1.1 100 Continue\r\n\r\n"; });
+}
+
+void ClientConnection::on_body(std::string_view bytes) {
+  if (reads_ != Reads::Body) return;
+  present_.body_bytes += bytes.size();
+  if (present_.body_bytes > kUploadBytesMax) return reject(upload_too_large());
+  intake_->body(bytes);
+}
+
+void ClientConnection::on_end() {
+  if (reads_ != Reads::Body) return;
+  reads_ = Reads::Later;
+  update_reading();
+  intake_->complete();
+}
+
+void ClientConnection::head(const ResponseHead& head) {
+  constexpr std::uint16_t kNoContent = 204;
+  constexpr std::uint16_t kNotModified = 304;
+  Present& is = present_;
+  is.responding = true;
+  is.no_body = is.is_head || head.status == kNoContent || head.status == kNotModified;
+  const bool unframed = !head.length && !is.no_body;
+  is.chunked = unframed && !is.is_http_1_0;
+  const bool unread_body = reads_ == Reads::Body && is.has_body;
+  if (unread_body || side_.last_idle || (unframed && is.is_http_1_0)) is.keep_alive = false;
+  const std::string_view kept = is.is_http_1_0 ? "keep-alive" : "";
+  side_.output.write(stream_, [&](std::string& out) {
+    write_response(head, is.chunked, is.keep_alive ? kept : "close", out);
+  });
+}
+
+void ClientConnection::body(std::string_view bytes) {
+  if (present_.no_body) return;
+  side_.output.write(stream_, [&](std::string& out) {
+    if (present_.chunked) return write_chunk(bytes, out);
+    out += bytes;
+  });
+}
+
+void ClientConnection::end() {
+  present_.responded = true;
+  if (present_.chunked) side_.output.write(stream_, [](std::string& out) { out += kLastChunk; });
+  if (!present_.keep_alive) return shut();
+  side_.loop.before_waiting([weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->next_request();
+  });
+}
+
+void ClientConnection::next_request() {
+  if (closed_ || reads_ != Reads::Later || !present_.responded || is_behind()) return;
+  intake_.reset();
+  present_ = {};
+  upload_held_ = false;
+  begin_reading(Reads::Nothing);
+  update_reading();
+  if (!unread_.empty()) received(std::exchange(unread_, {}));
+}
+
+void ClientConnection::written() {
+  written_at_ = io::Loop::now();
+  if (is_behind() || !intake_) return;
+  intake_->client_caught_up();
+  next_request();
+}
+
+void ClientConnection::reject(const Refusal& refusal) {
+  if (intake_) intake_->client_left();
+  if (present_.responding) return abort();
+  present_.keep_alive = false;
+  refuse(*this, Api::Other, refusal);
+}
+
+void ClientConnection::shut() {
+  side_.output.flush();
+  begin_reading(Reads::NoMore);
+  update_reading();
+  stream_.shut_writing();
+}
+
+void ClientConnection::abort() {
+  side_.output.flush();
+  reads_ = Reads::NoMore;
+  present_.responded = true;
+  stream_.reset();
+  close();
+}
+
+void ClientConnection::close() {
+  if (std::exchange(closed_, true)) return;
+  if (intake_ && !present_.responded) intake_->client_left();
+  side_.closed(*this);
+}
+
+void ClientConnection::check_times(Time now) {
+  if (closed_) return;
+  if (stream_.backlog() == 0) written_at_ = now;
+  if (now - written_at_ >= kClientStallMax) {
+    stream_.reset();
+    return close();
+  }
+  const bool at_rest = reads_ == Reads::Nothing || reads_ == Reads::NoMore;
+  if (at_rest && stream_.backlog() > 0) reads_since_ = now;
+  const Duration age = now - reads_since_;
+  if (reads_ == Reads::NoMore && age >= kLingerFor) return close();
+  if (reads_ == Reads::Nothing && age >= side_.last_idle.value_or(kClientIdleMax)) return close();
+  const bool stalls = !upload_held_ && now - received_at_ >= kClientStallMax;
+  if ((reads_ == Reads::Head && age >= kHeadWithin) ||
+      (reads_ == Reads::Body && (stalls || age >= kUploadWithin))) {
+    reject({status::kTimeout, "too_slow", "The request did not arrive in time."});
+  }
+}
+
+}  // namespace fettle::gateway

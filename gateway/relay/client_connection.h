@@ -1,0 +1,93 @@
+// ClientConnection: one client's connection. It hands one request after another to an Intake,
+// frames the responses, and drops a client that is too slow.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "gateway/relay/http_reader.h"
+#include "gateway/relay/output.h"
+#include "gateway/rules/intake.h"
+#include "io/net/stream.h"
+
+namespace fettle::gateway {
+
+class ClientConnection;
+
+/// What all client connections share. It outlives them.
+struct ClientSide {
+  io::Loop& loop;
+  Services& services;
+  Output& output;
+  /// Must not destroy the connection at once.
+  std::function<void(ClientConnection&)> closed;
+  /// This process is ending: each response closes its connection, and an idle one lasts this long.
+  std::optional<Duration> last_idle;
+};
+
+class ClientConnection final : public ClientPort,
+                               private HttpReader::Events,
+                               public std::enable_shared_from_this<ClientConnection> {
+ public:
+  ClientConnection(ClientSide& side, std::string listener);
+
+  void accept(uv_stream_t* listener);
+  /// Responds without reading the request to its end, and closes.
+  void reject(const Refusal& refusal);
+  void check_times(Time now);
+
+ private:
+  enum class Reads : std::uint8_t { Nothing, Head, Body, Later, NoMore };
+
+  void head(const ResponseHead& head) override;
+  void body(std::string_view bytes) override;
+  void end() override;
+  void abort() override;
+  [[nodiscard]] bool is_behind() const override { return stream_.backlog() > kBacklogBytes; }
+  void hold_upload(bool held) override;
+
+  void on_head(MessageHead head) override;
+  void on_body(std::string_view bytes) override;
+  void on_end() override;
+
+  void received(std::string_view bytes);
+  void written();
+  void next_request();
+  void begin_reading(Reads what);
+  void update_reading();
+  void shut();
+  void close();
+
+  ClientSide& side_;
+  std::string listener_;
+  io::Stream stream_;
+  HttpReader reader_;
+  std::string address_;
+  std::string unread_;  // requests that were sent before their turn
+  std::unique_ptr<Intake> intake_;
+
+  Reads reads_ = Reads::Nothing;
+  Time reads_since_;
+  Time received_at_;
+  Time written_at_;  // or it last had nothing to write
+  bool upload_held_ = false;
+  bool closed_ = false;
+
+  // Of the present request.
+  struct Present {
+    bool is_head = false;
+    bool is_http_1_0 = false;
+    bool keep_alive = false;
+    bool has_body = false;
+    std::uint64_t body_bytes = 0;
+    bool responding = false;
+    bool no_body = false;
+    bool chunked = false;
+    bool responded = false;
+  } present_;
+};
+
+}  // namespace fettle::gateway

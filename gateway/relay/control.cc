@@ -1,0 +1,105 @@
+#include "gateway/relay/control.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/un.h>
+
+#include <utility>
+
+#include "gateway/protocol/json_lines.h"
+#include "gateway/rules/bounds.h"
+
+namespace fettle::gateway {
+
+struct Control::Connection {
+  explicit Connection(io::Loop& loop) : stream(loop) {}
+
+  io::Stream stream;
+  std::string unread;
+  bool busy = false;     // an order awaits its reply
+  bool serving = false;  // serve() is on the stack
+  bool follows = false;
+};
+
+Status Control::listen(const std::string& path) {
+  if (path.size() >= sizeof(sockaddr_un::sun_path)) {
+    return fail(Code::Invalid, "the path of the socket is longer than 107 bytes: " + path);
+  }
+  const std::string lock = path + ".lock";
+  lock_ = io::Descriptor(open(lock.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
+  if (lock_.get() < 0) return io::system_error("create " + lock);
+  if (flock(lock_.get(), LOCK_EX | LOCK_NB) != 0) {
+    return fail(Code::Conflict, "another gateway is running at " + path);
+  }
+  listener_ = std::make_unique<io::Listener>(loop_);
+  return listener_->listen_unix(path, [this](uv_stream_t* raw, bool /*unix*/) { accept(raw); });
+}
+
+void Control::close() {
+  send_reports();
+  listener_.reset();
+  connections_.clear();
+  followers_ = 0;
+  lock_.reset();
+}
+
+void Control::accept(uv_stream_t* listener) {
+  const auto connection = std::make_shared<Connection>(loop_);
+  const auto at = connections_.insert(connections_.end(), connection);
+  const auto drop = [this, at] {
+    if ((*at)->follows) --followers_;
+    (*at)->stream.reset();
+    loop_.before_waiting([kept = *at] {});
+    connections_.erase(at);
+  };
+  const auto on_data = [this, at, drop](std::string_view bytes) {
+    if ((*at)->follows) return;
+    (*at)->unread += bytes;
+    if ((*at)->unread.size() > kOrderBytesMax) return drop();
+    if (bytes.contains('\n')) serve(*at);
+  };
+  connection->stream.accept(
+      listener, true,
+      {.on_data = on_data, .on_end = [drop](io::End, const std::string&) { drop(); }});
+  if (connections_.size() > kConnectionsMax) drop();
+}
+
+void Control::serve(const std::shared_ptr<Connection>& connection) {
+  if (std::exchange(connection->serving, true)) return;
+  while (!connection->busy && !connection->follows) {
+    const std::size_t end = connection->unread.find('\n');
+    if (end == std::string::npos) break;
+    Result<Order> order = parse_order(std::string_view(connection->unread).substr(0, end));
+    connection->unread.erase(0, end + 1);
+    if (order && std::holds_alternative<Follow>(*order)) {
+      connection->follows = true;
+      connection->stream.set_backlog_max(8 * kMiB);
+      ++followers_;
+      break;
+    }
+    connection->busy = true;
+    handle_(std::move(order), [this, weak = std::weak_ptr(connection)](const Reply& reply) {
+      const auto open = weak.lock();
+      if (!open || !open->stream.open()) return;
+      open->stream.write(to_line(reply));
+      open->busy = false;
+      serve(open);
+    });
+  }
+  connection->serving = false;
+}
+
+void Control::report(const Report& report) {
+  if (followers_ == 0) return;
+  if (reports_.empty()) loop_.before_waiting([this] { send_reports(); });
+  reports_ += to_line(report);
+}
+
+void Control::send_reports() {
+  for (const auto& connection : connections_) {
+    if (connection->follows) connection->stream.write(reports_);
+  }
+  reports_.clear();
+}
+
+}  // namespace fettle::gateway

@@ -1,0 +1,46 @@
+// Control: the socket at which fettled gives orders and follows reports (protocol/messages.h).
+#pragma once
+
+#include <functional>
+#include <list>
+#include <memory>
+#include <string>
+
+#include "gateway/rules/ports.h"
+#include "io/loop/descriptor.h"
+#include "io/net/listener.h"
+
+namespace fettle::gateway {
+
+class Control final : public Pinned {
+ public:
+  static constexpr std::size_t kConnectionsMax = 2'048;
+
+  using Respond = std::function<void(const Reply&)>;
+  /// Calls `respond` once, at once or later.
+  using Handle = std::function<void(Result<Order> order, Respond respond)>;
+
+  Control(io::Loop& loop, Handle handle) : loop_(loop), handle_(std::move(handle)) {}
+
+  /// Conflict: another gateway has that socket.
+  Status listen(const std::string& path);
+  /// Closes the socket and all its connections.
+  void close();
+  void report(const Report& report);
+
+ private:
+  struct Connection;
+  void accept(uv_stream_t* listener);
+  void serve(const std::shared_ptr<Connection>& connection);
+  void send_reports();
+
+  io::Loop& loop_;
+  Handle handle_;
+  io::Descriptor lock_;
+  std::unique_ptr<io::Listener> listener_;
+  std::list<std::shared_ptr<Connection>> connections_;
+  std::size_t followers_ = 0;
+  std::string reports_;  // of this turn of the loop
+};
+
+}  // namespace fettle::gateway

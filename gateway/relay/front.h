@@ -1,0 +1,49 @@
+// Front: the listeners, and the clients' connections.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <unordered_map>
+
+#include "gateway/relay/client_connection.h"
+#include "io/loop/descriptor.h"
+#include "io/net/listener.h"
+
+namespace fettle::gateway {
+
+/// Listening sockets on their way through an upgrade, by their `listen`.
+using OpenSockets = std::map<std::string, io::Descriptor>;
+
+/// Nothing: it is no numeric address with a port.
+std::optional<io::SockAddress> parse_listen(const std::string& listen);
+
+class Front final : public Pinned {
+ public:
+  Front(io::Loop& loop, Services& services, Output& output, OpenSockets inherited);
+
+  /// Opens and closes listeners to match the services. It tries those again that have failed.
+  void follow_services();
+  /// Empty: it listens there.
+  [[nodiscard]] std::string failure_at(const std::string& listen) const;
+  /// Accepts no more. An idle connection is closed after `idle`, and each other after its response.
+  /// Connections go on arriving at the returned sockets while those are open.
+  OpenSockets stop_listening(Duration idle);
+  /// Undoes that.
+  void listen_again(OpenSockets sockets);
+  void check_times(Time now);
+  [[nodiscard]] bool has_clients() const { return !clients_.empty(); }
+
+ private:
+  Result<std::unique_ptr<io::Listener>> open(const std::string& listen);
+  void accept(const std::string& listen, uv_stream_t* listener);
+
+  ClientSide side_;
+  std::size_t clients_max_;
+  OpenSockets inherited_;
+  std::map<std::string, Result<std::unique_ptr<io::Listener>>> listeners_;
+  std::unordered_map<const ClientConnection*, std::shared_ptr<ClientConnection>> clients_;
+};
+
+}  // namespace fettle::gateway

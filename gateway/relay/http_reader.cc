@@ -1,0 +1,171 @@
+#include "gateway/relay/http_reader.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/text.h"
+#include "gateway/rules/bounds.h"
+
+namespace fettle::gateway {
+namespace {
+
+HttpReader& reader_of(llhttp_t* parser) { return *static_cast<HttpReader*>(parser->data); }
+
+/// `list` is in lower case, with commas around each word.
+bool is_listed(const std::string& list, const std::string& name) {
+  return list.contains("," + lower_case(name) + ",");
+}
+
+/// RFC 9110, 7.6.1. The gateway writes the framing, `Host` and the answer to `Expect` itself.
+void drop_hop_by_hop(Headers& headers) {
+  constexpr std::array kNames{"connection", "keep-alive", "proxy-connection",  "te",
+                              "trailer",    "upgrade",    "transfer-encoding", "content-length",
+                              "host",       "expect"};
+  std::string named;
+  for (const Header& header : headers) {
+    if (!is_word(header.name, "connection") || is_word(header.value, "keep-alive")) continue;
+    named.append(",").append(lower_case(header.value)).append(",");
+  }
+  std::erase_if(named, [](char c) { return c == ' ' || c == '\t'; });
+  std::erase_if(headers, [&](const Header& header) {
+    const auto is_it = [&](std::string_view name) { return is_word(header.name, name); };
+    return std::ranges::any_of(kNames, is_it) || (!named.empty() && is_listed(named, header.name));
+  });
+}
+
+bool has_line_break(std::string_view text) {
+  return text.contains('\r') || text.contains('\n') || text.contains('\0');
+}
+
+}  // namespace
+
+const llhttp_settings_t& HttpReader::settings() {
+  static const llhttp_settings_t kSettings = [] {
+    llhttp_settings_t made;
+    llhttp_settings_init(&made);
+    made.on_url = made.on_status = [](llhttp_t* p, const char* at, std::size_t size) {
+      return reader_of(p).append(reader_of(p).head_.text, {at, size});
+    };
+    made.on_header_field = [](llhttp_t* p, const char* at, std::size_t size) {
+      return reader_of(p).append(reader_of(p).header_.name, {at, size});
+    };
+    made.on_header_value = [](llhttp_t* p, const char* at, std::size_t size) {
+      return reader_of(p).value({at, size});
+    };
+    made.on_header_value_complete = [](llhttp_t* p) { return reader_of(p).end_header(); };
+    made.on_headers_complete = [](llhttp_t* p) { return reader_of(p).end_head(); };
+    made.on_body = [](llhttp_t* p, const char* at, std::size_t size) {
+      if (size == 0) return 0;
+      reader_of(p).overhead_ = 0;
+      reader_of(p).events_.on_body({at, size});
+      return 0;
+    };
+    made.on_message_complete = [](llhttp_t* p) { return reader_of(p).end_message(); };
+    return made;
+  }();
+  return kSettings;
+}
+
+HttpReader::HttpReader(Of of, Events& events) : events_(events) {
+  llhttp_init(&parser_, of == Of::Requests ? HTTP_REQUEST : HTTP_RESPONSE, &settings());
+  parser_.data = this;
+}
+
+std::size_t HttpReader::read(std::string_view bytes) {
+  if (failure_ || bytes.empty()) return bytes.size();
+  input_ = bytes.data();
+  overhead_ += bytes.size();
+  const llhttp_errno_t result = llhttp_execute(&parser_, bytes.data(), bytes.size());
+  before_input_ = bytes.back();
+  if (result == HPE_PAUSED) {
+    const auto taken = static_cast<std::size_t>(llhttp_get_error_pos(&parser_) - bytes.data());
+    llhttp_resume(&parser_);
+    return taken;
+  }
+  if (result != HPE_OK) refuse(status::kBadRequest, llhttp_get_error_reason(&parser_));
+  if (overhead_ > 2 * kHeadBytesMax) refuse(status::kHeadTooLarge, "Its framing is too long");
+  return bytes.size();
+}
+
+int HttpReader::refuse(std::uint16_t status, const char* why) {
+  if (!failure_) failure_ = Failure{status, why == nullptr ? "It is no HTTP" : why};
+  return -1;
+}
+
+int HttpReader::append(std::string& into, std::string_view bytes) {
+  head_bytes_ += bytes.size();
+  if (head_bytes_ > kHeadBytesMax) return refuse(status::kHeadTooLarge, "Its head is above 64 KiB");
+  if (has_line_break(bytes)) return refuse(status::kBadRequest, "A line of its head is broken");
+  into += bytes;
+  return 0;
+}
+
+int HttpReader::value(std::string_view bytes) {
+  const char before = bytes.data() == input_ ? before_input_ : *(bytes.data() - 1);
+  const bool is_blank = bytes.starts_with(' ') || bytes.starts_with('\t');
+  if (before == '\n' && is_blank) return refuse(status::kBadRequest, "A header is folded");
+  return append(header_.value, bytes);
+}
+
+int HttpReader::end_header() {
+  Header header = std::exchange(header_, {});
+  if (!in_head_) return 0;
+  if (head_.headers.size() == kHeadersMax) {
+    return refuse(status::kHeadTooLarge, "It has more than 200 headers");
+  }
+  if (header.name.empty() || header.name.contains(' ')) {
+    return refuse(status::kBadRequest, "The name of a header is invalid");
+  }
+  header.value.erase(header.value.find_last_not_of(" \t") + 1);
+  if (is_word(header.name, "transfer-encoding")) {
+    const bool is_plain = is_word(header.value, "chunked") && parser_.http_minor == 1;
+    if (!is_plain || std::exchange(head_.chunked, true)) {
+      return refuse(status::kBadRequest, "Its Transfer-Encoding is not just `chunked`");
+    }
+  }
+  head_.headers.push_back(std::move(header));
+  return 0;
+}
+
+bool HttpReader::is_interim() const {
+  return parser_.type == HTTP_RESPONSE && parser_.status_code < status::kOk;
+}
+
+int HttpReader::end_head() {
+  constexpr int kSwitching = 101;
+  constexpr int kNoContent = 204;
+  constexpr int kNotModified = 304;
+  parser_.upgrade = 0;  // an offer of h2c or a WebSocket is ignored
+  if (parser_.http_major != 1) return refuse(status::kBadRequest, "It is not HTTP/1");
+  if (parser_.status_code == kSwitching) return refuse(status::kBadRequest, "It changes protocol");
+  if (is_interim()) return 1;
+  if (parser_.type == HTTP_REQUEST) {
+    head_.method = llhttp_method_name(static_cast<llhttp_method_t>(parser_.method));
+    if (!head_.text.starts_with('/')) return refuse(status::kBadRequest, "Its target is no path");
+  }
+  if ((parser_.flags & F_CONTENT_LENGTH) != 0) head_.length = parser_.content_length;
+  if (head_.length && head_.chunked) return refuse(status::kBadRequest, "It has two lengths");
+  head_.status = parser_.status_code;
+  head_.is_http_1_0 = parser_.http_minor == 0;
+  const bool no_body = no_body_ || head_.status == kNoContent || head_.status == kNotModified;
+  if (no_body) parser_.flags |= F_SKIPBODY;
+  head_.keep_alive = llhttp_should_keep_alive(&parser_) != 0;
+  head_.expects_continue = is_word(value_of(head_.headers, "expect"), "100-continue");
+  drop_hop_by_hop(head_.headers);
+  in_head_ = false;
+  overhead_ = 0;
+  events_.on_head(std::exchange(head_, {}));
+  return no_body ? 1 : 0;
+}
+
+int HttpReader::end_message() {
+  head_ = {};
+  if (is_interim()) return 0;
+  in_head_ = true;
+  head_bytes_ = overhead_ = 0;
+  events_.on_end();
+  return HPE_PAUSED;
+}
+
+}  // namespace fettle::gateway

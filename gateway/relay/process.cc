@@ -1,0 +1,159 @@
+#include "gateway/relay/process.h"
+
+#include <csignal>
+#include <utility>
+
+#include "gateway/relay/log.h"
+
+namespace fettle::gateway {
+namespace {
+
+/// A client that is about to send on a kept connection is not cut off by an upgrade.
+constexpr Duration kIdleAfterUpgrade = std::chrono::seconds(5);
+/// For the errors of the last requests to reach their clients.
+constexpr Duration kLastWordsFor = std::chrono::milliseconds(300);
+
+bool changes_list(const Order& order) {
+  return std::holds_alternative<Configure>(order) || std::holds_alternative<KeepOnly>(order) ||
+         std::holds_alternative<SetServer>(order);
+}
+
+}  // namespace
+
+Process::Process(ProcessOptions options, Handover handover)
+    : options_(std::move(options)),
+      id_(std::to_string(getpid()) + "@" + std::to_string(io::Loop::wall_now().ms)),
+      background_(loop_),
+      control_(loop_,
+               [this](Result<Order> order, const Control::Respond& respond) {
+                 handle(std::move(order), respond);
+               }),
+      servers_(loop_, output_, background_,
+               [this](const Report& report) { control_.report(report); }),
+      services_(servers_),
+      list_(loop_, background_, services_, options_.state),
+      front_(loop_, services_, output_, std::move(handover.sockets)),
+      older_(std::move(handover.older)),
+      ticks_(loop_),
+      signals_(loop_, {SIGHUP, SIGTERM, SIGINT, SIGQUIT},
+               [this](int number) { signalled(number); }) {}
+
+Status Process::run() {
+  FETTLE_CHECK(control_.listen(options_.socket));
+  restore(list_.load());
+  front_.follow_services();
+  ticks_.start_repeating(kTick, [this] { tick(); });
+  log_line("version " + options_.version + " takes orders at " + options_.socket);
+  io::notify_manager("READY=1");
+  while (true) {
+    hold_signals(false);
+    loop_.run();
+    if (phase_ != Phase::Upgrading) break;
+    if (const Status done = upgrade(); !done) log_line("no upgrade: " + done.error().what);
+  }
+  control_.close();
+  background_.join();
+  return {};
+}
+
+void Process::restore(const std::vector<Order>& orders) {
+  for (const Order& order : orders) {
+    const std::string error = carry_out(order).error;
+    if (!error.empty()) log_line(options_.state + ": " + error);
+  }
+}
+
+Reply Process::carry_out(const Order& order) {
+  const auto* configure = std::get_if<Configure>(&order);
+  if (configure != nullptr && !parse_listen(configure->service.listen)) {
+    return {.error = "`listen` must be a numeric address with a port, such as 127.0.0.1:8080"};
+  }
+  Reply reply = services_.carry_out(order);
+  if (configure != nullptr && reply.error.empty()) servers_.prepare(configure->service);
+  return reply;
+}
+
+void Process::handle(Result<Order> order, const Control::Respond& respond) {
+  Reply reply = order ? carry_out(*order) : Reply{.error = order.error().what};
+  reap(older_);
+  reply.process = id_;
+  reply.version = options_.version;
+  reply.older_runs = !older_.empty();
+  reply.save_fails = list_.failure();
+  if (reply.status) reply.status->listen_fails = front_.failure_at(reply.status->listen);
+  if (!reply.error.empty() || !changes_list(*order)) return respond(reply);
+  front_.follow_services();
+  list_.save([respond, reply] { respond(reply); });
+}
+
+void Process::signalled(int number) {
+  if (number == SIGHUP) return try_upgrade();
+  // A child may get the signal twice: from its parent, and from systemd.
+  const bool again = phase_ == Phase::Stopping && !is_child_;
+  const bool at_once = again || number == SIGQUIT;
+  for (const pid_t pid : older_) kill(pid, at_once ? SIGQUIT : SIGTERM);
+  stop(at_once ? Duration{0} : kFinishWithin);
+}
+
+void Process::stop(Duration within) {
+  if (std::exchange(phase_, Phase::Stopping) != Phase::Stopping && !is_child_) {
+    io::notify_manager("STOPPING=1");
+    log_line("stopping when its requests have ended, in 30 s at the latest");
+  }
+  front_.stop_listening(Duration{0});
+  stops_at_ = std::min(stops_at_, io::Loop::now() + within);
+}
+
+void Process::try_upgrade() {
+  if (phase_ != Phase::Serving) return;
+  phase_ = Phase::Trying;
+  const auto result = std::make_shared<Status>();
+  background_.run([result, path = options_.program] { *result = try_program(path); },
+                  [this, result] {
+                    if (phase_ != Phase::Trying) return;
+                    phase_ = *result ? Phase::Upgrading : Phase::Serving;
+                    if (*result) return loop_.stop();
+                    log_line("no upgrade: " + result->error().what);
+                  });
+}
+
+/// The loop stands still meanwhile, for as long as it takes to save the list and to fork.
+Status Process::upgrade() {
+  phase_ = Phase::Serving;
+  background_.join();
+  FETTLE_CHECK(list_.save_now());
+  control_.close();
+  Handover handover{.sockets = front_.stop_listening(kIdleAfterUpgrade), .older = older_};
+  const Status forked = fork_and_execute(
+      {options_.program, "--socket", options_.socket, "--state", options_.state}, handover);
+  if (!forked) {
+    front_.listen_again(std::move(handover.sockets));
+    FETTLE_CHECK(control_.listen(options_.socket));
+    return forked;
+  }
+  FETTLE_ASSERT(uv_loop_fork(loop_.raw()) == 0);
+  phase_ = Phase::Older;
+  is_child_ = true;
+  older_.clear();
+  return {};
+}
+
+void Process::tick() {
+  const Time now = io::Loop::now();
+  const bool ends = phase_ == Phase::Older || phase_ == Phase::Stopping;
+  services_.tick();
+  if (now >= stops_at_) services_.fail_all(Lost::Shutdown);
+  if (now >= next_second_ || phase_ == Phase::Stopping) {
+    next_second_ = now + std::chrono::seconds(1);
+    front_.check_times(now);
+    front_.follow_services();
+    servers_.close_idle(now);
+    if (!is_child_) list_.retry();
+    if (is_child_) list_.reload([this](const std::vector<Order>& orders) { restore(orders); });
+    reap(older_);
+  }
+  const bool is_done = !front_.has_clients() && older_.empty();
+  if (ends && (is_done || now - kLastWordsFor >= stops_at_)) loop_.stop();
+}
+
+}  // namespace fettle::gateway

@@ -1,0 +1,68 @@
+// Process: wires the gateway together, and leads it through its start, an upgrade and its end.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "gateway/relay/control.h"
+#include "gateway/relay/saved_list.h"
+#include "gateway/relay/server_side.h"
+#include "gateway/relay/upgrade.h"
+#include "io/loop/service.h"
+
+namespace fettle::gateway {
+
+struct ProcessOptions {
+  std::string socket = kDefaultSocket;
+  std::string state = "/var/lib/fettle-gateway/services.json";
+  std::string version;
+  std::string program;  // the path at which an upgrade finds the new one
+};
+
+/// It is not made to be destroyed: exit when run() returns.
+class Process final : public Pinned {
+ public:
+  Process(ProcessOptions options, Handover handover);
+
+  /// Returns when it has stopped, or could not start.
+  Status run();
+
+ private:
+  enum class Phase : std::uint8_t {
+    Serving,
+    Trying,     // the new program, before an upgrade
+    Upgrading,  // the loop has stopped for it
+    Older,      // the child after an upgrade
+    Stopping
+  };
+
+  void restore(const std::vector<Order>& orders);
+  Reply carry_out(const Order& order);
+  void handle(Result<Order> order, const Control::Respond& respond);
+  void signalled(int number);
+  void try_upgrade();
+  Status upgrade();
+  void stop(Duration within);
+  void tick();
+
+  ProcessOptions options_;
+  std::string id_;
+  io::Loop loop_;
+  Output output_;
+  Background background_;
+  Control control_;
+  ServerSide servers_;
+  Services services_;
+  SavedList list_;
+  Front front_;
+  std::vector<pid_t> older_;
+  io::Timer ticks_;
+  io::Signals signals_;
+  Phase phase_ = Phase::Serving;
+  bool is_child_ = false;
+  Time stops_at_ = core::kNever;
+  Time next_second_;
+};
+
+}  // namespace fettle::gateway

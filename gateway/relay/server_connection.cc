@@ -1,0 +1,118 @@
+#include "gateway/relay/server_connection.h"
+
+#include <utility>
+
+#include "gateway/relay/http_writer.h"
+
+namespace fettle::gateway {
+
+ServerConnection::ServerConnection(io::Loop& loop, Output& output)
+    : output_(output), stream_(loop), resolving_(loop), reader_(HttpReader::Of::Responses, *this) {
+  stream_.set_backlog_max(kKeptBytesMax);
+}
+
+void ServerConnection::connect(const ServerConfig& server, io::Resolver& resolver,
+                               Result<std::shared_ptr<io::TlsContext>> tls) {
+  if (!tls) return resolving_.start(Duration{0}, [this, why = tls.error().what] { fail(why); });
+  if (const auto known = resolver.known(server.host, server.port)) return connect_to(*known, *tls);
+  resolving_.start(kConnectWithin, [this] { fail("its name was not resolved in time"); });
+  resolver.resolve(
+      server.host, server.port,
+      [this, alive = std::weak_ptr(alive_), context = *tls](const Result<io::SockAddress>& found) {
+        if (alive.expired() || spent_) return;
+        resolving_.stop();
+        if (!found) return fail(found.error().what);
+        connect_to(*found, context);
+      });
+}
+
+void ServerConnection::connect_to(const io::SockAddress& address,
+                                  std::shared_ptr<io::TlsContext> tls) {
+  io::StreamEvents events{
+      .on_open = [this] { events_->connected(); },
+      .on_data = [this](std::string_view bytes) { received(bytes); },
+      .on_end = [this](io::End how, const std::string& text) { closed(how, text); },
+      .on_written =
+          [this] {
+            if (events_ != nullptr && !is_behind()) events_->caught_up();
+          }};
+  stream_.connect_tcp(address, std::move(events), kConnectWithin, std::move(tls));
+}
+
+void ServerConnection::begin(const RequestHead& head, const std::string& host,
+                             std::optional<std::uint64_t> length, ServerEvents& events) {
+  events_ = &events;
+  chunked_ = !length;
+  sent_ = responded_ = keep_alive_ = false;
+  reader_.expect_no_body(head.method == "HEAD");
+  write_request(head, host, length, head_);
+}
+
+void ServerConnection::send(std::string_view body, bool last) {
+  sent_ = last;
+  std::string out = std::exchange(head_, {});
+  if (chunked_) {
+    write_chunk(body, out);
+    if (last) out += kLastChunk;
+  } else if (body.size() <= kBacklogBytes) {
+    out += body;
+  } else {
+    stream_.write(out);
+    return stream_.write(body);
+  }
+  stream_.write(out);
+}
+
+bool ServerConnection::release() {
+  events_ = nullptr;
+  if (is_open() && sent_ && responded_ && keep_alive_ && stream_.backlog() == 0) {
+    stream_.hold_reading(false);
+    return true;
+  }
+  spent_ = true;
+  resolving_.stop();
+  stream_.reset();
+  return false;
+}
+
+void ServerConnection::received(std::string_view bytes) {
+  if (events_ == nullptr || responded_) return fail("it sent bytes that nobody asked for");
+  output_.gather([&] {
+    bytes.remove_prefix(reader_.read(bytes));
+    if (reader_.failure()) fail(std::string("its response is invalid: ") + reader_.failure()->why);
+  });
+  if (!bytes.empty()) fail("it sent more than one response");
+}
+
+void ServerConnection::closed(io::End how, const std::string& text) {
+  spent_ = true;
+  if (how == io::End::Eof) reader_.closed();
+  fail(text);
+}
+
+void ServerConnection::fail(const std::string& why) {
+  spent_ = true;
+  stream_.reset();
+  ServerEvents* events = std::exchange(events_, nullptr);
+  if (events != nullptr && !responded_) events->broken(why);
+}
+
+void ServerConnection::on_head(MessageHead head) {
+  keep_alive_ = head.keep_alive;
+  if (events_ == nullptr) return;
+  events_->head({.status = head.status,
+                 .reason = std::move(head.text),
+                 .headers = std::move(head.headers),
+                 .length = head.length});
+}
+
+void ServerConnection::on_body(std::string_view bytes) {
+  if (events_ != nullptr) events_->body(bytes);
+}
+
+void ServerConnection::on_end() {
+  responded_ = true;
+  if (events_ != nullptr) events_->end();
+}
+
+}  // namespace fettle::gateway

@@ -1,0 +1,56 @@
+// ServerConnection: one connection to a server. It carries one request at a time.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "gateway/relay/http_reader.h"
+#include "gateway/relay/output.h"
+#include "io/loop/timer.h"
+#include "io/net/resolver.h"
+#include "io/net/stream.h"
+
+namespace fettle::gateway {
+
+class ServerConnection final : private HttpReader::Events {
+ public:
+  ServerConnection(io::Loop& loop, Output& output);
+
+  /// `tls`: null for plain HTTP. The events of the first request get the result.
+  void connect(const ServerConfig& server, io::Resolver& resolver,
+               Result<std::shared_ptr<io::TlsContext>> tls);
+  void begin(const RequestHead& head, const std::string& host, std::optional<std::uint64_t> length,
+             ServerEvents& events);
+  void send(std::string_view body, bool last);
+  /// No event follows. False: it cannot carry another request, and is closed.
+  bool release();
+
+  [[nodiscard]] bool is_open() const { return !spent_ && stream_.open(); }
+  [[nodiscard]] bool is_behind() const { return stream_.backlog() > kBacklogBytes; }
+  void hold_response(bool held) { stream_.hold_reading(held); }
+
+ private:
+  void on_head(MessageHead head) override;
+  void on_body(std::string_view bytes) override;
+  void on_end() override;
+  void connect_to(const io::SockAddress& address, std::shared_ptr<io::TlsContext> tls);
+  void received(std::string_view bytes);
+  void closed(io::End how, const std::string& text);
+  void fail(const std::string& why);
+
+  Output& output_;
+  io::Stream stream_;
+  io::Timer resolving_;
+  HttpReader reader_;
+  ServerEvents* events_ = nullptr;
+  std::string head_;  // until it is sent
+  bool chunked_ = false;
+  bool sent_ = false;
+  bool responded_ = false;
+  bool keep_alive_ = false;
+  bool spent_ = false;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace fettle::gateway

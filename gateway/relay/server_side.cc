@@ -1,0 +1,126 @@
+#include "gateway/relay/server_side.h"
+
+#include <openssl/hmac.h>
+#include <openssl/rand.h>
+
+#include <utility>
+
+#include "base/check.h"
+
+namespace fettle::gateway {
+namespace {
+
+std::string with_port(const std::string& host, std::uint16_t port) {
+  return (host.contains(':') ? "[" + host + "]" : host) + ":" + std::to_string(port);
+}
+
+const std::string& name_for(const ServerConfig& server) {
+  return server.tls && !server.tls->server_name.empty() ? server.tls->server_name : server.host;
+}
+
+}  // namespace
+
+class ServerSide::Lease final : public ServerPort {
+ public:
+  Lease(ServerSide& side, std::string key, std::shared_ptr<ServerConnection> connection)
+      : side_(side), key_(std::move(key)), connection_(std::move(connection)) {}
+  ~Lease() override { side_.take_back(key_, std::move(connection_)); }
+  Lease(const Lease&) = delete;
+  Lease& operator=(const Lease&) = delete;
+  Lease(Lease&&) = delete;
+  Lease& operator=(Lease&&) = delete;
+
+  [[nodiscard]] bool is_connected() const override { return connection_->is_open(); }
+  void send(std::string_view body, bool last) override { connection_->send(body, last); }
+  [[nodiscard]] bool is_behind() const override { return connection_->is_behind(); }
+  void hold_response(bool held) override { connection_->hold_response(held); }
+
+ private:
+  ServerSide& side_;
+  std::string key_;
+  std::shared_ptr<ServerConnection> connection_;
+};
+
+ServerSide::ServerSide(io::Loop& loop, Output& output, Background& background,
+                       std::function<void(const Report&)> report)
+    : loop_(loop),
+      output_(output),
+      background_(background),
+      report_(std::move(report)),
+      resolver_(loop) {
+  FETTLE_ASSERT(RAND_bytes(secret_.data(), static_cast<int>(secret_.size())) == 1);
+}
+
+std::unique_ptr<ServerPort> ServerSide::open(const ServerConfig& server, const RequestHead& head,
+                                             std::optional<std::uint64_t> length, bool fresh,
+                                             ServerEvents& events) {
+  std::string key = with_port(server.host, server.port);
+  if (server.tls) key += " " + name_for(server) + " " + server.tls->ca + " " + server.tls->cert;
+  std::shared_ptr<ServerConnection> connection = fresh ? nullptr : take_idle(key);
+  if (!connection) {
+    connection = std::make_shared<ServerConnection>(loop_, output_);
+    connection->connect(server, resolver_, tls_for(server));
+  }
+  connection->begin(head, with_port(name_for(server), server.port), length, events);
+  return std::make_unique<Lease>(*this, std::move(key), std::move(connection));
+}
+
+std::shared_ptr<ServerConnection> ServerSide::take_idle(const std::string& key) {
+  std::vector<Idle>& idle = idle_[key];
+  while (!idle.empty()) {
+    Idle newest = std::move(idle.back());
+    idle.pop_back();
+    if (newest.connection->is_open() && now() - newest.since < kServerIdleMax) {
+      return newest.connection;
+    }
+  }
+  return nullptr;
+}
+
+/// This may be called from within the connection, so that is not destroyed at once.
+void ServerSide::take_back(const std::string& key, std::shared_ptr<ServerConnection> connection) {
+  if (connection->release()) return idle_[key].push_back({std::move(connection), now()});
+  later([kept = std::move(connection)] {});
+}
+
+void ServerSide::close_idle(Time now) {
+  for (auto& [key, idle] : idle_) {
+    std::erase_if(idle, [now](const Idle& one) { return now - one.since >= kServerIdleMax; });
+  }
+  std::erase_if(idle_, [](const auto& entry) { return entry.second.empty(); });
+}
+
+void ServerSide::prepare(const ServiceConfig& service) {
+  for (const ServerConfig& server : service.servers) {
+    if (server.tls) std::ignore = tls_for(server);
+  }
+}
+
+Result<std::shared_ptr<io::TlsContext>> ServerSide::tls_for(const ServerConfig& server) {
+  if (!server.tls) return nullptr;
+  const TlsConfig& tls = *server.tls;
+  const io::ClientFiles files{tls.ca.empty() ? "/etc/ssl/certs/ca-certificates.crt" : tls.ca,
+                              tls.cert, tls.key};
+  Loaded& loaded = tls_[files];
+  if (now() >= loaded.due) {
+    loaded.due = core::kNever;
+    const auto read = std::make_shared<Result<std::shared_ptr<io::TlsContext>>>();
+    background_.run([read, files] { *read = io::TlsContext::load_client(files); },
+                    [this, read, &loaded] {
+                      if (*read || !loaded.context) loaded.context = *read;
+                      loaded.due = now() + std::chrono::seconds(*read ? 60 : 1);
+                    });
+  }
+  if (!loaded.context) return loaded.context;
+  return (*loaded.context)->towards(name_for(server));
+}
+
+std::string ServerSide::keyed_hash(std::string_view bytes) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> hash{};
+  unsigned size = 0;
+  HMAC(EVP_sha256(), secret_.data(), static_cast<int>(secret_.size()),
+       reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), hash.data(), &size);
+  return {hash.begin(), hash.begin() + size};
+}
+
+}  // namespace fettle::gateway

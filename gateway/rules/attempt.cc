@@ -1,0 +1,136 @@
+#include "gateway/rules/attempt.h"
+
+#include <utility>
+
+#include "gateway/rules/bounds.h"
+#include "gateway/rules/exchange.h"
+
+namespace fettle::gateway {
+
+Attempt::Attempt(Exchange& exchange, std::shared_ptr<Server> at, AttemptReport report,
+                 Outside& outside)
+    : server(std::move(at)),
+      version(server->config.version),
+      began(outside.now()),
+      moved_at(began),
+      exchange_(exchange),
+      outside_(outside),
+      report_(std::move(report)) {
+  report_.server = server->config.name;
+  ++server->running;
+}
+
+void Attempt::pace(bool suspect, Duration at_most) {
+  paces_until_ = began + at_most;
+  paces_suspects_ = suspect;
+  ++server->rescues;
+  if (suspect) ++server->suspects;
+}
+
+void Attempt::end_pacing() {
+  if (!std::exchange(paces_until_, std::nullopt)) return;
+  --server->rescues;
+  if (paces_suspects_) --server->suspects;
+  exchange_.wake_service();
+}
+
+void Attempt::tick(Time now) {
+  if (paces_until_ && now >= *paces_until_) end_pacing();
+}
+
+void Attempt::progressed(std::size_t bytes) {
+  moved_at = outside_.now();
+  report_.progress += bytes;
+  if (report_.first_token != Duration{0}) return;
+  report_.first_token = std::max(moved_at - began, Duration{1});
+  end_pacing();
+}
+
+void Attempt::hold(std::string_view first_bytes) {
+  held_since = outside_.now();
+  keep_held(first_bytes);
+}
+
+void Attempt::keep_held(std::string_view bytes) {
+  if (held.size() + bytes.size() > kHeldBytesMax) return port.reset();
+  held += bytes;
+}
+
+void Attempt::count_end(AttemptEnd how) {
+  if (std::exchange(counted_, true)) return;
+  end_pacing();
+  --server->running;
+  ++server->ended.at(static_cast<std::size_t>(how));
+  report_.end = how;
+  report_.status = response.status;
+  report_.streamed = framing.has_value();
+  report_.took = outside_.now() - began;
+  outside_.report(report_);
+}
+
+void Attempt::close(AttemptEnd how) {
+  count_end(how);
+  port.reset();
+}
+
+RunningAttempt Attempt::running(Time now) const {
+  return {.id = id,
+          .server = report_.server,
+          .inference = report_.inference,
+          .request_bytes = request_bytes,
+          .age = now - began,
+          .progress = report_.progress,
+          .first_token = report_.first_token};
+}
+
+void Attempt::connected() { exchange_.connected(*this); }
+
+void Attempt::caught_up() { exchange_.server_caught_up(); }
+
+void Attempt::head(ResponseHead head) {
+  response = std::move(head);
+  const std::string_view encoding = value_of(response.headers, "content-encoding");
+  if (status() == status::kOk && (encoding.empty() || is_word(encoding, "identity"))) {
+    framing = framing_of(value_of(response.headers, "content-type"));
+  }
+  exchange_.responded(*this);
+}
+
+void Attempt::body(std::string_view bytes) {
+  if (held_since) return keep_held(bytes);
+  if (!framing) return exchange_.plain_body(*this, bytes);
+  cut_events(bytes);
+  if (is_live() && partial_.size() > kEventBytesMax) exchange_.broke(*this);
+}
+
+void Attempt::cut_events(std::string_view bytes) {
+  std::size_t searched = partial_.size();
+  std::string joined;
+  if (searched > 0) bytes = joined = std::move(partial_.append(bytes));
+  partial_.clear();
+  while (!bytes.empty() && is_live()) {
+    const std::size_t length = event_length(*framing, bytes, std::exchange(searched, 0));
+    if (length == 0) break;
+    exchange_.event(*this, bytes.substr(0, length));
+    bytes.remove_prefix(length);
+  }
+  if (!port || bytes.empty()) return;
+  if (held_since) return keep_held(bytes);
+  partial_ = bytes.size() == joined.size() ? std::move(joined) : std::string(bytes);
+}
+
+void Attempt::end() {
+  if (!partial_.empty() && is_live()) exchange_.event(*this, std::exchange(partial_, {}));
+  if (!port) return;
+  if (!held_since) return exchange_.ended(*this);
+  held_whole = true;
+  port.reset();
+  exchange_.review_held();
+}
+
+void Attempt::broken(const std::string& /*why*/) {
+  if (!held_since) return exchange_.broke(*this);
+  port.reset();
+}
+
+}  // namespace fettle::gateway

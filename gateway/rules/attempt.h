@@ -1,0 +1,82 @@
+// Attempt: one request at one server. It cuts the response into events, holds an error back, keeps
+// the server's counts, and reports its end. Its Exchange decides what follows from each. Pure.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "gateway/formats/answer.h"
+#include "gateway/rules/server.h"
+
+namespace fettle::gateway {
+
+class Exchange;
+
+class Attempt final : public ServerEvents {
+ public:
+  /// `report`: with the service and the request filled in.
+  Attempt(Exchange& exchange, std::shared_ptr<Server> at, AttemptReport report, Outside& outside);
+
+  /// Counts against the server's pace until its first token, and for `at_most`.
+  void pace(bool suspect, Duration at_most);
+  /// So many bytes of tokens have come.
+  void progressed(std::size_t bytes);
+  /// From now on the rest of the response goes to `held`, and the attempt has failed.
+  void hold(std::string_view first_bytes);
+  /// Reports its end, once, and takes it off the server's counts.
+  void count_end(AttemptEnd how);
+  /// The same, and no event follows.
+  void close(AttemptEnd how);
+  void tick(Time now);
+
+  /// It may still serve the request.
+  [[nodiscard]] bool is_live() const { return port && !held_since; }
+  [[nodiscard]] std::uint16_t status() const { return response.status; }
+  [[nodiscard]] RunningAttempt running(Time now) const;
+
+  const std::shared_ptr<Server> server;
+  const std::string version;  // of the server, when it began
+  const Time began;
+  std::uint64_t id = 0;
+  std::unique_ptr<ServerPort> port;
+  /// If it asks for the rest of an answer: the request until it is sent, and the proof for that.
+  std::optional<std::string> rest;
+  std::shared_ptr<const ServiceConfig> config;
+  bool continues = false;
+  std::uint64_t request_bytes = 0;
+  bool sent = false;
+  bool reused = false;      // its connection has carried another request
+  bool reconnects = false;  // it replaces such an attempt, which the server may have got
+  bool death_counted = false;
+
+  ResponseHead response;           // status 0: none yet
+  std::optional<Framing> framing;  // of a response that is a stream of events
+  std::string opening;             // its events before the first token, while the client gets none
+  Time moved_at;                   // its newest token, or its start
+  std::optional<Time> held_since;
+  std::string held;
+  bool held_whole = false;  // the response ended properly
+
+ private:
+  void connected() override;
+  void caught_up() override;
+  void head(ResponseHead head) override;
+  void body(std::string_view bytes) override;
+  void end() override;
+  void broken(const std::string& why) override;
+  void keep_held(std::string_view bytes);
+  void cut_events(std::string_view bytes);
+  void end_pacing();
+
+  Exchange& exchange_;
+  Outside& outside_;
+  AttemptReport report_;
+  bool counted_ = false;
+  std::string partial_;  // the beginning of an event
+  std::optional<Time> paces_until_;
+  bool paces_suspects_ = false;
+};
+
+}  // namespace fettle::gateway

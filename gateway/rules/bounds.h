@@ -1,0 +1,80 @@
+// The gateway's bounds and times that no key changes. docs/guide/gateway.md lists them for users.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+#include "core/model/time.h"
+
+namespace fettle::gateway {
+
+inline constexpr std::size_t kKiB = 1024;
+inline constexpr std::size_t kMiB = kKiB * kKiB;
+
+/// All times are checked this often.
+inline constexpr core::Duration kTick = std::chrono::milliseconds(100);
+
+// Clients.
+inline constexpr std::size_t kClientsMax = 20'000;  // connections; fewer if descriptors are short
+inline constexpr std::size_t kHeadBytesMax = 64 * kKiB;  // of a request or a response
+inline constexpr std::size_t kHeadersMax = 200;
+inline constexpr core::Duration kHeadWithin = std::chrono::seconds(10);
+inline constexpr std::uint64_t kUploadBytesMax = 1024 * kMiB;
+inline constexpr core::Duration kUploadWithin = std::chrono::minutes(10);
+/// A client that sends nothing of its body, or reads nothing of its response, for so long is
+/// dropped.
+inline constexpr core::Duration kClientStallMax = std::chrono::seconds(60);
+/// Longer than the 60 s after which nginx and others close an idle connection themselves.
+inline constexpr core::Duration kClientIdleMax = std::chrono::seconds(120);
+/// Above so many unwritten bytes, nothing more is read from the other side.
+inline constexpr std::size_t kBacklogBytes = 64 * kKiB;
+inline constexpr core::Duration kRequestWithin = std::chrono::hours(4);
+
+// What is kept for a second attempt.
+inline constexpr std::size_t kKeptBytesMax = 512 * kMiB;    // bodies and texts of all requests
+inline constexpr std::size_t kAlwaysKeptBytes = 16 * kKiB;  // of a body, even beyond that
+inline constexpr std::size_t kEventBytesMax = 8 * kMiB;
+inline constexpr std::size_t kHeldBytesMax = 64 * kKiB;  // of an error, or of opening events
+inline constexpr std::size_t kStoredIdsMax = 100'000;
+
+// Servers.
+inline constexpr std::size_t kServicesMax = 1'000;
+inline constexpr std::size_t kServersMax = 10'000;  // of a service
+inline constexpr core::Duration kConnectWithin = std::chrono::seconds(2);
+/// Shorter than the 5 s after which uvicorn and llama.cpp close an idle connection.
+inline constexpr core::Duration kServerIdleMax = std::chrono::seconds(2);
+/// A reused connection that ends this soon may have been closed for being idle.
+inline constexpr core::Duration kClosedIdleWithin = std::chrono::seconds(1);
+inline constexpr core::Duration kCheckWithin = std::chrono::seconds(2);
+inline constexpr core::Duration kCheckGap = std::chrono::milliseconds(250);
+/// A 429 or 503 marks its server as full for so long.
+inline constexpr core::Duration kFullFor = std::chrono::seconds(1);
+/// A conversation leaves its server when that has so many times its share of the requests.
+inline constexpr double kLoadFactor = 1.25;
+
+// Rescue.
+inline constexpr std::uint32_t kAttemptsMax = 3;
+inline constexpr std::uint32_t kDeathsMax = 2;
+inline constexpr core::Duration kErrorHeldFor = std::chrono::seconds(2);
+/// At a server that is suspected of a hang, a request gets a second attempt after this silence.
+inline constexpr core::Duration kSilentFor = std::chrono::milliseconds(500);
+/// A stream that pauses for this long has its server checked.
+inline constexpr core::Duration kCheckedAfter = std::chrono::seconds(1);
+/// So many rescued requests may wait for their first token at one server; at a full one, one.
+inline constexpr std::size_t kRescuesAtOnce = 8;
+/// A rescued request counts for at most this long, since a response that is no stream shows no
+/// token.
+inline constexpr core::Duration kRescueCountsFor = std::chrono::seconds(1);
+/// The same for a suspect at the last server, which takes them one by one.
+inline constexpr core::Duration kSuspectCountsFor = std::chrono::seconds(5);
+inline constexpr core::Duration kRefusedFor = std::chrono::minutes(10);
+inline constexpr std::size_t kSuspectsKeptMax = 10'000;
+inline constexpr std::size_t kWaitingMax = 1'000;  // new requests of a service without a server
+/// A stream that waits for a server gets a comment this often, so that no proxy closes it.
+inline constexpr core::Duration kCommentEvery = std::chrono::seconds(10);
+
+/// After SIGTERM.
+inline constexpr core::Duration kFinishWithin = std::chrono::seconds(30);
+
+}  // namespace fettle::gateway

@@ -1,0 +1,270 @@
+// The half of Exchange that decides what the client gets.
+#include <algorithm>
+#include <utility>
+
+#include "gateway/rules/bounds.h"
+#include "gateway/rules/exchange.h"
+#include "gateway/rules/refusal.h"
+#include "gateway/rules/service.h"
+
+namespace fettle::gateway {
+namespace {
+
+AttemptEnd end_by_status(std::uint16_t code) {
+  if (code < status::kBadRequest) return AttemptEnd::Whole;
+  const bool refused = code < status::kServerError || code == status::kUnavailable;
+  return refused ? AttemptEnd::Refused : AttemptEnd::Failed;
+}
+
+bool is_servers_error(std::uint16_t code) {
+  return code >= status::kServerError || code == status::kTooMany;
+}
+
+}  // namespace
+
+void Exchange::responded(Attempt& attempt) {
+  const std::uint16_t code = attempt.status();
+  if (code == status::kNotFound && looks_elsewhere_for_state(attempt)) return;
+  if (is_servers_error(code) && request_.route.is == Route::Is::Inference) {
+    return hold_error(attempt, "");
+  }
+  const bool cannot_follow = head_sent_ && (!attempt.framing || attempt.framing != framing_);
+  if (cannot_follow || (code >= status::kBadRequest && attempts_.size() > 1)) {
+    // The peer refuses what the first server took, such as a text that has grown too long.
+    retire(attempt, code >= status::kBadRequest ? end_by_status(code) : AttemptEnd::Dropped);
+    no_rest_ = Lost::NotContinuable;
+    return move_on();
+  }
+  if (attempt.framing && !head_sent_ && attempts_.front().get() == &attempt) send_head(attempt);
+}
+
+/// After its own restart the gateway does not know which server has a stored response.
+bool Exchange::looks_elsewhere_for_state(Attempt& attempt) {
+  const std::string& id = request_.stored_id();
+  if (id.empty() || !request_.whole || service_.stored.find(id) != nullptr) return false;
+  const auto is_left = [&](const auto& server) {
+    return server->is_reachable() && server->admin != Admin::Maint && server != attempt.server &&
+           std::ranges::find(tried_, server) == tried_.end();
+  };
+  const auto next = std::ranges::find_if(service_.pool.servers, is_left);
+  if (next == service_.pool.servers.end()) return false;
+  retire(attempt, AttemptEnd::Dropped);
+  --sent_;  // nothing ran there
+  start({.server = *next});
+  return true;
+}
+
+void Exchange::hold_error(Attempt& attempt, std::string_view first_bytes) {
+  const AttemptEnd how = attempt.framing ? AttemptEnd::Cut : end_by_status(attempt.status());
+  if (how == AttemptEnd::Refused) attempt.server->full_until = service_.outside().now() + kFullFor;
+  if (attempt.status() != status::kTooMany) attempt.server->want_check();
+  note_failure(attempt);
+  attempt.hold(first_bytes);
+  attempt.count_end(how);
+  service_.wake();
+  review_held();
+}
+
+void Exchange::send_head(Attempt& attempt) {
+  head_sent_ = true;
+  present_ = &attempt;
+  version_ = attempt.version;
+  framing_ = attempt.framing;
+  if (framing_) {
+    answer_.emplace(request_.route.api, *framing_);
+    attempt.response.length.reset();  // a rescue changes it
+  }
+  client_->head(attempt.response);
+  attempt.response.headers = {};
+}
+
+/// An attempt that is not the present one has moved first. False: it comes too late, because the
+/// present one has sent an event since that cannot be sent twice.
+bool Exchange::take_over(Attempt& attempt) {
+  if (answer_) {
+    if (present_ != nullptr && !answer_->rest(request_.body, attempt.config->continuation)) {
+      retire(attempt, AttemptEnd::Dropped);
+      return false;
+    }
+    answer_->switch_to(request_.body, attempt.config->continuation);
+    present_ = &attempt;
+    version_ = attempt.version;
+  } else {
+    send_head(attempt);
+  }
+  close_rivals(attempt);
+  if (attempt.continues && rescue_) rescue_->result = Saved::Continued;
+  const std::string opening = std::exchange(attempt.opening, {});
+  for (std::string_view left = opening; !left.empty();) {
+    const std::size_t length = event_length(*framing_, left);
+    event(attempt, left.substr(0, length == 0 ? left.size() : length));
+    left.remove_prefix(length == 0 ? left.size() : length);
+  }
+  return true;
+}
+
+void Exchange::close_rivals(Attempt& winner) {
+  queued_ = false;
+  while (attempts_.front().get() != &winner) {
+    note_failure(*attempts_.front());
+    retire(*attempts_.front(), AttemptEnd::Overtaken);
+  }
+  while (attempts_.size() > 1) retire(*attempts_.back(), AttemptEnd::Dropped);
+}
+
+void Exchange::progressed(Attempt& attempt, std::size_t bytes) {
+  attempt.progressed(bytes);
+  if (queued_ || attempts_.size() > 1) close_rivals(attempt);
+  if (attempt.death_counted || key_) acquit(attempt);
+  if (std::exchange(in_trouble_, false)) {
+    rescue_->pause = std::max(rescue_->pause, attempt.moved_at - sent_at_);
+  }
+  progressed_ = true;
+  sent_at_ = attempt.moved_at;
+}
+
+void Exchange::plain_body(Attempt& attempt, std::string_view bytes) {
+  if (present_ != &attempt && head_sent_) {
+    retire(attempt, AttemptEnd::Dropped);  // a stream has begun meanwhile
+    return move_on();
+  }
+  if (present_ != &attempt) take_over(attempt);
+  progressed(attempt, bytes.size());
+  note_stored_id(attempt, bytes);
+  send(bytes);
+}
+
+void Exchange::event(Attempt& attempt, std::string_view event) {
+  if (present_ != &attempt) {
+    const EventIs is = answer_ ? answer_->classify(event)
+                               : Answer(request_.route.api, *attempt.framing).classify(event);
+    if (is == EventIs::Error) return hold_error(attempt, event);
+    if (is == EventIs::Idle) {
+      if (attempt.opening.size() + event.size() <= kHeldBytesMax) attempt.opening += event;
+      return;
+    }
+    if (!take_over(attempt)) return;
+  }
+  if (last_event_at_) return send(event);
+  std::string& out = service_.scratch();
+  const EventIs is = answer_->take(event, out);
+  may_rest_anew_.reset();
+  if (is == EventIs::Error) return hold_error(attempt, event);
+  if (is != EventIs::Idle) {
+    no_rest_.reset();
+    progressed(attempt, event.size());
+  }
+  if (is == EventIs::Last) last_event_at_ = attempt.moved_at;
+  note_stored_id(attempt, event);
+  send(out);
+}
+
+void Exchange::note_stored_id(const Attempt& attempt, std::string_view bytes) {
+  if (id_noted_ || request_.route.api != Api::Responses) return;
+  constexpr std::size_t kIdBytesMax = 200;
+  const std::string id = stored_id_in(bytes);
+  id_noted_ = progressed_ || !id.empty();
+  if (!id.empty() && id.size() <= kIdBytesMax) service_.stored.put(id, attempt.server->config.name);
+}
+
+void Exchange::send(std::string_view bytes) {
+  if (bytes.empty()) return;
+  client_->body(bytes);
+  if (!client_->is_behind() || present_ == nullptr || !present_->port) return;
+  client_behind_ = true;
+  present_->port->hold_response(true);
+}
+
+void Exchange::client_caught_up() {
+  if (!std::exchange(client_behind_, false) || present_ == nullptr || !present_->port) return;
+  present_->moved_at = service_.outside().now();
+  present_->port->hold_response(false);
+}
+
+void Exchange::ended(Attempt& attempt) {
+  if (!attempt.framing) {
+    if (present_ != &attempt) plain_body(attempt, "");
+    if (present_ == &attempt) complete(attempt);
+    return;
+  }
+  if (present_ != &attempt || request_.route.is != Route::Is::Inference) {
+    const bool is_whole = request_.route.api == Api::Other || present_ == &attempt;
+    if (!is_whole) return broke(attempt);
+    if (present_ == &attempt || take_over(attempt)) complete(attempt);
+    return;
+  }
+  if (answer_->is_whole()) return complete(attempt);
+  // Some servers never send `[DONE]`.
+  const auto closing = answer_->closing_events(request_.body);
+  if (!closing) return broke(attempt);
+  send(*closing);
+  complete(attempt);
+}
+
+/// Ends a stream whose server has failed when only closing events were missing.
+bool Exchange::close_stream() {
+  const auto closing = answer_ ? answer_->closing_events(request_.body) : std::nullopt;
+  if (!closing) return false;
+  if (!attempts_.empty()) note_failure(*attempts_.front());
+  if (rescue_) rescue_->result = Saved::Continued;
+  client_->body(*closing);
+  client_->end();
+  finish(std::nullopt, AttemptEnd::Overtaken);
+  return true;
+}
+
+void Exchange::complete(Attempt& attempt) {
+  const bool failed = is_servers_error(attempt.status());
+  if (failed) note_failure(attempt);
+  retire(attempt, end_by_status(attempt.status()));
+  client_->end();
+  finish(failed ? std::optional(Lost::ServerError) : std::nullopt);
+}
+
+/// The server lives and is not suspected, so the error is its answer to this request.
+void Exchange::pass_error(Attempt& attempt) {
+  // The SDKs take the finish reason `abort` for a clean end.
+  const bool raises = !attempt.framing || attempt.held.contains("\"error\":");
+  const bool fits = attempt.framing ? !head_sent_ || framing_ : !head_sent_ && attempt.held_whole;
+  if (!raises || !fits) return fail(Lost::ServerError);
+  if (!head_sent_) send_head(attempt);
+  client_->body(attempt.held);
+  client_->end();
+  finish(Lost::ServerError);
+}
+
+void Exchange::fail(Lost why) {
+  if (is_done()) return;
+  if (last_event_at_) return complete(*present_);
+  const Refusal refusal = refusal_for(why);
+  if (!head_sent_) {
+    refuse(*client_, request_.route.api, refusal);
+  } else if (answer_ && request_.route.api != Api::Other) {
+    client_->body(answer_->error_event(refusal.code, refusal.message));
+    client_->end();
+  } else {
+    client_->abort();
+  }
+  finish(why);
+}
+
+void Exchange::client_left() {
+  if (is_done()) return;
+  if (last_event_at_) return finish(std::nullopt, AttemptEnd::Whole);
+  const bool in_vain = in_trouble_ || queued_ || attempts_.size() > 1;
+  if (in_vain && !attempts_.empty()) note_failure(*attempts_.front());
+  finish(in_vain ? std::optional(Lost::ClientLeft) : std::nullopt, AttemptEnd::Left);
+}
+
+void Exchange::finish(std::optional<Lost> lost, AttemptEnd open_attempts) {
+  while (!attempts_.empty()) retire(*attempts_.back(), open_attempts);
+  if (lost && !rescue_) rescue_ = RescueReport{.had_begun = has_tokens()};
+  if (lost) rescue_->result = *lost;
+  if (rescue_) rescue_->origin = origin_;
+  client_ = nullptr;
+  queued_ = false;
+  request_.kept.set(0);
+  service_.finished(*this, std::move(rescue_));
+}
+
+}  // namespace fettle::gateway

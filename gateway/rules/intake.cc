@@ -1,0 +1,150 @@
+#include "gateway/rules/intake.h"
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "base/text.h"
+
+namespace fettle::gateway {
+namespace {
+
+/// A server would take it for another path than the one that was matched.
+bool may_escape(std::string_view path) {
+  const std::string lower = lower_case(std::string(path));
+  constexpr std::array kTricks{"..", "//", "\\", ";", "%2e", "%2f", "%5c", "%25"};
+  return std::ranges::any_of(kTricks, [&](const char* trick) { return lower.contains(trick); });
+}
+
+bool matches(std::string_view pattern, std::string_view path) {
+  if (!pattern.ends_with('*')) return pattern == path;
+  pattern.remove_suffix(1);
+  return path.starts_with(pattern) && !may_escape(path);
+}
+
+std::string model_list(const std::vector<Service*>& services) {
+  auto models = nlohmann::json::array();
+  for (const Service* service : services) {
+    for (const std::string& model : service->config()->models) {
+      models.push_back({{"id", model},
+                        {"object", "model"},
+                        {"created", 0},
+                        {"owned_by", service->config()->name}});
+    }
+  }
+  return nlohmann::json{{"object", "list"}, {"data", models}}.dump(
+      -1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+}  // namespace
+
+Intake::Intake(Services& services, const std::string& listener, RequestHead head,
+               ClientPort& client)
+    : services_(services), listener_(listener), client_(client) {
+  Route route = route_of(head.method, head.path());
+  request_.emplace(
+      Request{.head = std::move(head), .route = std::move(route), .kept = services.kept()});
+  begin();
+}
+
+bool Intake::passes_at(const Service& service) const {
+  return request_->route.is != Route::Is::Closed ||
+         std::ranges::any_of(service.config()->paths, [this](const std::string& pattern) {
+           return matches(pattern, request_->head.path());
+         });
+}
+
+void Intake::begin() {
+  const std::vector<Service*> services = services_.at(listener_);
+  const RequestHead& head = request_->head;
+  if (head.path() == "/health" && (head.method == "GET" || head.method == "HEAD")) {
+    if (std::ranges::none_of(services, [](const Service* one) { return one->pool.has_usable(); })) {
+      return refuse_with(refusal_for(Lost::NoServer));
+    }
+    request_.reset();
+    return respond(client_, status::kOk, R"({"status":"ok"})");
+  }
+  if (services.empty()) return refuse_with(refusal_for(Lost::NoServer));
+  if (request_->route.is == Route::Is::ModelList && services.size() > 1) {
+    request_.reset();
+    return respond(client_, status::kOk, model_list(services));
+  }
+  if (std::ranges::none_of(services, [this](const Service* one) { return passes_at(*one); })) {
+    return refuse_with({status::kForbidden, "path_not_allowed",
+                        "The gateway passes only the paths of inference, with their methods. An "
+                        "operator can list others in `traffic.paths`."});
+  }
+  for (const Service* service : services) {
+    body_max_ = std::max(body_max_, service->config()->body_max);
+  }
+}
+
+void Intake::body(std::string_view bytes) {
+  if (exchange_) return exchange_->upload(bytes, false);
+  if (!request_) return;
+  std::string& body = request_->body;
+  body += bytes;
+  request_->kept.set(body.size());
+  const bool no_room = request_->kept.total() > kKeptBytesMax;
+  const bool too_large = request_->head.length.value_or(body.size()) > body_max_;
+  // Of a body that is too large anyway, the beginning may name the model.
+  const bool has_beginning = body.size() > std::min<std::uint64_t>(body_max_, kMiB);
+  if (body.size() > kAlwaysKeptBytes && (no_room || (too_large && has_beginning))) hand_over(false);
+}
+
+void Intake::complete() {
+  if (exchange_) return exchange_->upload("", true);
+  if (request_) hand_over(true);
+}
+
+Service* Intake::choose(const std::vector<Service*>& services) const {
+  const Request& request = *request_;
+  const auto fit = [&](const Service* service) {
+    const std::vector<std::string>& models = service->config()->models;
+    if (!passes_at(*service)) return 0;
+    if (std::ranges::find(models, request.facts.model) != models.end()) return 4;
+    if (service->stored.find(request.stored_id()) != nullptr) return 3;
+    if (models.empty() || services.size() == 1) return 2;
+    return request.facts.model.empty() && request.route.is != Route::Is::Inference ? 1 : 0;
+  };
+  const auto best = std::ranges::max_element(services, {}, fit);
+  return best == services.end() || fit(*best) == 0 ? nullptr : *best;
+}
+
+void Intake::hand_over(bool whole) {
+  request_->whole = whole;
+  request_->facts = read_request(request_->route.api,
+                                 value_of(request_->head.headers, "content-type"), request_->body);
+  Service* service = choose(services_.at(listener_));
+  if (service == nullptr && !whole && request_->facts.model.empty()) {
+    return refuse_with({status::kTooLarge, "model_not_found",
+                        "Several models are served here. A request of this size must name its "
+                        "`model` near its beginning."});
+  }
+  if (service == nullptr) {
+    return refuse_with({status::kNotFound, "model_not_found",
+                        "The request names no `model` that is served here. GET /v1/models lists "
+                        "them."});
+  }
+  request_->body.shrink_to_fit();
+  exchange_ = service->take(*std::move(request_), client_);
+  request_.reset();
+}
+
+void Intake::refuse_with(const Refusal& refusal) {
+  const Api api = request_->route.api;
+  request_.reset();
+  refuse(client_, api, refusal);
+}
+
+void Intake::client_caught_up() {
+  if (exchange_ && !exchange_->is_done()) exchange_->client_caught_up();
+}
+
+void Intake::client_left() {
+  request_.reset();
+  if (exchange_) exchange_->client_left();
+}
+
+}  // namespace fettle::gateway

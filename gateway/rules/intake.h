@@ -1,0 +1,42 @@
+// Intake: one request as it arrives. It refuses closed paths, keeps the body as far as it may,
+// chooses the service by `model`, and responds to what the gateway serves itself. Pure.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "gateway/rules/refusal.h"
+#include "gateway/rules/services.h"
+
+namespace fettle::gateway {
+
+class Intake final : public Pinned {
+ public:
+  /// It may respond at once. All arguments but `head` outlive it.
+  Intake(Services& services, const std::string& listener, RequestHead head, ClientPort& client);
+
+  // After the response has ended, these do nothing.
+  void body(std::string_view bytes);
+  void complete();
+  void client_caught_up();
+  /// Ends the work at the server. The client's port is not used any more.
+  void client_left();
+
+ private:
+  void begin();
+  [[nodiscard]] bool passes_at(const Service& service) const;
+  [[nodiscard]] Service* choose(const std::vector<Service*>& services) const;
+  void hand_over(bool whole);
+  void refuse_with(const Refusal& refusal);
+
+  Services& services_;
+  const std::string& listener_;
+  ClientPort& client_;
+  std::optional<Request> request_;  // until it is handed over or has its response
+  std::uint64_t body_max_ = 0;
+  std::shared_ptr<Exchange> exchange_;
+};
+
+}  // namespace fettle::gateway

@@ -1,0 +1,32 @@
+// Kept: one request's part of the bytes that the gateway keeps for second attempts.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <utility>
+
+namespace fettle::gateway {
+
+class Kept {
+ public:
+  explicit Kept(std::shared_ptr<std::size_t> total) : total_(std::move(total)) {}
+  ~Kept() { set(0); }
+  Kept(Kept&& other) noexcept
+      : total_(std::move(other.total_)), own_(std::exchange(other.own_, 0)) {}
+  Kept& operator=(Kept&&) = delete;
+  Kept(const Kept&) = delete;
+  Kept& operator=(const Kept&) = delete;
+
+  void set(std::size_t bytes) {
+    if (bytes == own_) return;
+    *total_ = *total_ - own_ + bytes;
+    own_ = bytes;
+  }
+  [[nodiscard]] std::size_t total() const { return *total_; }
+
+ private:
+  std::shared_ptr<std::size_t> total_;
+  std::size_t own_ = 0;
+};
+
+}  // namespace fettle::gateway

@@ -1,0 +1,126 @@
+#include "gateway/rules/pool.h"
+
+#include <algorithm>
+#include <cmath>
+#include <tuple>
+
+#include "gateway/rules/bounds.h"
+
+namespace fettle::gateway {
+namespace {
+
+bool is_among(const std::vector<const Server*>& list, const Server& server) {
+  return std::ranges::find(list, &server) != list.end();
+}
+
+bool suits(const Server& server, const Need& need) {
+  if (!server.is_usable() || is_among(need.excluded, server)) return false;
+  if (need.version && server.config.version != *need.version) return false;
+  if (need.second && server.weight == 0) return false;
+  return need.is == Need::Is::New || (!server.hangs && !server.fails);
+}
+
+bool has_turn(const Server& server, Time now) {
+  return server.rescues < (server.is_full(now) ? 1 : kRescuesAtOnce);
+}
+
+double share_of(const Server& server) { return std::max<double>(server.weight, 1); }
+
+/// Weighted rendezvous hashing. It depends only on names, so two gateways agree.
+double affinity(const Server& server, std::uint64_t key) {
+  for (const char c : server.config.name) {
+    key = (key ^ static_cast<unsigned char>(c)) * 0x100000001b3U;  // FNV-1a
+  }
+  key = (key ^ (key >> 30U)) * 0xbf58476d1ce4e5b9U;  // the finalizer of SplitMix64
+  key = (key ^ (key >> 27U)) * 0x94d049bb133111ebU;
+  const double uniform = (static_cast<double>((key ^ (key >> 31U)) >> 12U) + 0.5) * 0x1p-52;
+  return -share_of(server) / std::log(uniform);
+}
+
+}  // namespace
+
+Servers Pool::best_for(const Need& need, Time now) const {
+  const bool avoids_hangs = !most_hang();
+  const auto rank = [&](const Server& server) {
+    return std::tuple(avoids_hangs && server.hangs, server.weight == 0, server.config.backup,
+                      is_among(need.tried, server), server.is_full(now));
+  };
+  Servers best;
+  for (const auto& server : servers) {
+    if (!suits(*server, need)) continue;
+    if (!best.empty() && rank(*server) < rank(*best.front())) best.clear();
+    if (best.empty() || rank(*server) == rank(*best.front())) best.push_back(server);
+  }
+  return best;
+}
+
+std::shared_ptr<Server> Pool::among(const Servers& candidates, std::uint64_t conversation) {
+  double requests = 1;
+  double shares = 0;
+  for (const auto& server : candidates) {
+    requests += static_cast<double>(server->running);
+    shares += share_of(*server);
+  }
+  const std::uint64_t key = conversation != 0 ? conversation : ++turn_ * 0x9e3779b97f4a7c15U;
+  const auto cost = [&](const std::shared_ptr<Server>& server) {
+    const auto running = static_cast<double>(server->running);
+    const double fair = requests * share_of(*server) / shares;
+    const bool within = running < std::max(std::ceil(fair), std::floor(fair * kLoadFactor));
+    const double load = conversation != 0 && within ? 0 : running / share_of(*server);
+    return std::pair(load, -affinity(*server, key));
+  };
+  return *std::ranges::min_element(candidates, {}, cost);
+}
+
+Choice Pool::choose(const Need& need, bool last_node, Time now) {
+  Servers candidates = best_for(need, now);
+  if (candidates.empty()) return {};
+  if (need.is == Need::Is::Suspect) return for_suspect(need, candidates, last_node, now);
+  if (need.is == Need::Is::Rescue) {
+    std::erase_if(candidates, [now](const auto& server) { return !has_turn(*server, now); });
+    if (candidates.empty()) return {.paced = true};
+  }
+  return {.server = among(candidates, need.conversation)};
+}
+
+Choice Pool::for_suspect(const Need& need, const Servers& candidates, bool last_node, Time now) {
+  const bool last = std::ranges::count_if(servers, [](const auto& server) {
+                      return server->is_usable() && !server->hangs;
+                    }) == 1;
+  if (last && !last_node) return {.last = true};
+  std::shared_ptr<Server> peer = for_suspects_.lock();
+  const bool stays = peer && now < for_suspects_until_ && suits(*peer, need) &&
+                     !is_among(need.tried, *peer) && find(peer->config.name) == peer;
+  if (!stays) for_suspects_ = peer = among(candidates, 0);
+  for_suspects_until_ = now + std::chrono::minutes(1);
+  if (!has_turn(*peer, now) || (last && peer->suspects > 0)) return {.paced = true};
+  return {.server = peer, .last = last};
+}
+
+bool Pool::has_room(const Need& need, Time now) const {
+  return std::ranges::any_of(
+      servers, [&](const auto& server) { return suits(*server, need) && !server->is_full(now); });
+}
+
+bool Pool::has_usable() const { return std::ranges::any_of(servers, &Server::is_usable); }
+
+bool Pool::has_version(const std::string& version) const {
+  return std::ranges::any_of(servers,
+                             [&](const auto& server) { return server->config.version == version; });
+}
+
+bool Pool::most_hang() const {
+  std::ptrdiff_t majority = 0;
+  for (const auto& server : servers) {
+    if (server->admin == Admin::Ready) majority += server->hangs ? 1 : -1;
+  }
+  return majority > 0;
+}
+
+std::shared_ptr<Server> Pool::find(const std::string& name) const {
+  const auto found = std::ranges::find_if(
+      servers, [&](const auto& server) { return server->config.name == name; });
+  return found == servers.end() ? nullptr : *found;
+}
+
+}  // namespace fettle::gateway

@@ -1,0 +1,79 @@
+// What the rules need of sockets and the clock. No call here calls back into the rules before it
+// returns. gateway/relay implements them, and the tests do so without sockets.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "gateway/protocol/messages.h"
+#include "gateway/rules/http.h"
+
+namespace fettle::gateway {
+
+/// A base of classes whose address others keep.
+class Pinned {
+ public:
+  Pinned() = default;
+  virtual ~Pinned() = default;
+  Pinned(const Pinned&) = delete;
+  Pinned& operator=(const Pinned&) = delete;
+  Pinned(Pinned&&) = delete;
+  Pinned& operator=(Pinned&&) = delete;
+};
+
+/// The way to the client of one request. Nothing follows end() or abort().
+class ClientPort : public Pinned {
+ public:
+  virtual void head(const ResponseHead& head) = 0;
+  virtual void body(std::string_view bytes) = 0;
+  virtual void end() = 0;
+  /// Breaks the connection, so that the client cannot take the response for whole.
+  virtual void abort() = 0;
+  /// Too much waits to be written. Intake::client_caught_up() follows.
+  [[nodiscard]] virtual bool is_behind() const = 0;
+  virtual void hold_upload(bool held) = 0;
+};
+
+/// One request at a server. Destroying it, also inside one of its events, closes the connection
+/// unless the response has ended. No event follows.
+class ServerPort : public Pinned {
+ public:
+  /// It is an open connection from an earlier request, so no ServerEvents::connected() comes.
+  [[nodiscard]] virtual bool is_connected() const = 0;
+  /// Once it is connected. The head leaves with the first call.
+  virtual void send(std::string_view body, bool last) = 0;
+  /// As at ClientPort. ServerEvents::caught_up() follows.
+  [[nodiscard]] virtual bool is_behind() const = 0;
+  virtual void hold_response(bool held) = 0;
+};
+
+class ServerEvents : public Pinned {
+ public:
+  virtual void connected() = 0;
+  virtual void caught_up() = 0;
+  virtual void head(ResponseHead head) = 0;
+  virtual void body(std::string_view bytes) = 0;
+  virtual void end() = 0;
+  /// No connection came about, it broke, or the response is no HTTP. `why` has no user's text.
+  virtual void broken(const std::string& why) = 0;
+};
+
+class Outside : public Pinned {
+ public:
+  [[nodiscard]] virtual Time now() const = 0;
+  /// Runs `task` when the events at hand are done.
+  virtual void later(std::function<void()> task) = 0;
+  /// `length` replaces that of `head`. `fresh`: on a new connection.
+  virtual std::unique_ptr<ServerPort> open(const ServerConfig& server, const RequestHead& head,
+                                           std::optional<std::uint64_t> length, bool fresh,
+                                           ServerEvents& events) = 0;
+  virtual void report(const Report& report) = 0;
+  /// A hash with a secret key of this process.
+  virtual std::string keyed_hash(std::string_view bytes) = 0;
+};
+
+}  // namespace fettle::gateway

@@ -1,0 +1,55 @@
+#include "gateway/rules/refusal.h"
+
+#include <utility>
+
+namespace fettle::gateway {
+
+Refusal refusal_for(Lost why) {
+  const auto with = [why](std::uint16_t status, const char* message) {
+    return Refusal{status, name_of(why), message};
+  };
+  switch (why) {
+    case Lost::NotRepeatable:
+      return with(status::kBadGateway, "The server failed, and this request cannot be repeated.");
+    case Lost::NotContinuable:
+      return with(status::kBadGateway, "The server failed, and this response cannot be continued.");
+    case Lost::Unproven:
+      return with(status::kBadGateway,
+                  "The server failed, and its engine is not proven to continue such a response.");
+    case Lost::TwoDeaths:
+      return with(status::kBadGateway, "Two servers failed while they served this request.");
+    case Lost::Fatal:
+    case Lost::Refused:
+      return with(status::kUnprocessable,
+                  "Two servers failed while they read this request, so it may be the cause. It is "
+                  "refused for 10 minutes.");
+    case Lost::Attempts:
+      return with(status::kBadGateway, "Three attempts to serve this request failed.");
+    case Lost::NoServer:
+      return with(status::kUnavailable, "No server can take this request now.");
+    case Lost::Shutdown:
+      return with(status::kUnavailable,
+                  "The gateway is stopping, or the request has taken more than four hours.");
+    case Lost::ServerError:
+    case Lost::ClientLeft:
+      break;
+  }
+  return with(status::kBadGateway, "The server failed to serve this request.");
+}
+
+void respond(ClientPort& client, std::uint16_t status, std::string_view json, Headers headers) {
+  headers.push_back({"Content-Type", "application/json"});
+  client.head({.status = status, .headers = std::move(headers), .length = json.size()});
+  client.body(json);
+  client.end();
+}
+
+void refuse(ClientPort& client, Api api, const Refusal& refusal) {
+  Headers headers;
+  if (refusal.status == status::kUnavailable) headers.push_back({"Retry-After", "5"});
+  if (refusal.status == status::kUnprocessable) headers.push_back({"x-should-retry", "false"});
+  respond(client, refusal.status, error_body(api, refusal.status, refusal.code, refusal.message),
+          std::move(headers));
+}
+
+}  // namespace fettle::gateway

@@ -1,0 +1,25 @@
+// The errors that the gateway itself gives a client.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "gateway/formats/request.h"
+#include "gateway/rules/ports.h"
+
+namespace fettle::gateway {
+
+struct Refusal {
+  std::uint16_t status = 0;
+  std::string_view code;  // for programs
+  std::string message;
+};
+
+Refusal refusal_for(Lost why);
+
+/// Sends a whole response.
+void respond(ClientPort& client, std::uint16_t status, std::string_view json, Headers headers = {});
+void refuse(ClientPort& client, Api api, const Refusal& refusal);
+
+}  // namespace fettle::gateway

@@ -1,0 +1,70 @@
+// Server: what the gateway knows of one server, and its own check of that server's health path.
+// It checks only after a failure; regular probes are fettled's job. Pure.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "gateway/rules/ports.h"
+
+namespace fettle::gateway {
+
+class Server final : public ServerEvents {
+ public:
+  /// `checked` is called after each check.
+  Server(ServerConfig first, Outside& outside, std::function<void()> checked);
+
+  /// New requests may go there.
+  [[nodiscard]] bool is_usable() const { return admin == Admin::Ready && is_reachable(); }
+  [[nodiscard]] bool is_reachable() const {
+    return !config.host.empty() && !doubted_ && check_fails_.empty();
+  }
+  [[nodiscard]] bool is_full(Time now) const { return has_queue || now < full_until; }
+  [[nodiscard]] const std::string& check_fails() const { return check_fails_; }
+
+  /// A connection broke, or none came about. It gets no request until a check passes.
+  void doubt();
+  /// It has responded with an error, and goes on getting requests unless a check fails.
+  void want_check() { wanted_ = true; }
+  /// Begins a check that is due, and ends one that takes too long.
+  void tick(const std::string& health_path);
+
+  [[nodiscard]] ServerStatus status() const;
+
+  ServerConfig config;
+  Admin admin;
+  std::uint32_t weight = ServerConfig::kWeight;
+  // By fettled's newest Suspicions.
+  bool hangs = false;
+  bool fails = false;
+  bool has_queue = false;
+
+  Time full_until;
+  std::size_t running = 0;   // attempts
+  std::size_t rescues = 0;   // of them: rescued ones that count against its pace
+  std::size_t suspects = 0;  // of those: ones that may have ended another server
+  std::array<std::uint64_t, kAttemptEnds> ended{};
+
+ private:
+  void connected() override { check_->send("", true); }
+  void caught_up() override {}
+  void head(ResponseHead head) override;
+  void body(std::string_view /*bytes*/) override {}
+  void end() override {}
+  void broken(const std::string& why) override { finish_check(why); }
+  void finish_check(const std::string& failure);
+
+  Outside& outside_;
+  std::function<void()> checked_;
+  std::unique_ptr<ServerPort> check_;
+  Time check_began_;
+  Time check_due_;
+  bool wanted_ = false;  // a check that begins from now on
+  bool doubted_ = false;
+  bool doubted_again_ = false;  // since the present check began
+  std::string check_fails_;
+};
+
+}  // namespace fettle::gateway

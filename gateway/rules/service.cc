@@ -1,0 +1,173 @@
+#include "gateway/rules/service.h"
+
+#include <algorithm>
+#include <set>
+#include <unordered_set>
+#include <utility>
+
+namespace fettle::gateway {
+
+Service::Service(Outside& outside, std::uint64_t& attempt_ids)
+    : outside_(outside), attempt_ids_(attempt_ids) {}
+
+void Service::configure(ServiceConfig config) {
+  std::map<std::string, std::shared_ptr<Server>> old;
+  for (const auto& server : std::exchange(former_, {})) old[server->config.name] = server;
+  std::set<const Server*> listed;
+  for (const auto& server : std::exchange(pool.servers, {})) {
+    listed.insert(server.get());
+    old[server->config.name] = server;
+  }
+  const auto checked = [weak = weak_from_this()] {
+    if (const auto service = weak.lock()) {
+      service->checked_ = true;
+      service->wake();
+    }
+  };
+  for (const ServerConfig& wanted : config.servers) {
+    const auto known = old.extract(wanted.name);
+    auto server = known ? known.mapped() : std::make_shared<Server>(wanted, outside_, checked);
+    if (!listed.contains(server.get())) server->admin = wanted.starts_as;
+    server->config = wanted;
+    pool.servers.push_back(std::move(server));
+  }
+  for (auto& [name, server] : old) former_.push_back(std::move(server));
+  config_ = std::make_shared<const ServiceConfig>(std::move(config));
+  wake();
+}
+
+void Service::suspect(const Suspicions& suspicions) {
+  const auto set_of = [](const auto& names) { return std::set(names.begin(), names.end()); };
+  const auto hanging = set_of(suspicions.hanging);
+  const auto failing = set_of(suspicions.failing);
+  const auto full = set_of(suspicions.full);
+  for (const Servers* servers : {&pool.servers, &former_}) {
+    for (const auto& server : *servers) {
+      server->hangs = hanging.contains(server->config.name);
+      server->fails = failing.contains(server->config.name);
+      server->has_queue = full.contains(server->config.name);
+    }
+  }
+  recovering_ = suspicions.recovering;
+  suspicions_until_ = outside_.now() + Suspicions::kValidFor;
+  checked_ = checked_ || !hanging.empty() || !failing.empty();
+  wake();
+}
+
+std::vector<std::shared_ptr<Exchange>> Service::all() const {
+  std::vector<std::shared_ptr<Exchange>> all;
+  all.reserve(exchanges_.size());
+  for (const auto& [address, exchange] : exchanges_) all.push_back(exchange);
+  return all;
+}
+
+void Service::end_attempts_at(const Server& server) {
+  for (const auto& exchange : all()) exchange->end_attempts_at(server);
+}
+
+void Service::fail_all(Lost why) {
+  for (const auto& exchange : all()) exchange->fail(why);
+}
+
+ServiceStatus Service::status(bool with_attempts) const {
+  ServiceStatus status{
+      .listen = config_->listen, .requests = requests_, .saved = saved_, .lost = lost_};
+  for (const auto& server : pool.servers) status.servers.push_back(server->status());
+  status.waiting =
+      static_cast<std::uint64_t>(std::ranges::count_if(queue_, &Exchange::waits_for_server));
+  if (!with_attempts) return status;
+  const Time now = outside_.now();
+  status.running.emplace().reserve(exchanges_.size());
+  for (const auto& [address, exchange] : exchanges_) exchange->list_attempts(*status.running, now);
+  return status;
+}
+
+std::shared_ptr<Exchange> Service::take(Request request, ClientPort& client) {
+  auto exchange = std::make_shared<Exchange>(*this, std::move(request), client);
+  exchanges_.emplace(exchange.get(), exchange);
+  exchange->begin();
+  return exchange;
+}
+
+void Service::tick() {
+  if (suspicions_until_ && outside_.now() >= *suspicions_until_) {
+    suspect({});
+    suspicions_until_.reset();
+  }
+  std::erase_if(former_, [](const auto& server) { return server.use_count() == 1; });
+  checked_ = true;
+  settle();
+}
+
+void Service::wake() {
+  if (std::exchange(woken_, true)) return;
+  outside_.later([weak = weak_from_this()] {
+    if (const auto service = weak.lock()) {
+      service->woken_ = false;
+      service->settle();
+    }
+  });
+}
+
+void Service::settle() {
+  const Time now = outside_.now();
+  if (pool.has_usable()) {
+    no_server_since_.reset();
+  } else if (!no_server_since_) {
+    no_server_since_ = now;
+  }
+  if (std::exchange(checked_, false)) {
+    // An exchange that finishes erases only itself.
+    for (auto next = exchanges_.begin(); next != exchanges_.end();) (next++)->second->tick(now);
+  }
+  serve_queue();
+  for (const Servers* servers : {&pool.servers, &former_}) {
+    for (const auto& server : *servers) server->tick(config_->health_path);
+  }
+  discarded_.clear();
+}
+
+void Service::serve_queue() {
+  if (queue_.empty()) return;
+  std::unordered_set<const Exchange*> seen;
+  std::erase_if(queue_,
+                [&](const auto& one) { return !one->is_queued() || !seen.insert(&*one).second; });
+  std::ranges::stable_sort(queue_, {}, &Exchange::place_in_queue);
+  serving_queue_ = true;
+  for (const auto& exchange : std::vector(queue_)) exchange->try_to_start();
+  serving_queue_ = false;
+  std::erase_if(queue_, [](const auto& one) { return !one->is_queued(); });
+}
+
+std::string& Service::scratch() {
+  scratch_.clear();
+  return scratch_;
+}
+
+void Service::queue(Exchange& exchange) {
+  queue_.push_back(exchanges_.at(&exchange));
+  wake();
+}
+
+/// If nothing is on its way, a long outage does not make each new request wait in vain.
+Time Service::waits_until(Time since) const {
+  return (recovering_ ? since : std::min(since, no_server_since_.value_or(since))) + config_->wait;
+}
+
+void Service::discard(std::unique_ptr<Attempt> attempt) {
+  discarded_.emplace_back(std::move(attempt));
+  wake();
+}
+
+void Service::finished(Exchange& exchange, std::optional<RescueReport> rescue) {
+  ++requests_;
+  discarded_.push_back(std::move(exchanges_.extract(&exchange).mapped()));
+  wake();
+  if (!rescue) return;
+  const auto name = std::visit([](auto one) { return name_of(one); }, rescue->result);
+  ++(std::holds_alternative<Saved>(rescue->result) ? saved_ : lost_)[std::string(name)];
+  rescue->service = config_->name;
+  outside_.report(*std::move(rescue));
+}
+
+}  // namespace fettle::gateway

@@ -1,0 +1,80 @@
+// Service: the servers and the open requests of one service. It keeps the queue of requests that
+// need a server, and starts them in order when something has changed. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "gateway/rules/exchange.h"
+#include "gateway/rules/recent.h"
+
+namespace fettle::gateway {
+
+class Service final : public Pinned, public std::enable_shared_from_this<Service> {
+ public:
+  /// `attempt_ids`: the newest of all services. It outlives this, as `outside` does.
+  Service(Outside& outside, std::uint64_t& attempt_ids);
+
+  void configure(ServiceConfig config);
+  void suspect(const Suspicions& suspicions);
+  void end_attempts_at(const Server& server);
+  void fail_all(Lost why);
+  [[nodiscard]] ServiceStatus status(bool with_attempts) const;
+
+  std::shared_ptr<Exchange> take(Request request, ClientPort& client);
+  void tick();
+  [[nodiscard]] bool is_idle() const { return exchanges_.empty(); }
+  /// A server's state has changed, so the queue is served when the events at hand are done.
+  void wake();
+
+  // For its exchanges.
+  [[nodiscard]] Outside& outside() const { return outside_; }
+  [[nodiscard]] const std::shared_ptr<const ServiceConfig>& config() const { return config_; }
+  std::uint64_t next_attempt_id() { return ++attempt_ids_; }
+  /// Empty. It is valid until the next call.
+  std::string& scratch();
+  void queue(Exchange& exchange);
+  /// There is room for one more new request without a server.
+  [[nodiscard]] bool may_wait() const { return queue_.size() < kWaitingMax || serving_queue_; }
+  /// For a request that has found no server since then.
+  [[nodiscard]] Time waits_until(Time since) const;
+  /// It is destroyed when the events at hand are done, since one of them may be its own.
+  void discard(std::unique_ptr<Attempt> attempt);
+  void finished(Exchange& exchange, std::optional<RescueReport> rescue);
+
+  Pool pool;
+  Suspects suspects;
+  Recent<std::string, std::string> stored{kStoredIdsMax};  // by a response's id: its server
+
+ private:
+  void settle();
+  void serve_queue();
+  [[nodiscard]] std::vector<std::shared_ptr<Exchange>> all() const;
+
+  Outside& outside_;
+  std::uint64_t& attempt_ids_;
+  std::shared_ptr<const ServiceConfig> config_;
+  Servers former_;  // they have left the list, and requests still run there
+  std::unordered_map<const Exchange*, std::shared_ptr<Exchange>> exchanges_;
+  std::vector<std::shared_ptr<Exchange>> queue_;
+  std::vector<std::shared_ptr<void>> discarded_;
+  std::string scratch_;
+  bool woken_ = false;
+  bool serving_queue_ = false;
+  bool checked_ = false;  // a check has ended, or a suspicion has changed
+
+  std::optional<Time> suspicions_until_;
+  bool recovering_ = false;
+  std::optional<Time> no_server_since_;
+
+  std::uint64_t requests_ = 0;
+  std::map<std::string, std::uint64_t> saved_;
+  std::map<std::string, std::uint64_t> lost_;
+};
+
+}  // namespace fettle::gateway

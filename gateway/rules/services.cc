@@ -1,0 +1,150 @@
+#include "gateway/rules/services.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+
+namespace fettle::gateway {
+namespace {
+
+/// It goes into a request line or a header as it is.
+bool is_one_word(std::string_view text) {
+  return std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
+}
+
+Status check(const ServiceConfig& config) {
+  const auto wrong = [&](const std::string& what) {
+    return fail(Code::Invalid, "service " + printable(config.name) + ": " + what);
+  };
+  if (config.name.empty()) return fail(Code::Invalid, "a service needs a name");
+  if (!config.health_path.starts_with('/') || !is_one_word(config.health_path)) {
+    return wrong("`health_path` is no path");
+  }
+  if (config.body_max > kKeptBytesMax / 4) return wrong("`body_max` is above 128 MiB");
+  if (config.servers.size() > kServersMax) return wrong("it has more than 10,000 servers");
+  std::set<std::string_view> names;
+  for (const ServerConfig& server : config.servers) {
+    if (server.name.empty() || !names.insert(server.name).second) {
+      return wrong("each server needs a name of its own");
+    }
+    const bool has_port = server.port != 0 || server.host.empty();
+    if (!has_port || !is_one_word(server.host) ||
+        (server.tls && !is_one_word(server.tls->server_name))) {
+      return wrong("the address of " + printable(server.name) + " is invalid");
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+Reply Services::carry_out(const Order& order) {
+  Reply reply;
+  const Status done = std::visit([&](const auto& one) { return carry_out(one, reply); }, order);
+  if (done) return reply;
+  return {.error = done.error().what, .not_found = done.error().code == Code::NotFound};
+}
+
+Result<Service*> Services::find(const std::string& name) const {
+  const auto found = services_.find(name);
+  if (found != services_.end()) return found->second.get();
+  return fail(Code::NotFound, "the gateway has no service " + printable(name));
+}
+
+Result<Server*> Services::find(const std::string& service, const std::string& name) const {
+  FETTLE_TRY(const Service* found, find(service));
+  if (const auto server = found->pool.find(name)) return server.get();
+  return fail(Code::NotFound,
+              "the gateway has no server " + printable(name) + " in " + printable(service));
+}
+
+Status Services::carry_out(const Configure& order, Reply& /*reply*/) {
+  FETTLE_CHECK(check(order.service));
+  if (services_.size() == kServicesMax && !services_.contains(order.service.name)) {
+    return fail(Code::Busy, "the gateway has 1,000 services already");
+  }
+  auto& service = services_[order.service.name];
+  if (!service) service = std::make_shared<Service>(outside_, attempt_ids_);
+  service->configure(order.service);
+  return {};
+}
+
+Status Services::carry_out(const KeepOnly& order, Reply& /*reply*/) {
+  std::erase_if(services_, [&](const auto& entry) {
+    if (std::ranges::find(order.services, entry.first) != order.services.end()) return false;
+    removed_.push_back(entry.second);
+    return true;
+  });
+  return {};
+}
+
+Status Services::carry_out(const SetServer& order, Reply& /*reply*/) {
+  FETTLE_TRY(Server * server, find(order.service, order.server));
+  server->admin = order.admin.value_or(server->admin);
+  server->weight = order.weight.value_or(server->weight);
+  services_.at(order.service)->wake();
+  return {};
+}
+
+Status Services::carry_out(const Suspicions& order, Reply& /*reply*/) {
+  FETTLE_TRY(Service * service, find(order.service));
+  service->suspect(order);
+  return {};
+}
+
+Status Services::carry_out(const EndAttempts& order, Reply& /*reply*/) {
+  FETTLE_TRY(const Server* server, find(order.service, order.server));
+  services_.at(order.service)->end_attempts_at(*server);
+  return {};
+}
+
+Status Services::carry_out(const Survey& order, Reply& reply) {
+  FETTLE_TRY(const Service* service, find(order.service));
+  reply.status = service->status(order.requests);
+  if (order.config) reply.status->config = *service->config();
+  return {};
+}
+
+std::vector<Order> Services::saved() const {
+  std::vector<Order> orders;
+  for (const auto& [name, service] : services_) {
+    orders.emplace_back(Configure{*service->config()});
+    for (const auto& server : service->pool.servers) {
+      orders.emplace_back(SetServer{name, server->config.name, server->admin, server->weight});
+    }
+  }
+  return orders;
+}
+
+std::set<std::string> Services::listeners() const {
+  std::set<std::string> listeners;
+  for (const auto& [name, service] : services_) listeners.insert(service->config()->listen);
+  return listeners;
+}
+
+std::vector<Service*> Services::at(const std::string& listener) const {
+  std::vector<Service*> found;
+  for (const auto& [name, service] : services_) {
+    if (service->config()->listen == listener) found.push_back(service.get());
+  }
+  return found;
+}
+
+void Services::tick() {
+  for (const auto& [name, service] : services_) service->tick();
+  for (const auto& service : removed_) service->tick();
+  std::erase_if(removed_, [](const auto& service) { return service->is_idle(); });
+}
+
+void Services::fail_all(Lost why) {
+  for (const auto& [name, service] : services_) service->fail_all(why);
+  for (const auto& service : removed_) service->fail_all(why);
+}
+
+bool Services::is_idle() const {
+  return std::ranges::all_of(services_, [](const auto& one) { return one.second->is_idle(); }) &&
+         std::ranges::all_of(removed_, &Service::is_idle);
+}
+
+}  // namespace fettle::gateway

@@ -1,0 +1,46 @@
+// Suspects: the requests that ran without a token when a server died. It remembers them for
+// kRefusedFor, so that a client which repeats a fatal request does not begin a new count. It keeps
+// a keyed hash, and nothing of the text. Pure.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "gateway/protocol/messages.h"
+#include "gateway/rules/bounds.h"
+#include "gateway/rules/recent.h"
+
+namespace fettle::gateway {
+
+class Suspects {
+ public:
+  /// The length of a request's body, and its hash.
+  using Key = std::pair<std::uint64_t, std::string>;
+
+  /// If not, a new request need not be hashed.
+  [[nodiscard]] bool has_length(std::uint64_t length) const {
+    const Key* next = entries_.from({length, ""});
+    return next != nullptr && next->first == length;
+  }
+  [[nodiscard]] std::uint32_t deaths_of(const Key& key, Time now) const {
+    const Entry* entry = entries_.find(key);
+    return entry != nullptr && now < entry->until ? entry->deaths : 0;
+  }
+  /// Equal requests that ran side by side do not add up.
+  void note(const Key& key, std::uint32_t deaths, Time now) {
+    entries_.put(key, {std::max(deaths, deaths_of(key, now)), now + kRefusedFor});
+  }
+  /// A server has served it.
+  void clear(const Key& key) { entries_.erase(key); }
+
+ private:
+  struct Entry {
+    std::uint32_t deaths = 0;
+    Time until;
+  };
+  Recent<Key, Entry> entries_{kSuspectsKeptMax};
+};
+
+}  // namespace fettle::gateway

@@ -1,0 +1,1 @@
+fettle_folder_test(gateway_test LINKS fettle_gateway_rules)
