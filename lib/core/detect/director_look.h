@@ -55,6 +55,10 @@ struct RequestLook {
   Duration timeout{0};
   /// A pause may be the client's: it still sends or does not read, or the connection is a tunnel.
   bool client_paced = false;
+  // Only the gateway tells these. There `answered` counts only the bytes of events with tokens.
+  std::optional<std::uint64_t> request_bytes;  // of its body
+  Duration age{0};                             // since the server got it
+  Duration first_token{0};                     // from its start; zero: none yet
 };
 
 struct RequestsLook {
@@ -78,6 +82,10 @@ struct DirectorLook {
   std::vector<std::string> faults{};    // why a change would fail, or requests go unlogged
   std::vector<std::string> unknowns{};  // what could not be checked
   bool confirmed = true;                // false: nothing shows that a change would take effect
+  /// The gateway: it reports attempts, and saves requests whose attempt fails or is silent. Its
+  /// `asked` and `unanswered` count users' requests, and ServerCounts counts attempts.
+  bool rescues = false;
+  std::uint64_t waiting = 0;  // requests that wait at the gateway because no server can take them
 };
 
 }  // namespace fettle::core

@@ -32,6 +32,13 @@ struct RequestOrigin {
 };
 
 /// Requests are judged by salted hashes of the address and the path.
+///
+/// The gateway reports attempts (`is_attempt`). Their ends map to Ending as follows:
+///   whole, failed, cut, refused, left   the Ending of that name
+///   not_connected                       Failed, with `origin.reached` false (else it is true)
+///   overtaken                           Left, with `overtaken`
+///   dropped                             NoWord, with `killed`
+/// `speaks` is set for inference, and `bytes` is the attempt's progress.
 struct EndedRequest {
   std::string backend;
   std::string server;
@@ -46,12 +53,43 @@ struct EndedRequest {
   bool streamed = false;                    // its body took time after its header
   bool killed = false;  // the load balancer ended it on a command, so it is NoWord
   RequestOrigin origin;
+  /// One attempt of the gateway. It speaks of its server, and says nothing of what the user got:
+  /// if it failed, a RescuedRequest follows.
+  bool is_attempt = false;
+  bool overtaken = false;  // it was silent, and an attempt at a peer moved first
+  std::optional<std::uint64_t> request_bytes;  // of an attempt's body
+  Duration first_token{0};                     // from an attempt's start; zero: there was none
+};
+
+/// What became of a request that the gateway had to rescue.
+enum class Rescue : std::uint8_t {
+  Moved,      // saved: it began anew at another server, or at a restarted one
+  Continued,  // saved: its stream went on where it had stopped
+  Waited,     // saved: no server could take it at first
+  Lost,       // for a reason that is not listed below
+  NoServer,   // it waited in vain, or too many waited
+  Fatal,      // it ran at two servers when they died, and had no token at either
+  Refused,    // such a request came again
+  ClientLeft  // while it was being rescued
+};
+
+constexpr bool is_saved(Rescue result) {
+  return result == Rescue::Moved || result == Rescue::Continued || result == Rescue::Waited;
+}
+
+/// The end of a user's request that had a failed attempt, waited, or was refused as fatal.
+struct RescuedRequest {
+  std::string server;  // of its first failed attempt; empty: it had none
+  Rescue result = Rescue::Lost;
+  bool had_begun = false;  // the client had got tokens before the first failure
+  Duration pause{0};       // the longest time between tokens that the rescue cost
+  RequestOrigin origin;
 };
 
 /// The server had no room for it, or its client gave up before the response began.
 constexpr bool is_overload(const EndedRequest& request) {
   constexpr std::uint16_t kTooMany = 429, kUnavailable = 503, kOverloaded = 529;
-  if (request.ending == Ending::Left) return !request.streamed;
+  if (request.ending == Ending::Left) return !request.streamed && !request.overtaken;
   return request.ending == Ending::Refused &&
          (request.status == kTooMany || request.status == kUnavailable ||
           request.status == kOverloaded);

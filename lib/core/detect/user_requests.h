@@ -14,6 +14,7 @@
 #include "core/detect/counted_requests.h"
 #include "core/detect/log_hearing.h"
 #include "core/detect/requests/request_judge.h"
+#include "core/detect/requests/suspicions.h"
 #include "core/detect/usual_kind.h"
 #include "core/detect/versions.h"
 #include "core/model/director_view.h"
@@ -64,6 +65,10 @@ class UserRequests {
   DirectorView failed(const std::string& why, Time now);
   /// A line of the log told of a request. True: a poll is due at once.
   bool heard(const EndedRequest& request, Time at);
+  /// The gateway told what became of a request.
+  void rescued(const RescuedRequest& request, Time at);
+  /// For the gateway. It can change with each take(), heard() and probed().
+  [[nodiscard]] Suspicions suspicions() const;
 
   UsersSay say(const std::string& node, Time at) const;
   std::uint64_t heard() const { return heard_; }

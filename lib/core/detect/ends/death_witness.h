@@ -35,6 +35,8 @@ class DeathWitness {
 
   void watch(const DirectorWatch& watch, Time at);
   void heard(const EndedRequest& request, Time at);
+  /// The gateway told what became of a request.
+  void rescued(const RescuedRequest& request, Time at);
   /// DirectorView::deaths.
   std::map<std::string, DeathReport> reports(Time now);
 

@@ -44,6 +44,8 @@ class OutageJudge {
   void polled(const DirectorWatch& watch, const DirectorLook& look, bool logged, Time at);
   /// A line of the request log.
   void ended(const EndedRequest& request, Time at);
+  /// The gateway told what became of a request.
+  void rescued(const RescuedRequest& request, Time at);
   /// The next poll should list the running requests.
   [[nodiscard]] bool needs_requests(Time now) const;
 
