@@ -67,8 +67,17 @@ void print_incidents(const ordered_json& answer) {
   table.print();
 }
 
-std::string losses_text(const ordered_json& lost) {
+std::string saves_text(const ordered_json& incident) {
+  const ordered_json saved = incident.value("saved", ordered_json::object());
+  if (std::ranges::all_of(saved, [](const ordered_json& count) { return count == 0; })) return "";
+  return cell(saved["moved"]) + (saved["moved"] == 1 ? " request" : " requests") + " moved, " +
+         cell(saved["continued"]) + " continued, " + cell(saved["waited"]) + " waited for a server";
+}
+
+std::string losses_text(const ordered_json& incident) {
+  const ordered_json& lost = incident["lost"];
   if (std::ranges::all_of(lost, [](const ordered_json& count) { return count == 0; })) {
+    if (!saves_text(incident).empty()) return "nothing";
     return "nothing that Fettle saw; it sees only the requests that a load balancer logs to it";
   }
   return cell(lost["failed"]) + (lost["failed"] == 1 ? " request" : " requests") + " failed, " +
@@ -93,7 +102,10 @@ void print_incident(const ordered_json& incident) {
   }
   line("its users lost: " + (cell(incident["node"]) == "-"
                                  ? "unknown; only the incidents of nodes count lost requests"
-                                 : losses_text(incident["lost"])));
+                                 : losses_text(incident)));
+  if (const std::string saved = saves_text(incident); !saved.empty()) {
+    line("the gateway saved: " + saved);
+  }
   for (const ordered_json& reason : incident["blocked_by"]) line("blocked by: " + cell(reason));
   line("");
   if (!incident.value("single_host", false) && !incident["votes"].empty()) {

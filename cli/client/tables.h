@@ -13,7 +13,9 @@ void print_nodes(const ordered_json& answer);
 void print_node(const ordered_json& node);
 void print_incidents(const ordered_json& answer);
 /// An incident's `lost`. Zeros are not shown, since they may mean that no request was seen.
-std::string losses_text(const ordered_json& lost);
+std::string losses_text(const ordered_json& incident);
+/// What the gateway saved; empty: nothing.
+std::string saves_text(const ordered_json& incident);
 void print_incident(const ordered_json& incident);
 void print_runs(const ordered_json& answer);
 /// The commands that answer a run which waits for a person.

@@ -132,7 +132,10 @@ void tell_figures(const ordered_json& one) {
   }
   print_line("| it was over | " +
              (one["resolved_at"].is_null() ? "not yet" : after(fault, one["resolved_at"])) + " |");
-  print_line("| users lost | " + losses_text(one["lost"]) + " |");
+  print_line("| users lost | " + losses_text(one) + " |");
+  if (const std::string saved = saves_text(one); !saved.empty()) {
+    print_line("| the gateway saved | " + saved + " |");
+  }
   print_line();
 }
 

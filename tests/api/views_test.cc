@@ -121,13 +121,14 @@ TEST(Views, NoLeaderAndAnUnknownRoundTripAreNull) {
 
 TEST(Views, AnIncidentHasTheDocumentedKeys) {
   const ordered_json shown = incident_view(example_incident());
-  EXPECT_EQ(
-      keys_of(shown),
-      (std::vector<std::string>{
-          "id",          "service",      "node",        "class",          "verdict",
-          "reason",      "blocked_by",   "votes",       "fault_at",       "detected_at",
-          "isolated_at", "acknowledged", "resolved_at", "mttd_ms",        "mttr_ms",
-          "runs",        "timeline",     "lost",        "earlier_faults", "would_have_been"}));
+  EXPECT_EQ(keys_of(shown),
+            (std::vector<std::string>{"id",          "service",        "node",
+                                      "class",       "verdict",        "reason",
+                                      "blocked_by",  "votes",          "fault_at",
+                                      "detected_at", "isolated_at",    "acknowledged",
+                                      "resolved_at", "mttd_ms",        "mttr_ms",
+                                      "runs",        "timeline",       "lost",
+                                      "saved",       "earlier_faults", "would_have_been"}));
   EXPECT_EQ(keys_of(shown["votes"][0]),
             (std::vector<std::string>{"observer", "opinion", "outcome", "age_ms"}));
   EXPECT_EQ(keys_of(shown["timeline"][0]),

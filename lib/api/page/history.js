@@ -61,11 +61,14 @@ export function nextLine(node) {
 
 export function incidentFacts(one, more = []) {
   const { failed, cut, late } = one.lost;
+  const { moved = 0, continued = 0, waited = 0 } = one.saved ?? {};
   return facts([
     [one.resolved_at ? 'Lasted' : 'Open for', lasted(one.fault_at, one.resolved_at)],
     ['Detected in', one.node && span(one.mttd_ms)],
     ['Isolated in', one.isolated_at && between(one.fault_at, one.isolated_at)],
     ['Requests', failed + cut + late > 0 && `${failed} failed, ${cut} cut, ${late} late`],
+    ['Saved', moved + continued + waited > 0 &&
+      `${moved} moved, ${continued} continued, ${waited} waited`],
     ['Would have been', one.would_have_been?.join(', ')],
     ['Acknowledged by', one.acknowledged?.by], ...more]);
 }

@@ -66,6 +66,10 @@ ordered_json incident_view(const core::Incident& incident) {
            {{"failed", incident.lost.failed},
             {"cut", incident.lost.cut},
             {"late", incident.lost.late}}},
+          {"saved",
+           {{"moved", incident.saved.moved},
+            {"continued", incident.saved.continued},
+            {"waited", incident.saved.waited}}},
           {"earlier_faults", std::move(earlier)},
           {"would_have_been", core::would_have_been(incident)}};
 }

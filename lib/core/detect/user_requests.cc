@@ -12,13 +12,20 @@ void UserRequests::watch(const DirectorWatch& watch, Time at) {
   if (servers_ != watch.servers) {
     servers_ = watch.servers;
     losses_.clear();
+    std::map<std::string, SaveCount> before = std::exchange(saves_, {});
+    for (const auto& [node, server] : servers_) saves_[server] = std::move(before[server]);
   }
   std::map<std::string, bool> fresh;
   for (const auto& [node, server] : servers_) fresh[server] = watch.fresh.contains(node);
   versions_.watch(fresh, watch.compare, at);
   diverts_ = watch.diverts;
   judge_.watch(watch, at);
-  for (const auto& [node, server] : servers_) losses_[server].judged(watch.bad.contains(node), at);
+  for (const auto& [node, server] : servers_) {
+    const bool bad = watch.bad.contains(node);
+    losses_[server].judged(bad, at);
+    saves_[server].judged(bad, at);
+    if (bad) last_bad_ = server;
+  }
 }
 
 bool UserRequests::probed(const Sample& sample, Outcome counted) {
@@ -38,7 +45,7 @@ bool UserRequests::doubted(const std::string& node, Time at) {
 bool UserRequests::needs_requests(Time now) const {
   const Duration gap = kListingPerRequest * std::int64_t(std::min(running_, list_size_)) /
                        (judge_.has_pause() ? 10 : 1);
-  return judge_.probes_fail() || (is_busy(now) && now - listed_ >= gap);
+  return judge_.probes_fail() || ((rescues_ || is_busy(now)) && now - listed_ >= gap);
 }
 
 bool UserRequests::is_busy(Time now) const {
@@ -48,7 +55,7 @@ bool UserRequests::is_busy(Time now) const {
 
 Time UserRequests::poll_due(Time began) const {
   const bool needed = is_busy(began) || judge_.has_open_breaker();
-  if (!diverts_ || servers_.size() < 2 || !needed) return kNever;
+  if ((!diverts_ && !rescues_) || servers_.size() < 2 || !needed) return kNever;
   return began + (logged_ ? kPollLogged : kPollUnlogged);
 }
 
@@ -68,6 +75,7 @@ DirectorView UserRequests::take(const DirectorLook& look, const Log& log, Time b
   // What the log told of a version cannot be compared with what counters tell.
   if (std::exchange(logged_, logged) != logged) versions_.begin_anew();
   counts_running_ = look.counts_running;
+  rescues_ = look.rescues;
   count(look, logged, now);
   if (look.requests) {
     listed_ = began;
@@ -82,7 +90,7 @@ DirectorView UserRequests::take(const DirectorLook& look, const Log& log, Time b
     const std::string& address = server.view.address.empty() ? name : server.view.address;
     if (parse_address(address) && !address.starts_with("0.0.0.0:")) view.others[name] = address;
   }
-  view.lost = losses(now);
+  add_counts(view, now);
   view.compared = versions_.said(now);
   view.asked = {.source = source_,
                 .process = stable_hash(look.process),
@@ -95,7 +103,7 @@ DirectorView UserRequests::failed(const std::string& why, Time now) {
   unheard_ = why;
   judge_.poll_failed(now);
   DirectorView view{.problem = why};
-  view.lost = losses(now);
+  add_counts(view, now);
   return view;
 }
 
@@ -140,20 +148,47 @@ void UserRequests::ended(const std::string& server, const EndedRequest& request,
   constexpr std::uint16_t kFirstServerError = 500;
   auto loss = judge_.ended(server, request, logged_, at);
   // It counts against no node, but its user has lost it.
-  if (request.killed) loss = request.status >= kFirstServerError ? Loss::Failed : Loss::Cut;
+  if (request.killed && !request.is_attempt)
+    loss = request.status >= kFirstServerError ? Loss::Failed : Loss::Cut;
   const auto losses = losses_.find(server);
   if (loss && losses != losses_.end()) losses->second.lost(*loss, at);
 }
 
-std::map<std::string, Losses> UserRequests::losses(Time now) {
-  if (now - told_at_ < kTellsEvery) return told_;
-  told_at_ = now;
-  told_.clear();
-  for (const auto& [node, server] : servers_) {
-    const Losses& lost = losses_.at(server).losses();
-    if (lost.all() > 0) told_.emplace(node, lost);
+/// A request without a failed attempt counts for a node whose absence it met.
+void UserRequests::rescued(const RescuedRequest& request, Time at) {
+  const std::string& server = request.server.empty() ? last_bad_ : request.server;
+  if (!is_saved(request.result)) {
+    const auto losses = losses_.find(server);
+    if (losses != losses_.end())
+      losses->second.lost(request.had_begun ? Loss::Cut : Loss::Failed, at);
+    return;
   }
-  return told_;
+  const Saves one{.moved = request.result == Rescue::Moved ? 1U : 0U,
+                  .continued = request.result == Rescue::Continued ? 1U : 0U,
+                  .waited = request.result == Rescue::Waited ? 1U : 0U};
+  if (saved_ == told_saved_) first_untold_at_ = at;
+  saved_ += one;
+  saved_at_ = at;
+  if (const auto saves = saves_.find(server); saves != saves_.end()) saves->second.saved(one, at);
+}
+
+void UserRequests::add_counts(DirectorView& view, Time now) {
+  if (now - told_at_ >= kTellsEvery) {
+    told_at_ = now;
+    told_.clear();
+    told_saves_.clear();
+    for (const auto& [node, server] : servers_) {
+      const Losses& lost = losses_.at(server).losses();
+      if (lost.all() > 0) told_.emplace(node, lost);
+      const Saves& saves = saves_.at(server).saves();
+      if (saves.all() > 0) told_saves_.emplace(node, saves);
+    }
+  }
+  if (now - saved_at_ >= kSavesSettleIn || now - first_untold_at_ >= kSavesToldWithin)
+    told_saved_ = saved_;
+  view.lost = told_;
+  view.saved_at = told_saves_;
+  view.saved = told_saved_;
 }
 
 UsersSay UserRequests::say(const std::string& node, Time at) const {

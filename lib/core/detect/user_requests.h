@@ -27,6 +27,10 @@ class UserRequests {
  public:
   /// Losses are told so often: each change is an entry in the group's log.
   static constexpr Duration kTellsEvery = std::chrono::seconds(1);
+  /// Each change of DirectorView::saved is an event. It is told once no request has been saved for
+  /// kSavesSettleIn, and at the latest after kSavesToldWithin.
+  static constexpr Duration kSavesSettleIn = std::chrono::seconds(2);
+  static constexpr Duration kSavesToldWithin = std::chrono::seconds(15);
   /// While a service that may divert has traffic, its load balancer is polled this often. Without a
   /// request log only a poll shows a failure.
   static constexpr Duration kPollLogged = std::chrono::milliseconds(200);
@@ -50,7 +54,8 @@ class UserRequests {
   bool needs_requests(Time now) const;
   /// This host wants a node diverted.
   bool is_diverting() const { return diverts_ && judge_.has_open_breaker(); }
-  /// When diversions need the next poll, after one that began at `began`. kNever: they need none.
+  /// When diversions or rescues need the next poll, after one that began at `began`. kNever: they
+  /// need none.
   Time poll_due(Time began) const;
   /// See RequestJudge::looks_wrong(). True: a poll is due at once.
   bool doubted(const std::string& node, Time at);
@@ -67,8 +72,8 @@ class UserRequests {
   bool heard(const EndedRequest& request, Time at);
   /// The gateway told what became of a request.
   void rescued(const RescuedRequest& request, Time at);
-  /// For the gateway. It can change with each take(), heard() and probed().
-  [[nodiscard]] Suspicions suspicions() const;
+  /// For the gateway, as of the newest take().
+  [[nodiscard]] const Suspicions& suspicions() const { return judge_.suspicions(); }
 
   UsersSay say(const std::string& node, Time at) const;
   std::uint64_t heard() const { return heard_; }
@@ -82,12 +87,13 @@ class UserRequests {
   void ended(const std::string& server, const EndedRequest& request, Time at);
   bool has_backup(const DirectorLook& look) const;
   bool is_busy(Time now) const;
-  std::map<std::string, Losses> losses(Time now);
+  void add_counts(DirectorView& view, Time now);
 
   std::map<std::string, std::string> servers_;  // by node
   UsualKind kind_;
   RequestJudge judge_;
   bool diverts_ = false;
+  bool rescues_ = false;  // it is the gateway
   bool counts_running_ = true;
   std::uint64_t running_ = 0;  // at the newest poll
   std::uint64_t asked_ = 0;    // likewise
@@ -100,7 +106,12 @@ class UserRequests {
   LogHearing hearing_;
   std::map<std::string, LossCount> losses_;  // by server
   std::map<std::string, Losses> told_;       // by node
+  std::map<std::string, SaveCount> saves_;   // by server
+  std::map<std::string, Saves> told_saves_;  // by node
   Time told_at_;
+  Saves saved_, told_saved_;  // in all
+  Time saved_at_, first_untold_at_;
+  std::string last_bad_;  // a server with a bad verdict, or the last that had one
   std::uint64_t heard_ = 0;
   bool logged_ = false;  // each request is heard of
   bool deaf_ = false;

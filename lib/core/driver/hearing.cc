@@ -91,7 +91,8 @@ void Hearing::move_views(std::size_t& room) {
       on_way_->views.emplace(first->first, take_part(view, room));
       return;
     }
-    room -= std::min(room, std::max<std::size_t>(servers, 1) + view.lost.size() / kLossesPerWord);
+    const std::size_t counts = view.lost.size() + view.saved_at.size();
+    room -= std::min(room, std::max<std::size_t>(servers, 1) + counts / kLossesPerWord);
     on_way_->views.insert(waiting_.views.extract(first));
   }
 }

@@ -29,6 +29,9 @@ struct DeathReport {
   std::uint64_t id = 0;  // of no other death of that node
   std::uint64_t count = 0;
   std::string text;  // a line for each of the newest
+  // Of the gateway. With these, `count` may be 0.
+  bool attempts = false;  // `count` is of attempts, whose requests may have been saved
+  std::string fatal;      // a line for each of the newest requests that it now refuses as fatal
   friend bool operator==(const DeathReport&, const DeathReport&) = default;
 };
 /// A view has at most so many of each.
@@ -51,6 +54,9 @@ struct DirectorView {
   std::map<std::string, HungRequests> hung;   // by node
   std::map<std::string, DeathReport> deaths;  // by node; the recent ones
   std::map<std::string, std::string> others;  // the servers that are no nodes, with their addresses
+  // What the gateway has saved since this host's fettled started.
+  Saves saved;
+  std::map<std::string, Saves> saved_at;  // by node: in its troubles
   friend bool operator==(const DirectorView&, const DirectorView&) = default;
 };
 

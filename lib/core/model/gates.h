@@ -69,4 +69,7 @@ inline constexpr std::uint32_t kGateDiscovery = 3;
 /// What an operator stops, restarts or deploys is no fault (health/planned_stops.h).
 inline constexpr std::uint32_t kGatePlannedStops = 3;
 
+/// A service's load balancer may be Fettle's gateway, and incidents count the requests it saved.
+inline constexpr std::uint32_t kGateGateway = 3;
+
 }  // namespace fettle::core

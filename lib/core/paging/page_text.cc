@@ -229,6 +229,13 @@ std::string loss_sentence(const Losses& lost) {
   return as_sentence(joined(parts));
 }
 
+/// Empty if the gateway saved no request in these incidents.
+std::string saves_sentence(const auto& incidents) {
+  Saves saves;
+  for (const Incident* incident : incidents) saves += incident->saved;
+  return saves.all() == 0 ? "" : "The gateway " + saved_text(saves) + ".";
+}
+
 /// Of the newest fault, or of a whole crash loop.
 std::string duration_sentence(const State& state, const Incident& incident) {
   const bool loop = crash_loop(incident) && !incident.timeline.empty();
@@ -283,6 +290,7 @@ AlertText firing_text(const State& state, const std::set<IncidentId>& page,
     parts.push_back({Useful, trouble_advice(state, *subject.troubles.front())});
     main = subject.troubles.front()->id;
   }
+  parts.push_back({Extra, saves_sentence(subject.nodes)});
   parts.push_back(more_in(subject.outages.empty() ? main : subject.outages.front()->id));
   return fit_alert(std::move(parts));
 }
@@ -294,7 +302,8 @@ AlertText resolved_text(const State& state, const std::set<IncidentId>& page, Ti
   const Incident& first = *ended.front();
   Parts parts{{Needed, as_sentence(first.ended)},
               {Needed, duration_sentence(state, first)},
-              {Useful, loss_sentence(first.lost)}};
+              {Useful, loss_sentence(first.lost)},
+              {Extra, saves_sentence(ended)}};
   std::size_t others = 0;
   for (const Incident* other : ended | std::views::drop(1)) {
     const bool implied = is_outage(state, first) && other->service == first.service;

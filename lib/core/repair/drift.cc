@@ -16,6 +16,7 @@
 #include "core/health/verdicts.h"
 #include "core/repair/ends/death_evidence.h"
 #include "core/repair/ends/end_orders.h"
+#include "core/repair/ends/saved_requests.h"
 #include "core/repair/runs.h"
 #include "core/repair/shares.h"
 #include "core/repair/spec_files.h"
@@ -234,8 +235,8 @@ bool is_news(const State& state, const std::string& host, const std::string& ser
 bool same_sight(const DirectorView& a, const DirectorView& b) {
   return a.process == b.process && a.servers == b.servers && a.problem == b.problem &&
          a.backup == b.backup && a.lost == b.lost && a.compared == b.compared && a.hung == b.hung &&
-         a.deaths == b.deaths && a.others == b.others &&
-         (a.kind == b.kind || b.kind == RequestKind::Unknown);
+         a.deaths == b.deaths && a.others == b.others && a.saved == b.saved &&
+         a.saved_at == b.saved_at && (a.kind == b.kind || b.kind == RequestKind::Unknown);
 }
 
 /// The nodes of which the new look shows something else, or the first since their last act; of a
@@ -290,6 +291,9 @@ DirectorView bounded(const State& state, const std::string& service, DirectorVie
   };
   std::erase_if(view.servers, is_elsewhere);
   std::erase_if(view.lost, is_elsewhere);
+  std::erase_if(view.saved_at, is_elsewhere);
+  if (state.level < kGateGateway) view.saved = {};
+  if (state.level < kGateGateway) view.saved_at.clear();
   const auto keep_few = [&](auto& reports) {
     std::erase_if(reports, is_elsewhere);
     const std::size_t most = state.level < kGateEndRequests ? 0 : kRequestReportsMax;
@@ -298,7 +302,7 @@ DirectorView bounded(const State& state, const std::string& service, DirectorVie
   keep_few(view.hung);
   keep_few(view.deaths);
   for (auto& [node, hung] : view.hung) hung.problem = beginning(hung.problem, kTextBytesMax);
-  for (auto& [node, death] : view.deaths) death.text = beginning(death.text, kDeathTextBytesMax);
+  for (auto& [node, death] : view.deaths) shorten(death);
   std::erase_if(view.others, [](const auto& other) {
     return std::max(other.first.size(), other.second.size()) > kTextBytesMax;
   });
@@ -381,6 +385,7 @@ void take_directors(Applying& ap, const command::ReportDirectors& report) {
     for (const auto& [node, lost] : view.lost) {
       count_losses(ap, node, more_than(kept.lost[node], lost));
     }
+    count_saves(ap, service, kept, view);
     std::set<std::string> anew = shown_anew(ap.state, service, kept, view);
     put_off_the_isolated(ap, service, view, anew);
     ap.news.nodes.insert(anew.begin(), anew.end());

@@ -43,6 +43,7 @@ void fields(Archive& ar, HungRequests& v) {
 template <typename Archive>
 void fields(Archive& ar, DeathReport& v) {
   ar(v.id, v.count, v.text);
+  since(ar, kGateGateway, v.attempts, v.fatal);
 }
 template <typename Archive>
 void fields(Archive& ar, DirectorView& v) {
@@ -50,6 +51,7 @@ void fields(Archive& ar, DirectorView& v) {
   since(ar, kGateCanaryHints, v.kind);
   since(ar, kGateEndRequests, v.hung, v.deaths);
   since(ar, kGateDiscovery, v.others);
+  since(ar, kGateGateway, v.saved, v.saved_at);
 }
 template <typename Archive>
 void fields(Archive& ar, PlannedWork& v) {
@@ -127,6 +129,7 @@ void fields(Archive& ar, Incident& v) {
      v.calls_since, v.escalated_at, v.told_critical, v.turned, v.observed);
   since(ar, kGateNoDeadEnd, v.own_restarts);
   since(ar, kGateShortAlerts, v.cause, v.reason_since, v.earlier_faults, v.crashes);
+  since(ar, kGateGateway, v.saved);
 }
 template <typename Archive>
 void fields(Archive& ar, TaskProgress& v) {

@@ -104,6 +104,8 @@ struct Incident {
   std::vector<EarlierFault> earlier_faults;
   std::uint32_t crashes = 0;  // of `falls`: its process died, and not by a restart
 
+  Saves saved;  // kGateGateway: as far as the gateways' hosts have told
+
   // What people know of it (core/pages.h).
   std::optional<IncidentId> page;  // the first incident of the page that tells of it
   Told told;

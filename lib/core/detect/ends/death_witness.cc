@@ -29,7 +29,21 @@ bool shows_living_server(const EndedRequest& request) {
          (request.ending == Ending::Cut || request.took >= kClosingTakes);
 }
 
+/// Only the gateway can tell.
+bool had_no_token(const EndedRequest& request) {
+  return request.is_attempt && request.speaks && request.first_token == Duration{0};
+}
+
+/// `POST /v1/completions from 10.0.0.7, 48213 bytes`
+std::string origin_text(const RequestOrigin& origin) {
+  std::string text = origin.target.empty() ? "an unknown path" : origin.target;
+  text += " from " + (origin.client.empty() ? "an unknown client" : origin.client);
+  return text + (origin.bytes ? ", " + std::to_string(*origin.bytes) + " bytes" : ", size unknown");
+}
+
 }  // namespace
+
+std::pair<bool, Time> DeathWitness::Running::rank() const { return {had_no_token(request), began}; }
 
 void DeathWitness::watch(const DirectorWatch& watch, Time at) {
   std::erase_if(nodes_, [&](const auto& entry) {
@@ -43,6 +57,7 @@ void DeathWitness::watch(const DirectorWatch& watch, Time at) {
     const bool dead = bad != watch.bad.end() && is_death(bad->second);
     if (dead && !node.dead && !node.report_at) node.report_at = at + kLogArrivesWithin;
     node.dead = dead;
+    if (bad != watch.bad.end()) node.bad_at = at;
   }
 }
 
@@ -61,10 +76,21 @@ void DeathWitness::heard(const EndedRequest& request, Time at) {
   burst.last = at;
   if (later && burst.count > 0) return;
   ++burst.count;
+  Running one{.request = request, .began = began};
   const auto place =
-      std::ranges::upper_bound(burst.newest, began, std::ranges::greater{}, &Running::began);
-  burst.newest.insert(place, {.request = request, .began = began});
+      std::ranges::upper_bound(burst.newest, one.rank(), std::ranges::greater{}, &Running::rank);
+  burst.newest.insert(place, std::move(one));
   if (burst.newest.size() > kListed) burst.newest.pop_back();
+}
+
+void DeathWitness::rescued(const RescuedRequest& request, Time at) {
+  const auto found = nodes_.find(request.server);
+  if (request.result != Rescue::Fatal || found == nodes_.end()) return;
+  Node& node = found->second;
+  node.fatal.push_front(origin_text(request.origin) + "\n");
+  if (node.fatal.size() > kListed) node.fatal.pop_back();
+  node.fatal_at = at;
+  node.fatal_is_news = true;
 }
 
 std::map<std::string, DeathReport> DeathWitness::reports(Time now) {
@@ -76,6 +102,10 @@ std::map<std::string, DeathReport> DeathWitness::reports(Time now) {
     if (due && recent) report(node, now);
     if (due) node.report_at.reset();
     if (due || !recent) node.burst = {};
+    if (now - node.fatal_at > kFatalWithin) node.fatal.clear();
+    const bool has_incident = node.bad_at && now - *node.bad_at <= kFatalWithin;
+    if (node.fatal_is_news && !node.fatal.empty() && has_incident && !node.report_at)
+      report_fatal(node, now);
   }
   std::map<std::string, DeathReport> reports;
   for (const auto& [name, one] : reported_) reports.emplace(name, one.report);
@@ -88,7 +118,8 @@ void DeathWitness::report(const Node& node, Time now) {
   std::string text;
   for (const Running& one : burst.newest) text += line_of(one.request, burst.first) + "\n";
   if (burst.count > burst.newest.size()) {
-    text += "and " + std::to_string(burst.count - burst.newest.size()) + " that began earlier\n";
+    text += "and " + std::to_string(burst.count - burst.newest.size());
+    text += burst.newest.front().request.is_attempt ? " more\n" : " that began earlier\n";
   }
   const Duration early =
       std::chrono::floor<std::chrono::seconds>(now - kLogArrivesWithin - burst.first);
@@ -103,18 +134,30 @@ void DeathWitness::report(const Node& node, Time now) {
   }
   if (earlier_.size() > kRemembered) earlier_.resize(kRemembered);
   const auto id = static_cast<std::uint64_t>(burst.first.ns);
-  reported_[node.name] = {.report = {.id = id, .count = burst.count, .text = std::move(text)},
-                          .until = now + kVerdictWithin};
+  Reported& reported = reported_[node.name];
+  reported.report.id = id;
+  reported.report.count = burst.count;
+  reported.report.text = std::move(text);
+  reported.report.attempts = burst.newest.front().request.is_attempt;
+  reported.until = now + kVerdictWithin;
+}
+
+void DeathWitness::report_fatal(Node& node, Time now) {
+  if (reported_.size() >= kRequestReportsMax && !reported_.contains(node.name)) return;
+  node.fatal_is_news = false;
+  Reported& reported = reported_[node.name];
+  reported.report.fatal.clear();
+  for (const std::string& line : node.fatal) reported.report.fatal += line;
+  reported.until = now + kVerdictWithin;
 }
 
 /// `POST /v1/completions from 10.0.0.7, 48213 bytes, ran for 2s`
 std::string DeathWitness::line_of(const EndedRequest& request, Time died) const {
   const RequestOrigin& origin = request.origin;
-  std::string line = origin.target.empty() ? "an unknown path" : origin.target;
-  line += " from " + (origin.client.empty() ? "an unknown client" : origin.client);
-  line += origin.bytes ? ", " + std::to_string(*origin.bytes) + " bytes" : ", size unknown";
+  std::string line = origin_text(origin);
   const Duration took = std::chrono::floor<std::chrono::milliseconds>(request.took);
   if (took > Duration{0}) line += ", ran for " + to_string(took);
+  if (had_no_token(request)) line += ", had no token";
   const auto same = std::ranges::find_if(earlier_, [&](const Earlier& one) {
     return one.client == request.client && one.kind == request.kind && one.at <= died;
   });

@@ -4,6 +4,9 @@
 //
 // The verdict comes later than the death, so the death is dated by the first of a burst of failed
 // requests. Those that had begun by then were running. A burst that no death follows is forgotten.
+//
+// The gateway tells which of them had no token yet. These are the suspects, and are listed first. A
+// request that it refuses as fatal is named at the first of its two nodes.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +14,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/detect/ended_request.h"
@@ -29,6 +33,8 @@ class DeathWitness {
   static constexpr Duration kBurstGap = std::chrono::seconds(5);
   /// A death belongs to a burst that ended at most this long before. Its report lasts as long.
   static constexpr Duration kVerdictWithin = std::chrono::seconds(30);
+  /// A fatal request waits so long for its node's bad verdict, or comes so long after it.
+  static constexpr Duration kFatalWithin = std::chrono::minutes(2);
   /// Listed requests are compared with so many of earlier deaths, of at most this age.
   static constexpr std::size_t kRemembered = 64;
   static constexpr Duration kRememberedFor = std::chrono::hours(1);
@@ -44,17 +50,23 @@ class DeathWitness {
   struct Running {
     EndedRequest request;
     Time began;
+    /// The highest are listed.
+    [[nodiscard]] std::pair<bool, Time> rank() const;
   };
   struct Burst {
     Time first, last;
     std::uint64_t count = 0;
-    std::vector<Running> newest;  // the newest first
+    std::vector<Running> newest;  // by rank
   };
   struct Node {
     std::string name;
     Burst burst;
     bool dead = false;
     std::optional<Time> report_at;
+    std::optional<Time> bad_at;     // its verdict last was
+    std::deque<std::string> fatal;  // lines, the newest first
+    Time fatal_at;                  // of the newest
+    bool fatal_is_news = false;
   };
   struct Earlier {
     std::uint64_t client = 0, kind = 0;
@@ -67,6 +79,7 @@ class DeathWitness {
   };
 
   void report(const Node& node, Time now);
+  void report_fatal(Node& node, Time now);
   [[nodiscard]] std::string line_of(const EndedRequest& request, Time died) const;
 
   std::map<std::string, Node> nodes_;         // by server

@@ -122,7 +122,9 @@ void OutageJudge::polled(const DirectorWatch& watch, const DirectorLook& look, b
   }
   const bool same_process = std::exchange(process_, look.process) == look.process;
   const std::int64_t errors = growth_of(std::exchange(errors_, look.unanswered), look.unanswered);
-  if (same_process && errors > 0) {
+  const auto queued = static_cast<std::int64_t>(look.waiting);
+  if (std::exchange(queued_, queued) == 0) queued_since_ = at;
+  if (same_process && errors > 0 && !(look.rescues && logged)) {
     unlogged_.add(at, errors);
     if (!logged || unlogged_.count(at) >= kFailedMin) failed_at_ = at;
   }
@@ -183,6 +185,7 @@ void OutageJudge::take_running(const RequestsLook& requests, Time at) {
 void OutageJudge::ended(const EndedRequest& request, Time at) {
   Node* node = node_at(request.server);
   const bool error = is_error(request);
+  if (request.is_attempt && (error || request.overtaken)) return;
   if (error) unlogged_.add(at, -1);
   posts_ = posts_ || request.speaks;
   if (posts_ && !request.speaks) return;
@@ -197,6 +200,13 @@ void OutageJudge::ended(const EndedRequest& request, Time at) {
     node->has_work(at - request.took);
     node->given_up.add(at);
   }
+}
+
+/// A fatal request is refused while the service is well.
+void OutageJudge::rescued(const RescuedRequest& request, Time at) {
+  if (is_saved(request.result) || request.result == Rescue::Refused) return;
+  failed_.add(at);
+  failed_at_ = at;
 }
 
 bool OutageJudge::needs_requests(Time now) const {
@@ -231,6 +241,11 @@ OutageJudge::Tally OutageJudge::tally(Time now) const {
     const bool hung = node.has_counters(now) || silent_for >= hang_after_;
     if (hung) all.still += node.waiting;
     all.still += node.given_up.count(now) + (canaries_count ? node.late_canaries.count(now) : 0);
+  }
+  const Duration queued_for = now - std::max(queued_since_, served_at_);
+  if (queued_ > 0 && queued_for >= kTimeToRepair) {
+    all.still += queued_;
+    all.still_for = std::max(all.still_for.value_or(queued_for), queued_for);
   }
   return all;
 }

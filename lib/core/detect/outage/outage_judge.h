@@ -5,6 +5,9 @@
 // A node stands still once it has had work and given no sign of life for kStandsAfter. These are
 // signs of life: its counters move, a response completes or grows by more than keep-alive comments,
 // a canary passes. What waits at such a node, or was given up there, counts as failed.
+//
+// At the gateway only what users got counts: a failed attempt does not, and a request does that was
+// not saved, or that waits because no server is left.
 #pragma once
 
 #include <algorithm>
@@ -120,7 +123,9 @@ class OutageJudge {
   RecentCount passed_canaries_;
   Time served_at_, failed_at_;  // the newest request of a user
   Time canary_passed_at_, canary_failed_at_;
-  Time bad_at_;  // when anything last failed or stood still
+  Time bad_at_;              // when anything last failed or stood still
+  std::int64_t queued_ = 0;  // requests that wait for a server at the gateway
+  Time queued_since_;
   std::string outage_;
   Duration age_when_found_{0};
 };

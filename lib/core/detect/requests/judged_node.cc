@@ -90,7 +90,9 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
                                       ProbeCalls& calls, Time at) {
   const bool stands = found_.silence.level >= TestFinding::Suspect;
   table_.ended(request, progress_.running() > 0 && !stands, at);
-  progress_.ended(request, at);
+  // Without an unusual pause, an overtaken attempt has only lost a race.
+  if (!request.overtaken || unusual_at_ > progress_.at(Progress::Response))
+    progress_.ended(request, at);
   const bool whole = request.ending == Ending::Whole;
   const bool failed = request.ending == Ending::Failed || request.ending == Ending::Cut;
   if (request.speaks && (whole || failed)) result_at_ = at;
@@ -104,11 +106,14 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
 
   constexpr Duration kFullFor = std::chrono::seconds(10);
   if (is_overload(request)) full_at_ = at;
+  if (is_overload(request) && request.ending == Ending::Refused) queue_until_ = at + kQueueLastsFor;
   const bool paced = whole && canaries_.count_response() && at - full_at_ >= kFullFor;
   // Counters do not show which 5xx it was, and a canary does.
   if (paced || (!setting.logged && request.ending == Ending::Refused && is_overload(request))) {
     calls.try_emplace({name_, kCanary}, kCallGap);
   }
+  // What became of such an attempt's request is told apart.
+  if (request.is_attempt && (failed || request.overtaken)) return std::nullopt;
   if (failed) return request.ending == Ending::Cut ? Loss::Cut : Loss::Failed;
   const bool left = request.ending == Ending::Left;
   // The first clients give up before any test knows that the node stands still.
@@ -130,7 +135,9 @@ bool JudgedNode::probed(const Sample& sample, Outcome counted, const BalancerSet
   if (counted == Outcome::CannotProbe && sample.outcome != counted && sample.canary)
     return newly_fails;
   if (counted != Outcome::Nothing || !sample.canary) progress_.probed(sample);
-  if (engine_reading(sample, kWaiting).value_or(0) > 0) full_at_ = at;
+  const std::optional<double> queued = engine_reading(sample, kWaiting);
+  if (queued.value_or(0) > 0) full_at_ = at;
+  if (queued) queue_until_ = *queued > 0 ? at + kQueueLastsFor : at;
   if (sample.from == From::Each && counted == Outcome::Refused) port_closed_ = true;
   if (sample.from == From::Each && counted == Outcome::Pass && std::exchange(port_closed_, false))
     found_.restarted_at = at;
@@ -158,6 +165,7 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
   }
   found_.silence = silence_.find(progress_, of_peers(&JudgedNode::silence_), responses,
                                  setting.outlier.pause, now);
+  if (found_.silence.unusual) unusual_at_ = now;
   found_.slowness =
       slowness_.find(of_peers(&JudgedNode::slowness_), responses, setting.outlier.latency, now);
   found_.canary = canaries_.worst(now);
@@ -193,6 +201,26 @@ void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time 
   }
   if (found_.in_traffic || breaker_.state() == CircuitBreaker::State::Failed)
     call_probes(calls, now);
+  if (found_.in_traffic && setting.rescues && !breaker_.is_open())
+    call_probes_for_gateway(calls, now);
+}
+
+/// While it is named, the node's new requests have no fair chance. So without a canary that could
+/// end the suspicion, it ends with the requests that have waited for long.
+bool JudgedNode::hangs() const {
+  const CanaryRecord::Says says = found_.canary_says();
+  const bool has_canary = says == CanaryRecord::Says::Passes || says == CanaryRecord::Says::Late;
+  if (found_.silence.still_waits || (found_.silence.unusual && has_canary)) return true;
+  // A request that has not begun at a slow node is done sooner at a peer.
+  const double waited = seconds_in(progress_.waited(Progress::Response));
+  return breaker_.cause() == DivertCause::Slow &&
+         waited >= seconds_in(SilenceTest::kDoubtAfter) + progress_.prompt_explains();
+}
+
+bool JudgedNode::fails() const {
+  const bool canary_fails =
+      found_.canary_says() == CanaryRecord::Says::Error && found_.peers_canaries_fail != true;
+  return breaker_.cause() == DivertCause::Failures || canary_fails;
 }
 
 /// If the peers' requests time out too, that may be an overload. Without peers it takes more
@@ -241,6 +269,16 @@ void JudgedNode::call_probes(ProbeCalls& calls, Time now) const {
   const bool misses_fault = passes && breaker_.cause() == DivertCause::Failures;
   if (outdated || (!misses_fault && now - canary.ended >= gap))
     calls[{name_, kCanary}] = outdated ? kCallGap / 10 : gap;
+}
+
+/// The gateway acts on less than opens the breaker, so that is checked too. It holds an error also
+/// where no peer shows whose fault it is.
+void JudgedNode::call_probes_for_gateway(ProbeCalls& calls, Time now) const {
+  if (has_queue(now)) calls[{name_, kProgress}] = kCallGap;
+  if (!found_.canary) return;
+  const bool unchecked_error =
+      found_.errors.level >= TestFinding::Doubt && found_.canary->began < found_.errors.last;
+  if (unchecked_error || found_.silence.unusual) calls[{name_, kCanary}] = kCallGap;
 }
 
 bool JudgedNode::pauses(Time now) const {

@@ -24,6 +24,7 @@ struct BalancerSetting {
   bool logged = false;     // its log tells of each request; else only its counters do
   bool inference = false;  // a request has asked for it
   bool sticky = false;     // it hashes, or binds clients to servers
+  bool rescues = false;    // it is the gateway
   Time missed_at;          // the rest as in PendingRequests::Poll
   Duration hang_after = kHangAfter;
   Duration drain_timeout{0};
@@ -36,6 +37,8 @@ class JudgedNode {
   static constexpr Duration kQuietAfter = std::chrono::minutes(1);
   /// Probes are called for at most so often; at a breaker that has been open for long, more rarely.
   static constexpr Duration kCallGap = std::chrono::seconds(1);
+  /// A sign of a queue holds for so long. Meanwhile the engine's gauges are read each kCallGap.
+  static constexpr Duration kQueueLastsFor = std::chrono::seconds(3);
 
   explicit JudgedNode(std::string name) : name_(std::move(name)) {}
 
@@ -64,6 +67,10 @@ class JudgedNode {
   [[nodiscard]] bool probes_fail() const { return probes_.fail(); }
   /// Requests run there, and none has moved or completed lately.
   [[nodiscard]] bool pauses(Time now) const;
+  /// As in Suspicions, by the newest review().
+  [[nodiscard]] bool hangs() const;
+  [[nodiscard]] bool fails() const;
+  [[nodiscard]] bool has_queue(Time now) const { return now < queue_until_; }
   CircuitBreaker& breaker() { return breaker_; }
   CanaryRecord& canaries() { return canaries_; }
 
@@ -78,6 +85,7 @@ class JudgedNode {
   [[nodiscard]] bool all_time_out(const BalancerSetting& setting, Time now) const;
   void follow_standstill(Time now);
   void call_probes(ProbeCalls& calls, Time now) const;
+  void call_probes_for_gateway(ProbeCalls& calls, Time now) const;
   bool time(const Timing& timing, const BalancerSetting& setting);
 
   std::string name_;
@@ -101,8 +109,10 @@ class JudgedNode {
   bool port_closed_ = false;
   Time returned_at_;  // into traffic
   Time diverted_at_;
-  Time bound_at_;               // a request last reached it during a diversion
-  Time full_at_;                // it last had a queue, or no room
+  Time bound_at_;  // a request last reached it during a diversion
+  Time full_at_;   // it last had a queue, or no room
+  Time queue_until_;
+  Time unusual_at_;             // its silence last was
   Time result_at_;              // a request for inference was last served or failed
   Time tested_at_;              // for errors
   Time stands_since_ = kNever;  // its requests were found to stand still, with no progress since

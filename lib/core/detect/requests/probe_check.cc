@@ -48,8 +48,8 @@ Evidence ProbeCheck::evidence(const Progress& progress, const SilenceTest& silen
       }).value_or(0);
   const bool peers_serve = now - peer_served_at < 2 * kSpeaksFor;
   const double usual = std::max(pause.longest.at(now), peers_serve ? theirs : 0);
-  const double patience =
-      std::clamp(kPauses * usual, seconds_in(kPatienceMin), seconds_in(kPatienceMax));
+  const double patience = pause.explained + std::clamp(kPauses * usual, seconds_in(kPatienceMin),
+                                                       seconds_in(kPatienceMax));
   const Duration ago =
       progress.served_at() == Time{} ? Duration::max() : now - progress.served_at();
   const bool in_time =

@@ -24,20 +24,28 @@ std::vector<Timing> Progress::listed(std::span<const RequestLook* const> list, b
                                      Time at) {
   std::unordered_map<std::uint64_t, Running> next(list.size());
   waiting_ = {};
+  waited_ = {};
   double streams = 0, written = 0;
   bool tokens = false;
   oldest_began_ = at;
   for (const RequestLook* one : list) {
     auto known = list_.extract(one->id);
     const bool is_new = known.empty();
-    Running& request = is_new ? next.try_emplace(one->id, Running{.began = at}).first->second
+    const Time began = at - one->age;
+    const Running first{.began = began, .request_bytes = one->request_bytes, .waits_since = began};
+    Running& request = is_new ? next.try_emplace(one->id, first).first->second
                               : next.insert(std::move(known)).position->second;
     oldest_began_ = std::min(oldest_began_, request.began);
     const bool writes = request.phase == NextToken && !one->client_paced;
     if (writes) written += double(std::max(one->answered, request.bytes) - request.bytes);
     if (writes) ++streams;
-    tokens = (follow(request, one->answered, at) && writes) || tokens;
-    if (!is_new && !one->client_paced && !request.excused) ++waiting_.at(request.phase);
+    const bool exact = one->request_bytes.has_value();
+    const bool grew = exact ? follow_tokens(request, *one, at) : follow(request, one->answered, at);
+    tokens = (grew && writes) || tokens;
+    if ((is_new && !exact) || one->client_paced || request.excused) continue;
+    ++waiting_.at(request.phase);
+    Duration& longest = waited_.at(request.phase);
+    if (exact) longest = std::max(longest, at - request.waits_since);
   }
   std::vector<Timing> timings;
   streams_waited_ = streams > 0 ? streams_waited_ + (at - listed_) : Duration{0};
@@ -56,7 +64,38 @@ std::vector<Timing> Progress::listed(std::span<const RequestLook* const> list, b
   if (completed) progressed(Response, counted_response_at_ = at);
   unlisted_responses_ = std::clamp<std::int64_t>(unlisted_responses_, -std::ssize(list_), 0);
   listed_ = at;
+  find_longest_prompt();
   return timings;
+}
+
+void Progress::find_longest_prompt() {
+  // An engine may read prompts together that come so soon after each other.
+  constexpr Duration kTogether = std::chrono::milliseconds(500);
+  const Time silent_since = std::max(at(Response), listed_ - std::ranges::max(waited_));
+  std::uint64_t longest = 0;
+  for (const auto& [id, request] : list_) {
+    const bool was_there =
+        request.waits_since <= silent_since + kTogether || FETTLE_MUTANT(judge_late_prompt_excuses);
+    if (request.phase == Response && was_there)
+      longest = std::max(longest, request.request_bytes.value_or(0));
+  }
+  prompt_explains_ = prompts_.explains(longest);
+}
+
+/// As follow(), where only the bytes of tokens are counted.
+bool Progress::follow_tokens(Running& request, const RequestLook& seen, Time at) {
+  request.request_bytes = seen.request_bytes;  // it grows while the client sends
+  const bool grew = seen.answered > std::exchange(request.bytes, seen.answered);
+  if (grew || seen.client_paced) request.waits_since = at;
+  if (!grew) return false;
+  const bool first = std::exchange(request.phase, NextToken) != NextToken;
+  if (first && seen.first_token > Duration{0}) {
+    prompts_.first_token(seen.request_bytes.value_or(0), request.began,
+                         request.began + seen.first_token);
+  }
+  served(first ? FirstToken : NextToken, request.began, at);
+  request.excused = false;
+  return true;
 }
 
 /// True: the response has grown by more than a header or keep-alive comments.
@@ -86,10 +125,14 @@ bool Progress::follow(Running& request, std::uint64_t bytes, Time at) {
 void Progress::ended(const EndedRequest& request, Time at) {
   if (!request.speaks) return;
   if (request.ending == Ending::Whole) {
-    served(request.streamed ? NextToken : Response, at - request.took, at);
+    const Time began = at - request.took;
+    served(request.streamed ? NextToken : Response, began, at);
+    if (request.streamed && request.request_bytes && request.first_token > Duration{0})
+      prompts_.first_token(*request.request_bytes, began, began + request.first_token);
   } else if (request.ending == Ending::Left && !FETTLE_MUTANT(judge_abandoned_is_no_work)) {
     ++unanswered_.abandoned;
     unanswered_.longest = std::max(unanswered_.longest, request.took);
+    if (request.overtaken) unanswered_.overtaken_at = at;
   }
 }
 
@@ -144,12 +187,14 @@ void Progress::forget_running() {
   list_.clear();
   counts_.reset();
   waiting_ = {};
+  waited_ = {};
   unlisted_responses_ = 0;
 }
 
 void Progress::excuse() {
   for (auto& [id, request] : list_) request.excused = true;
   waiting_ = {};
+  waited_ = {};
   unanswered_ = {};
 }
 

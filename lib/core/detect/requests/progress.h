@@ -1,6 +1,7 @@
 // Progress: what waits at one node, and when it last got anywhere. Every source adds what it can
 // tell: the load balancer's list of running requests, its log or its counters, the engine's own
-// counters, and canaries. Pure; it has no clock.
+// counters, and canaries. The gateway adds each request's size and age, and counts only tokens.
+// Pure; it has no clock.
 #pragma once
 
 #include <array>
@@ -12,6 +13,7 @@
 
 #include "core/detect/director_look.h"
 #include "core/detect/ended_request.h"
+#include "core/detect/requests/prompt_time.h"
 #include "core/detect/requests/usual.h"
 #include "core/model/sample.h"
 
@@ -21,6 +23,8 @@ class Progress {
  public:
   /// Keep-alive comments add fewer bytes a second to a response, and tokens more.
   static constexpr double kTokenBytesPerSecond = 64;
+  /// An overtaken attempt counts as waiting for so much longer, as its client would have.
+  static constexpr Duration kOvertakenWaits = std::chrono::seconds(10);
 
   /// What a running request waits for. Progress in one phase also counts for the phases before it.
   enum Phase : std::uint8_t {
@@ -32,9 +36,10 @@ class Progress {
 
   /// Work that waited in vain since the last progress. It still counts as work.
   struct Unanswered {
-    std::uint64_t abandoned = 0;  // requests that their clients gave up
+    std::uint64_t abandoned = 0;  // requests that their clients gave up, or that were overtaken
     Duration longest{0};          // of them
     Duration canaries{0};         // the sum of their timeouts
+    std::optional<Time> overtaken_at;
   };
 
   /// What the load balancer counts at the node. `counts_running`: `look.running` is known.
@@ -47,6 +52,7 @@ class Progress {
   void not_listed() {
     waiting_ = {running_, 0, 0};
     oldest_began_ = {};
+    waited_ = {};
   }
   /// Any probe of this host. It takes canaries, and the engine's counters.
   void probed(const Sample& sample);
@@ -57,9 +63,15 @@ class Progress {
 
   /// By the load balancer's count, else by the engine's.
   [[nodiscard]] std::uint64_t running() const { return running_; }
-  /// Requests that the newest two lists had, and that do not wait for their client.
+  /// Requests that the newest two lists had or whose age is known, and that do not wait for their
+  /// client.
   [[nodiscard]] std::uint64_t waiting(Phase phase) const { return waiting_.at(phase); }
   [[nodiscard]] std::uint64_t waiting() const { return waiting_[0] + waiting_[1] + waiting_[2]; }
+  /// The longest wait among them, where their age is known; else zero.
+  [[nodiscard]] Duration waited(Phase phase) const { return waited_.at(phase); }
+  /// For how many seconds the node may be silent because it reads a prompt. It is the longest one
+  /// that was there when the silence began: requests pile up at a hung node too.
+  [[nodiscard]] double prompt_explains() const { return prompt_explains_; }
   [[nodiscard]] const Unanswered& unanswered() const { return unanswered_; }
   [[nodiscard]] bool heartbeat_stands() const;
   /// Clients have given up since the last progress, and none has waited longer than they did. So
@@ -83,6 +95,8 @@ class Progress {
     std::uint64_t marked_bytes = 0;  // growth is measured from here, for a second at a time
     Time marked;
     bool excused = false;
+    std::optional<std::uint64_t> request_bytes;
+    Time waits_since;  // for its next token; kept only with `request_bytes`
   };
   struct Engine {
     Time read;
@@ -92,6 +106,8 @@ class Progress {
   };
 
   bool follow(Running& request, std::uint64_t bytes, Time at);
+  bool follow_tokens(Running& request, const RequestLook& seen, Time at);
+  void find_longest_prompt();
   void progressed(Phase phase, Time at);
   void served(Phase phase, Time began, Time at);
 
@@ -102,6 +118,9 @@ class Progress {
   Time listed_;
   Time oldest_began_;  // of that list; zero: not known
   std::array<std::uint64_t, kPhases.size()> waiting_{};
+  std::array<Duration, kPhases.size()> waited_{};
+  PromptTime prompts_;
+  double prompt_explains_ = 0;
   std::int64_t unlisted_responses_ = 0;  // those counted, less those whose header a list showed
   Duration streams_waited_{0};           // since their last Timing
   Unanswered unanswered_;

@@ -53,7 +53,9 @@ std::map<std::string, ServerView> RequestJudge::polled(const DirectorLook& look,
     if (!look.requests->whole) setting_.missed_at = at;
   }
   setting_.logged = logged;
-  setting_.sticky = look.sticky;
+  // The gateway's hashing only serves a cache: any server can take a conversation.
+  setting_.sticky = look.sticky && !look.rescues;
+  setting_.rescues = look.rescues;
   setting_.inference = setting_.inference || !lists.empty();
   learn_timeout(look);
   for (auto& [server, node] : nodes_) {
@@ -63,6 +65,7 @@ std::map<std::string, ServerView> RequestJudge::polled(const DirectorLook& look,
   }
   choose_peers();
   poll_now_ = probes_fail_ = has_open_breaker_ = has_pause_ = false;
+  suspicions_ = {};
   std::map<std::string, ServerView> views;
   for (auto& [server, node] : nodes_) {
     node.review(setting_, calls_, at);
@@ -76,6 +79,10 @@ std::map<std::string, ServerView> RequestJudge::polled(const DirectorLook& look,
     probes_fail_ = probes_fail_ || node.probes_fail();
     has_open_breaker_ = has_open_breaker_ || node.breaker().is_open();
     has_pause_ = has_pause_ || node.pauses(at);
+    if (!look.rescues) continue;
+    if (node.hangs()) suspicions_.hanging.push_back(server);
+    if (node.fails()) suspicions_.failing.push_back(server);
+    if (node.has_queue(at)) suspicions_.full.push_back(server);
   }
   return views;
 }

@@ -22,6 +22,7 @@
 #include <utility>
 
 #include "core/detect/requests/judged_node.h"
+#include "core/detect/requests/suspicions.h"
 
 namespace fettle::core {
 
@@ -57,6 +58,8 @@ class RequestJudge {
   [[nodiscard]] UsersSay say(const std::string& server, Time at) const {
     return nodes_.at(server).say(at);
   }
+  /// As of the newest poll. Empty at any load balancer but the gateway.
+  [[nodiscard]] const Suspicions& suspicions() const { return suspicions_; }
   /// True once after an input that a poll should judge at once.
   bool take_poll_now() { return std::exchange(poll_now_, false); }
   ProbeCalls take_calls() { return std::exchange(calls_, {}); }
@@ -86,6 +89,7 @@ class RequestJudge {
   Time distrust_until_;              // some models repeat themselves now and then
   std::deque<Time> failure_polls_;   // of the last second
   ProbeCalls calls_;
+  Suspicions suspicions_;
   bool poll_now_ = false;
   bool probes_fail_ = false, has_open_breaker_ = false, has_pause_ = false;
 };

@@ -9,13 +9,16 @@ namespace fettle::core {
 
 void SilenceTest::update(const Progress& progress, Time now) {
   const Progress::Unanswered& unanswered = progress.unanswered();
-  const bool abandoned = unanswered.abandoned > 0;
+  const bool overtaken = unanswered.overtaken_at &&
+                         now - *unanswered.overtaken_at < Progress::kOvertakenWaits &&
+                         !FETTLE_MUTANT(judge_overtaken_stops_waiting);
   for (const Progress::Phase phase : Progress::kPhases) {
     Pause& pause = pauses_.at(phase);
     if (pause.limit && !users_.limit) users_.limit = std::max(*pause.limit, users_.longest.at(now));
-    follow(pause, progress.waiting(phase) > 0, abandoned, progress.at(phase), now);
+    const bool waits = progress.waiting(phase) > 0 || (overtaken && phase == Progress::Response);
+    follow(pause, waits, progress, progress.at(phase), now);
   }
-  follow(users_, progress.waiting() > 0, abandoned, progress.served_at(), now);
+  follow(users_, progress.waiting() > 0 || overtaken, progress, progress.served_at(), now);
   // What waited in vain shows a pause even if no list of running requests had it.
   const auto at_least = [now](Pause& pause, Duration waited) {
     pause.seconds = std::max(pause.seconds, seconds_in(std::min(waited, now - pause.progress)));
@@ -23,19 +26,28 @@ void SilenceTest::update(const Progress& progress, Time now) {
   };
   at_least(pauses_.front(), std::max(unanswered.longest, unanswered.canaries));
   at_least(users_, unanswered.longest);
+  for (const Progress::Phase phase : Progress::kPhases) {
+    at_least(pauses_.at(phase), progress.waited(phase));
+    at_least(users_, progress.waited(phase));
+  }
   updated_ = now;
 }
 
-void SilenceTest::follow(Pause& pause, bool waits, bool abandoned, Time progress, Time now) const {
+void SilenceTest::follow(Pause& pause, bool waits, const Progress& node, Time progress,
+                         Time now) const {
   // Of a longer time between two updates, the rest may be a pause of this host.
   constexpr Duration kStepMax = std::chrono::seconds(2);
   if (progress > std::exchange(pause.progress, progress)) {
-    pause.longest.add(std::min(pause.seconds, pause.limit.value_or(pause.seconds)), now);
+    pause.longest.add(std::min(pause.unexplained(), pause.limit.value_or(pause.seconds)), now);
     pause.limit.reset();
+    pause.explained = 0;
   }
+  const bool goes_on = waits || node.unanswered().abandoned > 0;
+  const double explained = FETTLE_MUTANT(judge_long_prompt_is_silence) ? 0 : node.prompt_explains();
+  pause.explained = goes_on ? std::max(pause.explained, explained) : 0;
   const double step = waits ? seconds_in(std::min(now - updated_, kStepMax)) : 0;
   const double since_progress = seconds_in(now - progress);
-  pause.seconds = waits || abandoned ? std::min(pause.seconds + step, since_progress) : 0;
+  pause.seconds = goes_on ? std::min(pause.seconds + step, since_progress) : 0;
   pause.in_all = std::min(pause.in_all + step, since_progress);
 }
 
@@ -47,6 +59,7 @@ SilenceFinding SilenceTest::find(const Progress& progress, const Peers<SilenceTe
   const Progress::Unanswered& unanswered = progress.unanswered();
   const Time any_progress = progress.at(Progress::Response);
   SilenceFinding worst;
+  bool unusual = false, still_waits = false;
   for (const Progress::Phase phase : Progress::kPhases) {
     Pause& pause = pauses_.at(phase);
     if (pause.seconds == 0) continue;
@@ -61,15 +74,23 @@ SilenceFinding SilenceTest::find(const Progress& progress, const Peers<SilenceTe
     const auto usual_at = [&](const SilenceTest& node) {
       return node.pauses_.at(phase).longest.at(now);
     };
-    double usual = std::max({usual_at(*this), most_peers_reach(peers, usual_at).value_or(0),
-                             seconds_in(kUnknownPause) / (responses + 1)});
-    if (FETTLE_MUTANT(judge_no_usual_pause)) usual = 0;
+    const double learned = std::max(usual_at(*this), most_peers_reach(peers, usual_at).value_or(0));
+    const double unknown = seconds_in(kUnknownPause) / (responses + 1);
+    const double usual = FETTLE_MUTANT(judge_no_usual_pause) ? 0 : std::max(learned, unknown);
     const double limit =
         std::max(seconds_in(least), usual * (kFactor + (kFactorOfOne / std::max(weight, 1.0))));
+    const double low_limit =
+        std::max({seconds_in(least), seconds_in(kDoubtAfter),
+                  kFactor * std::max(learned, std::min(unknown, seconds_in(kUnknownPauseMax)))});
+    const double seconds = pause.unexplained();
+    unusual = unusual || seconds >= low_limit;
+    still_waits = still_waits || std::min(seconds, seconds_in(progress.waited(phase))) >= low_limit;
+    const double in_force = unanswered.overtaken_at ? std::min(limit, low_limit) : limit;
+    if (unanswered.overtaken_at) pause.limit = 0;
     if (pause.seconds >= seconds_in(kDoubtAfter)) found.level = TestFinding::Doubt;
-    if (pause.seconds >= limit && weight >= 2) {
+    if (seconds >= in_force && weight >= 2) {
       pause.limit = pause.limit.value_or(limit);
-      const bool proven = pause.seconds >= 2 * limit && pause.in_all >= seconds_in(kProofAfter) &&
+      const bool proven = seconds >= 2 * in_force && pause.in_all >= seconds_in(kProofAfter) &&
                           now - any_progress >= kProofAfter;
       found.level = proven ? TestFinding::Proof : TestFinding::Suspect;
     }
@@ -79,6 +100,8 @@ SilenceFinding SilenceTest::find(const Progress& progress, const Peers<SilenceTe
     if (std::pair(found.level, !found.common) > std::pair(worst.level, !worst.common))
       worst = found;
   }
+  worst.unusual = unusual;
+  worst.still_waits = still_waits;
   return worst;
 }
 

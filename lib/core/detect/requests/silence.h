@@ -2,10 +2,13 @@
 // do? Only time in which a request waits counts. Each phase has its own usual pause: the longest of
 // late, at this node or at most peers. The more requests stand still, the lower the limit. Pure.
 //
+// What a long prompt explains of a pause (prompt_time.h) is neither tested nor learned.
+//
 // The next pause exceeds the longest of N with a chance of 1 in N + 1, and the limit is at least
 // twice that. `./dev sim --profile traffic` measures how often a healthy node reaches it.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 
@@ -17,6 +20,10 @@ namespace fettle::core {
 struct SilenceFinding : TestFinding {
   std::uint64_t requests = 0;  // that stand still or were given up; a canary that timed out is one
   double seconds = 0;
+  /// A pause is long enough for a second attempt, however few requests wait, and although the
+  /// peers may pause too.
+  bool unusual = false;
+  bool still_waits = false;  // and a request that has waited so long still runs
 };
 
 class SilenceTest {
@@ -28,18 +35,24 @@ class SilenceTest {
   /// After N responses the usual pause is at least this, divided by N: little is known at first.
   static constexpr Duration kUnknownPause = std::chrono::seconds(15);
   static constexpr Duration kDoubtAfter = std::chrono::seconds(1);
+  /// A pause is unusual at kFactor times the usual one, and after kDoubtAfter. For that limit,
+  /// kUnknownPause counts as no more than this. It also diverts once an attempt has been overtaken.
+  static constexpr Duration kUnknownPauseMax = std::chrono::seconds(1);
   /// Proof takes this long, and twice the limit.
   static constexpr Duration kProofAfter = std::chrono::seconds(20);
 
   /// One kind of pause.
   struct Pause {
-    double seconds = 0;  // the present one, since Progress::excuse()
-    double in_all = 0;   // the same, with the time before that
+    double seconds = 0;    // the present one, since Progress::excuse()
+    double in_all = 0;     // the same, with the time before that
+    double explained = 0;  // the seconds of it that a long prompt may take
     Time progress;
     Longest longest;
     /// It has reached this limit. It is learned as no longer, or one hang would make the node
-    /// patient.
+    /// patient. Zero: an attempt was overtaken in it, so it is not learned at all.
     std::optional<double> limit;
+
+    [[nodiscard]] double unexplained() const { return std::max(seconds - explained, 0.0); }
   };
 
   /// To be called whenever `progress` shows what waits, and for all nodes before find().
@@ -51,7 +64,7 @@ class SilenceTest {
   [[nodiscard]] const Pause& for_users() const { return users_; }
 
  private:
-  void follow(Pause& pause, bool waits, bool abandoned, Time progress, Time now) const;
+  void follow(Pause& pause, bool waits, const Progress& node, Time progress, Time now) const;
 
   std::array<Pause, Progress::kPhases.size()> pauses_;
   Pause users_;
