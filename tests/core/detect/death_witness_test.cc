@@ -91,4 +91,36 @@ TEST(DeathWitness, ListsAFewAndOnlyForADeath) {
   EXPECT_TRUE(text.ends_with("ran for 5s\nand 15 that began earlier\n")) << text;
 }
 
+TEST(DeathWitness, ListsTheAttemptsWithoutATokenFirst) {
+  LoggedSite site;
+  for (int ran = 1; ran <= 7; ++ran) {
+    site.witness.heard({.server = "srv-a",
+                        .ending = Ending::Cut,
+                        .speaks = true,
+                        .took = seconds(ran),
+                        .origin = {.client = "10.0.0.7", .target = "POST /v1/x", .bytes = 9},
+                        .is_attempt = true,
+                        .first_token = milliseconds(ran == 7 ? 0 : 100)},
+                       site.now);
+  }
+  const std::string text = site.dies("a");
+  EXPECT_TRUE(text.starts_with("POST /v1/x from 10.0.0.7, 9 bytes, ran for 7s, had no token\n"));
+  EXPECT_TRUE(text.ends_with("ran for 4s\nand 2 more\n")) << text;
+  EXPECT_TRUE(site.witness.reports(site.now).at("a").attempts);
+}
+
+TEST(DeathWitness, NamesAFatalRequestOnceItsNodeHasABadVerdict) {
+  LoggedSite site;
+  const RequestOrigin origin{.client = "10.0.0.7", .target = "POST /v1/x", .bytes = 48213};
+  site.witness.rescued({.server = "srv-a", .result = Rescue::Fatal, .origin = origin}, site.now);
+  site.witness.rescued({.server = "srv-b", .result = Rescue::Lost, .origin = origin}, site.now);
+  site.pass(seconds(20));
+  EXPECT_TRUE(site.witness.reports(site.now).empty());
+  site.dies("a", Outcome::Timeout);
+  site.dies("b", Outcome::Timeout);
+  EXPECT_EQ(site.witness.reports(site.now),
+            (std::map<std::string, DeathReport>{
+                {"a", {.fatal = "POST /v1/x from 10.0.0.7, 48213 bytes\n"}}}));
+}
+
 }  // namespace fettle::core::death_witness_test

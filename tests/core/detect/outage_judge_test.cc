@@ -320,5 +320,32 @@ TEST(Outage, IsAsOldAsItsFirstFailureOrItsStandstill) {
   EXPECT_LE(hung.judge.age_when_found(), seconds(stood));
 }
 
+TEST(Outage, AtTheGatewayOnlyWhatUsersGotCounts) {
+  for (const Rescue result : {Rescue::Moved, Rescue::Refused, Rescue::NoServer, Rescue::Lost}) {
+    Site site;
+    site.look.rescues = true;
+    const int took = site.until_change(minutes(2), [&] {
+      site.judge.ended(
+          {.server = "a", .ending = Ending::Failed, .speaks = true, .is_attempt = true}, site.now);
+      site.judge.rescued({.server = "a", .result = result}, site.now);
+      if (!is_saved(result)) ++site.look.unanswered;
+    });
+    EXPECT_EQ(took > 0, result == Rescue::NoServer || result == Rescue::Lost);
+  }
+}
+
+TEST(Outage, RequestsThatWaitForAServerAreOneUnlessItIsBackSoon) {
+  Site site;
+  site.look.rescues = true;
+  site.look.waiting = 5;
+  EXPECT_EQ(site.until_change(seconds(25)), 0);
+  site.look.waiting = 0;
+  EXPECT_EQ(site.until_change(minutes(2)), 0);
+  site.look.waiting = 5;
+  EXPECT_TRUE(within(site.until_change(minutes(2)), 30, 32));
+  site.look.waiting = 0;
+  EXPECT_TRUE(within(site.until_change(minutes(2), [&] { site.serves("a"); }), 1, 11));
+}
+
 }  // namespace outage_judge_test
 }  // namespace fettle::core

@@ -56,6 +56,27 @@ TEST(Losses, TheIncidentAddsUpWhatEachHostTellsAndEachRequestOnce) {
   EXPECT_EQ(incident.lost, (Losses{.failed = 4, .cut = 2})) << "m1 was restarted";
 }
 
+TEST(Saves, CountForATroubleFromJustBeforeItsVerdictUntilJustAfterIt) {
+  SaveCount count;
+  const Time start{1};
+  count.saved({.moved = 1}, start);
+  count.saved({.moved = 2}, start + minutes(10));
+  EXPECT_EQ(count.saves(), Saves{});
+  count.judged(true, start + minutes(11));
+  count.saved({.continued = 3}, start + minutes(20));
+  count.judged(false, start + minutes(21));
+  count.saved({.waited = 4}, start + minutes(22));
+  count.judged(false, start + minutes(23));
+  count.saved({.moved = 5}, start + minutes(24));
+  EXPECT_EQ(count.saves(), (Saves{.moved = 2, .continued = 3, .waited = 4}));
+}
+
+TEST(Saves, InWords) {
+  EXPECT_EQ(saved_text({.moved = 1}), "saved 1 request");
+  EXPECT_EQ(saved_text({.moved = 1, .continued = 2}), "saved 3 requests (2 continued)");
+  EXPECT_EQ(saved_text({.continued = 2, .waited = 1}), "saved 3 requests (2 continued, 1 waited)");
+}
+
 /// A director's look at one server.
 DirectorLook look(const ServerCounts& counts, const std::string& process = "7") {
   DirectorLook look{.process = process};

@@ -1,5 +1,5 @@
 // Stories of requests at a sick node: when those at a hung one are ended, and how an incident keeps
-// those that ran at a death.
+// those that ran at a death and counts those that the gateway saved.
 #include <gtest/gtest.h>
 
 #include "core/detect/ends/end_offers.h"
@@ -45,6 +45,7 @@ struct HungSite : ToldStory {
       offers.finished(*name, problem, now);
     }
     view.hung = offers.reports();
+    view.saved_at = saved_at;
     tell(command::ReportDirectors{"m1", {{"chat", std::move(view)}}});
     live(seconds(1));
   }
@@ -66,6 +67,7 @@ struct HungSite : ToldStory {
   EndOffers offers{100};
   std::string problem;
   std::map<std::string, DeathReport> deaths;
+  std::map<std::string, Saves> saved_at;
   Names ended;
 };
 
@@ -210,6 +212,62 @@ TEST(DeathEvidence, EachDeathIsKeptOnceAndOnlyAFew) {
   }
   EXPECT_EQ(site.incident("a").evidence.size(), kDeathsKept);
   EXPECT_EQ(site.incident("a").evidence.at("requests-at-death-2").size(), kDeathTextBytesMax);
+}
+
+TEST(DeathEvidence, NamesWhatTheGatewayRefusesAsFatal) {
+  HungSite site;
+  site.dies("a");
+  site.deaths["a"] = {.id = 1, .count = 2, .text = "two lines", .attempts = true};
+  site.poll();
+  site.deaths["a"].fatal = "POST /v1/completions from 10.0.0.7, 48213 bytes\n";
+  site.polls(3);
+  EXPECT_EQ(site.incident("a").evidence, (Texts{{"fatal-requests", site.deaths["a"].fatal},
+                                                {"requests-at-death-1", "two lines"}}));
+  EXPECT_EQ(site.noted("a", "requests.refused").size(), 1U);
+  EXPECT_EQ(site.noted("a", "requests.interrupted").size(), 1U);
+  EXPECT_EQ(site.noted("a", "requests.failed"), Names{});
+}
+
+/// Returns the reasons of the events `requests.saved` that the report brings.
+Names gateway_reports(ToldStory& story, const Saves& all, const Saves& at_a) {
+  DirectorView view{.process = "7", .seen = Index{story.index}, .saved = all};
+  view.saved_at["a"] = at_a;
+  story.tell(command::ReportDirectors{"m1", {{"chat", std::move(view)}}});
+  Names reasons;
+  for (const auto& told : story.effects_of<effect::Happened>()) {
+    if (told.event.kind == "requests.saved") reasons.push_back(told.event.reason);
+  }
+  return reasons;
+}
+
+TEST(SavedRequests, AreAnEventOnceAlsoWithoutAnIncident) {
+  HungSite site;
+  site.poll();
+  const Saves three{.moved = 1, .continued = 2};
+  EXPECT_EQ(gateway_reports(site, three, {}), Names{"saved 3 requests (2 continued)"});
+  EXPECT_EQ(gateway_reports(site, three, {}), Names{});
+  EXPECT_EQ(gateway_reports(site, {.moved = 2, .continued = 2}, {}), Names{"saved 1 request"});
+  EXPECT_EQ(gateway_reports(site, {}, {}), Names{}) << "m1 was restarted";
+}
+
+TEST(SavedRequests, CountForTheIncidentAlsoAfterItsEndAndAreInItsAlert) {
+  HungSite site;
+  site.poll();
+  site.dies("a");
+  site.saved_at["a"] = {.continued = 2};
+  site.polls(3);
+  site.live(minutes(5));
+  site.returns("a");
+  site.polls(3);
+  ASSERT_TRUE(site.incident("a").resolved_at);
+  site.saved_at["a"].waited = 1;
+  site.poll();
+  EXPECT_EQ(site.incident("a").saved, (Saves{.continued = 2, .waited = 1}));
+  site.live(minutes(20));
+  ASSERT_FALSE(site.heard.empty());
+  for (const ToldStory::Message& message : site.heard) {
+    EXPECT_TRUE(says(message, " The gateway saved ")) << message;
+  }
 }
 
 }  // namespace fettle::core::ends_test

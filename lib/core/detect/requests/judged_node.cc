@@ -109,9 +109,10 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
   if (is_overload(request) && request.ending == Ending::Refused) queue_until_ = at + kQueueLastsFor;
   const bool paced = whole && canaries_.count_response() && at - full_at_ >= kFullFor;
   // Counters do not show which 5xx it was, and a canary does.
-  if (paced || (!setting.logged && request.ending == Ending::Refused && is_overload(request))) {
-    calls.try_emplace({name_, kCanary}, kCallGap);
-  }
+  const bool unclear = !setting.logged && request.ending == Ending::Refused && is_overload(request);
+  // The gateway holds an error only briefly, and a canary shows at once whose fault it is.
+  const bool held = request.is_attempt && failed && !breaker_.is_open();
+  if (paced || unclear || held) calls.try_emplace({name_, kCanary}, kCallGap);
   // What became of such an attempt's request is told apart.
   if (request.is_attempt && (failed || request.overtaken)) return std::nullopt;
   if (failed) return request.ending == Ending::Cut ? Loss::Cut : Loss::Failed;
@@ -271,14 +272,10 @@ void JudgedNode::call_probes(ProbeCalls& calls, Time now) const {
     calls[{name_, kCanary}] = outdated ? kCallGap / 10 : gap;
 }
 
-/// The gateway acts on less than opens the breaker, so that is checked too. It holds an error also
-/// where no peer shows whose fault it is.
+/// The gateway acts on less than opens the breaker, so that is checked too.
 void JudgedNode::call_probes_for_gateway(ProbeCalls& calls, Time now) const {
   if (has_queue(now)) calls[{name_, kProgress}] = kCallGap;
-  if (!found_.canary) return;
-  const bool unchecked_error =
-      found_.errors.level >= TestFinding::Doubt && found_.canary->began < found_.errors.last;
-  if (unchecked_error || found_.silence.unusual) calls[{name_, kCanary}] = kCallGap;
+  if (found_.canary && found_.silence.unusual) calls[{name_, kCanary}] = kCallGap;
 }
 
 bool JudgedNode::pauses(Time now) const {
