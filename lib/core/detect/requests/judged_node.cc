@@ -275,7 +275,8 @@ void JudgedNode::call_probes(ProbeCalls& calls, Time now) const {
 /// The gateway acts on less than opens the breaker, so that is checked too.
 void JudgedNode::call_probes_for_gateway(ProbeCalls& calls, Time now) const {
   if (has_queue(now)) calls[{name_, kProgress}] = kCallGap;
-  if (found_.canary && found_.silence.unusual) calls[{name_, kCanary}] = kCallGap;
+  if (found_.canary && found_.silence.unusual && !peers_.empty())
+    calls[{name_, kCanary}] = kCallGap;
 }
 
 bool JudgedNode::pauses(Time now) const {
