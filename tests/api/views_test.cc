@@ -139,6 +139,12 @@ TEST(Views, AnIncidentHasTheDocumentedKeys) {
   EXPECT_EQ(dump(shown["runs"]), "[5]");
 }
 
+TEST(Views, AnIncidentCountsWhatTheGatewaySaved) {
+  core::Incident incident = example_incident();
+  incident.saved = {.moved = 1, .continued = 2, .waited = 3};
+  EXPECT_EQ(dump(incident_view(incident)["saved"]), R"({"moved":1,"continued":2,"waited":3})");
+}
+
 TEST(Views, ARunHasTheDocumentedKeys) {
   const ordered_json shown = run_view(example_run());
   EXPECT_EQ(first(keys_of(shown), 8),
