@@ -30,11 +30,13 @@ struct ActionContext {
   io::Worker& files;  // for what may take as long as a disk does
   /// The secret's text by its name; never shown, never logged.
   std::function<Result<std::string>(const std::string& name)> secrets{};
+  std::string gateway_socket{};  // of the host configuration
   directors::SharedDirectors directors{{.loop = loop,
                                         .resolver = resolver,
                                         .files = files,
                                         .allow = &allow,
-                                        .container_socket = &door.container_socket()}};
+                                        .container_socket = &door.container_socket(),
+                                        .gateway_socket = &gateway_socket}};
   /// Hears of each order to a director; may be empty.
   std::function<void(const directors::DirectorKey&, const directors::ServerChange&)> on_change{};
   GpuResets gpu_resets{};

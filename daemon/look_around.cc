@@ -75,7 +75,8 @@ class Looks {
              .resolver = resolver_,
              .files = worker_,
              .allow = &files.member.allow,
-             .container_socket = &files.member.container_socket},
+             .container_socket = &files.member.container_socket,
+             .gateway_socket = &files.member.gateway_socket},
             [this](const GroupSide::DirectorWatches& done) {
               done(Index{1}, rehearsal_.director_watches());
             },

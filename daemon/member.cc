@@ -252,6 +252,7 @@ Result<std::unique_ptr<Member>> Member::start(MemberFiles files) {
                     .data_dir = file.data_dir,
                     .allow = file.allow,
                     .container_socket = file.container_socket,
+                    .gateway_socket = file.gateway_socket,
                     .starts = member->starts_,
                     .loaded = std::move(member->loaded_host_),
                     .secrets = load_secrets(file),
@@ -441,7 +442,8 @@ void Member::use(const MemberFiles& files, alerts::Secrets secrets, bool apply) 
   texts_ = files.texts;
   newest_ = files.member;
   use(files.certificates);
-  work_->use(files.member.allow, files.member.container_socket, std::move(secrets));
+  work_->use(files.member.allow, files.member.container_socket, files.member.gateway_socket,
+             std::move(secrets));
   OwnFiles own{.facts = facts_of(files, incarnation_), .spec = files.spec};
   own.facts.name = file_.name;
   own.facts.role = file_.role;

@@ -61,6 +61,7 @@ struct RequestLog {
   std::string path;
   unsigned writer = 0;  // the user that the director runs as
   bool is_file = false;
+  bool is_gateway = false;  // `path` is its control socket, at which the reports are followed
 };
 
 /// A server that is a container on this host, as the container runtime shows it now.
@@ -153,6 +154,7 @@ struct DirectorContext {
   bool may_be_stopped = false;  // the file of a load balancer that is not running is changed too
   /// `container_socket` of the host configuration, which may change. Null or empty: the defaults.
   const std::string* container_socket = nullptr;
+  const std::string* gateway_socket = nullptr;  // likewise
 };
 
 const std::vector<core::KindSpec>& kinds();

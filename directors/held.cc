@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "core/model/spec/gateway_watch.h"
 
 namespace fettle::directors {
 
@@ -53,6 +54,8 @@ DirectorKey director_key(const std::string& kind, const core::Options& options) 
   if (spec == nullptr) return key;
   for (const core::OptionSpec& option : spec->options) {
     const auto given = options.find(option.name);
+    const bool names_it = option.on_host || option.type == core::OptionType::ServerName;
+    if (kind == core::kGatewayKind && !names_it) continue;
     if (!option.name.starts_with("requests") && given != options.end()) key.second.insert(*given);
   }
   return key;

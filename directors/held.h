@@ -39,8 +39,8 @@ struct ServerChange {
   bool confirmed = false;
 };
 
-/// Leaves out the options of the request log: with other values of these it is still the same
-/// director.
+/// Leaves out the options of the request log, and the gateway's limits: with other values of these
+/// it is still the same director.
 DirectorKey director_key(const std::string& kind, const core::Options& options);
 
 void note_change(HeldServers& held, const ServerChange& change);

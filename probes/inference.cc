@@ -82,6 +82,7 @@ class InferenceProbe final : public Probe {
         decides_(spec.affects == core::Affects::Down),
         node_(target, context),
         stall_(context.loop),
+        turn_(context.loop),
         client_(target, context),
         chooser_(spec, target.model.id, root_, client_, node_),
         check_(spec, client_, node_) {
@@ -90,6 +91,11 @@ class InferenceProbe final : public Probe {
   }
 
   void look(core::Duration timeout, Done done) override {
+    node_.record().canary_runs = true;
+    if (node_.record().slot_lent) {
+      constexpr core::Duration kAgainAfter = std::chrono::milliseconds(10);
+      return turn_.start(kAgainAfter, [=, this] { look(timeout, done); });
+    }
     readings_.clear();
     served_.clear();
     search_.reset();
@@ -364,7 +370,26 @@ class InferenceProbe final : public Probe {
     if (look.outcome == Outcome::WrongModel) look.host.text = with_declared(look);
     look.pace = pace();
     chooser_.ollama().add_cpu_fallback(look);
+    node_.record().canary_runs = false;
+    node_.record().passed_canary = as_passed(look);
     return look;
+  }
+
+  std::optional<PassedCanary> as_passed(const Look& look) const {
+    const bool has_api = root_.tells == ApiRoot::Tells::List;
+    if (look.outcome != Outcome::Pass || !is_text(asked_.kind) || !has_api) return std::nullopt;
+    const bool router = choice_.server == Server::LlamaRouter;
+    const auto named = look.readings.find("model");
+    const bool unlisted = choice_.model.empty() && named != look.readings.end();
+    return PassedCanary{.model = unlisted ? core::to_string(named->second) : choice_.model,
+                        .on_demand = router || choice_.server == Server::Ollama,
+                        .prefix = root_.prefix,
+                        .query = router ? "?autoload=false" : "",
+                        .load_options = dump_json(choice_.load_options),
+                        .one_slot = choice_.has_one_slot(),
+                        .timeout = client_.timeout(),
+                        .used = io::Loop::now(),
+                        .interruptions = node_.record().interruptions};
   }
 
   /// What the node serves, and what the spec names in its place.
@@ -412,6 +437,7 @@ class InferenceProbe final : public Probe {
   core::Values readings_;  // of the first way
 
   io::Timer stall_;
+  io::Timer turn_;
   CanaryClient client_;
   ModelChooser chooser_;
   ResultCheck check_;

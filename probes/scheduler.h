@@ -38,6 +38,9 @@ class Scheduler {
   /// All probes of the node run now.
   void alarm(const std::string& node);
 
+  /// As its probes have it.
+  ProbeContext& context() { return context_; }
+
   /// Of every look since the start.
   const core::LookCounts& counts() const { return counts_; }
 

@@ -29,6 +29,19 @@ struct ModelRecord {
   static constexpr int kUsualTexts = 3;
 };
 
+/// A canary that has passed with text, and how to send more requests like it (canary/follow_up.h).
+struct PassedCanary {
+  std::string model;
+  bool on_demand = false;    // the server has several models, and loads what is asked for
+  std::string prefix;        // of the API's paths
+  std::string query;         // with its `?`
+  std::string load_options;  // of Ollama, as JSON
+  bool one_slot = false;
+  core::Duration timeout{0};
+  core::Time used;                  // when the model last responded
+  std::uint32_t interruptions = 0;  // of the node, by then
+};
+
 struct NodeRecord {
   /// Bounds `models` and `served`.
   static constexpr std::size_t kModelsMax = 64;
@@ -47,6 +60,9 @@ struct NodeRecord {
   bool canary_waits = false;       // its request is sent, and the response is not complete
   core::Time canary_responded;     // when a part of a response last came
   core::CpuFallback cpu_fallback;  // of an Ollama
+  std::optional<PassedCanary> passed_canary;  // the latest canary
+  bool canary_runs = false;                   // from its first request to its end, or it is next
+  bool slot_lent = false;                     // to a FollowUp, so the next canary waits
   /// Grows with each sign that the node may have restarted, or loaded its model anew.
   std::uint32_t interruptions = 0;
   /// By its metrics, the engine has served a longer prompt than this. Nothing: they do not tell.

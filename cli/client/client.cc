@@ -199,8 +199,10 @@ Result<ordered_json> Client::find(const std::string& kind, const std::string& na
   return fail(Code::NotFound, "no " + kind + " named " + name);
 }
 
-Result<std::string> Client::get_text(const std::string& path) {
-  FETTLE_TRY(io::HttpAnswer answer, ask({.path = path}, kTimeout, nullptr));
+Result<std::string> Client::get_text(const std::string& path,
+                                     const std::map<std::string, std::string>& headers) {
+  const io::HttpRequest request{.path = path, .headers = headers};
+  FETTLE_TRY(io::HttpAnswer answer, ask(request, kTimeout, nullptr));
   constexpr int kFirstError = 300;
   if (answer.status >= kFirstError) return std::unexpected(error_of(answer));
   return std::move(answer.body);

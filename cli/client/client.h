@@ -47,7 +47,8 @@ class Client {
                              const std::map<std::string, std::string>& headers = {},
                              core::Duration timeout = kTimeout);
   /// The answer's lines (newline-delimited JSON).
-  Result<std::string> get_text(const std::string& path);
+  Result<std::string> get_text(const std::string& path,
+                               const std::map<std::string, std::string>& headers = {});
   /// Calls `on_event` with the data of each server-sent event until the stream ends; `last_id` is
   /// the last one seen, and is kept up to date.
   Status follow(const std::string& path, std::string& last_id,

@@ -58,7 +58,12 @@ ordered_json send_through(Client& client, const std::string& url, const ordered_
   std::string question = path == url.size() ? "/" : url.substr(path);
   question += question.contains('?') ? "&" : "?";
   question += std::string(core::kDoctorsMark) + mark;
-  const auto said = director.get_text(question);
+  // Fettle's gateway reports no query, and sends `/` to no node.
+  const core::Texts headers{{"user-agent", "fettle " + std::string(core::kDoctorsMark) + mark}};
+  auto said = director.get_text(question, headers);
+  if (!said && path + 1 >= url.size() && said.error().what.contains("traffic.paths")) {
+    said = director.get_text("/version", headers);
+  }
   if (!said && said.error().code == Code::Unreachable) {
     return check(false, "no response comes from " + url);
   }

@@ -45,11 +45,11 @@ Result<std::string> data_dir_of(const ReleaseOptions& options) {
   return parsed.member->data_dir;
 }
 
-/// Empty: the defaults, also if the host configuration cannot be read.
-std::string container_socket_of(const ReleaseOptions& options) {
+/// For its sockets. It has the defaults if the host configuration cannot be read.
+spec::MemberFile host_configuration_of(const ReleaseOptions& options) {
   const std::string text = io::read_file(options.config, kMemberBytesMax).value_or("");
   const spec::ParsedMember parsed = spec::parse_member({options.config, text}, io::host_name());
-  return parsed.member ? parsed.member->container_socket : "";
+  return parsed.member.value_or(spec::MemberFile{});
 }
 
 using Lock = std::unique_ptr<FILE, int (*)(FILE*)>;
@@ -99,16 +99,16 @@ class Releaser {
       : dry_run_(options.dry_run),
         logs_(options.logs),
         keep_(options.keep),
-        container_socket_(container_socket_of(options)) {}
+        host_(host_configuration_of(options)) {}
 
   /// Afterwards `held` has the servers that were not given back.
   void release(const DirectorKey& key, HeldServers& held) {
     const core::KindSpec* kind = directors::find_kind(key.first);
     place_ = kind == nullptr ? key.first : core::used_on_host(*kind, key.second);
     if (kind != nullptr) by_hand_.insert(kind->by_hand);
-    const auto director =
-        directors::make(key.first, key.second,
-                        {loop_, resolver_, files_, nullptr, dry_run_, true, &container_socket_});
+    const auto director = directors::make(key.first, key.second,
+                                          {loop_, resolver_, files_, nullptr, dry_run_, true,
+                                           &host_.container_socket, &host_.gateway_socket});
     const Status done = director ? give_back(**director, held) : std::unexpected(director.error());
     for (const auto& [server, hold] : held) {
       if (!done) row(server, "failed", done.error().what);
@@ -227,7 +227,7 @@ class Releaser {
   bool dry_run_;
   bool logs_;
   std::vector<std::string> keep_;
-  std::string container_socket_;
+  spec::MemberFile host_;
   std::vector<std::string> notes_;
   bool withdrew_all_ = true;
   io::Loop loop_;

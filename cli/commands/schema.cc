@@ -102,6 +102,8 @@ ordered_json of_one(const OptionSpec& key) {
                             {ordered_json{{"type", "boolean"}}, spellings({"true", "false"})})}};
     case OptionType::Span:
       return of_duration();
+    case OptionType::Listen:
+      return {{"type", ordered_json::array({"string", "integer"})}};
     case OptionType::Argv:
       return {{"type", "array"}, {"items", {{"type", "string"}}}, {"minItems", 1}};
     default:

@@ -15,7 +15,9 @@ DirectorWatcher::DirectorWatcher(directors::DirectorContext context, Watches wat
       report_(std::move(report)),
       logs_(context.loop, context.files,
             [this](const std::string& log, std::string_view line) { heard(log, line); }),
-      timer_(context.loop) {}
+      timer_(context.loop),
+      pruner_(context),
+      salt_(std::random_device{}()) {}
 
 DirectorWatcher::~DirectorWatcher() { *alive_ = false; }
 
@@ -60,6 +62,10 @@ void DirectorWatcher::arm() {
 void DirectorWatcher::probed(const core::Sample& sample, core::Outcome counted) {
   for (auto& [service, watched] : watched_) {
     if (watched.requests.probed(sample, counted)) hasten(watched);
+    if (watched.gateway == nullptr || !watched.watch.servers.contains(sample.node)) continue;
+    // The probe `traffic` only repeats what the judge has said.
+    if (sample.from != core::From::Director) send_suspicions(watched);
+    watched.gateway->probed(sample);
   }
 }
 
@@ -147,6 +153,7 @@ void DirectorWatcher::watch(std::vector<core::DirectorWatch> watches) {
   if (diverter_ != nullptr) diverter_->want(std::move(diverted));
   withdraw_from_unwanted(wanted);
   watched_ = std::move(wanted);
+  watch_gateways();
   std::set<std::string> logs;
   for (const auto& [service, watched] : watched_) logs.insert(watched.log);
   logs_.keep(logs);
@@ -183,7 +190,9 @@ void DirectorWatcher::follow_containers(Watched& watched, const core::DirectorWa
 
 void DirectorWatcher::look_at(const std::string& service, Watched& watched, Index applied) {
   const core::Time now = io::Loop::now();
-  const bool closely = watched.watch.closely || watched.requests.suspects();
+  // A gateway that starts without a list serves nobody until the next poll.
+  const bool awaited = watched.gateway != nullptr && !watched.gateway->responds();
+  const bool closely = watched.watch.closely || watched.requests.suspects() || awaited;
   const core::OutageJudge* outage = outage_judge(service);
   const bool needed =
       watched.requests.needs_requests(now) || (outage != nullptr && outage->needs_requests(now));
@@ -233,6 +242,8 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
     watched.checked = {.unreachable = survey.error().what};
     view = watched.requests.failed(survey.error().what, began);
   }
+  if (watched.gateway != nullptr) watched.gateway->polled(survey.has_value());
+  send_suspicions(watched);
   if (core::OutageJudge* outage = outage_judge(service); outage != nullptr) {
     static const core::DirectorLook kFailed;
     outage->polled(watched.watch, survey ? *survey : kFailed, watched.is_logged(), began);
@@ -299,16 +310,22 @@ core::UserRequests::Log DirectorWatcher::read_log(Watched& watched, const std::s
   return {.path = watched.log, .problem = logs_.read(**log)};
 }
 
+void DirectorWatcher::take_request(const std::string& service, Watched& watched,
+                                   const core::EndedRequest& request) {
+  watched.deaths.heard(request, io::Loop::now());
+  if (watched.requests.heard(request, io::Loop::now())) hasten(watched);
+  call_probes(watched);
+  core::OutageJudge* outage = outage_judge(service);
+  if (outage != nullptr && watched.is_logged()) outage->ended(request, io::Loop::now());
+}
+
 void DirectorWatcher::heard(const std::string& log, std::string_view line) {
+  if (heard_report(log, line)) return;
   for (auto& [service, watched] : watched_) {
     if (watched.log != log) continue;
     const auto request = watched.director->read_request(line);
     if (!request) continue;
-    watched.deaths.heard(*request, io::Loop::now());
-    if (watched.requests.heard(*request, io::Loop::now())) hasten(watched);
-    call_probes(watched);
-    core::OutageJudge* outage = outage_judge(service);
-    if (outage != nullptr && watched.is_logged()) outage->ended(*request, io::Loop::now());
+    take_request(service, watched, *request);
     if (std::string mark = core::doctors_mark(line); !mark.empty()) watched.mark = std::move(mark);
   }
 }
@@ -320,6 +337,7 @@ std::map<std::string, api::RequestsHeard> DirectorWatcher::requests_heard() cons
     heard.count = watched.requests.heard();
     heard.problem = watched.requests.unheard();
     heard.mark = watched.mark;
+    if (watched.gateway != nullptr) watched.gateway->describe(heard);
   }
   return all;
 }

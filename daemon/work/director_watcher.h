@@ -20,6 +20,8 @@
 #include "core/state/command.h"
 #include "daemon/work/container_addresses.h"
 #include "daemon/work/diverter.h"
+#include "daemon/work/gateway/gateway_service.h"
+#include "daemon/work/gateway/service_pruner.h"
 #include "daemon/work/outage_watch.h"
 #include "daemon/work/request_logs.h"
 #include "directors/director.h"
@@ -62,6 +64,12 @@ class DirectorWatcher {
   void inform(OutageWatch& outages) { outages_ = &outages; }
   /// Tells the load balancers where their containers are. `addresses` outlives it.
   void follow(const ContainerAddresses& addresses) { addresses_ = &addresses; }
+  /// Runs the gateway's proofs beside the probes of `context`, which outlives it.
+  void prove_with(probes::ProbeContext& context) { gateway_host_.probes = &context; }
+  /// The nodes that this member probes.
+  void watch_probes(const std::vector<core::Watch>& watches);
+  /// This member has the group's newest state. Until then it changes no list of the gateway.
+  void caught_up();
   /// A canary of this host has found something that looks like nonsense.
   void doubted(const std::string& node);
   /// After the loop has stopped. See Director::leave().
@@ -72,6 +80,7 @@ class DirectorWatcher {
   void probed(const core::Sample& sample, core::Outcome counted);
   /// By service.
   std::map<std::string, api::RequestsHeard> requests_heard() const;
+  std::map<std::string, api::GatewayMetrics> gateway_metrics() const;
   /// How a node serves its users, if a director of its service is here.
   core::UsersSay users_say(const std::string& node) const;
 
@@ -82,6 +91,7 @@ class DirectorWatcher {
 
     core::DirectorWatch watch;
     std::unique_ptr<directors::Director> director;
+    std::unique_ptr<GatewayService> gateway;  // only of that kind
     core::UserRequests requests;
     std::optional<directors::ServerContainers> containers;  // as the director was told
     core::EndOffers offers;
@@ -114,6 +124,13 @@ class DirectorWatcher {
   static void note_abilities(Watched& watched, directors::Survey& survey);
   core::UserRequests::Log read_log(Watched& watched, const std::string& process);
   void heard(const std::string& log, std::string_view line);
+  void take_request(const std::string& service, Watched& watched,
+                    const core::EndedRequest& request);
+  // In gateway/watched_gateways.cc:
+  void watch_gateways();
+  void watch_gateway(const std::string& service, Watched& watched);
+  static void send_suspicions(Watched& watched);
+  bool heard_report(const std::string& log, std::string_view line);
 
   directors::DirectorContext context_;
   Watches watches_;
@@ -125,6 +142,10 @@ class DirectorWatcher {
   Hurry hurry_;
   RequestLogs logs_;
   io::Timer timer_;
+  GatewayHost gateway_host_;
+  ServicePruner pruner_;
+  bool has_spec_ = false;
+  std::uint64_t salt_;                      // for the clients and paths in the gateway's reports
   bool asking_ = false;                     // for the watches
   std::map<std::string, Watched> watched_;  // by service
   std::vector<std::pair<std::unique_ptr<directors::Director>, core::Time>> withdrawing_;  // until

@@ -103,7 +103,8 @@ void Diverter::end_all() {
                                            .resolver = resolver,
                                            .files = context_.files,
                                            .allow = &allow_,
-                                           .container_socket = context_.container_socket});
+                                           .container_socket = context_.container_socket,
+                                           .gateway_socket = context_.gateway_socket});
     if (!director || io::Loop::now() >= deadline) continue;
     std::optional<core::ServerLook> server;
     (*director)->survey(false, deadline - io::Loop::now(),

@@ -41,6 +41,7 @@ class Observer {
   }
   void alarm(const std::string& node) { scheduler_.alarm(node); }
   void use(io::Resolver::LocalHosts hosts) { resolver_.use(std::move(hosts)); }
+  probes::ProbeContext& probe_context() { return scheduler_.context(); }
   /// Of nodes and services that are slow, as entries of MemberFacts::lacks.
   std::map<std::string, std::string> warnings() const { return judge_.warnings(); }
   /// For a new leader.

@@ -13,6 +13,14 @@ RequestLogs::~RequestLogs() { *alive_ = false; }
 
 std::string RequestLogs::read(const directors::RequestLog& log) {
   Log& one = logs_[log.path];
+  if (log.is_gateway) {
+    if (one.reports == nullptr) {
+      one.reports = std::make_unique<ReportFollower>(
+          loop_, log.path, [this, path = log.path](std::string_view line) { take_(path, line); });
+    }
+    one.reports->open();
+    return "";
+  }
   if (log.is_file && one.tail == nullptr) {
     one.tail = std::make_unique<io::FileTail>(
         loop_, files_, log.path,

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "daemon/work/gateway/report_follower.h"
 #include "directors/director.h"
 #include "io/loop/file_tail.h"
 #include "io/net/datagrams.h"
@@ -37,6 +38,7 @@ class RequestLogs {
   struct Log {
     std::unique_ptr<io::Datagrams> socket;
     std::unique_ptr<io::FileTail> tail;
+    std::unique_ptr<ReportFollower> reports;
     std::string problem;
     core::Time due;    // of the next try
     core::Time heard;  // the newest line

@@ -35,8 +35,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
                  }),
       replicas_(host_, [this](auto replicas) { group_->report_replicas(std::move(replicas)); }),
       held_(loop, config_.data_dir),
-      diverter_({loop, resolver_, parser, &config_.allow, false, false, &config_.container_socket},
-                held_, config_.allow, [this] { directors_.look(); }),
+      diverter_(director_context(), held_, config_.allow, [this] { directors_.look(); }),
       performer_(
           loop, resolver_, disk, parser, store, config_.loaded, config_.allow,
           config_.container_socket,
@@ -54,8 +53,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
           {[this](const std::string& node) { return directors_.users_say(node); },
            [this](const std::string& name) { return config_.secrets(name); },
            [this](const std::string& node) { directors_.doubted(node); }, &host_}),
-      directors_({loop, resolver_, parser, &config_.allow, false, false, &config_.container_socket},
-                 std::bind_front(&Work::ask_for_directors, this),
+      directors_(director_context(), std::bind_front(&Work::ask_for_directors, this),
                  [this](std::map<std::string, core::DirectorView> views) {
                    group_->report_directors(std::move(views));
                  }),
@@ -92,10 +90,21 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
   directors_.on_look(std::bind_front(&HeldFile::looked, &held_));
   directors_.inform(outages_);
   directors_.follow(addresses_);
+  directors_.prove_with(observer_.probe_context());
+  performer_.use_gateway_socket(config_.gateway_socket);
   const auto local_hosts = std::bind_front(&ContainerAddresses::address_of, &addresses_);
   resolver_.use(local_hosts);
   observer_.use(local_hosts);
   directors_.divert_by(diverter_, std::bind_front(&Observer::hurry, &observer_));
+}
+
+directors::DirectorContext Work::director_context() {
+  return {.loop = loop_,
+          .resolver = resolver_,
+          .files = parser_,
+          .allow = &config_.allow,
+          .container_socket = &config_.container_socket,
+          .gateway_socket = &config_.gateway_socket};
 }
 
 GroupEvents Work::events() {
@@ -110,6 +119,7 @@ GroupEvents Work::events() {
             observer_.watch(watches);
             outages_.probes(watches);
             containers_.watch(watches);
+            directors_.watch_probes(watches);
             directors_.look();
           },
       .leader_changed = [this](const std::string& leader, std::uint64_t generation,
@@ -176,7 +186,10 @@ Status Work::start(GroupSide& group, const api::ServerConfig& api) {
   return {};
 }
 
-void Work::use(core::AllowList allow, std::string container_socket, alerts::Secrets secrets) {
+void Work::use(core::AllowList allow, std::string container_socket, std::string gateway_socket,
+               alerts::Secrets secrets) {
+  performer_.use_gateway_socket(gateway_socket);
+  config_.gateway_socket = std::move(gateway_socket);
   host_.use_container_socket(container_socket);
   containers_.configure(allow, container_socket);
   performer_.use_container_socket(container_socket);
@@ -266,6 +279,7 @@ void Work::get_ready() {
     ready_ = caught_up;
     if (!ready_) return readying_.start(kAgainAfter, [this] { get_ready(); });
     was_ready_ = true;
+    directors_.caught_up();
     look_at_hand();
   });
 }
@@ -343,7 +357,7 @@ void Work::metrics(std::function<void(Result<api::Metrics>)> done) {
     done(api::Metrics{.version = FETTLE_VERSION,
                       .group = std::move(*group),
                       .work = {ready_, observer_.counts(), api::loop_metrics(loop_), until,
-                               observer_.host_readings()},
+                               observer_.host_readings(), directors_.gateway_metrics()},
                       .process = io::process_usage()});
   });
 }

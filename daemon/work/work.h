@@ -29,6 +29,7 @@ struct WorkConfig {
   std::string data_dir;
   core::AllowList allow;
   std::string container_socket;
+  std::string gateway_socket;
   std::uint64_t starts = 1;  // HostStore::count_start
   store::LoadedHost loaded;
   alerts::Secrets secrets;
@@ -52,7 +53,8 @@ class Work final : public api::Backend {
   /// Before the loop runs; `group` outlives every later call.
   Status start(GroupSide& group, const api::ServerConfig& api);
   /// From now on; acts under way end as they began.
-  void use(core::AllowList allow, std::string container_socket, alerts::Secrets secrets);
+  void use(core::AllowList allow, std::string container_socket, std::string gateway_socket,
+           alerts::Secrets secrets);
   void use(Certificates certificates);
   /// After both loops stopped; turns the work loop.
   void close();
@@ -88,6 +90,7 @@ class Work final : public api::Backend {
  private:
   static constexpr core::Duration kLogTimeEvery = std::chrono::seconds(1);
 
+  directors::DirectorContext director_context();
   void leader_changed(const std::string& leader, std::uint64_t generation, Term term);
   void get_ready();
   void ask_for_directors(GroupSide::DirectorWatches done);

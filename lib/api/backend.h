@@ -84,6 +84,7 @@ struct RequestsHeard {
   std::string unreachable{};            // why the newest poll failed
   bool polled = true;                   // false: no poll has ended yet
   bool confirmed = true;                // false: nothing shows that a change would take effect
+  std::vector<std::string> passed{};    // what is well there, beside the steering
 };
 
 /// A read. It travels to the state, which may be on another host, and is answered there.

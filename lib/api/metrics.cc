@@ -104,6 +104,26 @@ void tell_availability(Exposition& out, const StateMetrics& state) {
   }
 }
 
+void tell_gateways(Exposition& out, const std::map<std::string, GatewayMetrics>& gateways) {
+  out.family("fettle_gateway_requests_total", Type::Counter,
+             "Requests of users that have ended at the gateway on this host.");
+  for (const auto& [service, one] : gateways) out.add({{"service", service}}, one.requests);
+  out.family("fettle_gateway_saved_total", Type::Counter, "Requests that the gateway has saved.");
+  for (const auto& [service, one] : gateways) {
+    for (const auto& [how, count] : one.saved) out.add({{"service", service}, {"how", how}}, count);
+  }
+  out.family("fettle_gateway_lost_total", Type::Counter,
+             "Requests that the gateway could not save.");
+  for (const auto& [service, one] : gateways) {
+    for (const auto& [reason, count] : one.lost) {
+      out.add({{"service", service}, {"reason", reason}}, count);
+    }
+  }
+  out.family("fettle_gateway_waiting", Type::Gauge,
+             "Requests that wait at the gateway because no node can take them.");
+  for (const auto& [service, one] : gateways) out.add({{"service", service}}, one.waiting);
+}
+
 void tell_nodes(Exposition& out, const StateMetrics& state) {
   out.family("fettle_node_verdict", Type::Gauge, "1 for the quorum's verdict on the node, else 0.");
   for (const auto& service : state.services) {
@@ -335,6 +355,7 @@ std::string metrics_text(const Metrics& metrics) {
   tell_availability(out, metrics.group.state);
   tell_nodes(out, metrics.group.state);
   add_host_metrics(out, metrics.work.host_probes);
+  tell_gateways(out, metrics.work.gateways);
   tell_incidents(out, metrics.group);
   tell_runs(out, metrics.group);
   tell_alerts(out, metrics.group);

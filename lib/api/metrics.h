@@ -90,6 +90,14 @@ struct GroupMetrics {
   LoopMetrics loop;
 };
 
+/// Users' requests of one service, since the gateway on this host started.
+struct GatewayMetrics {
+  std::uint64_t requests = 0;
+  std::map<std::string, std::uint64_t> saved;  // by how
+  std::map<std::string, std::uint64_t> lost;   // by reason
+  std::uint64_t waiting = 0;                   // now
+};
+
 /// The work loop's part.
 struct WorkMetrics {
   bool ready = false;
@@ -98,6 +106,7 @@ struct WorkMetrics {
   std::optional<core::WallTime> certified_until{};
   /// By node, the probes that have readings of this host.
   std::map<std::string, std::vector<core::ProbeLooks>> host_probes{};
+  std::map<std::string, GatewayMetrics> gateways{};  // by service, while the gateway responds
 };
 
 struct Metrics {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/spec/gateway_watch.h"
 #include "spec/sections.h"
 #include "spec/text.h"
 
@@ -24,7 +25,8 @@ void check_compose_source(Reader& reader, const Value& value, const core::Servic
     reader.wrong(value, "discover.compose", "'" + shown(name) + "' is no Compose service",
                  "PROJECT/SERVICE; `docker compose ls` shows the project");
   }
-  if (!service.traffic.kind.empty() && service.traffic.kind != "nginx") {
+  const std::string& kind = service.traffic.kind;
+  if (!kind.empty() && kind != "nginx" && kind != core::kGatewayKind) {
     reader.wrong(value, "discover", "Fettle cannot add servers to " + service.traffic.title,
                  "{from: load_balancer}, or a list of `nodes`");
   }
@@ -39,7 +41,7 @@ void check_balancer_source(Reader& reader, const Value& value, const core::Servi
   const std::string& kind = service.traffic.kind;
   if (!reader.has("traffic")) {
     reader.wrong(value, "discover", "the service has no load balancer", "`traffic` at the service");
-  } else if (kind == "litellm" || kind == "file") {
+  } else if (kind == "litellm" || kind == "file" || kind == core::kGatewayKind) {
     reader.wrong(value, "discover", "Fettle itself writes the list of " + service.traffic.title,
                  "a list of `nodes`");
   }

@@ -6,6 +6,7 @@
 
 #include "base/duration.h"
 #include "base/text.h"
+#include "core/model/ip_range.h"
 
 namespace fettle::spec {
 namespace {
@@ -108,6 +109,15 @@ Result<core::Address> read_address(std::string_view text, Scheme scheme) {
     return fail(Code::Invalid, "it has a path other than /v1, which Fettle would not use");
   }
   return *std::move(address);
+}
+
+Result<core::Address> read_listener(std::string_view text) {
+  const bool bare = !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
+  FETTLE_TRY(core::Address address,
+             read_address((bare ? "127.0.0.1:" : "") + std::string(text), Scheme::Http));
+  if (address.host == "localhost") address.host = "127.0.0.1";
+  if (!core::is_ip_range(address.host)) return fail(Code::Invalid, "its host is no IP address");
+  return address;
 }
 
 std::string with_lower_case_scheme(std::string url) {

@@ -32,6 +32,8 @@ enum class Scheme : std::uint8_t {
 /// `host:port`, perhaps with a scheme before it and `/` or `/v1` after it. A URL that says more
 /// than that is an error, whose text is the cause; the text is empty if it is no address at all.
 Result<core::Address> read_address(std::string_view text, Scheme scheme);
+/// Where to listen: the same with a numeric host, or `localhost`, or a bare port on loopback.
+Result<core::Address> read_listener(std::string_view text);
 
 /// `HTTP://Host/Path` as `http://Host/Path`.
 std::string with_lower_case_scheme(std::string url);

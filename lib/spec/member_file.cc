@@ -193,6 +193,31 @@ void parse_container_socket(Reader& reader, MemberFile& member) {
                "the absolute path of Docker's or Podman's socket, of at most 107 bytes");
 }
 
+void parse_gateway_socket(Reader& reader, MemberFile& member) {
+  const Value* value = reader.take("gateway_socket");
+  if (value == nullptr) return;
+  member.gateway_socket = reader.text_or("gateway_socket", "");
+  if (member.gateway_socket.starts_with('/') && is_socket(member.gateway_socket)) return;
+  reader.wrong(*value, "gateway_socket", value->describe() + " does not fit",
+               "the absolute path of the gateway's control socket, of at most 107 bytes");
+}
+
+bool is_listener_pattern(std::string_view text) {
+  const bool varies = text.find_first_of("*?") != std::string_view::npos;
+  if (!varies) return read_listener(text).has_value();
+  return text.find_first_not_of("0123456789abcdef.:[]*?") == std::string_view::npos;
+}
+
+/// In the form that the spec's `listen` has once it is parsed.
+std::vector<std::string> listener_patterns(Reader& reader, const std::string& word) {
+  std::vector<std::string> patterns = reader.texts_that(
+      word, is_listener_pattern, "IP:PORT, or a port on loopback; * and ? stand for what varies");
+  for (std::string& pattern : patterns) {
+    if (const auto address = read_listener(pattern)) pattern = to_string(*address);
+  }
+  return patterns;
+}
+
 /// What the kinds of this version use on a host, by the word that allows it.
 std::map<std::string, core::OptionType> allow_words() {
   std::map<std::string, core::OptionType> words;
@@ -208,6 +233,7 @@ std::map<std::string, core::OptionType> allow_words() {
 
 std::vector<std::string> patterns_of(Reader& reader, const std::string& word,
                                      core::OptionType type) {
+  if (type == core::OptionType::Listen) return listener_patterns(reader, word);
   if (type == core::OptionType::Socket) {
     return reader.texts_that(word, is_socket_pattern,
                              "an absolute path, or host:port; * and ? stand for what varies");
@@ -286,9 +312,9 @@ void check_group(Report& report, const Value& root, MemberFile& member) {
                "ca, cert and key: a group talks over mutual TLS only");
 }
 
-constexpr std::array<std::string_view, 12> kMemberKeys{
-    "name",    kNodeName, "zone", "data_dir", "log",     "listen",
-    "cluster", "tls",     "spec", "allow",    "secrets", "container_socket"};
+constexpr std::array<std::string_view, 13> kMemberKeys{
+    "name", kNodeName, "zone",    "data_dir",         "log",           "listen", "cluster", "tls",
+    "spec", "allow",   "secrets", "container_socket", "gateway_socket"};
 constexpr std::array<std::string_view, 11> kSpecKeys{
     "version", "engines",  "services", "playbooks",   "receivers", "route",
     "deadman", "rollouts", "drills",   "maintenance", "tests"};
@@ -355,6 +381,7 @@ ParsedMember parse_member(const core::SourceFile& file, const std::string& host_
     if (const Value* allow = reader.take("allow"); allow != nullptr)
       parse_allow(report, *allow, member);
     parse_container_socket(reader, member);
+    parse_gateway_socket(reader, member);
     member.secrets = reader.text_or("secrets", member.secrets);
     check_group(report, root, member);
   }

@@ -44,6 +44,7 @@ struct MemberFile {
   bool spec_applied_once = false;  // also if it stands alone (spec/old_forms.h)
   std::map<std::string, std::vector<std::string>> allow;
   std::string container_socket;  // empty: Docker's and Podman's defaults
+  std::string gateway_socket;    // empty: the default
   std::string secrets = "/etc/fettle/secrets";
   std::vector<std::string> without_effect;  // keys that are accepted but do nothing yet, with place
 

@@ -249,6 +249,8 @@ std::optional<Option> Reader::one(const OptionSpec& spec, const Value& value,
       return std::nullopt;
     case OptionType::Address:
       return address(value, name);
+    case OptionType::Listen:
+      return listener(value, name);
     case OptionType::Url:
       return url(value, name);
     default:
@@ -284,6 +286,16 @@ std::optional<Option> Reader::address(const Value& value, const std::string& nam
   wrong(value, name,
         value.describe() + " is not a valid address" + (cause.empty() ? "" : ": " + cause),
         expected);
+  return std::nullopt;
+}
+
+std::optional<Option> Reader::listener(const Value& value, const std::string& name) {
+  const auto found = read_listener(value.text);
+  if (found) return to_string(*found);
+  const std::string& cause = found.error().what;
+  wrong(value, name,
+        value.describe() + " is no address to listen on" + (cause.empty() ? "" : ": " + cause),
+        "a port from 1 to 65535 for loopback, or IP:PORT such as 0.0.0.0:8080");
   return std::nullopt;
 }
 

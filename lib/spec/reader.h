@@ -99,6 +99,7 @@ class Reader {
   std::optional<core::Option> word(const core::OptionSpec& spec, const Value& value,
                                    const std::string& name);
   std::optional<core::Option> address(const Value& value, const std::string& name);
+  std::optional<core::Option> listener(const Value& value, const std::string& name);
   std::optional<core::Option> url(const Value& value, const std::string& name);
   std::optional<core::Option> command(const core::OptionSpec& spec, const Value& value);
 

@@ -8,7 +8,9 @@
 #include "core/engine/usable.h"
 #include "core/health/slo.h"
 #include "core/model/declared.h"
+#include "core/model/spec/gateway_watch.h"
 #include "spec/discover.h"
+#include "spec/gateway_keys.h"
 #include "spec/keys.h"
 #include "spec/old_forms.h"
 #include "spec/text.h"
@@ -97,8 +99,9 @@ void parse_node(Section& section, core::ServiceSpec& service, Addresses& taken, 
   service.nodes.push_back(std::move(node));
 }
 
-void parse_traffic(Section& section, core::TrafficSpec& traffic, const Value& value,
+void parse_traffic(Section& section, core::ServiceSpec& service, const Value& value,
                    const std::string& path) {
+  core::TrafficSpec& traffic = service.traffic;
   Reader reader(section.report, value, path);
   const core::KindSpec* kind = take_kind(reader, director_kinds(), kLaterDirectors, "kind");
   if (kind == nullptr) return reader.take_rest();
@@ -109,6 +112,7 @@ void parse_traffic(Section& section, core::TrafficSpec& traffic, const Value& va
     reader.wrong(*reader.take("reload"), "reload", "with `container`, Fettle reloads nginx itself",
                  "either `container` or `reload`");
   }
+  if (traffic.kind == core::kGatewayKind) finish_gateway(section, reader, service);
   traffic.title = kind->title;
   traffic.allow = kind->allow;
   traffic.place = core::used_on_host(*kind, traffic.options);
@@ -262,7 +266,7 @@ void parse_service(Section& section, const Value& item, const std::string& path)
   if (!replaces_engine_probes(reader)) service.probes = section.engines.at(service.engine).probes;
   parse_probes(section, reader, service.probes);
   if (const Value* traffic = reader.take("traffic")) {
-    parse_traffic(section, service.traffic, *traffic, path + ".traffic");
+    parse_traffic(section, service, *traffic, path + ".traffic");
   }
   name_servers(service);
   check_discover(reader, service);

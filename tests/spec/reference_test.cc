@@ -69,6 +69,8 @@ std::string word_for(OptionType type) {
       return "socket path or host:port";
     case OptionType::Address:
       return "host:port";
+    case OptionType::Listen:
+      return "port, or IP:port";
     case OptionType::Secret:
       return "secret name";
     case OptionType::Member:

@@ -33,6 +33,7 @@ inline Option some_value(const OptionSpec& option, const std::string& place) {
       return std::string("some.service");
     case OptionType::Socket:
     case OptionType::Address:
+    case OptionType::Listen:
     case OptionType::Template:
       return place;
     default:

@@ -166,7 +166,9 @@ class Doctor {
     const bool could =
         !state_.troubles.contains({.trouble = core::Trouble::Steer, .service = service.name});
     if (!could) return;
-    if (heard_.contains(service.name) || !service.traffic.options.contains("file")) {
+    const bool local =
+        service.traffic.options.contains("file") || service.traffic.kind == core::kGatewayKind;
+    if (heard_.contains(service.name) || !local) {
       return add(true, kCouldSteer);
     }
     add(std::nullopt,
@@ -176,7 +178,9 @@ class Doctor {
   }
 
   void requests(const core::ServiceSpec& service) {
-    if (core::text_option(service.traffic.options, "requests").empty()) {
+    const bool gateway = service.traffic.kind == core::kGatewayKind;
+    if (gateway && !heard_.contains(service.name)) return;  // reach() names its host
+    if (!gateway && core::text_option(service.traffic.options, "requests").empty()) {
       return add(std::nullopt,
                  "its users' requests are at most counted: with `requests` at `traffic` "
                  "Fettle sees each request, and slow ones too");
@@ -189,6 +193,7 @@ class Doctor {
                      joined(core::director_hosts(state_, service)));
     }
     const RequestsHeard& heard = here->second;
+    if (gateway && (!heard.polled || !heard.unreachable.empty())) return;  // reach() says so
     if (!heard.problem.empty())
       return add(false, "the request log does not arrive: " + heard.problem);
     if (heard.count == 0) {
@@ -255,8 +260,10 @@ std::string with_balancer_checks(std::string view,
         });
     if (last == checks.rend()) continue;
     auto at = static_cast<std::ptrdiff_t>(checks.rend() - last);
-    for (const auto* texts : {&balancer.faults, &balancer.limits, &balancer.warnings}) {
-      const ordered_json well = texts == &balancer.faults ? ordered_json(false) : ordered_json();
+    for (const auto* texts :
+         {&balancer.faults, &balancer.passed, &balancer.limits, &balancer.warnings}) {
+      const bool decided = texts == &balancer.faults || texts == &balancer.passed;
+      const ordered_json well = decided ? ordered_json(texts == &balancer.passed) : ordered_json();
       for (const std::string& text : *texts) {
         checks.insert(checks.begin() + at++, ordered_json{{"about", service},
                                                           {"well", well},

@@ -42,6 +42,11 @@ std::unexpected<Error> needs_level(const State& state, const std::string& what,
                   why_no_raise(state, gate).value_or("the group reaches it in a moment"));
 }
 
+Status check_gateway_level(const State& state, const ServiceSpec& service) {
+  if (state.level >= kGateGatewayKind || service.traffic.kind != kGatewayKind) return {};
+  return needs_level(state, "`kind: gateway` of " + service.name, kGateGatewayKind);
+}
+
 Status check_discovery_level(const State& state, const ServiceSpec& service) {
   if (state.level >= kGateDiscovery) return {};
   if (service.discover != DiscoverSpec{}) {
@@ -121,6 +126,7 @@ Status check_level(const State& state, const Spec& spec) {
         return refusal("gpus", node.name, kGateHostReports);
       }
     }
+    FETTLE_CHECK(check_gateway_level(state, service));
     FETTLE_CHECK(check_discovery_level(state, service));
     if (state.level < kGateEndRequests && !service.traffic.end_hung_requests) {
       return refusal("end_hung_requests", service.name, kGateEndRequests);

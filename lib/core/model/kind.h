@@ -41,6 +41,7 @@ enum class OptionType : std::uint8_t {
   Condition,  // an expression that is true or false
   Template,   // text with `${…}`
   Argv,       // a program's absolute path, then its arguments, each a Template; no shell
+  Listen,     // where to listen: a numeric address and a port; a bare port is on loopback
 };
 
 /// What the names in a map of texts are, which the spec gives them.

@@ -13,6 +13,7 @@
 #include "core/model/host_report.h"
 #include "core/model/model.h"
 #include "core/model/request_kind.h"
+#include "core/model/spec/gateway_watch.h"
 #include "core/model/time.h"
 #include "core/model/value.h"
 #include "core/model/words.h"
@@ -158,6 +159,7 @@ struct DirectorWatch {
   /// The Compose services whose replicas this member reports. If it has no load balancer of the
   /// service, `kind` is empty and nothing else is set.
   std::vector<std::string> compose{};
+  GatewayWatch gateway{};  // only for that kind
   friend bool operator==(const DirectorWatch&, const DirectorWatch&) = default;
 };
 

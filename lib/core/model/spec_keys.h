@@ -141,7 +141,7 @@ void describe(Visitor& v, TrafficSpec& traffic) {
          .doc = "the longest wait for a node's running requests"},
         traffic.drain_timeout);
   v.key({.name = "end_hung_requests",
-         .doc = "end the requests that wait at a node whose hang is proven; only at HAProxy"},
+         .doc = "end the requests that wait at a node whose hang is proven; HAProxy and gateway"},
         traffic.end_hung_requests);
 }
 

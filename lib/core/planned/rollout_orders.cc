@@ -189,7 +189,8 @@ ClientAnswer start(Applying& ap, const command::SteerRollout& command, const Rol
   if (service == nullptr) return refused(Code::NotFound, "no service named " + spec.service);
   if (const auto why = why_not_start(ap.state, spec, *service, command.force)) return refused(*why);
   std::string text = "rollout " + spec.name + " begins";
-  if (text_option(service->traffic.options, "requests").empty()) {
+  if (service->traffic.kind != kGatewayKind &&
+      text_option(service->traffic.options, "requests").empty()) {
     text += ". Whether its answers are slower is not compared: `traffic` of " + service->name +
             " names no `requests`";
   }

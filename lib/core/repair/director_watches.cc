@@ -9,6 +9,7 @@
 #include "core/model/container_name.h"
 #include "core/repair/diversions.h"
 #include "core/repair/ends/end_orders.h"
+#include "core/repair/next/gateway_watches.h"
 #include "core/repair/spec_files.h"
 #include "core/state/planned_facts.h"
 
@@ -78,6 +79,7 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
         .service = service.name, .kind = service.traffic.kind, .options = service.traffic.options};
     if (discovers) watch.compose = service.discover.compose;
     watch.followed = followed_at(state, service, member);
+    if (watch.kind == kGatewayKind) watch.gateway = gateway_watch(state, service);
     watch.outlier = outlier_of(service);
     watch.hang_after = service.hang_after;
     if (state.level >= kGateNoDeadEnd)

@@ -58,6 +58,7 @@ std::string allowed_sockets(const State& state, const std::string& word) {
 
 /// What the place of a load balancer is. Level 1 hashes sentences, and knew only sockets.
 std::string sort_of_place(const State& state, const ServiceSpec& service) {
+  if (service.traffic.kind == kGatewayKind) return "address";
   const bool file = state.level >= kGateAnyBalancer && service.traffic.options.contains("file");
   return file ? "file" : "socket";
 }

@@ -136,8 +136,9 @@ void HttpConnection::send() {
   parser_->body_bytes_max = body_bytes_max_;
   parser_->on_body = &on_body_;
   parser_->head_request = request_.method == "HEAD";
-  std::string text = request_.method + " " + request_.path + " HTTP/1.1\r\nHost: " + request_.host +
-                     "\r\nUser-Agent: fettle\r\n";
+  std::string text =
+      request_.method + " " + request_.path + " HTTP/1.1\r\nHost: " + request_.host + "\r\n";
+  if (!request_.headers.contains("user-agent")) text += "User-Agent: fettle\r\n";
   if (!request_.headers.contains("accept")) text += "Accept: */*\r\n";
   if (!keep_) text += "Connection: close\r\n";
   for (const auto& [name, value] : request_.headers) text += name + ": " + value + "\r\n";

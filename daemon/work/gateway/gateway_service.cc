@@ -1,0 +1,248 @@
+#include "daemon/work/gateway/gateway_service.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "daemon/common/log.h"
+#include "gateway/protocol/json_lines.h"
+
+namespace fettle::daemon {
+
+GatewayService::GatewayService(const directors::DirectorContext& context,
+                               directors::GatewayDirector& director, const GatewayHost& host,
+                               std::function<void()> changed)
+    : director_(director),
+      host_(host),
+      changed_(std::move(changed)),
+      made_(io::Loop::now()),
+      only_reads_(context.only_reads),
+      client_(context),
+      pause_(context.loop) {}
+
+void GatewayService::watch(const core::DirectorWatch& watch) {
+  using Authority = directors::GatewayDirector::Authority;
+  const core::Time now = io::Loop::now();
+  director_.use_list(host_.knows_spec            ? Authority::Replace
+                     : now - made_ >= kAddsAfter ? Authority::Add
+                                                 : Authority::None);
+  directors::ServiceList& list = director_.list();
+  if (list.servers == watch.servers && list.watch == watch.gateway) return;
+  list.servers = watch.servers;
+  list.watch = watch.gateway;
+  const auto& nodes = list.watch.nodes;
+  std::erase_if(list.served, [&](const auto& one) { return !nodes.contains(one.first); });
+  const auto before = std::exchange(down_since_, {});
+  for (const auto& [name, node] : nodes) {
+    if (node.may_return) down_since_[name] = before.contains(name) ? before.at(name) : now;
+  }
+  if (erred_ && nodes.contains(proving_at_) && !nodes.at(proving_at_).healthy) {
+    book_.failed(*erred_, "a node failed after its request", now);
+    erred_.reset();
+  }
+  update_list();
+  send_suspicions();
+  prove();
+}
+
+void GatewayService::polled(bool responded) {
+  responds_ = responded;
+  if (!adopted_ && host_.knows_spec) update_list();
+  const std::string& process = director_.last_reply().process;
+  if (std::exchange(sent_to_, process) != process) sent_.clear();
+  prove();
+}
+
+void GatewayService::probed(const core::Sample& sample) {
+  if (sample.from != core::From::Turn) return;
+  note_served(sample);
+  prove();
+}
+
+/// Nodes may serve different models or revisions if the spec names none.
+void GatewayService::note_served(const core::Sample& sample) {
+  const auto watch = host_.canaries.find(sample.node);
+  if (watch == host_.canaries.end() || host_.probes == nullptr) return;
+  const auto canary = host_.probes->memory->join(watch->second.service, sample.node)->passed_canary;
+  if (!canary || sample.outcome != core::Outcome::Pass || !sample.canary) return;
+  std::string served = canary->on_demand ? "" : canary->model;
+  if (const auto revision = sample.readings.find("revision"); revision != sample.readings.end()) {
+    served += " " + core::to_string(revision->second);
+  }
+  served = beginning(std::move(served), probes::kDetailBytesMax);
+  if (std::exchange(director_.list().served[sample.node], served) != served) update_list();
+}
+
+void GatewayService::update_list() {
+  directors::ServiceList& list = director_.list();
+  const std::optional<gateway::ServiceConfig>& saved = director_.saved();
+  if (!adopted_ && saved && host_.knows_spec) {
+    adopted_ = true;
+    std::set<std::string> versions;
+    for (const auto& server : saved->servers) {
+      versions.insert(directors::declared_part(server.version));
+    }
+    book_.adopt(saved->continuation, versions);
+  }
+  if (adopted_) {
+    std::set<std::string> listed;
+    std::set<std::string> serving;
+    for (const auto& [name, node] : list.watch.nodes) {
+      const std::string version = directors::declared_version(list.watch, node);
+      listed.insert(version);
+      if (node.healthy) serving.insert(version);
+    }
+    book_.use(list.watch.engine, listed, serving);
+    list.continuation = book_.result();
+  }
+  if (responds_ && director_.has_news()) changed_();
+}
+
+void GatewayService::suspect(core::Suspicions judged) {
+  const bool same = judged == judged_;
+  judged_ = std::move(judged);
+  if (!same || sent_.empty() || io::Loop::now() - sent_at_ >= kRenewEvery) send_suspicions();
+}
+
+gateway::Suspicions GatewayService::suspicions() const {
+  const directors::ServiceList& list = director_.list();
+  std::set<std::string> hanging(judged_.hanging.begin(), judged_.hanging.end());
+  for (const auto& [name, node] : list.watch.nodes) {
+    if (node.hangs) hanging.insert(list.servers.at(name));
+  }
+  const core::Duration wait = director_.saved().value_or(gateway::ServiceConfig{}).wait;
+  const bool may_return = std::ranges::any_of(
+      down_since_, [&](const auto& one) { return io::Loop::now() - one.second < wait; });
+  return {.service = name(),
+          .hanging = {hanging.begin(), hanging.end()},
+          .failing = judged_.failing,
+          .full = judged_.full,
+          .recovering = list.watch.recovering || may_return};
+}
+
+void GatewayService::send_suspicions() {
+  if (!responds_ || only_reads_ || director_.list().watch.observes || client_.busy()) return;
+  const gateway::Order order = suspicions();
+  std::string line = gateway::to_line(order);
+  const core::Time now = io::Loop::now();
+  if (line == sent_ && now - sent_at_ < kRenewEvery) return;
+  sent_ = std::move(line);
+  sent_at_ = now;
+  client_.command(order, kOrderTimeout, [this](const Status& status) {
+    if (status) return send_suspicions();  // they may have changed meanwhile
+    sent_.clear();                         // the next poll or probe sends them again
+  });
+}
+
+bool GatewayService::may_prove_at(const std::string& node) const {
+  const directors::ServiceList& list = director_.list();
+  const auto known = list.watch.nodes.find(node);
+  if (known == list.watch.nodes.end() || !known->second.healthy) return false;
+  const auto names_it = [&](const std::vector<std::string>& servers) {
+    return std::ranges::binary_search(servers, list.servers.at(node));
+  };
+  return host_.canaries.contains(node) && !names_it(judged_.full) && !names_it(judged_.hanging) &&
+         !names_it(judged_.failing);
+}
+
+/// Sends the proof's next request, if one is due. It stays at one node while that will do.
+void GatewayService::prove() {
+  if (request_ != nullptr || !adopted_ || !responds_ || host_.probes == nullptr) return;
+  const core::GatewayWatch& service = director_.list().watch;
+  const auto send_to = [&](const std::string& node) {
+    if (!may_prove_at(node)) return false;
+    const core::Watch& watch = host_.canaries.at(node);
+    const auto canary = probes::FollowUp::ready(watch, *host_.probes);
+    if (!canary) return false;
+    const ProofBook::Key key{directors::declared_version(service, service.nodes.at(node)),
+                             canary->model};
+    const auto request = book_.next(key, io::Loop::now());
+    if (!request) return false;
+    request_ = std::make_unique<probes::FollowUp>(
+        watch, *host_.probes, *canary, request->path, request->body,
+        [this, key](const Result<io::HttpAnswer>& response) { take_response(key, response); });
+    return true;
+  };
+  if (send_to(proving_at_)) return;
+  // One slot that is taken for a moment is no reason to go elsewhere, where results may differ.
+  constexpr core::Duration kStaysFor = std::chrono::seconds(3);
+  if (book_.is_running() && io::Loop::now() - proved_at_ < kStaysFor) return;
+  for (const auto& [node, state] : service.nodes) {
+    if (!send_to(node)) continue;
+    proving_at_ = node;
+    return;
+  }
+}
+
+void GatewayService::take_response(const ProofBook::Key& key,
+                                   const Result<io::HttpAnswer>& response) {
+  constexpr int kTooMany = 429, kFirstServerError = 500, kUnavailable = 503;
+  proved_at_ = io::Loop::now();
+  const int status = response ? response->status : 0;
+  erred_ = status >= kFirstServerError ? std::optional(key) : std::nullopt;
+  if (!response) {
+    book_.failed(key, printable(response.error().what), proved_at_);
+  } else if (status != kTooMany && status != kUnavailable) {  // a full node is asked again later
+    const auto type = response->headers.find("content-type");
+    book_.responded(key, static_cast<std::uint16_t>(status),
+                    type == response->headers.end() ? "" : type->second, response->body,
+                    proved_at_);
+  }
+  update_list();
+  if (!book_.is_running()) {
+    const std::string proven = gateway::proven_in_words(book_.result());
+    log::info("gateway.proof service=" + name() + " model=" + printable(key.model) + ": " +
+              (proven.empty() ? "no stream is continued" : "streams continue for " + proven));
+  }
+  pause_.start(std::chrono::milliseconds(1), [this] {
+    request_.reset();
+    prove();
+  });
+}
+
+std::string GatewayService::why_unproven() const {
+  if (book_.is_running()) return "the proof for its engine has not ended yet";
+  if (!book_.empty()) return "its engine has not passed the proof";
+  const bool asks = std::ranges::any_of(director_.list().servers, [this](const auto& server) {
+    return host_.canaries.contains(server.first);
+  });
+  if (asks) return "the proof begins when a node has passed a canary of chat or completions";
+  return "the proof follows a canary, and this host sends none. Set the service's `engine`, or "
+         "raise its `observers`";
+}
+
+void GatewayService::describe(api::RequestsHeard& heard) const {
+  if (!responds_) return;
+  const std::string& version = director_.last_reply().version;
+  if (version != FETTLE_VERSION) {
+    heard.warnings.push_back("the gateway has version " + printable(version) + ", and fettled " +
+                             FETTLE_VERSION
+                             ". To upgrade it without cutting a stream: systemctl "
+                             "reload fettle-gateway");
+  }
+  const std::string proven =
+      gateway::proven_in_words(director_.saved().value_or(gateway::ServiceConfig{}).continuation);
+  if (proven.empty()) {
+    heard.limits.push_back("the gateway continues no cut stream: " + why_unproven());
+  } else {
+    heard.passed.push_back("the gateway continues cut streams. It is proven for " + proven +
+                           (book_.is_running() ? "; the proof goes on" : ""));
+  }
+  for (const std::string& limit : book_.limits()) heard.limits.push_back(printable(limit));
+}
+
+std::optional<api::GatewayMetrics> GatewayService::metrics() const {
+  const std::optional<gateway::ServiceStatus>& status = director_.last_reply().status;
+  if (!responds_ || !status) return std::nullopt;
+  api::GatewayMetrics metrics{status->requests, status->saved, status->lost, status->waiting};
+  // A counter that begins at zero shows its first increase.
+  for (int how = 0; how <= static_cast<int>(gateway::Saved::Waited); ++how) {
+    metrics.saved.try_emplace(std::string(name_of(static_cast<gateway::Saved>(how))), 0);
+  }
+  for (int why = 0; why <= static_cast<int>(gateway::Lost::Shutdown); ++why) {
+    metrics.lost.try_emplace(std::string(name_of(static_cast<gateway::Lost>(why))), 0);
+  }
+  return metrics;
+}
+
+}  // namespace fettle::daemon

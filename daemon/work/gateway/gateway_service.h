@@ -1,0 +1,88 @@
+// GatewayService: what this host does for one service at Fettle's own gateway, beyond what it does
+// at any load balancer. It keeps the service's list up to date, sends the suspicions, and runs the
+// proof. Work loop only.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "api/backend.h"
+#include "api/metrics.h"
+#include "core/detect/requests/suspicions.h"
+#include "daemon/work/gateway/proof_book.h"
+#include "directors/gateway/gateway_director.h"
+#include "probes/canary/follow_up.h"
+
+namespace fettle::daemon {
+
+/// What the services of a host share; it outlives them.
+struct GatewayHost {
+  /// This member has caught up with the group since it started, so its spec is not an old one.
+  bool knows_spec = false;
+  probes::ProbeContext* probes = nullptr;       // null: no proof is run
+  std::map<std::string, core::Watch> canaries;  // by node: where this member sends a canary
+};
+
+class GatewayService {
+ public:
+  static constexpr core::Duration kRenewEvery = std::chrono::seconds(2);
+  static constexpr core::Duration kOrderTimeout = std::chrono::seconds(1);
+  /// A member that does not catch up in this time gives its list to a gateway that has none.
+  static constexpr core::Duration kAddsAfter = std::chrono::seconds(5);
+
+  /// `director` and `host` outlive it. `changed`: the list has news, so a poll should follow.
+  GatewayService(const directors::DirectorContext& context, directors::GatewayDirector& director,
+                 const GatewayHost& host, std::function<void()> changed);
+
+  void watch(const core::DirectorWatch& watch);
+  /// After each poll. `responded`: it succeeded.
+  void polled(bool responded);
+  /// A probe of this host has ended at one of its nodes.
+  void probed(const core::Sample& sample);
+  /// Sends them at once if they are news, and else every kRenewEvery.
+  void suspect(core::Suspicions judged);
+
+  [[nodiscard]] const std::string& name() const { return director_.name(); }
+  [[nodiscard]] bool responds() const { return responds_; }
+  /// Adds its lines for `fettle doctor`.
+  void describe(api::RequestsHeard& heard) const;
+  /// Nothing: the gateway does not respond.
+  [[nodiscard]] std::optional<api::GatewayMetrics> metrics() const;
+
+ private:
+  [[nodiscard]] gateway::Suspicions suspicions() const;
+  void send_suspicions();
+  void note_served(const core::Sample& sample);
+  void update_list();
+  void prove();
+  void take_response(const ProofBook::Key& key, const Result<io::HttpAnswer>& response);
+  [[nodiscard]] bool may_prove_at(const std::string& node) const;
+  [[nodiscard]] std::string why_unproven() const;
+
+  directors::GatewayDirector& director_;
+  const GatewayHost& host_;
+  std::function<void()> changed_;
+  core::Time made_;
+  bool only_reads_;
+  bool responds_ = false;
+
+  directors::ControlClient client_;  // of its own, so that no suspicion waits for a long survey
+  core::Suspicions judged_;
+  std::map<std::string, core::Time> down_since_;  // by node, while it may return
+  std::string sent_;                              // the line that the gateway has
+  std::string sent_to_;                           // its process
+  core::Time sent_at_;
+
+  ProofBook book_;
+  bool adopted_ = false;                       // the gateway's proof was read back
+  std::unique_ptr<probes::FollowUp> request_;  // of the proof
+  std::string proving_at_;                     // the node of the newest one
+  core::Time proved_at_;                       // when that ended
+  std::optional<ProofBook::Key> erred_;        // of the newest one, if it got a 5xx
+  io::Timer pause_;                            // between two of them
+};
+
+}  // namespace fettle::daemon

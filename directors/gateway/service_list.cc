@@ -1,0 +1,103 @@
+#include "directors/gateway/service_list.h"
+
+#include <algorithm>
+#include <set>
+
+namespace fettle::directors {
+namespace {
+
+/// Between the declared version and what the canary saw. No key of the spec holds it.
+constexpr char kServedMark = '\t';
+
+gateway::ServiceConfig config_of_options(const core::Options& options) {
+  gateway::ServiceConfig config;
+  config.name = core::text_option(options, "service_name");
+  config.listen = core::text_option(options, "listen");
+  config.paths = core::list_option(options, "paths");
+  if (const auto wait = options.find("wait"); wait != options.end()) {
+    if (const auto* span = std::get_if<core::Duration>(&wait->second)) config.wait = *span;
+  }
+  config.body_max = static_cast<std::uint64_t>(
+      core::integer_option(options, "body_max", static_cast<std::int64_t>(config.body_max)));
+  if (options.contains("last_node")) config.last_node = core::flag_option(options, "last_node");
+  return config;
+}
+
+/// Empty: it has no address now, or must get no requests.
+std::string container_host(const ServiceList& list, const gateway::ServerConfig& before) {
+  if (!list.containers) return before.host;
+  const auto container = list.containers->find(before.name);
+  if (container == list.containers->end() || list.withholds(before.name)) return "";
+  const std::set<std::string>& addresses = container->second.addresses;
+  const auto address = addresses.empty() ? std::nullopt : core::parse_address(*addresses.begin());
+  return address ? address->host : "";
+}
+
+}  // namespace
+
+std::string declared_version(const core::GatewayWatch& watch, const core::GatewayNode& node) {
+  return watch.engine + " " + watch.model.id + " " + watch.model.revision + " " +
+         std::to_string(node.rollout);
+}
+
+std::string declared_part(const std::string& version) {
+  return version.substr(0, version.find(kServedMark));
+}
+
+bool ServiceList::withholds(const std::string& server) const {
+  if (!containers) return false;
+  const auto container = containers->find(server);
+  if (container == containers->end() || container->second.admitted) return false;
+  return std::ranges::any_of(*containers, [](const auto& one) {
+    return one.second.admitted && !one.second.addresses.empty();
+  });
+}
+
+gateway::ServiceConfig ServiceList::config(const gateway::ServiceConfig& saved) const {
+  gateway::ServiceConfig config = config_of_options(options);
+  if (!watch.model.id.empty()) config.models = {watch.model.id};
+  config.health_path = watch.health_path;
+  config.continuation = continuation.value_or(saved.continuation);
+  std::map<std::string, const gateway::ServerConfig*> known;
+  for (const gateway::ServerConfig& server : saved.servers) known[server.name] = &server;
+  // While all agree, a version has no such part. So it stays the same from before the first canary.
+  const bool mixed = std::ranges::any_of(
+      served, [this](const auto& one) { return one.second != served.begin()->second; });
+  std::set<std::string> listed;
+  for (const auto& [name, node] : watch.nodes) {
+    if (!servers.contains(name) || !listed.insert(servers.at(name)).second) continue;
+    const auto before = known.find(servers.at(name));
+    gateway::ServerConfig& server = config.servers.emplace_back();
+    if (before != known.end()) server = *before->second;
+    server.name = servers.at(name);
+    server.host = node.follows_container ? container_host(*this, server) : node.address.host;
+    server.port = node.address.port;
+    server.tls.reset();
+    if (const core::TlsSpec& tls = watch.tls; !tls.ca.empty()) {
+      const bool by_name = tls.server_name.empty() && node.follows_container;
+      server.tls = {tls.ca, tls.client_cert, tls.client_key,
+                    by_name ? node.address.host : tls.server_name};
+    }
+    const std::string declared = declared_version(watch, node);
+    const auto seen = served.find(name);
+    if (mixed && seen != served.end()) {
+      server.version = declared + kServedMark + seen->second;
+    } else if (served.size() == watch.nodes.size() || declared_part(server.version) != declared) {
+      server.version = declared;
+    }
+  }
+  return config;
+}
+
+gateway::ServiceConfig ServiceList::with_states(gateway::ServiceConfig config) const {
+  std::set<std::string> out;
+  for (const auto& [name, node] : watch.nodes) {
+    if (node.out && servers.contains(name)) out.insert(servers.at(name));
+  }
+  for (gateway::ServerConfig& server : config.servers) {
+    server.starts_as = out.contains(server.name) ? gateway::Admin::Maint : gateway::Admin::Ready;
+  }
+  return config;
+}
+
+}  // namespace fettle::directors

@@ -1,0 +1,49 @@
+// GatewayWatch: what a host needs beside DirectorWatch to give Fettle's own gateway its list. The
+// other load balancers have a configuration of their own. Plain data.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "core/model/model.h"
+
+namespace fettle::core {
+
+/// TrafficSpec::kind of the gateway.
+inline constexpr const char* kGatewayKind = "gateway";
+
+struct GatewayNode {
+  Address address;
+  bool follows_container = false;  // as NodeSpec has it
+  std::uint64_t rollout = 0;       // NodeState::version
+  bool out = false;                // it is out of traffic, or stands by
+  bool healthy = false;
+  bool hangs = false;  // by its verdict
+  /// It has served, is down now, and has no `unit`: a supervisor may be restarting it unseen.
+  bool may_return = false;
+  friend bool operator==(const GatewayNode&, const GatewayNode&) = default;
+};
+
+struct GatewayWatch {
+  std::string engine;
+  ModelSpec model;
+  TlsSpec tls;
+  std::string health_path;                   // a GET of it sends no inference
+  std::map<std::string, GatewayNode> nodes;  // by node
+  /// A node serves or is not judged yet, or a restart, a start or a standby is under way or due.
+  bool recovering = false;
+  bool observes = false;  // `mode: observe`
+  friend bool operator==(const GatewayWatch&, const GatewayWatch&) = default;
+};
+
+template <typename Archive>
+void fields(Archive& ar, GatewayNode& v) {
+  ar(v.address, v.follows_container, v.rollout, v.out, v.healthy, v.hangs, v.may_return);
+}
+template <typename Archive>
+void fields(Archive& ar, GatewayWatch& v) {
+  ar(v.engine, v.model, v.tls, v.health_path, v.nodes, v.recovering, v.observes);
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,66 @@
+#include "core/repair/next/gateway_watches.h"
+
+#include <algorithm>
+
+#include "core/health/hangs.h"
+#include "core/repair/next/next_act.h"
+#include "core/state/run_facts.h"
+
+namespace fettle::core {
+namespace {
+
+/// The path of the service's own health probe, unless the engine computes a token for that.
+std::string passive_health_path(const ServiceSpec& service) {
+  for (const ProbeSpec& probe : service.probes) {
+    if (probe.kind != "http" || probe.affects != Affects::Down) continue;
+    std::string path = text_option(probe.options, "path");
+    const bool infers =
+        path.ends_with("/health_generate") || (service.engine == "sglang" && path == "/health");
+    if (!infers && !path.empty()) return path;
+  }
+  return "/v1/models";
+}
+
+bool hangs_by_verdict(const NodeState& node) {
+  return is_unfit(node) && (node.cause == Outcome::Timeout || node.cause == Outcome::NoProgress ||
+                            node.cause == Outcome::Crawls);
+}
+
+/// The node serves, or will without an operator.
+bool serves_soon(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  if (planned_work_at(state, name).value != 0) return true;
+  if (kept_out_by_person(node)) return false;
+  if (!is_unfit(node) || may_be_loading(state, node)) return true;
+  const NextAct::What next = next_act(state, name).what;
+  return next != NextAct::What::Nothing && next != NextAct::What::Operator;
+}
+
+}  // namespace
+
+GatewayWatch gateway_watch(const State& state, const ServiceSpec& service) {
+  GatewayWatch watch{.engine = service.engine,
+                     .model = service.model,
+                     .tls = service.access.tls,
+                     .health_path = passive_health_path(service),
+                     .observes = service.observes};
+  for (const NodeSpec& spec : service.nodes) {
+    const NodeState& node = state.nodes.at(spec.name);
+    const bool out = node.admin != Admin::InService || node.role == NodeRole::Standby;
+    watch.nodes[spec.name] = {.address = spec.address,
+                              .follows_container = spec.follows_container,
+                              .rollout = node.version,
+                              .out = out,
+                              .healthy = node.verdict == Verdict::Healthy,
+                              .hangs = hangs_by_verdict(node),
+                              .may_return = node.verdict == Verdict::Down && node.proven &&
+                                            spec.unit.empty() && !kept_out_by_person(node)};
+    watch.recovering = watch.recovering || (!out && !is_unfit(node));
+  }
+  // Only now, because a node's next act is much work to find.
+  const auto returns = [&](const NodeSpec& spec) { return serves_soon(state, spec.name); };
+  watch.recovering = watch.recovering || std::ranges::any_of(service.nodes, returns);
+  return watch;
+}
+
+}  // namespace fettle::core
