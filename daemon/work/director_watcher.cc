@@ -63,8 +63,6 @@ void DirectorWatcher::probed(const core::Sample& sample, core::Outcome counted) 
   for (auto& [service, watched] : watched_) {
     if (watched.requests.probed(sample, counted)) hasten(watched);
     if (watched.gateway == nullptr || !watched.watch.servers.contains(sample.node)) continue;
-    // The probe `traffic` only repeats what the judge has said.
-    if (sample.from != core::From::Director) send_suspicions(watched);
     watched.gateway->probed(sample);
   }
 }
@@ -242,8 +240,9 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
     watched.checked = {.unreachable = survey.error().what};
     view = watched.requests.failed(survey.error().what, began);
   }
-  if (watched.gateway != nullptr) watched.gateway->polled(survey.has_value());
-  send_suspicions(watched);
+  if (watched.gateway != nullptr) {
+    watched.gateway->polled(survey.has_value(), watched.requests.suspicions());
+  }
   if (core::OutageJudge* outage = outage_judge(service); outage != nullptr) {
     static const core::DirectorLook kFailed;
     outage->polled(watched.watch, survey ? *survey : kFailed, watched.is_logged(), began);

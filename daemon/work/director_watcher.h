@@ -129,7 +129,6 @@ class DirectorWatcher {
   // In gateway/watched_gateways.cc:
   void watch_gateways();
   void watch_gateway(const std::string& service, Watched& watched);
-  static void send_suspicions(Watched& watched);
   bool heard_report(const std::string& log, std::string_view line);
 
   directors::DirectorContext context_;

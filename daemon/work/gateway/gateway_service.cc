@@ -45,11 +45,13 @@ void GatewayService::watch(const core::DirectorWatch& watch) {
   prove();
 }
 
-void GatewayService::polled(bool responded) {
+void GatewayService::polled(bool responded, const core::Suspicions& judged) {
+  judged_ = judged;
   responds_ = responded;
   if (!adopted_ && host_.knows_spec) update_list();
   const std::string& process = director_.last_reply().process;
   if (std::exchange(sent_to_, process) != process) sent_.clear();
+  send_suspicions();
   prove();
 }
 
@@ -98,19 +100,14 @@ void GatewayService::update_list() {
   if (responds_ && director_.has_news()) changed_();
 }
 
-void GatewayService::suspect(core::Suspicions judged) {
-  const bool same = judged == judged_;
-  judged_ = std::move(judged);
-  if (!same || sent_.empty() || io::Loop::now() - sent_at_ >= kRenewEvery) send_suspicions();
-}
-
 gateway::Suspicions GatewayService::suspicions() const {
   const directors::ServiceList& list = director_.list();
   std::set<std::string> hanging(judged_.hanging.begin(), judged_.hanging.end());
   for (const auto& [name, node] : list.watch.nodes) {
     if (node.hangs) hanging.insert(list.servers.at(name));
   }
-  const core::Duration wait = director_.saved().value_or(gateway::ServiceConfig{}).wait;
+  const std::optional<gateway::ServiceConfig>& saved = director_.saved();
+  const core::Duration wait = saved ? saved->wait : core::Duration{0};
   const bool may_return = std::ranges::any_of(
       down_since_, [&](const auto& one) { return io::Loop::now() - one.second < wait; });
   return {.service = name(),
@@ -130,7 +127,7 @@ void GatewayService::send_suspicions() {
   sent_at_ = now;
   client_.command(order, kOrderTimeout, [this](const Status& status) {
     if (status) return send_suspicions();  // they may have changed meanwhile
-    sent_.clear();                         // the next poll or probe sends them again
+    sent_.clear();                         // the next poll sends them again
   });
 }
 

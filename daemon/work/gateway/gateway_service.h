@@ -38,12 +38,11 @@ class GatewayService {
                  const GatewayHost& host, std::function<void()> changed);
 
   void watch(const core::DirectorWatch& watch);
-  /// After each poll. `responded`: it succeeded.
-  void polled(bool responded);
+  /// After each poll. `responded`: it succeeded. The suspicions go out at once if they are news,
+  /// and else every kRenewEvery.
+  void polled(bool responded, const core::Suspicions& judged);
   /// A probe of this host has ended at one of its nodes.
   void probed(const core::Sample& sample);
-  /// Sends them at once if they are news, and else every kRenewEvery.
-  void suspect(core::Suspicions judged);
 
   [[nodiscard]] const std::string& name() const { return director_.name(); }
   [[nodiscard]] bool responds() const { return responds_; }

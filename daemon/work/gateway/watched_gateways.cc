@@ -53,10 +53,6 @@ void DirectorWatcher::watch_gateways() {
   if (gateway_host_.knows_spec && has_spec_ && !context_.only_reads) pruner_.keep_only(names);
 }
 
-void DirectorWatcher::send_suspicions(Watched& watched) {
-  if (watched.gateway != nullptr) watched.gateway->suspect(watched.requests.suspicions());
-}
-
 /// False: the line is no report of the gateway.
 bool DirectorWatcher::heard_report(const std::string& log, std::string_view line) {
   const auto reads_it = [&](const auto& one) {
@@ -74,8 +70,6 @@ bool DirectorWatcher::heard_report(const std::string& log, std::string_view line
       take_request(service, watched, directors::ended_request_of(*attempt, salt_));
       std::string mark = core::doctors_mark(attempt->origin.agent);
       if (!mark.empty()) watched.mark = std::move(mark);
-      // A success ends no suspicion that the next poll would not end soon enough.
-      if (attempt->end != gateway::AttemptEnd::Whole) send_suspicions(watched);
       continue;
     }
     const auto request = directors::rescued_request_of(std::get<gateway::RescueReport>(*report));
