@@ -375,8 +375,9 @@ Status Server::Http::listen() {
   local = add_listener("local", config.socket, 0, true);
   if (local == nullptr) return fail(Code::Io, "listen.socket: cannot listen on " + config.socket);
   const group* fettle = getgrnam("fettle");
-  const bool owned =
-      fettle == nullptr || chown(config.socket.c_str(), geteuid(), fettle->gr_gid) == 0;
+  // Without root only a member of that group can give it a file.
+  const bool owned = fettle == nullptr ||
+                     chown(config.socket.c_str(), geteuid(), fettle->gr_gid) == 0 || geteuid() != 0;
   constexpr mode_t kMode = 0660;
   if (!owned || chmod(config.socket.c_str(), kMode) != 0) {
     return fail(Code::Io, "listen.socket: cannot set the mode of " + config.socket);

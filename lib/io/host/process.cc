@@ -96,13 +96,14 @@ struct Process::Child {
   std::optional<int> not_started;
   bool over = false;  // told, or nobody is to be told
   Processes::Done done;
+  std::function<void(std::string_view)> on_output;
 
   void read_line();
   void take(const keeper::Report& report);
   void read_output(int times);
   void finish(ProcessEnd::How how, int value);
   void abandon();
-  void kill_group() const;
+  bool signal_group(int number) const;
   void keeper_ended();
 };
 
@@ -146,6 +147,7 @@ void Process::Child::read_output(int times) {
     const ssize_t count = read(output->fd(), part.data(), part.size());
     if (count > 0) {
       capture.add(part.data(), static_cast<std::size_t>(count));
+      if (on_output) on_output({part.data(), static_cast<std::size_t>(count)});
     } else {
       if (count == 0 || (errno != EAGAIN && errno != EINTR)) output.reset();
       return;
@@ -165,16 +167,16 @@ void Process::Child::abandon() {
   if (over) return;
   over = true;
   done = nullptr;
-  kill_group();
+  signal_group(SIGKILL);
   line.reset();
   output.reset();
 }
 
 /// While the keeper lives and we hold the line, it has not reaped the program: the id is its own.
-void Process::Child::kill_group() const {
-  if (program <= 0 || end == nullptr) return;
+bool Process::Child::signal_group(int number) const {
+  if (program <= 0 || end == nullptr) return false;
   pollfd dead{end->fd(), POLLIN, 0};
-  if (poll(&dead, 1, 0) == 0) kill(-program, SIGKILL);
+  return poll(&dead, 1, 0) == 0 && kill(-program, number) == 0;
 }
 
 void Process::Child::keeper_ended() {
@@ -189,6 +191,8 @@ Process::~Process() {
 }
 
 std::string Process::output() const { return child_->capture.text(); }
+
+bool Process::signal(int number) const { return !child_->over && child_->signal_group(number); }
 
 Processes::~Processes() {
   for (const auto& child : children_) child->abandon();
@@ -239,6 +243,7 @@ Result<Process> Processes::start(const ProcessCommand& command, Done done) {
   child->home = this;
   child->keeper = keeper;
   child->done = std::move(done);
+  child->on_output = command.on_output;
   // A child is kept by us until it is reaped; its own callbacks keep it while they run.
   const auto call = [weak = std::weak_ptr(child)](auto what) {
     return [weak, what] {

@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/result.h"
@@ -25,6 +26,8 @@ struct ProcessCommand {
   std::vector<std::string> argv;           // argv[0]: the program's absolute path
   std::vector<std::string> environment;    // all of it, as NAME=value
   std::size_t head_max = kProcessHeadMax;  // of its output, as bytes
+  /// Also gets all output as it comes, on the loop. It must not destroy the Process.
+  std::function<void(std::string_view)> on_output = nullptr;
 };
 
 struct ProcessEnd {
@@ -52,6 +55,8 @@ class Process {
 
   /// Its output so far, bounded as in ProcessEnd.
   std::string output() const;
+  /// Signals the whole group. False: it has not started yet, or has ended.
+  [[nodiscard]] bool signal(int number) const;
 
  private:
   friend class Processes;
