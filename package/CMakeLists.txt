@@ -3,9 +3,9 @@
 # other services.
 set(FETTLE_MAINTAINER "Fettle <root@localhost>" CACHE STRING "Maintainer of the Debian package")
 
-# `./dev reference` writes these three from the programs' own definitions.
+# `./dev reference` writes all but fettle-gateway.8 from the programs' own definitions.
 install(FILES fettle.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME fettle)
-foreach(page fettle.1 fettled.8)
+foreach(page fettle.1 fettled.8 fettle-gateway.8)
   string(REGEX MATCH "[0-9]$" section ${page})
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
   execute_process(COMMAND gzip -9nc ${CMAKE_CURRENT_SOURCE_DIR}/${page}
@@ -21,7 +21,7 @@ foreach(soname IN LISTS FETTLE_PRIVATE_LIBRARIES)
 endforeach()
 if(NOT FETTLE_SANITIZE)
   add_test(NAME package_libraries COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_libraries.sh
-    $<TARGET_FILE:fettle> $<TARGET_FILE:fettled> ${private_files})
+    $<TARGET_FILE:fettle> $<TARGET_FILE:fettled> $<TARGET_FILE:fettle-gateway> ${private_files})
   set_tests_properties(package_libraries PROPERTIES LABELS unit)
 endif()
 
@@ -44,7 +44,8 @@ set(CPACK_DEBIAN_PACKAGE_DESCRIPTION
 "A daemon on every host probes the nodes of AI services. When a quorum of
 observers agrees that a node is down, Fettle takes it out of traffic, alerts,
 and gives the traffic back when the node is well. It steers HAProxy, nginx,
-Traefik, LiteLLM, or a gateway that reads a file.")
+Traefik, LiteLLM, or a gateway that reads a file. Its own gateway also saves
+the requests of a node that fails.")
 set(CPACK_DEBIAN_PACKAGE_SECTION admin)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(scripts ${CMAKE_CURRENT_SOURCE_DIR})

@@ -21,7 +21,7 @@ add_records() {
 
 add_libraries() {
   local files file patterns=() owners
-  files=$(ldd "$root/usr/bin/fettle" "$root/usr/sbin/fettled" |
+  files=$(ldd "$root/usr/bin/fettle" "$root"/usr/sbin/{fettled,fettle-gateway} |
     sed -n 's,^\t\(.* => \)\?\(/.*\) (0x.*,\2,p' | grep -vF "$root/" | sort -u)
   for file in $files; do
     install -D "$file" "$root$file"
@@ -34,9 +34,9 @@ add_libraries() {
 }
 
 add_system_files() {
-  mkdir -p "$root"/{etc/fettle,etc/ssl/certs,run/fettle,var/lib/fettle,tmp}
+  mkdir -p "$root"/{etc/fettle,etc/ssl/certs,{run,var/lib}/{fettle,fettle-gateway},tmp}
   chmod 1777 "$root/tmp"
-  chmod 700 "$root/var/lib/fettle"
+  chmod 700 "$root"/var/lib/{fettle,fettle-gateway}
   echo 'root:x:0:0:root:/:/nonexistent' >"$root/etc/passwd"
   printf '%s\n' root:x:0: fettle:x:999: >"$root/etc/group"
   echo 'hosts: files dns' >"$root/etc/nsswitch.conf"
