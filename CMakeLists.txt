@@ -188,7 +188,7 @@ function(fettle_test name)
   add_test(NAME ${name} COMMAND ${FETTLE_REPORT_SKIPS} $<TARGET_FILE:${name}> ${arg_ARGS}
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set(beyond ${arg_LINKS})
-  list(REMOVE_ITEM beyond fettle_base fettle_core fettle_raft fettle_group fettle_spec fettle_proposal
+  list(REMOVE_ITEM beyond fettle_base fettle_core fettle_raft fettle_group fettle_spec fettle_proposal fettle_up_rules
     fettle_migration fettle_gateway_formats fettle_gateway_protocol fettle_gateway_rules
     nlohmann_json::nlohmann_json)
   if(NOT beyond)
@@ -262,7 +262,7 @@ set_source_files_properties(lib/spec/kinds.cc probes/registry.cc actions/registr
 # What ./dev test builds. system_programs: what the tests with the label `e2e` start. default_programs:
 # every program and preloaded library that is not slow.
 add_custom_target(system_programs)
-add_dependencies(system_programs fettled fettle fettle-stop-thread fettle-soak-target
+add_dependencies(system_programs fettled fettle fettle-gateway fettle-stop-thread fettle-soak-target
   fettle-nvml-double)
 if(NOT FETTLE_SANITIZE)
   add_dependencies(system_programs fettle-clock-shim)
@@ -287,11 +287,11 @@ list(REMOVE_ITEM programs ${slow_programs})
 add_custom_target(default_programs)
 add_dependencies(default_programs ${programs})
 
-fettle_portable(fettle fettled)
+fettle_portable(fettle fettled fettle-gateway)
 
 # Nothing is ever installed into /etc: what stands there is the operator's.
 install(TARGETS fettle DESTINATION ${CMAKE_INSTALL_BINDIR})
-install(TARGETS fettled DESTINATION ${CMAKE_INSTALL_SBINDIR})
+install(TARGETS fettled fettle-gateway DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(FILES README.md CHANGELOG.md SECURITY.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} REGEX "/docs/dev$" EXCLUDE)
 install(DIRECTORY etc/ DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)

@@ -34,6 +34,7 @@ int main(int argc, char** argv) {
   app.set_version_flag("--version", std::string("fettle " FETTLE_VERSION));
   app.require_subcommand(1);
   app.fallthrough();
+  add_up(app, chosen);
   add_setup(app, chosen);
   add_views(app, chosen);
   add_spec(app, chosen);
@@ -69,5 +70,6 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "markdown is for one incident: fettle incidents ID --output markdown\n");
     return kExitBadUsage;
   }
+  prefer_member_of_up(app, chosen);
   return chosen.act();
 }

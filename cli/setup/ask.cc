@@ -20,9 +20,10 @@ constexpr std::size_t kAtOnceMax = 32;
 class Interview {
  public:
   Interview(io::Loop& loop, TlsClient& client, const Servers::value_type& server,
-            std::function<void(Reached)> done)
+            std::string api_key, std::function<void(Reached)> done)
       : address_(server.first),
         options_(server.second),
+        api_key_(std::move(api_key)),
         client_(client),
         connection_(loop),
         done_(std::move(done)) {
@@ -68,8 +69,11 @@ class Interview {
   void ask(std::size_t question) {
     while (question < kQuestions.size() && !is_asked(kQuestions[question], answers_)) ++question;
     if (question == kQuestions.size()) return finish();
-    connection_.request({.tcp = at_, .tls = context_},
-                        {.path = kQuestions[question], .host = to_string(address_)}, kAnswerWithin,
+    io::HttpRequest request{.path = kQuestions[question], .host = to_string(address_)};
+    if (!api_key_.empty() && way_ != Way::Unverified) {
+      request.headers["Authorization"] = "Bearer " + api_key_;
+    }
+    connection_.request({.tcp = at_, .tls = context_}, std::move(request), kAnswerWithin,
                         [this, question](io::HttpResult result) { take(question, result); });
   }
 
@@ -115,6 +119,7 @@ class Interview {
 
   core::Address address_;
   ServerOptions options_;
+  std::string api_key_;
   TlsClient& client_;
   io::SockAddress at_;
   Way way_ = Way::Plain;
@@ -162,7 +167,7 @@ Result<std::string> ask_haproxy(const std::string& socket, const std::string& co
   return answer;
 }
 
-std::map<core::Address, Reached> ask_servers(const Servers& servers) {
+std::map<core::Address, Reached> ask_servers(const Servers& servers, const std::string& api_key) {
   std::map<core::Address, Reached> reached;
   if (servers.empty()) return reached;
   io::Loop loop;
@@ -173,7 +178,7 @@ std::map<core::Address, Reached> ask_servers(const Servers& servers) {
   std::function<void()> begin_next = [&] {
     if (next == servers.end()) return;
     const Servers::value_type& server = *next++;
-    interviews.emplace_back(loop, tls, server, [&, address = server.first](Reached one) {
+    interviews.emplace_back(loop, tls, server, api_key, [&, address = server.first](Reached one) {
       reached[address] = std::move(one);
       if (reached.size() == servers.size()) loop.stop();
       begin_next();

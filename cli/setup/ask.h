@@ -21,7 +21,9 @@ struct Reached {
 using Servers = std::map<core::Address, ServerOptions>;
 
 /// Asks each server kQuestions, many servers at a time. It uses TLS where the options say so, or
-/// where the server does not take plain HTTP.
-std::map<core::Address, Reached> ask_servers(const Servers& servers);
+/// where the server does not take plain HTTP. `api_key` is sent as a bearer token, unless it is
+/// empty or the server's certificate was not verified.
+std::map<core::Address, Reached> ask_servers(const Servers& servers,
+                                             const std::string& api_key = "");
 
 }  // namespace fettle::cli::setup

@@ -12,7 +12,7 @@ namespace {
 using nlohmann::json;
 
 constexpr int kOk = 200, kUnauthorized = 401, kForbidden = 403, kNotFound = 404;
-constexpr int kBadRequest = 400, kNotImplemented = 501;
+constexpr int kBadRequest = 400, kServerError = 500, kNotImplemented = 501;
 
 int status_of(const Answers& answers, const std::string& path) {
   return answers.contains(path) ? answers.at(path).status : 0;
@@ -54,6 +54,11 @@ bool is_llamacpp(const Answers& answers) {
 
 bool is_litellm(const Answers& answers) {
   return body_of(answers, kLiteLlmHealth).contains("I'm alive");
+}
+
+bool is_gateway(const Answers& answers) {
+  return status_of(answers, "/props") == kForbidden &&
+         answers.at("/props").body.contains("\"path_not_allowed\"");
 }
 
 /// The engine and the evidence. Triton comes first: it may show the counters of a vLLM inside it.
@@ -123,6 +128,7 @@ bool may_ask_metrics(const Answers& answers) {
 }  // namespace
 
 bool is_asked(const std::string& path, const Answers& answers) {
+  if (is_gateway(answers)) return false;
   if (path == "/metrics") return may_ask_metrics(answers);
   // SGLang's /health generates a token.
   if (path == "/health" || path == kLiteLlmHealth) {
@@ -140,6 +146,7 @@ bool asks_for_tls(const Answer& answer) {
 }
 
 Identity identify(const Answers& answers) {
+  if (is_gateway(answers)) return {.answers = true, .is_gateway = true};
   Identity identity{.answers = !answers.empty()};
   std::tie(identity.engine, identity.evidence) = engine_of(answers);
   const ModelList models = read_model_list(body_of(answers, "/v1/models"));
@@ -154,6 +161,8 @@ Identity identify(const Answers& answers) {
   const int listed = status_of(answers, "/v1/models");
   identity.lacks_health = listed == kOk && status_of(answers, "/health") == kNotFound;
   identity.is_litellm = is_litellm(answers);
+  if (!identity.several_models) identity.listed_model = models.only;
+  identity.starting = listed >= kServerError;
   return identity;
 }
 

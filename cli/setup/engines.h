@@ -42,8 +42,11 @@ struct Identity {
   bool hidden_by_key = false;  // it refuses requests as engines do, and does not tell which it is
   bool lacks_metrics = false;  // its engine's metrics are turned off
   bool several_models = false;
-  std::optional<Tls> tls;  // absent: plain HTTP
-  std::string key_source;  // where the server got its key: "VLLM_API_KEY of the container chat"
+  std::optional<Tls> tls;    // absent: plain HTTP
+  std::string key_source;    // where the server got its key: "VLLM_API_KEY of the container chat"
+  std::string listed_model;  // the only one in /v1/models, also of an unknown engine
+  bool starting = false;     // /v1/models has a status of 500 or more, as while a model loads
+  bool is_gateway = false;   // it is fettle-gateway, which passes on its servers' responses
 };
 
 /// False if, by the responses so far, the request could wake a model or make it compute, or would

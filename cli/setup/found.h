@@ -20,6 +20,7 @@ inline constexpr const char* kSecretPath = "/etc/fettle/secrets/oncall_url";
 inline constexpr const char* kTlsFolder = "/etc/fettle/tls/";
 inline constexpr const char* kOriginalsFolder = "/etc/fettle/originals";
 inline constexpr const char* kDropInPath = "/etc/systemd/system/fettled.service.d/setup.conf";
+inline constexpr const char* kGatewayUnit = "fettle-gateway.service";
 inline constexpr const char* kHaproxyPath = "/etc/haproxy/haproxy.cfg";
 inline constexpr const char* kHaproxyBesidePath = "/etc/haproxy/fettle.cfg";
 
@@ -42,6 +43,7 @@ struct Options {
   Words nodes;
   std::string container_socket;
   bool edit = false;
+  std::optional<std::string> gateway;  // empty: at any free port on loopback
 };
 
 /// A server that was asked what it is.
@@ -71,7 +73,7 @@ struct Found {
   Words notes;                      // problems while looking
   std::vector<Balancer> balancers;  // other than HAProxy
   bool other_balancer = false;      // one runs that setup cannot read, such as Caddy
-  std::set<std::uint16_t> ports;    // on which this host listens
+  std::set<std::uint16_t> ports;    // on which this host listens, but for Fettle's gateway
   Containers containers;
   std::string container_socket;  // for the member file; empty: the default finds the same
 };

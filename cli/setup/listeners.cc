@@ -58,7 +58,7 @@ bool is_proxy(const std::string& command) {
   const std::string program = command.substr(0, command.find_first_of(" :"));
   if (runs_program(split(command, " "), "litellm")) return true;
   return has({"haproxy", "nginx", "envoy", "caddy", "traefik", "apache2", "httpd", "socat", "ssh",
-              "sshd", "dockerd"},
+              "sshd", "dockerd", "fettle-gateway"},
              program.substr(program.rfind('/') + 1));
 }
 

@@ -337,7 +337,9 @@ Result<Found> look(const Options& options) {
   const ProcessTable processes = read_processes();
   find_containers(options, processes, found);
   const std::vector<Listener> listeners = find_listeners(found.containers, processes);
-  for (const Listener& listener : listeners) found.ports.insert(listener.address.port);
+  for (const Listener& listener : listeners) {
+    if (listener.unit != kGatewayUnit) found.ports.insert(listener.address.port);
+  }
   FETTLE_CHECK(find_balancers(options, processes, found));
   FETTLE_CHECK(look_at_servers(options, listeners, found));
   found.gpus = find_gpus();

@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "cli/setup/first_balancer.h"
+#include "cli/setup/gateway.h"
 #include "cli/setup/pools.h"
 #include "cli/setup/yaml.h"
 #include "core/model/container_name.h"
@@ -55,6 +56,7 @@ Result<Plan> extend(const Found& found, const Options& options, const spec::Memb
   }
   const bool new_receiver =
       !options.receiver.empty() && file_at(found, kSecretPath, options.receiver + "\n").changes();
+  if (options.gateway) plan.notes.emplace_back("--gateway needs --replace on this host.");
   if (new_receiver || !options.backends.empty() || !options.nodes.empty()) {
     plan.notes.emplace_back(
         "The spec stays as it is. --receiver, --backend and --node need --replace on this host.");
@@ -135,6 +137,12 @@ void check_overwriting(const Options& options, const OldMember& old, Plan& plan)
 
 Status take_services(const Found& found, const Options& options, Plan& plan) {
   plan.notes = found.notes;
+  for (const auto& [address, asked] : found.servers) {
+    if (!asked.identity.is_gateway) continue;
+    plan.notes.push_back(to_string(address) +
+                         " is Fettle's gateway, and no engine. Name its servers on other hosts "
+                         "with --node HOST:PORT.");
+  }
   plan.services = choose_services(found, options, plan.notes);
   add_pools(found, options, plan);
   Words backends;
@@ -142,7 +150,8 @@ Status take_services(const Found& found, const Options& options, Plan& plan) {
   for (const Service& service : plan.services) {
     backends.insert(backends.end(), service.backends.begin(), service.backends.end());
     const bool listed =
-        !service.backends.empty() || pool_of(plan.balancers, service.name).second != nullptr;
+        !service.at_gateway &&
+        (!service.backends.empty() || pool_of(plan.balancers, service.name).second != nullptr);
     for (const Node& node : service.nodes) {
       if (node.follows && (node.by_name || !listed)) continue;
       auto change = stable_address_wanted(found.containers, node.name, node.address, ports);
@@ -167,12 +176,17 @@ Status take_services(const Found& found, const Options& options, Plan& plan) {
         "--haproxy-config FILE, --nginx-config FILE, --traefik-config FILE, "
         "--litellm-config FILE, --backend NAME or --node HOST:PORT.");
   }
+  if (options.gateway) return use_gateway(found, *options.gateway, plan);
   if (!found.haproxy_files.empty()) plan.advice = advise(found.haproxy, backends, found.socket);
+  offer_gateway(plan);
   offer_balancer(found, plan);
   return {};
 }
 
-Result<Plan> propose(const Found& found, const Options& options, const OldMember& old) {
+Result<Plan> propose(const Found& found, Options options, const OldMember& old) {
+  if (old && options.gateway.value_or("").empty()) {
+    if (auto in_use = gateway_in_use(*old)) options.gateway = std::move(in_use);
+  }
   Plan plan{.founds_group = !options.cluster.empty(), .container_socket = found.container_socket};
   FETTLE_CHECK(take_services(found, options, plan));
   std::string name = core::is_name(found.host_name) ? found.host_name : name_from(found.host_name);
@@ -275,6 +289,8 @@ Status check_options(const Options& options) {
   for (const std::string& node : options.nodes) {
     if (!core::parse_address(node)) return wrong("--node", node, "HOST:PORT.");
   }
+  if (options.gateway.value_or("").empty()) return {};
+  FETTLE_CHECK(read_listen_address("--gateway", *options.gateway));
   return {};
 }
 

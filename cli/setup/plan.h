@@ -21,6 +21,18 @@ struct Plan {
   Words notes;
   std::string obstacle;          // why the plan can only be shown; empty: it can be carried out
   std::string container_socket;  // for the member file; empty: the default
+
+  std::vector<Change> gateway_changes;  // that bring the traffic to Fettle's gateway
+  std::string gateway_offer;            // empty: it is used, or there is no service
+
+  /// The gateway's listeners.
+  Words gateway_addresses() const {
+    Words all;
+    for (const Service& service : services) {
+      if (service.listen) all.push_back(to_string(*service.listen));
+    }
+    return all;
+  }
 };
 
 /// The words that --receiver-kind takes: `webhook, slack or …`.

@@ -79,7 +79,7 @@ Proxy backend_for(const Found& found, const Pool& pool, const std::string& name)
 }
 
 /// choose_services() decides on engine, names, drill and notes, as it does for a backend.
-Service service_for(const Found& found, const Pool& pool, Plan& plan) {
+Service service_for(const Found& found, const Options& options, const Pool& pool, Plan& plan) {
   constexpr std::size_t kStemBytesMax = 24;  // leaves room for the address in a node's name
   const std::string stem = name_from(pool.name).substr(0, kStemBytesMax);
   Found view{.socket = pool.file, .servers = found.servers, .containers = found.containers};
@@ -87,7 +87,8 @@ Service service_for(const Found& found, const Pool& pool, Plan& plan) {
     const std::string name = attempt == 1 ? stem : stem + "-" + std::to_string(attempt);
     view.haproxy.proxies = {backend_for(found, pool, name)};
     Words notes;
-    Service service = choose_services(view, {.backends = {name}}, notes, plan.services).at(0);
+    const Options only_this{.backends = {name}, .gateway = options.gateway};
+    Service service = choose_services(view, only_this, notes, plan.services).at(0);
     if (std::ranges::count(plan.services, service.name, &Service::name) > 0) continue;
     plan.notes.insert(plan.notes.end(), notes.begin(), notes.end());
     service.backends.clear();
@@ -101,7 +102,7 @@ Service service_for(const Found& found, const Pool& pool, Plan& plan) {
   }
 }
 
-void add_pool(const Found& found, Pool pool, Balancer& used, Plan& plan) {
+void add_pool(const Found& found, const Options& options, Pool pool, Balancer& used, Plan& plan) {
   if (const std::string why = objection_to(pool, plan); !why.empty()) {
     plan.notes.push_back(pool.place + ": " + pool.name + " is left out: " + why);
     return;
@@ -111,7 +112,7 @@ void add_pool(const Found& found, Pool pool, Balancer& used, Plan& plan) {
     plan.notes.push_back("Left out of " + pool.name + ": " + server.name +
                          ". It has no fixed host and port.");
   }
-  Service service = service_for(found, pool, plan);
+  Service service = service_for(found, options, pool, plan);
   pool.service = service.name;
   plan.services.push_back(std::move(service));
   if (!pool.copy.empty()) plan.files.push_back({pool.file, pool.copy, false, pool.before});
@@ -158,7 +159,7 @@ void add_pools(const Found& found, const Options& options, Plan& plan) {
     for (const Pool& pool : largest_first(balancer.pools)) {
       if (has(options.backends, pool.name) ||
           (is_candidate(pool, options) && has_engine(found, pool))) {
-        add_pool(found, pool, used, plan);
+        add_pool(found, options, pool, used, plan);
       } else if (options.backends.empty() && !names_replicas(pool)) {
         others.push_back(pool.name);
       }

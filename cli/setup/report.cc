@@ -195,6 +195,8 @@ void print_plan(const Plan& plan, const std::vector<Death>& deaths) {
   print_items("Change this in HAProxy's configuration (setup never edits it)", plan.advice);
   for (const Balancer& balancer : plan.balancers) print_changes(balancer);
   print_changes("Change this at your containers (required)", plan.container_changes);
+  print_changes("Bring the traffic to Fettle's gateway, once it runs", plan.gateway_changes);
+  if (!plan.gateway_offer.empty()) print_items("Optional", {plan.gateway_offer});
   print_items("Please note", plan.notes);
   print_items("Files", changes);
   if (plan.connection) print_edits(*plan.connection);
@@ -208,6 +210,7 @@ void print_next_steps(const Plan& plan) {
     std::printf("  # first follow the steps for %s above\n", balancer.title.c_str());
   }
   if (!plan.container_changes.empty()) std::printf("  # first change your containers as above\n");
+  if (!plan.gateway_changes.empty()) std::printf("  # bring the traffic to the gateway as above\n");
   std::printf("  fettle status\n  fettle doctor\n");
   if (plan.spec && !plan.spec->route.receiver.empty()) {
     std::printf("  fettle alert test %s\n", plan.spec->route.receiver.c_str());
@@ -244,6 +247,10 @@ ordered_json document_of(const Found& found, const Plan& plan, const std::vector
            {{"files", found.haproxy_files}, {"socket", found.socket}, {"advice", plan.advice}}},
           {"balancers", balancers_document(plan)},
           {"container_changes", changes_document(plan.container_changes)},
+          {"gateway",
+           {{"listen", plan.gateway_addresses()},
+            {"changes", changes_document(plan.gateway_changes)},
+            {"offer", plan.gateway_offer}}},
           {"edits", edits_document(plan)},
           {"recreates_nginx", plan.connection && plan.connection->recreates},
           {"gpus", found.gpus},

@@ -93,32 +93,6 @@ void add_needs(Identity& common, const Identity& one) {
   }
 }
 
-Identity common_identity(const std::vector<Node>& nodes) {
-  Identity common;
-  for (const Node& node : nodes) {
-    const Identity& one = node.asked.identity;
-    add_needs(common, one);
-    if (one.engine.empty()) continue;
-    if (common.engine.empty()) {
-      common.engine = one.engine;
-      common.evidence = one.evidence;
-      common.model = one.model;
-    }
-    if (one.engine != common.engine) {
-      common.engine = "generic";
-      common.evidence = "the servers run different engines";
-    }
-    if (one.model != common.model || common.engine == "generic") common.model.clear();
-  }
-  const auto names_it = [&](const Node& node) { return node.asked.identity.model == common.model; };
-  if (is_file_path(common.model) && !std::ranges::all_of(nodes, names_it)) common.model.clear();
-  if (!common.engine.empty()) return common;
-  common.engine = "generic";
-  common.evidence = common.hidden_by_key ? "the servers do not name their engine without a key"
-                                         : "no server answered as a known engine";
-  return common;
-}
-
 bool is_engine(const Node& node) {
   return !node.asked.identity.engine.empty() || node.asked.identity.hidden_by_key;
 }
@@ -222,12 +196,6 @@ void add_loose(const Found& found, const Options& options, std::vector<Service>&
   }
 }
 
-std::string unique_name(const std::string& wish, std::set<std::string>& taken) {
-  std::string name = name_from(wish);
-  for (int i = 2; !taken.insert(name).second; ++i) name = name_from(wish) + "-" + std::to_string(i);
-  return name;
-}
-
 /// As the operator knows it: by its name at the load balancer, else by its container.
 std::string own_name(const Node& node) {
   if (!node.server.empty()) return node.server;
@@ -268,7 +236,7 @@ void choose_drill(Service& service, const std::multiset<std::string>& units) {
       targets.push_back(node.name);
     }
   }
-  if (service.socket.empty()) {
+  if (service.socket.empty() && !service.at_gateway) {
     service.no_drill = "Fettle does not steer its traffic";
   } else if (std::ranges::count(service.nodes, false, &Node::backup) < 2) {
     service.no_drill = "no other active server would carry the load";
@@ -325,12 +293,44 @@ void add_notes(const Service& service, Words& notes) {
   }
   add_access_notes(service, notes);
   add_metrics_note(service, notes);
-  if (service.socket.empty()) {
+  if (service.socket.empty() && !service.at_gateway) {
     notes.push_back("Fettle cannot take the nodes of " + service.name + " out of traffic.");
   }
 }
 
 }  // namespace
+
+Identity common_identity(const std::vector<Node>& nodes) {
+  Identity common;
+  for (const Node& node : nodes) {
+    const Identity& one = node.asked.identity;
+    add_needs(common, one);
+    if (one.engine.empty()) continue;
+    if (common.engine.empty()) {
+      common.engine = one.engine;
+      common.evidence = one.evidence;
+      common.model = one.model;
+    }
+    if (one.engine != common.engine) {
+      common.engine = "generic";
+      common.evidence = "the servers run different engines";
+    }
+    if (one.model != common.model || common.engine == "generic") common.model.clear();
+  }
+  const auto names_it = [&](const Node& node) { return node.asked.identity.model == common.model; };
+  if (is_file_path(common.model) && !std::ranges::all_of(nodes, names_it)) common.model.clear();
+  if (!common.engine.empty()) return common;
+  common.engine = "generic";
+  common.evidence = common.hidden_by_key ? "the servers do not name their engine without a key"
+                                         : "no server answered as a known engine";
+  return common;
+}
+
+std::string unique_name(const std::string& wish, std::set<std::string>& taken) {
+  std::string name = name_from(wish);
+  for (int i = 2; !taken.insert(name).second; ++i) name = name_from(wish) + "-" + std::to_string(i);
+  return name;
+}
 
 bool is_candidate(const Proxy& backend, const Options& options) {
   return options.backends.empty() ? backend.http : has(options.backends, backend.name);
@@ -368,6 +368,7 @@ std::vector<Service> choose_services(const Found& found, const Options& options,
   }
   for (Service& service : services) {
     service.identity = common_identity(service.nodes);
+    service.at_gateway = options.gateway.has_value();
     choose_drill(service, units);
     add_notes(service, notes);
   }

@@ -28,9 +28,18 @@ struct Service {
 
   Words discover;  // the Compose services that give it its nodes; `nodes` has those of now
 
+  bool at_gateway = false;
+  std::optional<core::Address> listen;  // of the gateway; set by the plan
+
   std::string drill() const { return name + "-kill"; }
   std::string hang_drill() const { return name + "-hang"; }
 };
+
+/// What the nodes agree on, and all that any of them needs.
+Identity common_identity(const std::vector<Node>& nodes);
+
+/// A valid name close to `wish` that is not in `taken`. Adds it there.
+std::string unique_name(const std::string& wish, std::set<std::string>& taken);
 
 /// True if the servers of this backend may get HTTP requests from setup.
 bool is_candidate(const Proxy& backend, const Options& options);

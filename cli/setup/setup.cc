@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "cli/commands/service.h"
+#include "cli/setup/gateway.h"
 #include "cli/setup/look.h"
 #include "cli/setup/report.h"
 #include "cli/setup/write.h"
@@ -22,6 +23,11 @@ Status check_call(const Common& common, const Options& options) {
   if (!options.address.empty() && !io::is_own(options.address)) {
     return fail(Code::Invalid, "--address '" + ascii(options.address) +
                                    "' is not an IP address of this host. See: ip -brief address");
+  }
+  if (const auto at = read_listen_address("--gateway", options.gateway.value_or(""));
+      at && !io::is_own(at->host)) {
+    return fail(Code::Invalid, "--gateway: " + at->host +
+                                   " is not an IP address of this host. See: ip -brief address");
   }
   if (!options.dry_run && geteuid() != 0) {
     return fail(Code::Invalid, "Setup needs root. Use sudo, or look first with --dry-run.");
@@ -60,14 +66,29 @@ void await_verdicts(Client& client, const Plan& plan) {
   }
 }
 
+/// A gateway that runs is never restarted, which would cut its requests.
+Status start_gateway() {
+  if (access("/run/systemd/system", F_OK) != 0) {
+    return fail(Code::Io,
+                "systemd does not run on this host. Start both programs yourself: fettle-gateway, "
+                "and fettled --config /etc/fettle/fettled.yaml");
+  }
+  FETTLE_CHECK(run_system_program({"systemctl", "enable", "--now", kGatewayUnit}));
+  return {};
+}
+
 Status carry_out(Common common, const Options& options, const Plan& plan, Words& written) {
   if (!plan.obstacle.empty()) return fail(Code::Conflict, "Nothing was written. " + plan.obstacle);
   common.socket = plan.member.listen_socket;
   Client client({.socket = common.socket});
-  const bool changes = plan.connection || std::ranges::any_of(plan.files, &File::changes);
+  const bool gateway = !plan.gateway_addresses().empty();
+  const bool changes =
+      plan.connection || std::ranges::any_of(plan.files, &File::changes) ||
+      (gateway && !run_system_program({"systemctl", "--quiet", "is-active", kGatewayUnit}));
   if (!changes && client.get_text("/readyz")) return {};
   if (!options.yes) FETTLE_CHECK(confirm(common, plan));
   FETTLE_CHECK(write_plan(plan, options, written));
+  if (gateway) FETTLE_CHECK(start_gateway());
   FETTLE_CHECK(start_service(common));
   await_verdicts(client, plan);
   return {};

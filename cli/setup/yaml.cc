@@ -55,6 +55,7 @@ std::string nodes_yaml(const std::string& member, const Service& service) {
   if (!service.discover.empty()) return discover_yaml(member, service);
   std::string text = "    nodes:\n";
   std::string said;
+  const bool has_active = !std::ranges::all_of(service.nodes, &Node::backup);
   for (const Node& node : service.nodes) {
     const std::string why = (node.backup ? "A `backup` server. " : "") + about(node.asked);
     if (why != std::exchange(said, why)) text += choice(6, why);
@@ -66,6 +67,7 @@ std::string nodes_yaml(const std::string& member, const Service& service) {
     if (!node.asked.unit.empty()) text += ", unit: " + scalar(node.asked.unit);
     if (!node.asked.container.empty()) text += ", container: " + scalar(node.asked.container);
     if (node.follows) text += ", port: " + std::to_string(node.address.port);
+    if (node.backup && service.listen && has_active) text += ", role: standby";
     text += "}\n";
   }
   return text;
@@ -100,6 +102,10 @@ std::string engine_yaml(const Service& service) {
 }
 
 std::string traffic_yaml(const Service& service) {
+  if (service.listen) {
+    return choice(4, "Fettle's gateway takes this service's requests here.",
+                  "traffic: {kind: gateway, listen: " + scalar(to_string(*service.listen)) + "}");
+  }
   if (service.socket.empty()) {
     return choice(4, service.backends.empty() ? "No `traffic`: no backend has these servers."
                                               : "No `traffic`: HAProxy has no admin socket.");
@@ -129,6 +135,7 @@ std::string service_yaml(const std::string& member, const Service& service, cons
   std::string why = service.backends.empty()
                         ? "Servers with the same engine and model."
                         : "The servers of HAProxy's backend " + few(service.backends) + ".";
+  if (service.listen) why = "Servers that can stand in for each other.";
   if (pool != nullptr) why = "The servers of " + pool->name + " at " + balancer->title + ".";
   return choice(2, why, "- name: " + scalar(service.name)) + engine_yaml(service) +
          nodes_yaml(member, service) +
@@ -232,7 +239,10 @@ std::string drop_in_text(const Plan& plan) {
 }
 
 std::string member_yaml(const std::string& member, const Plan& plan) {
-  const std::string files = allowed_files(plan);
+  std::string files = allowed_files(plan);
+  if (const Words addresses = plan.gateway_addresses(); !addresses.empty()) {
+    files += choice(2, "Where Fettle's gateway may listen.", "gateway: " + list_of(addresses));
+  }
   std::string socket;
   Words units;
   const Words containers = allowed_containers(plan);

@@ -75,6 +75,11 @@ inline CLI::Validator address_or_url(spec::Scheme scheme) {
 // verbs_setup.cc
 void add_setup(CLI::App& app, Chosen& chosen);
 
+// verbs_up.cc
+void add_up(CLI::App& app, Chosen& chosen);
+/// After the parse: without --socket and --server, a command means the user's `fettle up`.
+void prefer_member_of_up(const CLI::App& app, Chosen& chosen);
+
 // verbs_views.cc
 void add_views(CLI::App& app, Chosen& chosen);
 void add_spec(CLI::App& app, Chosen& chosen);

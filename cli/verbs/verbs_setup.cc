@@ -47,7 +47,13 @@ void add_setup(CLI::App& app, Chosen& chosen) {
       "use only these backends, upstreams, Traefik services or LiteLLM models");
   add("--node", "HOST:PORT", options->nodes, "also monitor these servers outside any backend")
       ->transform(address_or_url(spec::Scheme::Http));
-  verb->callback([&chosen, options] {
+  const auto listen = std::make_shared<std::string>();
+  const CLI::Option* gateway =
+      add("--gateway", "ADDR", *listen,
+          "send the traffic through Fettle's gateway; ADDR is optional: IP:PORT, or PORT")
+          ->expected(0, 1);
+  verb->callback([&chosen, options, gateway, listen] {
+    if (gateway->count() > 0) options->gateway = *listen;
     constexpr std::string_view kScheme = "unix://";  // as in DOCKER_HOST
     std::string& socket = options->container_socket;
     if (socket.starts_with(kScheme)) socket.erase(0, kScheme.size());

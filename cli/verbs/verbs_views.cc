@@ -1,6 +1,8 @@
 // The verbs that show the state, and those about the spec.
 #include "cli/client/tables.h"
 #include "cli/setup/running_haproxy.h"
+#include "cli/up/folder.h"
+#include "cli/up/sentences.h"
 #include "cli/verbs/verbs.h"
 
 namespace fettle::cli {
@@ -54,7 +56,11 @@ void add_views(CLI::App& app, Chosen& chosen) {
       ->transform(spec::with_lower_case_scheme)
       ->type_name("URL");
   doctor->callback([&] {
-    chosen.act = [&] { return cli::doctor(chosen.common, chosen.id, setup::add_haproxy_checks); };
+    chosen.act = [&] {
+      const bool of_up = chosen.common.socket == up::paths_of_user().socket();
+      return cli::doctor(chosen.common, chosen.id,
+                         of_up ? up::adapt_checks : setup::add_haproxy_checks);
+    };
   });
 
   auto* events = app.add_subcommand("events", "list events");

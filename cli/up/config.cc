@@ -1,0 +1,138 @@
+#include "cli/up/config.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include "base/text.h"
+#include "cli/setup/model_list.h"
+#include "cli/setup/services.h"
+#include "spec/parse.h"
+
+namespace fettle::cli::up {
+namespace {
+
+using nlohmann::ordered_json;
+
+constexpr const char* kHeading = "# Written by `fettle up`, which overwrites and removes it.\n";
+constexpr const char* kPublicCas = "/etc/ssl/certs/ca-certificates.crt";
+
+std::string last_part(const std::string& id) { return id.substr(id.rfind('/') + 1); }
+
+/// Equal for servers that can stand in for each other. A model's file may lie in another folder on
+/// each host.
+std::string group_of(const setup::Identity& is) {
+  if (is.listed_model.empty()) return is.engine.empty() ? "generic" : is.engine;
+  return setup::is_file_path(is.listed_model) ? last_part(is.listed_model) : is.listed_model;
+}
+
+Status agree_on_identity(Service& service) {
+  const Server& first = service.servers.front();
+  std::vector<setup::Node> nodes;
+  std::set<std::string> models;
+  for (const Server& server : service.servers) {
+    if (server.https != first.https) {
+      return fail(Code::Invalid, first.url() + " and " + server.url() +
+                                     " serve one model, so both must use http or both https.");
+    }
+    nodes.push_back({.asked = {.identity = server.identity}});
+    models.insert(server.identity.listed_model);
+  }
+  service.identity = setup::common_identity(nodes);
+  service.identity.model = models.size() == 1 ? *models.begin() : "";
+  service.identity.listed_model = first.identity.listed_model;
+  return {};
+}
+
+/// The profile `generic` has no canary, and without one no stream is ever continued. A proxy gets
+/// none, because its requests may cost money.
+ordered_json probes_of(const setup::Identity& is) {
+  ordered_json probes = ordered_json::array();
+  if (is.engine != "generic") return probes;
+  if (is.is_litellm || is.lacks_health) {
+    probes.push_back({{"name", "live"},
+                      {"kind", "http"},
+                      {"path", is.is_litellm ? setup::kLiteLlmHealth : "/v1/models"}});
+  }
+  if (is.is_litellm || is.listed_model.empty()) return probes;
+  probes.push_back({{"name", "canary"},
+                    {"kind", "inference"},
+                    {"interval", "30s"},
+                    {"timeout", "1m"},
+                    {"fall", 2},
+                    {"rise", 1}});
+  return probes;
+}
+
+ordered_json service_document(const Service& service, const Settings& settings) {
+  const setup::Identity& is = service.identity;
+  ordered_json document{{"name", service.name}, {"engine", is.engine}, {"builtin", "isolate"}};
+  if (!is.model.empty()) document["model"] = {{"id", is.model}};
+  if (const ordered_json probes = probes_of(is); !probes.empty()) document["probes"] = probes;
+  if (!settings.api_key.empty()) document["auth"] = {{"type", "bearer"}, {"secret", kKeySecret}};
+  if (service.servers.front().https) {
+    document["tls"] = {{"ca", settings.tls_ca.empty() ? kPublicCas : settings.tls_ca}};
+  }
+  for (const Server& server : service.servers) {
+    document["nodes"].push_back({{"name", server.name}, {"address", to_string(server.address)}});
+  }
+  document["traffic"] = {{"kind", "gateway"}, {"listen", to_string(settings.listen)}};
+  return document;
+}
+
+/// JSON is YAML, and needs no rules for quoting.
+std::string file_text(const ordered_json& document) {
+  return kHeading + document.dump(2, ' ', false, ordered_json::error_handler_t::replace) + "\n";
+}
+
+}  // namespace
+
+Result<std::vector<Service>> services_of(const std::vector<Server>& servers) {
+  std::vector<Service> services;
+  std::map<std::string, std::size_t> by_group;
+  std::set<std::string> names{"fettle"};  // the service of Fettle's own incidents
+  for (const Server& server : servers) {
+    names.insert(server.name);
+    const std::string group = group_of(server.identity);
+    const auto [at, fresh] = by_group.emplace(group, services.size());
+    if (fresh)
+      services.push_back({.name = setup::unique_name(lower_case(last_part(group)), names)});
+    services[at->second].servers.push_back(server);
+  }
+  std::vector<std::string> unnamed;
+  for (Service& service : services) {
+    FETTLE_CHECK(agree_on_identity(service));
+    if (service.identity.model.empty()) unnamed.push_back(service.servers.front().url());
+  }
+  if (unnamed.size() <= 1) return services;
+  return fail(Code::Invalid,
+              "A request goes to the servers of its `model`, but " + unnamed[0] + " and " +
+                  unnamed[1] +
+                  " are of different kinds, and neither has one fixed model name. Give the "
+                  "servers of each model one name, as by --served-model-name or --alias.");
+}
+
+std::string member_text(const Settings& settings) {
+  const Paths& paths = settings.paths;
+  return file_text({{"name", "fettle-up"},
+                    {"data_dir", paths.data()},
+                    {"secrets", paths.secrets()},
+                    {"spec", ordered_json::array({paths.spec()})},
+                    {"listen", {{"api", to_string(settings.web_ui)}, {"socket", paths.socket()}}},
+                    {"gateway_socket", paths.gateway_socket()},
+                    {"allow", {{"gateway", ordered_json::array({to_string(settings.listen)})}}}});
+}
+
+Result<std::string> spec_text(const std::vector<Service>& services, const Settings& settings) {
+  ordered_json document{{"version", 1}, {"services", ordered_json::array()}};
+  for (const Service& service : services) {
+    document["services"].push_back(service_document(service, settings));
+  }
+  std::string text = file_text(document);
+  const spec::Parsed parsed = spec::parse({{"the spec", text}}, spec::Strictness::Apply);
+  if (parsed.spec) return text;
+  return fail(Code::Invalid,
+              "fettled would refuse these servers: " + to_string(parsed.diagnostics.front()));
+}
+
+}  // namespace fettle::cli::up

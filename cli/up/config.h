@@ -1,0 +1,36 @@
+// Config: groups the servers of `fettle up` into services, and makes the two files of its member.
+// Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cli/up/paths.h"
+#include "cli/up/servers.h"
+
+namespace fettle::cli::up {
+
+struct Settings {
+  Paths paths;
+  core::Address listen;
+  core::Address web_ui;
+  std::string api_key;  // empty: none
+  std::string tls_ca;   // an absolute path; empty: the system's
+};
+
+struct Service {
+  std::string name;
+  setup::Identity identity;  // as far as its servers agree
+  std::vector<Server> servers;
+};
+
+/// One service for each model. A server that is appended changes no earlier service's name.
+/// Invalid: the gateway could not serve these together.
+Result<std::vector<Service>> services_of(const std::vector<Server>& servers);
+
+std::string member_text(const Settings& settings);
+
+/// It names the key's file, and does not hold the key. Invalid: fettled would refuse it.
+Result<std::string> spec_text(const std::vector<Service>& services, const Settings& settings);
+
+}  // namespace fettle::cli::up

@@ -1,0 +1,25 @@
+// Paths: the files in the private folder of one user's `fettle up`.
+#pragma once
+
+#include <string>
+
+namespace fettle::cli::up {
+
+inline constexpr const char* kKeySecret = "api_key";
+
+struct Paths {
+  std::string folder;
+
+  [[nodiscard]] std::string lock() const { return folder + "/lock"; }
+  /// Holds all the others, and is made anew at each start.
+  [[nodiscard]] std::string run() const { return folder + "/run"; }
+  [[nodiscard]] std::string member() const { return run() + "/fettled.yaml"; }
+  [[nodiscard]] std::string spec() const { return run() + "/services.yaml"; }
+  [[nodiscard]] std::string data() const { return run() + "/data"; }
+  [[nodiscard]] std::string secrets() const { return run() + "/secrets"; }
+  [[nodiscard]] std::string socket() const { return run() + "/fettled.sock"; }
+  [[nodiscard]] std::string gateway_socket() const { return run() + "/gateway.sock"; }
+  [[nodiscard]] std::string gateway_state() const { return run() + "/gateway.json"; }
+};
+
+}  // namespace fettle::cli::up

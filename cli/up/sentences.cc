@@ -1,0 +1,146 @@
+#include "cli/up/sentences.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "core/model/metrics_flag.h"
+
+namespace fettle::cli::up {
+namespace {
+
+std::string text_at(const nlohmann::ordered_json& object, const char* key) {
+  const auto found = object.find(key);
+  return found != object.end() && found->is_string() ? found->get<std::string>() : "";
+}
+
+/// Without its reason. Empty: not worth a line.
+std::string what_happened(const nlohmann::ordered_json& event) {
+  const std::string kind = text_at(event, "kind");
+  const std::string node = text_at(event, "node");
+  const std::string value = text_at(event, "value");
+  if (kind == "verdict.changed") return value == "unknown" ? "" : node + " is " + value;
+  if (kind == "node.admin_changed" && value == "in_service") return node + " is back in traffic";
+  if (kind == "node.admin_changed" && value == "draining") return node + " is being drained";
+  if (kind == "node.admin_changed") return node + " is out of traffic";
+  if (kind == "node.diverted") return node + " gets no new requests for now";
+  if (kind == "node.diversion_ended") return node + " is no longer diverted";
+  if (kind == "node.requests_ended") return node + " hangs";
+  const auto incident = event.find("incident");
+  if (incident == event.end() || !incident->is_number()) return "";
+  const std::string start =
+      "Incident " + incident->dump() + " of " + (node.empty() ? text_at(event, "service") : node);
+  if (kind == "incident.resolved") return start + " is resolved";
+  return kind == "incident.opened" && node.empty() ? start : "";  // a node's has its verdict
+}
+
+const char* clause_of(gateway::Saved how) {
+  switch (how) {
+    case gateway::Saved::Moved:
+      return "began anew";
+    case gateway::Saved::Continued:
+      return "continued in mid-answer";
+    case gateway::Saved::Waited:
+      return "waited for a server";
+  }
+  return "";
+}
+
+const char* clause_of(gateway::Lost why) {
+  using gateway::Lost;
+  switch (why) {
+    case Lost::ServerError:
+      return "the server lives, and returned an error";
+    case Lost::NotRepeatable:
+      return "such a request cannot be repeated";
+    case Lost::NotContinuable:
+      return "such an answer cannot be continued";
+    case Lost::Unproven:
+      return "the engine has not shown that it continues answers; see `fettle doctor`";
+    case Lost::TwoDeaths:
+      return "a second server died too";
+    case Lost::Fatal:
+      return "two servers died of it, so it is refused from now on";
+    case Lost::Refused:
+      return "it had ended two servers before";
+    case Lost::Attempts:
+      return "three attempts failed";
+    case Lost::NoServer:
+      return "no server came back in time";
+    case Lost::ClientLeft:
+      return "the client left during the rescue";
+    case Lost::Shutdown:
+      return "the gateway stopped, or the request took too long";
+  }
+  return "";
+}
+
+}  // namespace
+
+std::vector<std::string> about_server(const Server& server, bool has_key) {
+  const setup::Identity& is = server.identity;
+  std::string model = is.several_models ? "several models" : "a model that it does not name";
+  if (!is.listed_model.empty()) model = is.listed_model;
+  const bool known = !is.engine.empty() && is.engine != "generic";
+  std::vector<std::string> lines{server.name + " serves " + model + " (" +
+                                 (known ? is.engine : "unknown engine") + ", " + server.url() +
+                                 ")"};
+  if (is.needs_key && has_key) {
+    lines.push_back(server.name + " refuses the API key (" + is.refusal +
+                    "). No answer is continued until the key is right.");
+  } else if (is.needs_key) {
+    lines.push_back(server.name + " asks for an API key (" + is.refusal +
+                    "). Set FETTLE_API_KEY or pass --api-key-file, or no answer is continued.");
+  }
+  if (is.lacks_metrics) {
+    lines.push_back(server.name + " has no metrics. " + core::metrics_advice(is.engine));
+  }
+  for (std::string& line : lines) line = printable(line);
+  return lines;
+}
+
+std::string event_sentence(const nlohmann::ordered_json& event) {
+  const std::string what = what_happened(event);
+  const std::string reason = text_at(event, "reason");
+  return printable(what.empty() || reason.empty() ? what : what + ": " + reason);
+}
+
+void RescueTally::add(const gateway::RescueReport& report) {
+  Sum& sum = sums_[{report.result, report.server}];
+  ++sum.requests;
+  sum.pause = std::max(sum.pause, report.pause);
+}
+
+std::vector<std::string> RescueTally::take() {
+  std::vector<std::string> lines;
+  for (const auto& [key, sum] : std::exchange(sums_, {})) {
+    const auto& [result, server] = key;
+    const bool saved = std::holds_alternative<gateway::Saved>(result);
+    std::string line = saved ? "Saved " : "Lost ";
+    line += std::to_string(sum.requests) + (sum.requests == 1 ? " request" : " requests");
+    if (!server.empty()) line += " that failed at " + server;
+    line += ": ";
+    line += std::visit([](auto one) { return clause_of(one); }, result);
+    const auto pause = std::chrono::ceil<std::chrono::milliseconds>(sum.pause).count();
+    if (saved && pause > 0) {
+      line += sum.requests == 1 ? ", after a pause of " : ", after pauses of up to ";
+      line += std::to_string(pause) + " ms";
+    }
+    lines.push_back(printable(line));
+  }
+  return lines;
+}
+
+void adapt_checks(nlohmann::ordered_json& doctor) {
+  bool well = true;
+  for (nlohmann::ordered_json& check : doctor["checks"]) {
+    if (text_at(check, "text").starts_with("nobody is alerted of faults")) {
+      check["well"] = nullptr;
+      check["text"] = kLimits;
+    }
+    well = well && check["well"] != false;
+  }
+  doctor["well"] = well;
+}
+
+}  // namespace fettle::cli::up

@@ -1,0 +1,35 @@
+// Servers: reads the addresses of `fettle up`, and decides from a server's responses whether it can
+// get requests. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "cli/setup/engines.h"
+#include "core/model/model.h"
+
+namespace fettle::cli::up {
+
+inline constexpr std::size_t kUrlsMax = 256;
+
+struct Server {
+  std::string name;  // of its node: the host, with the port if another server has that host too
+  core::Address address;
+  bool https = false;
+  setup::Identity identity;
+
+  [[nodiscard]] std::string url() const {
+    return (https ? "https://" : "http://") + to_string(address);
+  }
+};
+
+/// Invalid: names the URL that is wrong.
+Result<std::vector<Server>> read_urls(const std::vector<std::string>& urls);
+
+/// By `server.identity`. Empty: it can get requests. Else the text says why it is not up yet.
+/// Invalid: waiting would not help.
+Result<std::string> why_not_up(const Server& server, bool name_resolves);
+
+}  // namespace fettle::cli::up

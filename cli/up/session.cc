@@ -1,0 +1,262 @@
+// Happy path: ask the servers → write the spec → start both programs → the gateway listens → print
+// events → a signal → both programs end.
+// Failures: until the gateway listens, any failure ends the session. Later a program is started
+// again, and a server that cannot be used is left out.
+#include "cli/up/session.h"
+
+#include <array>
+#include <csignal>
+#include <cstdio>
+#include <ctime>
+
+#include "cli/setup/ask.h"
+#include "cli/up/child.h"
+#include "cli/up/feeds.h"
+#include "cli/up/sentences.h"
+#include "gateway/protocol/json_lines.h"
+#include "io/loop/blocking_call.h"
+#include "io/loop/files.h"
+#include "io/loop/service.h"
+#include "io/loop/worker.h"
+
+namespace fettle::cli::up {
+namespace {
+
+using Responses = std::map<core::Address, setup::Reached>;
+
+constexpr core::Duration kPollEvery = std::chrono::milliseconds(250);
+constexpr core::Duration kAskAgainAfter = std::chrono::seconds(1);
+constexpr core::Duration kListensWithin = std::chrono::seconds(60);
+constexpr core::Duration kStopsWithin = std::chrono::seconds(35);  // the gateway takes up to 30 s
+constexpr core::Duration kStopsAtOnceWithin = std::chrono::seconds(1);
+
+/// Under nohup, SIGHUP stays ignored.
+std::vector<int> stop_signals() {
+  struct sigaction hangup{};
+  sigaction(SIGHUP, nullptr, &hangup);
+  if (hangup.sa_handler == SIG_IGN) return {SIGINT, SIGTERM, SIGQUIT};
+  return {SIGINT, SIGTERM, SIGQUIT, SIGHUP};
+}
+
+std::string time_of_day() {
+  const std::time_t now = std::time(nullptr);
+  std::tm local{};
+  localtime_r(&now, &local);
+  std::array<char, sizeof "00:00:00"> text{};
+  std::strftime(text.data(), text.size(), "%H:%M:%S", &local);
+  return text.data();
+}
+
+class Session {
+ public:
+  Session(const Settings& settings, const Programs& programs, std::vector<Server> servers)
+      : settings_(settings),
+        waiting_(std::move(servers)),
+        gateway_(loop_,
+                 {programs.gateway, "--socket", settings.paths.gateway_socket(), "--state",
+                  settings.paths.gateway_state()},
+                 programs.environment, child_events(programs.print_logs)),
+        fettled_(loop_, {programs.fettled, "--config", settings.paths.member()},
+                 programs.environment, child_events(programs.print_logs)),
+        events_(loop_, settings.paths.socket(),
+                [this](const auto& events) { take_events(events); }),
+        surveys_(loop_, settings.paths.gateway_socket(),
+                 [this](std::string_view line) { return take_survey(line); }),
+        reports_(loop_, settings.paths.gateway_socket(),
+                 [this](std::string_view line) { return take_report(line); }),
+        signals_(loop_, stop_signals(), [this](int number) { take_signal(number); }) {}
+
+  Status run() {
+    ask();
+    loop_.run();
+    print_rescues();
+    return result_;
+  }
+
+ private:
+  enum class Phase : std::uint8_t { NoServerYet, Starting, Serving, Stopping };
+
+  /// On a thread, so that a terminal that is paused stops nothing else.
+  void print(std::string line) {
+    const auto write = [line = std::move(line)] {
+      std::printf("%s\n", line.c_str());
+      std::fflush(stdout);
+    };
+    printer_.submit(loop_, write, [] {});
+  }
+  void note(const std::string& line) { print(time_of_day() + "  " + line); }
+
+  Child::Events child_events(bool print_logs) {
+    return {.on_log =
+                [this, print_logs](const std::string& line) {
+                  if (print_logs) print(line);
+                },
+            .on_end = [this](const std::string& how) { take_end(how); }};
+  }
+
+  void ask() {
+    setup::Servers asked;
+    for (const Server& server : waiting_) {
+      asked[server.address] = {.tls = server.https, .ca_file = settings_.tls_ca};
+    }
+    const auto responses = std::make_shared<Responses>();
+    const bool began = asking_.start(
+        [responses, asked, key = settings_.api_key] { *responses = ask_servers(asked, key); },
+        [this, responses] { take_responses(*responses); });
+    if (!began) ask_again_.start(kAskAgainAfter, [this] { ask(); });
+  }
+
+  void take_responses(const Responses& responses) {
+    if (phase_ == Phase::Stopping) return;
+    const bool first = !std::exchange(asked_once_, true);
+    const std::size_t before = up_.size();
+    for (Server& server : std::exchange(waiting_, {})) {
+      const setup::Reached& reached = responses.at(server.address);
+      server.identity = reached.identity;
+      const Status taken = take_server(server, reached.numeric.port != 0, first);
+      if (taken) continue;
+      if (first) return stop(taken);
+      note(server.name + " is left out. " + taken.error().what);
+    }
+    if (up_.empty() && waiting_.empty()) return stop(fail(Code::Invalid, "No server is left."));
+    if (up_.empty() && first) note("Waiting for the first server.");
+    if (!waiting_.empty()) ask_again_.start(kAskAgainAfter, [this] { ask(); });
+    if (up_.size() > before) apply_spec();
+  }
+
+  Status take_server(const Server& server, bool name_resolves, bool first) {
+    FETTLE_TRY(const std::string why, why_not_up(server, name_resolves));
+    if (!why.empty()) {
+      if (first) note(server.url() + " is not up yet: " + why + ". It joins when it is.");
+      waiting_.push_back(server);
+      return {};
+    }
+    std::vector<Server> all = up_;
+    all.push_back(server);
+    FETTLE_TRY(const std::vector<Service> services, services_of(all));
+    FETTLE_TRY(spec_, spec_text(services, settings_));
+    up_ = std::move(all);
+    if (phase_ == Phase::NoServerYet) last_service_ = services.back().name;
+    for (const std::string& line : about_server(server, !settings_.api_key.empty())) note(line);
+    return {};
+  }
+
+  void apply_spec() {
+    constexpr mode_t kMode = 0600;
+    const Status written = io::write_file_atomic(settings_.paths.spec(), spec_, kMode);
+    if (!written && phase_ == Phase::Serving) return note(written.error().what);
+    if (!written) return stop(written);
+    if (phase_ != Phase::NoServerYet) {
+      reload_due_ = true;
+      return;
+    }
+    phase_ = Phase::Starting;
+    poll_.start_repeating(kPollEvery, [this] { poll(); });
+    deadline_.start(kListensWithin, [this] {
+      stop(fail(Code::Timeout, "The gateway does not listen after " +
+                                   core::to_string(kListensWithin) + ". See why with --verbose."));
+    });
+    gateway_.start();
+    if (phase_ == Phase::Starting) fettled_.start();
+  }
+
+  void poll() {
+    reports_.poll(gateway::Follow{});
+    print_rescues();
+    if (phase_ == Phase::Starting) surveys_.poll(gateway::Survey{.service = last_service_});
+    if (phase_ == Phase::Serving) events_.poll();
+  }
+
+  void take_events(const std::vector<nlohmann::ordered_json>& events) {
+    // SIGHUP would end a fettled that has only just started. This one has responded.
+    if (reload_due_ && fettled_.signal(SIGHUP)) reload_due_ = false;
+    for (const nlohmann::ordered_json& event : events) {
+      if (const std::string line = event_sentence(event); !line.empty()) note(line);
+    }
+  }
+
+  bool take_survey(std::string_view line) {
+    const auto reply = gateway::parse_reply(line);
+    if (phase_ != Phase::Starting || !reply || !reply->status) return false;
+    if (const std::string& why = reply->status->listen_fails; !why.empty()) {
+      stop(fail(Code::Conflict, "The gateway cannot listen: " + why));
+      return false;
+    }
+    phase_ = Phase::Serving;
+    deadline_.stop();
+    print("\nSend requests to  http://" + to_string(settings_.listen) + "/v1\n" +
+          "Web UI            http://" + to_string(settings_.web_ui) + "/\n" +
+          "In another shell  fettle status, fettle incidents, fettle doctor\n" + kLimits +
+          "\nCtrl-C stops.\n");
+    return false;
+  }
+
+  bool take_report(std::string_view line) {
+    if (!line.starts_with(R"({"rescue")")) return true;  // each request has an attempt's line
+    const auto report = gateway::parse_report(line);
+    const auto* rescue = report ? std::get_if<gateway::RescueReport>(&*report) : nullptr;
+    if (rescue != nullptr) rescues_.add(*rescue);
+    return true;
+  }
+
+  void print_rescues() {
+    for (const std::string& line : rescues_.take()) note(line);
+  }
+
+  void take_end(const std::string& how) {
+    if (phase_ == Phase::Serving) return note(how + ". Starting it again.");
+    if (phase_ == Phase::Starting) return stop(fail(Code::Io, how));
+    if (!gateway_.runs() && !fettled_.runs()) loop_.stop();
+  }
+
+  /// A terminal that closes may cause several SIGHUP, and nobody means "at once" by them.
+  void take_signal(int number) {
+    if (phase_ == Phase::Stopping && number == SIGHUP) return;
+    if (phase_ == Phase::Serving) {
+      note("Stopping. Running requests get up to 30 s to finish; Ctrl-C ends them at once.");
+    }
+    stop({});
+  }
+
+  void stop(const Status& result) {
+    const bool again = std::exchange(phase_, Phase::Stopping) == Phase::Stopping;
+    if (!again) result_ = result;
+    ask_again_.stop();
+    fettled_.stop();
+    gateway_.stop();
+    if (!gateway_.runs() && !fettled_.runs()) return loop_.stop();
+    deadline_.start(again ? kStopsAtOnceWithin : kStopsWithin, [this] { loop_.stop(); });
+  }
+
+  const Settings& settings_;
+  std::vector<Server> waiting_;
+  std::vector<Server> up_;  // in the order in which they came up
+  std::string spec_;
+  std::string last_service_;  // of the first spec
+  Phase phase_ = Phase::NoServerYet;
+  bool asked_once_ = false;
+  bool reload_due_ = false;
+  Status result_;
+  RescueTally rescues_;
+  io::Loop loop_;
+  io::Worker printer_{"fettle-print"};
+  io::BlockingCall asking_{loop_, "ask"};
+  io::Timer ask_again_{loop_};
+  io::Timer poll_{loop_};
+  io::Timer deadline_{loop_};
+  Child gateway_;
+  Child fettled_;
+  EventFeed events_;
+  GatewayFeed surveys_;
+  GatewayFeed reports_;
+  io::Signals signals_;
+};
+
+}  // namespace
+
+Status run_session(const Settings& settings, const Programs& programs,
+                   std::vector<Server> servers) {
+  return Session(settings, programs, std::move(servers)).run();
+}
+
+}  // namespace fettle::cli::up

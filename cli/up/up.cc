@@ -1,0 +1,180 @@
+#include "cli/up/up.h"
+
+#include <netdb.h>
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <csignal>
+#include <cstdlib>
+#include <filesystem>
+
+#include "cli/setup/gateway.h"
+#include "cli/setup/tls_client.h"
+#include "cli/up/folder.h"
+#include "cli/up/session.h"
+#include "core/model/ip_range.h"
+#include "io/loop/files.h"
+#include "io/net/address.h"
+
+namespace fettle::cli::up {
+namespace {
+
+constexpr const char* kKeyVariable = "FETTLE_API_KEY";
+
+Result<std::string> read_api_key(const std::string& file) {
+  constexpr std::size_t kKeyBytesMax = 8192;
+  const char* variable = std::getenv(kKeyVariable);
+  std::string key = variable == nullptr ? "" : variable;
+  if (!file.empty()) {
+    const auto text = io::read_file(file, kKeyBytesMax);
+    if (!text) return fail(Code::Invalid, "--api-key-file: " + text.error().what);
+    key = *text;
+  }
+  key.erase(key.find_last_not_of(" \r\n") + 1);
+  const std::string source = file.empty() ? kKeyVariable : "--api-key-file " + printable(file);
+  if (has_control(key) || key.size() > kKeyBytesMax || (key.empty() && !file.empty())) {
+    return fail(Code::Invalid, source + " must hold one line: the servers' API key.");
+  }
+  return key;
+}
+
+Result<std::string> absolute_ca(const std::string& file) {
+  if (file.empty()) return "";
+  std::error_code failed;
+  const std::string path = std::filesystem::absolute(file, failed).lexically_normal();
+  const auto loaded = io::TlsContext::load_client({.ca = path});
+  if (!loaded) return fail(Code::Invalid, "--tls-ca: " + loaded.error().what);
+  return path;
+}
+
+/// The errno of a bind there, or 0.
+int try_to_bind(const core::Address& at) {
+  const auto address = io::parse_numeric(at.host, at.port);
+  if (!address) return EINVAL;
+  const io::Descriptor probe(socket(address->storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const int on = 1;
+  const bool bound = probe.get() >= 0 &&
+                     setsockopt(probe.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+                     bind(probe.get(), address->raw(), sizeof address->storage) == 0;
+  return bound ? 0 : errno;
+}
+
+Status check_free(const core::Address& at, const std::string& option) {
+  const int code = try_to_bind(at);
+  if (code == 0) return {};
+  std::string why = std::strerror(code);
+  if (code == EADDRINUSE) why = "the port is in use";
+  if (code == EADDRNOTAVAIL) why = "it is no address of this host";
+  if (code == EACCES) why = "only root may use that port";
+  return fail(
+      code == EADDRINUSE ? Code::Conflict : Code::Invalid,
+      "Cannot listen on " + to_string(at) + ": " + why + ". Choose another with " + option + ".");
+}
+
+Result<core::Address> choose_web_ui(std::uint16_t wanted, const core::Address& listen) {
+  constexpr int kPortsTried = 80;
+  core::Address at{"127.0.0.1", wanted == 0 ? kFirstUiPort : wanted};
+  for (int i = 0; wanted == 0 && i < kPortsTried; ++i, ++at.port) {
+    if (at.port != listen.port && try_to_bind(at) == 0) break;
+  }
+  if (at.port == listen.port) return fail(Code::Invalid, "--ui-port is the port of --listen.");
+  FETTLE_CHECK(check_free(at, "--ui-port"));
+  return at;
+}
+
+std::vector<std::string> numeric_addresses(const std::string& host) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* first = nullptr;
+  if (getaddrinfo(host.c_str(), nullptr, &hints, &first) != 0) return {};
+  std::vector<std::string> all;
+  for (const addrinfo* one = first; one != nullptr; one = one->ai_next) {
+    std::array<char, NI_MAXHOST> text{};
+    if (getnameinfo(one->ai_addr, one->ai_addrlen, text.data(), text.size(), nullptr, 0,
+                    NI_NUMERICHOST) == 0) {
+      all.emplace_back(text.data());
+    }
+  }
+  freeaddrinfo(first);
+  return all;
+}
+
+Status check_no_loop(const Server& server, const core::Address& listen) {
+  if (server.address.port != listen.port) return {};
+  const auto reaches_listener = [&](const std::string& ip) {
+    if (setup::is_wildcard(listen.host)) return io::is_own(ip);
+    return core::is_in_range(ip, listen.host) ||
+           (setup::is_wildcard(ip) && core::is_loopback(listen.host));
+  };
+  if (std::ranges::none_of(numeric_addresses(server.address.host), reaches_listener)) return {};
+  return fail(Code::Invalid, server.url() + " is where the gateway itself would listen (" +
+                                 to_string(listen) + "). Choose another port with --listen.");
+}
+
+/// Only beside this program, as a build and an installation have them: one from PATH could be of
+/// another release.
+Result<std::string> find_program(const std::string& name) {
+  std::error_code failed;
+  const auto bin = std::filesystem::read_symlink("/proc/self/exe", failed).parent_path();
+  const auto sbin = bin.parent_path() / "sbin";
+  for (const auto& folder : {bin, sbin}) {
+    if (!failed && access((folder / name).c_str(), X_OK) == 0) return (folder / name).string();
+  }
+  return fail(Code::Io, name + " is neither in " + bin.string() + " nor in " + sbin.string() +
+                            ". Install Fettle's three programs together.");
+}
+
+/// Ours, without the key, and without what a service manager meant for this process.
+std::vector<std::string> environment_for_children() {
+  const setup::Words withheld{kKeyVariable,    "CREDENTIALS_DIRECTORY", "JOURNAL_STREAM",
+                              "NOTIFY_SOCKET", "WATCHDOG_PID",          "WATCHDOG_USEC"};
+  std::vector<std::string> all;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view text = *entry;
+    if (!setup::has(withheld, text.substr(0, text.find('=')))) all.emplace_back(text);
+  }
+  return all;
+}
+
+Status write_first_files(const Settings& settings) {
+  constexpr mode_t kMode = 0600;
+  const Paths& paths = settings.paths;
+  FETTLE_CHECK(io::write_file_atomic(paths.member(), member_text(settings), kMode));
+  if (settings.api_key.empty()) return {};
+  return io::write_file_atomic(paths.secrets() + "/" + kKeySecret, settings.api_key, kMode);
+}
+
+Status serve(const Common& common, const Options& options) {
+  if (common.format != Format::Table) {
+    return fail(Code::Invalid,
+                "`fettle up` prints text. Beside it, run: fettle events --follow --output json");
+  }
+  Settings settings{.paths = paths_of_user()};
+  FETTLE_TRY(settings.listen, setup::read_listen_address("--listen", options.listen));
+  FETTLE_TRY(std::vector<Server> servers, read_urls(options.urls));
+  FETTLE_TRY(settings.api_key, read_api_key(options.api_key_file));
+  FETTLE_TRY(settings.tls_ca, absolute_ca(options.tls_ca));
+  for (const Server& server : servers) FETTLE_CHECK(check_no_loop(server, settings.listen));
+  Programs programs{.environment = environment_for_children(), .print_logs = options.verbose};
+  FETTLE_TRY(programs.fettled, find_program("fettled"));
+  FETTLE_TRY(programs.gateway, find_program("fettle-gateway"));
+  FETTLE_TRY(const auto folder, Folder::take(settings.paths));
+  FETTLE_CHECK(check_free(settings.listen, "--listen"));
+  FETTLE_TRY(settings.web_ui, choose_web_ui(options.ui_port, settings.listen));
+  FETTLE_CHECK(write_first_files(settings));
+  return run_session(settings, programs, std::move(servers));
+}
+
+}  // namespace
+
+void run(const Common& common, const Options& options) {
+  std::signal(SIGPIPE, SIG_IGN);
+  const rlimit no_core{0, 0};  // the children inherit it, and a core would hold users' text
+  setrlimit(RLIMIT_CORE, &no_core);
+  const Status served = serve(common, options);
+  const int code = served ? 0 : say(served.error());
+  std::fflush(nullptr);
+  std::_Exit(code);  // a thread that still asks a server must not see static objects destroyed
+}
+
+}  // namespace fettle::cli::up

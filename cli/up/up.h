@@ -1,0 +1,29 @@
+// `fettle up`: checks its options (servers.h), takes the user's folder (folder.h), and runs fettled
+// and the gateway in the foreground (session.h).
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cli/commands/commands.h"
+
+namespace fettle::cli::up {
+
+/// docs/reference/commands.md explains each option.
+struct Options {
+  std::string listen = "127.0.0.1:8080";
+  std::vector<std::string> urls;
+  std::string api_key_file;
+  std::string tls_ca;
+  std::uint16_t ui_port = 0;  // 0: the first free one from kFirstUiPort
+  bool verbose = false;
+};
+
+/// Above the ports of a system's fettled, which may be restarting just now.
+inline constexpr std::uint16_t kFirstUiPort = 7710;
+
+/// Ends the process.
+[[noreturn]] void run(const Common& common, const Options& options);
+
+}  // namespace fettle::cli::up

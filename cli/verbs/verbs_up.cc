@@ -1,0 +1,53 @@
+// The verb `fettle up`, and how other commands find its member.
+#include <sys/stat.h>
+
+#include <memory>
+
+#include "cli/up/folder.h"
+#include "cli/up/up.h"
+#include "cli/verbs/verbs.h"
+
+namespace fettle::cli {
+
+void add_up(CLI::App& app, Chosen& chosen) {
+  const auto options = std::make_shared<up::Options>();  // shared by the parser and the act
+  auto* verb = app.add_subcommand(
+      "up", "run the gateway and fettled in the foreground, without files or root");
+  verb->add_option("url", options->urls, "the inference servers, such as http://gpu1:8000")
+      ->required();
+  verb->add_option("--listen", options->listen, "where clients send requests: IP:PORT, or PORT")
+      ->type_name("ADDR")
+      ->capture_default_str();
+  verb->add_option("--api-key-file", options->api_key_file,
+                   "a file with the servers' API key, for the probes; default: $FETTLE_API_KEY")
+      ->type_name("FILE");
+  verb->add_option("--tls-ca", options->tls_ca, "the CA of https servers; default: the system's")
+      ->type_name("FILE");
+  verb->add_option("--ui-port", options->ui_port,
+                   "the web UI's port on 127.0.0.1; default: the first free one from " +
+                       std::to_string(up::kFirstUiPort))
+      ->type_name("PORT");
+  verb->add_flag("--verbose", options->verbose, "also print the logs of both programs");
+  verb->callback([&chosen, options] {
+    chosen.act = [&chosen, options]() -> int { up::run(chosen.common, *options); };
+  });
+}
+
+void prefer_member_of_up(const CLI::App& app, Chosen& chosen) {
+  if (app.count("--socket") > 0 || !chosen.common.server.empty()) return;
+  // These set up or undo the system's member, or need none.
+  for (const char* verb :
+       {"up", "setup", "join", "release", "init", "validate", "test", "schema", "completion"}) {
+    if (app.got_subcommand(verb)) return;
+  }
+  const up::Paths paths = up::paths_of_user();
+  if (!up::holder_of(paths)) return;
+  const std::string system = std::exchange(chosen.common.socket, paths.socket());
+  struct stat entry{};
+  if (stat(system.c_str(), &entry) != 0) return;
+  std::fprintf(stderr,
+               "This is the member of your `fettle up`. For the system's fettled: --socket %s\n",
+               system.c_str());
+}
+
+}  // namespace fettle::cli
