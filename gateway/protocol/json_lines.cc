@@ -57,7 +57,9 @@ void each(Is<Suspicions> auto& v, auto&& f) {
   f("full", v.full), f("recovering", v.recovering);
 }
 void each(Is<EndAttempts> auto& v, auto&& f) { f("service", v.service), f("server", v.server); }
-void each(Is<Survey> auto& v, auto&& f) { f("service", v.service), f("requests", v.requests); }
+void each(Is<Survey> auto& v, auto&& f) {
+  f("service", v.service), f("requests", v.requests), f("config", v.config);
+}
 void each(Is<Follow> auto& /*v*/, auto&& /*f*/) {}
 void each(Is<ServerStatus> auto& v, auto&& f) {
   f("name", v.name), f("admin", v.admin), f("weight", v.weight), f("backup", v.backup);
@@ -71,7 +73,7 @@ void each(Is<RunningAttempt> auto& v, auto&& f) {
 void each(Is<ServiceStatus> auto& v, auto&& f) {
   f("listen", v.listen), f("listen_fails", v.listen_fails), f("servers", v.servers);
   f("running", v.running), f("requests", v.requests), f("saved", v.saved), f("lost", v.lost);
-  f("waiting", v.waiting);
+  f("waiting", v.waiting), f("config", v.config);
 }
 void each(Is<Reply> auto& v, auto&& f) {
   f("error", v.error), f("not_found", v.not_found), f("process", v.process);

@@ -103,6 +103,7 @@ struct EndAttempts {
 struct Survey {
   std::string service;
   bool requests = false;  // with ServiceStatus::running
+  bool config = false;    // with ServiceStatus::config
 };
 
 /// The connection gets no reply. It gets a Report for each attempt and rescue from now on, of all
@@ -153,6 +154,7 @@ struct ServiceStatus {
   std::string listen_fails;
   std::vector<ServerStatus> servers;
   std::optional<std::vector<RunningAttempt>> running;
+  std::optional<ServiceConfig> config;  // of the last Configure, also one before a restart
   // Counts of users' requests since the start of the process.
   std::uint64_t requests = 0;                  // that have ended
   std::map<std::string, std::uint64_t> saved;  // by name_of(Saved)
