@@ -8,11 +8,13 @@
 #include <csignal>
 #include <cstdio>
 #include <ctime>
+#include <set>
 
 #include "cli/setup/ask.h"
 #include "cli/up/child.h"
 #include "cli/up/feeds.h"
 #include "cli/up/sentences.h"
+#include "gateway/formats/proof.h"
 #include "gateway/protocol/json_lines.h"
 #include "io/loop/blocking_call.h"
 #include "io/loop/files.h"
@@ -136,7 +138,7 @@ class Session {
     FETTLE_TRY(const std::vector<Service> services, services_of(all));
     FETTLE_TRY(spec_, spec_text(services, settings_));
     up_ = std::move(all);
-    if (phase_ == Phase::NoServerYet) last_service_ = services.back().name;
+    if (services.size() > services_.size()) services_.push_back(services.back().name);
     for (const std::string& line : about_server(server, !settings_.api_key.empty())) note(line);
     return {};
   }
@@ -163,7 +165,9 @@ class Session {
   void poll() {
     reports_.poll(gateway::Follow{});
     print_rescues();
-    if (phase_ == Phase::Starting) surveys_.poll(gateway::Survey{.service = last_service_});
+    const std::string& service = services_[++polls_ % services_.size()];
+    if (!proven_.contains(service))
+      surveys_.poll(gateway::Survey{.service = service, .config = true});
     if (phase_ == Phase::Serving) events_.poll();
   }
 
@@ -177,10 +181,20 @@ class Session {
 
   bool take_survey(std::string_view line) {
     const auto reply = gateway::parse_reply(line);
-    if (phase_ != Phase::Starting || !reply || !reply->status) return false;
-    if (const std::string& why = reply->status->listen_fails; !why.empty()) {
-      stop(fail(Code::Conflict, "The gateway cannot listen: " + why));
-      return false;
+    if (!reply || !reply->status) return false;
+    if (phase_ == Phase::Starting) begin_serving(reply->status->listen_fails);
+    if (phase_ != Phase::Serving || !reply->status->config) return false;
+    const gateway::ServiceConfig& service = *reply->status->config;
+    const std::string proven = gateway::proven_in_words(service.continuation);
+    if (!proven.empty() && proven_.insert(service.name).second) {
+      note("Answers of " + printable(service.name) + " now go on if their server dies.");
+    }
+    return false;
+  }
+
+  void begin_serving(const std::string& listen_fails) {
+    if (!listen_fails.empty()) {
+      return stop(fail(Code::Conflict, "The gateway cannot listen: " + listen_fails));
     }
     phase_ = Phase::Serving;
     deadline_.stop();
@@ -188,7 +202,6 @@ class Session {
           "Web UI            http://" + to_string(settings_.web_ui) + "/\n" +
           "In another shell  fettle status, fettle incidents, fettle doctor\n" + kLimits +
           "\nCtrl-C stops.\n");
-    return false;
   }
 
   bool take_report(std::string_view line) {
@@ -232,7 +245,9 @@ class Session {
   std::vector<Server> waiting_;
   std::vector<Server> up_;  // in the order in which they came up
   std::string spec_;
-  std::string last_service_;  // of the first spec
+  std::vector<std::string> services_;
+  std::set<std::string> proven_;  // services whose answers are continued
+  std::size_t polls_ = 0;
   Phase phase_ = Phase::NoServerYet;
   bool asked_once_ = false;
   bool reload_due_ = false;

@@ -1,5 +1,5 @@
 fettle_folder_test(setup_test EXCEPT balancers_test.cc compose_project_test.cc containers_test.cc
-  text_test.cc LINKS fettle_proposal)
+  text_test.cc LINKS fettle_proposal fettle_up_rules)
 # It reads files, so it is not among the pure tests.
 fettle_test(setup_balancers_test SOURCES balancers_test.cc compose_project_test.cc containers_test.cc
   LINKS fettle_setup)

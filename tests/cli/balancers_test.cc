@@ -171,6 +171,20 @@ TEST_F(SetupBalancers, ADirectProxyPassIsWatchedAndExplained) {
   EXPECT_TRUE(joined(plan.notes).contains("Left out of nginx: chat."));
 }
 
+TEST_F(SetupBalancers, TheGatewayBecomesTheOneUpstreamAndNginxIsLeftAlone) {
+  const Plan plan = plan_for({nginx(kUpstream).value()}, {.edit = true, .gateway = "9000"});
+  EXPECT_EQ(plan.obstacle, "");
+  ASSERT_EQ(plan.gateway_changes.size(), 1U);
+  EXPECT_TRUE(plan.gateway_changes[0].text.contains("/nginx.conf:3: replace the `server` lines"));
+  EXPECT_EQ(plan.gateway_changes[0].lines, Words{"server 127.0.0.1:9000 max_fails=0;"});
+  EXPECT_FALSE(plan.connection);
+  EXPECT_TRUE(plan.balancers.empty());
+  ASSERT_EQ(plan.files.size(), 2U);
+  EXPECT_EQ(plan.spec->services.at(0).traffic.kind, "gateway");
+  EXPECT_TRUE(plan.files[0].text.contains("address: \"10.0.0.2:8000\", role: standby}"));
+  EXPECT_FALSE(plan.member.allow.contains("nginx"));
+}
+
 TEST_F(SetupBalancers, OddNamesStayTextAndDoNotClash) {
   const Plan plan = plan_for(
       {nginx("upstream \"../x: {*}\" { server 10.0.0.1:8000; server unix:/s; server gpu2; }"

@@ -1,0 +1,85 @@
+// What `fettle setup` proposes with --gateway, and what it offers without.
+#include <gtest/gtest.h>
+
+#include "base/text.h"
+#include "cli/setup/gateway.h"
+#include "cli/setup/listeners.h"
+#include "site.h"
+
+namespace fettle::cli::setup::setup_gateway_test {
+
+/// Two local servers for each model, and no load balancer. Port 8080 is in use.
+Found host_with(const Words& models) {
+  Found found{.host_name = "gpu1", .ports = {8080}};
+  std::uint16_t port = 8000;
+  for (const std::string& model : models) {
+    for (int i = 0; i < 2; ++i) {
+      const core::Address at{"10.0.0.1", ++port};
+      found.loose.push_back(at);
+      found.servers[at] = {
+          {true, "vllm", "it says so", model}, true, "vllm@" + std::to_string(port) + ".service"};
+    }
+  }
+  return found;
+}
+
+TEST(SetupGateway, IsOnlyOfferedWithoutTheFlag) {
+  const Plan alone = make_plan(host_with({"chat"}), {.yes = true}).value();
+  EXPECT_TRUE(alone.gateway_offer.contains("needs no other load balancer"));
+  EXPECT_EQ(alone.gateway_addresses(), Words{});
+  EXPECT_EQ(alone.files.at(0).path, kHaproxyPath);
+  const Plan behind = make_plan(site(), {.yes = true}).value();
+  EXPECT_TRUE(behind.gateway_offer.contains("the one upstream"));
+  EXPECT_EQ(behind.spec->services.at(0).traffic.kind, "haproxy");
+}
+
+TEST(SetupGateway, GivesEachServiceAFreePortAndADrill) {
+  const Plan plan = make_plan(host_with({"chat", "code"}), {.gateway = ""}).value();
+  ASSERT_EQ(plan.obstacle, "");
+  const Words addresses{"127.0.0.1:8081", "127.0.0.1:8082"};
+  EXPECT_EQ(plan.gateway_addresses(), addresses);
+  EXPECT_EQ(plan.member.allow.at("gateway"), addresses);
+  EXPECT_EQ(plan.spec->services.at(1).traffic.kind, "gateway");
+  EXPECT_EQ(plan.spec->drills.size(), 4U);
+  EXPECT_EQ(plan.files.size(), 2U);
+  EXPECT_EQ(plan.gateway_offer, "");
+  EXPECT_FALSE(joined(plan.notes).contains("cannot take"));
+}
+
+TEST(SetupGateway, BehindHaproxyItPrintsTheOneServerLine) {
+  const Plan plan = make_plan(site(), {.gateway = "0.0.0.0:9000"}).value();
+  ASSERT_EQ(plan.obstacle, "");
+  EXPECT_TRUE(plan.gateway_changes.at(0).text.contains("backend be_chat"));
+  EXPECT_EQ(plan.gateway_changes.at(0).lines, Words{"server fettle 127.0.0.1:9000"});
+  EXPECT_FALSE(plan.member.allow.contains("haproxy"));
+}
+
+TEST(SetupGateway, RefusesABadAddressAndAPortInUse) {
+  for (const char* wrong : {"gpu1:80", "0", "70000", "10.0.0.1", "10.0.0.0/8:80", "http://x"}) {
+    EXPECT_FALSE(check_options({.gateway = wrong})) << wrong;
+  }
+  EXPECT_EQ(to_string(read_listen_address("", "localhost:81").value()), "127.0.0.1:81");
+  EXPECT_EQ(to_string(read_listen_address("", "[::]:81").value()), "[::]:81");
+  EXPECT_TRUE(make_plan(host_with({"chat"}), {.gateway = "8080"})->obstacle.contains("in use"));
+}
+
+TEST(SetupGateway, ASecondRunKeepsItWithoutTheFlag) {
+  Found found = host_with({"chat"});
+  const Plan first = make_plan(found, {.gateway = "9000"}).value();
+  for (const File& file : first.files) found.files[file.path] = file.text;
+  const Plan second = make_plan(found, {}).value();
+  EXPECT_EQ(second.obstacle, "");
+  EXPECT_TRUE(std::ranges::none_of(second.files, &File::changes));
+}
+
+TEST(SetupGateway, IsNotTakenForTheEngineBehindIt) {
+  EXPECT_FALSE(may_be_engine({{"0.0.0.0", 8000}, {}, "/usr/sbin/fettle-gateway"}));
+  Answers answers = recorded("vllm");
+  answers["/props"] = {403, R"({"error":{"code":"path_not_allowed"}})"};
+  const Identity is = identify(answers);
+  EXPECT_TRUE(is.is_gateway);
+  EXPECT_EQ(is.engine, "");
+  EXPECT_FALSE(is.needs_key);
+}
+
+}  // namespace fettle::cli::setup::setup_gateway_test

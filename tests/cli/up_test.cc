@@ -1,0 +1,155 @@
+// The pure parts of `fettle up`: URLs, services, files and sentences.
+#include <gtest/gtest.h>
+
+#include "base/text.h"
+#include "cli/up/sentences.h"
+#include "site.h"
+#include "spec/parse.h"
+
+namespace fettle::cli::up::up_test {
+
+using setup::Words;
+
+const Settings kSettings{
+    .paths = {"/tmp/a b"}, .listen = {"127.0.0.1", 8080}, .web_ui = {"127.0.0.1", 7710}};
+
+/// `owner` names the engine.
+Server serving(const std::string& url, const Words& models, const std::string& owner = "vllm") {
+  nlohmann::json list{{"object", "list"}};
+  for (const std::string& id : models) list["data"].push_back({{"id", id}, {"owned_by", owner}});
+  Server server = read_urls({url}).value().at(0);
+  server.identity = setup::identify({{"/v1/models", {200, list.dump()}}});
+  return server;
+}
+
+core::Spec spec_for(const std::vector<Server>& servers, const Settings& settings = kSettings) {
+  const auto text = spec_text(services_of(servers).value(), settings);
+  EXPECT_TRUE(text) << text.error().what;
+  return spec::parse({{"up", text.value()}}, spec::Strictness::Apply).spec.value();
+}
+
+TEST(UpUrls, AreReadAsClientsWriteThem) {
+  const auto servers =
+      read_urls({"http://gpu1:8000/v1/", "HTTPS://gpu2", "gpu3:1/", "gpu3:2", "http://[::1]:3"});
+  Words seen;
+  for (const Server& server : servers.value()) seen.push_back(server.name + " " + server.url());
+  EXPECT_EQ(seen, (Words{"gpu1 http://gpu1:8000", "gpu2 https://gpu2:443", "gpu3-1 http://gpu3:1",
+                         "gpu3-2 http://gpu3:2", "ip6---1 http://[::1]:3"}));
+}
+
+TEST(UpUrls, ABadOneIsNamedWithoutItsLogin) {
+  for (const char* url : {"", "gpu1", "ftp://gpu1:21", "http://gpu1:99999", "http://gpu1/chat"}) {
+    EXPECT_TRUE(read_urls({url}).error().what.starts_with(std::string("'") + url + "' is not"));
+  }
+  EXPECT_FALSE(read_urls({"http://me:secret@gpu1:1"}).error().what.contains("secret"));
+  EXPECT_EQ(read_urls({"gpu1:1", "http://gpu1:1/v1"}).error().what, "gpu1:1 is named twice.");
+}
+
+TEST(UpServers, AreAwaitedWhileSilentOrLoading) {
+  Server server = read_urls({"gpu1:1"})->at(0);
+  EXPECT_EQ(why_not_up(server, false), "its name has no address");
+  EXPECT_EQ(why_not_up(server, true), "it does not respond");
+  server.identity = setup::identify({{"/v1/models", {503, "Loading model"}}});
+  EXPECT_EQ(why_not_up(server, true), "it is starting");
+  server.identity = setup::identify(setup::recorded("vllm"));
+  EXPECT_EQ(why_not_up(server, true), "");
+}
+
+TEST(UpServers, AreRefusedIfWaitingWouldNotHelp) {
+  Server server = read_urls({"gpu1:1"})->at(0);
+  server.identity = setup::identify({{"/v1/models", {404, ""}}});
+  EXPECT_TRUE(why_not_up(server, true).error().what.contains("not as an inference server"));
+  server.identity.tls = setup::Tls{.problem = "self-signed"};
+  EXPECT_TRUE(why_not_up(server, true).error().what.contains("Write https://gpu1:1"));
+  server.https = true;
+  EXPECT_TRUE(why_not_up(server, true).error().what.contains("(self-signed). Pass its CA"));
+}
+
+TEST(UpServices, AreOneForEachModel) {
+  const core::Spec spec = spec_for({serving("a:1", {"Qwen/Qwen3"}), serving("b:1", {"org/qwen3"}),
+                                    serving("c:1", {"Qwen/Qwen3"}), serving("d:1", {"x", "y"})});
+  Words seen;
+  for (const core::ServiceSpec& one : spec.services) {
+    seen.push_back(one.name + " " + one.model.id + " " + std::to_string(one.nodes.size()));
+    EXPECT_EQ(one.traffic.kind, "gateway");
+  }
+  std::ranges::sort(seen);
+  EXPECT_EQ(seen, (Words{"qwen3 Qwen/Qwen3 2", "qwen3-2 org/qwen3 1", "vllm  1"}));
+}
+
+TEST(UpServices, AModelFileMayLieInAnotherFolderOnEachHost) {
+  const core::Spec spec = spec_for(
+      {serving("a:1", {"/a/m.gguf"}, "llamacpp"), serving("b:1", {"/b/m.gguf"}, "llamacpp")});
+  ASSERT_EQ(spec.services.size(), 1U);
+  EXPECT_EQ(spec.services[0].engine, "llamacpp");
+  EXPECT_EQ(spec.services[0].model.id, "");
+}
+
+TEST(UpServices, AnUnknownEngineGetsACanaryOnlyForItsOneModel) {
+  const auto has_canary = [](const Words& models) {
+    const core::Spec spec = spec_for({serving("a:1", models, "me")});
+    return std::ranges::count(spec.services.at(0).probes, "canary", &core::ProbeSpec::name) == 1;
+  };
+  EXPECT_TRUE(has_canary({"m"}));
+  EXPECT_FALSE(has_canary({"m", "paid"}));
+}
+
+TEST(UpServices, ThatTheGatewayCouldNotServeAreRefused) {
+  EXPECT_TRUE(services_of({serving("http://a:1", {"m"}), serving("https://b:1", {"m"})})
+                  .error()
+                  .what.contains("both must use http or both https"));
+  EXPECT_TRUE(services_of({serving("a:1", {"x", "y"}), serving("b:1", {"x", "z"}, "sglang")})
+                  .error()
+                  .what.contains("neither has one fixed model name"));
+}
+
+TEST(UpFiles, AreValidAndDoNotHoldTheKey) {
+  Settings settings = kSettings;
+  settings.api_key = "sk-secret";
+  const auto services = services_of({serving("https://a:1", {R"(say "hi": {x})"})}).value();
+  const std::string text = spec_text(services, settings).value();
+  EXPECT_TRUE(text.contains("bearer") && text.contains("ca-certificates.crt"));
+  EXPECT_FALSE((text + member_text(settings)).contains("sk-secret"));
+  const auto member = spec::parse_member({"up", member_text(settings)}, "host").member.value();
+  EXPECT_TRUE(member.files_are_spec());
+  EXPECT_EQ(member.listen_socket, "/tmp/a b/run/fettled.sock");
+  EXPECT_EQ(member.allow.at("gateway"), Words{"127.0.0.1:8080"});
+}
+
+TEST(UpSentences, AnEventIsOnePrintableLineOrNone) {
+  const auto sentence = [](const char* json) {
+    return event_sentence(nlohmann::ordered_json::parse(json));
+  };
+  EXPECT_EQ(sentence(R"({"kind":"verdict.changed","node":"a","value":"down","reason":"x\ny"})"),
+            R"(a is down: x\x0ay)");
+  EXPECT_EQ(sentence(R"({"kind":"node.admin_changed","node":"a","value":"isolated"})"),
+            "a is out of traffic");
+  EXPECT_EQ(sentence(R"({"kind":"incident.opened","service":"s","incident":2,"reason":"r"})"),
+            "Incident 2 of s: r");
+  EXPECT_EQ(sentence(R"({"kind":"step.started","node":"a","incident":2,"reason":"r"})"), "");
+}
+
+TEST(UpSentences, TheRescuesOfOneFaultShareALine) {
+  using std::chrono::milliseconds;
+  RescueTally tally;
+  tally.add({.server = "a", .result = gateway::Saved::Continued, .pause = milliseconds(40)});
+  tally.add({.server = "a", .result = gateway::Saved::Continued, .pause = milliseconds(20)});
+  tally.add({.result = gateway::Lost::NoServer});
+  EXPECT_EQ(tally.take(),
+            (Words{"Saved 2 requests that failed at a: continued in mid-answer, after pauses of "
+                   "up to 40 ms",
+                   "Lost 1 request: no server came back in time"}));
+  EXPECT_EQ(tally.take(), Words{});
+}
+
+TEST(UpDoctor, ExcusesOnlyTheMissingReceiver) {
+  auto doctor = nlohmann::ordered_json::parse(
+      R"({"well":false,"checks":[{"well":false,"text":"nobody is alerted of faults: …"}]})");
+  adapt_checks(doctor);
+  EXPECT_EQ(doctor["well"], true);
+  doctor["checks"].push_back({{"well", false}, {"text", "it is down"}});
+  adapt_checks(doctor);
+  EXPECT_EQ(doctor["well"], false);
+}
+
+}  // namespace fettle::cli::up::up_test
