@@ -10,6 +10,7 @@
 #include <ctime>
 #include <set>
 
+#include "base/text.h"
 #include "cli/setup/ask.h"
 #include "cli/up/child.h"
 #include "cli/up/feeds.h"
