@@ -31,12 +31,13 @@ set(slow access agents agreement alertmanager_restart compaction containers cut_
   divert_group drift files late_reply leases limping litellm_plugin long_response nginx_host no_leader one_slot
   other_balancers package page playbook_tests process real_engines receiver_faults restart rollout setup_podman
   soak systemd trained_models trial_nginx tutorial_containers wan warning_signs)
+list(APPEND slow gateway_unit trial_gateway)
 
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
   # A sanitizer keeps freed memory, which is what the soak measures, its runtime does not start in the
   # service's sandbox, and it must come before anything preloaded.
-  if(FETTLE_SANITIZE AND name MATCHES "^(containers|heal|nginx_host|one_slot|process|proxy|restart|rollout|setup_podman|soak|systemd|package|limping|sandbox|upgrade|tutorial.*)$")
+  if(FETTLE_SANITIZE AND name MATCHES "^(containers|gateway_unit|heal|nginx_host|one_slot|process|proxy|restart|rollout|setup_podman|soak|systemd|package|limping|sandbox|upgrade|tutorial.*)$")
     continue()
   endif()
   set(alone "")

@@ -33,6 +33,7 @@ test('groff formats the man pages without a warning', () => {
   for (const [file, wanted] of [
     ['fettle.1', /fettle rollout start NAME .*\[--force\]/],
     ['fettled.8', /--recover-alone CLUSTER\n/],
+    ['fettle-gateway.8', /--state FILE\n/],
   ]) {
     const args = ['-k', '-man', '-ww', '-Tutf8', '-P-cbou', path.join(ROOT, 'package', file)];
     const { stdout, stderr } = spawnSync('groff', args, { encoding: 'utf8' });

@@ -212,7 +212,8 @@ function standInBinaries(scene) {
 
 async function interruptedTrial(scene, signal) {
   const bin = standInBinaries(scene);
-  const trial = spawn(process.execPath, ['tests/system/trial/trial.js', '--once', '--bin', bin], { cwd: ROOT });
+  const args = ['tests/system/trial/trial.js', '--balancer', 'haproxy', '--once', '--bin', bin];
+  const trial = spawn(process.execPath, args, { cwd: ROOT });
   let output = '';
   let interrupted = false;
   const ended = new Promise((resolve) => {

@@ -59,10 +59,13 @@ test('it installs under DESTDIR and a prefix, and leaves /etc alone', { timeout:
     const installed = path.join(tree, 'opt/fettle');
     for (const file of [
       'bin/fettle',
+      'sbin/fettle-gateway',
+      'lib/systemd/system/fettle-gateway.service',
       'lib/sysusers.d/fettle.conf',
       'share/bash-completion/completions/fettle',
       'share/man/man1/fettle.1.gz',
       'share/man/man8/fettled.8.gz',
+      'share/man/man8/fettle-gateway.8.gz',
       'share/doc/fettle/README.md',
       'share/doc/fettle/docs/operate/service.md',
       'share/doc/fettle/examples/fettled.yaml',

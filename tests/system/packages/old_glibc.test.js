@@ -52,7 +52,7 @@ test('the programs of the tarball start there, and the loader has no warning', L
   fs.mkdirSync(`${ROOT}/usr/local`, { recursive: true });
   await runToEnd('tar', ['-C', `${ROOT}/usr/local`, '--strip-components=1', '-xf', packageFile('.tar.gz')]);
   assert.match(await runToEnd('chroot', [ROOT, '/lib64/libc.so.6']), /version 2\.34\b/);
-  for (const program of ['fettle', 'fettled']) {
+  for (const program of ['fettle', 'fettled', 'fettle-gateway']) {
     const { status, stdout, stderr } = spawnSync(path.join(BIN, program), ['--version'], { encoding: 'utf8' });
     assert.deepStrictEqual({ status, stderr }, { status: 0, stderr: '' });
     assert.match(stdout, /\d+\.\d+\.\d+/);

@@ -1,4 +1,4 @@
-// The trial: a model server dies, the traffic moves, someone is told. docs/dev/trial.md explains it.
+// The trial: a model server dies, and its answer goes on or the traffic moves. docs/dev/trial.md explains it.
 // Usage: node trial.js [the options of USAGE] [--bin FOLDER]
 'use strict';
 
@@ -10,13 +10,15 @@ const { Timeline } = require('./lib/timeline.js');
 const { Trial, MEMBERS } = require('./lib/trial.js');
 const { hang, leaderKilled } = require('./lib/faults.js');
 const { EngineTrial } = require('./lib/engine_trial.js');
+const { GatewayTrial } = require('./lib/gateway_trial.js');
 const engineStory = require('./lib/engine_story.js');
 const { SERVERS, unavailable } = require('../../engines/servers.js');
 const { control, heal, emptyResult } = require('./lib/story.js');
 
+const BALANCER_NAMES = ['gateway', ...Object.keys(BALANCERS)];
 const USAGE = `usage: ./dev run [--balancer NAME] [--engine NAME [--shipped-timings]] [--once]
                  [--output text|json] [--keep]
-  --balancer NAME the load balancer: ${Object.keys(BALANCERS).join(' or ')} (haproxy)
+  --balancer NAME the load balancer: ${BALANCER_NAMES.join(', ')} (gateway; with --engine, haproxy)
   --engine NAME   three servers of a real engine: ${Object.keys(SERVERS).join(', ')}
   --shipped-timings
                   leave the canary as that engine's profile has it
@@ -36,7 +38,7 @@ function readOptions() {
   try {
     const { values } = parseArgs({
       options: {
-        balancer: { type: 'string', default: 'haproxy' },
+        balancer: { type: 'string' },
         engine: { type: 'string' },
         'shipped-timings': { type: 'boolean', default: false },
         once: { type: 'boolean', default: false },
@@ -52,8 +54,10 @@ function readOptions() {
     }
     if (!['text', 'json'].includes(values.output)) throw new Error('--output is text or json');
     if (values.output === 'json' && !values.once) throw new Error('--output json needs --once');
-    if (!Object.hasOwn(BALANCERS, values.balancer)) {
-      throw new Error(`--balancer is ${Object.keys(BALANCERS).join(' or ')}`);
+    values.balancer ??= values.engine === undefined ? 'gateway' : 'haproxy';
+    if (!BALANCER_NAMES.includes(values.balancer)) throw new Error(`--balancer is ${BALANCER_NAMES.join(' or ')}`);
+    if (values.balancer === 'gateway' && values.engine !== undefined) {
+      throw new Error(`with --engine, --balancer is ${Object.keys(BALANCERS).join(' or ')}`);
     }
     if (values.engine !== undefined) checkEngine(values.engine);
     else if (values['shipped-timings']) throw new Error('--shipped-timings needs --engine');
@@ -86,6 +90,7 @@ function interruptOn(trial, once) {
 
 async function tellOnce(trial, result) {
   await trial.start();
+  if (trial instanceof GatewayTrial) return trial.tell(result);
   if (trial.engine) return engineStory.tell(trial, result);
   await control(trial, result, result.why);
   await heal(trial, result, result.why);
@@ -96,8 +101,12 @@ async function tellOnce(trial, result) {
 /** The story once, then whatever the keys ask for, until somebody leaves. */
 async function tellAndStay(trial, result) {
   await trial.start();
-  reportLoad(trial);
-  await (trial.engine ? engineStory.tell(trial, result) : heal(trial, result, result.why));
+  if (trial instanceof GatewayTrial) {
+    await trial.tell(result);
+  } else {
+    reportLoad(trial);
+    await (trial.engine ? engineStory.tell(trial, result) : heal(trial, result, result.why));
+  }
   if (process.stdin.isTTY) listenToKeys(trial);
   trial.timeline.say(
     'trial',
@@ -122,6 +131,13 @@ function reportLoad(trial) {
   timer.unref();
 }
 
+async function killForAWhile(trial, victim) {
+  trial.killServer(victim);
+  await trial.bus.pass(DOWN_FOR_MS);
+  await trial.startServer(victim);
+  trial.timeline.calm();
+}
+
 function listenToKeys(trial) {
   readline.emitKeypressEvents(process.stdin);
   process.stdin.setRawMode(true);
@@ -136,11 +152,7 @@ function listenToKeys(trial) {
     busy = true;
     const victim = next;
     next = victim === 'a' ? 'b' : 'a';
-    trial.killServer(victim);
-    trial.bus
-      .pass(DOWN_FOR_MS)
-      .then(() => trial.startServer(victim))
-      .then(() => trial.timeline.calm())
+    (trial instanceof GatewayTrial ? trial.killInAnswer() : killForAWhile(trial, victim))
       .catch((error) => trial.bus.fail(error))
       .finally(() => {
         busy = false;
@@ -162,6 +174,12 @@ function report(trial, result, options) {
   return exitCode;
 }
 
+function kindAndResult({ balancer, engine }) {
+  if (engine) return [EngineTrial, engineStory.emptyResult(engine)];
+  if (balancer === 'gateway') return [GatewayTrial, GatewayTrial.emptyResult()];
+  return [Trial, emptyResult(MEMBERS.length, BALANCERS[balancer])];
+}
+
 async function main() {
   const options = readOptions();
   process.env.PATH += ':/usr/sbin'; // HAProxy is there, and Debian leaves it out of a user's PATH
@@ -169,8 +187,8 @@ async function main() {
   const timeline = new Timeline(options.output === 'json' ? process.stderr : process.stdout);
   const binFolder = path.resolve(options.bin);
   const { balancer, engine, keep, 'shipped-timings': shippedTimings } = options;
-  const trial = new (engine ? EngineTrial : Trial)({ binFolder, keep, timeline, balancer, engine, shippedTimings });
-  const result = engine ? engineStory.emptyResult(engine) : emptyResult(MEMBERS.length, BALANCERS[balancer]);
+  const [Kind, result] = kindAndResult(options);
+  const trial = new Kind({ binFolder, keep, timeline, balancer, engine, shippedTimings });
   interruptOn(trial, options.once);
   let exitCode = null;
   try {

@@ -1,0 +1,126 @@
+// fettle-gateway.service under a real systemd, from the package: `fettle setup --gateway` starts it, its
+// sandbox holds, and neither a reload nor an upgrade cuts a stream.
+'use strict';
+
+const assert = require('node:assert');
+const fs = require('node:fs');
+const path = require('node:path');
+const { test } = require('node:test');
+const { textOf } = require('../../support/js/chat_stream.js');
+const { eventually } = require('../../support/js/eventually.js');
+const { TEXT, HELD_AT } = require('../../support/js/reciting_server.js');
+const { Scene } = require('../../support/js/scene.js');
+const { SystemdHost, packQuickly, skipWithoutRoot } = require('../../support/js/systemd_host.js');
+
+const UNIT = 'fettle-gateway.service';
+const EXPOSURE_MAX = 16; // in tenths
+const PORTS = [8101, 8102];
+const SETUP = ['fettle', 'setup', '--yes', ...PORTS.flatMap((port) => ['--node', `127.0.0.1:${port}`])];
+const HELD_CHAT = ['curl', '-sN', '--noproxy', '*', '127.0.0.1:80/v1/chat/completions', '--json',
+  JSON.stringify({ model: 'reciter', stream: true, messages: [{ role: 'user', content: 'hold' }] })];
+
+async function boot(scene) {
+  const deb = await packQuickly(path.join(scene.folder, 'packed'), '1.0');
+  const host = await SystemdHost.boot(scene, (tree) => {
+    fs.mkdirSync(path.join(tree, 'srv'), { recursive: true });
+    fs.copyFileSync(deb, path.join(tree, 'srv/fettle.deb'));
+    fs.copyFileSync(require.resolve('../../support/js/reciting_server.js'), path.join(tree, 'srv/server.js'));
+  });
+  for (const port of PORTS) {
+    await host.run('systemd-run', `--unit=model-${port}`, process.execPath, '/srv/server.js', String(port));
+  }
+  for (const port of PORTS) await eventually(() => host.run('curl', '-sf', `127.0.0.1:${port}/health`));
+  await host.run('dpkg', '-i', '/srv/fettle.deb');
+  return host;
+}
+
+test('the unit of the gateway', { timeout: 600000, skip: skipWithoutRoot(__filename) }, (t) =>
+  Scene.play(async (scene) => {
+    const host = await boot(scene);
+    const shown = async (name) => (await host.run('systemctl', 'show', '--value', '-p', name, UNIT)).trim();
+    const processes = async () =>
+      (await host.run('cat', `/sys/fs/cgroup${await shown('ControlGroup')}/cgroup.procs`)).trim().split('\n');
+    const healthy = () => eventually(() => host.run('curl', '-sf', '127.0.0.1:80/health'));
+
+    /** `meanwhile` runs in the middle of an answer, which must then arrive whole. */
+    async function underStream(meanwhile) {
+      let body = '';
+      const curl = host.spawn(...HELD_CHAT);
+      curl.stdout.on('data', (part) => (body += part));
+      const ended = new Promise((resolve) => curl.once('close', resolve));
+      await eventually(() => assert.strictEqual(textOf(body), HELD_AT, body));
+      await meanwhile();
+      for (const port of PORTS) await host.run('curl', '-sf', `127.0.0.1:${port}/release`);
+      assert.deepStrictEqual([await ended, textOf(body)], [0, TEXT], body);
+    }
+
+    async function upgradedBy(...command) {
+      await eventually(async () => assert.strictEqual((await processes()).length, 1));
+      const pid = await shown('MainPID');
+      await underStream(async () => {
+        await host.run(...command);
+        await eventually(async () => assert.strictEqual((await processes()).length, 2));
+        await healthy();
+      });
+      assert.strictEqual(await shown('MainPID'), pid);
+      assert.strictEqual(await host.run('readlink', `/proc/${pid}/exe`), '/usr/sbin/fettle-gateway\n');
+    }
+
+    await t.test('the package leaves it off; its exposure is low, and each exception has a reason', async () => {
+      assert.deepStrictEqual([await shown('ActiveState'), await shown('UnitFileState')], ['inactive', 'disabled']);
+      const file = await shown('FragmentPath');
+      assert.strictEqual(await host.run('systemd-analyze', 'verify', '--man=no', file), '');
+      const points = JSON.parse(await host.run('systemd-analyze', 'security', '--json=short',
+        `--threshold=${EXPOSURE_MAX}`, UNIT));
+      const open = points.filter((one) => Number(one.exposure) > 0)
+        .map(({ name }) => name.split('~').at(-1).split('/')[0]);
+      const explained = (await host.run('cat', file)).match(/(?<=^# {3})\S+(?= +\S)/gm);
+      assert.deepStrictEqual(open.toSorted(), explained.toSorted());
+    });
+
+    await t.test('setup enables it, and the sandboxed fettled makes it listen on a low port', async () => {
+      assert.match(await host.run(...SETUP, '--gateway', '80'), /to http:\/\/127.0.0.1:80\/v1/);
+      assert.strictEqual(await shown('UnitFileState'), 'enabled');
+      await healthy();
+      assert.doesNotMatch(await host.run(...SETUP), /^wrote |gateway.*in use/m);
+    });
+
+    await t.test("it has no root, one capability and no core, and does not see fettled's data", async () => {
+      const proc = `/proc/${await shown('MainPID')}`;
+      const status = await host.run('cat', `${proc}/status`);
+      assert.match(status, /^Uid:\t[1-9]/m);
+      assert.match(status, /^CapBnd:\t0+400$/m);
+      assert.match(await host.run('cat', `${proc}/limits`), /^Max core file size +0 +0/m);
+      assert.match(await host.run('ls', '/var/lib/fettle'), /group.db/);
+      await host.run('test', '!', '-e', `${proc}/root/var/lib/fettle/group.db`);
+    });
+
+    await t.test('a reload cuts no stream', () => upgradedBy('systemctl', 'reload', UNIT));
+
+    await t.test('an upgrade of the package reloads it', () => upgradedBy('dpkg', '-i', '/srv/fettle.deb'));
+
+    await t.test('without fettled it serves, also after it was killed', async () => {
+      await underStream(() => host.run('systemctl', 'stop', 'fettled'));
+      await host.run('systemctl', 'kill', '--signal=KILL', UNIT);
+      await eventually(async () => assert.strictEqual(await shown('NRestarts'), '1'));
+      await healthy();
+    });
+
+    await t.test('a stop lets a stream finish, also at the process from before a reload', async () => {
+      await underStream(async () => {
+        await host.run('systemctl', 'reload', UNIT);
+        await eventually(async () => assert.strictEqual((await processes()).length, 2));
+        await healthy();
+        await host.run('systemctl', 'stop', '--no-block', UNIT);
+        await eventually(async () => assert.strictEqual(await shown('MainPID'), '0'));
+      });
+      await eventually(async () => assert.strictEqual(await shown('ActiveState'), 'inactive'));
+    });
+
+    await t.test('a purge stops it, and leaves neither its list nor its link', async () => {
+      await host.run('systemctl', 'start', UNIT);
+      await host.run('dpkg', '-P', 'fettle');
+      assert.doesNotMatch(await host.run('sh', '-c', 'cat /proc/[0-9]*/comm'), /fettle/);
+      assert.strictEqual(await host.run('find', '/etc', '/var/lib', '-name', 'fettle-gateway*'), '');
+    });
+  }));

@@ -1,0 +1,235 @@
+// `fettle up`, by a user without root: an answer outlives its server, the other commands find the
+// member, its programs are kept running and end with it, and bad input gets a clear error.
+'use strict';
+
+const assert = require('node:assert');
+const { spawn } = require('node:child_process');
+const fs = require('node:fs');
+const path = require('node:path');
+const { test } = require('node:test');
+const { ChatStream } = require('../../support/js/chat_stream.js');
+const { eventually } = require('../../support/js/eventually.js');
+const { request } = require('../../support/js/http.js');
+const { runToEnd } = require('../../support/js/processes.js');
+const { RecitingServer, TEXT, HELD_AT } = require('../../support/js/reciting_server.js');
+const { BIN, Scene, freePort } = require('../../support/js/scene.js');
+
+const WAIT_MS = 60000;
+const LIMIT = { timeout: 5 * WAIT_MS };
+const NOBODY = 65534;
+const AS_USER = process.getuid() === 0 ? [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'] : [];
+
+class User {
+  /** The programs are linked or copied, because the build may lie where that user cannot read. */
+  constructor(scene) {
+    this.scene = scene;
+    fs.chmodSync(scene.folder, 0o755);
+    this.bin = path.join(scene.folder, 'bin');
+    const home = path.join(scene.folder, 'home');
+    for (const folder of [this.bin, home]) fs.mkdirSync(folder, { mode: 0o755 });
+    if (AS_USER.length > 0) fs.chownSync(home, NOBODY, NOBODY);
+    for (const name of ['fettle', 'fettled', 'fettle-gateway']) {
+      const [from, to] = [fs.realpathSync(path.join(BIN, name)), path.join(this.bin, name)];
+      try {
+        fs.linkSync(from, to);
+      } catch {
+        fs.copyFileSync(from, to);
+      }
+    }
+    this.folder = path.join(home, 'up');
+    this.env = { PATH: process.env.PATH, FETTLE_UP_DIR: this.folder };
+  }
+
+  start(args, env = {}) {
+    const { bus } = this.scene;
+    const command = [...AS_USER, '--pdeathsig', 'KILL', path.join(this.bin, 'fettle'), ...args];
+    const child = spawn('setpriv', command, { env: { ...this.env, ...env }, cwd: '/', detached: true });
+    const run = { pid: child.pid, output: '', end: undefined };
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.on('data', (part) => {
+        run.output += part;
+        bus.changed();
+      });
+    }
+    child.on('close', (code, signal) => {
+      run.end = code ?? signal;
+      bus.changed();
+    });
+    this.scene.atEnd(() => child.kill('SIGKILL'));
+    const until = (what, look) => bus.until(what, WAIT_MS, look).catch((error) => {
+      throw new Error(`${error.message}\n${run.output}`);
+    });
+    run.says = (pattern) => until(`it prints ${pattern}`, () => pattern.exec(run.output));
+    run.ended = () => until('it ends', () => run.end !== undefined).then(() => run);
+    return run;
+  }
+
+  /** A command that ends with this code. Returns its output. */
+  async fettle(code, args, env) {
+    const { end, output } = await this.start(args, env).ended();
+    assert.strictEqual(end, code, output);
+    return output;
+  }
+
+  async server(options) {
+    const server = new RecitingServer(await freePort(), options);
+    server.url = `${options?.tls ? 'https://localhost' : 'http://127.0.0.1'}:${server.port}`;
+    this.scene.atEnd(() => server.die());
+    if (!options?.later) await server.start();
+    return server;
+  }
+
+  async up(args, env) {
+    this.port ??= await freePort();
+    this.uiPort ??= await freePort();
+    return this.start(['up', '--listen', String(this.port), '--ui-port', String(this.uiPort), ...args], env);
+  }
+
+  /** The processes of the user's programs whose arguments name the folder. */
+  children(name = '') {
+    return fs.readdirSync('/proc').filter((pid) => {
+      try {
+        const words = fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
+        return words[0].endsWith(name) && words.some((word) => word.startsWith(this.folder));
+      } catch {
+        return false;
+      }
+    }).map(Number);
+  }
+
+  chat(content, { model = 'reciter', headers } = {}) {
+    return new ChatStream(this.scene.bus, this.port, { model, messages: [{ role: 'user', content }] }, headers);
+  }
+
+  async heldChat() {
+    const chat = this.chat('hold');
+    await this.scene.bus.until('the answer begins', WAIT_MS, () => chat.text === HELD_AT || chat.ended);
+    assert.strictEqual(chat.text, HELD_AT, chat.body);
+    return chat;
+  }
+
+  async isWhole(chat) {
+    await this.scene.bus.until('the answer ends', WAIT_MS, () => chat.ended);
+    assert.deepStrictEqual([chat.text, chat.whole], [TEXT, true], chat.body);
+  }
+}
+
+const story = (title, body) => test(title, LIMIT, () => Scene.play((scene) => body(new User(scene))));
+
+story('an answer goes on when its server dies, and the other commands find the member', async (user) => {
+  const servers = [await user.server(), await user.server()];
+  const up = await user.up([`${servers[0].url}/v1`, `${servers[1].url}/`]);
+  await up.says(/Answers of reciter now go on/);
+  assert.match(up.output, new RegExp(`Send requests to +http://127.0.0.1:${user.port}/v1\n`));
+  assert.strictEqual((await request({ port: user.uiPort, path: '/', timeoutMs: WAIT_MS })).status, 200);
+  await eventually(async () => assert.doesNotMatch(await user.fettle(0, ['doctor']), /BAD|`route`/));
+
+  const chat = await user.heldChat();
+  const writer = servers.find((server) => server.held.length > 0);
+  writer.die();
+  await user.isWhole(chat);
+
+  const node = `127.0.0.1-${writer.port}`;
+  await up.says(new RegExp(`Saved 1 request that failed at ${node}: continued`));
+  await up.says(new RegExp(`${node} is down`));
+  assert.match(await user.fettle(0, ['status']), /reciter/);
+  assert.match(await user.fettle(0, ['events']), new RegExp(`verdict.changed .*node=${node}.* value=down`));
+  assert.match(await user.fettle(0, ['incidents']), new RegExp(node));
+  assert.strictEqual(up.output.match(/restarts no server/g).length, 1);
+  assert.match(await user.fettle(4, ['up', servers[0].url]), new RegExp(`runs already \\(PID ${up.pid}\\)`));
+});
+
+story('its programs are started again, and end with it', async (user) => {
+  const server = await user.server();
+  let up = await user.up([server.url]);
+  await up.says(/Ctrl-C stops/);
+
+  let chat = await user.heldChat();
+  process.kill(user.children('/fettled')[0], 'SIGKILL');
+  await up.says(/fettled was ended by signal 9. Starting it again/);
+  await eventually(() => user.fettle(0, ['status']));
+  server.release();
+  await user.isWhole(chat);
+
+  process.kill(user.children('/fettle-gateway')[0], 'SIGKILL');
+  await up.says(/fettle-gateway was ended by signal 9. Starting it again/);
+  await eventually(() => user.isWhole(user.chat('Hello')));
+
+  // A closed terminal lets the answer finish. Its second SIGHUP does not mean "at once".
+  chat = await user.heldChat();
+  process.kill(-up.pid, 'SIGHUP');
+  await up.says(/Stopping/);
+  process.kill(-up.pid, 'SIGHUP');
+  await eventually(() => assert.deepStrictEqual(user.children('/fettled'), []));
+  assert.strictEqual(user.children('/fettle-gateway').length, 1, 'an upgrade would fork');
+  server.release();
+  await user.isWhole(chat);
+  assert.strictEqual((await up.ended()).end, 0);
+  assert.deepStrictEqual(fs.readdirSync(user.folder), ['lock']);
+
+  up = await user.up([server.url]);
+  await up.says(/Ctrl-C stops/);
+  process.kill(up.pid, 'SIGKILL');
+  await eventually(() => assert.deepStrictEqual(user.children(), []));
+
+  up = await user.up([server.url]);
+  await up.says(/Ctrl-C stops/);
+  chat = await user.heldChat();
+  process.kill(-up.pid, 'SIGINT');
+  await up.says(/Stopping/);
+  process.kill(-up.pid, 'SIGINT');
+  assert.strictEqual((await up.ended()).end, 0);
+  assert.deepStrictEqual([user.children(), chat.whole], [[], false]);
+});
+
+story('servers join when they are up, with a key, TLS and another model', async (user) => {
+  const [key, cert] = ['key.pem', 'cert.pem'].map((name) => path.join(user.scene.folder, name));
+  await runToEnd('openssl', ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes',
+    '-subj', '/CN=localhost', '-addext', 'subjectAltName=DNS:localhost', '-keyout', key, '-out', cert]);
+  fs.chmodSync(cert, 0o644);
+  const tls = { key: fs.readFileSync(key), cert: fs.readFileSync(cert) };
+  const first = await user.server({ later: true, key: 'sk-secret' });
+  const second = await user.server({ later: true, key: 'sk-secret', model: 'org/Coder', tls });
+  const up = await user.up(['--tls-ca', cert, first.url, second.url], { FETTLE_API_KEY: 'sk-secret' });
+  await up.says(/is not up yet: it does not respond.*Waiting for the first server/s);
+  await first.start();
+  await up.says(/serves reciter.*Ctrl-C stops/s);
+  await second.start();
+  await up.says(/localhost serves org\/Coder.*Answers of coder now go on/s);
+
+  const headers = { authorization: 'Bearer sk-secret' };
+  for (const server of [first, second]) {
+    const chat = user.chat('Hello', { model: server.model, headers });
+    await user.isWhole(chat);
+    assert.match(chat.body, new RegExp(`chat-${server.port}`));
+  }
+  assert.strictEqual(user.children().length, 2);
+  for (const pid of user.children()) {
+    for (const file of ['cmdline', 'environ']) {
+      assert.doesNotMatch(fs.readFileSync(`/proc/${pid}/${file}`, 'utf8'), /sk-secret/);
+    }
+  }
+
+  const other = { FETTLE_UP_DIR: `${user.folder}-2` };
+  const ports = ['--listen', String(await freePort()), '--ui-port', String(await freePort())];
+  assert.match(await user.fettle(2, ['up', ...ports, second.url], other), /was not verified.*--tls-ca/);
+  assert.match(await user.fettle(2, ['up', ...ports, `127.0.0.1:${user.port}`], other), /is a Fettle gateway/);
+});
+
+story('bad input gets a clear error', async (user) => {
+  const { url, port } = await user.server();
+  const free = String(await freePort());
+  for (const [code, args, wanted] of [
+    [2, [], /url is required/],
+    [2, [`${url}/v1/chat`], /is not a server's URL: it has a path/],
+    [2, ['--listen', 'gpu1', url], /--listen 'gpu1' is not valid/],
+    [2, ['--listen', free, `http://localhost:${free}`], /where the gateway itself would listen/],
+    [2, ['--api-key-file', `${user.folder}.key`, url], /--api-key-file: .*up.key/],
+    [4, ['--listen', String(port), `127.0.0.1:${free}`], /the port is in use. Choose another with --listen/],
+    [4, ['--listen', free, '--ui-port', String(port), url], /the port is in use. Choose another with --ui-port/],
+  ]) {
+    assert.match(await user.fettle(code, ['up', ...args]), wanted);
+  }
+  fs.chmodSync(user.folder, 0o755);
+  assert.match(await user.fettle(2, ['up', '--listen', free, url]), /must be a folder of yours with mode 700/);
+});
