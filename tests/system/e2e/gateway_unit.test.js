@@ -13,7 +13,7 @@ const { Scene } = require('../../support/js/scene.js');
 const { SystemdHost, packQuickly, skipWithoutRoot } = require('../../support/js/systemd_host.js');
 
 const UNIT = 'fettle-gateway.service';
-const EXPOSURE_MAX = 16; // in tenths
+const EXPOSURE_MAX = 14; // in tenths
 const PORTS = [8101, 8102];
 const SETUP = ['fettle', 'setup', '--yes', ...PORTS.flatMap((port) => ['--node', `127.0.0.1:${port}`])];
 const HELD_CHAT = ['curl', '-sN', '--noproxy', '*', '127.0.0.1:80/v1/chat/completions', '--json',
