@@ -2,6 +2,8 @@
 
 #include "base/text.h"
 #include "core/model/ip_range.h"
+#include "core/model/spec/gateway_watch.h"
+#include "spec/forms.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -58,10 +60,7 @@ void add_changes(const Service& service, Plan& plan) {
 }  // namespace
 
 Result<core::Address> read_listen_address(const std::string& option, const std::string& text) {
-  const bool bare = text.find_first_not_of("0123456789") == std::string::npos;
-  auto address = core::parse_address(bare ? "127.0.0.1:" + text : text);
-  if (address && address->host == "localhost") address->host = "127.0.0.1";
-  if (address && core::is_ip_range(address->host) && !address->host.contains('/')) return *address;
+  if (auto address = spec::read_listener(text)) return address;
   return fail(Code::Invalid, option + " '" + ascii(text) +
                                  "' is not valid. Expected IP:PORT, or a port on loopback. For "
                                  "all addresses of this host: 0.0.0.0:PORT.");
@@ -74,8 +73,8 @@ std::optional<std::string> gateway_in_use(const spec::MemberFile& member) {
     return member.allow.contains(word) && !member.allow.at(word).empty();
   };
   const std::array others{"haproxy", "nginx", "traefik", "litellm", "file"};
-  if (!allows(kGatewayKind) || std::ranges::any_of(others, allows)) return std::nullopt;
-  const std::string& first = member.allow.at(kGatewayKind).front();
+  if (!allows(core::kGatewayKind) || std::ranges::any_of(others, allows)) return std::nullopt;
+  const std::string& first = member.allow.at(core::kGatewayKind).front();
   return read_listen_address("", first) ? first : "";  // it may be a pattern
 }
 

@@ -6,11 +6,7 @@
 
 namespace fettle::cli::setup {
 
-/// The word in `allow`, and the kind of `traffic`.
-inline constexpr const char* kGatewayKind = "gateway";
-
-/// `IP:PORT`, `localhost:PORT`, or a bare port on loopback. The result is numeric. An error names
-/// `option`.
+/// As `traffic.listen` is read. An error names `option`.
 Result<core::Address> read_listen_address(const std::string& option, const std::string& text);
 
 /// `0.0.0.0` or `::`.
