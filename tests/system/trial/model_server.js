@@ -5,6 +5,7 @@
 //   POST /v2/models/guesslang/infer
 //   POST /fault                                      only with --faults; lib/model.js names them
 // The model is a classifier, so a completion's text is the likeliest languages: "c cpp cs java go".
+// It continues a text of its own, as a last message with `continue_final_message` or at the end of a prompt.
 // It listens only once the weights are loaded. As vLLM does, it sends a stream's header before the
 // request has its turn, begins a chat stream with the role, and exits with 0 when its engine has died.
 // Usage: node model_server.js --port 8101 [--host 127.0.0.1] [--name a] [--faults] [--fault JSON]
@@ -17,6 +18,8 @@ const { Model, QueueFull, NAME, countTokens } = require('./lib/model.js');
 
 const BODY_BYTES_MAX = 1 << 20;
 const LABELS_DEFAULT = 5;
+const LABELS_IN_A_LINE = 8;
+const ANSWER_CHARACTERS_MAX = 512;
 const FAULT_PATH = '/fault';
 const EXIT_AFTER_DEATH_MS = 2000;
 
@@ -101,18 +104,55 @@ async function kserveInfer(request, response) {
   });
 }
 
+const wordsOf = (ranked) =>
+  ranked.map((one, place) => one.languageId + ((place + 1) % LABELS_IN_A_LINE ? ' ' : '\n'));
+
+/** The words after `said`. Without `maxTokens`, the whole text has the default length. */
+function wordsAfter(ranked, said, maxTokens) {
+  const words = wordsOf(maxTokens ? ranked : ranked.slice(0, LABELS_DEFAULT));
+  let left = said.length;
+  while (words.length > 0 && left >= words[0].trimEnd().length && left > 0) {
+    const word = words.shift();
+    if (left < word.length && words.length > 0) words[0] = word.slice(left) + words[0];
+    left -= word.length;
+  }
+  if (left > 0 && words.length > 0) words[0] = words[0].slice(left);
+  return words.slice(0, maxTokens || undefined);
+}
+
+/** Splits off the end of a prompt, if the model itself would have written that after the rest. */
+async function readPrompt({ prompt }) {
+  if (typeof prompt !== 'string') return {};
+  const label = `(?:${model.labels.join('|')})`;
+  const onlyLabels = new RegExp(`^(?:${label}\\s)*${label}\\s?$`);
+  for (let at = Math.max(1, prompt.length - ANSWER_CHARACTERS_MAX); at < prompt.length; at += 1) {
+    const [before, said] = [prompt.slice(0, at), prompt.slice(at)];
+    if (!onlyLabels.test(said)) continue;
+    if (wordsOf(await model.operations.runModel(before)).join('').startsWith(said)) return { prompt: before, said };
+  }
+  return { prompt };
+}
+
+function readMessages({ messages, continue_final_message: continues, add_generation_prompt: opens }) {
+  if (!continues) return { prompt: messages?.at?.(-1)?.content };
+  if (opens !== false) {
+    throw new BadRequest('Cannot set both `continue_final_message` and `add_generation_prompt` to True.');
+  }
+  return { prompt: messages?.at?.(-2)?.content, said: String(messages?.at?.(-1)?.content ?? '') };
+}
+
 /** The two OpenAI envelopes differ in how a prompt comes in and how a text goes out. */
 const envelopes = {
   completion: {
     object: 'text_completion',
-    prompt: (body) => body.prompt,
+    read: readPrompt,
     whole: (text) => ({ text }),
     opening: [],
     part: (text) => ({ text }),
   },
   chat: {
     object: 'chat.completion',
-    prompt: (body) => body.messages?.at?.(-1)?.content,
+    read: readMessages,
     whole: (text) => ({ message: { role: 'assistant', content: text } }),
     opening: [{ delta: { role: 'assistant', content: '' } }],
     part: (text) => ({ delta: { content: text } }),
@@ -124,11 +164,9 @@ let completions = 0;
 function completion(envelope) {
   return async (request, response) => {
     const body = await readJson(request);
-    const prompt = envelope.prompt(body);
+    const { prompt, said = '' } = await envelope.read(body);
     if (typeof prompt !== 'string') throw new BadRequest('the prompt is no text');
-    const inferred = model
-      .infer(prompt)
-      .then((ranked) => ranked.slice(0, body.max_tokens || LABELS_DEFAULT).map((one) => one.languageId));
+    const inferred = model.infer(prompt).then((ranked) => wordsAfter(ranked, said, body.max_tokens));
     completions += 1;
     const head = {
       id: `cmpl-${options.name}-${completions}`,
@@ -141,7 +179,7 @@ function completion(envelope) {
     const tokens = countTokens(prompt);
     sendResult(response, {
       ...head,
-      choices: [{ index: 0, ...envelope.whole(labels.join(' ')), finish_reason: 'length' }],
+      choices: [{ index: 0, ...envelope.whole(labels.join('').trimEnd()), finish_reason: 'length' }],
       usage: {
         prompt_tokens: tokens,
         completion_tokens: labels.length,
@@ -161,7 +199,7 @@ async function stream(response, envelope, head, inferred) {
     envelope.opening.forEach(chunk);
     for (const [place, label] of labels.entries()) {
       if (place > 0 && model.fault.stall_stream_ms) await model.whileAlive(sleep(model.fault.stall_stream_ms));
-      chunk(envelope.part(`${label} `));
+      chunk(envelope.part(label));
     }
   } catch (error) {
     event({ error: { message: error.message, type: 'InternalServerError', param: null, code: 500 } });

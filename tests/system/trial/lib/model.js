@@ -49,7 +49,7 @@ class Model {
 
   /** Loads the weights; the first inference is what loads them. */
   async load() {
-    await this.operations.runModel(WARM_UP_TEXT);
+    this.labels = (await this.operations.runModel(WARM_UP_TEXT)).map((one) => one.languageId);
   }
 
   /**
