@@ -28,7 +28,7 @@ set(serial
 
 # ./dev test has no time for these. Every other file runs in it.
 set(slow access agents agreement alertmanager_restart compaction containers cut_off detect director_faults
-  divert_group drift files late_reply leases limping litellm_plugin long_response nginx_host no_leader one_slot
+  divert_group drift files gateway_timeouts late_reply leases limping litellm_plugin long_response nginx_host no_leader one_slot
   other_balancers package page playbook_tests process real_engines receiver_faults restart rollout setup_podman
   soak systemd trained_models trial_nginx tutorial_containers wan warning_signs)
 
