@@ -49,4 +49,4 @@ async function damageModel(kind, file, noise, seed = 1) {
   await runToEnd(path.join(FOLDER, 'tools/bin/python'), args, DAMAGE_MS);
 }
 
-module.exports = { copyModel, damageModel, missingModel, publishedModel };
+module.exports = { copyModel, damageModel, missingModel, original, publishedModel };
