@@ -74,7 +74,7 @@ listen: {api: "127.0.0.1:${api}", socket: ${socket}}
 
   /** @returns {any} the service in the gateway's state file */
   get service() {
-    return JSON.parse(fs.readFileSync(this.stateFile, 'utf8')).services[0];
+    return JSON.parse(fs.readFileSync(this.stateFile, 'utf8').split('\n')[0]).configure;
   }
 
   /** Until the gateway has exactly the site's nodes, and one of them takes requests. */

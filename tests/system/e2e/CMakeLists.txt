@@ -14,6 +14,7 @@ set(serial
   agents           # counts handshakes: no link may time out
   cut_off          # a node leaves traffic within 1 s
   director_faults  # a step ends within 2 s of its timeouts
+  gateway_engines  # two real engines need both cores
   group_faults     # an alert arrives within 5 s, and a handover raises none
   late_reply       # over 100 requests in a window of 300 ms
   limping          # no election by timeout
@@ -30,7 +31,7 @@ set(serial
 set(slow access agents agreement alertmanager_restart compaction containers cut_off detect director_faults
   divert_group drift files late_reply leases limping litellm_plugin long_response nginx_host no_leader one_slot
   other_balancers package page playbook_tests process real_engines receiver_faults restart rollout setup_podman
-  soak systemd trained_models trial_nginx tutorial_containers wan warning_signs)
+  soak systemd trained_models trial_nginx tutorial_containers wan warning_signs gateway_engines)
 
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
@@ -55,4 +56,5 @@ endforeach()
 if(TEST e2e_tutorial_containers) # two hosts, each with many steps
   set_tests_properties(e2e_tutorial_containers PROPERTIES TIMEOUT 3000)
 endif()
+set_tests_properties(e2e_gateway_engines PROPERTIES TIMEOUT 3000) # three engines, one after another
 fettle_slow(fettle-delay-switch fettle-slow-sync)
