@@ -56,10 +56,7 @@ const llhttp_settings_t& HttpReader::settings() {
     made.on_header_value_complete = [](llhttp_t* p) { return reader_of(p).end_header(); };
     made.on_headers_complete = [](llhttp_t* p) { return reader_of(p).end_head(); };
     made.on_body = [](llhttp_t* p, const char* at, std::size_t size) {
-      if (size == 0) return 0;
-      reader_of(p).overhead_ = 0;
-      reader_of(p).events_.on_body({at, size});
-      return 0;
+      return reader_of(p).body({at, size});
     };
     made.on_message_complete = [](llhttp_t* p) { return reader_of(p).end_message(); };
     return made;
@@ -74,7 +71,8 @@ HttpReader::HttpReader(Of of, Events& events) : events_(events) {
 
 std::size_t HttpReader::read(std::string_view bytes) {
   if (failure_ || bytes.empty()) return bytes.size();
-  input_ = bytes.data();
+  input_ = bytes;
+  if (check_chunk_end(bytes) != 0) return bytes.size();
   overhead_ += bytes.size();
   const llhttp_errno_t result = llhttp_execute(&parser_, bytes.data(), bytes.size());
   before_input_ = bytes.back();
@@ -102,7 +100,7 @@ int HttpReader::append(std::string& into, std::string_view bytes) {
 }
 
 int HttpReader::value(std::string_view bytes) {
-  const char before = bytes.data() == input_ ? before_input_ : *(bytes.data() - 1);
+  const char before = bytes.data() == input_.data() ? before_input_ : *(bytes.data() - 1);
   const bool is_blank = bytes.starts_with(' ') || bytes.starts_with('\t');
   if (before == '\n' && is_blank) return refuse(status::kBadRequest, "A header is folded");
   return append(header_.value, bytes);
@@ -157,6 +155,24 @@ int HttpReader::end_head() {
   overhead_ = 0;
   events_.on_head(std::exchange(head_, {}));
   return no_body ? 1 : 0;
+}
+
+int HttpReader::body(std::string_view bytes) {
+  if (bytes.empty()) return 0;
+  overhead_ = 0;
+  events_.on_body(bytes);
+  if ((parser_.flags & F_CHUNKED) != 0 && parser_.content_length == 0) chunk_end_ = "\r\n";
+  return check_chunk_end({bytes.end(), input_.end()});
+}
+
+/// llhttp would take any two bytes after a chunk.
+int HttpReader::check_chunk_end(std::string_view next) {
+  next = next.substr(0, chunk_end_.size());
+  if (!chunk_end_.starts_with(next)) {
+    return refuse(status::kBadRequest, "A chunk is longer than its size");
+  }
+  chunk_end_.remove_prefix(next.size());
+  return 0;
 }
 
 int HttpReader::end_message() {

@@ -60,6 +60,8 @@ class HttpReader final : public Pinned {
   int value(std::string_view bytes);
   int end_header();
   int end_head();
+  int body(std::string_view bytes);
+  int check_chunk_end(std::string_view next);
   int end_message();
   [[nodiscard]] bool is_interim() const;
 
@@ -70,8 +72,9 @@ class HttpReader final : public Pinned {
   bool in_head_ = true;  // else headers are trailers
   bool no_body_ = false;
   std::size_t head_bytes_ = 0;
-  std::size_t overhead_ = 0;  // bytes since the last one of a body
-  const char* input_ = nullptr;
+  std::size_t overhead_ = 0;    // bytes since the last one of a body
+  std::string_view chunk_end_;  // what must come next
+  std::string_view input_;      // of the present read()
   char before_input_ = 0;
   std::optional<Failure> failure_;
 };

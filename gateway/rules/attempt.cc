@@ -98,9 +98,20 @@ void Attempt::head(ResponseHead head) {
 
 void Attempt::body(std::string_view bytes) {
   if (held_since) return keep_held(bytes);
-  if (!framing) return exchange_.plain_body(*this, bytes);
+  if (!framing) return gather(bytes);
   cut_events(bytes);
   if (is_live() && partial_.size() > kEventBytesMax) exchange_.broke(*this);
+}
+
+/// JSON is of no use before its end. So it waits here, and the request can move if it breaks off.
+void Attempt::gather(std::string_view bytes) {
+  const std::uint64_t length = response.length.value_or(0);
+  const bool is_json = value_of(response.headers, "content-type").starts_with("application/json");
+  if (!is_json || length > kGatheredBytesMax || bytes.size() >= length) {
+    return exchange_.plain_body(*this, bytes);
+  }
+  partial_ += bytes;
+  if (partial_.size() == length) exchange_.plain_body(*this, std::exchange(partial_, {}));
 }
 
 void Attempt::cut_events(std::string_view bytes) {

@@ -67,6 +67,7 @@ class Attempt final : public ServerEvents {
   void end() override;
   void broken(const std::string& why) override;
   void keep_held(std::string_view bytes);
+  void gather(std::string_view bytes);
   void cut_events(std::string_view bytes);
   void end_pacing();
 
@@ -74,7 +75,7 @@ class Attempt final : public ServerEvents {
   Outside& outside_;
   AttemptReport report_;
   bool counted_ = false;
-  std::string partial_;  // the beginning of an event
+  std::string partial_;  // the beginning of an event, or of a body of JSON
   std::optional<Time> paces_until_;
   bool paces_suspects_ = false;
 };

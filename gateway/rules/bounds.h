@@ -36,6 +36,7 @@ inline constexpr std::size_t kKeptBytesMax = 512 * kMiB;    // bodies and texts 
 inline constexpr std::size_t kAlwaysKeptBytes = 16 * kKiB;  // of a body, even beyond that
 inline constexpr std::size_t kEventBytesMax = 8 * kMiB;
 inline constexpr std::size_t kHeldBytesMax = 64 * kKiB;  // of an error, or of opening events
+inline constexpr std::size_t kGatheredBytesMax = kMiB;   // of a response that is no stream
 inline constexpr std::size_t kStoredIdsMax = 100'000;
 
 // Servers.

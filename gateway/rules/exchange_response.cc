@@ -145,9 +145,9 @@ void Exchange::event(Attempt& attempt, std::string_view event) {
     }
     if (!take_over(attempt)) return;
   }
-  if (last_event_at_) return send(event);
   std::string& out = service_.scratch();
   const EventIs is = answer_->take(event, out);
+  if (last_event_at_) return send(is == EventIs::Error ? event : out);
   may_rest_anew_.reset();
   if (is == EventIs::Error) return hold_error(attempt, event);
   if (is != EventIs::Idle) {

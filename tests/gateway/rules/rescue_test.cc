@@ -1,0 +1,282 @@
+// What becomes of a request whose server fails.
+#include "tests/gateway/rules/rig.h"
+
+namespace fettle::gateway::rescue_test {
+
+using namespace rig;
+using std::chrono::minutes;
+using std::chrono::seconds;
+using Outcome = decltype(RescueReport::result);
+
+/// A stream at server `a` that has written " one".
+Client& begun(Rig& gateway, const std::string& question = "q") {
+  Client& client = gateway.ask_at("a", chat(question));
+  gateway.calls.back().begin_stream();
+  gateway.calls.back().token(" one");
+  return client;
+}
+
+void finish(const Call& call) {
+  call.begin_stream();
+  call.token(" two");
+  call.end_stream();
+}
+
+TEST(GatewayRescue, AHealthyStreamIsNotChangedAndNotReportedAsRescued) {
+  Rig gateway;
+  const Client& client = gateway.ask(chat("q"));
+  const std::string bytes =
+      ": hi\r\n\r\n" + token_event("x", {{"content", "a"}}) + "data: [DONE]\n\n";
+  const Call& call = gateway.calls.back();
+  call.events->head({.status = 200, .headers = {{"content-type", "text/event-stream"}}});
+  for (const char c : bytes) call.write({c});
+  call.events->end();
+  EXPECT_EQ(call.body, chat("q"));
+  EXPECT_EQ(client.bytes, bytes);
+  EXPECT_TRUE(gateway.rescues.empty());
+  EXPECT_EQ(gateway.attempts.at(0).end, AttemptEnd::Whole);
+}
+
+TEST(GatewayRescue, ACutStreamContinuesAtAPeer) {
+  Rig gateway;
+  const Client& client = begun(gateway);
+  gateway.calls.back().write("data: {\"half an ev");
+  gateway.kill("a");
+  EXPECT_EQ(gateway.calls.back().prefix(), " one");
+  finish(gateway.calls.back());
+  EXPECT_EQ(client.text(), " one two");
+  EXPECT_TRUE(client.is_whole());
+  for (const Json& event : client.objects()) EXPECT_EQ(event["id"], "a");
+  EXPECT_EQ(gateway.rescues.at(0).result, Outcome(Saved::Continued));
+}
+
+TEST(GatewayRescue, WithoutAProofOrAPeerOfItsVersionAStreamFailsAtOnce) {
+  Rig unproven;
+  unproven.config.continuation = {};
+  unproven.order(Configure{unproven.config});
+  const Client& first = begun(unproven);
+  unproven.kill("a");
+  EXPECT_EQ(first.error(), "unproven");
+
+  Rig newer;
+  const Client& second = begun(newer);
+  for (ServerConfig& server : newer.config.servers) server.version = "2";
+  newer.order(Configure{newer.config});
+  newer.kill("a");
+  EXPECT_EQ(second.error(), "not_continuable");
+  EXPECT_TRUE(second.ended && !second.is_whole());
+}
+
+TEST(GatewayRescue, AnErrorOfALivingServerArrivesAfterTheHold) {
+  Rig gateway;
+  const Client& client = gateway.ask(chat("q"));
+  gateway.calls.back().respond(500, "its own words");
+  gateway.pass(kErrorHeldFor - kTick);
+  EXPECT_EQ(client.status, 0);
+  gateway.pass(kTick);
+  EXPECT_EQ(client.status, 500);
+  EXPECT_EQ(client.bytes, "its own words");
+  EXPECT_EQ(gateway.calls.size(), 1U);
+}
+
+TEST(GatewayRescue, AnErrorMovesIfTheHealthPathFailsLaterOrFettledSuspectsTheServer) {
+  for (const bool by_fettled : {false, true}) {
+    Rig gateway;
+    const Client& client = begun(gateway);
+    gateway.calls.back().write("data: {\"error\":{\"code\":400}}\n\ndata: [DONE]\n\n");
+    gateway.pass(seconds(1));
+    if (by_fettled) gateway.order(Suspicions{.service = "s", .failing = {"a"}});
+    if (!by_fettled) gateway.health["a"] = Rig::Health::Failing;
+    gateway.pass(kCheckGap + kTick);
+    ASSERT_EQ(gateway.calls.size(), 2U);
+    finish(gateway.calls.back());
+    EXPECT_EQ(client.text(), " one two");
+    EXPECT_FALSE(client.bytes.contains("error"));
+  }
+}
+
+TEST(GatewayRescue, AFullServersRefusalTriesOnePeer) {
+  Rig gateway;
+  const Client& client = gateway.ask(chat("q"));
+  for (int i = 0; i < 2; ++i) {
+    gateway.calls.back().respond(429, "full");
+    gateway.settle();
+  }
+  EXPECT_EQ(gateway.calls.size(), 2U);
+  EXPECT_EQ(client.status, 429);
+}
+
+TEST(GatewayRescue, OfTwoAttemptsTheFirstWithATokenWins) {
+  for (const bool peer_wins : {true, false}) {
+    Rig gateway;
+    const Client& client = begun(gateway);
+    gateway.hang({"a"});
+    gateway.pass(seconds(1));
+    ASSERT_EQ(gateway.calls.size(), 2U);
+    const Call& first = gateway.calls.at(0);
+    const Call& second = gateway.calls.at(1);
+    second.begin_stream();
+    first.write(": keep-alive\n\n");
+    ASSERT_TRUE(first.is_open() && second.is_open());
+    (peer_wins ? second : first).token(" two");
+    EXPECT_FALSE((peer_wins ? first : second).is_open());
+    (peer_wins ? second : first).end_stream();
+    EXPECT_EQ(client.text(), " one two");
+    EXPECT_EQ(gateway.rescues.size(), peer_wins ? 1U : 0U);
+  }
+}
+
+TEST(GatewayRescue, AWrongSuspicionCostsNoRequestEvenIfThePeerDies) {
+  Rig gateway;
+  const Client& client = gateway.ask_at("a", chat("q", false));
+  gateway.hang({"a"});
+  gateway.pass(seconds(1));
+  gateway.kill(gateway.calls.back().server);
+  gateway.pass(seconds(1));
+  gateway.calls.front().respond(200, "{}");
+  EXPECT_EQ(client.status, 200);
+  EXPECT_EQ(gateway.ask(chat("q", false)).status, 0) << "and it is not refused next time";
+}
+
+TEST(GatewayRescue, NoSecondAttemptStartsWhileMostServersHangOrTheClientDoesNotRead) {
+  Rig gateway;
+  Client& client = begun(gateway);
+  gateway.hang({"a", "b"});
+  gateway.pass(seconds(2));
+  client.behind = true;
+  gateway.calls.back().token(" more");
+  EXPECT_TRUE(gateway.calls.back().held);
+  gateway.hang({"a"});
+  gateway.pass(seconds(2));
+  EXPECT_EQ(gateway.calls.size(), 1U);
+}
+
+TEST(GatewayRescue, ASilentStreamLeavesAServerThatHasStoppedListeningWithoutFettled) {
+  Rig gateway;
+  begun(gateway);
+  gateway.health["a"] = Rig::Health::Refuses;
+  gateway.pass(seconds(2));
+  EXPECT_EQ(gateway.calls.size(), 2U);
+}
+
+TEST(GatewayRescue, AFatalRequestEndsTwoServersAndIsThenRefusedForAWhile) {
+  Rig gateway;
+  const Client& client = gateway.ask(chat("fatal", false));
+  gateway.kill(gateway.calls.back().server);
+  gateway.kill(gateway.calls.back().server);
+  EXPECT_EQ(client.status, 422);
+  EXPECT_EQ(gateway.ask(chat("fatal", false)).error(), "refused");
+  EXPECT_EQ(gateway.calls.size(), 2U);
+  EXPECT_EQ(gateway.ask(chat("other", false)).status, 0);
+  gateway.pass(kRefusedFor);
+  EXPECT_EQ(gateway.ask(chat("fatal", false)).status, 0);
+}
+
+TEST(GatewayRescue, TheDeathsOfARequestThatIsNotKeptAddUpOverItsClientsRepeats) {
+  Rig gateway;
+  gateway.config.body_max = 1;
+  gateway.order(Configure{gateway.config});
+  const std::string body = chat(std::string(2 * kAlwaysKeptBytes, 'x'));
+  for (const char* code : {"not_repeatable", "fatal"}) {
+    const Client& client = gateway.ask(body);
+    EXPECT_EQ(gateway.calls.back().body, body);
+    gateway.kill(gateway.calls.back().server);
+    EXPECT_EQ(client.error(), code);
+  }
+  EXPECT_EQ(gateway.ask(body).error(), "refused");
+}
+
+TEST(GatewayRescue, StreamsSpreadShortestFirstAndPacedWhileSuspectsGoToOnePeer) {
+  Rig gateway;
+  for (std::size_t size = 40; size > 0; --size) begun(gateway, std::string(size, 'x'));
+  gateway.kill("a");
+  EXPECT_EQ(gateway.open_at("b").size(), kRescuesAtOnce);
+  EXPECT_EQ(gateway.open_at("c").size(), kRescuesAtOnce);
+  EXPECT_TRUE(gateway.calls.at(40).body.contains("\"x\""));
+  gateway.pass(3 * kRescueCountsFor);
+  EXPECT_EQ(gateway.calls.size(), 80U);
+
+  Rig other;
+  for (const char* question : {"1", "2", "3", "4"}) other.ask_at("a", chat(question));
+  other.kill("a");
+  EXPECT_EQ(other.open_at(other.calls.back().server).size(), 4U);
+}
+
+TEST(GatewayRescue, SuspectsGoToTheLastServerOneByOneOrNotAtAll) {
+  for (const bool last_node : {true, false}) {
+    Rig gateway({"a", "b"});
+    gateway.config.last_node = last_node;
+    gateway.order(Configure{gateway.config});
+    for (const char* question : {"1", "2"}) gateway.ask_at("a", chat(question));
+    gateway.kill("a");
+    gateway.pass(seconds(2));
+    ASSERT_EQ(gateway.open_at("b").size(), last_node ? 1U : 0U);
+    if (!last_node) continue;
+    finish(gateway.calls.back());
+    gateway.settle();
+    EXPECT_EQ(gateway.calls.size(), 4U);
+  }
+}
+
+TEST(GatewayRescue, AnIdleConnectionThatTheServerClosesIsNoDeathButARefusalAfterItIs) {
+  Rig gateway({"a"});
+  gateway.reuses = true;
+  const Client& client = gateway.ask(chat("q"));
+  gateway.calls.back().events->broken("closed");
+  gateway.settle();
+  finish(gateway.calls.back());
+  EXPECT_TRUE(client.is_whole());
+  EXPECT_TRUE(gateway.rescues.empty());
+
+  Rig three;
+  three.reuses = true;
+  const Client& fatal = three.ask(chat("fatal"));
+  three.kill(three.calls.back().server);
+  three.kill(three.calls.back().server);
+  EXPECT_EQ(fatal.status, 422);
+}
+
+TEST(GatewayRescue, RequestsOutliveTheRestartOfTheOnlyServer) {
+  Rig gateway({"a"});
+  const Client& stream = begun(gateway);
+  gateway.kill("a");
+  const Client& later = gateway.ask(chat("later"));
+  gateway.pass(minutes(1));
+  EXPECT_EQ(gateway.survey().waiting, 2U);
+  EXPECT_TRUE(stream.bytes.contains("\n: waiting"));
+  gateway.health["a"] = Rig::Health::Good;
+  gateway.pass(seconds(1));
+  for (const Call* call : gateway.open_at("a")) finish(*call);
+  EXPECT_EQ(stream.text(), " one two");
+  EXPECT_TRUE(later.is_whole());
+  EXPECT_EQ(gateway.survey().saved,
+            (decltype(ServiceStatus::saved){{"continued", 1}, {"waited", 1}}));
+}
+
+TEST(GatewayRescue, WaitingIsBoundedInTimeAndNumber) {
+  Rig gateway({"a"});
+  gateway.set("a", Admin::Maint);
+  for (std::size_t i = 0; i < kWaitingMax; ++i) gateway.ask("{}");
+  EXPECT_EQ(gateway.ask("{}").status, 503);
+  EXPECT_EQ(gateway.clients.front().status, 0);
+  gateway.time = gateway.time + gateway.config.wait;
+  gateway.pass(kTick);
+  EXPECT_EQ(gateway.clients.front().status, 503);
+  EXPECT_EQ(gateway.ask("{}").status, 503) << "nothing is on its way";
+  gateway.order(Suspicions{.service = "s", .recovering = true});
+  EXPECT_EQ(gateway.ask("{}").status, 0);
+}
+
+TEST(GatewayRescue, WhatIsNoInferenceIsRepeatedOnlyIfItWasNeverSent) {
+  Rig gateway({"a", "b"});
+  gateway.order(SetServer{.service = "s", .server = "b", .weight = 0});
+  gateway.health["a"] = Rig::Health::Refuses;
+  const Client& client = gateway.ask("", "/v1/models", "GET");
+  EXPECT_EQ(gateway.calls.back().server, "b");
+  gateway.health["a"] = Rig::Health::Good;
+  gateway.pass(seconds(1));
+  gateway.kill("b");
+  EXPECT_EQ(client.error(), "not_repeatable");
+}
+
+}  // namespace fettle::gateway::rescue_test
