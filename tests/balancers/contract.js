@@ -57,18 +57,19 @@ async function errors(site) {
 
 async function restart(site) {
   const { kind, scene } = site;
+  const forgets = kind.runtime && !kind.keepsState;
   const restartBalancer = async () => {
     await scene.processes.kill(PROCESS, 'SIGTERM').exit;
     await kind.start();
   };
   await site.fettle('isolate', site.a.name);
   await restartBalancer();
-  await (kind.runtime ? site.untilReaches('b c') : site.reaches('b c'));
+  await (forgets ? site.untilReaches('b c') : site.reaches('b c'));
 
   await site.killFettle();
   await site.reaches('b c');
   await restartBalancer();
-  await site.reaches(kind.runtime ? 'a b c' : 'b c');
+  await site.reaches(forgets ? 'a b c' : 'b c');
 
   await site.startFettle();
   await site.untilReaches('b c');
@@ -171,6 +172,7 @@ const SCENARIOS = {
 /** Declares a test for each scenario, each with a site of its own. */
 function contract(name, kindOf, skip = false) {
   for (const [title, scenario] of Object.entries(SCENARIOS)) {
+    if (scenario === brokenFile && kindOf.unedited) continue;
     const fitted = scenario === killedInChange ? withStall(kindOf) : kindOf;
     it(`${name}: ${title}`, { timeout: 400000, skip }, () =>
       Scene.play(async (scene) => scenario(await BalancerSite.start(scene, fitted, RARE_CANARY))));

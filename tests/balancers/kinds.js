@@ -8,11 +8,16 @@
 //   stall                 its own way to keep a change from ending (stalls.js)
 //   runtime: true         the servers' state is in the process, and not in `file`
 //   failsOpen: true       a broken file lets all nodes have traffic
+//   hashes: true          equal conversations go to the same node
+//   hostKeys              more lines of the host configuration
+//   keepsState: true      with `runtime`: a restart does not forget that state
+// A function with `unedited` is of a kind whose `file` no operator edits.
 'use strict';
 
 const assert = require('node:assert');
 const fs = require('node:fs');
 const path = require('node:path');
+const { GATEWAY, sendLine, soon } = require('../support/js/gateway_site.js');
 const { haproxyAnswers, haproxyConfig } = require('../support/js/haproxy.js');
 const { untilAnswers } = require('../support/js/http.js');
 const { nginxCommand, nginxConfig, startNginx } = require('../support/js/nginx.js');
@@ -193,6 +198,27 @@ async function gateway(scene, nodes, port) {
   };
 }
 
+/** Fettle's own. It listens for clients only once fettled has given it a list. */
+async function ownGateway(scene, nodes, port) {
+  const [socket, file] = ['control.sock', 'services.json'].map((name) => path.join(scene.folder, name));
+  const order = (message) => sendLine(socket, JSON.stringify(message));
+  return {
+    spec: specOf(nodes, { kind: 'gateway', listen: port }),
+    allow: `{gateway: [${port}]}`,
+    hostKeys: `gateway_socket: ${socket}\n`,
+    file,
+    runtime: true,
+    hashes: true,
+    keepsState: true,
+    async start() {
+      scene.processes.start(PROCESS, GATEWAY, ['--socket', socket, '--state', file]);
+      await soon(() => order({ survey: { service: 'chat' } }));
+    },
+    set: (node, ready) => order({ set: { service: 'chat', server: node.name, admin: ready ? 'ready' : 'maint' } }),
+  };
+}
+ownGateway.unedited = true;
+
 async function caddy(scene, nodes, port) {
   const admin = await freePort();
   const example = examples('caddy', scene.folder, nodes, {
@@ -213,5 +239,5 @@ async function caddy(scene, nodes, port) {
 }
 
 module.exports = {
-  PROCESS, edit, haproxy, nginx, nginxByCommands, traefik, traefikWithCheck, litellm, gateway, caddy,
+  PROCESS, edit, haproxy, nginx, nginxByCommands, traefik, traefikWithCheck, litellm, gateway, ownGateway, caddy,
 };

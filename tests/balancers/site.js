@@ -27,7 +27,7 @@ class BalancerSite {
   /** Starts the engines and writes the load balancer's configuration. */
   static async prepare(scene, kindOf, tokenMs = TOKEN_MS) {
     const site = new BalancerSite();
-    Object.assign(site, { scene, nodes: [], port: await freePort(), requests: [], samples: 0 });
+    Object.assign(site, { scene, nodes: [], port: await freePort(), requests: [], samples: 0, conversations: 0 });
     for (const id of NAMES) {
       const [port, engine] = [await freePort(), new Engine({ tokenMs })];
       const node = { id, name: `chat-${id}`, port, address: `127.0.0.1:${port}`, engine, prompts: [] };
@@ -49,7 +49,7 @@ class BalancerSite {
     await site.kind.start();
     site.files = await memberFiles(scene, site.kind.spec + moreKeys);
     const member = fs.readFileSync(site.files.member, 'utf8');
-    fs.writeFileSync(site.files.member, member.replace(/^allow: .*/m, `allow: ${site.kind.allow}`));
+    fs.writeFileSync(site.files.member, member.replace(/^allow: .*/m, `allow: ${site.kind.allow}`) + (site.kind.hostKeys ?? ''));
     await site.startFettle();
     await eventually(async () => assert.ok(allHealthy(await site.view('status'))), WAIT_MS);
     await site.untilReaches('a b c');
@@ -80,7 +80,8 @@ class BalancerSite {
 
   /** One chat completion. Gives '' if its response is complete, or else what is wrong. */
   async complete({ content = 'sample 0', tokens = 5, stream = true, timeoutMs = REQUEST_MS, ...more } = {}) {
-    const messages = [{ role: 'user', content }];
+    this.conversations += 1;
+    const messages = [{ role: 'user', content: this.kind.hashes ? `${content}, no. ${this.conversations}` : content }];
     try {
       const { status, body } = await request({
         port: this.port, method: 'POST', path: '/v1/chat/completions', timeoutMs,

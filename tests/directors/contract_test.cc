@@ -4,6 +4,7 @@
 
 #include "directors/director.h"
 #include "tests/probes/bad_server.h"
+#include "tests/store/temp_folder.h"
 #include "tests/support/heard_once.h"
 #include "tests/support/some_options.h"
 
@@ -12,6 +13,13 @@ namespace contract_test {
 
 class DirectorContract : public ::testing::TestWithParam<core::KindSpec> {
  protected:
+  /// The gateway's socket is named by the host, and not by an option.
+  BadServer server_that(const BadServer::Treat& treat) {
+    if (GetParam().name != "gateway") return BadServer(treat);
+    std::filesystem::remove(gateway_socket_);
+    return {treat, gateway_socket_};
+  }
+
   std::unique_ptr<Director> director(const BadServer& server) {
     const std::string place = "127.0.0.1:" + std::to_string(server.port());
     auto made = make(GetParam().name, core::some_options(GetParam(), place), context_);
@@ -22,7 +30,10 @@ class DirectorContract : public ::testing::TestWithParam<core::KindSpec> {
   io::Loop loop_;
   io::Resolver resolver_{loop_};
   io::Worker files_{"files"};
-  DirectorContext context_{loop_, resolver_, files_};
+  store::TempFolder folder_;
+  std::string gateway_socket_ = folder_.file("control.sock");
+  DirectorContext context_{
+      .loop = loop_, .resolver = resolver_, .files = files_, .gateway_socket = &gateway_socket_};
 };
 
 TEST_P(DirectorContract, IsDocumentedAndBounded) { EXPECT_EQ(core::undocumented(GetParam()), ""); }
@@ -30,7 +41,7 @@ TEST_P(DirectorContract, IsDocumentedAndBounded) { EXPECT_EQ(core::undocumented(
 TEST_P(DirectorContract, AnswersOnceHoweverTheDirectorBehaves) {
   for (const auto& [name, treat] : bad_treatments()) {
     SCOPED_TRACE(name);
-    const BadServer server(treat);
+    const BadServer server = server_that(treat);
     const auto one = director(server);
     for (int i = 0; i < 2; ++i) {  // and once more, from where the first one left it
       heard_once<Result<Survey>>(
@@ -45,7 +56,7 @@ TEST_P(DirectorContract, AnswersOnceHoweverTheDirectorBehaves) {
 }
 
 TEST_P(DirectorContract, IsSilentOnceItIsDestroyed) {
-  const BadServer server([](BadServer::Peer& peer, int) { peer.hold(); });
+  const BadServer server = server_that([](BadServer::Peer& peer, int) { peer.hold(); });
   hears_nothing(loop_, director(server),
                 [](Director& one, auto done) { one.survey(false, kContractTime, done); });
   hears_nothing(loop_, director(server), [](Director& one, auto done) {

@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -97,6 +98,16 @@ class BadServer {
       if (bind(fd_, reinterpret_cast<sockaddr*>(&at), sizeof at) == 0) break;
     }
     FETTLE_ASSERT(port_ < kHighest && ::listen(fd_, SOMAXCONN) == 0);
+    thread_ = std::thread([this] { serve(); });
+  }
+  /// At a unix socket that does not exist yet.
+  BadServer(Treat treat, const std::string& path) : treat_(std::move(treat)) {
+    fd_ = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    sockaddr_un at{};
+    at.sun_family = AF_UNIX;
+    path.copy(at.sun_path, sizeof at.sun_path - 1);
+    FETTLE_ASSERT(bind(fd_, reinterpret_cast<sockaddr*>(&at), sizeof at) == 0);
+    FETTLE_ASSERT(::listen(fd_, SOMAXCONN) == 0);
     thread_ = std::thread([this] { serve(); });
   }
   ~BadServer() {
