@@ -57,16 +57,21 @@ void GatewayService::polled(bool responded, const core::Suspicions& judged) {
 
 void GatewayService::probed(const core::Sample& sample) {
   if (sample.from != core::From::Turn) return;
-  note_served(sample);
+  note_canary(sample);
   prove();
 }
 
-/// Nodes may serve different models or revisions if the spec names none.
-void GatewayService::note_served(const core::Sample& sample) {
+void GatewayService::note_canary(const core::Sample& sample) {
   const auto watch = host_.canaries.find(sample.node);
   if (watch == host_.canaries.end() || host_.probes == nullptr) return;
   const auto canary = host_.probes->memory->join(watch->second.service, sample.node)->passed_canary;
-  if (!canary || sample.outcome != core::Outcome::Pass || !sample.canary) return;
+  if (!canary || sample.outcome != core::Outcome::Pass) return;
+  constexpr std::size_t kCandidatesMax = 16;
+  std::erase(passed_, sample.node);
+  passed_.push_front(sample.node);
+  if (passed_.size() > kCandidatesMax) passed_.pop_back();
+  if (!sample.canary) return;
+  // Nodes may serve different models or revisions if the spec names none.
   std::string served = canary->on_demand ? "" : canary->model;
   if (const auto revision = sample.readings.find("revision"); revision != sample.readings.end()) {
     served += " " + core::to_string(revision->second);
@@ -164,11 +169,8 @@ void GatewayService::prove() {
   // One slot that is taken for a moment is no reason to go elsewhere, where results may differ.
   constexpr core::Duration kStaysFor = std::chrono::seconds(3);
   if (book_.is_running() && io::Loop::now() - proved_at_ < kStaysFor) return;
-  for (const auto& [node, state] : service.nodes) {
-    if (!send_to(node)) continue;
-    proving_at_ = node;
-    return;
-  }
+  const auto node = std::ranges::find_if(passed_, send_to);
+  if (node != passed_.end()) proving_at_ = *node;
 }
 
 void GatewayService::take_response(const ProofBook::Key& key,

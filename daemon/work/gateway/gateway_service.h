@@ -3,6 +3,7 @@
 // proof. Work loop only.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -54,7 +55,7 @@ class GatewayService {
  private:
   [[nodiscard]] gateway::Suspicions suspicions() const;
   void send_suspicions();
-  void note_served(const core::Sample& sample);
+  void note_canary(const core::Sample& sample);
   void update_list();
   void prove();
   void take_response(const ProofBook::Key& key, const Result<io::HttpAnswer>& response);
@@ -76,7 +77,8 @@ class GatewayService {
   core::Time sent_at_;
 
   ProofBook book_;
-  bool adopted_ = false;                       // the gateway's proof was read back
+  bool adopted_ = false;            // the gateway's proof was read back
+  std::deque<std::string> passed_;  // some nodes whose canary has passed, the newest first
   std::unique_ptr<probes::FollowUp> request_;  // of the proof
   std::string proving_at_;                     // the node of the newest one
   core::Time proved_at_;                       // when that ended

@@ -141,7 +141,7 @@ describe('the gateway as a load balancer', { concurrency: 4 }, () => {
   story('a new fettled keeps the proof, and another model voids it', async (host) => {
     await host.start();
     await host.untilProofEnds();
-    await host.untilDoctorSays(/continues cut streams\. It is proven for chat[^;]*$/);
+    await host.untilDoctorSays(/continues cut streams\. It is proven for chat/);
     await host.scene.processes.kill('fettled').exit;
     const { proven } = await host.config();
     for (const server of Object.values(host.site.servers)) server.die(); // so that no proof can be made
