@@ -7,6 +7,7 @@ const net = require('node:net');
 const { describe, it } = require('node:test');
 const { contract } = require('../../balancers/contract.js');
 const { ownGateway } = require('../../balancers/kinds.js');
+const { MODEL } = require('../../support/js/api.js');
 const { eventually } = require('../../support/js/eventually.js');
 const { GatewaySite, sendLine } = require('../../support/js/gateway_site.js');
 const { memberFiles, startLightMember, untilLogged } = require('../../support/js/light.js');
@@ -18,6 +19,8 @@ const { FETTLE, FETTLED, ask } = require('../../support/js/standalone.js');
 
 /** How long something that must not happen is given to happen. */
 const QUIET_MS = 1500;
+/** How long a request holds a server's only slot. */
+const SLOT_MS = 40;
 
 class Host {
   /** Starts three engines, and writes a spec with two of them. @param {Scene} scene */
@@ -150,6 +153,28 @@ describe('the gateway as a load balancer', { concurrency: 4 }, () => {
     assert.deepStrictEqual((await host.config()).proven, proven);
     host.change({ more: { model: 'another' } });
     await eventually(async () => assert.deepStrictEqual((await host.config()).proven, {}));
+  });
+
+  story('at a server with one slot, the proof and the canary take turns', async (host) => {
+    const { a } = host.site.servers;
+    const recite = a.script;
+    const posts = { running: 0, most: 0 };
+    a.script = async (call) => {
+      if (call.request.url === '/props') return call.respond(200, { total_slots: 1 });
+      if (call.request.url === '/v1/models') return call.respond(200, { data: [{ id: MODEL, owned_by: 'llamacpp' }] });
+      if (call.request.method !== 'POST') return recite(call);
+      if (!/chat|completions/.test(call.request.url)) return call.respond(404);
+      posts.running += 1;
+      posts.most = Math.max(posts.most, posts.running);
+      await host.scene.bus.pass(SLOT_MS);
+      posts.running -= 1;
+      return recite(call);
+    };
+    host.write({ nodes: 'a', more: { probes: [{ name: 'canary', kind: 'inference', interval: '300ms', timeout: '2m' }] } });
+    await host.site.start();
+    await host.startFettled();
+    await host.untilProofEnds();
+    assert.strictEqual(posts.most, 1);
   });
 
   story('a fettled without a spec removes nothing', async (host) => {
