@@ -121,13 +121,14 @@ TEST(Views, NoLeaderAndAnUnknownRoundTripAreNull) {
 
 TEST(Views, AnIncidentHasTheDocumentedKeys) {
   const ordered_json shown = incident_view(example_incident());
-  EXPECT_EQ(
-      keys_of(shown),
-      (std::vector<std::string>{
-          "id",          "service",      "node",        "class",          "verdict",
-          "reason",      "blocked_by",   "votes",       "fault_at",       "detected_at",
-          "isolated_at", "acknowledged", "resolved_at", "mttd_ms",        "mttr_ms",
-          "runs",        "timeline",     "lost",        "earlier_faults", "would_have_been"}));
+  EXPECT_EQ(keys_of(shown),
+            (std::vector<std::string>{"id",          "service",        "node",
+                                      "class",       "verdict",        "reason",
+                                      "blocked_by",  "votes",          "fault_at",
+                                      "detected_at", "isolated_at",    "acknowledged",
+                                      "resolved_at", "mttd_ms",        "mttr_ms",
+                                      "runs",        "timeline",       "lost",
+                                      "saved",       "earlier_faults", "would_have_been"}));
   EXPECT_EQ(keys_of(shown["votes"][0]),
             (std::vector<std::string>{"observer", "opinion", "outcome", "age_ms"}));
   EXPECT_EQ(keys_of(shown["timeline"][0]),
@@ -136,6 +137,12 @@ TEST(Views, AnIncidentHasTheDocumentedKeys) {
   EXPECT_TRUE(shown["resolved_at"].is_null());
   EXPECT_TRUE(shown["mttr_ms"].is_null());
   EXPECT_EQ(dump(shown["runs"]), "[5]");
+}
+
+TEST(Views, AnIncidentCountsWhatTheGatewaySaved) {
+  core::Incident incident = example_incident();
+  incident.saved = {.moved = 1, .continued = 2, .waited = 3};
+  EXPECT_EQ(dump(incident_view(incident)["saved"]), R"({"moved":1,"continued":2,"waited":3})");
 }
 
 TEST(Views, ARunHasTheDocumentedKeys) {
