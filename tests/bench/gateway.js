@@ -15,7 +15,7 @@ const { readOptions } = require('./lib/options.js');
 const RATES = { 400: 25, 1000: 1, 2000: 1, 5000: 1, 10000: 1 };
 const REQUESTS = 1000;
 const DIRECT_SECONDS = 2;
-const SPARE_FILES = 200;
+const SPARE_FILES = 400;
 const USAGE = `usage: ./dev bench gateway [--only STREAMS,…] [--setups SETUP,…] [--seconds S] [--runs N] [--output text|json]
   --only STREAMS,…  ${Object.keys(RATES).join(', ')} (all)
   --setups SETUP,…  ${Object.keys(PROXIES).join(', ')} (those that are installed)

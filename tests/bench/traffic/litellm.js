@@ -50,7 +50,7 @@ async function startLitellm(scene, places) {
   const config = scene.write('litellm.yaml', JSON.stringify(configOf(places), null, 2));
   fs.copyFileSync(path.join(__dirname, HOOK), path.join(scene.folder, HOOK));
   scene.processes.start('litellm', 'env', [
-    ...LITELLM_OFFLINE, 'LITELLM_TELEMETRY_DISABLED=true', 'LITELLM_LOG=ERROR', `HOME=${scene.folder}`,
+    '--unset=PYTHONDONTWRITEBYTECODE', ...LITELLM_OFFLINE, 'LITELLM_TELEMETRY_DISABLED=true', 'LITELLM_LOG=ERROR', `HOME=${scene.folder}`,
     programOf('litellm-peer'), '--config', config, '--host', '127.0.0.1', '--port', String(places.port),
   ]);
   await untilAnswers(scene.bus, 'LiteLLM responds', READY_MS, { port: places.port, path: '/health/liveliness' });

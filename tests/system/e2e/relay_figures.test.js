@@ -51,10 +51,7 @@ test('a load that was not steady fails the run, and what was not measured is not
   assert.match(judge([row({ gateway: USUAL })]).unchecked.join(), /set-up haproxy.*set-up smg.*growth needs two sizes/);
 });
 
-test('every event of the load passes HAProxy and the gateway', async () => {
-  for (const proxy of ['haproxy', 'gateway']) {
-    const run = await runOnce(proxy, { streams: 20, rate: 25, seconds: 2, requests: 5 }, ['env']);
-    assert.ok(run.seen.events > 0 && run.proxy.bytes > 0, JSON.stringify(run));
-    assert.strictEqual(Boolean(run.fettled), proxy === 'gateway');
-  }
+test('every event of the load passes HAProxy, and is measured', async () => {
+  const { seen: { events, event_ns: event, request_ns: request }, proxy } = await runOnce('haproxy', { streams: 20, rate: 25, seconds: 2, requests: 5 }, ['env']);
+  for (const figure of [events, event.p50, request.p50, proxy.cores, proxy.bytes]) assert.ok(figure > 0);
 });

@@ -131,7 +131,9 @@ test('each fault costs the requests that it should', { concurrency: true }, asyn
 });
 
 test('the command replays a trace behind the files of etc/, and counts the streams that a kill cuts or the gateway saves', () => Scene.play(async (scene) => {
-  const trace = scene.write('trace.csv', 'seconds,prompt_tokens,output_tokens\n0,100,40\n0.1,100,40\n');
+  // So many streams run that each server has some, also by the gateway's hash.
+  const lines = Array.from({ length: 8 }, (_, i) => `${i / 8},100,40\n`);
+  const trace = scene.write('trace.csv', `seconds,prompt_tokens,output_tokens\n${lines.join('')}`);
   const keep = path.join(scene.folder, 'kept');
   const setups = ['gateway', 'fettle', 'expert', 'expert_1s', 'fettle_nginx'];
   const args = ['--trace', trace, '--only', 'kill', '--setups', setups.join(), '--scale', '0.05', '--keep', keep, '--output', 'json'];
