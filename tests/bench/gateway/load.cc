@@ -25,6 +25,7 @@ constexpr std::size_t kPromptBytes = 4096;  // the median of chat traffic
 constexpr std::size_t kOpeningMax = 32;
 constexpr Ns kWarmUp = kSecond;
 constexpr Ns kRequestGap = kSecond / 1000;
+constexpr Ns kRequestsTimeMax = 5 * kSecond;
 constexpr Ns kPatience = 60 * kSecond;  // for each phase
 
 std::string request_of(std::size_t stream) {
@@ -131,12 +132,14 @@ class Load {
     std::vector<Ns> times;
     const int fd = add(open_socket(plan_.port, false), Socket::Is::Client);
     due_ = now();
-    for (std::size_t i = plan_.streams; i < streams_.size(); ++i) {
+    const Ns end = now() + kRequestsTimeMax;
+    for (std::size_t i = plan_.streams; i < streams_.size() && now() < end; ++i) {
       ask(fd, i);
       until("a short request ends", [&] { return ended_ > times.size(); });
       times.push_back(streams_[i].way_in + streams_[i].latency);
       pass(kRequestGap);
     }
+    streams_.resize(plan_.streams + times.size());
     return quantiles_of(times);
   }
 
@@ -272,9 +275,10 @@ class Load {
     stream.done = event == "data: [DONE]";
     if (stream.done || event.contains(R"("role":"assistant")")) return;
     if (number_after(event, "chatcmpl-") != index || stream.under_way.empty() ||
-        number_after(event, R"("content":" w)") != stream.received++) {
+        number_after(event, R"("content":" w)") != stream.received) {
       require(false, "an event is not the next of its stream: " + std::string(event));
     }
+    ++stream.received;
     stream.latency = arrived - stream.under_way.front();
     stream.under_way.pop_front();
     if (measuring_) latencies_.push_back(stream.latency);
