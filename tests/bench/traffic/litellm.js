@@ -32,8 +32,7 @@ const configOf = ({ servers, traffic }) => ({
     enable_mid_stream_fallback_continuation: true,
     fallbacks: [{ [MODEL]: [MODEL] }],
     num_retries: 2,
-    allowed_fails: 3,
-    cooldown_time: 10,
+    disable_cooldowns: true,
   },
   litellm_settings: { callbacks: `${path.parse(HOOK).name}.handler` },
   general_settings: {

@@ -131,7 +131,7 @@ const SETUPS = {
   fettle_nginx: { title: 'Fettle with nginx', start: nginx, plays: ['faults', 'healthy'], fettle: true, without: 'nginx' },
   nginx: { title: 'nginx alone', start: nginx, plays: ['healthy'] },
   smg: { title: 'smg', start: unwatched(startRouter), plays: ['faults', 'healthy'], needs: 'smg' },
-  litellm: { title: 'LiteLLM', start: unwatched(startLitellm), plays: ['faults'], needs: 'litellm-peer', streamInterval: 10, cost: 5 },
+  litellm: { title: 'LiteLLM', start: unwatched(startLitellm), plays: ['faults'], needs: 'litellm-peer', streamInterval: 10, cost: 8 },
 };
 
 module.exports = { SETUPS };
