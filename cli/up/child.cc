@@ -63,7 +63,7 @@ void Child::take_output(std::string_view bytes) {
       if (unfinished_line_.size() < kLineBytesMax) unfinished_line_ += c;
     } else if (!unfinished_line_.empty()) {
       last_line_ = printable(std::exchange(unfinished_line_, ""));
-      events_.on_log(name_ + ": " + last_line_);
+      events_.on_log(last_line_.starts_with(name_) ? last_line_ : name_ + ": " + last_line_);
     }
   }
 }

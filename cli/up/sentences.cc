@@ -102,7 +102,8 @@ std::vector<std::string> about_server(const Server& server, bool has_key) {
 std::string event_sentence(const nlohmann::ordered_json& event) {
   const std::string what = what_happened(event);
   const std::string reason = text_at(event, "reason");
-  return printable(what.empty() || reason.empty() ? what : what + ": " + reason);
+  const bool repeats_verdict = reason.starts_with(text_at(event, "node") + " is ");
+  return printable(what.empty() || reason.empty() || repeats_verdict ? what : what + ": " + reason);
 }
 
 void RescueTally::add(const gateway::RescueReport& report) {

@@ -122,7 +122,7 @@ TEST(UpSentences, AnEventIsOnePrintableLineOrNone) {
   };
   EXPECT_EQ(sentence(R"({"kind":"verdict.changed","node":"a","value":"down","reason":"x\ny"})"),
             R"(a is down: x\x0ay)");
-  EXPECT_EQ(sentence(R"({"kind":"node.admin_changed","node":"a","value":"isolated"})"),
+  EXPECT_EQ(sentence(R"({"kind":"node.admin_changed","node":"a","reason":"a is down"})"),
             "a is out of traffic");
   EXPECT_EQ(sentence(R"({"kind":"incident.opened","service":"s","incident":2,"reason":"r"})"),
             "Incident 2 of s: r");

@@ -91,6 +91,8 @@ class GatewayTrial extends Trial {
     const writer = this.servers.find(({ name }) => name === chat.headers['x-served-by']) ?? this.servers[0];
     timeline.say('client', `${writer.name} has written ${quoted(before)}`);
     this.killServer(writer.name);
+    await bus.until('the answer goes on or ends', WAIT_MS, () => chat.text !== before || chat.ended);
+    if (!chat.ended) timeline.say('client', 'the next word arrives', 'green');
     await bus.until('the answer ends', WAIT_MS, () => chat.ended);
     if (chat.whole) timeline.say('client', `the answer went on: ${quoted(chat.text.slice(before.length))}`, 'green');
     else timeline.say('client', 'the answer broke off', 'red');
