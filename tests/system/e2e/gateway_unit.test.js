@@ -95,6 +95,17 @@ test('the unit of the gateway', { timeout: 600000, skip: skipWithoutRoot(__filen
       await host.run('test', '!', '-e', `${proc}/root/var/lib/fettle/group.db`);
     });
 
+    await t.test("beside it, a user's `fettle up` runs, and that user's commands say whom they mean", async () => {
+      await host.run('systemd-run', '--unit=up', '--uid=nobody', 'nohup', 'fettle', 'up', `127.0.0.1:${PORTS[0]}`);
+      const status = () => host.run('runuser', '-u', 'nobody', '--', 'sh', '-c', 'fettle status 2>&1');
+      await eventually(async () => assert.match(await status(), /member of your `fettle up`.*1 of 1 can serve/s));
+      assert.match(await host.run('fettle', 'status'), /of 2 can serve/);
+      await host.run('systemctl', 'kill', '--kill-whom=main', '--signal=HUP', 'up'); // nohup ignores it
+      await host.run('curl', '-sf', '127.0.0.1:8080/v1/models');
+      assert.match(await status(), /1 of 1 can serve/);
+      await host.run('systemctl', 'stop', 'up');
+    });
+
     await t.test('a reload cuts no stream', () => upgradedBy('systemctl', 'reload', UNIT));
 
     await t.test('an upgrade of the package reloads it', () => upgradedBy('dpkg', '-i', '/srv/fettle.deb'));
