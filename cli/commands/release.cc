@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <csignal>
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
@@ -306,6 +307,7 @@ Status release_all(const Common& common, const ReleaseOptions& options) {
 }  // namespace releasing
 
 int release(const Common& common, const ReleaseOptions& options) {
+  std::signal(SIGPIPE, SIG_IGN);  // a load balancer may hang up during an order
   const Status done = releasing::release_all(common, options);
   return done ? 0 : say(done.error());
 }

@@ -2,6 +2,8 @@
 // must be silent once it is destroyed, and what it takes must be documented.
 #include <gtest/gtest.h>
 
+#include <csignal>
+
 #include "directors/director.h"
 #include "tests/probes/bad_server.h"
 #include "tests/store/temp_folder.h"
@@ -13,6 +15,8 @@ namespace contract_test {
 
 class DirectorContract : public ::testing::TestWithParam<core::KindSpec> {
  protected:
+  void SetUp() override { std::signal(SIGPIPE, SIG_IGN); }  // as in the daemon
+
   /// The gateway's socket is named by the host, and not by an option.
   BadServer server_that(const BadServer::Treat& treat) {
     if (GetParam().name != "gateway") return BadServer(treat);

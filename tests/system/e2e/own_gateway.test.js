@@ -3,7 +3,11 @@
 
 const assert = require('node:assert');
 const fs = require('node:fs');
+const http = require('node:http');
 const net = require('node:net');
+const path = require('node:path');
+const readline = require('node:readline');
+const { pipeline } = require('node:stream');
 const { describe, it } = require('node:test');
 const { contract } = require('../../balancers/contract.js');
 const { ownGateway } = require('../../balancers/kinds.js');
@@ -21,6 +25,39 @@ const { FETTLE, FETTLED, ask } = require('../../support/js/standalone.js');
 const QUIET_MS = 1500;
 /** How long a request holds a server's only slot. */
 const SLOT_MS = 40;
+const TRUE = fs.realpathSync('/bin/true');
+
+/** As much of Docker's API as discovery needs. */
+class Runtime {
+  /** @param {Scene} scene */
+  constructor(scene) {
+    this.socket = path.join(scene.folder, 'docker.sock');
+    this.containers = [];
+    this.listeners = [];
+    const server = http.createServer(({ url }, response) => {
+      if (url.includes('/containers/json')) {
+        response.end(JSON.stringify(this.containers));
+      } else if (url.includes('/events?filters')) {
+        response.flushHeaders();
+        this.listeners.push(response);
+      } else {
+        response.writeHead(404).end('{"message": "no such container"}');
+      }
+    }).listen(this.socket);
+    scene.atEnd(() => server.close().closeAllConnections());
+  }
+
+  /** The replicas of llm/chat from now on. @param {Record<number, string>} addresses by their number */
+  show(addresses) {
+    this.containers = Object.entries(addresses).map(([number, IPAddress]) => ({
+      Id: number.repeat(64), State: 'running', Created: 1, Names: [`/llm-chat-${number}`],
+      Labels: { 'com.docker.compose.project': 'llm', 'com.docker.compose.service': 'chat', 'com.docker.compose.container-number': number },
+      NetworkSettings: { Networks: { llm: { IPAddress, IPPrefixLen: 8 } } },
+    }));
+    const event = { Type: 'container', Action: 'start', Actor: { ID: this.containers.at(-1).Id }, time: Math.floor(Date.now() / 1000) };
+    for (const response of this.listeners) response.write(`${JSON.stringify(event)}\n`);
+  }
+}
 
 class Host {
   /** Starts three engines, and writes a spec with two of them. @param {Scene} scene */
@@ -31,9 +68,14 @@ class Host {
     site.port = await freePort();
     Object.assign(host, { scene, site, files: await memberFiles(scene, '') });
     const keys = `allow: {gateway: ["127.0.0.1:*"]}\ngateway_socket: ${site.socket}`;
-    scene.write('fettled.yaml', fs.readFileSync(host.files.member, 'utf8').replace(/^allow: .*/m, keys));
+    host.editKeys((text) => text.replace(/^allow: .*/m, keys));
     host.write({});
     return host;
+  }
+
+  /** Changes the host configuration. @param {(text: string) => string} change */
+  editKeys(change) {
+    fs.writeFileSync(this.files.member, change(fs.readFileSync(this.files.member, 'utf8')));
   }
 
   /** @param {{name?: string, nodes?: string, standby?: string, more?: object}} service a letter for each node */
@@ -177,10 +219,93 @@ describe('the gateway as a load balancer', { concurrency: 4 }, () => {
     assert.strictEqual(posts.most, 1);
   });
 
+  story('the gateway and the proof reach nodes by TLS', async (host) => {
+    const [key, cert] = ['node.key', 'node.pem'].map((name) => path.join(host.scene.folder, name));
+    await runToEnd('openssl', ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-days', '2',
+      '-subj', '/CN=node', '-addext', 'subjectAltName=DNS:node.test', '-keyout', key, '-out', cert]);
+    new RecitingEngine(await host.site.addServer('t', { key: fs.readFileSync(key), cert: fs.readFileSync(cert) }));
+    host.write({ nodes: 't', more: { tls: { ca: cert, server_name: 'node.test' } } });
+    await host.site.start();
+    await host.startFettled();
+    await host.untilProofEnds();
+    await host.site.chat({ max_tokens: 3 }).sees('"finish_reason":"length"');
+  });
+
+  story('a rollout makes a node another version, which gets a proof of its own', async (host) => {
+    const change = { action: 'exec.run', on: 'gpu1', input: { command: [TRUE] } };
+    const rollout = { name: 'v2', service: 'chat', restart: false, change };
+    host.scene.write('conf.d/rollout.yaml', JSON.stringify({ version: 1, rollouts: [{ ...rollout, verify: { for: '10m' } }] }));
+    host.editKeys((text) => `name: gpu1\n${text.replace('allow: {', `allow: {exec: [${TRUE}], `)}`);
+    await host.start();
+    await host.untilProofEnds();
+    await host.untilHealthy();
+    await host.fettle('rollout', 'start', 'v2', '--force', '--no-wait');
+    await untilLogged(host.fettled, /(gateway\.proof .*streams continue[^]*){2}/, WAIT_MS);
+    await eventually(async () => {
+      const { servers, proven } = await host.config();
+      assert.notStrictEqual(servers[0].version, servers[1].version);
+      assert.notDeepStrictEqual(proven, {});
+    });
+  });
+
+  story('a replica of Compose joins after its first good canary, and leaves with its container', async (host) => {
+    const { scene, site } = host;
+    const port = await freePort();
+    const runtime = new Runtime(scene);
+    const replicas = {};
+    // Both replicas have the same port, each at an address of its own.
+    for (const [name, ip] of [['a', '127.0.0.2'], ['b', '127.0.0.3']]) {
+      replicas[name] = net.createServer((client) => {
+        const engine = net.connect(site.servers[name].port, '127.0.0.1');
+        pipeline(client, engine, client, () => {});
+      }).listen(port, ip);
+      scene.atEnd(() => replicas[name].close());
+    }
+    const addresses = async () => (await host.config()).servers.map((one) => `${one.name.split(':')[0]}@${one.host}`).join(' ');
+    host.editKeys((text) => `name: gpu1\ncontainer_socket: ${runtime.socket}\n${text.replace('allow: {', 'allow: {containers: [llm/chat], ')}`);
+    host.write({ more: { nodes: undefined, discover: { compose: 'llm/chat', port, host: 'gpu1' } } });
+    runtime.show({ 1: '127.0.0.2' });
+    await site.start();
+    await host.startFettled();
+    await host.untilProofEnds();
+
+    const recite = site.servers.b.script;
+    const canaries = [];
+    site.servers.b.script = (call) => (call.request.method === 'POST' ? canaries.push(call) : recite(call));
+    runtime.show({ 1: '127.0.0.2', 2: '127.0.0.3' });
+    await eventually(async () => assert.strictEqual(await addresses(), 'llm-chat-1@127.0.0.2 llm-chat-2@'));
+    await eventually(() => assert.ok(canaries.length > 0));
+    assert.strictEqual(await addresses(), 'llm-chat-1@127.0.0.2 llm-chat-2@');
+    site.servers.b.script = recite;
+    for (const call of canaries) recite(call);
+    await eventually(async () => assert.strictEqual(await addresses(), 'llm-chat-1@127.0.0.2 llm-chat-2@127.0.0.3'));
+    runtime.show({ 2: '127.0.0.3' });
+    await eventually(async () => assert.match(await addresses(), /^(llm-chat-1@ )?llm-chat-2@127\.0\.0\.3$/));
+  });
+
+  story('suspicions are renewed, and none is sent in observe mode', async (host) => {
+    const tap = path.join(host.scene.folder, 'tap.sock');
+    const orders = [];
+    const server = net.createServer((client) => {
+      readline.createInterface({ input: client }).on('error', () => {}).on('line', (line) => orders.push(JSON.parse(line)));
+      pipeline(client, net.connect(host.site.socket), client, () => {});
+    }).listen(tap);
+    host.scene.atEnd(() => server.close());
+    const all = (kind) => orders.filter((order) => order[kind]).map((order) => order[kind]);
+    host.editKeys((text) => text.replace(host.site.socket, tap));
+    host.write({ more: { mode: 'observe' } });
+    await host.start();
+    await host.untilProofEnds();
+    assert.deepStrictEqual(all('suspicions'), []);
+    host.change({});
+    const calm = { service: 'chat', hanging: [], failing: [], full: [], recovering: true };
+    await eventually(() => assert.deepStrictEqual(all('suspicions').slice(-2), [calm, calm]));
+  });
+
   story('a fettled without a spec removes nothing', async (host) => {
     await host.site.start();
     await host.site.configure();
-    fs.writeFileSync(host.files.member, fs.readFileSync(host.files.member, 'utf8').replace(/^spec: .*\n/m, ''));
+    host.editKeys((text) => text.replace(/^spec: .*\n/m, ''));
     await host.startFettled();
     await host.scene.bus.pass(QUIET_MS);
     await host.untilStates('a:ready b:ready c:ready');
@@ -208,8 +333,7 @@ describe('the gateway as a load balancer', { concurrency: 4 }, () => {
 
   story('a listener that `allow` does not list is not opened', async (host) => {
     host.write({ more: { traffic: { kind: 'gateway', listen: host.site.port, host: 'gpu1' } } });
-    const text = fs.readFileSync(host.files.member, 'utf8');
-    fs.writeFileSync(host.files.member, `name: gpu1\n${text.replace('"127.0.0.1:*"', '1')}`);
+    host.editKeys((text) => `name: gpu1\n${text.replace('"127.0.0.1:*"', '1')}`);
     await host.site.start();
     await host.startFettled();
     await host.untilDoctorSays(/allow\.gateway/);
