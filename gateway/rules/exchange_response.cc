@@ -228,7 +228,10 @@ void Exchange::pass_error(Attempt& attempt) {
   const bool fits = attempt.framing ? !head_sent_ || framing_ : !head_sent_ && attempt.held_whole;
   if (!raises || !fits) return fail(Lost::ServerError);
   if (!head_sent_) send_head(attempt);
-  client_->body(attempt.held);
+  // Of a stream that has not ended, the error is the last event that the client gets.
+  const std::string_view held = attempt.held;
+  const std::size_t length = attempt.held_whole ? 0 : event_length(*attempt.framing, held);
+  client_->body(length == 0 ? held : held.substr(0, length));
   client_->end();
   finish(Lost::ServerError);
 }

@@ -18,6 +18,8 @@ std::span<const Target> targets() {
       Target{"container_api", run_container_api},
       Target{"expressions", run_expressions},
       Target{"frames", run_frames, frame_seeds},
+      Target{"gateway_http", run_gateway_http},
+      Target{"gateway_lines", run_gateway_lines},
       Target{"gateway_requests", run_gateway_requests},
       Target{"gateway_streams", run_gateway_streams},
       Target{"haproxy_answers", run_haproxy_answers},

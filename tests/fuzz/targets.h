@@ -50,6 +50,10 @@ bool run_json_spans(std::string_view input);
 bool run_gateway_requests(std::string_view input);
 bool run_gateway_streams(std::string_view input);
 
+// relay_targets.cc
+bool run_gateway_http(std::string_view input);
+bool run_gateway_lines(std::string_view input);
+
 // text_targets.cc
 bool run_haproxy_answers(std::string_view input);
 bool run_haproxy_log(std::string_view input);

@@ -88,8 +88,10 @@ class Client final : public ClientPort {
     return all;
   }
   [[nodiscard]] std::string error() const {
-    const std::vector<Json> all = objects();
-    return all.empty() ? "" : all.back().value("/error/code"_json_pointer, "");
+    for (const Json& one : objects()) {
+      if (one.contains("error")) return one["error"].value("code", "");
+    }
+    return "";
   }
   [[nodiscard]] bool is_whole() const { return ended && bytes.ends_with("data: [DONE]\n\n"); }
 
