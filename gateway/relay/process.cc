@@ -131,7 +131,7 @@ Status Process::upgrade() {
     FETTLE_CHECK(control_.listen(options_.socket));
     return forked;
   }
-  FETTLE_ASSERT(uv_loop_fork(loop_.raw()) == 0);
+  renew_in_child(loop_);
   phase_ = Phase::Older;
   is_child_ = true;
   older_.clear();

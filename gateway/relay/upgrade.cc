@@ -7,6 +7,7 @@
 #include <array>
 #include <csignal>
 #include <cstdlib>
+#include <span>
 #include <sstream>
 #include <thread>
 
@@ -101,6 +102,16 @@ Status fork_and_execute(const std::vector<std::string>& command, Handover& hando
   return child == 0 ? Status() : io::system_error("fork");
 }
 
+void renew_in_child(io::Loop& loop) {
+  uv_loop_t* raw = loop.raw();
+  FETTLE_ASSERT(uv_loop_fork(raw) == 0);
+  // The new epoll knows no descriptor. libuv forgets that for a watcher whose events have just
+  // changed, and would abort when the kernel refuses to modify it.
+  for (auto* watcher : std::span(raw->watchers, raw->nwatchers)) {
+    if (watcher != nullptr) watcher->events = 0;
+  }
+}
+
 void hold_signals(bool held) {
   sigset_t signals;
   sigemptyset(&signals);
@@ -109,8 +120,12 @@ void hold_signals(bool held) {
 }
 
 void reap(std::vector<pid_t>& children) {
-  std::erase_if(children,
-                [](pid_t pid) { return pid <= 0 || waitpid(pid, nullptr, WNOHANG) != 0; });
+  std::erase_if(children, [](pid_t pid) {
+    int ended = 0;
+    if (pid > 0 && waitpid(pid, &ended, WNOHANG) == 0) return false;
+    if (ended != 0) log_line("a process from before an upgrade has died, with its requests");
+    return true;
+  });
 }
 
 }  // namespace fettle::gateway

@@ -27,6 +27,9 @@ Status try_program(const std::string& path);
 /// executes the present program again. No other thread may hold a lock.
 Status fork_and_execute(const std::vector<std::string>& command, Handover& handover);
 
+/// The loop must not be running.
+void renew_in_child(io::Loop& loop);
+
 /// Signals that come before their handlers are installed must wait.
 void hold_signals(bool held);
 
