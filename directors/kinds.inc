@@ -84,7 +84,7 @@ FETTLE_KIND(gateway, .name = "gateway", .doc = "Fettle's own gateway, `fettle-ga
                          .max = 3'600'000'000'000,
                          .doc = "how long a request waits while no node can take it"},
                         {.name = "body_max", .type = OptionType::Integer,
-                         .default_text = "8388608", .min = 1, .max = 268'435'456,
+                         .default_text = "8388608", .min = 1, .max = 134'217'728,
                          .doc = "in bytes; a larger request gets no second attempt"},
                         {.name = "last_node", .type = OptionType::Boolean, .default_text = "true",
                          .doc = "a request that may have crashed a node may move to the last one"},

@@ -123,6 +123,10 @@ Survey survey_of(const gateway::Reply& reply) {
   survey.older_runs = reply.older_runs;
   survey.marks_diversions = true;
   survey.rescues = true;
+  if (!reply.save_fails.empty()) {
+    survey.faults.push_back("the gateway cannot save its list, which it needs after a restart: " +
+                            printable(reply.save_fails));
+  }
   if (!reply.status) return survey;
   const gateway::ServiceStatus& status = *reply.status;
   std::string no_listener;

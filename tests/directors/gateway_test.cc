@@ -115,6 +115,7 @@ TEST(GatewayStatus, SaysWhyAServerGetsNothing) {
   EXPECT_EQ(deaf.servers.at("well").view.why_not,
             "the gateway cannot listen on 127.0.0.1:80: in use");
   EXPECT_EQ(deaf.faults.size(), 1U);
+  EXPECT_TRUE(survey_of({.save_fails = "disk full"}).faults.at(0).ends_with(": disk full"));
 }
 
 TEST(GatewayStatus, AnAttemptEndsAsTheJudgeKnowsIt) {
