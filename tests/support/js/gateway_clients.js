@@ -29,7 +29,10 @@ class Exchange {
       bus.changed();
     };
     this.request = http.request({ host: '127.0.0.1', agent: false, ...options });
-    this.request.on('error', () => this.response || ends('broken')());
+    this.request.on('error', (error) => {
+      this.failure = error.message;
+      if (!this.response) ends('broken')();
+    });
     this.request.on('response', (response) => {
       Object.assign(this, { response, status: response.statusCode, headers: response.headers });
       response.on('data', (bytes) => {
@@ -85,7 +88,7 @@ class Exchange {
   async isAnswer(content) {
     await this.ended();
     const { events, text } = this;
-    assert.deepStrictEqual([this.status, this.end, this.content], [200, 'whole', content], text);
+    assert.deepStrictEqual([this.status, this.end, this.content], [200, 'whole', content], this.failure);
     assert.strictEqual(new Set(events.map((one) => one.id)).size, 1, text);
     assert.ok(events.filter((one) => one.choices[0]?.delta?.role).length <= 1, text);
     assert.strictEqual(events.filter((one) => one.choices[0]?.finish_reason).length, 1, text);

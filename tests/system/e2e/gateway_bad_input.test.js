@@ -54,6 +54,7 @@ describe('a bad request', { concurrency: 4 }, () => {
     'a list of lengths': `${START}Content-Length: 2, 2\r\n\r\n{}`,
     'a negative length': `${START}Content-Length: -2\r\n\r\n{}`,
     'a length that overflows': `${START}Content-Length: 18446744073709551618\r\n\r\n{}`,
+    'a length of a terabyte': `${START}Content-Length: ${2 ** 40}\r\n\r\n`,
     'an unknown coding': `${START}Transfer-Encoding: xchunked\r\n\r\n0\r\n\r\n`,
     'a coding beside chunks': `${START}Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n`,
     'a folded header': `${START}X-A: 1\r\n Content-Length: 2\r\n\r\n`,
@@ -131,7 +132,7 @@ describe('a bad request', { concurrency: 4 }, () => {
   });
 
   beside('with an endless body is read no faster than its server reads', { servers: 'a' }, async (site) => {
-    const state = flood(site.wire().send(`${START}Content-Length: ${2 ** 40}\r\n\r\n`).socket, 'a');
+    const state = flood(site.wire().send(`${START}Content-Length: ${2 * FLOOD_BYTES_MAX}\r\n\r\n`).socket, 'a');
     const call = await site.bus.until('the upload begins', WAIT_MS, () => site.servers.a.seen[1]);
     call.request.pause();
     await untilStuck(site, state);
@@ -213,7 +214,7 @@ describe('a bad order', { concurrency: 4 }, () => {
       [{ set: { service: 'chat', server: 'a', weight: -1 } }, /weight/],
       [{ set: { service: 'chat', server: 'nobody', weight: 1 } }, /nobody/],
       [{ survey: { service: 'nothing' } }, /nothing/],
-      [{ configure: { ...service, listen: 'somewhere' } }, /somewhere/],
+      [{ configure: { ...service, listen: 'somewhere' } }, /listen/],
       [{ configure: { ...service, name: '' } }, /name/],
       [{ configure: { ...service, servers: [site.entry('a'), site.entry('a')] } }, /\ba\b/],
       [{ configure: { ...service, health_path: '/x HTTP/1.1\r\n\r\nPOST /sleep' } }, /health/],

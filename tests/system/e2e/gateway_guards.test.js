@@ -80,6 +80,7 @@ describe('a fatal request', { concurrency: 4 }, () => {
       hanging.push((await site.next()).server.name);
       await site.suspect({ hanging });
     }
+    await site.untilStatus(({ running }) => running.every((one) => one.age_us > 1e6));
     client.leave();
     await site.untilStatus(({ running }) => running.length === 0);
     await assertRefused(site);
@@ -187,8 +188,9 @@ describe('with no server left', { concurrency: 4 }, () => {
 
   story('requests wait while a restarted server still loads', { servers: 'a' }, async (site) => {
     await site.suspect({ recovering: true });
-    await kill(site, 'a');
+    site.servers.a.die();
     const client = site.chat();
+    await site.untilStatus(({ servers }) => servers[0].check_fails);
     site.servers.a.health = 503;
     await site.servers.a.start();
     await site.quiet(1500);

@@ -123,9 +123,9 @@ describe('an upgrade', { concurrency: 4 }, () => {
         for (; goOn; served += 1) await site.chat({}, { agent }).isAnswer('12');
       }).map((user) => user.catch((error) => site.bus.fail(error)));
       try {
-        for (let i = 0; i < 3; i += 1) {
+        for (let i = 0; i < 10; i += 1) {
           await upgrade(site);
-          const enough = served + 30;
+          const enough = served + 10;
           await site.bus.until('more responses', WAIT_MS, () => served >= enough);
         }
       } finally {
@@ -199,7 +199,7 @@ describe("users' text and keys", () => {
     await saved.ended();
     const fatal = ask({ model: 'SECRET' });
     (await site.next()).socket.end('SECRET / HTTP\r\n\r\n');
-    for (let i = 0; i < 2; i += 1) (await site.next()).server.die();
+    (await site.next()).server.die();
     await fatal.ended();
     await site.wire().send('POST /sleep?SECRET HTTP/1.1\r\nSECRET\r\n\r\n').ended();
     await site.report('rescue', (one) => one.result.lost && !one.had_begun);

@@ -4,7 +4,7 @@
 const assert = require('node:assert');
 const { describe } = require('node:test');
 const { DONE, MODEL } = require('../../support/js/api.js');
-const { CHAT, story } = require('../../support/js/gateway_site.js');
+const { CHAT, PROVEN, story } = require('../../support/js/gateway_site.js');
 const { event } = require('../../support/js/scripted_server.js');
 
 const USER = { role: 'user', content: 'Count' };
@@ -241,7 +241,6 @@ describe('a stream with tokens', { concurrency: 4 }, () => {
   });
 
   const limits = {
-    'a model without a proof': [{ model: 'other' }, 'unproven'],
     tools: [{ tools: TOOLS }, 'unproven'],
     stop: [{ stop: ['END'] }, 'unproven'],
     logprobs: [{ logprobs: true }, 'unproven'],
@@ -258,6 +257,12 @@ describe('a stream with tokens', { concurrency: 4 }, () => {
       assert.strictEqual(site.calls.length, 0);
     });
   }
+
+  story('fails visibly if only another model is proven', { keys: { proven: { other: PROVEN[MODEL] } } }, async (site) => {
+    const [client, call] = await site.stream(['one']);
+    call.server.die();
+    await client.isError('unproven');
+  });
 
   story('fails visibly in a tool call', {}, async (site) => {
     const [client, call] = await site.stream([], { tools: TOOLS });
