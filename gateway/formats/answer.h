@@ -49,6 +49,7 @@ class Answer {
 
   /// An event of the present attempt. Appends to `out` what the client gets: until switch_to(),
   /// exactly `event`. For Error it appends nothing, and nothing changes. This is the hot path.
+  /// Of a stream that is not whole, an unterminated rest is terminated or, if it is torn, dropped.
   EventIs take(std::string_view event, std::string& out);
 
   /// The client has got text, reasoning or a tool call.
@@ -67,7 +68,7 @@ class Answer {
   [[nodiscard]] std::expected<Rest, NoRest> rest(std::string_view body,
                                                  const Continuation& continuation) const;
   /// The events from now on are those of an attempt that was made by rest(), with the same
-  /// arguments. Its Idle events until now were dropped.
+  /// arguments. take() needs all of them, also the Idle ones until now and those after Last.
   void switch_to(std::string_view body, const Continuation& continuation);
 
   /// Ends the stream so that the SDKs raise an error. No closing event follows it.

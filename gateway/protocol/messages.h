@@ -103,6 +103,7 @@ struct EndAttempts {
 struct Survey {
   std::string service;
   bool requests = false;  // with ServiceStatus::running
+  bool config = false;    // with ServiceStatus::config
 };
 
 /// The connection gets no reply. It gets a Report for each attempt and rescue from now on, of all
@@ -153,6 +154,7 @@ struct ServiceStatus {
   std::string listen_fails;
   std::vector<ServerStatus> servers;
   std::optional<std::vector<RunningAttempt>> running;
+  std::optional<ServiceConfig> config;  // of the last Configure, also one before a restart
   // Counts of users' requests since the start of the process.
   std::uint64_t requests = 0;                  // that have ended
   std::map<std::string, std::uint64_t> saved;  // by name_of(Saved)
@@ -166,6 +168,7 @@ struct Reply {
   std::string process;      // differs after each start and upgrade
   std::string version;      // of the program
   bool older_runs = false;  // a process from before an upgrade still finishes its requests
+  std::string save_fails;   // why its list is not saved; empty: it is
   std::optional<ServiceStatus> status;  // of a Survey
 };
 
