@@ -18,8 +18,7 @@ const { allHealthy, ask } = require('../../support/js/standalone.js');
 const WHOLE = textOf(TOKENS.length);
 const USERS_EVERY_MS = 80;
 const WARM_UP_RESPONSES = 30;
-// No canary times out, so only users' requests can show a hang.
-const PATIENT = '    probes: [{name: canary, kind: inference, interval: 1s, timeout: 2m}]\n';
+const IMPATIENT = '    hang_after: 2s\n    probes: [{name: canary, kind: inference, interval: 1s, timeout: 3s}]\n';
 
 class Service {
   /** Returns when all nodes are healthy and the proof has passed. @param {Scene} scene @param {string} names */
@@ -36,7 +35,7 @@ services:
     engine: vllm
     nodes: [${nodes.join(', ')}]
     traffic: {kind: gateway, listen: "127.0.0.1:${site.port}"}
-${PATIENT}`);
+${IMPATIENT}`);
     const allow = `allow: {gateway: ["127.0.0.1:${site.port}"]}\ngateway_socket: ${site.socket}`;
     scene.write('fettled.yaml', fs.readFileSync(this.files.member, 'utf8').replace(/^allow: .*/m, allow));
     await this.startFettled();
@@ -114,8 +113,8 @@ ${PATIENT}`);
 const story = (title, names, body) =>
   it(title, { timeout: 5 * WAIT_MS }, () => Scene.play(async (scene) => body(await new Service().start(scene, names))));
 
-describe('an answer', { concurrency: 4 }, () => {
-  story('outlives its killed server, and is counted as saved', 'abc', async (service) => {
+function answers() {
+  story('an answer outlives its killed server, and is counted as saved', 'abc', async (service) => {
     const [answer, node] = await service.held();
     service.site.servers[node].die();
     assert.strictEqual(await answer.done, WHOLE);
@@ -124,7 +123,7 @@ describe('an answer', { concurrency: 4 }, () => {
     await eventually(async () => assert.strictEqual((await service.incidentOf(node)).saved.continued, 1));
   });
 
-  story('outlives its hung server, which is still convicted', 'abc', async (service) => {
+  story('an answer outlives its hung server, which is still convicted', 'abc', async (service) => {
     await service.startUsers();
     const [answer, node] = await service.held();
     service.engines[node].hangs = true;
@@ -135,7 +134,7 @@ describe('an answer', { concurrency: 4 }, () => {
     await eventually(async () => assert.strictEqual((await service.incidentOf(node)).saved.continued, 1));
   });
 
-  story('outlives fettled and an upgrade of the gateway, and is rescued without either', 'abc', async (service) => {
+  story('an answer outlives fettled and an upgrade of the gateway, and is rescued without either', 'abc', async (service) => {
     const { site } = service;
     const [first] = await service.held();
     await site.scene.processes.kill('fettled').exit;
@@ -151,7 +150,7 @@ describe('an answer', { concurrency: 4 }, () => {
     assert.strictEqual(await second.done, WHOLE);
   });
 
-  story('that cannot be saved makes the SDK raise, and is counted as lost', 'ab', async (service) => {
+  story('an answer that cannot be saved makes the SDK raise, and is counted as lost', 'ab', async (service) => {
     const [answer, node] = await service.held({ response_format: { type: 'json_object' } });
     service.site.servers[node].die();
     const error = await answer.done;
@@ -160,7 +159,7 @@ describe('an answer', { concurrency: 4 }, () => {
     await service.untilMetric('lost_total{service="chat",reason="not_continuable"}', 1);
   });
 
-  story('outlives the restart of a single server, and so does a new request', 'a', async (service) => {
+  story('an answer outlives the restart of a single server, and so does a new request', 'a', async (service) => {
     const [answer] = await service.held();
     service.site.servers.a.die();
     await service.untilDown('a');
@@ -169,15 +168,15 @@ describe('an answer', { concurrency: 4 }, () => {
     await service.site.servers.a.start();
     assert.deepStrictEqual([await answer.done, await fresh.done], [WHOLE, WHOLE]);
   });
-});
+}
 
-describe('a fatal request that its client repeats', { concurrency: 2 }, () => {
+function fatalRequests() {
   const ways = {
     crashes: (engine) => engine.server.die(),
     hangs: (engine) => Object.assign(engine, { hangs: true }),
   };
   for (const [how, end] of Object.entries(ways)) {
-    story(`${how} at most two of three nodes, and is named`, 'abc', async (service) => {
+    story(`a fatal request that is repeated ${how} at most two of three nodes, and is named`, 'abc', async (service) => {
       const victims = [];
       for (const [name, engine] of Object.entries(service.engines)) {
         engine.onFatal = () => {
@@ -188,16 +187,20 @@ describe('a fatal request that its client repeats', { concurrency: 2 }, () => {
       await service.startUsers();
       const first = service.chat(FATAL);
       await eventually(() => assert.strictEqual(victims.length, 2));
-      await service.untilDown(victims[0]);
-      await eventually(async () => assert.ok((await service.site.status()).servers.some((one) => one.name === victims[1] && (one.weight === 0 || one.admin !== 'ready' || one.check_fails))));
+      for (const node of victims) await service.untilDown(node);
       first.stop.abort();
       const again = await service.chat(FATAL).done;
       assert.deepStrictEqual([again.status, again.code, victims.length], [422, 'refused', 2]);
       assert.strictEqual(await service.chat('And now?').done, WHOLE);
       await eventually(async () => {
-        const evidence = await Promise.all(victims.map((node) => service.incidentOf(node).then((one) => one.evidence, () => '')));
-        assert.match(JSON.stringify(evidence), /POST \/v1\/chat\/completions from 127\.0\.0\.1, \d+ bytes/);
+        const { evidence } = await service.incidentOf(victims[0]);
+        assert.match(evidence['fatal-requests'] ?? '', /POST \/v1\/chat\/completions from 127\.0\.0\.1, \d+ bytes/);
       });
     });
   }
+}
+
+describe('with fettled', { concurrency: 4 }, () => {
+  fatalRequests();
+  answers();
 });

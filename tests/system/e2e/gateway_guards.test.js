@@ -3,10 +3,11 @@
 
 const assert = require('node:assert');
 const { describe } = require('node:test');
-const { story } = require('../../support/js/gateway_site.js');
+const { CHAT, story } = require('../../support/js/gateway_site.js');
 const { WAIT_MS } = require('../../support/js/scripted_server.js');
 
 // Of gateway/rules/bounds.h, the times a little shorter.
+const WAITING_MAX = 1000;
 const RESCUES_AT_ONCE = 8;
 const RESCUE_COUNTS_MS = 900;
 const SUSPECT_COUNTS_MS = 4900;
@@ -218,6 +219,14 @@ describe('with no server left', { concurrency: 4 }, () => {
     assert.strictEqual(fresh.status, 503);
     assert.match(fresh.headers['retry-after'], /^[1-9]\d*$/);
     await site.counts({ lost: { no_server: 2 } });
+  });
+
+  story('no more than a thousand new requests wait', { servers: 'a' }, async (site) => {
+    await site.suspect({ recovering: true });
+    await site.set('a', { admin: 'maint' });
+    for (let i = 0; i < WAITING_MAX; i += 1) site.wire().send(`POST ${CHAT} HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{}`);
+    await site.untilStatus(({ waiting }) => waiting === WAITING_MAX);
+    await site.chat().isError('no_server');
   });
 
   story('a request whose client has left is not sent later', { servers: 'a' }, async (site) => {

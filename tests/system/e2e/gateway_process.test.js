@@ -23,7 +23,6 @@ describe('the saved list', { concurrency: 4 }, () => {
   story('serves after a kill, with states, weights and the proof', { servers: 'abc' }, async (site) => {
     await site.set('a', { admin: 'maint' });
     await site.set('b', { weight: 7 });
-    await soon(() => assert.match(fs.readFileSync(site.stateFile, 'utf8'), /\b7\b/));
     await restart(site);
     assert.deepStrictEqual((await site.status()).servers.map((one) => [one.admin, one.weight]),
       [['maint', 100], ['ready', 7], ['ready', 100]]);

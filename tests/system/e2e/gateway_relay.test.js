@@ -166,6 +166,12 @@ describe('a client', { concurrency: 4 }, () => {
     });
   }
 
+  story('behind a proxy on this host is reported by the address that the proxy adds', {}, async (site) => {
+    site.chat({}, { headers: { 'x-forwarded-for': '203.0.113.1, 203.0.113.7' } });
+    (await site.next()).respond(200);
+    assert.strictEqual((await site.report('attempt')).client, '203.0.113.7');
+  });
+
   story('keeps its connection over streams, errors and refusals', { servers: 'a' }, async (site) => {
     const agent = new http.Agent({ keepAlive: true, maxSockets: 1 });
     const ends = [(call) => call.say('one').finish(), (call) => call.respond(400), (call) => call.respond(200)];
