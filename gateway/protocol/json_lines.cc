@@ -60,7 +60,7 @@ void each(Is<EndAttempts> auto& v, auto&& f) { f("service", v.service), f("serve
 void each(Is<Survey> auto& v, auto&& f) {
   f("service", v.service), f("requests", v.requests), f("config", v.config);
 }
-void each(Is<Follow> auto& /*v*/, auto&& /*f*/) {}
+void each(Is<Follow> auto& v, auto&& f) { f("older", v.older); }
 void each(Is<ServerStatus> auto& v, auto&& f) {
   f("name", v.name), f("admin", v.admin), f("weight", v.weight), f("backup", v.backup);
   f("check_fails", v.check_fails), f("running", v.running), f("ended", v.ended);

@@ -108,7 +108,11 @@ struct Survey {
 
 /// The connection gets no reply. It gets a Report for each attempt and rescue from now on, of all
 /// services. The gateway closes it if more than 8 MiB wait there.
-struct Follow {};
+struct Follow {
+  /// Of an older process after an upgrade. It gets the list and then each order in the place of the
+  /// reports, and sends its own reports.
+  bool older = false;
+};
 
 using Order = std::variant<Configure, KeepOnly, SetServer, Suspicions, EndAttempts, Survey, Follow>;
 
@@ -212,7 +216,7 @@ enum class Lost : std::uint8_t {
   Attempts,        // three attempts failed
   NoServer,        // it waited in vain, or too many wait
   ClientLeft,      // while it was being rescued
-  Shutdown         // the gateway was stopped, or the request took longer than any may
+  Shutdown         // the gateway was stopped or short of memory, or the request took too long
 };
 
 /// Sent when a request ends that had a failed attempt, waited, or was refused as fatal.

@@ -19,6 +19,7 @@ struct Control::Connection {
   bool busy = false;     // an order awaits its reply
   bool serving = false;  // serve() is on the stack
   bool follows = false;
+  bool is_older = false;
 };
 
 Status Control::listen(const std::string& path) {
@@ -69,13 +70,16 @@ void Control::serve(const std::shared_ptr<Connection>& connection) {
   while (!connection->busy && !connection->follows) {
     const std::size_t end = connection->unread.find('\n');
     if (end == std::string::npos) break;
-    Result<Order> order = parse_order(std::string_view(connection->unread).substr(0, end));
+    const std::string line = connection->unread.substr(0, end + 1);
     connection->unread.erase(0, end + 1);
+    if (connection->is_older) {
+      add_reports(line);
+      continue;
+    }
+    Result<Order> order = parse_order(line);
     if (order && std::holds_alternative<Follow>(*order)) {
-      connection->follows = true;
-      connection->stream.set_backlog_max(8 * kMiB);
-      ++followers_;
-      break;
+      follow(*connection, std::get<Follow>(*order));
+      continue;
     }
     connection->busy = true;
     handle_(std::move(order), [this, weak = std::weak_ptr(connection)](const Reply& reply) {
@@ -89,10 +93,28 @@ void Control::serve(const std::shared_ptr<Connection>& connection) {
   connection->serving = false;
 }
 
+void Control::follow(Connection& connection, const Follow& order) {
+  connection.stream.set_backlog_max(8 * kMiB);
+  connection.is_older = order.older;
+  connection.follows = !order.older;
+  if (connection.follows) ++followers_;
+  if (!order.older) return;
+  for (const Order& one : list_()) connection.stream.write(to_line(one));
+}
+
+void Control::pass_on(const Order& order) {
+  for (const auto& connection : connections_) {
+    if (connection->is_older) connection->stream.write(to_line(order));
+  }
+}
+
 void Control::report(const Report& report) {
-  if (followers_ == 0) return;
+  if (followers_ > 0) add_reports(to_line(report));
+}
+
+void Control::add_reports(std::string_view lines) {
   if (reports_.empty()) loop_.before_waiting([this] { send_reports(); });
-  reports_ += to_line(report);
+  reports_ += lines;
 }
 
 void Control::send_reports() {

@@ -20,22 +20,29 @@ class Control final : public Pinned {
   /// Calls `respond` once, at once or later.
   using Handle = std::function<void(Result<Order> order, Respond respond)>;
 
-  Control(io::Loop& loop, Handle handle) : loop_(loop), handle_(std::move(handle)) {}
+  /// `list`: the orders that bring an older process up to date.
+  Control(io::Loop& loop, Handle handle, std::function<std::vector<Order>()> list)
+      : loop_(loop), handle_(std::move(handle)), list_(std::move(list)) {}
 
   /// Conflict: another gateway has that socket.
   Status listen(const std::string& path);
   /// Closes the socket and all its connections.
   void close();
   void report(const Report& report);
+  /// To the older processes.
+  void pass_on(const Order& order);
 
  private:
   struct Connection;
   void accept(uv_stream_t* listener);
   void serve(const std::shared_ptr<Connection>& connection);
+  void follow(Connection& connection, const Follow& order);
+  void add_reports(std::string_view lines);
   void send_reports();
 
   io::Loop& loop_;
   Handle handle_;
+  std::function<std::vector<Order>()> list_;
   io::Descriptor lock_;
   std::unique_ptr<io::Listener> listener_;
   std::list<std::shared_ptr<Connection>> connections_;

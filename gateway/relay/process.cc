@@ -24,12 +24,17 @@ Process::Process(ProcessOptions options, Handover handover)
     : options_(std::move(options)),
       id_(std::to_string(getpid()) + "@" + std::to_string(io::Loop::wall_now().ms)),
       background_(loop_),
-      control_(loop_,
-               [this](Result<Order> order, const Control::Respond& respond) {
-                 handle(std::move(order), respond);
-               }),
+      control_(
+          loop_,
+          [this](Result<Order> order, const Control::Respond& respond) {
+            handle(std::move(order), respond);
+          },
+          [this] { return services_.saved(); }),
+      newer_(loop_, [this](const Order& order) { carry_out(order); }),
       servers_(loop_, output_, background_,
-               [this](const Report& report) { control_.report(report); }),
+               [this](const Report& report) {
+                 is_child_ ? newer_.report(report) : control_.report(report);
+               }),
       services_(servers_),
       list_(loop_, background_, services_, options_.state),
       front_(loop_, services_, output_, std::move(handover.sockets)),
@@ -40,7 +45,10 @@ Process::Process(ProcessOptions options, Handover handover)
 
 Status Process::run() {
   FETTLE_CHECK(control_.listen(options_.socket));
-  restore(list_.load());
+  for (const Order& order : list_.load()) {
+    const std::string error = carry_out(order).error;
+    if (!error.empty()) log_line(options_.state + ": " + error);
+  }
   front_.follow_services();
   ticks_.start_repeating(kTick, [this] { tick(); });
   log_line("version " + options_.version + " takes orders at " + options_.socket);
@@ -56,13 +64,6 @@ Status Process::run() {
   return {};
 }
 
-void Process::restore(const std::vector<Order>& orders) {
-  for (const Order& order : orders) {
-    const std::string error = carry_out(order).error;
-    if (!error.empty()) log_line(options_.state + ": " + error);
-  }
-}
-
 Reply Process::carry_out(const Order& order) {
   const auto* configure = std::get_if<Configure>(&order);
   if (configure != nullptr && !parse_listen(configure->service.listen)) {
@@ -76,6 +77,7 @@ Reply Process::carry_out(const Order& order) {
 void Process::handle(Result<Order> order, const Control::Respond& respond) {
   Reply reply = order ? carry_out(*order) : Reply{.error = order.error().what};
   reap(older_);
+  if (reply.error.empty() && !reply.status && !older_.empty()) control_.pass_on(*order);
   reply.process = id_;
   reply.version = options_.version;
   reply.older_runs = !older_.empty();
@@ -141,6 +143,7 @@ Status Process::upgrade() {
 void Process::tick() {
   const Time now = io::Loop::now();
   const bool ends = phase_ == Phase::Older || phase_ == Phase::Stopping;
+  if (is_child_) newer_.keep_open(options_.socket);
   services_.tick();
   if (now >= stops_at_) services_.fail_all(Lost::Shutdown);
   if (now >= next_second_ || phase_ == Phase::Stopping) {
@@ -149,7 +152,6 @@ void Process::tick() {
     front_.follow_services();
     servers_.close_idle(now);
     if (!is_child_) list_.retry();
-    if (is_child_) list_.reload([this](const std::vector<Order>& orders) { restore(orders); });
     reap(older_);
   }
   const bool is_done = !front_.has_clients() && older_.empty();

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "gateway/relay/control.h"
+#include "gateway/relay/newer_link.h"
 #include "gateway/relay/saved_list.h"
 #include "gateway/relay/server_side.h"
 #include "gateway/relay/upgrade.h"
@@ -37,7 +38,6 @@ class Process final : public Pinned {
     Stopping
   };
 
-  void restore(const std::vector<Order>& orders);
   Reply carry_out(const Order& order);
   void handle(Result<Order> order, const Control::Respond& respond);
   void signalled(int number);
@@ -52,6 +52,7 @@ class Process final : public Pinned {
   Output output_;
   Background background_;
   Control control_;
+  NewerLink newer_;
   ServerSide servers_;
   Services services_;
   SavedList list_;

@@ -25,20 +25,6 @@ std::vector<Order> SavedList::load() {
   const Result<std::string> file = io::read_file(path_, kListBytesMax);
   if (!file && file.error().code != Code::NotFound) log_line(file.error().what);
   saved_ = file.value_or("");
-  return orders();
-}
-
-void SavedList::reload(std::function<void(const std::vector<Order>&)> changed) {
-  if (std::exchange(busy_, true)) return;
-  const auto file = std::make_shared<Result<std::string>>();
-  background_.run([file, path = path_] { *file = io::read_file(path, kListBytesMax); },
-                  [this, file, changed = std::move(changed)] {
-                    busy_ = false;
-                    if (*file && std::exchange(saved_, **file) != **file) changed(orders());
-                  });
-}
-
-std::vector<Order> SavedList::orders() const {
   std::vector<Order> orders;
   std::istringstream lines(saved_);
   std::size_t number = 0;

@@ -21,8 +21,6 @@ class SavedList final : public Pinned {
 
   /// It blocks. A line that cannot be read is logged and skipped.
   [[nodiscard]] std::vector<Order> load();
-  /// For the older process after an upgrade, which gets no orders: what the new one has saved.
-  void reload(std::function<void(const std::vector<Order>&)> changed);
   void save(std::function<void()> done);
   /// It blocks, and no other saving may be under way.
   Status save_now();
@@ -33,7 +31,6 @@ class SavedList final : public Pinned {
 
  private:
   [[nodiscard]] std::string text() const;
-  [[nodiscard]] std::vector<Order> orders() const;
   void write();
   void call_waiting();
 

@@ -9,6 +9,7 @@ namespace fettle::gateway {
 ServerConnection::ServerConnection(io::Loop& loop, Output& output)
     : output_(output), stream_(loop), resolving_(loop), reader_(HttpReader::Of::Responses, *this) {
   stream_.set_backlog_max(kKeptBytesMax);
+  stream_.read_despite_failed_writes();  // a server may refuse a request before it has read it
 }
 
 void ServerConnection::connect(const ServerConfig& server, io::Resolver& resolver,
@@ -34,7 +35,7 @@ void ServerConnection::connect_to(const io::SockAddress& address,
       .on_end = [this](io::End how, const std::string& text) { closed(how, text); },
       .on_written =
           [this] {
-            if (events_ != nullptr && !is_behind()) events_->caught_up();
+            if (events_ != nullptr && backlog() <= kBacklogBytes) events_->caught_up();
           }};
   stream_.connect_tcp(address, std::move(events), kConnectWithin, std::move(tls));
 }

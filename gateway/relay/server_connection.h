@@ -27,7 +27,7 @@ class ServerConnection final : private HttpReader::Events {
   bool release();
 
   [[nodiscard]] bool is_open() const { return !spent_ && stream_.open(); }
-  [[nodiscard]] bool is_behind() const { return stream_.backlog() > kBacklogBytes; }
+  [[nodiscard]] std::size_t backlog() const { return stream_.backlog(); }
   void hold_response(bool held) { stream_.hold_reading(held); }
 
  private:

@@ -32,7 +32,7 @@ class ServerSide::Lease final : public ServerPort {
 
   [[nodiscard]] bool is_connected() const override { return connection_->is_open(); }
   void send(std::string_view body, bool last) override { connection_->send(body, last); }
-  [[nodiscard]] bool is_behind() const override { return connection_->is_behind(); }
+  [[nodiscard]] std::size_t backlog() const override { return connection_->backlog(); }
   void hold_response(bool held) override { connection_->hold_response(held); }
 
  private:

@@ -20,11 +20,14 @@ Attempt::Attempt(Exchange& exchange, std::shared_ptr<Server> at, AttemptReport r
   ++server->running;
 }
 
-void Attempt::pace(bool suspect, Duration at_most) {
-  paces_until_ = began + at_most;
-  paces_suspects_ = suspect;
+void Attempt::pace(bool alone) {
+  paces_until_ = began + kRescueCountsFor;
+  paces_suspects_ = alone;
   ++server->rescues;
-  if (suspect) ++server->suspects;
+  if (!alone) return;
+  ++server->suspects;
+  paces_until_ = *paces_until_ +
+                 std::chrono::seconds(std::min(request_bytes / kReadPerSecond, kReadSecondsMax));
 }
 
 void Attempt::end_pacing() {
@@ -40,6 +43,7 @@ void Attempt::tick(Time now) {
 
 void Attempt::progressed(std::size_t bytes) {
   moved_at = outside_.now();
+  if (report_.inference) server->worked(moved_at);
   report_.progress += bytes;
   if (report_.first_token != Duration{0}) return;
   report_.first_token = std::max(moved_at - began, Duration{1});
@@ -73,6 +77,11 @@ void Attempt::close(AttemptEnd how) {
   port.reset();
 }
 
+std::size_t Attempt::kept_bytes() const {
+  return partial_.size() + opening.size() + held.size() + (port ? port->backlog() : 0) +
+         (rest ? rest->size() : 0);
+}
+
 RunningAttempt Attempt::running(Time now) const {
   return {.id = id,
           .server = report_.server,
@@ -93,6 +102,7 @@ void Attempt::head(ResponseHead head) {
   if (status() == status::kOk && (encoding.empty() || is_word(encoding, "identity"))) {
     framing = framing_of(value_of(response.headers, "content-type"));
   }
+  if (framing && paces_until_ && paces_suspects_) paces_until_ = *paces_until_ + kSuspectStreamFor;
   exchange_.responded(*this);
 }
 

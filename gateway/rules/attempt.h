@@ -19,8 +19,9 @@ class Attempt final : public ServerEvents {
   /// `report`: with the service and the request filled in.
   Attempt(Exchange& exchange, std::shared_ptr<Server> at, AttemptReport report, Outside& outside);
 
-  /// Counts against the server's pace until its first token, and for `at_most`.
-  void pace(bool suspect, Duration at_most);
+  /// Counts against the server's pace until its first token. `alone`: it is a suspect at the last
+  /// server.
+  void pace(bool alone);
   /// So many bytes of tokens have come.
   void progressed(std::size_t bytes);
   /// From now on the rest of the response goes to `held`, and the attempt has failed.
@@ -34,6 +35,11 @@ class Attempt final : public ServerEvents {
   /// It may still serve the request.
   [[nodiscard]] bool is_live() const { return port && !held_since; }
   [[nodiscard]] std::uint16_t status() const { return response.status; }
+  /// As a full server does. Nothing has run there.
+  [[nodiscard]] bool was_turned_down() const {
+    return status() == status::kTooMany || status() == status::kUnavailable;
+  }
+  [[nodiscard]] std::size_t kept_bytes() const;
   [[nodiscard]] RunningAttempt running(Time now) const;
 
   const std::shared_ptr<Server> server;
@@ -57,6 +63,7 @@ class Attempt final : public ServerEvents {
   Time moved_at;                   // its newest token, or its start
   std::optional<Time> held_since;
   std::string held;
+  bool is_broken = false;   // it is held until a check shows whether its server has died
   bool held_whole = false;  // the response ended properly
 
  private:

@@ -32,7 +32,10 @@ inline constexpr std::size_t kBacklogBytes = 64 * kKiB;
 inline constexpr core::Duration kRequestWithin = std::chrono::hours(4);
 
 // What is kept for a second attempt.
-inline constexpr std::size_t kKeptBytesMax = 512 * kMiB;    // bodies and texts of all requests
+inline constexpr std::size_t kKeptBytesMax = 512 * kMiB;  // bodies and texts of all requests
+/// Running requests grow. Above this, those that keep more than kHeldBytesMax are ended.
+inline constexpr std::size_t kShedAboveBytes = 2 * kKeptBytesMax;
+inline constexpr std::size_t kBodyBytesMax = 128 * kMiB;    // that is ever kept
 inline constexpr std::size_t kAlwaysKeptBytes = 16 * kKiB;  // of a body, even beyond that
 inline constexpr std::size_t kEventBytesMax = 8 * kMiB;
 inline constexpr std::size_t kHeldBytesMax = 64 * kKiB;  // of an error, or of opening events
@@ -67,8 +70,13 @@ inline constexpr std::size_t kRescuesAtOnce = 8;
 /// A rescued request counts for at most this long, since a response that is no stream shows no
 /// token.
 inline constexpr core::Duration kRescueCountsFor = std::chrono::seconds(1);
-/// The same for a suspect at the last server, which takes them one by one.
-inline constexpr core::Duration kSuspectCountsFor = std::chrono::seconds(5);
+/// A suspect at the last server also counts for the time that its prompt may take, and a stream for
+/// some more, since it will show its first token.
+inline constexpr std::uint64_t kReadPerSecond = 20'000;  // bytes
+inline constexpr std::uint64_t kReadSecondsMax = 10;
+inline constexpr core::Duration kSuspectStreamFor = std::chrono::seconds(5);
+/// A rescued request waits for its turn at least this long, even if the key `wait` is shorter.
+inline constexpr core::Duration kTurnWithin = std::chrono::seconds(30);
 inline constexpr core::Duration kRefusedFor = std::chrono::minutes(10);
 inline constexpr std::size_t kSuspectsKeptMax = 10'000;
 inline constexpr std::size_t kWaitingMax = 1'000;  // new requests of a service without a server

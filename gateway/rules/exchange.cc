@@ -23,6 +23,21 @@ Origin origin_of(const Request& request) {
           .agent = plain(value_of(request.head.headers, "user-agent"))};
 }
 
+/// A client makes up a new boundary each time that it sends a form.
+std::string without_boundary(std::string_view body, std::string_view content_type) {
+  const bool is_form = is_word(content_type.substr(0, content_type.find('/')), "multipart");
+  const std::string_view boundary = is_form ? body.substr(0, body.find("\r\n")) : "";
+  std::string same;
+  constexpr std::size_t kBoundaryBytesMax = 72;  // RFC 2046, with its two dashes
+  while (boundary.size() <= kBoundaryBytesMax && boundary.starts_with("--") &&
+         body.contains(boundary)) {
+    const std::size_t at = body.find(boundary);
+    same += body.substr(0, at);
+    body.remove_prefix(at + boundary.size());
+  }
+  return same.append(body);
+}
+
 }  // namespace
 
 Exchange::Exchange(Service& service, Request request, ClientPort& client)
@@ -53,8 +68,10 @@ const Suspects::Key& Exchange::key() {
   if (key_) return *key_;
   const std::string_view body = request_.body;
   const std::uint64_t length = request_.whole ? body.size() : request_.head.length.value_or(0);
-  return key_.emplace(length, service_.outside().keyed_hash(
-                                  request_.whole ? body : body.substr(0, kAlwaysKeptBytes)));
+  const std::string same =
+      without_boundary(request_.whole ? body : body.substr(0, kAlwaysKeptBytes),
+                       value_of(request_.head.headers, "content-type"));
+  return key_.emplace(length, service_.outside().keyed_hash(same));
 }
 
 bool Exchange::is_repeatable() const {
@@ -102,8 +119,10 @@ std::optional<Lost> Exchange::why_not_move() {
 
 Choice Exchange::choose() {
   const std::string* home = service_.stored.find(request_.stored_id());
-  auto server = home == nullptr || !tried_.empty() ? nullptr : service_.pool.find(*home);
-  if (server && server->is_reachable() && server->admin != Admin::Maint) return {.server = server};
+  auto server = home == nullptr ? nullptr : service_.pool.find(*home);
+  if (server && server->admin != Admin::Maint) {
+    return {.server = server->is_reachable() ? server : nullptr};
+  }
   return service_.pool.choose(need(), service_.config()->last_node, service_.outside().now());
 }
 
@@ -122,11 +141,12 @@ void Exchange::try_to_start() {
 }
 
 void Exchange::wait_for_server(const Choice& choice) {
-  if (choice.paced) return;
   const Time now = service_.outside().now();
-  if (!no_server_since_ && sent_ == 0 && !service_.may_wait()) return fail(Lost::NoServer);
-  no_server_since_ = no_server_since_.value_or(now);
-  if (now >= service_.waits_until(*no_server_since_)) fail(Lost::NoServer);
+  if (!waits_since_ && sent_ == 0 && !service_.may_wait()) return fail(Lost::NoServer);
+  waits_since_ = waits_since_.value_or(now);
+  const Time until = choice.paced ? *waits_since_ + std::max(service_.config()->wait, kTurnWithin)
+                                  : service_.waits_until(*waits_since_);
+  if (now >= until) fail(Lost::NoServer);
 }
 
 void Exchange::start(const Choice& choice) {
@@ -139,7 +159,7 @@ void Exchange::start(const Choice& choice) {
   }
   const Need::Is is = need_is();
   Outside& outside = service_.outside();
-  if (!rescue_ && no_server_since_ && outside.now() - *no_server_since_ >= kTick) {
+  if (!rescue_ && waits_since_ && outside.now() - *waits_since_ >= kTick) {
     rescue_ = RescueReport{.result = Saved::Waited};
     in_trouble_ = true;
   }
@@ -154,9 +174,7 @@ void Exchange::start(const Choice& choice) {
   attempt.continues = rest.has_value();
   attempt.request_bytes = rest ? rest->size() : origin_.bytes;
   attempt.rest = std::move(rest);
-  if (is != Need::Is::New) {
-    attempt.pace(is == Need::Is::Suspect, choice.last ? kSuspectCountsFor : kRescueCountsFor);
-  }
+  if (is != Need::Is::New) attempt.pace(is == Need::Is::Suspect && choice.last);
   // The server may close an idle connection just as it is used, which only a repeat makes up for.
   attempt.port = outside.open(choice.server->config, request_.head,
                               request_.whole ? attempt.request_bytes : request_.head.length,
@@ -168,7 +186,6 @@ void Exchange::start(const Choice& choice) {
 void Exchange::connected(Attempt& attempt) {
   attempt.sent = true;
   ++sent_;
-  no_server_since_.reset();
   attempt.port->send(attempt.rest ? *attempt.rest : request_.body, !uploading_);
   attempt.rest.reset();
   if (request_.whole) return;
@@ -252,11 +269,14 @@ void Exchange::broke(Attempt& attempt) {
   attempt.server->doubt();
   service_.wake();
   note_failure(attempt);
-  const bool had_it = attempt.sent || attempt.reconnects;
-  if (had_it) count_death(attempt);
-  const AttemptEnd how = attempt.status() == 0 ? AttemptEnd::Failed : AttemptEnd::Cut;
-  retire(attempt, had_it ? how : AttemptEnd::NotConnected);
-  move_on();
+  if (!attempt.sent && !attempt.reconnects) {
+    retire(attempt, AttemptEnd::NotConnected);
+    return move_on();
+  }
+  attempt.close(attempt.status() == 0 ? AttemptEnd::Failed : AttemptEnd::Cut);
+  attempt.hold("");
+  attempt.is_broken = true;
+  review_held();
 }
 
 /// Either the server has closed an idle connection just as it was used, or it has died. A new
@@ -289,12 +309,28 @@ void Exchange::review_held() {
 }
 
 /// True: the attempt is gone.
+bool Exchange::review_broken(Attempt& attempt, Time now) {
+  const Server& server = *attempt.server;
+  const bool is_dead = !server.check_fails().empty() || server.may_hang();
+  if (!is_dead && server.is_doubted() && now - *attempt.held_since < kCheckWithin) return false;
+  if (is_dead || server.is_doubted()) count_death(attempt);
+  retire(attempt, AttemptEnd::Failed);
+  move_on();
+  return true;
+}
+
 bool Exchange::review(Attempt& attempt, Time now) {
-  Server& server = *attempt.server;
-  const bool is_full =
-      attempt.status() == status::kTooMany || attempt.status() == status::kUnavailable;
+  if (attempt.is_broken) return review_broken(attempt, now);
+  const Server& server = *attempt.server;
+  const bool is_full = attempt.was_turned_down();
+  if (is_full && (deaths_ > 0 || head_sent_)) {
+    --sent_;  // the peers are often full after a death, and the request waits for its turn again
+    retire(attempt, AttemptEnd::Refused);
+    move_on();
+    return true;
+  }
   const bool is_dead = !server.check_fails().empty();
-  const bool is_suspected = (server.fails || server.hangs) && !is_full;
+  const bool is_suspected = (server.fails || server.may_hang()) && !is_full;
   const bool may_try_peer = is_suspected || (is_full && !tried_for_room_);
   if (is_dead || (may_try_peer && !why_not_move() && service_.pool.has_room(need(), now))) {
     tried_for_room_ = tried_for_room_ || (is_full && !is_dead);
@@ -319,7 +355,7 @@ void Exchange::watch_silence(Time now) {
   const auto is_silent = [now](const auto& attempt) {
     const Server& server = *attempt->server;
     return attempt->sent && attempt->is_live() && now - attempt->moved_at >= kSilentFor &&
-           (server.hangs || !server.check_fails().empty());
+           (server.may_hang() || !server.check_fails().empty());
   };
   const bool may_pause = client_behind_ || uploading_ || last_event_at_;
   Attempt& newest = *attempts_.back();
@@ -341,17 +377,25 @@ void Exchange::tick(Time now) {
   if (last_event_at_ && now - *last_event_at_ >= kErrorHeldFor) return complete(*present_);
   for (const auto& attempt : attempts_) {
     attempt->tick(now);
-    if (attempt->held_since && attempt->status() != status::kTooMany) attempt->server->want_check();
+    const bool holds_error = attempt->held_since && !attempt->is_broken;
+    if (holds_error && attempt->status() != status::kTooMany) attempt->server->want_check();
   }
   review_held();
   if (!attempts_.empty()) watch_silence(now);
-  if (is_done() || !answer_) return;
-  request_.kept.set(request_.body.size() + answer_->kept_bytes());
-  const bool waits = present_ == nullptr && framing_ == Framing::ServerSentEvents;
+  if (!is_done()) count_kept();
+  if (is_done()) return;
+  const bool waits = in_trouble_ && present_ == nullptr && framing_ == Framing::ServerSentEvents;
   if (waits && now - std::max(sent_at_, commented_at_) >= kCommentEvery) {
     commented_at_ = now;
     send(": waiting for a server\n\n");
   }
+}
+
+void Exchange::count_kept() {
+  std::size_t bytes = request_.body.size() + (answer_ ? answer_->kept_bytes() : 0);
+  for (const auto& attempt : attempts_) bytes += attempt->kept_bytes();
+  request_.kept.set(bytes);
+  if (request_.kept.total() > kShedAboveBytes && bytes > kHeldBytesMax) fail(Lost::Shutdown);
 }
 
 void Exchange::list_attempts(std::vector<RunningAttempt>& into, Time now) const {

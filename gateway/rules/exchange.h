@@ -58,7 +58,7 @@ class Exchange final : public Pinned {
   void fail(Lost why);
   [[nodiscard]] bool is_queued() const { return queued_; }
   [[nodiscard]] bool is_done() const { return client_ == nullptr; }
-  [[nodiscard]] bool waits_for_server() const { return queued_ && no_server_since_ && !has_live(); }
+  [[nodiscard]] bool waits_for_server() const { return queued_ && waits_since_ && !has_live(); }
   /// Lower goes first: new requests by their arrival, then streams and then suspects by their size.
   [[nodiscard]] std::pair<Need::Is, std::size_t> place_in_queue() const;
   void list_attempts(std::vector<RunningAttempt>& into, Time now) const;
@@ -94,9 +94,12 @@ class Exchange final : public Pinned {
   const Suspects::Key& key();
   void watch_silence(Time now);
   bool review(Attempt& attempt, Time now);
+  bool review_broken(Attempt& attempt, Time now);
+  void count_kept();
 
   // exchange_response.cc
   bool looks_elsewhere_for_state(Attempt& attempt);
+  [[nodiscard]] bool holds_opening() const;
   void hold_error(Attempt& attempt, std::string_view first_bytes);
   void send_head(Attempt& attempt);
   bool take_over(Attempt& attempt);
@@ -121,10 +124,12 @@ class Exchange final : public Pinned {
   Servers tried_;
   std::uint32_t sent_ = 0;  // attempts
   bool queued_ = false;
-  std::optional<Time> no_server_since_;
+  std::optional<Time> waits_since_;
   bool tried_for_room_ = false;
-  std::optional<bool> may_rest_anew_;  // of the answer as it stands; false: it needs a continuation
-  std::optional<Lost> no_rest_;        // of the same
+  // Of the answer since its newest token. To find each out costs a pass over the request.
+  std::optional<bool> may_rest_anew_;  // false: it needs a continuation
+  std::optional<Lost> no_rest_;
+  bool closing_asked_ = false;
 
   std::uint32_t deaths_ = 0;
   std::uint32_t earlier_deaths_ = 0;  // of equal requests before it

@@ -24,6 +24,7 @@ bool is_servers_error(std::uint16_t code) {
 
 void Exchange::responded(Attempt& attempt) {
   const std::uint16_t code = attempt.status();
+  if (!attempt.was_turned_down()) waits_since_.reset();
   if (code == status::kNotFound && looks_elsewhere_for_state(attempt)) return;
   if (is_servers_error(code) && request_.route.is == Route::Is::Inference) {
     return hold_error(attempt, "");
@@ -35,7 +36,16 @@ void Exchange::responded(Attempt& attempt) {
     no_rest_ = Lost::NotContinuable;
     return move_on();
   }
-  if (attempt.framing && !head_sent_ && attempts_.front().get() == &attempt) send_head(attempt);
+  if (!attempt.framing || head_sent_ || attempts_.front().get() != &attempt) return;
+  send_head(attempt);
+  if (holds_opening()) present_ = nullptr;
+}
+
+/// The opening events of these APIs name the server's own ids, and come while the request still
+/// waits in its queue. So they are held until the first token, or the request could not move.
+bool Exchange::holds_opening() const {
+  const Api api = request_.route.api;
+  return (api == Api::Responses || api == Api::Messages) && is_repeatable();
 }
 
 /// After its own restart the gateway does not know which server has a stored response.
@@ -82,8 +92,11 @@ void Exchange::send_head(Attempt& attempt) {
 /// present one has sent an event since that cannot be sent twice.
 bool Exchange::take_over(Attempt& attempt) {
   if (answer_) {
-    if (present_ != nullptr && !answer_->rest(request_.body, attempt.config->continuation)) {
+    const bool has_rival = sent_ > 1 || attempts_.size() > 1;
+    if (has_rival && !answer_->rest(request_.body, attempt.config->continuation)) {
       retire(attempt, AttemptEnd::Dropped);
+      no_rest_ = Lost::NotContinuable;
+      move_on();
       return false;
     }
     answer_->switch_to(request_.body, attempt.config->continuation);
@@ -139,8 +152,11 @@ void Exchange::event(Attempt& attempt, std::string_view event) {
     const EventIs is = answer_ ? answer_->classify(event)
                                : Answer(request_.route.api, *attempt.framing).classify(event);
     if (is == EventIs::Error) return hold_error(attempt, event);
-    if (is == EventIs::Idle) {
-      if (attempt.opening.size() + event.size() <= kHeldBytesMax) attempt.opening += event;
+    if (is == EventIs::Idle && event.starts_with(':') && !event.contains("\ndata:")) {
+      return send(head_sent_ ? event : "");
+    }
+    if (is == EventIs::Idle && attempt.opening.size() + event.size() <= kHeldBytesMax) {
+      attempt.opening += event;
       return;
     }
     if (!take_over(attempt)) return;
@@ -148,10 +164,11 @@ void Exchange::event(Attempt& attempt, std::string_view event) {
   std::string& out = service_.scratch();
   const EventIs is = answer_->take(event, out);
   if (last_event_at_) return send(is == EventIs::Error ? event : out);
-  may_rest_anew_.reset();
   if (is == EventIs::Error) return hold_error(attempt, event);
   if (is != EventIs::Idle) {
+    may_rest_anew_.reset();
     no_rest_.reset();
+    closing_asked_ = false;
     progressed(attempt, event.size());
   }
   if (is == EventIs::Last) last_event_at_ = attempt.moved_at;
@@ -203,7 +220,8 @@ void Exchange::ended(Attempt& attempt) {
 
 /// Ends a stream whose server has failed when only closing events were missing.
 bool Exchange::close_stream() {
-  const auto closing = answer_ ? answer_->closing_events(request_.body) : std::nullopt;
+  if (!answer_ || std::exchange(closing_asked_, true)) return false;
+  const auto closing = answer_->closing_events(request_.body);
   if (!closing) return false;
   if (!attempts_.empty()) note_failure(*attempts_.front());
   if (rescue_) rescue_->result = Saved::Continued;
@@ -228,6 +246,7 @@ void Exchange::pass_error(Attempt& attempt) {
   const bool fits = attempt.framing ? !head_sent_ || framing_ : !head_sent_ && attempt.held_whole;
   if (!raises || !fits) return fail(Lost::ServerError);
   if (!head_sent_) send_head(attempt);
+  if (holds_opening()) client_->body(attempt.opening);
   // Of a stream that has not ended, the error is the last event that the client gets.
   const std::string_view held = attempt.held;
   const std::size_t length = attempt.held_whole ? 0 : event_length(*attempt.framing, held);

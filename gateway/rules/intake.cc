@@ -90,12 +90,30 @@ void Intake::body(std::string_view bytes) {
   const bool too_large = request_->head.length.value_or(body.size()) > body_max_;
   // Of a body that is too large anyway, the beginning may name the model.
   const bool has_beginning = body.size() > std::min<std::uint64_t>(body_max_, kMiB);
-  if (body.size() > kAlwaysKeptBytes && (no_room || (too_large && has_beginning))) hand_over(false);
+  if (body.size() <= kAlwaysKeptBytes || !(no_room || (too_large && has_beginning))) return;
+  read_facts();
+  if (choose(services_.at(listener_)) != nullptr || !request_->facts.model.empty()) {
+    return hand_over(false);
+  }
+  if (no_room) return refuse_with(refusal_for(Lost::Shutdown));
+  // OpenAI's Python SDK names the model after the messages.
+  if (std::exchange(body_max_, kBodyBytesMax) < kBodyBytesMax) return;
+  refuse_with(
+      {status::kTooLarge, "model_not_found",
+       "Several models are served here. A request of this size must name its `model` in its "
+       "first MiB."});
+}
+
+void Intake::read_facts() {
+  request_->facts = read_request(request_->route.api,
+                                 value_of(request_->head.headers, "content-type"), request_->body);
 }
 
 void Intake::complete() {
   if (exchange_) return exchange_->upload("", true);
-  if (request_) hand_over(true);
+  if (!request_) return;
+  read_facts();
+  hand_over(true);
 }
 
 Service* Intake::choose(const std::vector<Service*>& services) const {
@@ -114,14 +132,7 @@ Service* Intake::choose(const std::vector<Service*>& services) const {
 
 void Intake::hand_over(bool whole) {
   request_->whole = whole;
-  request_->facts = read_request(request_->route.api,
-                                 value_of(request_->head.headers, "content-type"), request_->body);
   Service* service = choose(services_.at(listener_));
-  if (service == nullptr && !whole && request_->facts.model.empty()) {
-    return refuse_with({status::kTooLarge, "model_not_found",
-                        "Several models are served here. A request of this size must name its "
-                        "`model` near its beginning."});
-  }
   if (service == nullptr) {
     return refuse_with({status::kNotFound, "model_not_found",
                         "The request names no `model` that is served here. GET /v1/models lists "

@@ -28,6 +28,7 @@ class Intake final : public Pinned {
   void begin();
   [[nodiscard]] bool passes_at(const Service& service) const;
   [[nodiscard]] Service* choose(const std::vector<Service*>& services) const;
+  void read_facts();
   void hand_over(bool whole);
   void refuse_with(const Refusal& refusal);
 

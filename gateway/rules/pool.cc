@@ -16,12 +16,12 @@ bool is_among(const std::vector<const Server*>& list, const Server& server) {
 bool suits(const Server& server, const Need& need) {
   if (!server.is_usable() || is_among(need.excluded, server)) return false;
   if (need.version && server.config.version != *need.version) return false;
-  if (need.second && server.weight == 0) return false;
+  if (need.second && (server.weight == 0 || server.may_hang())) return false;
   return need.is == Need::Is::New || (!server.hangs && !server.fails);
 }
 
 bool has_turn(const Server& server, Time now) {
-  return server.rescues < (server.is_full(now) ? 1 : kRescuesAtOnce);
+  return now >= server.full_until && server.rescues < (server.is_full(now) ? 1 : kRescuesAtOnce);
 }
 
 double share_of(const Server& server) { return std::max<double>(server.weight, 1); }
@@ -42,7 +42,7 @@ double affinity(const Server& server, std::uint64_t key) {
 Servers Pool::best_for(const Need& need, Time now) const {
   const bool avoids_hangs = !most_hang();
   const auto rank = [&](const Server& server) {
-    return std::tuple(avoids_hangs && server.hangs, server.weight == 0, server.config.backup,
+    return std::tuple(avoids_hangs && server.may_hang(), server.weight == 0, server.config.backup,
                       is_among(need.tried, server), server.is_full(now));
   };
   Servers best;
@@ -85,7 +85,7 @@ Choice Pool::choose(const Need& need, bool last_node, Time now) {
 
 Choice Pool::for_suspect(const Need& need, const Servers& candidates, bool last_node, Time now) {
   const bool last = std::ranges::count_if(servers, [](const auto& server) {
-                      return server->is_usable() && !server->hangs;
+                      return server->is_usable() && !server->may_hang();
                     }) == 1;
   if (last && !last_node) return {.last = true};
   std::shared_ptr<Server> peer = for_suspects_.lock();
@@ -112,7 +112,7 @@ bool Pool::has_version(const std::string& version) const {
 bool Pool::most_hang() const {
   std::ptrdiff_t majority = 0;
   for (const auto& server : servers) {
-    if (server->admin == Admin::Ready) majority += server->hangs ? 1 : -1;
+    if (server->admin == Admin::Ready) majority += server->may_hang() ? 1 : -1;
   }
   return majority > 0;
 }

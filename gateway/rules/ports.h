@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "gateway/protocol/messages.h"
+#include "gateway/rules/bounds.h"
 #include "gateway/rules/http.h"
 
 namespace fettle::gateway {
@@ -42,12 +43,15 @@ class ClientPort : public Pinned {
 /// unless the response has ended. No event follows.
 class ServerPort : public Pinned {
  public:
-  /// It is an open connection from an earlier request, so no ServerEvents::connected() comes.
+  /// If it is so at once, it has carried an earlier request, and no ServerEvents::connected()
+  /// comes.
   [[nodiscard]] virtual bool is_connected() const = 0;
   /// Once it is connected. The head leaves with the first call.
   virtual void send(std::string_view body, bool last) = 0;
-  /// As at ClientPort. ServerEvents::caught_up() follows.
-  [[nodiscard]] virtual bool is_behind() const = 0;
+  /// Bytes that wait to be written.
+  [[nodiscard]] virtual std::size_t backlog() const = 0;
+  /// ServerEvents::caught_up() follows.
+  [[nodiscard]] bool is_behind() const { return backlog() > kBacklogBytes; }
   virtual void hold_response(bool held) = 0;
 };
 

@@ -28,8 +28,9 @@ Refusal refusal_for(Lost why) {
     case Lost::NoServer:
       return with(status::kUnavailable, "No server can take this request now.");
     case Lost::Shutdown:
-      return with(status::kUnavailable,
-                  "The gateway is stopping, or the request has taken more than four hours.");
+      return with(
+          status::kUnavailable,
+          "The gateway is stopping or short of memory, or the request has taken four hours.");
     case Lost::ServerError:
     case Lost::ClientLeft:
       break;

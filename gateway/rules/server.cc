@@ -16,7 +16,10 @@ void Server::doubt() { wanted_ = doubted_ = doubted_again_ = true; }
 
 void Server::tick(const std::string& health_path) {
   const Time now = outside_.now();
-  if (check_ && now - check_began_ >= kCheckWithin) finish_check("no response in time");
+  if (check_ && now - check_began_ >= kCheckWithin) {
+    const bool connected = check_->is_connected();
+    finish_check(connected ? "" : "no connection in time", connected && worked_at_ <= check_began_);
+  }
   if (check_ || !wanted_ || now < check_due_ || config.host.empty()) return;
   wanted_ = doubted_again_ = false;
   check_began_ = now;
@@ -31,11 +34,12 @@ void Server::head(ResponseHead head) {
   finish_check(head.status < status::kServerError ? "" : "status " + std::to_string(head.status));
 }
 
-void Server::finish_check(const std::string& failure) {
+void Server::finish_check(const std::string& failure, bool unresponsive) {
+  unresponsive_ = unresponsive;
   check_fails_ = failure;
   check_.reset();
   doubted_ = doubted_again_;
-  wanted_ = wanted_ || !check_fails_.empty();
+  wanted_ = wanted_ || unresponsive || !check_fails_.empty();
   checked_();
 }
 

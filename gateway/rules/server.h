@@ -22,12 +22,20 @@ class Server final : public ServerEvents {
     return !config.host.empty() && !doubted_ && check_fails_.empty();
   }
   [[nodiscard]] bool is_full(Time now) const { return has_queue || now < full_until; }
+  /// fettled says so, or its health path takes a connection and then does not respond.
+  [[nodiscard]] bool may_hang() const { return hangs || unresponsive_; }
+  [[nodiscard]] bool is_doubted() const { return doubted_; }
   [[nodiscard]] const std::string& check_fails() const { return check_fails_; }
 
   /// A connection broke, or none came about. It gets no request until a check passes.
   void doubt();
   /// It has responded with an error, and goes on getting requests unless a check fails.
   void want_check() { wanted_ = true; }
+  /// It has delivered tokens or a response, so a slow health path means nothing.
+  void worked(Time now) {
+    worked_at_ = now;
+    unresponsive_ = false;
+  }
   /// Begins a check that is due, and ends one that takes too long.
   void tick(const std::string& health_path);
 
@@ -44,7 +52,7 @@ class Server final : public ServerEvents {
   Time full_until;
   std::size_t running = 0;   // attempts
   std::size_t rescues = 0;   // of them: rescued ones that count against its pace
-  std::size_t suspects = 0;  // of those: ones that may have ended another server
+  std::size_t suspects = 0;  // of those: suspects that it takes one by one
   std::array<std::uint64_t, kAttemptEnds> ended{};
 
  private:
@@ -54,13 +62,15 @@ class Server final : public ServerEvents {
   void body(std::string_view /*bytes*/) override {}
   void end() override {}
   void broken(const std::string& why) override { finish_check(why); }
-  void finish_check(const std::string& failure);
+  void finish_check(const std::string& failure, bool unresponsive = false);
 
   Outside& outside_;
   std::function<void()> checked_;
   std::unique_ptr<ServerPort> check_;
   Time check_began_;
   Time check_due_;
+  Time worked_at_;
+  bool unresponsive_ = false;
   bool wanted_ = false;  // a check that begins from now on
   bool doubted_ = false;
   bool doubted_again_ = false;  // since the present check began

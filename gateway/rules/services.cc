@@ -21,7 +21,7 @@ Status check(const ServiceConfig& config) {
   if (!config.health_path.starts_with('/') || !is_one_word(config.health_path)) {
     return wrong("`health_path` is no path");
   }
-  if (config.body_max > kKeptBytesMax / 4) return wrong("`body_max` is above 128 MiB");
+  if (config.body_max > kBodyBytesMax) return wrong("`body_max` is above 128 MiB");
   if (config.servers.size() > kServersMax) return wrong("it has more than 10,000 servers");
   std::set<std::string_view> names;
   for (const ServerConfig& server : config.servers) {

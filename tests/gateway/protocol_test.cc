@@ -25,7 +25,7 @@ TEST(GatewayProtocol, TheSpellingStays) {
   EXPECT_EQ(to_line(SetServer{.service = "s", .server = "a", .admin = Admin::Drain}),
             R"({"set":{"service":"s","server":"a","admin":"drain"}})"
             "\n");
-  EXPECT_EQ(to_line(Follow{}), "{\"follow\":{}}\n");
+  EXPECT_TRUE(std::holds_alternative<Follow>(parse_order(R"({"follow":{}})").value()));
   EXPECT_TRUE(to_line(RescueReport{.result = Lost::TwoDeaths})
                   .contains(R"("result":{"lost":"two_deaths"})"));
 }

@@ -432,7 +432,7 @@ void Stream::write_raw(std::string_view bytes) {
 void Stream::written(std::size_t bytes, int status) noexcept {
   backlog_bytes_ -= bytes;
   if (ended_) return;
-  if (status != 0) return end(end_of(status), uv_strerror(status));
+  if (status != 0 && !outlives_writes_) return end(end_of(status), uv_strerror(status));
   if (finishing_ && backlog_bytes_ == 0) return end(End::Eof, "finished");
   if (events_.on_written) events_.on_written();
 }

@@ -73,6 +73,9 @@ class Stream {
   /// Sets the bound on unwritten bytes (default kBacklogBytesMax).
   void set_backlog_max(std::size_t bytes) { backlog_bytes_max_ = bytes; }
 
+  /// A failed write does not end the stream: what the peer sent before it closed is still read.
+  void read_despite_failed_writes() { outlives_writes_ = true; }
+
   /// Connects; with `tls` as a client that accepts only a server named `server_name`, and names
   /// `protocol` to it unless that is empty. It tries each address of a name (address_race.h).
   void connect_tcp(const SockAddress& to, StreamEvents events,
@@ -168,6 +171,7 @@ class Stream {
   bool open_ = false;
   bool ended_ = false;
   bool finishing_ = false;
+  bool outlives_writes_ = false;
   bool reading_held_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -209,7 +209,7 @@ TEST(GatewayRescue, SuspectsGoToTheLastServerOneByOneOrNotAtAll) {
     gateway.order(Configure{gateway.config});
     for (const char* question : {"1", "2"}) gateway.ask_at("a", chat(question));
     gateway.kill("a");
-    gateway.pass(seconds(2));
+    gateway.pass(kSilentFor);
     ASSERT_EQ(gateway.open_at("b").size(), last_node ? 1U : 0U);
     if (!last_node) continue;
     finish(gateway.calls.back());
@@ -265,6 +265,79 @@ TEST(GatewayRescue, WaitingIsBoundedInTimeAndNumber) {
   EXPECT_EQ(gateway.ask("{}").status, 503) << "nothing is on its way";
   gateway.order(Suspicions{.service = "s", .recovering = true});
   EXPECT_EQ(gateway.ask("{}").status, 0);
+}
+
+TEST(GatewayRescue, APeerThatIsFullForAWhileCostsARescuedRequestNoAttempt) {
+  Rig gateway({"a", "b"});
+  const Client& client = begun(gateway);
+  gateway.kill("a");
+  for (int i = 0; i < 5; ++i) {
+    gateway.calls.back().respond(429, "full");
+    gateway.pass(kTick);
+    EXPECT_TRUE(gateway.open_at("b").empty());
+    gateway.pass(kFullFor);
+  }
+  finish(gateway.calls.back());
+  EXPECT_EQ(client.text(), " one two");
+}
+
+TEST(GatewayRescue, ASlowHealthPathTakesNoServerOutThatWorksOrIsTheLast) {
+  Rig gateway({"a", "b"});
+  begun(gateway);
+  begun(gateway, "another");
+  gateway.health["a"] = Rig::Health::Silent;
+  for (int i = 0; i < 20; ++i) {
+    gateway.calls.at(1).token(" more");
+    gateway.pass(kSilentFor);
+  }
+  EXPECT_EQ(gateway.calls.size(), 2U);
+  gateway.pass(3 * kCheckWithin);
+  EXPECT_EQ(gateway.open_at("b").size(), 2U) << "now it is frozen";
+  gateway.ask_at("a", chat("third"));
+  EXPECT_EQ(gateway.calls.back().server, "a");
+}
+
+TEST(GatewayRescue, ConnectionsThatLivingServersCloseMakeNoRequestFatal) {
+  Rig gateway;
+  const Client& client = gateway.ask(chat("q"));
+  for (std::uint32_t i = 0; i < kAttemptsMax; ++i) {
+    gateway.calls.back().events->broken("closed");
+    gateway.pass(seconds(1));
+  }
+  EXPECT_EQ(client.error(), "attempts");
+  EXPECT_EQ(gateway.ask(chat("q")).status, 0);
+}
+
+TEST(GatewayRescue, AFatalFormIsKnownUnderAnotherBoundary) {
+  Rig gateway;
+  const auto upload = [&](const std::string& boundary) -> const Client& {
+    return gateway.ask("--" + boundary + "\r\n\r\nsound\r\n--" + boundary + "--\r\n",
+                       "/v1/audio/transcriptions", "POST",
+                       {{"Content-Type", "multipart/form-data; boundary=" + boundary}});
+  };
+  upload("one");
+  for (int i = 0; i < 2; ++i) gateway.kill(gateway.calls.back().server);
+  EXPECT_EQ(upload("two").error(), "refused");
+}
+
+TEST(GatewayRescue, AMessageThatHasOnlyOpenedMovesWithOneOpening) {
+  Rig gateway;
+  const Client& client = gateway.ask(chat("q"), "/v1/messages");
+  const auto open = [&] {
+    const Call& call = gateway.calls.back();
+    call.events->head({.status = 200, .headers = {{"content-type", "text/event-stream"}}});
+    const std::string event = "event: message_start\ndata: {\"type\":\"message_start\",\"at\":\"" +
+                              call.server + "\"}\n\n";
+    call.write(event);
+    return event;
+  };
+  open();
+  gateway.kill(gateway.calls.back().server);
+  const std::string opening = open();
+  const std::string token =
+      "event: content_block_delta\ndata: {\"type\":\"content_block_delta\"}\n\n";
+  gateway.calls.back().write(token);
+  EXPECT_EQ(client.bytes, opening + token);
 }
 
 TEST(GatewayRescue, WhatIsNoInferenceIsRepeatedOnlyIfItWasNeverSent) {

@@ -103,7 +103,7 @@ class Client final : public ClientPort {
 
 class Rig final : public Outside {
  public:
-  enum class Health : std::uint8_t { Good, Failing, Refuses };
+  enum class Health : std::uint8_t { Good, Failing, Refuses, Silent };
 
   explicit Rig(const std::vector<std::string>& servers = {"a", "b", "c"}) {
     config.continuation.proven["m"]["chat"] = {"text"};
@@ -123,11 +123,14 @@ class Rig final : public Outside {
   void set(const std::string& server, Admin admin) { order(SetServer{"s", server, admin}); }
 
   Client& ask(const std::string& body, const std::string& path = "/v1/chat/completions",
-              const std::string& method = "POST") {
+              const std::string& method = "POST", const Headers& headers = {}) {
     Client& client = clients.emplace_back();
-    const RequestHead head{.method = method, .target = path, .length = body.size()};
+    const RequestHead head{
+        .method = method, .target = path, .headers = headers, .length = body.size()};
     client.intake = std::make_unique<Intake>(*services, config.listen, head, client);
-    client.intake->body(body);
+    for (std::size_t at = 0; at < body.size(); at += kBacklogBytes) {
+      client.intake->body(std::string_view(body).substr(at, kBacklogBytes));
+    }
     client.intake->complete();
     settle();
     return client;
@@ -196,7 +199,7 @@ class Rig final : public Outside {
     Port& operator=(const Port&) = delete;
     [[nodiscard]] bool is_connected() const override { return call_.connected; }
     void send(std::string_view body, bool /*last*/) override { call_.body += body; }
-    [[nodiscard]] bool is_behind() const override { return false; }
+    [[nodiscard]] std::size_t backlog() const override { return 0; }
     void hold_response(bool held) override { call_.held = held; }
 
    private:
@@ -208,7 +211,8 @@ class Rig final : public Outside {
     if (health[call.server] == Health::Refuses) return call.events->broken("refused");
     call.connected = true;
     call.events->connected();
-    if (is_check) call.respond(health[call.server] == Health::Good ? 200 : 503, "");
+    if (!is_check || health[call.server] == Health::Silent) return;
+    call.respond(health[call.server] == Health::Good ? 200 : 503, "");
   }
 
   std::vector<std::function<void()>> tasks_;

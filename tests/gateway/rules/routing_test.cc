@@ -62,6 +62,12 @@ TEST(GatewayRouting, AStoredResponseIsFoundAlsoByAGatewayThatDidNotSeeIt) {
   gateway.set(home, Admin::Drain);
   EXPECT_EQ(served_by(gateway, R"({"previous_response_id":"resp_1"})", "/v1/responses"), home);
 
+  gateway.health[home] = Rig::Health::Refuses;
+  gateway.ask("", "/v1/responses/resp_1", "GET");
+  gateway.health.clear();
+  gateway.pass(std::chrono::seconds(1));
+  EXPECT_EQ(gateway.calls.back().server, home) << "it waits for its home";
+
   const Client& client = gateway.ask("", "/v1/responses/resp_2", "GET");
   for (int i = 0; i < 3; ++i) {
     EXPECT_EQ(client.status, 0);
@@ -81,6 +87,8 @@ TEST(GatewayRouting, ServicesThatShareAListenerAreChosenByModel) {
                            .servers = {{"x", "x", 80}}}});
   EXPECT_EQ(served_by(gateway, R"({"model":"n"})"), "x");
   EXPECT_EQ(served_by(gateway, R"({"model":"m"})"), "a");
+  EXPECT_EQ(served_by(gateway, Json{{"input", std::string(9 * kMiB, 'x')}, {"model", "n"}}.dump()),
+            "x");
   EXPECT_EQ(gateway.ask(R"({"model":"o"})").error(), "model_not_found");
   EXPECT_EQ(gateway.ask("", "/v1/models", "GET").objects().at(0)["data"].size(), 2U);
 }
