@@ -6,9 +6,6 @@
 namespace fettle::directors {
 namespace {
 
-/// Between the declared version and what the canary saw. No key of the spec holds it.
-constexpr char kServedMark = '\t';
-
 gateway::ServiceConfig config_of_options(const core::Options& options) {
   gateway::ServiceConfig config;
   config.name = core::text_option(options, "service_name");
@@ -41,7 +38,7 @@ std::string declared_version(const core::GatewayWatch& watch, const core::Gatewa
 }
 
 std::string declared_part(const std::string& version) {
-  return version.substr(0, version.find(kServedMark));
+  return version.substr(0, version.find(gateway::kServedMark));
 }
 
 bool ServiceList::withholds(const std::string& server) const {
@@ -60,9 +57,6 @@ gateway::ServiceConfig ServiceList::config(const gateway::ServiceConfig& saved) 
   config.continuation = continuation.value_or(saved.continuation);
   std::map<std::string, const gateway::ServerConfig*> known;
   for (const gateway::ServerConfig& server : saved.servers) known[server.name] = &server;
-  // While all agree, a version has no such part. So it stays the same from before the first canary.
-  const bool mixed = std::ranges::any_of(
-      served, [this](const auto& one) { return one.second != served.begin()->second; });
   std::set<std::string> listed;
   for (const auto& [name, node] : watch.nodes) {
     if (!servers.contains(name) || !listed.insert(servers.at(name)).second) continue;
@@ -80,9 +74,9 @@ gateway::ServiceConfig ServiceList::config(const gateway::ServiceConfig& saved) 
     }
     const std::string declared = declared_version(watch, node);
     const auto seen = served.find(name);
-    if (mixed && seen != served.end()) {
-      server.version = declared + kServedMark + seen->second;
-    } else if (served.size() == watch.nodes.size() || declared_part(server.version) != declared) {
+    if (seen != served.end()) {
+      server.version = declared + gateway::kServedMark + seen->second;
+    } else if (declared_part(server.version) != declared) {
       server.version = declared;
     }
   }

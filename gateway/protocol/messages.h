@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -38,12 +39,20 @@ struct ServerConfig {
   std::string host;  // a name or a numeric address; empty: it has none now
   std::uint16_t port = 0;
   std::optional<TlsConfig> tls;
-  /// A stream continues only at a server with the same text here.
+  /// A stream continues only at a server of the same version (is_same_version()).
   std::string version;
   bool backup = false;             // it gets requests only while no other server can
   Admin starts_as = Admin::Ready;  // only for a server that the gateway does not know yet
   friend bool operator==(const ServerConfig&, const ServerConfig&) = default;
 };
+
+/// In a version, it stands before a part that may not be known yet.
+inline constexpr char kServedMark = '\t';
+
+inline bool is_same_version(std::string_view one, std::string_view other) {
+  return one == other || one == other.substr(0, other.find(kServedMark)) ||
+         other == one.substr(0, one.find(kServedMark));
+}
 
 struct ServiceConfig {
   std::string name;

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <spawn.h>
+#include <sys/eventfd.h>
 #include <sys/wait.h>
 
 #include <array>
@@ -110,6 +111,8 @@ void renew_in_child(io::Loop& loop) {
   for (auto* watcher : std::span(raw->watchers, raw->nwatchers)) {
     if (watcher != nullptr) watcher->events = 0;
   }
+  // A wake-up that was pending went with the old eventfd, and would swallow all later ones.
+  FETTLE_ASSERT(eventfd_write(raw->async_io_watcher.fd, 1) == 0);
 }
 
 void hold_signals(bool held) {

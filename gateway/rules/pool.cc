@@ -15,7 +15,7 @@ bool is_among(const std::vector<const Server*>& list, const Server& server) {
 
 bool suits(const Server& server, const Need& need) {
   if (!server.is_usable() || is_among(need.excluded, server)) return false;
-  if (need.version && server.config.version != *need.version) return false;
+  if (need.version && !is_same_version(server.config.version, *need.version)) return false;
   if (need.second && (server.weight == 0 || server.may_hang())) return false;
   return need.is == Need::Is::New || (!server.hangs && !server.fails);
 }
@@ -105,8 +105,9 @@ bool Pool::has_room(const Need& need, Time now) const {
 bool Pool::has_usable() const { return std::ranges::any_of(servers, &Server::is_usable); }
 
 bool Pool::has_version(const std::string& version) const {
-  return std::ranges::any_of(servers,
-                             [&](const auto& server) { return server->config.version == version; });
+  return std::ranges::any_of(servers, [&](const auto& server) {
+    return is_same_version(server->config.version, version);
+  });
 }
 
 bool Pool::most_hang() const {

@@ -22,7 +22,7 @@ ServiceList two_nodes() {
 }
 
 bool same_version(const gateway::ServiceConfig& config) {
-  return config.servers.at(0).version == config.servers.at(1).version;
+  return gateway::is_same_version(config.servers.at(0).version, config.servers.at(1).version);
 }
 
 TEST(GatewayList, HasTheSpecsAddressesModelAndTls) {
@@ -53,13 +53,15 @@ TEST(GatewayList, ARolloutOrAnotherServedModelIsAnotherVersion) {
   ServiceList list = two_nodes();
   const gateway::ServiceConfig first = list.config({});
   list.served = {{"a", "m"}, {"b", "m"}};
-  EXPECT_EQ(list.config(first), first);
+  const gateway::ServiceConfig agreed = list.config(first);
+  EXPECT_TRUE(gateway::is_same_version(first.servers.at(0).version, agreed.servers.at(1).version));
   list.served["b"] = "other";
-  const gateway::ServiceConfig mixed = list.config(first);
+  const gateway::ServiceConfig mixed = list.config(agreed);
+  EXPECT_EQ(mixed.servers.at(0), agreed.servers.at(0)) << "its streams can still continue";
   EXPECT_FALSE(same_version(mixed));
   EXPECT_EQ(two_nodes().config(mixed), mixed) << "a new fettled has seen no canary yet";
   list.served["b"] = "m";
-  EXPECT_EQ(list.config(mixed), first);
+  EXPECT_EQ(list.config(mixed), agreed);
   list.watch.nodes.at("b").rollout = 9;
   EXPECT_FALSE(same_version(list.config(first)));
 }
