@@ -7,9 +7,12 @@ parsed them, and what it raised.
 import json
 import sys
 import threading
+import warnings
 from typing import Any
 
 import openai
+
+warnings.simplefilter("ignore", DeprecationWarning)  # of the completions API
 
 OUTPUT = threading.Lock()
 CLIENT = openai.OpenAI(api_key="none", base_url=sys.argv[1], max_retries=0,

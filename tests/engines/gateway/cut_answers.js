@@ -30,6 +30,8 @@ class CutAnswers {
   uncut = new Map();
   /** @type {Record<string, string[]>} what the proof has found, by API */
   proven = {};
+  /** @type {Map<string, Promise<import('./engines.js').Sequel>>} */
+  sequels = new Map();
   asked = 0;
 
   /**
@@ -53,7 +55,11 @@ class CutAnswers {
   }
 
   /** @type {(question: Question) => import('./seams.js').Model} */
-  modelFor = (question) => (text, tokens) => sequelOf(this.site.nodes[0].engine, question, text, tokens);
+  modelFor = (question) => (text, tokens) => {
+    const key = JSON.stringify([question, text, tokens]);
+    if (!this.sequels.has(key)) this.sequels.set(key, sequelOf(this.site.nodes[0].engine, question, text, tokens));
+    return this.sequels.get(key);
+  };
 
   /**
    * The SDKs take turns. The seed and the answer's number decide where it is cut.

@@ -7,8 +7,7 @@ const path = require('node:path');
 const { eventually } = require('../../support/js/eventually.js');
 const { request } = require('../../support/js/http.js');
 const { BIN, freePort } = require('../../support/js/scene.js');
-const { ask, startMember } = require('../../support/js/standalone.js');
-const { MODEL } = require('../servers.js');
+const { startMember } = require('../../support/js/standalone.js');
 const { CuttingProxy } = require('./cutting_proxy.js');
 const { trainedServer } = require('./engines.js');
 const { nodeSdk, pythonSdk } = require('./sdks.js');
@@ -88,8 +87,12 @@ listen: {api: "127.0.0.1:${api}", socket: ${socket}}
   /** @returns {Promise<{said: string, apis: Record<string, string[]>}>} by `fettle doctor`, and as the gateway has it */
   untilProofEnds() {
     return eventually(async () => {
-      const said = JSON.stringify(await ask(this.files, 'doctor'));
-      return { said, apis: this.service.proven[MODEL] };
+      const { checks } = JSON.parse((await request({ socketPath: this.files.socket, path: '/v1/doctor' })).body);
+      const said = checks.map(({ text }) => text).filter((text) => text.includes('continue')).join('\n');
+      const log = fs.readFileSync(this.scene.processes.started.get('fettled').log, 'utf8');
+      const [ended, words = ''] = /gateway\.proof .*?: (?:streams continue for (.*)|no stream)/.exec(log) ?? [];
+      assert.ok(ended && said.includes(words), said);
+      return { said, apis: Object.values(this.service.proven)[0] ?? {} };
     }, WITHIN_MS);
   }
 

@@ -38,7 +38,7 @@ async function judgeRefusesWrongSeams(answers) {
     const [before, rest] = [pieces.slice(0, 5).join(''), pieces.slice(5).join('')];
     const model = answers.modelFor(question);
     const check = (/** @type {string} */ got, finish = 'length') => checkSeam(before, { text: got, finish }, model);
-    await check(before + (await model(before, 8)).text);
+    await check(text);
     const wrong = {
       twice: before + pieces[4] + rest,
       missing: before + pieces.slice(6).join(''),
