@@ -41,7 +41,7 @@ Result<std::string> read_api_key(const std::string& file) {
 Result<std::string> absolute_ca(const std::string& file) {
   if (file.empty()) return "";
   std::error_code failed;
-  const std::string path = std::filesystem::absolute(file, failed).lexically_normal();
+  std::string path = std::filesystem::absolute(file, failed).lexically_normal();
   const auto loaded = io::TlsContext::load_client({.ca = path});
   if (!loaded) return fail(Code::Invalid, "--tls-ca: " + loaded.error().what);
   return path;

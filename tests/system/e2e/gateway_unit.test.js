@@ -85,14 +85,17 @@ test('the unit of the gateway', { timeout: 600000, skip: skipWithoutRoot(__filen
       assert.doesNotMatch(await host.run(...SETUP), /^wrote |gateway.*in use/m);
     });
 
-    await t.test("it has no root, one capability and no core, and does not see fettled's data", async () => {
+    await t.test("it has no root, one capability and no core, and cannot read fettled's data", async () => {
       const proc = `/proc/${await shown('MainPID')}`;
       const status = await host.run('cat', `${proc}/status`);
       assert.match(status, /^Uid:\t[1-9]/m);
       assert.match(status, /^CapBnd:\t0+400$/m);
       assert.match(await host.run('cat', `${proc}/limits`), /^Max core file size +0 +0/m);
       assert.match(await host.run('ls', '/var/lib/fettle'), /group.db/);
-      await host.run('test', '!', '-e', `${proc}/root/var/lib/fettle/group.db`);
+      await assert.rejects(host.run('runuser', '-u', 'fettle-gateway', '--', 'ls', '/var/lib/fettle'), /denied/);
+      await host.run('systemctl', 'restart', UNIT); // now the folder exists, so the sandbox hides it too
+      await host.run('test', '!', '-e', `/proc/${await shown('MainPID')}/root/var/lib/fettle/group.db`);
+      await healthy();
     });
 
     await t.test("beside it, a user's `fettle up` runs, and that user's commands say whom they mean", async () => {
@@ -123,7 +126,7 @@ test('the unit of the gateway', { timeout: 600000, skip: skipWithoutRoot(__filen
         await eventually(async () => assert.strictEqual((await processes()).length, 2));
         await healthy();
         await host.run('systemctl', 'stop', '--no-block', UNIT);
-        await eventually(async () => assert.strictEqual(await shown('MainPID'), '0'));
+        await eventually(() => assert.rejects(host.run('curl', '-s', '127.0.0.1:80/health'), /exit 7/));
       });
       await eventually(async () => assert.strictEqual(await shown('ActiveState'), 'inactive'));
     });
