@@ -179,7 +179,7 @@ story('its programs are started again, and end with it', async (user) => {
   await up.says(/Stopping/);
   process.kill(-up.pid, 'SIGINT');
   assert.strictEqual((await up.ended()).end, 0);
-  assert.deepStrictEqual([user.children(), chat.whole], [[], false]);
+  await eventually(() => assert.deepStrictEqual([user.children(), chat.ended, chat.whole], [[], true, false]));
 });
 
 story('servers join when they are up, with a key, TLS and another model', async (user) => {
