@@ -97,6 +97,23 @@ describe('a fatal request', { concurrency: 4 }, () => {
     await site.serves(FATAL);
   });
 
+  story('is not assumed where the servers live on', { servers: 'abc' }, async (site) => {
+    const client = site.chat(FATAL);
+    for (let i = 0; i < 2; i += 1) (await site.next()).cut();
+    (await site.next()).say('one').finish();
+    await client.isAnswer('one');
+  });
+
+  story('is known again as an upload with another boundary', { servers: 'abc' }, async (site) => {
+    const upload = (boundary) => site.post('/v1/audio/transcriptions',
+      `--${boundary}\r\nContent-Disposition: form-data; name="file"\r\n\r\nnoise\r\n--${boundary}--\r\n`,
+      { headers: { 'content-type': `multipart/form-data; boundary=${boundary}` } });
+    const client = upload('boundary-111');
+    for (let i = 0; i < 2; i += 1) (await site.next()).server.die();
+    await client.isError('fatal');
+    await upload('boundary-222').isError('refused');
+  });
+
   story('is not assumed of one that meets a kept connection as it closes', { servers: 'a', keys: { last_node: false } }, async (site) => {
     await site.serves();
     const client = site.chat();
@@ -157,6 +174,14 @@ describe('the requests of a dead server', { concurrency: 4 }, () => {
     await begun.isAnswer('12');
     await suspect.isError('no_server');
     assert.strictEqual(site.servers.b.seen.length, 1);
+  });
+
+  story('wait for a peer that is full, however often it says so', {}, async (site) => {
+    const [client] = await streamsAt(site, 'a', 1, ['1']);
+    site.servers.a.die();
+    for (let i = 0; i < 3; i += 1) (await site.next()).respond(429);
+    (await site.next()).say('2').finish();
+    await client.isAnswer('12');
   });
 
   story('reach a peer no faster than it begins to answer them', {}, async (site) => {

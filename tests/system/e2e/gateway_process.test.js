@@ -84,6 +84,17 @@ describe('an upgrade', { concurrency: 4 }, () => {
     await client.isAnswer('12');
   });
 
+  story('lets an old stream be rescued from a hang, also to a server with a new host name, and reports that', {}, async (site) => {
+    const [client] = await site.at('a', () => site.stream(['1']));
+    await upgrade(site);
+    await site.follow();
+    await site.configure({ servers: [site.entry('a'), site.entry('b', { host: 'localhost' })] });
+    await site.suspect({ hanging: ['a'] });
+    (await site.next()).say('2').finish();
+    await client.isAnswer('12');
+    assert.deepStrictEqual((await site.report('rescue')).result, { saved: 'continued' });
+  });
+
   story('lets an old client that leaves end its work', {}, async (site) => {
     const [client, call] = await site.stream(['1']);
     await upgrade(site);
@@ -198,7 +209,7 @@ describe("users' text and keys", () => {
     await saved.ended();
     const fatal = ask({ model: 'SECRET' });
     (await site.next()).socket.end('SECRET / HTTP\r\n\r\n');
-    (await site.next()).server.die();
+    for (let i = 0; i < 2; i += 1) (await site.next()).server.die();
     await fatal.ended();
     await site.wire().send('POST /sleep?SECRET HTTP/1.1\r\nSECRET\r\n\r\n').ended();
     await site.report('rescue', (one) => one.result.lost && !one.had_begun);

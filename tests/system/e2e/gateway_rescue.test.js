@@ -70,9 +70,21 @@ describe('a request without tokens moves', { concurrency: 4 }, () => {
     await client.isAnswer('one');
   });
 
+  story("after the opening event of Anthropic's API, which the client gets once", {}, async (site) => {
+    const named = (type, more) => `event: ${type}\n${event({ type, ...more })}`;
+    const start = (call) => named('message_start', { message: { id: call.id, content: [] } });
+    const rest = named('content_block_delta', { index: 0, delta: { type: 'text_delta', text: 'one' } }) + named('message_stop');
+    const client = site.post('/v1/messages', { model: MODEL, messages: [USER], stream: true });
+    const first = await site.next();
+    first.write(start(first)).cut();
+    const second = await site.next();
+    second.write(start(second)).response.end(rest);
+    assert.strictEqual((await client.ended()).text, start(second) + rest);
+  });
+
   story('at most twice', { servers: 'abcd' }, async (site) => {
     const client = site.chat();
-    for (let i = 0; i < 3; i += 1) dead(await site.next()).respond(503);
+    for (let i = 0; i < 3; i += 1) (await site.next()).cut();
     await client.isError('attempts');
     assert.ok(client.status >= 500);
     await site.quiet();

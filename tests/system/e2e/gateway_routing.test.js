@@ -4,7 +4,7 @@
 const assert = require('node:assert');
 const net = require('node:net');
 const { describe } = require('node:test');
-const { story } = require('../../support/js/gateway_site.js');
+const { CHAT, story } = require('../../support/js/gateway_site.js');
 const { freePort } = require('../../support/js/scene.js');
 const { event } = require('../../support/js/scripted_server.js');
 
@@ -136,6 +136,9 @@ describe('a listener', { concurrency: 4 }, () => {
     for (const [model, server] of [['small', 'a'], ['large', 'b'], ['larger', 'b']]) {
       assert.strictEqual(await site.serves({ padding: 'x'.repeat(200000), model }), server);
     }
+    const late = site.post(CHAT, { messages: [{ role: 'user', content: 'x'.repeat(9 << 20) }], model: 'large' });
+    (await site.next()).respond(200);
+    assert.deepStrictEqual((await late.ended()).json, { by: 'b' });
     const unknown = site.chat({ model: 'huge' });
     await unknown.isError('model_not_found');
     assert.strictEqual(unknown.status, 404);
