@@ -79,20 +79,36 @@ test('the unit of the gateway', { timeout: 600000, skip: skipWithoutRoot(__filen
     });
 
     await t.test('setup enables it, and the sandboxed fettled makes it listen on a low port', async () => {
+      assert.match(await host.run(...SETUP, '--dry-run'), /run: fettle setup --gateway --dry-run/);
+      assert.match(await host.run(...SETUP, '--gateway', '--dry-run'), /kind: gateway, listen: "127.0.0.1:8080"/);
       assert.match(await host.run(...SETUP, '--gateway', '80'), /to http:\/\/127.0.0.1:80\/v1/);
       assert.strictEqual(await shown('UnitFileState'), 'enabled');
       await healthy();
       assert.doesNotMatch(await host.run(...SETUP), /^wrote |gateway.*in use/m);
     });
 
-    await t.test("it has no root, one capability and no core, and does not see fettled's data", async () => {
+    await t.test("it has no root, one capability and no core, and cannot read fettled's data", async () => {
       const proc = `/proc/${await shown('MainPID')}`;
       const status = await host.run('cat', `${proc}/status`);
       assert.match(status, /^Uid:\t[1-9]/m);
       assert.match(status, /^CapBnd:\t0+400$/m);
       assert.match(await host.run('cat', `${proc}/limits`), /^Max core file size +0 +0/m);
       assert.match(await host.run('ls', '/var/lib/fettle'), /group.db/);
-      await host.run('test', '!', '-e', `${proc}/root/var/lib/fettle/group.db`);
+      await assert.rejects(host.run('runuser', '-u', 'fettle-gateway', '--', 'ls', '/var/lib/fettle'), /denied/);
+      await host.run('systemctl', 'restart', UNIT); // now the folder exists, so the sandbox hides it too
+      await host.run('test', '!', '-e', `/proc/${await shown('MainPID')}/root/var/lib/fettle/group.db`);
+      await healthy();
+    });
+
+    await t.test("beside it, a user's `fettle up` runs, and that user's commands say whom they mean", async () => {
+      await host.run('systemd-run', '--unit=up', '--uid=nobody', 'nohup', 'fettle', 'up', `127.0.0.1:${PORTS[0]}`);
+      const status = () => host.run('runuser', '-u', 'nobody', '--', 'sh', '-c', 'fettle status 2>&1');
+      await eventually(async () => assert.match(await status(), /member of your `fettle up`.*1 of 1 can serve/s));
+      assert.match(await host.run('fettle', 'status'), /of 2 can serve/);
+      await host.run('systemctl', 'kill', '--kill-whom=main', '--signal=HUP', 'up'); // nohup ignores it
+      await host.run('curl', '-sf', '127.0.0.1:8080/v1/models');
+      assert.match(await status(), /1 of 1 can serve/);
+      await host.run('systemctl', 'stop', 'up');
     });
 
     await t.test('a reload cuts no stream', () => upgradedBy('systemctl', 'reload', UNIT));
@@ -112,7 +128,7 @@ test('the unit of the gateway', { timeout: 600000, skip: skipWithoutRoot(__filen
         await eventually(async () => assert.strictEqual((await processes()).length, 2));
         await healthy();
         await host.run('systemctl', 'stop', '--no-block', UNIT);
-        await eventually(async () => assert.strictEqual(await shown('MainPID'), '0'));
+        await eventually(() => assert.rejects(host.run('curl', '-s', '127.0.0.1:80/health'), /exit 7/));
       });
       await eventually(async () => assert.strictEqual(await shown('ActiveState'), 'inactive'));
     });
