@@ -97,12 +97,13 @@ class CutAnswers {
       if (error?.code === 'unproven') return ['raised for lack of a proof'];
     }
     assert.ok(!error, 'the SDK raised');
+    assert.ok(wantsUsage || chunks.every(({ choices }) => choices.length === 1), 'a chunk has no choice');
     const [answer, uncut, model] = [answerOf(chunks), this.uncut.get(question), this.modelFor(question)];
     const { equal, excess } = await judge({ before, answer, uncut, model, engineFinished, wantsUsage });
     if (equal) return ['whole', 'equal to the uncut answer'];
     const isLonger = answer.text.startsWith(uncut.text);
     const differs = isLonger ? 'the uncut answer and more' : 'the model went on differently';
-    return ['whole', differs, ...(excess > 0 ? [`over the budget (${question.topic})`] : [])];
+    return ['whole', differs, ...(excess > 0 ? [`over the budget by ${excess} (${question.topic})`] : [])];
   }
 
   /**
@@ -119,7 +120,7 @@ class CutAnswers {
       return ['WRONG'];
     }));
     const counted = (/** @type {string[]} */ words) =>
-      [...new Set(words)].map((word) => `${word}: ${words.filter((one) => one === word).length}`).join(', ');
+      [...new Set(words)].sort().reverse().map((word) => `${word}: ${words.filter((one) => one === word).length}`).join(', ');
     const cuts = all.flatMap(({ cut: { made } }) =>
       [made?.place, /\s$/.test(made?.before) && 'after whitespace'].filter(Boolean));
     report(`${all.length} answers; ${counted(outcomes.flat())}`);

@@ -46,6 +46,7 @@ class Site {
 services:
   - name: chat
     engine: ${this.engine}
+    agreement: "off" # its long prompts take a third of the processor's time
     traffic: {kind: gateway, listen: "127.0.0.1:${this.port}"}
     nodes:
 ${nodes.join('')}`);
