@@ -275,7 +275,10 @@ void Exchange::client_left() {
   if (last_event_at_) return finish(std::nullopt, AttemptEnd::Whole);
   const bool in_vain = in_trouble_ || queued_ || attempts_.size() > 1;
   if (in_vain && !attempts_.empty()) note_failure(*attempts_.front());
-  finish(in_vain ? std::optional(Lost::ClientLeft) : std::nullopt, AttemptEnd::Left);
+  // A request that hangs two servers stays open at both, so its client gives up first.
+  const bool is_fatal = deaths_ + earlier_deaths_ >= kDeathsMax && !has_tokens();
+  const Lost why = is_fatal ? Lost::Fatal : Lost::ClientLeft;
+  finish(in_vain ? std::optional(why) : std::nullopt, AttemptEnd::Left);
 }
 
 void Exchange::finish(std::optional<Lost> lost, AttemptEnd open_attempts) {
