@@ -47,7 +47,7 @@ services:
   - name: chat
     engine: ${this.engine}
     agreement: "off" # its long prompts take a third of the processor's time
-    traffic: {kind: gateway, listen: "127.0.0.1:${this.port}"}
+    traffic: {kind: gateway, listen: "127.0.0.1:${this.port}", wait: 4m} # a busy machine starts vLLM slowly
     nodes:
 ${nodes.join('')}`);
   }
