@@ -77,6 +77,7 @@ ordered_json service_document(const Service& service, const Settings& settings) 
     document["nodes"].push_back({{"name", server.name}, {"address", to_string(server.address)}});
   }
   document["traffic"] = {{"kind", "gateway"}, {"listen", to_string(settings.listen)}};
+  if (!settings.more_paths.empty()) document["traffic"]["paths"] = settings.more_paths;
   return document;
 }
 

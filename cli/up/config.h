@@ -14,8 +14,9 @@ struct Settings {
   Paths paths;
   core::Address listen;
   core::Address web_ui;
-  std::string api_key;  // empty: none
-  std::string tls_ca;   // an absolute path; empty: the system's
+  std::vector<std::string> more_paths;  // that the gateway passes
+  std::string api_key;                  // empty: none
+  std::string tls_ca;                   // an absolute path; empty: the system's
 };
 
 struct Service {

@@ -189,6 +189,10 @@ class Session {
     const std::string proven = gateway::proven_in_words(service.continuation);
     if (!proven.empty() && proven_.insert(service.name).second) {
       note("Answers of " + printable(service.name) + " now go on if their server dies.");
+    } else if (proven.empty() && service.proof_ended && proven_.insert(service.name).second) {
+      note("Answers of " + printable(service.name) +
+           " cannot go on once they have begun: its engine failed the test. `fettle doctor` says "
+           "why.");
     }
     return false;
   }
@@ -247,7 +251,7 @@ class Session {
   std::vector<Server> up_;  // in the order in which they came up
   std::string spec_;
   std::vector<std::string> services_;
-  std::set<std::string> proven_;  // services whose answers are continued
+  std::set<std::string> proven_;  // services whose proof has a result
   std::size_t polls_ = 0;
   Phase phase_ = Phase::NoServerYet;
   bool asked_once_ = false;

@@ -14,6 +14,7 @@ namespace fettle::cli::up {
 struct Options {
   std::string listen = "127.0.0.1:8080";
   std::vector<std::string> urls;
+  std::vector<std::string> paths;
   std::string api_key_file;
   std::string tls_ca;
   std::uint16_t ui_port = 0;  // 0: the first free one from kFirstUiPort

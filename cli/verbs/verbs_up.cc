@@ -23,6 +23,11 @@ void add_up(CLI::App& app, Chosen& chosen) {
       ->type_name("FILE");
   verb->add_option("--tls-ca", options->tls_ca, "the CA of https servers; default: the system's")
       ->type_name("FILE");
+  verb->add_option(
+          "--path", options->paths,
+          "another path that the gateway passes; a final * matches any rest; may be repeated")
+      ->type_name("PATH")
+      ->allow_extra_args(false);
   verb->add_option("--ui-port", options->ui_port,
                    "the web UI's port on 127.0.0.1; default: the first free one from " +
                        std::to_string(up::kFirstUiPort))

@@ -55,6 +55,7 @@ gateway::ServiceConfig ServiceList::config(const gateway::ServiceConfig& saved) 
   if (!watch.model.id.empty()) config.models = {watch.model.id};
   config.health_path = watch.health_path;
   config.continuation = continuation.value_or(saved.continuation);
+  config.proof_ended = continuation ? proof_ended : saved.proof_ended;
   std::map<std::string, const gateway::ServerConfig*> known;
   for (const gateway::ServerConfig& server : saved.servers) known[server.name] = &server;
   std::set<std::string> listed;

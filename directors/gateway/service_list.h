@@ -25,6 +25,7 @@ struct ServiceList {
   std::optional<ServerContainers> containers;
   /// By node, the model and revision that its canary saw last.
   std::map<std::string, std::string> served;
+  bool proof_ended = false;
   /// Nothing: the gateway's own stays.
   std::optional<gateway::Continuation> continuation;
 

@@ -1,8 +1,8 @@
 // The proof is written as one script. After each response it runs again from its beginning, with
 // the outcomes so far, up to the first request that has none.
 //
-// A correct engine costs 4 requests until plain chat is proven, and about 20 in all (30 with
-// Ollama). The worst case is 42 for each chat API and 25 for completions. Each asks for at most 40
+// A correct engine costs 4 requests until plain chat is proven, and about 20 in all.
+// The worst case is 42 for chat and 25 for completions. Each asks for at most 40
 // tokens, except the samples of a model that reasons, which may have 768.
 #include "gateway/formats/proof.h"
 
@@ -107,8 +107,7 @@ class ApiProof {
       }
     }
     if (const std::string why = find_method(plain); !why.empty()) {
-      const bool blames_template =
-          engine_ == "ollama" && api_ != Api::Completions && plain.sample->is_whole;
+      const bool blames_template = api_ == Api::OllamaChat && plain.sample->is_whole;
       return limit("", blames_template ? why + std::string(kOllamaTemplateHint) : why);
     }
     words = method_;
@@ -145,8 +144,6 @@ class ApiProof {
   [[nodiscard]] std::string reasoning_switch(bool on) const {
     const char* const value = on ? "true" : "false";
     if (api_ == Api::OllamaChat) return spans::filled(R"(,"think":$)", value);
-    if (engine_ == "ollama")
-      return spans::filled(R"(,"reasoning_effort":"$")", on ? "low" : "none");
     return spans::filled(R"(,"chat_template_kwargs":{"enable_thinking":$,"thinking":$})", value,
                          value);
   }
@@ -320,7 +317,7 @@ class ApiProof {
           response_to(spans::without_member(question(more).with_budget(1), "max_tokens"));
       if (!response->is_whole || (response->used_budget && response->tokens <= 0)) return;
       if (response->used_budget) budget = response->tokens;
-    } else if (engine_ != "llamacpp" && engine_ != "ollama") {
+    } else if (engine_ != "llamacpp") {
       return;
     }
     words.insert(std::string(method::kBudget) + std::to_string(budget));
@@ -342,11 +339,18 @@ struct Proof::State {
   void run() {
     log.rewind();
     limits.clear();
-    for (const Api api : {Api::Chat, Api::OllamaChat, Api::Completions}) {
-      if (api == Api::OllamaChat && engine != "ollama") continue;
+    // Ollama's `/v1` takes no `num_ctx`, so a request there could reload the users' model. It is a
+    // translation into Ollama's own chat, except that it puts a prompt into the chat template.
+    const std::vector apis = engine == "ollama" ? std::vector{Api::OllamaChat}
+                                                : std::vector{Api::Chat, Api::Completions};
+    for (const Api api : apis) {
       ApiProof proof(log, api, engine, model);
       proof.run();
-      if (!proof.words.empty()) result.proven[model][method::key_of(api)] = std::move(proof.words);
+      if (!proof.words.empty()) result.proven[model][method::key_of(api)] = proof.words;
+      proof.words.erase(method::kReasoning);  // `/v1` has another field for it
+      if (api == Api::OllamaChat && proof.words.contains(method::kText)) {
+        result.proven[model][method::key_of(Api::Chat)] = proof.words;
+      }
       if (log.request()) return limits.clear();
       limits.insert(limits.end(), proof.limits.begin(), proof.limits.end());
     }

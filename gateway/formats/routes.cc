@@ -70,7 +70,7 @@ constexpr KnownPath kKnownPaths[] = {
     {"POST", "/reranking"},
     {"POST", "/v1/reranking"},
     {"POST", "/apply-template", kOtherPath},
-    {"GET", "/models", kOtherPath},
+    {"GET", "/models", Route::Is::ModelList},
     // Ollama. Api::OllamaGenerate gives the form of errors where there is no stream.
     {"POST", "/api/chat", kInferencePath, Api::OllamaChat},
     {"POST", "/api/generate", kInferencePath, Api::OllamaGenerate},

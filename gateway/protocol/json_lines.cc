@@ -45,7 +45,7 @@ void each(Is<ServiceConfig> auto& v, auto&& f) {
   f("name", v.name), f("listen", v.listen), f("models", v.models);
   f("health_path", v.health_path), f("paths", v.paths), f("wait_us", v.wait);
   f("body_max", v.body_max), f("last_node", v.last_node);
-  f("proven", v.continuation.proven), f("servers", v.servers);
+  f("proven", v.continuation.proven), f("proof_ended", v.proof_ended), f("servers", v.servers);
 }
 void each(Is<Configure> auto& v, auto&& f) { each(v.service, f); }
 void each(Is<KeepOnly> auto& v, auto&& f) { f("services", v.services); }

@@ -68,6 +68,7 @@ struct ServiceConfig {
   std::uint64_t body_max = std::uint64_t{8} << 20U;  // a larger request gets no second attempt
   bool last_node = true;  // a request that may have ended a server may move to the last one
   Continuation continuation;
+  bool proof_ended = false;  // so `continuation` will not grow; only for `fettle up` to show
   std::vector<ServerConfig> servers;
   friend bool operator==(const ServiceConfig&, const ServiceConfig&) = default;
 };

@@ -18,7 +18,7 @@ Refusal upload_too_large() {
 /// A proxy on this host knows the client better. Its own entry is the last.
 std::string client_behind(const std::string& peer, const Headers& headers) {
   const std::string_view list = value_of(headers, "x-forwarded-for");
-  if (list.empty() || !(peer.starts_with("127.") || peer == "::1")) return peer;
+  if (list.empty() || !is_loopback(peer)) return peer;
   return std::string(list.substr(list.find_last_of(", ") + 1));
 }
 
@@ -87,6 +87,7 @@ void ClientConnection::on_head(MessageHead head) {
       .target = std::move(head.text),
       .headers = std::move(head.headers),
       .length = head.chunked ? std::nullopt : std::optional(head.length.value_or(0)),
+      .loopback_host = is_loopback(listener_) && !is_loopback(head.host) ? head.host : "",
       .client = std::move(client)};
   intake_ = std::make_unique<Intake>(side_.services, listener_, std::move(request), *this);
   if (!head.expects_continue || head.is_http_1_0 || present_.responding) return;

@@ -150,6 +150,7 @@ int HttpReader::end_head() {
   if (no_body) parser_.flags |= F_SKIPBODY;
   head_.keep_alive = llhttp_should_keep_alive(&parser_) != 0;
   head_.expects_continue = is_word(value_of(head_.headers, "expect"), "100-continue");
+  head_.host = value_of(head_.headers, "host");
   drop_hop_by_hop(head_.headers);
   in_head_ = false;
   overhead_ = 0;

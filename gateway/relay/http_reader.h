@@ -20,6 +20,7 @@ struct MessageHead {
   std::uint16_t status = 0;
   std::string text;  // the target, or the reason
   Headers headers;
+  std::string host;
   std::optional<std::uint64_t> length;  // as its header says
   bool chunked = false;
   bool is_http_1_0 = false;

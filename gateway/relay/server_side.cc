@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "gateway/relay/http_writer.h"
 
 namespace fettle::gateway {
 namespace {
@@ -61,7 +62,10 @@ std::unique_ptr<ServerPort> ServerSide::open(const ServerConfig& server, const R
     connection = std::make_shared<ServerConnection>(loop_, output_);
     connection->connect(server, resolver_, tls_for(server));
   }
-  connection->begin(head, with_port(name_for(server), server.port), length, events);
+  const bool keeps_host = !head.loopback_host.empty() && !server.tls && is_loopback(server.host);
+  connection->begin(head,
+                    keeps_host ? head.loopback_host : with_port(name_for(server), server.port),
+                    length, events);
   return std::make_unique<Lease>(*this, std::move(key), std::move(connection));
 }
 

@@ -17,7 +17,9 @@ AttemptEnd end_by_status(std::uint16_t code) {
 }
 
 bool is_servers_error(std::uint16_t code) {
-  return code >= status::kServerError || code == status::kTooMany;
+  // llama.cpp gives 501 for what it was not started for, such as embeddings.
+  return (code >= status::kServerError && code != status::kNotImplemented) ||
+         code == status::kTooMany;
 }
 
 }  // namespace

@@ -34,7 +34,10 @@ struct RequestHead {
   std::string target;  // its path and query
   Headers headers;
   std::optional<std::uint64_t> length;  // of its body; nothing: it comes in chunks
-  std::string client;                   // its address
+  /// Its `Host`, if that came to a loopback address and names another. A server on loopback gets
+  /// it, for Ollama refuses foreign names there, so that no web page can reach it by DNS rebinding.
+  std::string loopback_host;
+  std::string client;  // its address
 
   [[nodiscard]] std::string_view path() const {
     return std::string_view(target).substr(0, target.find('?'));

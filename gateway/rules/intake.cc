@@ -71,9 +71,11 @@ void Intake::begin() {
     return respond(client_, status::kOk, model_list(services));
   }
   if (std::ranges::none_of(services, [this](const Service* one) { return passes_at(*one); })) {
+    constexpr std::size_t kShownBytes = 100;
     return refuse_with({status::kForbidden, "path_not_allowed",
-                        "The gateway passes only the paths of inference, with their methods. An "
-                        "operator can list others in `traffic.paths`."});
+                        head.method + " " + printable(head.path().substr(0, kShownBytes)) +
+                            " is no inference, so the gateway does not pass it. An operator can "
+                            "allow it by `traffic.paths`, or by `fettle up --path`."});
   }
   for (const Service* service : services) {
     body_max_ = std::max(body_max_, service->config()->body_max);
@@ -121,10 +123,12 @@ Service* Intake::choose(const std::vector<Service*>& services) const {
   const auto fit = [&](const Service* service) {
     const std::vector<std::string>& models = service->config()->models;
     if (!passes_at(*service)) return 0;
-    if (std::ranges::find(models, request.facts.model) != models.end()) return 4;
-    if (service->stored.find(request.stored_id()) != nullptr) return 3;
-    if (models.empty() || services.size() == 1) return 2;
-    return request.facts.model.empty() && request.route.is != Route::Is::Inference ? 1 : 0;
+    if (std::ranges::find(models, request.facts.model) != models.end()) return 5;
+    if (service->stored.find(request.stored_id()) != nullptr) return 4;
+    if (models.empty() || services.size() == 1) return 3;
+    // A POST without `model`, such as one to `/tokenize`, could be meant for any of them.
+    if (!request.facts.model.empty() || request.head.method == "POST") return 0;
+    return service->pool.has_usable() ? 2 : 1;
   };
   const auto best = std::ranges::max_element(services, {}, fit);
   return best == services.end() || fit(*best) == 0 ? nullptr : *best;
@@ -144,7 +148,8 @@ void Intake::hand_over(bool whole) {
 }
 
 void Intake::refuse_with(const Refusal& refusal) {
-  const Api api = request_->route.api;
+  const Api api =
+      request_->head.path().starts_with("/api/") ? Api::OllamaChat : request_->route.api;
   request_.reset();
   refuse(client_, api, refusal);
 }

@@ -40,6 +40,7 @@ Refusal refusal_for(Lost why) {
 
 void respond(ClientPort& client, std::uint16_t status, std::string_view json, Headers headers) {
   headers.push_back({"Content-Type", "application/json"});
+  headers.push_back({"Access-Control-Allow-Origin", "*"});  // as vLLM and llama.cpp do
   client.head({.status = status, .headers = std::move(headers), .length = json.size()});
   client.body(json);
   client.end();

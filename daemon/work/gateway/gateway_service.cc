@@ -101,6 +101,7 @@ void GatewayService::update_list() {
     }
     book_.use(list.watch.engine, listed, serving);
     list.continuation = book_.result();
+    list.proof_ended = !book_.empty() && !book_.is_running();
   }
   if (responds_ && director_.has_news()) changed_();
 }

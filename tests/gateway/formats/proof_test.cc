@@ -147,6 +147,17 @@ TEST(ProofOfContinuation, ARefusedFeatureLeavesTheOthers) {
   EXPECT_EQ(proved.limits.size(), 2U);  // and completions
 }
 
+TEST(ProofOfContinuation, AsksOllamaOnlyByTheApiThatTakesItsContextSize) {
+  Proof proof("ollama", "m");
+  int asked = 0;
+  for (; proof.next() && asked < 100; ++asked) {
+    EXPECT_EQ(proof.next()->path, "/api/chat");
+    proof.responded(400, "application/json", "{}");
+  }
+  EXPECT_GT(asked, 0);
+  EXPECT_TRUE(proof.result().proven.empty());
+}
+
 TEST(ProofOfContinuation, MeasuresTheDefaultBudgetOfCompletions) {
   Proof proof("vllm", "$m");
   while (const auto request = proof.next()) {

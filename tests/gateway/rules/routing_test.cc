@@ -90,6 +90,7 @@ TEST(GatewayRouting, ServicesThatShareAListenerAreChosenByModel) {
   EXPECT_EQ(served_by(gateway, Json{{"input", std::string(9 * kMiB, 'x')}, {"model", "n"}}.dump()),
             "x");
   EXPECT_EQ(gateway.ask(R"({"model":"o"})").error(), "model_not_found");
+  EXPECT_EQ(gateway.ask("{}", "/tokenize").error(), "model_not_found");
   EXPECT_EQ(gateway.ask("", "/v1/models", "GET").objects().at(0)["data"].size(), 2U);
 }
 

@@ -23,6 +23,11 @@ const post = (body, headers = '', version = '1.1') =>
   `POST ${CHAT} HTTP/${version}\r\nHost: x\r\nContent-Length: ${body.length}\r\n${headers}\r\n${body}`;
 
 describe('a healthy request', { concurrency: 4 }, () => {
+  story('keeps a foreign Host on loopback, by which Ollama refuses DNS rebinding', {}, async (site) => {
+    site.post(CHAT, {}, { headers: { Host: 'page.example' } });
+    assert.strictEqual((await site.next()).request.headers.host, 'page.example');
+  });
+
   story('keeps its target, headers and body, and so does its response', {}, async (site) => {
     const body = '{ "model" : "m",\n"x": 1.50, "x": "\\u00e9 你好", "messages": [] }  ';
     const headers = { Authorization: 'Bearer  key', 'X-MiXed': 'a, b', 'X-Twice': ['1', '2'], 'X-Empty': '' };
