@@ -53,9 +53,9 @@ class Attempt final : public ServerEvents {
   bool continues = false;
   std::uint64_t request_bytes = 0;
   bool sent = false;
-  bool reused = false;      // its connection has carried another request
-  bool reconnects = false;  // it replaces such an attempt, which the server may have got
-  bool death_counted = false;
+  bool reused = false;                // its connection has carried another request
+  bool reconnects = false;            // it replaces such an attempt, which the server may have got
+  std::optional<Time> death_counted;  // when its server was taken for dead
 
   ResponseHead response;           // status 0: none yet
   std::optional<Framing> framing;  // of a response that is a stream of events

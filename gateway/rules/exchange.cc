@@ -244,17 +244,26 @@ void Exchange::note_failure(const Attempt& attempt) {
 }
 
 void Exchange::count_death(Attempt& attempt) {
-  if (request_.route.is != Route::Is::Inference || std::exchange(attempt.death_counted, true))
-    return;
+  if (request_.route.is != Route::Is::Inference || attempt.death_counted) return;
+  attempt.death_counted = service_.outside().now();
   ++deaths_;
-  if (has_tokens()) return;
-  service_.suspects.note(key(), deaths_ + earlier_deaths_, service_.outside().now());
+  if (!has_tokens())
+    service_.suspects.note(key(), deaths_ + earlier_deaths_, *attempt.death_counted);
 }
 
-/// A server has worked on the request, so it is no suspect, and that server has not died.
+/// The suspicion was wrong: its server has worked since.
+void Exchange::take_death_back(Attempt& attempt) {
+  attempt.death_counted.reset();
+  --deaths_;
+  if (!key_) return;
+  service_.suspects.clear(*key_);
+  if (deaths_ + earlier_deaths_ == 0 || has_tokens()) return;
+  service_.suspects.note(*key_, deaths_ + earlier_deaths_, service_.outside().now());
+}
+
+/// A server has worked on the request, so it is no suspect.
 void Exchange::acquit(Attempt& attempt) {
-  if (std::exchange(attempt.death_counted, false)) --deaths_;
-  if (key_ && request_.whole) service_.suspects.clear(*std::exchange(key_, std::nullopt));
+  if (attempt.death_counted) take_death_back(attempt);
   if (key_ && !progressed_) service_.suspects.clear(*key_);
   earlier_deaths_ = 0;
 }
@@ -377,6 +386,10 @@ void Exchange::tick(Time now) {
   if (last_event_at_ && now - *last_event_at_ >= kErrorHeldFor) return complete(*present_);
   for (const auto& attempt : attempts_) {
     attempt->tick(now);
+    const bool lives = attempt->death_counted && attempt->is_live() &&
+                       !attempt->server->may_hang() &&
+                       attempt->server->worked_at() > *attempt->death_counted;
+    if (lives) take_death_back(*attempt);
     const bool holds_error = attempt->held_since && !attempt->is_broken;
     if (holds_error && attempt->status() != status::kTooMany) attempt->server->want_check();
   }

@@ -90,6 +90,7 @@ class Exchange final : public Pinned {
   void retire(Attempt& attempt, AttemptEnd how);
   void note_failure(const Attempt& attempt);
   void count_death(Attempt& attempt);
+  void take_death_back(Attempt& attempt);
   void acquit(Attempt& attempt);
   const Suspects::Key& key();
   void watch_silence(Time now);

@@ -36,6 +36,7 @@ class Server final : public ServerEvents {
     worked_at_ = now;
     unresponsive_ = false;
   }
+  [[nodiscard]] Time worked_at() const { return worked_at_; }
   /// Begins a check that is due, and ends one that takes too long.
   void tick(const std::string& health_path);
 

@@ -138,6 +138,25 @@ TEST(GatewayRescue, AWrongSuspicionCostsNoRequestEvenIfThePeerDies) {
   EXPECT_EQ(gateway.ask(chat("q", false)).status, 0) << "and it is not refused next time";
 }
 
+TEST(GatewayRescue, ALongResponseIsNotFatalForTwoSuspicionsThatHaveEnded) {
+  Rig gateway;
+  Client& client = gateway.ask_at("a", chat("long", false));
+  for (int i = 0; i < 2; ++i) {
+    const auto is_long = [](const Call& call) { return call.body.contains("long"); };
+    const std::string server =
+        std::find_if(gateway.calls.rbegin(), gateway.calls.rend(), is_long)->server;
+    gateway.hang({server});
+    gateway.pass(seconds(1));
+    gateway.hang({});
+    gateway.ask_at(server, chat("short", false));
+    gateway.calls.back().respond(200, "{}");
+    gateway.pass(kTick);
+  }
+  ASSERT_EQ(gateway.survey().running->size(), 2U);
+  client.intake->client_left();
+  EXPECT_EQ(gateway.ask(chat("long", false)).status, 0);
+}
+
 TEST(GatewayRescue, NoSecondAttemptStartsWhileMostServersHangOrTheClientDoesNotRead) {
   Rig gateway;
   Client& client = begun(gateway);
