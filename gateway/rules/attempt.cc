@@ -47,6 +47,8 @@ void Attempt::progressed(std::size_t bytes) {
   report_.progress += bytes;
   if (report_.first_token != Duration{0}) return;
   report_.first_token = std::max(moved_at - began, Duration{1});
+  writes_ = framing && report_.inference;
+  if (writes_) ++server->streams;
   end_pacing();
 }
 
@@ -64,6 +66,7 @@ void Attempt::count_end(AttemptEnd how) {
   if (std::exchange(counted_, true)) return;
   end_pacing();
   --server->running;
+  if (writes_) --server->streams;
   ++server->ended.at(static_cast<std::size_t>(how));
   report_.end = how;
   report_.status = response.status;
@@ -108,9 +111,12 @@ void Attempt::head(ResponseHead head) {
 
 void Attempt::body(std::string_view bytes) {
   if (held_since) return keep_held(bytes);
-  if (!framing) return gather(bytes);
-  cut_events(bytes);
+  framing ? cut_events(bytes) : gather(bytes);
   if (is_live() && partial_.size() > kEventBytesMax) exchange_.broke(*this);
+  uncounted_bytes_ += bytes.size();
+  if (uncounted_bytes_ < kAlwaysKeptBytes || !is_live()) return;
+  uncounted_bytes_ = 0;
+  exchange_.count_kept();
 }
 
 /// JSON is of no use before its end. So it waits here, and the request can move if it breaks off.

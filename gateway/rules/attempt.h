@@ -34,6 +34,7 @@ class Attempt final : public ServerEvents {
 
   /// It may still serve the request.
   [[nodiscard]] bool is_live() const { return port && !held_since; }
+  [[nodiscard]] bool is_calm() const { return is_live() && !paces_until_ && !death_counted; }
   [[nodiscard]] std::uint16_t status() const { return response.status; }
   /// As a full server does. Nothing has run there.
   [[nodiscard]] bool was_turned_down() const {
@@ -82,7 +83,9 @@ class Attempt final : public ServerEvents {
   Outside& outside_;
   AttemptReport report_;
   bool counted_ = false;
-  std::string partial_;  // the beginning of an event, or of a body of JSON
+  bool writes_ = false;              // it counts in Server::streams
+  std::size_t uncounted_bytes_ = 0;  // since Exchange::count_kept()
+  std::string partial_;              // the beginning of an event, or of a body of JSON
   std::optional<Time> paces_until_;
   bool paces_suspects_ = false;
 };

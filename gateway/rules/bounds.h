@@ -12,8 +12,9 @@ namespace fettle::gateway {
 inline constexpr std::size_t kKiB = 1024;
 inline constexpr std::size_t kMiB = kKiB * kKiB;
 
-/// All times are checked this often.
+/// Times are checked this often; those of a request without trouble at one tick in kCalmTicks.
 inline constexpr core::Duration kTick = std::chrono::milliseconds(100);
+inline constexpr std::size_t kCalmTicks = 100;
 
 // Clients.
 inline constexpr std::size_t kClientsMax = 20'000;  // connections; fewer if descriptors are short
@@ -63,7 +64,7 @@ inline constexpr std::uint32_t kDeathsMax = 2;
 inline constexpr core::Duration kErrorHeldFor = std::chrono::seconds(2);
 /// At a server that is suspected of a hang, a request gets a second attempt after this silence.
 inline constexpr core::Duration kSilentFor = std::chrono::milliseconds(500);
-/// A stream that pauses for this long has its server checked.
+/// A server is checked when all its streams have paused for this long.
 inline constexpr core::Duration kCheckedAfter = std::chrono::seconds(1);
 /// So many rescued requests may wait for their first token at one server; at a full one, one.
 inline constexpr std::size_t kRescuesAtOnce = 8;

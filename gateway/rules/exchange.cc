@@ -174,7 +174,10 @@ void Exchange::start(const Choice& choice) {
   attempt.continues = rest.has_value();
   attempt.request_bytes = rest ? rest->size() : origin_.bytes;
   attempt.rest = std::move(rest);
-  if (is != Need::Is::New) attempt.pace(is == Need::Is::Suspect && choice.last);
+  if (is != Need::Is::New) {
+    attempt.pace(is == Need::Is::Suspect && choice.last);
+    service_.watch(*this);
+  }
   // The server may close an idle connection just as it is used, which only a repeat makes up for.
   attempt.port = outside.open(choice.server->config, request_.head,
                               request_.whole ? attempt.request_bytes : request_.head.length,
@@ -238,6 +241,7 @@ void Exchange::retire(Attempt& attempt, AttemptEnd how) {
 
 void Exchange::note_failure(const Attempt& attempt) {
   in_trouble_ = true;
+  service_.watch(*this);
   if (rescue_ && !rescue_->server.empty()) return;
   rescue_ = RescueReport{
       .server = attempt.server->config.name, .result = Saved::Moved, .had_begun = has_tokens()};
@@ -247,6 +251,7 @@ void Exchange::count_death(Attempt& attempt) {
   if (request_.route.is != Route::Is::Inference || attempt.death_counted) return;
   attempt.death_counted = service_.outside().now();
   ++deaths_;
+  service_.watch(*this);
   if (!has_tokens())
     service_.suspects.note(key(), deaths_ + earlier_deaths_, *attempt.death_counted);
 }
@@ -320,7 +325,7 @@ void Exchange::review_held() {
 /// True: the attempt is gone.
 bool Exchange::review_broken(Attempt& attempt, Time now) {
   const Server& server = *attempt.server;
-  const bool is_dead = !server.check_fails().empty() || server.may_hang();
+  const bool is_dead = server.may_be_dead();
   if (!is_dead && server.is_doubted() && now - *attempt.held_since < kCheckWithin) return false;
   if (is_dead || server.is_doubted()) count_death(attempt);
   retire(attempt, AttemptEnd::Failed);
@@ -358,20 +363,13 @@ bool Exchange::review(Attempt& attempt, Time now) {
   return true;
 }
 
-/// A hang counts as a death, but closes nothing. A server may also stop listening, or vanish from
-/// the network, and leave its connections open; the gateway's own check finds that.
+/// A hang counts as a death, but closes nothing.
 void Exchange::watch_silence(Time now) {
   const auto is_silent = [now](const auto& attempt) {
-    const Server& server = *attempt->server;
     return attempt->sent && attempt->is_live() && now - attempt->moved_at >= kSilentFor &&
-           (server.may_hang() || !server.check_fails().empty());
+           attempt->server->may_be_dead();
   };
   const bool may_pause = client_behind_ || uploading_ || last_event_at_;
-  Attempt& newest = *attempts_.back();
-  const bool is_doubtful = newest.server->fails || (&newest == present_ && progressed_);
-  if (!may_pause && is_doubtful && now - newest.moved_at >= kCheckedAfter) {
-    newest.server->want_check();
-  }
   if (may_pause || !std::ranges::all_of(attempts_, is_silent)) {
     queued_ = false;
     return;
@@ -402,6 +400,11 @@ void Exchange::tick(Time now) {
     commented_at_ = now;
     send(": waiting for a server\n\n");
   }
+}
+
+bool Exchange::is_calm() const {
+  return !in_trouble_ && !queued_ && !last_event_at_ && attempts_.size() == 1 &&
+         attempts_.front()->is_calm();
 }
 
 void Exchange::count_kept() {

@@ -56,6 +56,8 @@ class Exchange final : public Pinned {
   void review_held();
   void end_attempts_at(const Server& server);
   void fail(Lost why);
+  /// While its server is well, tick() has nothing to do for hours.
+  [[nodiscard]] bool is_calm() const;
   [[nodiscard]] bool is_queued() const { return queued_; }
   [[nodiscard]] bool is_done() const { return client_ == nullptr; }
   [[nodiscard]] bool waits_for_server() const { return queued_ && waits_since_ && !has_live(); }
@@ -71,6 +73,7 @@ class Exchange final : public Pinned {
   void event(Attempt& attempt, std::string_view event);
   void ended(Attempt& attempt);
   void broke(Attempt& attempt);
+  void count_kept();
   void wake_service();
 
  private:
@@ -96,7 +99,6 @@ class Exchange final : public Pinned {
   void watch_silence(Time now);
   bool review(Attempt& attempt, Time now);
   bool review_broken(Attempt& attempt, Time now);
-  void count_kept();
 
   // exchange_response.cc
   bool looks_elsewhere_for_state(Attempt& attempt);

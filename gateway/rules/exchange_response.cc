@@ -173,7 +173,10 @@ void Exchange::event(Attempt& attempt, std::string_view event) {
     closing_asked_ = false;
     progressed(attempt, event.size());
   }
-  if (is == EventIs::Last) last_event_at_ = attempt.moved_at;
+  if (is == EventIs::Last) {
+    last_event_at_ = attempt.moved_at;
+    service_.watch(*this);
+  }
   note_stored_id(attempt, event);
   send(out);
 }

@@ -20,7 +20,8 @@ void Server::tick(const std::string& health_path) {
     const bool connected = check_->is_connected();
     finish_check(connected ? "" : "no connection in time", connected && worked_at_ <= check_began_);
   }
-  if (check_ || !wanted_ || now < check_due_ || config.host.empty()) return;
+  const bool pauses = (streams > 0 || (fails && running > 0)) && now - worked_at_ >= kCheckedAfter;
+  if (check_ || !(wanted_ || pauses) || now < check_due_ || config.host.empty()) return;
   wanted_ = doubted_again_ = false;
   check_began_ = now;
   check_due_ = now + kCheckGap;

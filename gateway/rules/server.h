@@ -1,5 +1,6 @@
 // Server: what the gateway knows of one server, and its own check of that server's health path.
-// It checks only after a failure; regular probes are fettled's job. Pure.
+// It checks only after a failure, or while its streams pause: a server may stop listening, or
+// vanish from the network, and leave its connections open. Regular probes are fettled's job. Pure.
 #pragma once
 
 #include <array>
@@ -24,6 +25,7 @@ class Server final : public ServerEvents {
   [[nodiscard]] bool is_full(Time now) const { return has_queue || now < full_until; }
   /// fettled says so, or its health path takes a connection and then does not respond.
   [[nodiscard]] bool may_hang() const { return hangs || unresponsive_; }
+  [[nodiscard]] bool may_be_dead() const { return may_hang() || !check_fails_.empty(); }
   [[nodiscard]] bool is_doubted() const { return doubted_; }
   [[nodiscard]] const std::string& check_fails() const { return check_fails_; }
 
@@ -52,6 +54,7 @@ class Server final : public ServerEvents {
 
   Time full_until;
   std::size_t running = 0;   // attempts
+  std::size_t streams = 0;   // of them: streams that have had a token
   std::size_t rescues = 0;   // of them: rescued ones that count against its pace
   std::size_t suspects = 0;  // of those: suspects that it takes one by one
   std::array<std::uint64_t, kAttemptEnds> ended{};

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <set>
-#include <unordered_set>
 #include <utility>
 
 namespace fettle::gateway {
@@ -95,6 +94,11 @@ void Service::tick() {
     suspicions_until_.reset();
   }
   std::erase_if(former_, [](const auto& server) { return server.use_count() == 1; });
+  for (std::size_t i = 0; i <= exchanges_.bucket_count() / kCalmTicks; ++i) {
+    const std::size_t bucket = next_bucket_++ % exchanges_.bucket_count();
+    for (auto one = exchanges_.begin(bucket); one != exchanges_.end(bucket); ++one)
+      watch(*one->second);
+  }
   checked_ = true;
   settle();
 }
@@ -116,15 +120,27 @@ void Service::settle() {
   } else if (!no_server_since_) {
     no_server_since_ = now;
   }
-  if (std::exchange(checked_, false)) {
-    // An exchange that finishes erases only itself.
-    for (auto next = exchanges_.begin(); next != exchanges_.end();) (next++)->second->tick(now);
-  }
+  if (std::exchange(checked_, false)) tick_exchanges(now);
   serve_queue();
   for (const Servers* servers : {&pool.servers, &former_}) {
     for (const auto& server : *servers) server->tick(config_->health_path);
   }
   discarded_.clear();
+}
+
+/// A walk over thousands of requests would delay their events, so it is made only for a dead
+/// server.
+void Service::tick_exchanges(Time now) {
+  const auto strands = [](const auto& server) {
+    return server->running > 0 && server->may_be_dead();
+  };
+  if (std::ranges::any_of(pool.servers, strands) || std::ranges::any_of(former_, strands)) {
+    for (const auto& [address, exchange] : exchanges_) watched_.insert(exchange.get());
+  }
+  for (Exchange* exchange : std::vector(watched_.begin(), watched_.end())) {
+    exchange->tick(now);
+    if (exchange->is_calm()) watched_.erase(exchange);
+  }
 }
 
 void Service::serve_queue() {
@@ -146,6 +162,7 @@ std::string& Service::scratch() {
 
 void Service::queue(Exchange& exchange) {
   queue_.push_back(exchanges_.at(&exchange));
+  watch(exchange);
   wake();
 }
 
@@ -161,6 +178,7 @@ void Service::discard(std::unique_ptr<Attempt> attempt) {
 
 void Service::finished(Exchange& exchange, std::optional<RescueReport> rescue) {
   ++requests_;
+  watched_.erase(&exchange);
   discarded_.push_back(std::move(exchanges_.extract(&exchange).mapped()));
   wake();
   if (!rescue) return;

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "gateway/rules/exchange.h"
@@ -39,6 +40,8 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   /// Empty. It is valid until the next call.
   std::string& scratch();
   void queue(Exchange& exchange);
+  /// It gets each tick until it is calm.
+  void watch(Exchange& exchange) { watched_.insert(&exchange); }
   /// There is room for one more new request without a server.
   [[nodiscard]] bool may_wait() const { return queue_.size() < kWaitingMax || serving_queue_; }
   /// For a request that has found no server since then.
@@ -53,6 +56,7 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
 
  private:
   void settle();
+  void tick_exchanges(Time now);
   void serve_queue();
   [[nodiscard]] std::vector<std::shared_ptr<Exchange>> all() const;
 
@@ -61,6 +65,8 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   std::shared_ptr<const ServiceConfig> config_;
   Servers former_;  // they have left the list, and requests still run there
   std::unordered_map<const Exchange*, std::shared_ptr<Exchange>> exchanges_;
+  std::unordered_set<Exchange*> watched_;
+  std::size_t next_bucket_ = 0;  // of exchanges_, whose calm ones have their turn
   std::vector<std::shared_ptr<Exchange>> queue_;
   std::vector<std::shared_ptr<void>> discarded_;
   std::string scratch_;
