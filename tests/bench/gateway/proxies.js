@@ -1,6 +1,7 @@
 // What stands between the load's clients and its servers. Each runs on one core.
 'use strict';
 
+const { execFileSync } = require('node:child_process');
 const path = require('node:path');
 const { untilAnswers } = require('../../support/js/http.js');
 const { READY_MS, freePort } = require('../../support/js/scene.js');
@@ -20,6 +21,8 @@ async function gateway(scene, places, pinned) {
   const { pid, files, proven } = await startGateway(scene, { ...places, hook: await freePort() }, pinned);
   const member = await startMember(scene, files, path.join(scene.folder, 'cli.sock'));
   await proven();
+  // It shares the load generator's core. A generator that is held up sends a burst afterwards.
+  execFileSync('chrt', ['--all-tasks', '--idle', '--pid', '0', String(member.pid)]);
   return { pid, fettled: member.pid };
 }
 
