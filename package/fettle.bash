@@ -1,7 +1,7 @@
 # Completion for bash. Made by: fettle completion bash
 _fettle() {
   local -A next=(
-    ['fettle']='accept ack alert apply approve audit cancel cert completion diff doctor drain drill events freeze incidents init isolate join kv maintain maintenance member members nodes release resolve restart restore resume retry rollback rollout run runs schema setup silence slo snapshot spec status test token unfreeze validate why'
+    ['fettle']='accept ack alert apply approve audit cancel cert completion diff doctor drain drill events freeze incidents init isolate join kv maintain maintenance member members nodes release resolve restart restore resume retry rollback rollout run runs schema setup silence slo snapshot spec status test token unfreeze up validate why'
     ['fettle accept']='@none'
     ['fettle ack']='@none'
     ['fettle alert']='test'
@@ -81,6 +81,7 @@ _fettle() {
     ['fettle token list']='@none'
     ['fettle token revoke']='@none'
     ['fettle unfreeze']='@none'
+    ['fettle up']='@none'
     ['fettle validate']='@none'
     ['fettle why']='@nodes'
   )
@@ -124,7 +125,7 @@ _fettle() {
     ['fettle rollout start']='--reason --force --no-wait'
     ['fettle rollout status']='--follow'
     ['fettle run']='--node --reason --no-wait --dry-run'
-    ['fettle setup']='-y --yes --edit --dry-run --replace --receiver --receiver-kind --name --cluster --address --haproxy-config --haproxy-socket --nginx-config --traefik-config --litellm-config --container-socket --backend --node'
+    ['fettle setup']='-y --yes --edit --dry-run --replace --receiver --receiver-kind --name --cluster --address --haproxy-config --haproxy-socket --nginx-config --traefik-config --litellm-config --container-socket --backend --node --gateway'
     ['fettle silence add']='--for --reason'
     ['fettle slo']='--window'
     ['fettle spec']='--revision --history'
@@ -132,6 +133,7 @@ _fettle() {
     ['fettle test']='--timeline'
     ['fettle token create']='--role --for'
     ['fettle unfreeze']='--service'
+    ['fettle up']='--listen --api-key-file --tls-ca --path --ui-port --verbose'
     ['fettle validate']='-f --file --syntax'
   )
   local -A values=(
@@ -216,6 +218,7 @@ _fettle() {
     ['fettle setup --container-socket']='@none'
     ['fettle setup --backend']='@none'
     ['fettle setup --node']='@none'
+    ['fettle setup --gateway']='@none'
     ['fettle silence add --for']='@none'
     ['fettle silence add --reason']='@none'
     ['fettle slo --window']='@none'
@@ -223,6 +226,11 @@ _fettle() {
     ['fettle token create --role']='viewer operator admin'
     ['fettle token create --for']='@none'
     ['fettle unfreeze --service']='@none'
+    ['fettle up --listen']='@none'
+    ['fettle up --api-key-file']='@files'
+    ['fettle up --tls-ca']='@files'
+    ['fettle up --path']='@none'
+    ['fettle up --ui-port']='@none'
     ['fettle validate -f']='@files'
     ['fettle validate --file']='@files'
   )

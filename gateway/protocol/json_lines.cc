@@ -278,6 +278,21 @@ std::string to_line(const Order& order) { return lines::write(order); }
 std::string to_line(const Reply& reply) { return lines::write(reply); }
 std::string to_line(const Report& report) { return lines::write(report); }
 
+void RunningLines::add(const RunningAttempt& attempt) {
+  lines::Writer writer{std::move(list_)};
+  if (!writer.out.empty()) writer.out += ',';
+  writer.value(attempt);
+  list_ = std::move(writer.out);
+}
+
+std::string RunningLines::line(Reply reply) && {
+  constexpr std::string_view kEmptyList = R"("running":[])";  // in a text, its quotes are escaped
+  reply.status->running.emplace();
+  const std::string frame = to_line(reply);
+  const std::size_t inside = frame.find(kEmptyList) + kEmptyList.size() - 1;
+  return std::move(list_.insert(0, frame, 0, inside).append(frame, inside));
+}
+
 Result<Order> parse_order(std::string_view line) { return lines::read<Order>(line); }
 Result<Reply> parse_reply(std::string_view line) { return lines::read<Reply>(line); }
 Result<Report> parse_report(std::string_view line) { return lines::read<Report>(line); }

@@ -19,6 +19,17 @@ std::string to_line(const Order& order);
 std::string to_line(const Reply& reply);
 std::string to_line(const Report& report);
 
+/// The same in parts, for a reply with thousands of running attempts.
+class RunningLines {
+ public:
+  void add(const RunningAttempt& attempt);
+  /// `reply` has a status.
+  std::string line(Reply reply) &&;
+
+ private:
+  std::string list_;
+};
+
 /// Invalid: it is no such message, or a value is out of range. The text names the field.
 Result<Order> parse_order(std::string_view line);
 Result<Reply> parse_reply(std::string_view line);

@@ -82,10 +82,10 @@ void Control::serve(const std::shared_ptr<Connection>& connection) {
       continue;
     }
     connection->busy = true;
-    handle_(std::move(order), [this, weak = std::weak_ptr(connection)](const Reply& reply) {
+    handle_(std::move(order), [this, weak = std::weak_ptr(connection)](const std::string& reply) {
       const auto open = weak.lock();
       if (!open || !open->stream.open()) return;
-      open->stream.write(to_line(reply));
+      open->stream.write(reply);
       open->busy = false;
       serve(open);
     });

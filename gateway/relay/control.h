@@ -16,7 +16,7 @@ class Control final : public Pinned {
  public:
   static constexpr std::size_t kConnectionsMax = 2'048;
 
-  using Respond = std::function<void(const Reply&)>;
+  using Respond = std::function<void(const std::string& line)>;
   /// Calls `respond` once, at once or later.
   using Handle = std::function<void(Result<Order> order, Respond respond)>;
 

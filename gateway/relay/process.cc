@@ -20,6 +20,14 @@ bool changes_list(const Order& order) {
 
 }  // namespace
 
+struct Process::Listing {
+  std::string service;
+  Reply reply;
+  Control::Respond respond;
+  const Exchange* next = nullptr;
+  RunningLines lines;
+};
+
 Process::Process(ProcessOptions options, Handover handover)
     : options_(std::move(options)),
       id_(std::to_string(getpid()) + "@" + std::to_string(io::Loop::wall_now().ms)),
@@ -83,9 +91,26 @@ void Process::handle(Result<Order> order, const Control::Respond& respond) {
   reply.older_runs = !older_.empty();
   reply.save_fails = list_.failure();
   if (reply.status) reply.status->listen_fails = front_.failure_at(reply.status->listen);
-  if (!reply.error.empty() || !changes_list(*order)) return respond(reply);
+  if (reply.status && std::get<Survey>(*order).requests) {
+    return list_attempts(std::make_shared<Listing>(
+        Listing{std::get<Survey>(*order).service, std::move(reply), respond}));
+  }
+  if (!reply.error.empty() || !changes_list(*order)) return respond(to_line(reply));
   front_.follow_services();
-  list_.save([respond, reply] { respond(reply); });
+  list_.save([respond, line = to_line(reply)] { respond(line); });
+}
+
+/// A few in each turn of the loop, so that no event waits for thousands.
+void Process::list_attempts(const std::shared_ptr<Listing>& listing) {
+  constexpr std::size_t kInOneTurn = 16;
+  const Result<Service*> service = services_.find(listing->service);
+  std::vector<RunningAttempt> attempts;
+  if (service) (*service)->list_attempts(listing->next, kInOneTurn, attempts);
+  for (const RunningAttempt& attempt : attempts) listing->lines.add(attempt);
+  if (service && listing->next != nullptr) {
+    return loop_.post_always([this, listing] { list_attempts(listing); });
+  }
+  listing->respond(std::move(listing->lines).line(std::move(listing->reply)));
 }
 
 void Process::signalled(int number) {

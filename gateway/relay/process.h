@@ -38,8 +38,11 @@ class Process final : public Pinned {
     Stopping
   };
 
+  struct Listing;
+
   Reply carry_out(const Order& order);
   void handle(Result<Order> order, const Control::Respond& respond);
+  void list_attempts(const std::shared_ptr<Listing>& listing);
   void signalled(int number);
   void try_upgrade();
   Status upgrade();

@@ -5,6 +5,16 @@
 #include <utility>
 
 namespace fettle::gateway {
+namespace {
+
+/// One part of a walk during which the map may change.
+void in_turn(const auto& exchanges, const Exchange*& next, std::size_t count, const auto& visit) {
+  auto one = exchanges.lower_bound(next);
+  for (; one != exchanges.end() && count > 0; ++one, --count) visit(*one->second);
+  next = one == exchanges.end() ? nullptr : one->first;
+}
+
+}  // namespace
 
 Service::Service(Outside& outside, std::uint64_t& attempt_ids)
     : outside_(outside), attempt_ids_(attempt_ids) {}
@@ -68,17 +78,19 @@ void Service::fail_all(Lost why) {
   for (const auto& exchange : all()) exchange->fail(why);
 }
 
-ServiceStatus Service::status(bool with_attempts) const {
+ServiceStatus Service::status() const {
   ServiceStatus status{
       .listen = config_->listen, .requests = requests_, .saved = saved_, .lost = lost_};
   for (const auto& server : pool.servers) status.servers.push_back(server->status());
   status.waiting =
       static_cast<std::uint64_t>(std::ranges::count_if(queue_, &Exchange::waits_for_server));
-  if (!with_attempts) return status;
-  const Time now = outside_.now();
-  status.running.emplace().reserve(exchanges_.size());
-  for (const auto& [address, exchange] : exchanges_) exchange->list_attempts(*status.running, now);
   return status;
+}
+
+void Service::list_attempts(const Exchange*& next, std::size_t count,
+                            std::vector<RunningAttempt>& into) const {
+  const Time now = outside_.now();
+  in_turn(exchanges_, next, count, [&](const Exchange& one) { one.list_attempts(into, now); });
 }
 
 std::shared_ptr<Exchange> Service::take(Request request, ClientPort& client) {
@@ -94,11 +106,8 @@ void Service::tick() {
     suspicions_until_.reset();
   }
   std::erase_if(former_, [](const auto& server) { return server.use_count() == 1; });
-  for (std::size_t i = 0; i <= exchanges_.bucket_count() / kCalmTicks; ++i) {
-    const std::size_t bucket = next_bucket_++ % exchanges_.bucket_count();
-    for (auto one = exchanges_.begin(bucket); one != exchanges_.end(bucket); ++one)
-      watch(*one->second);
-  }
+  in_turn(exchanges_, next_calm_, (exchanges_.size() / kCalmTicks) + 1,
+          [this](Exchange& one) { watch(one); });
   checked_ = true;
   settle();
 }

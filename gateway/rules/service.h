@@ -7,7 +7,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <unordered_set>
 #include <vector>
 
@@ -25,7 +24,11 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   void suspect(const Suspicions& suspicions);
   void end_attempts_at(const Server& server);
   void fail_all(Lost why);
-  [[nodiscard]] ServiceStatus status(bool with_attempts) const;
+  /// Without its running attempts.
+  [[nodiscard]] ServiceStatus status() const;
+  /// Appends those of the next `count` requests. `next` begins as null, and is so again at the end.
+  void list_attempts(const Exchange*& next, std::size_t count,
+                     std::vector<RunningAttempt>& into) const;
 
   std::shared_ptr<Exchange> take(Request request, ClientPort& client);
   void tick();
@@ -64,9 +67,9 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   std::uint64_t& attempt_ids_;
   std::shared_ptr<const ServiceConfig> config_;
   Servers former_;  // they have left the list, and requests still run there
-  std::unordered_map<const Exchange*, std::shared_ptr<Exchange>> exchanges_;
+  std::map<const Exchange*, std::shared_ptr<Exchange>> exchanges_;
   std::unordered_set<Exchange*> watched_;
-  std::size_t next_bucket_ = 0;  // of exchanges_, whose calm ones have their turn
+  const Exchange* next_calm_ = nullptr;  // they get a tick in turns
   std::vector<std::shared_ptr<Exchange>> queue_;
   std::vector<std::shared_ptr<void>> discarded_;
   std::string scratch_;

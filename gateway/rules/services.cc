@@ -101,7 +101,7 @@ Status Services::carry_out(const EndAttempts& order, Reply& /*reply*/) {
 
 Status Services::carry_out(const Survey& order, Reply& reply) {
   FETTLE_TRY(const Service* service, find(order.service));
-  reply.status = service->status(order.requests);
+  reply.status = service->status();
   if (order.config) reply.status->config = *service->config();
   return {};
 }

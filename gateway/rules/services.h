@@ -17,11 +17,13 @@ class Services final : public Pinned {
  public:
   explicit Services(Outside& outside) : outside_(outside) {}
 
-  /// Any order but Follow. The caller adds to the reply what concerns the process and its sockets.
+  /// Any order but Follow. The caller adds to the reply what concerns the process and its sockets,
+  /// and the running attempts.
   Reply carry_out(const Order& order);
   /// The orders that bring a new gateway into the present state.
   [[nodiscard]] std::vector<Order> saved() const;
   [[nodiscard]] std::set<std::string> listeners() const;
+  [[nodiscard]] Result<Service*> find(const std::string& name) const;
   /// In the order of their names.
   [[nodiscard]] std::vector<Service*> at(const std::string& listener) const;
 
@@ -39,7 +41,6 @@ class Services final : public Pinned {
   Status carry_out(const EndAttempts& order, Reply& reply);
   Status carry_out(const Survey& order, Reply& reply);
   static Status carry_out(const Follow& /*order*/, Reply& /*reply*/) { return {}; }
-  [[nodiscard]] Result<Service*> find(const std::string& name) const;
   [[nodiscard]] Result<Server*> find(const std::string& service, const std::string& name) const;
 
   Outside& outside_;

@@ -30,6 +30,16 @@ TEST(GatewayProtocol, TheSpellingStays) {
                   .contains(R"("result":{"lost":"two_deaths"})"));
 }
 
+TEST(GatewayProtocol, AReplyThatIsWrittenInPartsIsTheSame) {
+  Reply reply{.error = R"("running":[])", .status = ServiceStatus{.servers = {{.name = "a"}}}};
+  RunningLines lines;
+  const std::vector<RunningAttempt> attempts{{.id = 1}, {.id = 2}};
+  for (const RunningAttempt& attempt : attempts) lines.add(attempt);
+  const std::string line = std::move(lines).line(reply);
+  reply.status->running = attempts;
+  EXPECT_EQ(line, to_line(reply));
+}
+
 TEST(GatewayProtocol, AnUnknownFieldIsIgnoredAndAWrongOneIsNamed) {
   EXPECT_TRUE(parse_order(R"({"survey":{"service":"s","newer":1}})"));
   EXPECT_EQ(parse_order(R"({"configure":{"servers":[{"port":65536}]}})").error().what,

@@ -116,7 +116,12 @@ class Rig final : public Outside {
     settle();
     return reply;
   }
-  ServiceStatus survey() { return *order(Survey{.service = "s", .requests = true}).status; }
+  ServiceStatus survey() {
+    ServiceStatus status = *order(Survey{.service = "s"}).status;
+    const Exchange* next = nullptr;
+    (*services->find("s"))->list_attempts(next, clients.size(), status.running.emplace());
+    return status;
+  }
   void hang(const std::vector<std::string>& servers) {
     order(Suspicions{.service = "s", .hanging = servers});
   }
