@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 #include <type_traits>
+#include <utility>
 
 namespace fettle::gateway {
 namespace lines {
@@ -278,19 +279,25 @@ std::string to_line(const Order& order) { return lines::write(order); }
 std::string to_line(const Reply& reply) { return lines::write(reply); }
 std::string to_line(const Report& report) { return lines::write(report); }
 
-void RunningLines::add(const RunningAttempt& attempt) {
-  lines::Writer writer{std::move(list_)};
-  if (!writer.out.empty()) writer.out += ',';
-  writer.value(attempt);
-  list_ = std::move(writer.out);
-}
-
-std::string RunningLines::line(Reply reply) && {
+RunningLines::RunningLines(Reply reply) {
   constexpr std::string_view kEmptyList = R"("running":[])";  // in a text, its quotes are escaped
   reply.status->running.emplace();
-  const std::string frame = to_line(reply);
-  const std::size_t inside = frame.find(kEmptyList) + kEmptyList.size() - 1;
-  return std::move(list_.insert(0, frame, 0, inside).append(frame, inside));
+  text_ = to_line(reply);
+  const std::size_t inside = text_.find(kEmptyList) + kEmptyList.size() - 1;
+  tail_ = text_.substr(inside);
+  text_.erase(inside);
+}
+
+void RunningLines::add(const RunningAttempt& attempt) {
+  lines::Writer writer{std::move(text_)};
+  if (std::exchange(has_attempt_, true)) writer.out += ',';
+  writer.value(attempt);
+  text_ = std::move(writer.out);
+}
+
+std::string RunningLines::take(bool last) {
+  if (last) text_ += tail_;
+  return std::exchange(text_, {});
 }
 
 Result<Order> parse_order(std::string_view line) { return lines::read<Order>(line); }

@@ -22,12 +22,17 @@ std::string to_line(const Report& report);
 /// The same in parts, for a reply with thousands of running attempts.
 class RunningLines {
  public:
-  void add(const RunningAttempt& attempt);
   /// `reply` has a status.
-  std::string line(Reply reply) &&;
+  explicit RunningLines(Reply reply);
+  void add(const RunningAttempt& attempt);
+  /// The next part of the line. Only the last has a newline.
+  std::string take(bool last);
+  [[nodiscard]] std::size_t size() const { return text_.size(); }
 
  private:
-  std::string list_;
+  std::string text_;
+  std::string tail_;
+  bool has_attempt_ = false;
 };
 
 /// Invalid: it is no such message, or a value is out of range. The text names the field.

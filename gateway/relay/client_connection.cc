@@ -39,11 +39,19 @@ void ClientConnection::accept(uv_stream_t* listener) {
                   .on_end = [this](io::End /*how*/, const std::string& /*text*/) { close(); },
                   .on_written = [this] { written(); }});
   address_ = stream_.peer_ip();
+  begin_timing();
 }
 
 void ClientConnection::begin_reading(Reads what) {
   reads_ = what;
   reads_since_ = received_at_ = io::Loop::now();
+  begin_timing();
+}
+
+void ClientConnection::begin_timing() {
+  if (closed_ || std::exchange(timed_, true)) return;
+  written_at_ = io::Loop::now();
+  side_.timed.insert(this);
 }
 
 void ClientConnection::received(std::string_view bytes) {
@@ -130,10 +138,12 @@ void ClientConnection::body(std::string_view bytes) {
     if (present_.chunked) return write_chunk(bytes, out);
     out += bytes;
   });
+  if (stream_.backlog() > 0) begin_timing();
 }
 
 void ClientConnection::end() {
   present_.responded = true;
+  begin_timing();
   if (present_.chunked) side_.output.write(stream_, [](std::string& out) { out += kLastChunk; });
   if (!present_.keep_alive) return shut();
   side_.loop.before_waiting([weak = weak_from_this()] {
@@ -183,12 +193,18 @@ void ClientConnection::abort() {
 void ClientConnection::close() {
   if (std::exchange(closed_, true)) return;
   if (intake_ && !present_.responded) intake_->client_left();
+  side_.timed.erase(this);
   side_.closed(*this);
 }
 
 void ClientConnection::check_times(Time now) {
   if (closed_) return;
   if (stream_.backlog() == 0) written_at_ = now;
+  if (stream_.backlog() == 0 && reads_ == Reads::Later) {
+    timed_ = false;
+    side_.timed.erase(this);
+    return;
+  }
   if (now - written_at_ >= kClientStallMax) {
     stream_.reset();
     return close();

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <unordered_set>
 
 #include "gateway/relay/http_reader.h"
 #include "gateway/relay/output.h"
@@ -26,6 +27,8 @@ struct ClientSide {
   std::function<void(ClientConnection&)> closed;
   /// This process is ending: each response closes its connection, and an idle one lasts this long.
   std::optional<Duration> last_idle;
+  /// Those that have a time limit now. A walk over all would delay their events.
+  std::unordered_set<ClientConnection*> timed;
 };
 
 class ClientConnection final : public ClientPort,
@@ -57,6 +60,7 @@ class ClientConnection final : public ClientPort,
   void written();
   void next_request();
   void begin_reading(Reads what);
+  void begin_timing();
   void update_reading();
   void shut();
   void close();
@@ -74,6 +78,7 @@ class ClientConnection final : public ClientPort,
   Time received_at_;
   Time written_at_;  // or it last had nothing to write
   bool upload_held_ = false;
+  bool timed_ = false;
   bool closed_ = false;
 
   // Of the present request.

@@ -86,6 +86,7 @@ void Control::serve(const std::shared_ptr<Connection>& connection) {
       const auto open = weak.lock();
       if (!open || !open->stream.open()) return;
       open->stream.write(reply);
+      if (!reply.ends_with('\n')) return;
       open->busy = false;
       serve(open);
     });

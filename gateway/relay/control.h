@@ -17,7 +17,7 @@ class Control final : public Pinned {
   static constexpr std::size_t kConnectionsMax = 2'048;
 
   using Respond = std::function<void(const std::string& line)>;
-  /// Calls `respond` once, at once or later.
+  /// Calls `respond` with a line, at once or later, and whole or in parts.
   using Handle = std::function<void(Result<Order> order, Respond respond)>;
 
   /// `list`: the orders that bring an older process up to date.

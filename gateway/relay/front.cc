@@ -76,7 +76,10 @@ std::string Front::failure_at(const std::string& listen) const {
 void Front::accept(const std::string& listen, uv_stream_t* listener) {
   auto client = std::make_shared<ClientConnection>(side_, listen);
   client->accept(listener);
-  if (clients_.size() >= clients_max_ + kTurnedAwayMax) return;
+  if (clients_.size() >= clients_max_ + kTurnedAwayMax) {
+    side_.timed.erase(client.get());
+    return;
+  }
   clients_.emplace(client.get(), client);
   if (clients_.size() <= clients_max_) return;
   client->reject({status::kUnavailable, "too_many_connections",
@@ -99,7 +102,9 @@ void Front::listen_again(OpenSockets sockets) {
 }
 
 void Front::check_times(Time now) {
-  for (const auto& [address, client] : clients_) client->check_times(now);
+  for (ClientConnection* client : std::vector(side_.timed.begin(), side_.timed.end())) {
+    client->check_times(now);
+  }
 }
 
 }  // namespace fettle::gateway

@@ -22,10 +22,9 @@ bool changes_list(const Order& order) {
 
 struct Process::Listing {
   std::string service;
-  Reply reply;
+  RunningLines lines;
   Control::Respond respond;
   const Exchange* next = nullptr;
-  RunningLines lines;
 };
 
 Process::Process(ProcessOptions options, Handover handover)
@@ -93,7 +92,7 @@ void Process::handle(Result<Order> order, const Control::Respond& respond) {
   if (reply.status) reply.status->listen_fails = front_.failure_at(reply.status->listen);
   if (reply.status && std::get<Survey>(*order).requests) {
     return list_attempts(std::make_shared<Listing>(
-        Listing{std::get<Survey>(*order).service, std::move(reply), respond}));
+        Listing{std::get<Survey>(*order).service, RunningLines(std::move(reply)), respond}));
   }
   if (!reply.error.empty() || !changes_list(*order)) return respond(to_line(reply));
   front_.follow_services();
@@ -102,15 +101,15 @@ void Process::handle(Result<Order> order, const Control::Respond& respond) {
 
 /// A few in each turn of the loop, so that no event waits for thousands.
 void Process::list_attempts(const std::shared_ptr<Listing>& listing) {
-  constexpr std::size_t kInOneTurn = 16;
+  constexpr std::size_t kInOneTurn = 8;
+  constexpr std::size_t kPartBytes = 16 * kKiB;
   const Result<Service*> service = services_.find(listing->service);
   std::vector<RunningAttempt> attempts;
   if (service) (*service)->list_attempts(listing->next, kInOneTurn, attempts);
   for (const RunningAttempt& attempt : attempts) listing->lines.add(attempt);
-  if (service && listing->next != nullptr) {
-    return loop_.post_always([this, listing] { list_attempts(listing); });
-  }
-  listing->respond(std::move(listing->lines).line(std::move(listing->reply)));
+  const bool last = !service || listing->next == nullptr;
+  if (last || listing->lines.size() >= kPartBytes) listing->respond(listing->lines.take(last));
+  if (!last) loop_.post_always([this, listing] { list_attempts(listing); });
 }
 
 void Process::signalled(int number) {

@@ -32,10 +32,13 @@ TEST(GatewayProtocol, TheSpellingStays) {
 
 TEST(GatewayProtocol, AReplyThatIsWrittenInPartsIsTheSame) {
   Reply reply{.error = R"("running":[])", .status = ServiceStatus{.servers = {{.name = "a"}}}};
-  RunningLines lines;
+  RunningLines lines(reply);
   const std::vector<RunningAttempt> attempts{{.id = 1}, {.id = 2}};
-  for (const RunningAttempt& attempt : attempts) lines.add(attempt);
-  const std::string line = std::move(lines).line(reply);
+  std::string line;
+  for (const RunningAttempt& attempt : attempts) {
+    lines.add(attempt);
+    line += lines.take(attempt.id == 2);
+  }
   reply.status->running = attempts;
   EXPECT_EQ(line, to_line(reply));
 }
