@@ -74,6 +74,7 @@ async function restart(site) {
   await site.startFettle();
   await site.untilReaches('b c');
   await site.fettle('restore', site.a.name);
+  await site.untilAdmin(site.a, 'in_service'); // the new fettled may not have probed the node yet
   await site.reaches('a b c');
 }
 
