@@ -1,5 +1,6 @@
 #include "gateway/rules/attempt.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "gateway/rules/bounds.h"
@@ -41,12 +42,18 @@ void Attempt::tick(Time now) {
   if (paces_until_ && now >= *paces_until_) end_pacing();
 }
 
+void Attempt::note_sent() {
+  sent = true;
+  if (report_.inference) prompts_sent_ = server->prompts_sent += request_bytes;
+}
+
 void Attempt::progressed(std::size_t bytes) {
   moved_at = outside_.now();
   if (report_.inference) server->worked(moved_at);
   report_.progress += bytes;
   if (report_.first_token != Duration{0}) return;
   report_.first_token = std::max(moved_at - began, Duration{1});
+  server->prompts_read = std::max(server->prompts_read, prompts_sent_);
   writes_ = framing && report_.inference;
   if (writes_) ++server->streams;
   end_pacing();
@@ -65,7 +72,7 @@ void Attempt::keep_held(std::string_view bytes) {
 void Attempt::count_end(AttemptEnd how) {
   if (std::exchange(counted_, true)) return;
   end_pacing();
-  --server->running;
+  if (--server->running == 0) server->prompts_read = server->prompts_sent;
   if (writes_) --server->streams;
   ++server->ended.at(static_cast<std::size_t>(how));
   report_.end = how;

@@ -22,6 +22,8 @@ class Attempt final : public ServerEvents {
   /// Counts against the server's pace until its first token. `alone`: it is a suspect at the last
   /// server.
   void pace(bool alone);
+  /// Its request has been sent.
+  void note_sent();
   /// So many bytes of tokens have come.
   void progressed(std::size_t bytes);
   /// From now on the rest of the response goes to `held`, and the attempt has failed.
@@ -83,6 +85,7 @@ class Attempt final : public ServerEvents {
   Outside& outside_;
   AttemptReport report_;
   bool counted_ = false;
+  std::uint64_t prompts_sent_ = 0;   // to its server, with its own
   bool writes_ = false;              // it counts in Server::streams
   std::size_t uncounted_bytes_ = 0;  // since Exchange::count_kept()
   std::string partial_;              // the beginning of an event, or of a body of JSON

@@ -57,6 +57,8 @@ inline constexpr core::Duration kCheckGap = std::chrono::milliseconds(250);
 inline constexpr core::Duration kFullFor = std::chrono::seconds(1);
 /// A conversation leaves its server when that has so many times its share of the requests.
 inline constexpr double kLoadFactor = 1.25;
+/// So many more bytes of prompts may always wait there than at another server.
+inline constexpr std::uint64_t kUnreadSlack = 4 * kKiB;
 
 // Rescue.
 inline constexpr std::uint32_t kAttemptsMax = 3;

@@ -94,7 +94,10 @@ std::pair<Need::Is, std::size_t> Exchange::place_in_queue() const {
 }
 
 Need Exchange::need() const {
-  Need need{.is = need_is(), .conversation = request_.facts.conversation, .second = has_live()};
+  Need need{.is = need_is(),
+            .conversation = request_.facts.conversation,
+            .bytes = origin_.bytes,
+            .second = has_live()};
   if (may_rest_anew_ == false) need.version = version_;
   for (const auto& attempt : attempts_) need.excluded.push_back(attempt->server.get());
   for (const auto& server : tried_) need.tried.push_back(server.get());
@@ -187,7 +190,7 @@ void Exchange::start(const Choice& choice) {
 }
 
 void Exchange::connected(Attempt& attempt) {
-  attempt.sent = true;
+  attempt.note_sent();
   ++sent_;
   attempt.port->send(attempt.rest ? *attempt.rest : request_.body, !uploading_);
   attempt.rest.reset();

@@ -37,13 +37,22 @@ double affinity(const Server& server, std::uint64_t key) {
   return -share_of(server) / std::log(uniform);
 }
 
+/// Keeps the servers at which at most `more` bytes wait beyond the least, and of those the ones
+/// without a queue, if there are any.
+void keep_soonest(Servers& servers, std::uint64_t more) {
+  const std::uint64_t least = std::ranges::min(servers, {}, &Server::unread)->unread();
+  std::erase_if(servers, [&](const auto& server) { return server->unread() > least + more; });
+  if (std::ranges::all_of(servers, &Server::has_queue)) return;
+  std::erase_if(servers, [](const auto& server) { return server->has_queue; });
+}
+
 }  // namespace
 
 Servers Pool::best_for(const Need& need, Time now) const {
   const bool avoids_hangs = !most_hang();
   const auto rank = [&](const Server& server) {
     return std::tuple(avoids_hangs && server.may_hang(), server.weight == 0, server.config.backup,
-                      is_among(need.tried, server), server.is_full(now));
+                      is_among(need.tried, server), now < server.full_until);
   };
   Servers best;
   for (const auto& server : servers) {
@@ -75,15 +84,17 @@ std::shared_ptr<Server> Pool::among(const Servers& candidates, std::uint64_t con
 Choice Pool::choose(const Need& need, bool last_node, Time now) {
   Servers candidates = best_for(need, now);
   if (candidates.empty()) return {};
-  if (need.is == Need::Is::Suspect) return for_suspect(need, candidates, last_node, now);
+  if (need.is == Need::Is::Suspect) return for_suspect(need, std::move(candidates), last_node, now);
   if (need.is == Need::Is::Rescue) {
     std::erase_if(candidates, [now](const auto& server) { return !has_turn(*server, now); });
     if (candidates.empty()) return {.paced = true};
   }
+  // A prefix cache saves at most the reading of this request's own prompt.
+  keep_soonest(candidates, need.is == Need::Is::New ? std::max(need.bytes, kUnreadSlack) : 0);
   return {.server = among(candidates, need.conversation)};
 }
 
-Choice Pool::for_suspect(const Need& need, const Servers& candidates, bool last_node, Time now) {
+Choice Pool::for_suspect(const Need& need, Servers candidates, bool last_node, Time now) {
   const bool last = std::ranges::count_if(servers, [](const auto& server) {
                       return server->is_usable() && !server->may_hang();
                     }) == 1;
@@ -91,7 +102,10 @@ Choice Pool::for_suspect(const Need& need, const Servers& candidates, bool last_
   std::shared_ptr<Server> peer = for_suspects_.lock();
   const bool stays = peer && now < for_suspects_until_ && suits(*peer, need) &&
                      !is_among(need.tried, *peer) && find(peer->config.name) == peer;
-  if (!stays) for_suspects_ = peer = among(candidates, 0);
+  if (!stays) {
+    keep_soonest(candidates, 0);
+    for_suspects_ = peer = among(candidates, 0);
+  }
   for_suspects_until_ = now + std::chrono::minutes(1);
   if (!has_turn(*peer, now) || (last && peer->suspects > 0)) return {.paced = true};
   return {.server = peer, .last = last};

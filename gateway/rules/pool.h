@@ -1,9 +1,10 @@
 // Pool: the servers of one service, and the choice among them. Pure.
 //
 // Of the usable servers, those of the best rank are considered. A server ranks lower if it hangs,
-// has weight 0, is a backup, has failed this request, or is full, in that order. A conversation
-// goes to its server by rendezvous hashing, unless that has too much load. Another request goes to
-// the server with the least load.
+// has weight 0, is a backup, has failed this request, or has just turned one down, in that order.
+// A rescued request goes where the fewest bytes of prompts wait. A new one avoids a server at which
+// far more wait, and then one with a queue. A conversation goes to its server by rendezvous
+// hashing, unless that has too much load. Another request goes to the server with the least load.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +27,7 @@ struct Need {
   };
   Is is = Is::New;
   std::uint64_t conversation = 0;
+  std::uint64_t bytes = 0;
   std::optional<std::string> version;  // that the server must have
   bool second = false;                 // an attempt still runs, so only a good server is worth it
   std::vector<const Server*> excluded;
@@ -55,7 +57,7 @@ class Pool {
  private:
   [[nodiscard]] Servers best_for(const Need& need, Time now) const;
   std::shared_ptr<Server> among(const Servers& candidates, std::uint64_t conversation);
-  Choice for_suspect(const Need& need, const Servers& candidates, bool last_node, Time now);
+  Choice for_suspect(const Need& need, Servers candidates, bool last_node, Time now);
 
   std::uint64_t turn_ = 0;
   std::weak_ptr<Server> for_suspects_;

@@ -38,6 +38,9 @@ class Server final : public ServerEvents {
     worked_at_ = now;
     unresponsive_ = false;
   }
+  /// Bytes of prompts that it has yet to read. Engines read them in order, so a first token shows
+  /// that all earlier ones are read.
+  [[nodiscard]] std::uint64_t unread() const { return prompts_sent - prompts_read; }
   [[nodiscard]] Time worked_at() const { return worked_at_; }
   /// Begins a check that is due, and ends one that takes too long.
   void tick(const std::string& health_path);
@@ -53,6 +56,8 @@ class Server final : public ServerEvents {
   bool has_queue = false;
 
   Time full_until;
+  std::uint64_t prompts_sent = 0;  // bytes, in all
+  std::uint64_t prompts_read = 0;
   std::size_t running = 0;   // attempts
   std::size_t streams = 0;   // of them: streams that have had a token
   std::size_t rescues = 0;   // of them: rescued ones that count against its pace

@@ -33,6 +33,23 @@ TEST(GatewayRouting, OneConversationCannotOverloadItsServer) {
   for (const char* server : {"a", "b", "c"}) EXPECT_LE(gateway.open_at(server).size(), 50U);
 }
 
+TEST(GatewayRouting, NoRequestQueuesBehindALongPromptWhileAPeerIsFree) {
+  Rig gateway;
+  for (int i = 0; i < 4; ++i) {
+    gateway.ask_at("a", chat(std::to_string(i)));
+    gateway.calls.back().begin_stream();
+    gateway.calls.back().token(" one");
+  }
+  gateway.ask_at("b", chat(std::string(100 * kKiB, 'x')));
+  const Call& long_one = gateway.calls.back();
+  gateway.kill("a");
+  for (int i = 0; i < 4; ++i) gateway.ask(chat("new " + std::to_string(i)));
+  EXPECT_EQ(gateway.open_at("c").size(), 8U);
+  long_one.begin_stream();
+  long_one.token(" read");
+  EXPECT_EQ(served_by(gateway, "{}"), "b");
+}
+
 TEST(GatewayRouting, WeightsShareRequestsAndAFullServerIsPassedOver) {
   Rig gateway({"a", "b"});
   gateway.order(SetServer{.service = "s", .server = "b", .weight = 25});
