@@ -72,14 +72,21 @@ void Progress::find_longest_prompt() {
   // An engine may read prompts together that come so soon after each other.
   constexpr Duration kTogether = std::chrono::milliseconds(500);
   const Time silent_since = std::max(at(Response), listed_ - std::ranges::max(waited_));
-  std::uint64_t longest = 0;
+  // Streams that went on for so long after a prompt came show that the engine reads it in chunks,
+  // with their tokens in between. Then it explains only one chunk of their silence.
+  constexpr Duration kInterleavedFor = std::chrono::milliseconds(1500);
+  constexpr double kChunkSeconds = 3;
+  const bool streams_stand = waiting(NextToken) > 0 || unanswered_.overtaken_at;
+  prompt_explains_ = 0;
   for (const auto& [id, request] : list_) {
     const bool was_there =
         request.waits_since <= silent_since + kTogether || FETTLE_MUTANT(judge_late_prompt_excuses);
-    if (request.phase == Response && was_there)
-      longest = std::max(longest, request.request_bytes.value_or(0));
+    if (request.phase != Response || !was_there) continue;
+    const double seconds = prompts_.explains(request.request_bytes.value_or(0));
+    const bool chunked = streams_stand && at(NextToken) > request.waits_since + kInterleavedFor;
+    prompt_explains_ =
+        std::max(prompt_explains_, chunked ? std::min(seconds, kChunkSeconds) : seconds);
   }
-  prompt_explains_ = prompts_.explains(longest);
 }
 
 /// As follow(), where only the bytes of tokens are counted.
