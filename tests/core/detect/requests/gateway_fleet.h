@@ -34,6 +34,7 @@ class Fleet {
     bool errs = false;
     std::uint64_t slower = 1;
     double bytes_per_second = 1e6;  // of prompts. Nothing else moves while it reads one
+    bool chunks = false;            // unless it reads them in chunks
 
     ServerView view;
     bool diverted = false;
@@ -123,10 +124,10 @@ class Fleet {
     for (Attempt& one : attempts_) {
       if (one.node != index) continue;
       one.unread -= node.bytes_per_second * seconds_in(kStep);
-      if (one.unread > 0) return;
+      if (one.unread > 0 && !node.chunks) return;
     }
     for (Attempt& one : attempts_) {
-      if (one.node != index) continue;
+      if (one.node != index || one.unread > 0) continue;
       if (one.tokens++ == 0) one.first_token = std::max(now - one.began, kStep);
       one.moved = now;
     }

@@ -104,6 +104,16 @@ TEST(BehindGateway, ALongPromptExplainsAHangOnlyForItsTime) {
   EXPECT_LE(took, seconds(12));
 }
 
+TEST(BehindGateway, ALongPromptBesideWhichStreamsWentOnExplainsLittle) {
+  Fleet fleet;
+  fleet.nodes[0].chunks = true;
+  fleet.nodes[0].bytes_per_second = 50'000;
+  fleet.begin(0, 400'000);
+  fleet.run(seconds(3));
+  fleet.nodes[0].hangs = true;
+  EXPECT_LE(fleet.until_named(minutes(1)), seconds(6));
+}
+
 TEST(BehindGateway, ALongPromptThatComesDuringASilenceExplainsNothing) {
   Fleet fleet;
   fleet.nodes[0].hangs = true;
