@@ -63,7 +63,7 @@ async function playPlot(side, plot) {
   const doing = [];
   for (const [second, what, ...names] of plot) {
     await side.scene.bus.pass(Math.max(0, began + second * 1000 - performance.now()));
-    for (const name of names.length > 0 ? names : ['haproxy']) doing.push(side.act(what, name));
+    for (const name of names) doing.push(side.act(what, name));
     Promise.all(doing).catch(() => {}); // it is told at the end
   }
   await Promise.all(doing);

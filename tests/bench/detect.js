@@ -42,7 +42,7 @@ function found(stage, expected, began) {
 
 /** Verdicts and isolations that nobody deserved. */
 function wrongs(stage, expected, began) {
-  const guilty = (node) => (node === SICK && expected === 'out') || stage.planned.has(node);
+  const guilty = (node) => node === SICK && expected === 'out';
   const verdicts = stage.events.all.filter(
     (event) =>
       event.kind === 'verdict.changed' &&
@@ -58,7 +58,7 @@ function wrongs(stage, expected, began) {
 
 async function playFault(stage, fault, seconds) {
   const { bus } = stage.scene;
-  await stage.start(fault.prepare);
+  await stage.start();
   await stage.pass(WARM_UP_S);
   if (fault.idle) {
     stage.clients.stop();

@@ -8,11 +8,6 @@
 'use strict';
 
 const CASES = {
-  kill: {
-    tells: 'one of three servers is killed',
-    seconds: 18,
-    plot: [[3, 'kill', 'chat-a'], [12, 'start', 'chat-a']],
-  },
   second_kill: {
     tells: 'a second server is killed while the first one is out',
     seconds: 24,
@@ -38,11 +33,6 @@ const CASES = {
     tells: 'a server stops politely: it closes its port and finishes its answers',
     seconds: 18,
     plot: [[3, 'stop', 'chat-a'], [12, 'start', 'chat-a']],
-  },
-  stop_signal: {
-    tells: 'a server stands still for 20 s (SIGSTOP); its port still accepts connections',
-    seconds: 30,
-    plot: [[3, 'freeze', 'chat-a'], [23, 'thaw', 'chat-a']],
   },
   second_hang: {
     tells: 'a server stands still for 20 s while another one is out',
@@ -71,12 +61,6 @@ const CASES = {
       [33, 'free', 'chat-a', 'chat-b', 'chat-c'],
     ],
   },
-  planned_restart: {
-    tells: 'an operator restarts a server without losing a request',
-    seconds: 40,
-    quiet: true,
-    plot: [[3, 'restart', 'chat-a']],
-  },
   crash_loop: {
     tells: 'a server dies 6 s after each start, four times',
     seconds: 36,
@@ -101,11 +85,6 @@ const CASES = {
       [11, 'start', 'chat-a', 'chat-b', 'chat-c'],
     ],
     page: { until: 11, says: [/chat/, /none of 3|0 of 3|3 of 3/] },
-  },
-  haproxy_reload: {
-    tells: 'HAProxy is reloaded while a dead server is out',
-    seconds: 20,
-    plot: [[3, 'kill', 'chat-a'], [10, 'reload']],
   },
 };
 

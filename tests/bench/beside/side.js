@@ -5,29 +5,16 @@
 const fs = require('node:fs');
 const path = require('node:path');
 const { Receiver } = require('../../support/js/receiver.js');
-const { haproxyAnswers } = require('../../support/js/haproxy.js');
 const { untilAnswers } = require('../../support/js/http.js');
 const { runToEnd } = require('../../support/js/processes.js');
 const { READY_MS, freePort } = require('../../support/js/scene.js');
-const { FETTLE, FETTLED, allHealthy, ask, untilSays } = require('../../support/js/standalone.js');
+const { FETTLED, allHealthy, ask, untilSays } = require('../../support/js/standalone.js');
 const { round } = require('../lib/figures.js');
-const { BACKEND, haproxyConfig, serviceFile, memberFile } = require('./configs.js');
+const { haproxyConfig, serviceFile, memberFile } = require('./configs.js');
 const { emptyStory } = require('./count.js');
 
 const ENGINE = path.join(__dirname, 'engine.js');
 const HEALTHY_MS = 60000;
-const DRAINED_MS = 15000;
-const MAINTAIN_MS = 20000;
-const RETURNED_MS = 30000;
-const RESTART_TAKES_MS = 1000;
-const LOOK_MS = 100;
-
-/** The columns of one server's line in `show stat`, by their names. */
-function statOf(table, server) {
-  const [head, ...lines] = table.split('\n').map((line) => line.replace(/^# /, '').split(','));
-  const cells = lines.find((line) => line[0] === BACKEND && line[1] === server) || [];
-  return Object.fromEntries(head.map((name, i) => [name, cells[i]]));
-}
 
 class Side {
   constructor(scene, kind, engines) {
@@ -130,38 +117,6 @@ class Side {
     this.story.serving.push({ server: name, from: now, until: Infinity });
   }
 
-  /** A planned restart, as the operator of this set-up does it. */
-  async restart(name) {
-    if (this.hasFettle) {
-      await runToEnd(FETTLE, ['--socket', this.socketOfFettle, 'maintain', name], MAINTAIN_MS);
-    } else {
-      await this.tellHaproxy(`set server ${BACKEND}/${name} state drain`);
-      await this.untilStat(name, 'it has no session left', DRAINED_MS, (stat) => stat.scur === '0');
-    }
-    await this.stopEngine(name);
-    await this.scene.bus.pass(RESTART_TAKES_MS);
-    await this.startEngine(name);
-    if (!this.hasFettle) await this.tellHaproxy(`set server ${BACKEND}/${name} state ready`);
-    const serves = (stat) => /^(UP|no check)/.test(stat.status);
-    await this.untilStat(name, 'it gets traffic again', RETURNED_MS, serves);
-  }
-
-  tellHaproxy(command) {
-    return haproxyAnswers(this.socket, command);
-  }
-
-  async untilStat(name, what, timeoutMs, wanted) {
-    const end = performance.now() + timeoutMs;
-    for (;;) {
-      const stat = statOf(await this.tellHaproxy('show stat'), name);
-      if (wanted(stat)) return;
-      if (performance.now() > end) {
-        throw new Error(`${name}: not within ${timeoutMs / 1000} s: ${what} (${stat.status})`);
-      }
-      await this.scene.bus.pass(LOOK_MS);
-    }
-  }
-
   /** One thing of a plot; over when it is done. */
   async act(what, name) {
     const { processes } = this.scene;
@@ -174,8 +129,6 @@ class Side {
       thaw: () => this.thaw(name),
       busy: () => processes.signal(name, 'SIGUSR2'),
       free: () => processes.signal(name, 'SIGHUP'),
-      restart: () => this.restart(name),
-      reload: () => processes.signal(name, 'SIGUSR2'),
     };
     await acts[what]();
   }

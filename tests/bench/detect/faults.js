@@ -9,31 +9,12 @@
 const SICK = 'chat-b';
 const fault = (what) => (stage) => stage.setFault(SICK, what);
 
-async function crashLoop(stage) {
-  for (let crash = 0; crash < 3; crash += 1) {
-    await stage.kill(SICK);
-    await stage.pass(1);
-    await stage.startServer(SICK);
-    await stage.pass(4);
-  }
-  await stage.kill(SICK);
-}
-
 async function errorBursts(stage) {
   for (let burst = 0; burst < 8; burst += 1) {
     await stage.setFault(SICK, { error_rate: 1 });
     await stage.pass(0.8);
     await stage.setFault(SICK, {});
     await stage.pass(4);
-  }
-}
-
-async function rollingRestart(stage) {
-  for (const name of stage.names) {
-    stage.planned.add(name);
-    await stage.fettle('maintain', name);
-    await stage.restart(name);
-    await stage.untilServes(name);
   }
 }
 
@@ -48,56 +29,24 @@ async function starvedObserver(stage, seconds) {
 }
 
 const FAULTS = {
-  kill: { tells: 'the server is killed', expected: 'out', seconds: 30, begin: (s) => s.kill(SICK) },
-  kill_4g: {
-    tells: 'it is killed while it holds 4 GiB',
-    expected: 'out',
-    seconds: 30,
-    prepare: fault({ hold_mb: 4096 }),
-    begin: (stage) => stage.kill(SICK),
-  },
   stop: {
     tells: 'it stands still (SIGSTOP)',
     expected: 'out',
     seconds: 60,
     begin: (stage) => stage.signal(SICK, 'SIGSTOP'),
   },
-  hang: {
-    tells: 'its engine hangs, and /health is green',
-    expected: 'out',
-    seconds: 120,
-    begin: fault({ hang: true }),
-  },
   hang_idle: {
-    tells: 'the same while nobody asks anything',
+    tells: 'its engine hangs behind a green /health, while nobody asks anything',
     expected: 'out',
     seconds: 150,
     idle: true,
     begin: fault({ hang: true }),
-  },
-  errors: {
-    tells: 'every completion is a 500',
-    expected: 'out',
-    seconds: 60,
-    begin: fault({ error_rate: 1 }),
   },
   slow: {
     tells: 'each answer takes 20 times as long',
     expected: 'out',
     seconds: 120,
     begin: fault({ slow_ms: 1200 }),
-  },
-  wrong_model: {
-    tells: 'it serves another model',
-    expected: 'out',
-    seconds: 90,
-    begin: fault({ model: 'another' }),
-  },
-  garbage: {
-    tells: 'it writes garbage',
-    expected: 'out',
-    seconds: 90,
-    begin: fault({ garbage: true }),
   },
   stall: {
     tells: 'its streams stop after the first word',
@@ -111,12 +60,6 @@ const FAULTS = {
     seconds: 60,
     begin: fault({ truncate: true }),
   },
-  crash_loop: {
-    tells: 'it dies 4 s after each start',
-    expected: 'out',
-    seconds: 60,
-    begin: crashLoop,
-  },
   error_bursts: {
     tells: 'now and then all completions fail for 0.8 s',
     expected: 'seen',
@@ -129,25 +72,11 @@ const FAULTS = {
     seconds: 120,
     begin: fault({ slow_ms: 2000, slow_share: 0.2 }),
   },
-  saturation: {
-    tells: 'twice as many requests come as the fleet can answer',
-    expected: 'alone',
-    seconds: 60,
-    begin: async (stage) => {
-      for (const name of stage.names) await stage.setFault(name, { slow_ms: 700 });
-    },
-  },
   one_client: {
     tells: 'the requests of one client fail wherever they go',
     expected: 'alone',
     seconds: 40,
     begin: (stage) => stage.clients.poison(),
-  },
-  long_prompts: {
-    tells: 'one server gets a batch of long prompts',
-    expected: 'alone',
-    seconds: 50,
-    begin: (stage) => stage.askDirectly(SICK, 10, 'long 2000'),
   },
   starved_observer: {
     tells: 'one member gets a tenth of its time',
@@ -170,12 +99,6 @@ const FAULTS = {
       await stage.pass(15);
       stage.setClock('m3', 0);
     },
-  },
-  rolling_restart: {
-    tells: 'each server is restarted on purpose, one after the other',
-    expected: 'alone',
-    seconds: 90,
-    begin: rollingRestart,
   },
 };
 

@@ -14,10 +14,10 @@ const { runToEnd } = require('../../support/js/processes.js');
 const { BIN, READY_MS, freePort } = require('../../support/js/scene.js');
 const { FETTLE, FETTLED } = require('../../support/js/standalone.js');
 const { BACKEND, haproxyConfig } = require('../beside/configs.js');
-const { Clients, complete } = require('./clients.js');
+const { Clients } = require('./clients.js');
 
 const HEALTHY_MS = 90000;
-const FAULT_MS = 120000; // to take gigabytes may take that long
+const FAULT_MS = 120000;
 const MEMBERS = ['m1', 'm2', 'm3'];
 const NAMES = ['chat-a', 'chat-b', 'chat-c'];
 // This member runs as a user of its own and by a clock of its own, if the machine is ours alone for the
@@ -44,12 +44,10 @@ class Stage {
     this.binaries = { fettle: FETTLE, fettled: FETTLED };
     this.secret = 'nobody is told';
     this.names = NAMES;
-    this.planned = new Set(); // servers that a person restarts
     this.events = new Events(scene.bus);
   }
 
-  /** `prepare` is done to the servers before anybody uses or watches them. */
-  async start(prepare) {
+  async start() {
     const ports = [];
     while (ports.length < NAMES.length + 2 + 2 * MEMBERS.length) ports.push(await freePort());
     this.servers = NAMES.map((name) => ({ name, port: ports.pop() }));
@@ -63,7 +61,6 @@ class Stage {
       dataDir: path.join(this.folder, 'data', name),
     }));
     await Promise.all(NAMES.map((name) => this.startServer(name)));
-    if (prepare) await prepare(this);
     await this.#startHaproxy();
     await this.#startMembers();
     this.clients = new Clients(this.scene.bus, this.port);
@@ -173,36 +170,14 @@ class Stage {
     this.scene.processes.signal(this.process(name), signal);
   }
 
-  async kill(name, signal = 'SIGKILL') {
-    await this.scene.processes.kill(this.process(name), signal).exit;
-  }
-
-  async restart(name) {
-    await this.kill(name, 'SIGTERM');
-    await this.startServer(name);
-  }
-
   async setFault(name, fault) {
     const where = { port: this.portOf(name), path: '/fault', method: 'POST', timeoutMs: FAULT_MS };
     const { status } = await request({ ...where, body: JSON.stringify(fault) });
     if (status !== 200) throw new Error(`${name} refuses the fault: ${status}`);
   }
 
-  /** Some clients that ask one server only. */
-  askDirectly(name, count, prompt) {
-    const port = this.portOf(name);
-    for (let client = 0; client < count; client += 1) complete({ port, prompt, stream: false });
-  }
-
   fettle(...args) {
     return fettle(this, this.members[0], ...args);
-  }
-
-  untilServes(name) {
-    return this.scene.bus.until(`${name} is back`, HEALTHY_MS, () => {
-      const state = this.watch.states.get(name);
-      return state === 'ready' && this.verdict(name) === 'healthy';
-    });
   }
 
   pass(seconds) {

@@ -1,4 +1,4 @@
-// Runs inside a host of the bench 'heal': users who ask all the time, and a look at HAProxy's
+// Runs inside a ServedHost: users who ask all the time, and a look at HAProxy's
 // servers. Each request that is over and each change of a server is a line of JSON on stdout, with
 // wall-clock times in milliseconds. After the end of stdin no new request begins; it ends when all
 // are over.

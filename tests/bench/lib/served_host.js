@@ -19,14 +19,14 @@ const TRAFFIC = `    traffic:
       requests: ${CHROOT}/fettle.sock
 `;
 
-function furnish(tree, { spec, member, files, check }) {
+function furnish(tree, { spec, member, files }) {
   const put = (file, text, mode = 0o644) => {
     fs.mkdirSync(path.join(tree, path.dirname(file)), { recursive: true });
     fs.writeFileSync(path.join(tree, file), text, { mode });
   };
   fs.cpSync(path.join(__dirname, '..'), path.join(tree, SITE, 'bench'), { recursive: true });
   fs.mkdirSync(path.join(tree, CHROOT), { recursive: true });
-  put(`${SITE}/haproxy.cfg`, haproxyConfig(check, {
+  put(`${SITE}/haproxy.cfg`, haproxyConfig('both', {
     socket: SOCKET,
     port: FRONT,
     servers: NODES,
@@ -42,18 +42,17 @@ function furnish(tree, { spec, member, files, check }) {
 
 class ServedHost {
   /**
-   * `member`: its file, if that is not HealHost's own; `files`: more of them, {file, text, mode}; `check`:
-   * how HAProxy itself looks at the servers; `fettle`: does fettled run? `engines`: as for HealHost.
-   * `observer`: the optional arguments of heal/observer.js.
+   * `member`: its file, if that is not HealHost's own; `files`: more of them, {file, text, mode};
+   * `fettle`: does fettled run? `engines`: as for HealHost. `observer`: the optional arguments of heal/observer.js.
    */
-  static async boot(scene, { spec, member, files = [], check = 'both', fettle = true, engines, observer = [] }) {
+  static async boot(scene, { spec, member, files = [], fettle = true, engines, observer = [] }) {
     const stage = new this();
     Object.assign(stage, { bus: scene.bus, fettle, requests: [], changes: [] });
     stage.host = await HealHost.boot(scene, {
       restart: 'always',
       fettle,
       engines,
-      prepare: (tree) => furnish(tree, { spec, member, files, check }),
+      prepare: (tree) => furnish(tree, { spec, member, files }),
     });
     stage.observer = stage.host.systemd.spawn(process.execPath, `${SITE}/bench/heal/observer.js`,
       String(FRONT), SOCKET, BACKEND, ...observer.map(String));

@@ -27,21 +27,15 @@ function begun(setting, node, step) {
   return setting.events.first('step.finished', { node, step: before });
 }
 
-/** How long a run and each of its steps take when nobody is killed: {run, steps: {…}}. */
+/** The longest time that a run takes when nobody is killed. */
 async function undisturbed(setting) {
   const took = [];
-  const steps = {};
   for (const host of NAMES) {
     const death = setting.die(host);
     const end = await untilOver(setting, death);
     took.push(end.arrived - death.at);
-    for (const step of setting.steps) {
-      const over = setting.events.first('step.finished', { node: death.node, step });
-      const stepMs = over.arrived - begun(setting, death.node, step).arrived;
-      steps[step] = Math.max(steps[step] || 0, stepMs);
-    }
   }
-  return { run: Math.max(...took), steps };
+  return Math.max(...took);
 }
 
 /** The service whose host makes the victim what `kind` says, while it has nodes to lose. */
@@ -62,20 +56,12 @@ function phase(setting, death) {
   return step ? `in ${step}` : 'before its start';
 }
 
-/** `share` of the whole run has passed since the death, or of one step since that began. */
-async function untilMoment(setting, { node }, { share, step }, usual) {
-  if (!step) return sleep(share * BEYOND * usual.run);
-  const begins = () => begun(setting, node, step);
-  await setting.scene.bus.until(`${step} of ${node} begins`, OVER_MS, begins);
-  await sleep(share * usual.steps[step]);
-}
-
 async function killAt(setting, moment, kind, usual) {
   const { scene, group } = setting;
   const leader = await setting.leader();
   const { host, victim } = choose(setting, kind, leader);
   const death = Object.assign(setting.die(host), { leader, victim, moment });
-  await untilMoment(setting, death, moment, usual);
+  await sleep(moment.share * BEYOND * usual);
   const dying = scene.processes.kill(victim);
   death.killed = performance.now();
   await dying.exit;
@@ -201,7 +187,7 @@ function summary(groups) {
     .filter((task) => task.state === 'in_doubt').length;
   const orders = moments.reduce((all, one) => all + one.orders, 0);
   const took = moments.map((one) => Math.round(one.tookMs)).sort((a, b) => a - b);
-  const usual = Math.round(Math.max(...groups.map((one) => one.usual.run)));
+  const usual = Math.round(Math.max(...groups.map((one) => one.usual)));
   return [
     `killed: ${counts(moments.map((one) => one.what))}`,
     `when: ${counts(moments.map((one) => one.phase))}`,
@@ -226,7 +212,7 @@ function keepAll(setting, folder) {
 }
 
 /**
- * Plays the moments in one group: each is {share, step}, as untilMoment has it. Gives {moments,
+ * Plays the moments in one group: each is {share}, of an undisturbed run's time. Gives {moments,
  * usual, why, acts, twice, duplicates, own}: `why` has a sentence for each thing that was wrong.
  * `first` is the number of the first moment, `keep` a folder for what a failed one leaves.
  */

@@ -54,6 +54,9 @@ foreach(story ${stories})
     fettle_slow(e2e_containers_docker)
   endif()
 endforeach()
+# The same with a playbook that waits for the node and gives its traffic back.
+fettle_node_test(e2e_killed_moments_repair killed_moments.test.js ENVIRONMENT STEPS=out,one,well,two,back MOMENTS=20)
+fettle_slow(e2e_killed_moments_repair)
 if(TEST e2e_tutorial_containers) # two hosts, each with many steps
   set_tests_properties(e2e_tutorial_containers PROPERTIES TIMEOUT 3000)
 endif()

@@ -1,5 +1,5 @@
 // Engines that are sick behind a green health path, with `engine: vllm` and nothing more in the spec: a
-// real HAProxy, real model servers, three members. ./dev bench detect measures the same and more.
+// real HAProxy, real model servers, three members. ./dev bench detect has rarer faults.
 'use strict';
 
 const assert = require('node:assert');

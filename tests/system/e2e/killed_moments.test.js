@@ -2,7 +2,8 @@
 // five steps: the leader, the host that acts, or the one that is both. Every run ends, and nothing
 // is done or told twice, as counted outside Fettle. `MOMENTS=100 SEED=7 node --test FILE` for more
 // of it; KEEP=FOLDER keeps what a failed one leaves. A member that is restarted replays the whole
-// log, so a new group takes over after some moments (EACH=100: one group for all).
+// log, so a new group takes over after some moments (EACH=100: one group for all). STEPS names other
+// steps of moments.js.
 'use strict';
 
 const assert = require('node:assert');
@@ -11,7 +12,7 @@ const { Scene } = require('../../support/js/scene.js');
 const { playMoments, summary } = require('../../support/js/kills.js');
 const { chance, spread } = require('../../support/js/moments.js');
 
-const STEPS = ['out', 'one', 'two', 'three', 'tell'];
+const STEPS = (process.env.STEPS || 'out,one,two,three,tell').split(',');
 const MOMENTS = Number(process.env.MOMENTS || 8);
 const SEED = Number(process.env.SEED || Date.now() % 1e6);
 const EACH = Number(process.env.EACH || 25);

@@ -76,7 +76,7 @@ class Model {
   /**
    * Faults that leave /health green: slow_ms, error_rate (0 to 1), wrong, nan, hang (for ever,
    * until a restart), truncate, stall_stream_ms (before each word but the first), fd_leak (a request), model (the name of
-   * another one), garbage (what a model writes whose numbers are broken), hold_mb (memory),
+   * another one), garbage (what a model writes whose numbers are broken),
    * slow_share (of the requests that slow_ms is for), freeze (the whole process stands still, deaf to
    * SIGTERM), spares (error_rate leaves out prompts with this text). {} clears them.
    * With `dies` the engine ends for good: every request fails, those that run too.
@@ -84,8 +84,6 @@ class Model {
   setFault(fault) {
     this.fault = fault;
     for (const descriptor of this.leaked.splice(0)) fs.closeSync(descriptor);
-    const mebibytes = Array.from({ length: fault.hold_mb || 0 });
-    this.held = mebibytes.map(() => Buffer.alloc(1 << 20, 1));
     if (fault.freeze) setTimeout(standStill, FREEZE_AFTER_MS);
     if (fault.dies) {
       this.dead = true;
