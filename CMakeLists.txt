@@ -38,12 +38,13 @@ set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g1")
 set(CMAKE_C_FLAGS_DEBUG "-O1 -g1")
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
 set(CMAKE_C_FLAGS_RELEASE "-O2 -g1")
+set(FETTLE_ASAN_OPTIONS -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -O0)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  # These take a third of the tests' time, and find little that the address sanitizer would not.
+  list(APPEND FETTLE_ASAN_OPTIONS -fno-sanitize=null,alignment,vptr,function,object-size)
+endif()
 if(FETTLE_SANITIZE STREQUAL "address")
-  add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -O0)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-    # These take a third of the tests' time, and find little that the address sanitizer would not.
-    add_compile_options(-fno-sanitize=null,alignment,vptr,function,object-size)
-  endif()
+  add_compile_options(${FETTLE_ASAN_OPTIONS})
   add_link_options(-fsanitize=address,undefined)
 elseif(FETTLE_SANITIZE STREQUAL "thread")
   add_compile_options(-fsanitize=thread -O1)
@@ -209,6 +210,27 @@ function(fettle_folder_test name)
   file(GLOB_RECURSE sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *_test.cc)
   list(REMOVE_ITEM sources ${arg_EXCEPT})
   fettle_test(${name} SOURCES ${sources} LINKS ${arg_LINKS} TIMEOUT 900)
+endfunction()
+
+# fettle_sanitize(NAME pattern ...): the test program NAME runs under AddressSanitizer and UBSan in the
+# preset `dev` too. It links none of our libraries, but its own copy of the sources that the patterns
+# name, from the root. So all of our code in it is instrumented, or it does not link.
+function(fettle_sanitize name)
+  list(TRANSFORM ARGN PREPEND ${CMAKE_SOURCE_DIR}/ OUTPUT_VARIABLE patterns)
+  file(GLOB sources CONFIGURE_DEPENDS ${patterns})
+  add_library(${name}_code OBJECT ${sources})
+  target_link_libraries(${name}_code PRIVATE fettle_options)
+  target_link_libraries(${name} PRIVATE ${name}_code)
+  set_target_properties(${name}_code PROPERTIES UNITY_BUILD ${FETTLE_TOGETHER} UNITY_BUILD_BATCH_SIZE 0
+    EXPORT_COMPILE_COMMANDS OFF)
+  if(FETTLE_SANITIZE OR NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
+    return()
+  endif()
+  # The assertions find an index beyond a container's size, but within its capacity. Annotated vectors
+  # would too, but they need an instrumented GoogleTest.
+  target_compile_options(${name}_code PUBLIC ${FETTLE_ASAN_OPTIONS} -D_GLIBCXX_ASSERTIONS)
+  target_link_options(${name} PRIVATE -fsanitize=address,undefined)
+  set_target_properties(${name} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 endfunction()
 
 # fettle_slow_cases(NAME Suite.Case ...): moves these cases of a GoogleTest program into the slow test

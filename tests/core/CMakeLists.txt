@@ -15,12 +15,21 @@ set(stories
   repair/ends repair/spec_files repair/standby repair/next/next_act)
 list(TRANSFORM stories APPEND _test.cc)
 
+file(GLOB judge_tests RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS detect/requests/*_test.cc)
+fettle_test(request_judge_test SOURCES ${judge_tests} TIMEOUT 900)
+fettle_sanitize(request_judge_test lib/base/*.cc lib/core/detect/requests/*.cc lib/core/detect/outage/*.cc
+  lib/core/detect/canary_speed.cc lib/core/detect/counted_requests.cc lib/core/detect/signals.cc
+  lib/core/detect/user_requests.cc lib/core/detect/usual_kind.cc lib/core/detect/versions.cc
+  lib/core/model/losses.cc lib/core/model/model.cc lib/core/model/time.cc lib/core/model/value.cc
+  lib/core/model/words.cc)
+fettle_slow_cases(request_judge_test Slow.ThePastDoesNotFollowADecline)
+
 fettle_folder_test(core_test LINKS fettle_core fettle_spec
-  EXCEPT ${stories} act/executor_random_test.cc cluster/level_test.cc
+  EXCEPT ${stories} ${judge_tests} act/executor_random_test.cc cluster/level_test.cc
   paging/common_alerts_test.cc)
 # Statistics over thousands of nodes or many runs.
 fettle_slow_cases(core_test Assignment.*MovesAtMostItsShareAndTwoPoints Ring/LeavingMember.*
-  Slow.ThePastDoesNotFollowADecline  Versions.ThatAreAlikeAreSeldomTakenForWorse)
+  Versions.ThatAreAlikeAreSeldomTakenForWorse)
 fettle_test(level_test SOURCES cluster/level_test.cc LINKS fettle_core)
 fettle_test(common_alerts_test SOURCES paging/common_alerts_test.cc LINKS fettle_core)
 
@@ -44,7 +53,7 @@ foreach(level 1 2)
 endforeach()
 set_tests_properties(${recorded} PROPERTIES LABELS sim TIMEOUT 1800)
 # The longest tests start first, so that no core is idle at the end.
-set_tests_properties(${recorded} core_test PROPERTIES COST 100)
+set_tests_properties(${recorded} core_test request_judge_test PROPERTIES COST 100)
 
 # The same against the simulator's build of the core: --mutant NAME switches on a planted defect, and
 # FETTLE_RENAME=SEED calls every action and own playbook something else.
@@ -53,7 +62,6 @@ target_link_libraries(core_stories_mutants PRIVATE fettle_core_mutants GTest::gt
 set_target_properties(core_stories_mutants PROPERTIES UNITY_BUILD ${FETTLE_TOGETHER} UNITY_BUILD_BATCH_SIZE 0)
 fettle_slow(core_stories_mutants)
 # The tests of the request judge, with the same planted defects.
-file(GLOB judge_tests CONFIGURE_DEPENDS detect/requests/*_test.cc)
 add_executable(core_judge_mutants stories_main.cc ${judge_tests})
 target_link_libraries(core_judge_mutants PRIVATE fettle_core_mutants GTest::gtest)
 fettle_slow(core_judge_mutants)

@@ -1,1 +1,2 @@
-fettle_folder_test(gateway_test LINKS fettle_gateway_rules)
+fettle_folder_test(gateway_test)
+fettle_sanitize(gateway_test gateway/formats/*.cc gateway/protocol/*.cc gateway/rules/*.cc lib/base/*.cc)
