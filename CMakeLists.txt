@@ -245,13 +245,14 @@ function(fettle_slow_cases name)
   set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT GTEST_FILTER=-${cases})
 endfunction()
 
-# fettle_node_test(NAME FILE [LABELS e2e] [TIMEOUT seconds] [SERIAL] [ENVIRONMENT NAME=value ...]): one
-# file for Node's test runner, with the built programs in FETTLE_BIN_DIR. If it skips a test and fails
-# none, ctest reports it as skipped. SERIAL runs it alone. Each test in the file sets its own time
-# limit; TIMEOUT only ends a runner that hangs, and must not be lower than their sum.
+# fettle_node_test(NAME FILE [LABELS e2e] [TIMEOUT seconds] [SERIAL] [ENVIRONMENT NAME=value ...]
+# [ONLY regex]): one file for Node's test runner, with the built programs in FETTLE_BIN_DIR. If it skips a
+# test and fails none, ctest reports it as skipped. SERIAL runs it alone. ONLY selects tests by name, and
+# must match one. Each test in the file sets its own time limit; TIMEOUT only ends a runner that hangs,
+# and must not be lower than their sum.
 find_program(FETTLE_NODE node REQUIRED)
 function(fettle_node_test name file)
-  cmake_parse_arguments(arg "SERIAL" "TIMEOUT" "LABELS;ENVIRONMENT" ${ARGN})
+  cmake_parse_arguments(arg "SERIAL" "TIMEOUT;ONLY" "LABELS;ENVIRONMENT" ${ARGN})
   if(NOT arg_LABELS)
     set(arg_LABELS e2e)
   endif()
@@ -263,9 +264,14 @@ function(fettle_node_test name file)
   endif()
   cmake_path(ABSOLUTE_PATH file)
   list(APPEND arg_ENVIRONMENT FETTLE_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  add_test(NAME ${name} COMMAND ${FETTLE_REPORT_SKIPS} ${FETTLE_NODE} --test --test-reporter=tap ${file})
+  set(options --test --test-reporter=tap)
+  if(arg_ONLY)
+    list(APPEND options --test-name-pattern=${arg_ONLY})
+  endif()
+  add_test(NAME ${name} COMMAND ${FETTLE_REPORT_SKIPS} ${FETTLE_NODE} ${options} ${file})
   set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" TIMEOUT ${arg_TIMEOUT}
-    RUN_SERIAL ${arg_SERIAL} SKIP_RETURN_CODE 77 ENVIRONMENT "${arg_ENVIRONMENT}")
+    RUN_SERIAL ${arg_SERIAL} SKIP_RETURN_CODE 77 ENVIRONMENT "${arg_ENVIRONMENT}"
+    FAIL_REGULAR_EXPRESSION "\n# pass 0\n")
 endfunction()
 
 foreach(folder lib/base lib/core lib/raft lib/group lib/spec lib/io lib/store lib/api lib/manual

@@ -19,6 +19,7 @@ const STALL_AFTER_TOKENS = 2;
  * @property {boolean} close the connection ends with the response
  * @property {boolean} chat
  * @property {boolean} stream
+ * @property {boolean} logprobs are asked for
  * @property {number} tokens
  * @property {number} made
  * @property {string} text of a whole response, so far
@@ -56,7 +57,8 @@ class Engine {
   /**
    * `errors`, `not_found`: each completion gets 500 or 404. `hang`: no token comes. `stall`: streams
    * stop after two tokens. `truncated`: the connection closes in the middle of each response.
-   * @param {'' | 'errors' | 'not_found' | 'hang' | 'stall' | 'truncated'} fault
+   * `damaged`: the text is the same, but its log-probabilities differ. `other_model`: it lists another one.
+   * @param {'' | 'errors' | 'not_found' | 'hang' | 'stall' | 'truncated' | 'damaged' | 'other_model'} fault
    */
   setFault(fault) {
     this.fault = fault;
@@ -109,7 +111,8 @@ class Engine {
     if (this.fault === 'errors') return respond(api.errorResponse(500, 'internal error'));
     const tokens = Math.min(Number(asked.max_tokens) || TOKENS_DEFAULT, TOKENS_MAX);
     const dueAt = performance.now() + this.tokenMs;
-    const job = { socket, close, chat, stream: !!asked.stream, tokens, made: 0, text: '', dueAt };
+    const logprobs = !chat && asked.logprobs > 0;
+    const job = { socket, close, chat, stream: !!asked.stream, logprobs, tokens, made: 0, text: '', dueAt };
     if (job.stream) socket.write(api.STREAM_HEAD);
     this.running.add(job);
     return job;
@@ -119,7 +122,7 @@ class Engine {
   #page(path) {
     if (path === '/health') return api.response(200, '');
     if (path === '/v1/models') {
-      const data = [{ id: api.MODEL, object: 'model', owned_by: 'vllm' }];
+      const data = [{ id: this.fault === 'other_model' ? 'another' : api.MODEL, object: 'model', owned_by: 'vllm' }];
       return api.response(200, JSON.stringify({ object: 'list', data }));
     }
     if (path !== '/metrics') return api.errorResponse(404, 'not found');
@@ -159,11 +162,26 @@ class Engine {
       else if (last) send(job, api.chunk(event + api.DONE) + api.LAST_CHUNK);
       else job.socket.write(api.chunk(event));
     } else if (last) {
-      const body = api.completion(job, api.MODEL, job.text, true);
+      let body = api.completion(job, api.MODEL, job.text, true);
+      if (job.logprobs) body = withLogprobs(body, job.tokens, this.fault === 'damaged' ? 0.6 : 0.9);
       if (cut) job.socket.end(api.response(200, body).slice(0, -Math.floor(body.length / 2)));
       else send(job, api.response(200, body));
     }
   }
+}
+
+/**
+ * Adds the two likeliest candidates of each token to a completion.
+ * @param {string} body
+ * @param {number} count of its tokens
+ * @param {number} certainty the probability of each
+ */
+function withLogprobs(body, count, certainty) {
+  const completion = JSON.parse(body);
+  const tokens = Array.from({ length: count }, (_, i) => api.tokenAt(i));
+  const candidates = tokens.map((token) => ({ [token]: Math.log(certainty), ' other': Math.log(1 - certainty) }));
+  completion.choices[0].logprobs = { tokens, top_logprobs: candidates };
+  return JSON.stringify(completion);
 }
 
 /**

@@ -28,7 +28,7 @@ set(serial
   wan)             # round trips to within 15 ms
 
 # ./dev test has no time for these. Every other file runs in it.
-set(slow access agents agreement alertmanager_restart compaction containers cut_off detect director_faults
+set(slow agents agreement alertmanager_restart compaction containers cut_off detect director_faults
   divert_group drift files gateway_timeouts late_reply leases limping litellm_plugin long_response nginx_host no_leader one_slot
   other_balancers package page playbook_tests process real_engines receiver_faults restart rollout setup_podman
   soak systemd trained_models trial_nginx tutorial_containers wan warning_signs)
@@ -54,7 +54,23 @@ foreach(story ${stories})
     fettle_slow(e2e_containers_docker)
   endif()
 endforeach()
-# The same with a playbook that waits for the node and gives its traffic back.
+
+# quick_part(NAME regex): ./dev test runs these tests of a slow file, as e2e_NAME_quick. They run beside
+# others, so they must measure no time.
+function(quick_part name pattern)
+  if(TEST e2e_${name})
+    fettle_node_test(e2e_${name}_quick ${name}.test.js ONLY ${pattern})
+  endif()
+endfunction()
+quick_part(agents "^a dead agent is committed as lost")
+quick_part(containers "^a standby takes over")
+quick_part(files "^a reload applies the files")
+quick_part(page "^a viewer signs in")
+quick_part(playbook_tests "^a test that fails says")
+quick_part(restart "^an operator's restart")
+quick_part(warning_signs "^the probe system|^a full disk")
+
+# Members are killed in a playbook that waits for the node and gives its traffic back.
 fettle_node_test(e2e_killed_moments_repair killed_moments.test.js ENVIRONMENT STEPS=out,one,well,two,back MOMENTS=20)
 fettle_slow(e2e_killed_moments_repair)
 if(TEST e2e_tutorial_containers) # two hosts, each with many steps

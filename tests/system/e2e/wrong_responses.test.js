@@ -1,0 +1,80 @@
+// Nodes that respond wrongly behind a green /health, at stand-ins for vLLM behind a real HAProxy.
+// agreement.test.js and `./dev bench wrong` use real engines.
+'use strict';
+
+const assert = require('node:assert');
+const { describe, it } = require('node:test');
+const { MODEL } = require('../../support/js/api.js');
+const { Engine } = require('../../support/js/engine.js');
+const { haproxyConfig, startHaproxy } = require('../../support/js/haproxy.js');
+const { HaproxyWatch } = require('../../support/js/haproxy_watch.js');
+const { Scene, freePort } = require('../../support/js/scene.js');
+const { SmallGroup } = require('../../support/js/small_group.js');
+
+const WITHIN_MS = 240000; // one node gets the questions a minute before the others
+const OPTIONS = { timeout: 900000 };
+
+/** @param {Scene} scene */
+async function startSite(scene) {
+  const nodes = [];
+  for (const name of ['a', 'b', 'c']) {
+    const node = { name, port: await freePort(), engine: new Engine({ tokenMs: 1 }) };
+    await node.engine.listen(node.port);
+    scene.atEnd(() => node.engine.close());
+    nodes.push(node);
+  }
+  const haproxy = haproxyConfig(scene.folder, await freePort(), nodes);
+  await startHaproxy(scene.processes, haproxy);
+  const spec = `version: 1
+services:
+  - name: chat
+    engine: vllm
+    model: {id: ${MODEL}}
+    probes: [{name: canary, interval: 2s, timeout: 60s}, {name: live, timeout: 60s}, {name: port, timeout: 60s}]
+    traffic: {kind: haproxy, socket: ${haproxy.socket}, backend: ${haproxy.backend}}
+    nodes:
+${nodes.map(({ name, port }) => `      - {name: ${name}, address: "127.0.0.1:${port}"}\n`).join('')}`;
+  const group = await SmallGroup.make(scene, { spec, names: ['m1'], allow: { m1: [haproxy.socket] } });
+  await group.start('m1');
+  await group.untilHealthy(WITHIN_MS);
+  const watch = new HaproxyWatch(scene.bus, haproxy.watchSocket, haproxy.backend);
+  scene.atEnd(() => watch.close());
+  await watch.open();
+  return {
+    faulty: nodes[1].engine,
+    fettle: (...args) => group.fettle('m1', ...args),
+    untilNode: (name, what, wanted) => group.until(`${name} ${what}`, WITHIN_MS, 'm1', `/v1/nodes/${name}`, wanted),
+    untilState: (name, state) => scene.bus.until(`${name} is ${state}`, WITHIN_MS, () => watch.states.get(name) === state),
+    isolated: () => [...new Set(watch.changes.filter(({ state }) => state === 'maint').map(({ server }) => server))],
+  };
+}
+
+describe('a node leaves traffic', { concurrency: true }, () => {
+  it('if only its log-probabilities change, until an operator accepts them', OPTIONS, () =>
+    Scene.play(async (scene) => {
+      const site = await startSite(scene);
+      for (const name of ['a', 'b', 'c']) {
+        await site.untilNode(name, 'agrees with its peers', (node) => node.agreement?.models[0]?.from_peers === 0);
+      }
+      assert.match(await site.fettle('nodes', 'b'), /logprobs +0\.000 +agrees +0\.080/);
+
+      site.faulty.setFault('damaged');
+      const { reason } = await site.untilNode('b', 'is down', (node) => node.verdict === 'down');
+      assert.match(reason, /own past by 0\.30/);
+      await site.untilState('b', 'maint');
+
+      await site.fettle('accept', 'b', '--reason', 'a new model');
+      await site.untilState('b', 'ready');
+      assert.deepStrictEqual(site.isolated(), ['b']);
+    }));
+
+  it('if it serves another model', OPTIONS, () =>
+    Scene.play(async (scene) => {
+      const site = await startSite(scene);
+      site.faulty.setFault('other_model');
+      const { reason } = await site.untilNode('b', 'is down', (node) => node.verdict === 'down');
+      assert.match(reason, /serves another model/);
+      await site.untilState('b', 'maint');
+      assert.deepStrictEqual(site.isolated(), ['b']);
+    }));
+});
