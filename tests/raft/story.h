@@ -1,5 +1,5 @@
 // Story: a file of commands with the trace that they must give (tests/raft/stories/*.txt,
-// docs/dev/stories.md). A block is commands, a line `----`, and the trace up to an empty line;
+// stories/README.md). A block is commands, a line `----`, and the trace up to an empty line;
 // lines that begin with `#` are for the reader.
 #pragma once
 

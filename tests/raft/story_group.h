@@ -19,7 +19,7 @@ namespace fettle::raft::story {
 
 class Group {
  public:
-  /// Carries out one line of a story (docs/dev/stories.md has them all). Returns its trace, a line
+  /// Carries out one line of a story (stories/README.md has them all). Returns its trace, a line
   /// a fact; a line that cannot be carried out is broken().
   std::string run(const std::string& line);
   /// Empty: everything held so far, and every line was understood.

@@ -1,4 +1,4 @@
-// Helpers for the tests of docs/explain/rules.md: a service with healthy nodes, and a node that
+// Helpers for the tests of docs/dev/rules.md: a service with healthy nodes, and a node that
 // dies.
 #pragma once
 

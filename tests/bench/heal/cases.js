@@ -22,7 +22,7 @@ const CASES = {
   crash_loop: {
     tells: 'the engine is killed, and ends 6 s after its next two starts',
     seconds: 150,
-    pages_most: 1, // people are told of the third crash: docs/explain/rules.md
+    pages_most: 1, // people are told of the third crash: docs/dev/rules.md
     fault: `echo 2 >"/tmp/crashes-$1"; ${KILL}`,
   },
 };

@@ -1,4 +1,4 @@
-// Mistakes of operators, as docs/explain/safety.md lists them: the files as a person writes them,
+// Mistakes of operators, as docs/dev/safety.md lists them: the files as a person writes them,
 // the real looks and the real engine under virtual time. Nothing that a mistake starts may hurt
 // users.
 #include <gtest/gtest.h>
@@ -140,7 +140,7 @@ TEST(Mistakes, AStartPeriodThatIsTooShortBringsOneRestartAndNoLoop) {
 
 /// The page says how to use a load balancer that Fettle does not know.
 TEST(Mistakes, AtAForeignLoadBalancerOneNodeIsOutAtATimeIfThePlaybookIsAsThePageShows) {
-  const std::string page = spec::read_whole(FETTLE_SOURCE_DIR "/docs/explain/safety.md");
+  const std::string page = spec::read_whole(FETTLE_SOURCE_DIR "/docs/dev/safety.md");
   const std::size_t from = page.find("```yaml\n") + 8;
   const std::string shown = "version: 1\n" + page.substr(from, page.find("```", from) - from);
   std::string watched = kChat;

@@ -1,5 +1,5 @@
 // Runs that get in each other's way, or that the world changes under: a node leaves the spec, a
-// person cancels, a host is busy or lost. Stories of docs/explain/rules.md.
+// person cancels, a host is busy or lost. Stories of docs/dev/rules.md.
 #include <gtest/gtest.h>
 
 #include "core/repair/maintenance.h"

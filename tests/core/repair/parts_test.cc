@@ -1,4 +1,4 @@
-// A node on several machines: its parts share one fate. Stories of docs/explain/rules.md; they run
+// A node on several machines: its parts share one fate. Stories of docs/dev/rules.md; they run
 // against planted defects too (tests/sim/mutants).
 #include "core/repair/parts.h"
 

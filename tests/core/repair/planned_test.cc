@@ -1,4 +1,4 @@
-// Planned work, and what is known before the night it counts: stories of docs/explain/rules.md.
+// Planned work, and what is known before the night it counts: stories of docs/dev/rules.md.
 // They run against planted defects too (tests/sim/mutants).
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // The built-in restart: which dead node is restarted by itself, when, and how often. Stories of
-// docs/explain/rules.md; they run against planted defects too (tests/sim/mutants).
+// docs/dev/rules.md; they run against planted defects too (tests/sim/mutants).
 #include <gtest/gtest.h>
 
 #include "tests/support/unit_story.h"

@@ -1,5 +1,5 @@
 // `fettle restart`: a planned restart loses no answer, keeps to the limits and pages nobody.
-// Stories of docs/explain/rules.md; they run against planted defects too (tests/sim/mutants).
+// Stories of docs/dev/rules.md; they run against planted defects too (tests/sim/mutants).
 #include <gtest/gtest.h>
 
 #include "core/health/troubles.h"

@@ -1,5 +1,5 @@
 // How often playbooks are tried, in which order, and which ask a person first. Stories of
-// docs/explain/rules.md; they run against planted defects too (tests/sim/mutants).
+// docs/dev/rules.md; they run against planted defects too (tests/sim/mutants).
 #include <gtest/gtest.h>
 
 #include "base/bytes.h"

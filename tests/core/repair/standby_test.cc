@@ -1,4 +1,4 @@
-// A warm standby takes the place of a node that fails. Stories of docs/explain/rules.md; they run
+// A warm standby takes the place of a node that fails. Stories of docs/dev/rules.md; they run
 // against planted defects too (tests/sim/mutants).
 #include "core/repair/standby.h"
 

@@ -100,7 +100,7 @@ TEST(NamesOfTests, InTheDocumentationAreThoseOfTests) {
   for (const auto& [page, least] : {std::pair{"rules.md", 50U}, {"safety.md", 20U}}) {
     std::size_t rows = 0;
     for (const std::string& wrong :
-         check(tests, text_of(fs::path(FETTLE_SOURCE_DIR "/docs/explain") / page), rows)) {
+         check(tests, text_of(fs::path(FETTLE_SOURCE_DIR "/docs/dev") / page), rows)) {
       ADD_FAILURE() << page << ": " << wrong;
     }
     EXPECT_GE(rows, least) << page;

@@ -1,5 +1,5 @@
-// A history as JSON lines, one operation a line; docs/dev/nemesis.md has the format. Pure: text in,
-// operations out.
+// A history as JSON lines, one operation a line; tests/system/nemesis/README.md has the format.
+// Pure: text in, operations out.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// fettle-linearizability: reads a history as JSON lines (docs/dev/nemesis.md), judges it key by
+// fettle-linearizability: reads a history as JSON lines (nemesis/README.md), judges it key by
 // key. Exit codes: 0 linearizable, 1 not, or not decided within the bound, 2 bad usage or no
 // history.
 #include <CLI/CLI.hpp>

@@ -1,4 +1,4 @@
-# The nemesis (docs/dev/nemesis.md): what it preloads, its parts' tests, and a short run. A sanitizer's
+# The nemesis (README.md): what it preloads, its parts' tests, and a short run. A sanitizer's
 # runtime must come before anything preloaded.
 if(FETTLE_SANITIZE)
   return()

@@ -1,5 +1,5 @@
 // History: what clients asked and were told, as JSON lines for fettle-linearizability
-// (docs/dev/nemesis.md has the format), and the figures of it.
+// (README.md has the format), and the figures of it.
 'use strict';
 
 const fs = require('node:fs');

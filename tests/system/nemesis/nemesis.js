@@ -1,5 +1,5 @@
 // The nemesis: real members under faults, clients that compare-and-swap, and a judge of what the
-// clients were told. docs/dev/nemesis.md explains it. Start it by nemesis.sh, as ./dev nemesis does.
+// clients were told. README.md explains it. Start it by nemesis.sh, as ./dev nemesis does.
 'use strict';
 
 const fs = require('node:fs');

@@ -17,7 +17,7 @@ const PROMISES = {
   },
   harm: {
     name: 'Bounded harm',
-    unseen: 'rules other than last_node and only_healthy: the tests in docs/explain/rules.md',
+    unseen: 'rules other than last_node and only_healthy: the tests in docs/dev/rules.md',
   },
   reason: { name: 'Every decision carries its reason' },
   path: { name: 'The data path needs no Fettle' },

@@ -1,5 +1,5 @@
 // The soak: three members work under faults for a long time. Does a member grow, and does every
-// promise hold? docs/dev/soak.md explains it. FETTLE_BIN_DIR names the folder of the programs.
+// promise hold? README.md explains it. FETTLE_BIN_DIR names the folder of the programs.
 'use strict';
 
 const { parseArgs } = require('node:util');

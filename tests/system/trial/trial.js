@@ -1,4 +1,4 @@
-// The trial: a model server dies, and its answer goes on or the traffic moves. docs/dev/trial.md explains it.
+// The trial: a model server dies, and its answer goes on or the traffic moves. README.md explains it.
 // Usage: node trial.js [the options of USAGE] [--bin FOLDER]
 'use strict';
 
