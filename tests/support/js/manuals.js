@@ -7,18 +7,19 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { BIN, ROOT } = require('./scene.js');
 
-const HEAD = `# Every command and option
+const COMMANDS = 'docs/reference/commands.md';
+const MARK = '<!-- made by ./dev reference: all that follows -->\n';
 
-\`./dev reference\` makes this page from the programs' own definitions. [cli.md](cli.md) has all exit codes.
-`;
+/** The beginning of the page of commands, which is edited in place. */
+const head = () => fs.readFileSync(path.join(ROOT, COMMANDS), 'utf8').split(MARK)[0] + MARK;
 
 const said = (program, ...args) =>
   execFileSync(path.join(BIN, program), args, { encoding: 'utf8', timeout: 30000 });
 
 /** [[file, text]]. */
 const manuals = () => Object.entries({
-  'docs/reference/commands.md':
-    HEAD + said('fettle', '--manual', 'markdown') + said('fettled', '--manual', 'markdown'),
+  [COMMANDS]:
+    head() + said('fettle', '--manual', 'markdown') + said('fettled', '--manual', 'markdown'),
   'package/fettle.1': said('fettle', '--manual', 'man'),
   'package/fettled.8': said('fettled', '--manual', 'man'),
   'package/fettle.bash': said('fettle', 'completion', 'bash'),
