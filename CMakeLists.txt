@@ -223,6 +223,7 @@ function(fettle_sanitize name)
   target_link_libraries(${name} PRIVATE ${name}_code)
   set_target_properties(${name}_code PROPERTIES UNITY_BUILD ${FETTLE_TOGETHER} UNITY_BUILD_BATCH_SIZE 0
     EXPORT_COMPILE_COMMANDS OFF)
+  set_target_properties(${name} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
   if(FETTLE_SANITIZE OR NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
     return()
   endif()
@@ -230,7 +231,6 @@ function(fettle_sanitize name)
   # would too, but they need an instrumented GoogleTest.
   target_compile_options(${name}_code PUBLIC ${FETTLE_ASAN_OPTIONS} -D_GLIBCXX_ASSERTIONS)
   target_link_options(${name} PRIVATE -fsanitize=address,undefined)
-  set_target_properties(${name} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 endfunction()
 
 # fettle_slow_cases(NAME Suite.Case ...): moves these cases of a GoogleTest program into the slow test

@@ -1,4 +1,4 @@
-// Commands that need only one voter and light nodes: `slo`, `rollback` and `kv lock`.
+// `fettle slo`, `fettle rollback` and `fettle kv lock`, at real members with light nodes.
 // leases.test.js has locks under faults.
 'use strict';
 
@@ -9,7 +9,7 @@ const { test } = require('node:test');
 const { eventually } = require('../../support/js/eventually.js');
 const { serviceYaml, startNodes } = require('../../support/js/light.js');
 const { Scene } = require('../../support/js/scene.js');
-const { SmallGroup } = require('../../support/js/small_group.js');
+const { SmallGroup, NAMES } = require('../../support/js/small_group.js');
 
 const WITHIN_MS = 120000;
 
@@ -18,14 +18,15 @@ const specOf = (nodes) => `version: 1\nservices:\n${serviceYaml('chat', nodes, '
 
 /**
  * @param {string} title
+ * @param {string[]} names of the voters
  * @param {(site: object) => Promise<void>} body
  */
-function story(title, body) {
+function story(title, names, body) {
   test(title, { timeout: 300000 }, () =>
     Scene.play(async (scene) => {
       const nodes = await startNodes(scene, ['a', 'b']);
-      const group = await SmallGroup.make(scene, { spec: specOf(nodes), names: ['m1'] });
-      await group.start('m1');
+      const group = await SmallGroup.make(scene, { spec: specOf(nodes), names });
+      await group.start(...names);
       await group.untilHealthy(WITHIN_MS);
       const fettle = (...args) => group.fettle('m1', ...args);
       const ask = async (...args) => JSON.parse(await fettle('--output', 'json', ...args));
@@ -33,7 +34,7 @@ function story(title, body) {
     }));
 }
 
-story('slo counts an outage of all nodes', async ({ nodes, group, fettle, ask }) => {
+story('slo counts an outage of all nodes', ['m1'], async ({ nodes, group, fettle, ask }) => {
   const byTime = async () => (await ask('slo')).services[0].by_time;
   assert.strictEqual((await byTime()).outages, 0);
   for (const node of nodes) await node.stop();
@@ -45,7 +46,7 @@ story('slo counts an outage of all nodes', async ({ nodes, group, fettle, ask })
   assert.match(await fettle('slo'), /^chat .*99\.9%/m);
 });
 
-story('rollback applies an earlier revision', async ({ scene, nodes, fettle, ask }) => {
+story('rollback applies an earlier revision', NAMES, async ({ scene, nodes, fettle, ask }) => {
   const names = async () => (await ask('status')).services[0].nodes.map(({ name }) => name);
   const { revision } = await ask('status');
   await fettle('apply', '-f', scene.write('less.yaml', specOf(nodes.slice(0, 1))), '--prune');
@@ -55,7 +56,7 @@ story('rollback applies an earlier revision', async ({ scene, nodes, fettle, ask
   assert.strictEqual((await ask('status')).revision, revision + 2);
 });
 
-story('a lock has one holder, and is free when its command ends', async ({ scene, fettle }) => {
+story('a lock has one holder, and is free when its command ends', ['m1'], async ({ scene, fettle }) => {
   const held = path.join(scene.folder, 'held');
   const lock = (script) => fettle('kv', 'lock', 'nightly', '--ttl', '5m', '--wait', '0', '--', 'sh', '-c', script);
   const first = lock(`touch ${held}; while [ -e ${held} ]; do sleep 0.1; done`);

@@ -1,19 +1,22 @@
 // `fettle rollout` behind a real HAProxy, with nodes that are servers of this process. The program of the
-// change calls the test, which notes what HAProxy does with that node. rollout.test.js adds systemd and load.
+// change calls the test, which notes what HAProxy does with that node. rollout.test.js adds systemd and restarts.
 'use strict';
 
 const assert = require('node:assert');
 const { once } = require('node:events');
 const fs = require('node:fs');
 const http = require('node:http');
-const { test } = require('node:test');
+const path = require('node:path');
+const { describe, it } = require('node:test');
 const { eventually } = require('../../support/js/eventually.js');
 const { haproxyAnswers, haproxyConfig, startHaproxy } = require('../../support/js/haproxy.js');
+const { request } = require('../../support/js/http.js');
 const { Scene, freePort } = require('../../support/js/scene.js');
 const { SmallGroup } = require('../../support/js/small_group.js');
 
-const WITHIN_MS = 120000;
-const OPTIONS = { timeout: 600000 };
+const WITHIN_MS = 240000;
+const OPTIONS = { timeout: 900000 };
+const USERS_EVERY_MS = 50;
 const NAMES = ['a', 'b', 'c'];
 
 /**
@@ -40,17 +43,21 @@ async function startSite(scene, verifyFor) {
   const site = { versions: { a: 'v1', b: 'v1', c: 'v1' }, failing: '', changes: [] };
   const nodes = [];
   for (const name of NAMES) {
-    const respond = (_, response) => response.writeHead(site.versions[name] === site.failing ? 500 : 200).end();
+    const respond = (_, response) => response.writeHead(site.versions[name] === site.failing ? 500 : 200).end('fine');
     nodes.push({ name, port: await serve(scene, respond) });
   }
-  const haproxy = haproxyConfig(scene.folder, await freePort(), nodes);
+  const requestLog = path.join(scene.folder, 'requests.sock');
+  const haproxy = haproxyConfig(scene.folder, await freePort(), nodes, { requestLog });
   await startHaproxy(scene.processes, haproxy);
+  const ask = () => request({ port: haproxy.port, method: 'POST', path: '/v1/completions', timeoutMs: WITHIN_MS });
+  const users = setInterval(() => ask().catch(() => {}), USERS_EVERY_MS); // versions are compared by these
+  scene.atEnd(() => clearInterval(users));
   site.serving = async () => {
     const rows = (await haproxyAnswers(haproxy.socket, 'show stat')).split('\n');
-    return NAMES.filter((name) => rows.some((row) => row.startsWith(`${haproxy.backend},${name},`) && !/MAINT|DRAIN/.test(row)));
+    return NAMES.filter((name) => rows.some((row) => row.startsWith(`${haproxy.backend},${name},`) && !row.includes('MAINT')));
   };
-  const installer = await serve(scene, async (request, response) => {
-    const [, name, version] = request.url.split('/');
+  const installer = await serve(scene, async ({ url }, response) => {
+    const [, name, version] = url.split('/');
     site.changes.push({ name, version, serving: await site.serving() });
     site.versions[name] = version;
     response.end();
@@ -62,7 +69,7 @@ async function startSite(scene, verifyFor) {
 services:
   - name: chat
     probes: [{name: live, interval: 500ms, timeout: 60s, rise: 1}, {name: port, timeout: 60s}]
-    traffic: {kind: haproxy, socket: ${haproxy.socket}, backend: ${haproxy.backend}}
+    traffic: {kind: haproxy, socket: ${haproxy.socket}, backend: ${haproxy.backend}, requests: ${requestLog}}
     nodes:
 ${nodes.map(({ name, port }) => `      - {name: ${name}, address: "127.0.0.1:${port}", host: m1}\n`).join('')}\
 rollouts:
@@ -73,7 +80,7 @@ rollouts:
       action: exec.run
       input: {command: [${program}, v2]}
       compensate: {action: exec.run, input: {command: [${program}, v1]}}
-    verify: {for: ${verifyFor}, warm_up: 0s}
+    verify: {for: ${verifyFor}, warm_up: 0s, latency: 100}
 `;
   const group = await SmallGroup.make(scene, { spec, names: ['m1'], allow: { m1: [haproxy.socket] }, exec: [program] });
   await group.start('m1');
@@ -88,22 +95,24 @@ rollouts:
 /** @type {(name: string, version: string) => object} The change of a node while only the others serve. */
 const changeOf = (name, version) => ({ name, version, serving: NAMES.filter((one) => one !== name) });
 
-test('a good version reaches one node after the other, each out of traffic', OPTIONS, () =>
-  Scene.play(async (scene) => {
-    const site = await startSite(scene, '1s');
-    const { state, reason } = await site.untilOver();
-    assert.strictEqual(state, 'succeeded', reason);
-    assert.deepStrictEqual(site.changes, NAMES.map((name) => changeOf(name, 'v2')));
-    assert.deepStrictEqual(await site.serving(), NAMES);
-  }));
+describe('a new version', { concurrency: true }, () => {
+  it('that is good reaches one node after the other, each out of traffic', OPTIONS, () =>
+    Scene.play(async (scene) => {
+      const site = await startSite(scene, '1s');
+      const { state, reason } = await site.untilOver();
+      assert.strictEqual(state, 'succeeded', reason);
+      assert.deepStrictEqual(site.changes, NAMES.map((name) => changeOf(name, 'v2')));
+      assert.deepStrictEqual(await site.serving(), NAMES);
+    }));
 
-test('a version that fails in traffic is rolled back, and reaches no other node', OPTIONS, () =>
-  Scene.play(async (scene) => {
-    const site = await startSite(scene, '1h');
-    await eventually(async () => assert.deepStrictEqual([site.versions.a, await site.serving()], ['v2', NAMES]), WITHIN_MS);
-    site.failing = 'v2';
-    const { state, reason } = await site.untilOver();
-    assert.strictEqual(state, 'taken_back', reason);
-    assert.deepStrictEqual(site.changes, [changeOf('a', 'v2'), changeOf('a', 'v1')]);
-    await eventually(async () => assert.deepStrictEqual(await site.serving(), NAMES), WITHIN_MS);
-  }));
+  it('that fails in traffic is rolled back, and reaches no other node', OPTIONS, () =>
+    Scene.play(async (scene) => {
+      const site = await startSite(scene, '1h');
+      await eventually(async () => assert.deepStrictEqual([site.versions.a, await site.serving()], ['v2', NAMES]), WITHIN_MS);
+      site.failing = 'v2';
+      const { state, reason } = await site.untilOver();
+      assert.strictEqual(state, 'taken_back', reason);
+      assert.deepStrictEqual(site.changes, [changeOf('a', 'v2'), changeOf('a', 'v1')]);
+      await eventually(async () => assert.deepStrictEqual(await site.serving(), NAMES), WITHIN_MS);
+    }));
+});
