@@ -87,13 +87,13 @@ function brokenIn(name, runs, alone = [run()]) {
 }
 
 test('a set-up with Fettle may lose what HAProxy alone loses, and nothing more', () => {
-  assert.deepStrictEqual(brokenIn('kill', [run({ failed: 2 })], [run({ failed: 2 })]), []);
-  assert.deepStrictEqual(brokenIn('kill', [run({ failed: 3 })], [run({ failed: 2 })]), [
+  assert.deepStrictEqual(brokenIn('polite_stop', [run({ failed: 2 })], [run({ failed: 2 })]), []);
+  assert.deepStrictEqual(brokenIn('polite_stop', [run({ failed: 3 })], [run({ failed: 2 })]), [
     '3 requests failed; HAProxy alone has 2',
   ]);
   assert.strictEqual(brokenIn('busy', [run({ cut: 1 })], [run({ cut: 5 })]).length, 1);
-  assert.strictEqual(brokenIn('kill', [run({ twice: 1 })]).length, 1);
-  assert.deepStrictEqual(brokenIn('kill', [run(), { error: 'no such command' }]), [
+  assert.strictEqual(brokenIn('polite_stop', [run({ twice: 1 })]).length, 1);
+  assert.deepStrictEqual(brokenIn('polite_stop', [run(), { error: 'no such command' }]), [
     'no such command',
   ]);
 });
