@@ -23,7 +23,6 @@ fettle_sanitize(request_judge_test lib/base/*.cc lib/core/detect/requests/*.cc l
   lib/core/model/losses.cc lib/core/model/model.cc lib/core/model/time.cc lib/core/model/value.cc
   lib/core/model/words.cc)
 target_compile_options(request_judge_test_code PUBLIC -O1) # it simulates hours of traffic
-fettle_slow_cases(request_judge_test Slow.ThePastDoesNotFollowADecline)
 
 fettle_folder_test(core_test LINKS fettle_core fettle_spec
   EXCEPT ${stories} ${judge_tests} act/executor_random_test.cc cluster/level_test.cc
