@@ -70,8 +70,6 @@ class Raft {
   const std::map<ServerId, Progress>& progress() const { return progress_; }
   /// Leader, and an entry of its own term is committed: it may serve reads and decide.
   bool leads_surely() const;
-  /// Leader that is handing over: proposals are refused meanwhile.
-  bool is_transferring() const { return transferring_.has_value(); }
 
  private:
   struct Batch {

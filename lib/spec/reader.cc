@@ -141,13 +141,6 @@ std::string Reader::need_text(const std::string& key, const std::string& expecte
   return text_or(key, "");
 }
 
-std::uint32_t Reader::number_or(const std::string& name, std::uint32_t otherwise, std::uint32_t min,
-                                std::uint32_t max) {
-  const auto number =
-      key({.name = name, .type = core::OptionType::Integer, .min = min, .max = max});
-  return number ? static_cast<std::uint32_t>(std::get<std::int64_t>(*number)) : otherwise;
-}
-
 core::Duration Reader::duration_or(const std::string& name, core::Duration otherwise,
                                    core::Duration min, core::Duration max) {
   const auto span =

@@ -53,8 +53,6 @@ class Reader {
   std::optional<std::string> text(const std::string& key);
   std::string text_or(const std::string& key, std::string otherwise);
   std::string need_text(const std::string& key, const std::string& expected);
-  std::uint32_t number_or(const std::string& key, std::uint32_t otherwise, std::uint32_t min,
-                          std::uint32_t max);
   core::Duration duration_or(const std::string& key, core::Duration otherwise, core::Duration min,
                              core::Duration max);
   /// A list of texts, or one text.

@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <string>
-#include <vector>
 
 #include "core/state/applying.h"
 #include "core/state/command.h"
@@ -16,7 +15,5 @@ namespace fettle::core {
 bool is_live(const State& state, const std::string& member);
 /// How many they are.
 std::size_t live_count(const State& state);
-/// By name.
-std::vector<std::string> live_members(const State& state);
 
 }  // namespace fettle::core

@@ -85,10 +85,6 @@ std::string_view to_string(Verdict verdict) {
 
 std::string_view to_string(FaultClass fault_class) { return word(kClasses, fault_class); }
 
-std::optional<FaultClass> fault_class_from(std::string_view text) {
-  return from_word<FaultClass>(kClasses, text);
-}
-
 std::string_view to_string(From from) {
   constexpr std::array<std::string_view, 4> kWords{"each", "turn", "host", "director"};
   return word(kWords, from);

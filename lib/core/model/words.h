@@ -64,7 +64,6 @@ constexpr bool is_bad(Verdict v) { return v == Verdict::Degraded || v == Verdict
 enum class FaultClass : std::uint8_t { Reachability, Service, Progress, Quality, Hardware };
 constexpr FaultClass enum_last(FaultClass) { return FaultClass::Hardware; }
 std::string_view to_string(FaultClass fault_class);
-std::optional<FaultClass> fault_class_from(std::string_view word);
 
 /// Where a probe looks from; votes are counted among those who can look from there.
 enum class From : std::uint8_t {

@@ -123,7 +123,8 @@ TEST(Alone, TheSurvivorIsTheOnlyMemberOfTheNextGeneration) {
   EXPECT_EQ(story.engine.state().generation, 2U);
   EXPECT_EQ(names(story), std::vector<std::string>{"m1"});
   EXPECT_EQ(story.node("a").observers, std::vector<std::string>{"m1"});
-  EXPECT_EQ(live_members(story.engine.state()), std::vector<std::string>{"m1"});
+  EXPECT_EQ(live_count(story.engine.state()), 1U);
+  EXPECT_TRUE(is_live(story.engine.state(), "m1"));
 }
 
 TEST(Alone, TheGenerationIsAboveWhateverTheHostHasActedFor) {
@@ -257,7 +258,8 @@ TEST(UpdateMembers, LeavesOutWhatDoesNotHold) {
 TEST(UpdateMembers, NeverTakesTheLastLiveMember) {
   EngineStory story = healthy_story();
   story.tell(command::UpdateMembers{.lost = {{"m1", ""}, {"m2", ""}, {"m3", ""}}});
-  EXPECT_EQ(live_members(story.engine.state()), std::vector<std::string>{"m3"});
+  EXPECT_EQ(live_count(story.engine.state()), 1U);
+  EXPECT_TRUE(is_live(story.engine.state(), "m3"));
 }
 
 }  // namespace members_test
