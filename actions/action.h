@@ -1,5 +1,5 @@
 // Action: one way to act on a host. `core::Executor` decides when; this does it. start() answers
-// exactly once, on the loop, never from within (io/one_answer.h); destroying the action is the
+// exactly once, on the loop, never from within (io/loop/one_answer.h); destroying the action is the
 // kill: nothing more happens and nobody is told.
 #pragma once
 

@@ -1,6 +1,6 @@
 // unit.start, unit.stop, unit.restart and evidence.collect: acts on a unit or container of this
-// host, through the host's door (actions/door.h). core/unit_work.h has the rules. After a restart
-// of this member the unit's newest start tells whether the act was done.
+// host, through the host's door (actions/door.h). core/act/unit_work.h has the rules. After a
+// restart of this member the unit's newest start tells whether the act was done.
 #include <optional>
 #include <utility>
 
@@ -42,7 +42,7 @@ class Addressed {
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
-/// What to do with the unit. The parts of a node are restarted in rounds (core/parts.h).
+/// What to do with the unit. The parts of a node are restarted in rounds (core/repair/parts.h).
 What what_of(What what, const core::Options& input) {
   core::Round round = core::Round::Whole;
   core::take_option(core::text_option(input, "round"), round);

@@ -1,6 +1,6 @@
 // Sender: sends a message to its receiver, once, and says how that ended. Whether it is tried
-// again, and by whom, the engine decides (core/outbox.h). Messages do not wait for each other.
-// While a receiver's Retry-After lasts, a try fails here without a request.
+// again, and by whom, the engine decides (core/paging/outbox.h). Messages do not wait for each
+// other. While a receiver's Retry-After lasts, a try fails here without a request.
 #pragma once
 
 #include <deque>

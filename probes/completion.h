@@ -39,7 +39,7 @@ class Completion {
     bool of_another_form = false;  // something came, but no completion
   };
   /// Once the answer is whole. Some engines repeat the question before it. Whether its text
-  /// loops is for probes/repetition.h to say.
+  /// loops is for probes/canary/repetition.h to say.
   Result judge(int status, const std::string& question);
   /// The failure that the status or an error in the answer tells, if any.
   std::optional<Result> error(int status) const;

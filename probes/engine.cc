@@ -1,5 +1,5 @@
 // Happy path: read the engine's counters → those that are asked for, as readings → Pass. What they
-// mean one after the other is decided in core/signals.h.
+// mean one after the other is decided in core/detect/signals.h.
 // Failures: none. Without an answer, or without the counters that are asked for, there is nothing
 // to see: an engine may have them switched off, or at a port that is closed.
 #include <algorithm>

@@ -1,5 +1,5 @@
 // schema: the language as a JSON Schema, for editors; made of the same descriptions that the parser
-// goes by (core/spec_keys.h and the kinds' entries).
+// goes by (core/model/spec_keys.h and the kinds' entries).
 #include <cctype>
 #include <cstdio>
 

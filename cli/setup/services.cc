@@ -227,7 +227,7 @@ void give_names(std::vector<Service>& services, const std::vector<Service>& earl
   }
 }
 
-/// The lasting conditions of core/guard_rails.h. `units` has the unit of every node.
+/// The lasting conditions of core/planned/guard_rails.h. `units` has the unit of every node.
 void choose_drill(Service& service, const std::multiset<std::string>& units) {
   Words targets;
   for (const Node& node : service.nodes) {

@@ -82,7 +82,7 @@ class GroupSide {
   virtual void change_members(api::MemberChange change,
                               std::function<void(Result<std::string>)> done) = 0;
   virtual void transfer(std::string to, std::function<void(Result<std::string>)> done) = 0;
-  /// The group's state as a file (core/snapshot_file.h), as new as this call.
+  /// The group's state as a file (core/state/snapshot_file.h), as new as this call.
   virtual void snapshot_file(std::function<void(Result<std::string>)> done) = 0;
   /// For new connections.
   virtual void use(std::shared_ptr<io::TlsContext> tls) = 0;

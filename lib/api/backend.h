@@ -47,7 +47,8 @@ struct GroupStatus {
   std::vector<std::string> notes;  // what a person should know, as sentences
 };
 
-/// What a view is rendered from: the state itself, or a copy of some parts (api/state_parts.h).
+/// What a view is rendered from: the state itself, or a copy of some parts
+/// (api/views/state_parts.h).
 struct Snapshot {
   std::shared_ptr<const core::State> state;
   GroupStatus group;

@@ -1,7 +1,8 @@
 // Agents, as a voter sees them: members without a log. A voter answers its
 // agents' clients itself; what agents observe and answer it passes on to the leader, under the name
 // of their certificates, and brings them the leader's orders. What an agent watches every voter
-// knows by itself, from the state. The leader keeps a table of who reaches whom (core/reach.h).
+// knows by itself, from the state. The leader keeps a table of who reaches whom
+// (core/driver/reach.h).
 #include "core/cluster/member_keys.h"
 #include "core/driver/reach.h"
 #include "group/voter.h"
@@ -136,7 +137,7 @@ bool Voter::send_to(const std::string& member, const wire::Frame& frame) {
   return links_->send(member, frame);
 }
 
-/// By the link of the voter `via`. What is lost on its way is sent again (core/duties.h).
+/// By the link of the voter `via`. What is lost on its way is sent again (core/driver/duties.h).
 void Voter::send_by(const std::string& via, const std::string& host, const wire::Frame& frame) {
   if (via == self()) {
     send_to(host, frame);

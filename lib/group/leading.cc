@@ -1,5 +1,5 @@
-// A leader's duties (core/duties.h), carried out: commands are proposed, orders leave by the link
-// that reaches their host. And what a limping leader owes the group: to hand over.
+// A leader's duties (core/driver/duties.h), carried out: commands are proposed, orders leave by the
+// link that reaches their host. And what a limping leader owes the group: to hand over.
 #include <algorithm>
 
 #include "core/driver/level_policy.h"

@@ -29,7 +29,7 @@ struct LinkEvents {
   /// The peer has opened its own connection anew: what it heard of this member before, it may have
   /// dropped since.
   std::function<void(const std::string& peer)> on_opened = [](const std::string&) {};
-  /// For who asks: engine time is this at most (core/host_clock.h).
+  /// For who asks: engine time is this at most (core/act/host_clock.h).
   std::function<std::optional<core::Time>()> engine_time = [] {
     return std::optional<core::Time>();
   };

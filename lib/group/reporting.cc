@@ -50,7 +50,7 @@ void Voter::answer(const core::TaskKey& key, core::TaskResult result) {
   if (unsent_answers_.size() > Callers::kWaitingMax) unsent_answers_.erase(unsent_answers_.begin());
 }
 
-/// Whose state is not the others' follows from it (core/state_hashes.h).
+/// Whose state is not the others' follows from it (core/cluster/state_hashes.h).
 void Voter::tell_hash() {
   const auto own = engine_.newest_hash();
   if (own) tell_leader(wire::Hashed{{self(), own->index, own->hash}});

@@ -21,7 +21,7 @@
 namespace fettle::wire {
 
 /// The version of the framing and of the hello, which every release keeps. The version of all other
-/// frames is a level (core/gates.h): the highest that both ends have named in their hellos.
+/// frames is a level (core/model/gates.h): the highest that both ends have named in their hellos.
 inline constexpr std::uint8_t kVersion = 7;
 /// Bounds one frame; a spec of many files fits.
 inline constexpr std::size_t kFrameBytesMax = 32U * 1024 * 1024;

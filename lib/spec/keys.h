@@ -1,5 +1,5 @@
-// Keys: takes the keys of one map into a struct, as core/spec_keys.h describes them, and notes what
-// they name. Lists and kinds are read by those who know them. Internal to the parsers.
+// Keys: takes the keys of one map into a struct, as core/model/spec_keys.h describes them, and
+// notes what they name. Lists and kinds are read by those who know them. Internal to the parsers.
 #pragma once
 
 #include <string>

@@ -58,7 +58,7 @@ void check_readings(Reader& reader, const core::KindSpec& kind) {
 }
 
 /// A canary, an engine's counters and users' requests are judged beside each other
-/// (core/signals.h): their kinds keep their class, and no other kind may take it.
+/// (core/detect/signals.h): their kinds keep their class, and no other kind may take it.
 void check_class(Reader& reader, const core::KindSpec& kind, const core::ProbeSpec& probe) {
   const core::Question own{kind.fault_class, kind.from};
   const auto judged_beside = [](const core::Question& question) {

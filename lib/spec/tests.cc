@@ -1,4 +1,4 @@
-// `tests`: how the nodes are seen over time, and what is to follow (core/rehearsal.h).
+// `tests`: how the nodes are seen over time, and what is to follow (core/driver/rehearsal.h).
 #include <algorithm>
 
 #include "base/duration.h"

@@ -61,7 +61,8 @@ inline Options some_options(const KindSpec& kind, const std::string& place) {
 inline std::string undocumented(const KindSpec& kind, bool acts = true) {
   if (kind.doc.empty()) return kind.name;
   for (const OptionSpec& option : kind.options) {
-    // The engine adds these to the input of a task (core/traffic.cc, core/attempts.cc).
+    // The engine adds these to the input of a task (core/repair/traffic.cc,
+    // core/repair/attempts.cc).
     static const std::set<std::string> kTaken{
         "node",  "service", "step",         "director",  "server",    "pid",
         "found", "set",     "node_address", "by_person", "fault_age", "follows_container"};

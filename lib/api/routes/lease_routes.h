@@ -1,4 +1,4 @@
-// LeaseRoutes: POST /v1/leases/NAME/grant, renew and release (core/lease.h).
+// LeaseRoutes: POST /v1/leases/NAME/grant, renew and release (core/cluster/lease.h).
 #pragma once
 
 #include <string_view>

@@ -1,4 +1,4 @@
-// ForeseenView: shows people what a run of a playbook would do now (core/foresight.h).
+// ForeseenView: shows people what a run of a playbook would do now (core/driver/foresight.h).
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

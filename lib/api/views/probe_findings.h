@@ -16,7 +16,7 @@ struct ProbeFinding {
   bool fails = false;
   bool pending = false;  // the probe has no result yet, and should have one soon
   std::string probe;
-  std::string cause;  // as in api/probe_causes.h
+  std::string cause;  // as in api/views/probe_causes.h
   std::vector<std::string> nodes;
   std::string text;
 };

@@ -34,8 +34,8 @@ std::string text_of(const core::Option& option) {
       option);
 }
 
-/// Writes down every key of one part (core/spec_keys.h). What stands in a list is a part of its
-/// own.
+/// Writes down every key of one part (core/model/spec_keys.h). What stands in a list is a part of
+/// its own.
 class Writer {
  public:
   explicit Writer(Fields& fields, std::string prefix = "")

@@ -138,8 +138,8 @@ class Executor {
     return !stale(fence) && (journal_.size() >= kept_ + prune_every_ || full());
   }
 
-  /// `now` is engine time as this host knows it (core/host_clock.h): never behind the group's. It
-  /// may go back a little when the host learns better.
+  /// `now` is engine time as this host knows it (core/act/host_clock.h): never behind the group's.
+  /// It may go back a little when the host learns better.
   std::vector<executor::Effect> step(Time now, const executor::Event& event);
 
   /// When the next Tick is due (kNever: none).

@@ -6,8 +6,9 @@
 // engine time has moved by duration + margin since the entry that granted or renewed it last.
 // - Engine time never runs ahead of real time between two entries: a leader stamps with the newest
 //   stamp of another leader that it applied, plus what its own clock moved since it applied that
-//   (core/engine_clock.h), and nobody applies an entry before it was stamped. What passed while an
-//   entry was on its way to a later leader is left out; a start or a snapshot counts from then.
+//   (core/driver/engine_clock.h), and nobody applies an entry before it was stamped. What passed
+//   while an entry was on its way to a later leader is left out; a start or a snapshot counts from
+//   then.
 // - A leader stamps only after it applied every entry of earlier terms, so a new one goes on from
 //   the last renewal that can have been committed, and needs no first wait of its own: of the time
 //   before it applied that renewal it counts nothing.
@@ -49,8 +50,8 @@ void forget_leases(State& state, bool no_holders);
 
 /// Answers the token; of the holder itself it is a renewal, which never shortens the duration.
 /// Conflict: somebody else has it.
-/// Invalid: a name (as a key's, core/kv.h), holder or duration that is not valid. Refused: there
-/// are too many, or the old group's may not be over.
+/// Invalid: a name (as a key's, core/cluster/kv.h), holder or duration that is not valid. Refused:
+/// there are too many, or the old group's may not be over.
 ClientAnswer lease_grant(Applying& ap, const command::LeaseGrant& command);
 /// Answers the token. Conflict: it is not, or no longer, this holder's under this token.
 ClientAnswer lease_renew(Applying& ap, const command::LeaseRenew& command);

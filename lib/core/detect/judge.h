@@ -6,7 +6,7 @@
 // Degraded as the probe affects; Slow, Warned, Crawls, Full and Asleep never count towards Down.
 // CannotProbe counts neither way and ends no streak. A probe that affects nothing (Affects::None)
 // has no part in any opinion. What a look means beside others of the same node is for
-// core/signals.h.
+// core/detect/signals.h.
 //
 // Nothing takes back the grade: there is nothing to say. Full counts neither way, until the node
 // has given nothing else for kFullMax: then it is a failure, which degrades. That a director sees

@@ -12,7 +12,7 @@ namespace {
 using What = Happening::What;
 
 /// Before a test: the most time until every node is healthy, and the time that they stay so. Some
-/// verdicts need peers that were well for a minute (core/canaries.h).
+/// verdicts need peers that were well for a minute (core/health/canaries.h).
 constexpr Duration kHealthyWithin = std::chrono::minutes(10);
 constexpr Duration kHealthyFor = std::chrono::minutes(2);
 

@@ -1,4 +1,5 @@
-// Seen: how a node looks from some time on, as a test of playbooks says it (core/rehearsal.h).
+// Seen: how a node looks from some time on, as a test of playbooks says it
+// (core/driver/rehearsal.h).
 #pragma once
 
 #include <map>

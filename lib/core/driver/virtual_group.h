@@ -1,8 +1,8 @@
-// VirtualGroup: a whole group under virtual time, for the tests of playbooks (core/rehearsal.h).
-// The engine, the judges and the times of the looks are the real ones. The nodes, directors,
-// programs and receivers are simulated: a node answers as the test says, unless its unit was
-// stopped, and each act ends after kActTakes. There is one engine for all members, and each report
-// is committed at once. Pure: the same calls give the same story.
+// VirtualGroup: a whole group under virtual time, for the tests of playbooks
+// (core/driver/rehearsal.h). The engine, the judges and the times of the looks are the real ones.
+// The nodes, directors, programs and receivers are simulated: a node answers as the test says,
+// unless its unit was stopped, and each act ends after kActTakes. There is one engine for all
+// members, and each report is committed at once. Pure: the same calls give the same story.
 //
 // The members are those that the spec names, at most kVotersMax of them voters. If it names none,
 // there are three. The allow-list of each member holds all that the spec uses on a host.

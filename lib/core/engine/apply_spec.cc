@@ -154,7 +154,8 @@ bool may_steer_again(const State& state, const ServiceSpec* service, const std::
 }
 
 /// Nothing waits for a host that is no director. If it may become one again, the node remembers
-/// that Fettle took it out there: that must not be taken for a person's act later (core/drift.h).
+/// that Fettle took it out there: that must not be taken for a person's act later
+/// (core/repair/drift.h).
 void forget_directors(const State& state, const ServiceSpec* service, NodeState& node) {
   constexpr std::size_t kFormerHostsMax = 8;
   const auto foreign = [&](const std::string& host) {

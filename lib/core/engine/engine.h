@@ -35,7 +35,7 @@ class Engine {
       : supported_(supported), bounds_(bounds) {}
 
   /// Applied::halt is set if the entry's level is beyond what is supported, or if most voters hold
-  /// another state than this one (core/state_hashes.h).
+  /// another state than this one (core/cluster/state_hashes.h).
   Applied apply(Index index, const LogEntry& entry);
 
   /// The entry at `index` changed who holds the group's log: `servers`, by name. As apply(), on
@@ -44,8 +44,8 @@ class Engine {
   Applied configure(Index index, const std::vector<std::string>& servers,
                     const std::vector<std::string>& learners = {});
 
-  /// One member alone is the group, by the deliberate act of a person (core/members.h). `last`: the
-  /// newest entry of the copy. Answers the one from which on the group goes on.
+  /// One member alone is the group, by the deliberate act of a person (core/engine/members.h).
+  /// `last`: the newest entry of the copy. Answers the one from which on the group goes on.
   Index keep_only(Index last, const Survival& said);
 
   /// Every task that is open: what a new leader goes on with. Messages fall due by themselves.
@@ -71,7 +71,7 @@ class Engine {
   bool is_agreed(Index index) const;
   std::uint64_t hash_every() const { return bounds_.hash_every; }
 
-  /// Invalid: apply() would refuse the command, whatever the state is (core/usable.h).
+  /// Invalid: apply() would refuse the command, whatever the state is (core/engine/usable.h).
   Status check(const Command& command, const std::string& client) const;
   /// What a client asks for may make the state this large. The rest of what one snapshot may hold
   /// is for what the engine notes down by itself.

@@ -31,15 +31,15 @@ struct Survival {
   std::string survivor;
   std::uint64_t generation_seen = 0;  // the newest that its host has acted for
   bool no_holders = false;            // nobody holds a lease of the old group any more
-  bool from_copy = false;             // the lost group may have gone on (core/recovery.h)
+  bool from_copy = false;             // the lost group may have gone on (core/engine/recovery.h)
   WallTime wall{};                    // now
 };
 /// How many generations the new group is ahead of `state`. Each has its own range of numbers.
 std::uint64_t generations_ahead(const State& state, const Survival& said);
 /// All others are lost for good: the survivor is the only member, of the next generation, under
 /// which no key repeats and no old member is heard. Its incarnation is forgotten: the next start
-/// says it. All numbers go on far above those of the copy (core/skipped.h), and until the longest
-/// lease of the old group must be over, none is granted.
+/// says it. All numbers go on far above those of the copy (core/state/skipped.h), and until the
+/// longest lease of the old group must be over, none is granted.
 void keep_only(Applying& ap, const Survival& said);
 
 }  // namespace fettle::core

@@ -1,6 +1,6 @@
 // History: what is kept of how each service fared, long after its incidents are forgotten: days for
 // more than a year, hours for two days, five minutes each for six hours. `fettle slo` goes by it
-// (core/slo.h). Steps of apply().
+// (core/health/slo.h). Steps of apply().
 #pragma once
 
 #include <string>

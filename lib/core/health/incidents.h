@@ -1,7 +1,7 @@
 // Incidents: one open incident a node, and one a service while nobody of it answers. An incident
 // opens with a verdict, gathers votes and runs, and is resolved when the node is healthy and in
 // service again; a node that fails again soon after continues it. The only place that opens or
-// resolves one. Who is told of it, and when: core/pages.h.
+// resolves one. Who is told of it, and when: core/paging/pages.h.
 #pragma once
 
 #include <string>

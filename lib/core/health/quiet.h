@@ -1,7 +1,7 @@
 // Quiet: nobody is paged for a node or a service that a person silenced, nor for a node in a
 // maintenance window of the spec, which is not repaired either. Both always end. Fettle goes on to
 // take out what serves nobody. The engine knows no time zones: the leader reads the calendar
-// (core/calendar.h) and commits which windows are open. Steps of apply().
+// (core/model/calendar.h) and commits which windows are open. Steps of apply().
 #pragma once
 
 #include <optional>

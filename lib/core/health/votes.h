@@ -1,5 +1,5 @@
 // Votes: what those who look at a node hold of one question, and whether that is a quorum. What the
-// questions mean together is decided in core/verdicts.h. Pure.
+// questions mean together is decided in core/health/verdicts.h. Pure.
 #pragma once
 
 #include <cstddef>

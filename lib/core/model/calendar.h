@@ -1,5 +1,6 @@
 // Calendar: when the maintenance windows of a spec are open and its drills begin, by the clocks of
-// their places. The leader asks it and commits what it says (core/quiet.h, core/drills.h). Pure.
+// their places. The leader asks it and commits what it says (core/health/quiet.h,
+// core/planned/drills.h). Pure.
 #pragma once
 
 #include <chrono>

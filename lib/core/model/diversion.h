@@ -1,6 +1,6 @@
 // The words of diversions. A diverted node gets no new requests for a while, on a suspicion and
-// without a verdict. A load balancer's host suspects (detect/requests/breaker.h), and the group
-// decides (repair/diversions.h).
+// without a verdict. A load balancer's host suspects (detect/requests/circuit_breaker.h), and the
+// group decides (repair/diversions.h).
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-// The keys of a drill, as core/spec_keys.h describes those of everything else.
+// The keys of a drill, as core/model/spec_keys.h describes those of everything else.
 #pragma once
 
 #include "core/model/spec_keys.h"

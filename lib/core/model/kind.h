@@ -52,7 +52,7 @@ enum class MapOf : std::uint8_t {
   Codes,     // whole numbers, each with one of the option's `words`
 };
 
-/// One key of the language: an option of a kind, or what core/spec_keys.h describes.
+/// One key of the language: an option of a kind, or what core/model/spec_keys.h describes.
 struct OptionSpec {
   std::string name;  // of a kind's option `request.path`: the key `path` in the map `request`
   OptionType type = OptionType::Text;

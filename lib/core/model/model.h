@@ -74,7 +74,8 @@ struct ProbeSpec {
   std::uint32_t rise = 2;
   Duration start_period{0};
   Options options;
-  std::string pass;  // conditions on what a look reads (core/look_rules.h); empty: as its kind says
+  std::string
+      pass;  // conditions on what a look reads (core/model/look_rules.h); empty: as its kind says
   std::string warn;
   Question question() const { return {fault_class, from}; }
   friend bool operator==(const ProbeSpec&, const ProbeSpec&) = default;
@@ -145,7 +146,7 @@ struct ModelSpec {
 };
 
 inline constexpr Duration kYear = std::chrono::hours(24 * 365);
-/// What a service promises its users (core/slo.h).
+/// What a service promises its users (core/health/slo.h).
 struct SloSpec {
   std::string availability;  // `99.99%`; empty: nothing
   Duration window{std::chrono::hours(24 * 30)};
@@ -225,7 +226,7 @@ struct UndoSpec {
 struct StepSpec {
   std::string id;
   std::string action;
-  Declared declared;  // of its action (core/declared.h)
+  Declared declared;  // of its action (core/model/declared.h)
   std::string node;   // whom it is for; empty: the node that its playbook takes
   Options input;
   std::string when;  // a condition: else the step is skipped; empty: always
@@ -287,7 +288,7 @@ struct CompareSpec {
   friend bool operator==(const CompareSpec&, const CompareSpec&) = default;
 };
 
-/// A new version for all nodes of a service (core/rollouts.h).
+/// A new version for all nodes of a service (core/planned/rollouts.h).
 struct RolloutSpec {
   std::string name;
   std::string service;

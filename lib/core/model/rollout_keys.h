@@ -1,4 +1,4 @@
-// The keys of a rollout, as core/spec_keys.h describes those of everything else.
+// The keys of a rollout, as core/model/spec_keys.h describes those of everything else.
 #pragma once
 
 #include "core/model/spec_keys.h"

@@ -1,4 +1,5 @@
-// The keys of what a service promises, as core/spec_keys.h describes those of everything else.
+// The keys of what a service promises, as core/model/spec_keys.h describes those of everything
+// else.
 #pragma once
 
 #include "core/model/kind.h"

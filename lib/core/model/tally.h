@@ -1,5 +1,5 @@
 // Tally: how a service fared in a stretch of time, and the stretches that are kept of it. Plain
-// data; core/history.h has how it comes about.
+// data; core/health/history.h has how it comes about.
 #pragma once
 
 #include <cstdint>

@@ -186,7 +186,8 @@ constexpr bool is_builtin(Origin origin) {
   return origin == Origin::Reflex || origin == Origin::Reassertion;
 }
 
-/// Leaving: the files do not name it any more, and it waits for its traffic (core/spec_files.h).
+/// Leaving: the files do not name it any more, and it waits for its traffic
+/// (core/repair/spec_files.h).
 enum class NodeRole : std::uint8_t { Active, Standby, Leaving };
 constexpr NodeRole enum_last(NodeRole) { return NodeRole::Leaving; }
 std::string_view to_string(NodeRole role);
@@ -227,7 +228,7 @@ enum class Compared : std::uint8_t { Quiet, Alike, Unknown, Shorter, Slower, Ref
 constexpr Compared enum_last(Compared) { return Compared::Fails; }
 constexpr bool is_worse(Compared c) { return c > Compared::Unknown; }
 
-/// What a drill does to a node (core/faults.h).
+/// What a drill does to a node (core/model/faults.h).
 enum class Fault : std::uint8_t { Stop, Kill, Freeze, Drop, Delay, Load };
 constexpr Fault enum_last(Fault) { return Fault::Load; }
 std::string_view to_string(Fault fault);

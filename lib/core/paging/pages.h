@@ -3,7 +3,7 @@
 // gets worse, and is resolved when all of its incidents are over. Critical, at once: users get
 // errors after Fettle acted, or fewer than half of the active nodes serve. All else is a warning
 // and leaves if its fault still stands after `warn_after`. One step of apply(); the words:
-// core/page_text.h, the delivery: core/outbox.h.
+// core/paging/page_text.h, the delivery: core/paging/outbox.h.
 #pragma once
 
 #include <set>
@@ -21,7 +21,7 @@ inline constexpr Duration kReminder = std::chrono::hours(24);
 inline constexpr Duration kSameCause = std::chrono::minutes(1);
 
 /// Queues the messages that the state of these services calls for now, and goes on with
-/// each round through many incidents (core/tales.h).
+/// each round through many incidents (core/paging/tales.h).
 void tell_people(Applying& ap, const std::set<std::string>& services);
 
 /// What the open page has to say now, to the route's receiver or, if it is to escalate, to the one

@@ -13,7 +13,7 @@ namespace {
 constexpr Duration kRoundEvery = std::chrono::milliseconds(250);
 
 /// People may have to hear of it, or that it is over.
-/// The rule of `is_over` (core/page_needs.h) is asked of the row, which needs no search.
+/// The rule of `is_over` (core/paging/page_needs.h) is asked of the row, which needs no search.
 bool is_of_interest(const IncidentRow& incident, const std::vector<std::string>& services,
                     Time now) {
   const bool may_relapse = incident.crash_loop && now < incident.relapse_until;

@@ -1,5 +1,5 @@
 // Drills: a node of a healthy service is broken on purpose, and Fettle does what it would do at any
-// other time. What becomes of it is compared with what was expected (core/drill.h).
+// other time. What becomes of it is compared with what was expected (core/state/drill.h).
 //
 // A drill begins only where users would hardly notice a real fault, and one at a time in the whole
 // group. It is ended at once when somebody or something else needs the service: a person, another

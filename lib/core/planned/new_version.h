@@ -1,5 +1,5 @@
 // How a new version does, beside the old one: by the verdicts on the nodes that have it, and by
-// what the hosts of its directors find in the requests of users (core/versions.h). Pure.
+// what the hosts of its directors find in the requests of users (core/detect/versions.h). Pure.
 #pragma once
 
 #include <optional>

@@ -1,7 +1,8 @@
-// Rollouts: a new version comes to the nodes of a service by planned runs (core/restarts.h): some
-// nodes at a time leave traffic, end their last answers, are changed and restarted, and return once
-// they are healthy. Then the new version is compared with the old one (core/new_version.h). If it
-// is worse, each node that has it gets the old one back. If too little tells, a person is asked.
+// Rollouts: a new version comes to the nodes of a service by planned runs (core/repair/restarts.h):
+// some nodes at a time leave traffic, end their last answers, are changed and restarted, and return
+// once they are healthy. Then the new version is compared with the old one
+// (core/planned/new_version.h). If it is worse, each node that has it gets the old one back. If too
+// little tells, a person is asked.
 //
 // Only what speaks of the version takes it back: the change of a node that failed, a node that does
 // not serve with it, users who fare worse. Whatever else ends a run makes the rollout try again, or
@@ -31,7 +32,8 @@ void continue_rollout(Applying& ap, const std::string& service);
 void turn_back(Applying& ap, Rollout& rollout, std::string reason);
 /// Of services that are not in the spec any more.
 void end_lost_rollouts(Applying& ap);
-/// The open rollouts of a copy wait for a person. Their runs have been ended (core/recovery.h).
+/// The open rollouts of a copy wait for a person. Their runs have been ended
+/// (core/engine/recovery.h).
 void pause_recovered_rollouts(Applying& ap, const std::string& why);
 
 /// When a rollout next needs the clock.

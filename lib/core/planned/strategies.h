@@ -6,8 +6,8 @@
 //               grows step by step
 //
 // Roles and shares are data in the state. The directors follow them as they follow all that stands
-// there (core/weigh.h): whoever is to serve comes in before the others leave. Steps of apply(), and
-// pure questions.
+// there (core/repair/weigh.h): whoever is to serve comes in before the others leave. Steps of
+// apply(), and pure questions.
 #pragma once
 
 #include <cstdint>

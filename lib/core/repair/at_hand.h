@@ -1,7 +1,7 @@
 // Tells people about missing things before a fault needs them: a receiver that cannot be reached, a
 // secret, a playbook's program, the time to look. Each member checks its own host
-// (daemon/at_hand.h, core/behind.h) and reports what is missing. The engine opens one incident of
-// the service `fettle` for each missing thing.
+// (daemon/work/at_hand.h, core/detect/behind.h) and reports what is missing. The engine opens one
+// incident of the service `fettle` for each missing thing.
 #pragma once
 
 #include <string>
@@ -23,7 +23,7 @@ inline std::string zone_file(const std::string& location) {
   return "/usr/share/zoneinfo/" + location;
 }
 NeededThings needed_at(const State& state, const std::string& member);
-/// What a member lacks that is behind with its looks (core/behind.h).
+/// What a member lacks that is behind with its looks (core/detect/behind.h).
 inline std::string behind_key(const std::string& member) { return "time/" + member; }
 /// What a member lacks that does not find this container as the spec has it.
 inline std::string container_key(const std::string& member, const std::string& unit) {

@@ -256,7 +256,7 @@ std::set<std::string> shown_anew(const State& state, const std::string& service,
 }
 
 /// One look may be the first since hundreds of isolations. These nodes count as out already, so
-/// they can wait for their turn (core/settle.h).
+/// they can wait for their turn (core/engine/settle.h).
 void put_off_the_isolated(Applying& ap, const std::string& service, const DirectorView& view,
                           std::set<std::string>& anew) {
   if (anew.size() <= ap.bounds.weighed) return;

@@ -67,7 +67,7 @@ std::optional<Hold> shared_unit_hold(const State& state, const std::string& node
 /// Why the node may not be put back now; nothing: it may.
 std::optional<Hold> why_not_restore(const State& state, const std::string& node);
 
-/// The node's verdict is stale (core/verdicts.h).
+/// The node's verdict is stale (core/health/verdicts.h).
 std::optional<Hold> stale_hold(const State& state, const std::string& node);
 
 /// The freeze that covers the service now.

@@ -24,7 +24,7 @@ const std::string* unmet(const State& state, const std::string& node, const Play
 std::vector<const PlaybookSpec*> matching(const State& state, const std::string& node, bool acts);
 
 /// The playbook as far as it may go now: one that a drill has shown to fail asks first
-/// (core/drills.h).
+/// (core/planned/drills.h).
 PlaybookSpec as_trusted(const State& state, const PlaybookSpec& playbook, const std::string& node);
 
 }  // namespace fettle::core

@@ -1,4 +1,4 @@
-// When a run needs the clock (core/runs.h).
+// When a run needs the clock (core/repair/runs.h).
 #include <algorithm>
 
 #include "core/repair/attempts.h"

@@ -118,7 +118,8 @@ void fail_run(Applying& ap, Run& run, bool rollback, const std::string& reason) 
   advance(ap, run);
 }
 
-/// Whether people are told follows from what users get, not from the failed run (core/pages.h).
+/// Whether people are told follows from what users get, not from the failed run
+/// (core/paging/pages.h).
 void step_failed(Applying& ap, Run& run, const std::string& reason) {
   finish_step(ap, run, StepState::Failed, reason);
   const PlaybookSpec& playbook = playbook_of(ap.state, run);
@@ -269,7 +270,7 @@ void advance(Applying& ap, Run& run) {
   if (step.means.does == Does::Promote) return await(ap, run, standby_wait(ap.state, run));
   if (step.means.does == Does::AwaitPasses) {
     const Wait wait = passes_wait(ap.state, run);
-    // While it waits, a canary may load a model (core/canary_hints.h).
+    // While it waits, a canary may load a model (core/health/canary_hints.h).
     if (step.state != StepState::Waiting || wait.over) ap.watches_changed = true;
     return await(ap, run, wait);
   }

@@ -45,7 +45,7 @@ void proceed(Applying& ap, RunId id);
 /// Stops the run: open tasks are cancelled at their hosts and closed first.
 void cancel_run(Applying& ap, RunId id, const std::string& reason);
 
-/// Stops what is open on the node (core/run_history.h).
+/// Stops what is open on the node (core/repair/run_history.h).
 void cancel_runs_of(Applying& ap, const std::string& node, const std::string& reason);
 
 /// What time or a changed verdict, limit or freeze lets happen: retries, deadlines, waits.

@@ -47,7 +47,7 @@ struct ServerMoves {
 };
 ServerMoves server_moves(const State& state, const Spec& next);
 /// Once that spec is in force: these nodes forget their old servers. The next looks at the
-/// directors bring the new ones to the wanted state (core/drift.h).
+/// directors bring the new ones to the wanted state (core/repair/drift.h).
 void follow_servers(Applying& ap, const ServerMoves& moves);
 
 /// `next`, and of the spec in force each node that must not leave now. `persons`: also those that a

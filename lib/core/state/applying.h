@@ -19,7 +19,7 @@ namespace fettle::core {
 class Census;
 
 /// What an entry tells something new of: nodes that are calm may have to move all the same
-/// (core/calm.h).
+/// (core/health/calm.h).
 struct News {
   std::set<std::string> services;  // of all of its nodes
   std::set<std::string> nodes;

@@ -1,5 +1,5 @@
 // Briefs: the facts of a node, an incident and a run that every entry of the log asks for, of all
-// of them (core/table.h). Pure.
+// of them (core/state/table.h). Pure.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,6 @@
 // The bytes of commands and of the whole engine state: one fields() per struct (base/bytes.h).
-// A new field needs a gate (core/gates.h). A state and an entry are written at their own level.
+// A new field needs a gate (core/model/gates.h). A state and an entry are written at their own
+// level.
 #pragma once
 
 #include "base/bytes.h"

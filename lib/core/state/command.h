@@ -25,8 +25,8 @@ struct Found {
 };
 /// What may leave with the files that no longer name it: nothing, all that Fettle does not hold out
 /// of its traffic, or that too, whose directors then stay as they are. Keep: all may leave, but
-/// what Fettle holds out stays until it is back in traffic (core/spec_files.h). Restore: the same,
-/// and a healthy one is given back at once.
+/// what Fettle holds out stays until it is back in traffic (core/repair/spec_files.h). Restore: the
+/// same, and a healthy one is given back at once.
 enum class Removal : std::uint8_t { Refuse, Prune, Abandon, Keep, Restore };
 constexpr Removal enum_last(Removal) { return Removal::Restore; }
 /// `base` is the revision the caller saw (refused if it moved), unless `any_base`.
@@ -139,7 +139,7 @@ struct Proceed {
   std::string reason;
 };
 /// Nodes, or services for all of their nodes, are restarted one after another
-/// (core/restarts.h).
+/// (core/repair/restarts.h).
 struct Restart {
   std::vector<std::string> names;
   bool force = false;  // also where that cuts answers
@@ -196,7 +196,7 @@ struct KvDelete {
   std::string key;
   std::optional<std::uint64_t> expect;
 };
-/// Of the holder itself it is a renewal (core/lease.h).
+/// Of the holder itself it is a renewal (core/cluster/lease.h).
 struct LeaseGrant {
   std::string name;
   std::string holder;
@@ -213,7 +213,8 @@ struct LeaseRelease {
   std::string holder;
   std::uint64_t token = 0;
 };
-/// A member that the leader has not reached for longer than a link may be down (core/liveness.h).
+/// A member that the leader has not reached for longer than a link may be down
+/// (core/health/liveness.h).
 struct MemberLost {
   std::string name;
   std::string reason;
@@ -228,7 +229,7 @@ struct UpdateMembers {
 struct RemoveAgent {
   std::string name;
 };
-/// What a voter's state hashed to once it had applied `index` (core/state_hashes.h).
+/// What a voter's state hashed to once it had applied `index` (core/cluster/state_hashes.h).
 struct StateHash {
   std::string voter;
   Index index;

@@ -1,5 +1,5 @@
 // Incident: a fault, from its first sign until the node serves again: what was seen, done and told.
-// Plain data; core/incidents.h opens and resolves them, core/pages.h tells people.
+// Plain data; core/health/incidents.h opens and resolves them, core/paging/pages.h tells people.
 #pragma once
 
 #include <cstdint>
@@ -82,7 +82,7 @@ struct Incident {
   std::map<std::string, Tried> tried;   // by playbook
   std::set<std::string> observed;       // playbooks that wrote down what they would do
   Tried isolation;                      // by any run that was to take the node out: the newest
-  std::vector<RunId> runs;              // bounded (core/run_history.h)
+  std::vector<RunId> runs;              // bounded (core/repair/run_history.h)
   std::vector<RunId> earlier_runs;      // of the faults before the present one; the newest
   std::vector<TimelineEntry> timeline;  // bounded by kTimelineMax
   Time opened;
@@ -106,7 +106,7 @@ struct Incident {
 
   Saves saved;  // kGateGateway: as far as the gateways' hosts have told
 
-  // What people know of it (core/pages.h).
+  // What people know of it (core/paging/pages.h).
   std::optional<IncidentId> page;  // the first incident of the page that tells of it
   Told told;
   bool told_critical = false;              // a critical message of that page has named it

@@ -57,7 +57,7 @@ struct GivenShare {
   std::uint32_t percent = 0;  // 0: not known
 };
 
-/// Planned work on a node (core/maintenance.h).
+/// Planned work on a node (core/repair/maintenance.h).
 struct PlannedWork {
   std::string by;
   std::string reason;
@@ -85,7 +85,7 @@ void fields(Archive& ar, PlannedStop& v) {
   ar(v.sign, v.spent, v.cause, v.starting, v.since, v.until);
 }
 
-/// How the canary of a node stands (core/canaries.h).
+/// How the canary of a node stands (core/health/canaries.h).
 struct CanaryStand {
   enum class How : std::uint8_t {
     Unknown,
@@ -166,7 +166,8 @@ struct NodeState {
   bool waits = false;      // for others: limits or a condition hold back what it needs
   Time weigh_at = kNever;  // something that holds an act on it back ends then
   bool from_copy = false;  // no director has shown it since the group was recovered from a copy
-  /// Since when it would be down if waiting were proof of a hang (core/hangs.h); zero: it is not.
+  /// Since when it would be down if waiting were proof of a hang (core/health/hangs.h); zero: it is
+  /// not.
   Time stalled_at;
   Time hung_at = kNever;  // then it has waited long enough, unless a load balancer knows better
   /// Its canary has timed out. Until then slowness alone notifies nobody; zero: it has not.

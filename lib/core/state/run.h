@@ -22,7 +22,7 @@ struct TaskProgress {
   Task task;  // as decided: what a new leader dispatches again
 };
 
-/// What a step does to one part of its node (core/parts.h).
+/// What a step does to one part of its node (core/repair/parts.h).
 struct PartAct {
   std::string host;
   std::string unit;
@@ -64,7 +64,7 @@ struct Run {
   std::string node;
   Mode mode = Mode::Enforce;
   bool by_person = false;
-  bool planned = false;  // a person's work that waits for the limits (core/orders.h)
+  bool planned = false;  // a person's work that waits for the limits (core/repair/orders.h)
   bool force = false;
   std::vector<std::string> hosts;  // only these director hosts; empty: all of them
   Duration out_for{0};             // it takes the node out for so long; 0: without an end

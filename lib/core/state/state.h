@@ -63,7 +63,8 @@ struct MemberFacts {
 };
 
 inline constexpr const char* kOwnService = "fettle";
-/// What an incident of Fettle's own is about: one is open at a time for each (core/troubles.h).
+/// What an incident of Fettle's own is about: one is open at a time for each
+/// (core/health/troubles.h).
 enum class Trouble : std::uint8_t {
   Address,     // a director sends a node's requests elsewhere than the spec says
   Blind,       // the probes of a node cannot look
@@ -95,7 +96,7 @@ struct Concern {
   friend auto operator<=>(const Concern&, const Concern&) = default;
 };
 
-/// One message, from its making until it is delivered or given up (core/outbox.h).
+/// One message, from its making until it is delivered or given up (core/paging/outbox.h).
 struct Alert {
   std::string key;  // the delivery id: stable over retries and members
   std::string receiver;
@@ -148,7 +149,7 @@ struct RunMark {
   std::string node;
 };
 
-/// Of a service with many sick nodes, which are weighed in turns (core/settle.h).
+/// Of a service with many sick nodes, which are weighed in turns (core/engine/settle.h).
 struct Queue {
   std::set<std::string> told;  // nodes of which something is new
   std::string last_told;       // of them, the one that was weighed last
@@ -156,7 +157,7 @@ struct Queue {
   std::string last;            // likewise
 };
 
-/// The many incidents of a service are looked through in rounds (core/tales.h).
+/// The many incidents of a service are looked through in rounds (core/paging/tales.h).
 struct Tale {
   Time next;                         // no round begins before
   bool owed = false;                 // something has happened since the last one began
@@ -165,7 +166,7 @@ struct Tale {
   bool due = false;                  // it has found a message that waits for others
 };
 
-/// What a playbook would have done (core/observed.h).
+/// What a playbook would have done (core/health/observed.h).
 struct Observed {
   WallTime since;
   std::uint64_t times = 0;
@@ -173,7 +174,7 @@ struct Observed {
   std::map<std::string, Time> sick;  // since it would have acted there: not healthy yet
 };
 
-/// Which nodes of a service are down, and whether they are a panic (core/panic.h).
+/// Which nodes of a service are down, and whether they are a panic (core/health/panic.h).
 struct PanicWatch {
   std::map<std::string, Time> downs;  // by node: since when
   Time newest;                        // failure
@@ -187,14 +188,14 @@ struct KvValue {
   std::uint64_t revision = 0;
   friend bool operator==(const KvValue&, const KvValue&) = default;
 };
-/// core/kv.h
+/// core/cluster/kv.h
 struct KvStore {
   std::uint64_t revision = 0;  // of the last change
   std::uint64_t bytes = 0;     // of all keys and values
   std::map<std::string, KvValue> values;
 };
 
-/// core/lease.h
+/// core/cluster/lease.h
 struct Lease {
   std::string holder;
   Duration duration{0};
@@ -232,9 +233,9 @@ struct State {
   std::map<std::uint64_t, PlaybookSpec> playbooks;
   std::map<std::string, Alert> outbox;  // not yet delivered, by key
   std::vector<FreezeState> freezes;
-  std::map<std::string, ClientAnswer> clients;           // by idempotency key (core/client_table.h)
+  std::map<std::string, ClientAnswer> clients;  // by idempotency key (core/cluster/client_table.h)
   std::map<std::string, std::vector<RunMark>> failures;  // by playbook, within kBreakerWindow
-  std::map<std::string, std::vector<RunMark>> starts;    // by playbook (core/rungs.h)
+  std::map<std::string, std::vector<RunMark>> starts;    // by playbook (core/repair/rungs.h)
   std::map<std::string, PanicWatch> panics;              // by service
   std::map<std::string, Canaries> canaries;              // by service
   std::map<std::string, std::map<std::string, DirectorView>> directors;  // by host, service
@@ -258,7 +259,7 @@ struct State {
   std::map<std::string, Queue> queues;        // by service
   std::map<std::string, Tale> tales;          // by service, of those with many incidents
   Time heartbeat;                             // of the newest one
-  /// By entry, voter: what its state hashed to (core/state_hashes.h).
+  /// By entry, voter: what its state hashed to (core/cluster/state_hashes.h).
   std::map<Index, std::map<std::string, std::uint64_t>> hashes;
   std::map<std::string, Rollout> rollouts;   // by service: the newest one
   std::map<std::string, History> histories;  // by service
@@ -269,11 +270,12 @@ struct State {
   /// Something fell due that no entry has looked at: a repeated command only moves the time.
   bool overdue = false;
   Rights rights;
-  std::vector<KnownKey> former_keys;  // the newest last (core/member_keys.h)
+  std::vector<KnownKey> former_keys;  // the newest last (core/cluster/member_keys.h)
   Audit audit;
   /// The group has had a second voter or learner: no member's files are the spec ever again.
   bool had_peers = false;
-  /// By service: nodes that died right after a canary that has never passed (core/canary_hints.h).
+  /// By service: nodes that died right after a canary that has never passed
+  /// (core/health/canary_hints.h).
   std::map<std::string, std::uint32_t> canary_deaths;
   std::map<std::string, Diversion> diversions;  // by node (repair/diversions.h)
   Agreements agreements;

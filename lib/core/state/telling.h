@@ -1,5 +1,5 @@
 // Telling: the parts of the engine's state that are about telling people, as plain data. The rules,
-// who is told of what and when, are in core/pages.h.
+// who is told of what and when, are in core/paging/pages.h.
 #pragma once
 
 #include <cstdint>
@@ -39,7 +39,7 @@ struct DeafReceiver {
   std::string reason;
 };
 
-/// A time in which nobody is paged for something (core/quiet.h).
+/// A time in which nobody is paged for something (core/health/quiet.h).
 struct QuietTime {
   Time until;
   WallTime wall_until;

@@ -2,7 +2,7 @@
 // what its command says and nothing else: no shell, no inherited descriptor or environment, stdin
 // /dev/null, working directory /, default signals, a session and process group apart from ours.
 // When it ends, is killed, or this process ends by whatever cause, its whole group is killed (by
-// its keeper, io/keeper.h); only what gave itself another group or session outlives it.
+// its keeper, io/host/keeper.h); only what gave itself another group or session outlives it.
 #pragma once
 
 #include <cstddef>

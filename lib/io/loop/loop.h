@@ -68,7 +68,7 @@ class Loop {
   /// On the loop's thread.
   Mailbox mailbox();
 
-  /// What its knocks share (io/knock.h); made for the first one. On the loop's thread.
+  /// What its knocks share (io/net/knock.h); made for the first one. On the loop's thread.
   Knocks& knocks();
 
   uv_loop_t* raw() { return &loop_; }

@@ -14,7 +14,7 @@ struct EscalationSpec {
   Duration after{std::chrono::minutes(15)};
 };
 
-/// How people are told (core/pages.h).
+/// How people are told (core/paging/pages.h).
 struct RouteSpec {
   std::string receiver;                          // empty: nobody is told
   Duration group_wait{std::chrono::seconds(2)};  // messages of one service wait for each other
@@ -31,7 +31,7 @@ struct DeadmanSpec {
   Duration interval{std::chrono::minutes(1)};
 };
 
-/// Times in which nodes are neither repaired nor told of (core/calendar.h).
+/// Times in which nodes are neither repaired nor told of (core/model/calendar.h).
 struct WindowSpec {
   std::string name;
   std::vector<std::string> nodes;
