@@ -43,8 +43,8 @@ std::unexpected<Error> needs_level(const State& state, const std::string& what,
 }
 
 Status check_gateway_level(const State& state, const ServiceSpec& service) {
-  if (state.level >= kGateGatewayKind || service.traffic.kind != kGatewayKind) return {};
-  return needs_level(state, "`kind: gateway` of " + service.name, kGateGatewayKind);
+  if (state.level >= kGateGateway || service.traffic.kind != kGatewayKind) return {};
+  return needs_level(state, "`kind: gateway` of " + service.name, kGateGateway);
 }
 
 Status check_discovery_level(const State& state, const ServiceSpec& service) {

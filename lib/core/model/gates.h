@@ -66,13 +66,11 @@ inline constexpr std::uint32_t kGateEndRequests = 3;
 /// from its load balancer (engine/discovery.h).
 inline constexpr std::uint32_t kGateDiscovery = 3;
 
-/// A service's load balancer may be Fettle's own gateway (model/spec/gateway_watch.h).
-inline constexpr std::uint32_t kGateGatewayKind = 3;
-
 /// What an operator stops, restarts or deploys is no fault (health/planned_stops.h).
 inline constexpr std::uint32_t kGatePlannedStops = 3;
 
-/// A service's load balancer may be Fettle's gateway, and incidents count the requests it saved.
+/// A service's load balancer may be Fettle's own gateway (model/spec/gateway_watch.h), and
+/// incidents count the requests that it saved.
 inline constexpr std::uint32_t kGateGateway = 3;
 
 }  // namespace fettle::core

@@ -276,7 +276,7 @@ void fields(Archive& ar, DirectorWatch& v) {
   since(ar, kGateEndRequests, v.hung);
   since(ar, kGateNoDeadEnd, v.given_up_after, v.restarts);
   since(ar, kGateDiscovery, v.followed, v.compose);
-  since(ar, kGateGatewayKind, v.gateway);
+  since(ar, kGateGateway, v.gateway);
 }
 
 namespace command {

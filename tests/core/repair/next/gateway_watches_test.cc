@@ -57,11 +57,11 @@ TEST(GatewayWatch, TheKindNeedsItsLevel) {
   Spec spec = story_spec({"a"});
   spec.services[0].traffic.kind = kGatewayKind;
   State state;
-  state.level = kGateGatewayKind - 1;
+  state.level = kGateGateway - 1;
   const Status status = check_level(state, spec);
   ASSERT_FALSE(status);
   EXPECT_TRUE(status.error().what.starts_with("`kind: gateway` of chat needs engine level 3"));
-  state.level = kGateGatewayKind;
+  state.level = kGateGateway;
   EXPECT_TRUE(check_level(state, spec));
 }
 
