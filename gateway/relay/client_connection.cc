@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/model/ip_range.h"
 #include "gateway/relay/http_writer.h"
 
 namespace fettle::gateway {
@@ -15,10 +16,16 @@ Refusal upload_too_large() {
   return {status::kTooLarge, "too_large", "The body of the request is above 1 GiB."};
 }
 
+/// `authority` is as in a URL: `127.0.0.1`, `localhost:80`, `[::1]:80`.
+bool names_loopback(std::string_view authority) {
+  return core::is_loopback(authority.starts_with('[') ? authority.substr(1, authority.find(']') - 1)
+                                                      : authority.substr(0, authority.find(':')));
+}
+
 /// A proxy on this host knows the client better. Its own entry is the last.
 std::string client_behind(const std::string& peer, const Headers& headers) {
   const std::string_view list = value_of(headers, "x-forwarded-for");
-  if (list.empty() || !is_loopback(peer)) return peer;
+  if (list.empty() || !core::is_loopback(peer)) return peer;
   return std::string(list.substr(list.find_last_of(", ") + 1));
 }
 
@@ -95,7 +102,7 @@ void ClientConnection::on_head(MessageHead head) {
       .target = std::move(head.text),
       .headers = std::move(head.headers),
       .length = head.chunked ? std::nullopt : std::optional(head.length.value_or(0)),
-      .loopback_host = is_loopback(listener_) && !is_loopback(head.host) ? head.host : "",
+      .loopback_host = names_loopback(listener_) && !names_loopback(head.host) ? head.host : "",
       .client = std::move(client)};
   intake_ = std::make_unique<Intake>(side_.services, listener_, std::move(request), *this);
   if (!head.expects_continue || head.is_http_1_0 || present_.responding) return;

@@ -4,6 +4,7 @@
 #include <sys/file.h>
 #include <sys/un.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "gateway/protocol/json_lines.h"
@@ -40,7 +41,6 @@ void Control::close() {
   send_reports();
   listener_.reset();
   connections_.clear();
-  followers_ = 0;
   lock_.reset();
 }
 
@@ -48,7 +48,6 @@ void Control::accept(uv_stream_t* listener) {
   const auto connection = std::make_shared<Connection>(loop_);
   const auto at = connections_.insert(connections_.end(), connection);
   const auto drop = [this, at] {
-    if ((*at)->follows) --followers_;
     (*at)->stream.reset();
     loop_.before_waiting([kept = *at] {});
     connections_.erase(at);
@@ -98,7 +97,6 @@ void Control::follow(Connection& connection, const Follow& order) {
   connection.stream.set_backlog_max(8 * kMiB);
   connection.is_older = order.older;
   connection.follows = !order.older;
-  if (connection.follows) ++followers_;
   if (!order.older) return;
   for (const Order& one : list_()) connection.stream.write(to_line(one));
 }
@@ -110,7 +108,7 @@ void Control::pass_on(const Order& order) {
 }
 
 void Control::report(const Report& report) {
-  if (followers_ > 0) add_reports(to_line(report));
+  if (std::ranges::any_of(connections_, &Connection::follows)) add_reports(to_line(report));
 }
 
 void Control::add_reports(std::string_view lines) {

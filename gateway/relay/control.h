@@ -46,7 +46,6 @@ class Control final : public Pinned {
   io::Descriptor lock_;
   std::unique_ptr<io::Listener> listener_;
   std::list<std::shared_ptr<Connection>> connections_;
-  std::size_t followers_ = 0;
   std::string reports_;  // of this turn of the loop
 };
 

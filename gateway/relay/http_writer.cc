@@ -20,13 +20,6 @@ void write_headers(const Headers& headers, std::optional<std::uint64_t> length, 
 
 }  // namespace
 
-bool is_loopback(std::string_view address) {
-  if (address == "::1" || address.starts_with("[::1]")) return true;
-  const std::string_view host = address.substr(0, address.find(':'));
-  return host == "localhost" || (host.starts_with("127.") &&
-                                 host.find_first_not_of("0123456789.") == std::string_view::npos);
-}
-
 void write_request(const RequestHead& head, std::string_view host,
                    std::optional<std::uint64_t> length, std::string& out) {
   out.append(head.method).append(" ").append(head.target).append(" HTTP/1.1\r\n");

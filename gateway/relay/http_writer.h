@@ -12,9 +12,6 @@ namespace fettle::gateway {
 
 inline constexpr std::string_view kLastChunk = "0\r\n\r\n";
 
-/// `127.0.0.1`, `localhost:80`, `[::1]:80`.
-bool is_loopback(std::string_view address);
-
 /// `length`: nothing means chunks.
 void write_request(const RequestHead& head, std::string_view host,
                    std::optional<std::uint64_t> length, std::string& out);

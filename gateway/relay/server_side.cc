@@ -6,14 +6,11 @@
 #include <utility>
 
 #include "base/check.h"
-#include "gateway/relay/http_writer.h"
+#include "core/model/ip_range.h"
+#include "core/model/model.h"
 
 namespace fettle::gateway {
 namespace {
-
-std::string with_port(const std::string& host, std::uint16_t port) {
-  return (host.contains(':') ? "[" + host + "]" : host) + ":" + std::to_string(port);
-}
 
 const std::string& name_for(const ServerConfig& server) {
   return server.tls && !server.tls->server_name.empty() ? server.tls->server_name : server.host;
@@ -55,17 +52,18 @@ ServerSide::ServerSide(io::Loop& loop, Output& output, Background& background,
 std::unique_ptr<ServerPort> ServerSide::open(const ServerConfig& server, const RequestHead& head,
                                              std::optional<std::uint64_t> length, bool fresh,
                                              ServerEvents& events) {
-  std::string key = with_port(server.host, server.port);
+  std::string key = to_string(core::Address{server.host, server.port});
   if (server.tls) key += " " + name_for(server) + " " + server.tls->ca + " " + server.tls->cert;
   std::shared_ptr<ServerConnection> connection = fresh ? nullptr : take_idle(key);
   if (!connection) {
     connection = std::make_shared<ServerConnection>(loop_, output_);
     connection->connect(server, resolver_, tls_for(server));
   }
-  const bool keeps_host = !head.loopback_host.empty() && !server.tls && is_loopback(server.host);
-  connection->begin(head,
-                    keeps_host ? head.loopback_host : with_port(name_for(server), server.port),
-                    length, events);
+  const bool keeps_host =
+      !head.loopback_host.empty() && !server.tls && core::is_loopback(server.host);
+  const std::string host =
+      keeps_host ? head.loopback_host : to_string(core::Address{name_for(server), server.port});
+  connection->begin(head, host, length, events);
   return std::make_unique<Lease>(*this, std::move(key), std::move(connection));
 }
 
