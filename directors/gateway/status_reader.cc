@@ -32,7 +32,6 @@ core::ServerLook look_of_gateway_server(const gateway::ServerStatus& server,
   look.counts = counts_of_attempts(server);
   core::ServerView& view = look.view;
   view.weight = gateway::ServerConfig::kWeight;
-  view.backup = server.backup;
   view.sends = false;
   if (server.admin != gateway::Admin::Ready) {
     view.admin = server.admin == gateway::Admin::Drain ? ServerAdmin::Drain : ServerAdmin::Maint;

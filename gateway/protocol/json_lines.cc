@@ -40,7 +40,7 @@ void each(Is<TlsConfig> auto& v, auto&& f) {
 }
 void each(Is<ServerConfig> auto& v, auto&& f) {
   f("name", v.name), f("host", v.host), f("port", v.port), f("tls", v.tls);
-  f("version", v.version), f("backup", v.backup), f("starts_as", v.starts_as);
+  f("version", v.version), f("starts_as", v.starts_as);
 }
 void each(Is<ServiceConfig> auto& v, auto&& f) {
   f("name", v.name), f("listen", v.listen), f("models", v.models);
@@ -63,7 +63,7 @@ void each(Is<Survey> auto& v, auto&& f) {
 }
 void each(Is<Follow> auto& v, auto&& f) { f("older", v.older); }
 void each(Is<ServerStatus> auto& v, auto&& f) {
-  f("name", v.name), f("admin", v.admin), f("weight", v.weight), f("backup", v.backup);
+  f("name", v.name), f("admin", v.admin), f("weight", v.weight);
   f("check_fails", v.check_fails), f("running", v.running), f("ended", v.ended);
 }
 void each(Is<RunningAttempt> auto& v, auto&& f) {

@@ -41,7 +41,6 @@ struct ServerConfig {
   std::optional<TlsConfig> tls;
   /// A stream continues only at a server of the same version (is_same_version()).
   std::string version;
-  bool backup = false;             // it gets requests only while no other server can
   Admin starts_as = Admin::Ready;  // only for a server that the gateway does not know yet
   friend bool operator==(const ServerConfig&, const ServerConfig&) = default;
 };
@@ -143,7 +142,6 @@ struct ServerStatus {
   std::string name;
   Admin admin = Admin::Ready;
   std::uint32_t weight = ServerConfig::kWeight;
-  bool backup = false;
   std::string check_fails;    // why the gateway's own check keeps requests away; empty: it does not
   std::uint64_t running = 0;  // attempts
   std::map<std::string, std::uint64_t> ended;  // attempts since the start, by name_of(AttemptEnd)

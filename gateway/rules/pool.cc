@@ -51,7 +51,7 @@ void keep_soonest(Servers& servers, std::uint64_t more) {
 Servers Pool::best_for(const Need& need, Time now) const {
   const bool avoids_hangs = !most_hang();
   const auto rank = [&](const Server& server) {
-    return std::tuple(avoids_hangs && server.may_hang(), server.weight == 0, server.config.backup,
+    return std::tuple(avoids_hangs && server.may_hang(), server.weight == 0,
                       is_among(need.tried, server), now < server.full_until);
   };
   Servers best;

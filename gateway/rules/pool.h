@@ -1,7 +1,7 @@
 // Pool: the servers of one service, and the choice among them. Pure.
 //
 // Of the usable servers, those of the best rank are considered. A server ranks lower if it hangs,
-// has weight 0, is a backup, has failed this request, or has just turned one down, in that order.
+// has weight 0, has failed this request, or has just turned one down, in that order.
 // A rescued request goes where the fewest bytes of prompts wait. A new one avoids a server at which
 // far more wait, and then one with a queue. A conversation goes to its server by rendezvous
 // hashing, unless that has too much load. Another request goes to the server with the least load.

@@ -48,7 +48,6 @@ ServerStatus Server::status() const {
   ServerStatus status{.name = config.name,
                       .admin = admin,
                       .weight = weight,
-                      .backup = config.backup,
                       .check_fails = config.host.empty() ? "it has no address" : check_fails_,
                       .running = running};
   for (std::size_t i = 0; i < ended.size(); ++i) {

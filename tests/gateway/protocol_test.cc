@@ -15,7 +15,7 @@ TEST(GatewayProtocol, AConfigurationComesBackAsItWas) {
       .last_node = false,
       .continuation = {.proven = {{"m", {{"chat", {"plain"}}}}}},
       .servers = {{.name = "a", .host = "h", .port = 65535, .tls = TlsConfig{.ca = "/ca"}},
-                  {.name = "b", .backup = true, .starts_as = Admin::Maint}}};
+                  {.name = "b", .starts_as = Admin::Maint}}};
   const std::string line = to_line(Configure{config});
   EXPECT_EQ(line.find('\n'), line.size() - 1);
   EXPECT_EQ(std::get<Configure>(parse_order(line).value()).service, config);

@@ -60,12 +60,11 @@ TEST(GatewayRouting, WeightsShareRequestsAndAFullServerIsPassedOver) {
   for (int i = 0; i < 5; ++i) EXPECT_EQ(served_by(gateway, chat(std::to_string(i))), "b");
 }
 
-TEST(GatewayRouting, ABackupAndThenADivertedServerServeOnlyWhenNoOtherCan) {
+TEST(GatewayRouting, ADivertedServerServesOnlyWhenNoOtherCan) {
   Rig gateway;
-  gateway.config.servers.at(1).backup = true;
-  gateway.order(Configure{gateway.config});
+  gateway.set("b", Admin::Maint);
   gateway.order(SetServer{.service = "s", .server = "c", .weight = 0});
-  for (const char* server : {"a", "b", "c"}) {
+  for (const char* server : {"a", "c"}) {
     for (int i = 0; i < 5; ++i) EXPECT_EQ(served_by(gateway, chat(std::to_string(i))), server);
     gateway.set(server, Admin::Maint);
   }

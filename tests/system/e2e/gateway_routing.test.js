@@ -64,17 +64,12 @@ describe('a server', { concurrency: 4 }, () => {
     }
   });
 
-  for (const [what, arrange] of [
-    ['of weight 0', (site) => site.set('a', { weight: 0 })],
-    ['that is a backup', (site) => site.configure({ servers: [site.entry('a', { backup: true }), site.entry('b')] })],
-  ]) {
-    story(`${what} gets requests only when no other is left`, {}, async (site) => {
-      await arrange(site);
-      assert.strictEqual(distinct(await placesOf(site, 12)), 'b');
-      site.servers.b.die();
-      assert.strictEqual(await site.serves(), 'a');
-    });
-  }
+  story('of weight 0 gets requests only when no other is left', {}, async (site) => {
+    await site.set('a', { weight: 0 });
+    assert.strictEqual(distinct(await placesOf(site, 12)), 'b');
+    site.servers.b.die();
+    assert.strictEqual(await site.serves(), 'a');
+  });
 
   for (const [what, change] of [
     ['drains', (site) => site.set('a', { admin: 'drain' })],
