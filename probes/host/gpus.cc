@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "core/detect/gpu_judge.h"
 #include "io/loop/files.h"
+#include "io/loop/listeners.h"
 #include "io/loop/timer.h"
 #include "io/loop/worker.h"
 #include "probes/host/host_context.h"
@@ -140,10 +141,7 @@ class Gpus::Reader {
   }
 
   std::shared_ptr<void> subscribe(std::function<void()> changed) {
-    std::erase_if(listeners_, [](const auto& listener) { return listener.expired(); });
-    auto listener = std::make_shared<std::function<void()>>(std::move(changed));
-    listeners_.push_back(listener);
-    return listener;
+    return listeners_.add(std::move(changed));
   }
 
   std::shared_ptr<void> release(std::function<void(bool)> done) {
@@ -252,11 +250,7 @@ class Gpus::Reader {
   /// Once, however much has happened in this turn of the loop.
   void announce() {
     if (news_.active()) return;
-    news_.start(core::Duration{0}, [this] {
-      for (const auto& weak : std::vector(listeners_)) {
-        if (const auto listener = weak.lock()) (*listener)();
-      }
-    });
+    news_.start(core::Duration{0}, [this] { listeners_.call(); });
   }
 
   /// One write at a time, and only of a change. A write that failed is tried again.
@@ -297,7 +291,7 @@ class Gpus::Reader {
   core::Duration patient_until_{0};
 
   std::vector<std::weak_ptr<GpuRelease>> releases_;
-  std::vector<std::weak_ptr<std::function<void()>>> listeners_;
+  io::Listeners<> listeners_;
   std::shared_ptr<int> alive_ = std::make_shared<int>();
   io::Timer timer_;
   io::Timer news_;

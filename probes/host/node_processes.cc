@@ -28,20 +28,6 @@ NodeProcesses::Start start_at(core::Time boot) {
   return {boot, monotonic - (io::Loop::now() - boot)};
 }
 
-std::shared_ptr<void> add_listener(std::vector<std::weak_ptr<std::function<void()>>>& listeners,
-                                   std::function<void()> listener) {
-  std::erase_if(listeners, [](const auto& one) { return one.expired(); });
-  auto held = std::make_shared<std::function<void()>>(std::move(listener));
-  listeners.emplace_back(held);
-  return held;
-}
-
-void call_listeners(const std::vector<std::weak_ptr<std::function<void()>>>& listeners) {
-  for (const auto& one : std::vector(listeners)) {
-    if (const auto listener = one.lock()) (*listener)();
-  }
-}
-
 }  // namespace
 
 struct NodeProcesses::Registry {
@@ -88,11 +74,11 @@ std::string NodeProcesses::why_unknown() const {
 }
 
 std::shared_ptr<void> NodeProcesses::subscribe(std::function<void()> changed) {
-  return add_listener(listeners_, std::move(changed));
+  return listeners_.add(std::move(changed));
 }
 
 std::shared_ptr<void> NodeProcesses::subscribe_to_parts(std::function<void()> changed) {
-  return add_listener(part_listeners_, std::move(changed));
+  return part_listeners_.add(std::move(changed));
 }
 
 void NodeProcesses::part_changed() {
@@ -114,8 +100,8 @@ void NodeProcesses::part_changed() {
   changed = changed || pids_ != before || why_unknown_ != why_unknown() || settled_ != is_settled();
   why_unknown_ = why_unknown();
   settled_ = is_settled();
-  call_listeners(part_listeners_);
-  if (changed) call_listeners(listeners_);
+  part_listeners_.call();
+  if (changed) listeners_.call();
 }
 
 }  // namespace fettle::probes

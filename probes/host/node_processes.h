@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "core/model/time.h"
+#include "io/loop/listeners.h"
 
 namespace fettle::probes {
 
@@ -59,7 +60,6 @@ class NodeProcesses {
 
  private:
   struct Registry;
-  using Listeners = std::vector<std::weak_ptr<std::function<void()>>>;
 
   void part_changed();
 
@@ -70,8 +70,8 @@ class NodeProcesses {
   std::optional<Start> start_;
   std::string why_unknown_;  // as the listeners know it
   bool settled_ = false;     // the same
-  Listeners listeners_;
-  Listeners part_listeners_;
+  io::Listeners<> listeners_;
+  io::Listeners<> part_listeners_;
 };
 
 }  // namespace fettle::probes

@@ -13,23 +13,6 @@
 namespace fettle::io {
 namespace {
 
-template <typename Listener, typename... Arguments>
-void call_listeners(std::vector<std::weak_ptr<Listener>>& listeners,
-                    const Arguments&... arguments) {
-  std::erase_if(listeners, [](const auto& listener) { return listener.expired(); });
-  for (const auto& listener : std::vector(listeners)) {  // a listener may add another
-    if (const auto held = listener.lock()) (*held)(arguments...);
-  }
-}
-
-template <typename Listener>
-std::shared_ptr<void> add_listener(std::vector<std::weak_ptr<Listener>>& listeners,
-                                   Listener listener) {
-  auto held = std::make_shared<Listener>(std::move(listener));
-  listeners.push_back(held);
-  return held;
-}
-
 /// Podman has the second word of each pair.
 bool ends_container(const std::string& action) {
   return action == "die" || action == "died" || action == "destroy" || action == "remove";
@@ -225,15 +208,15 @@ Result<std::vector<ListedContainer>> ContainerWatch::replicas_of(const std::stri
 }
 
 std::shared_ptr<void> ContainerWatch::subscribe(std::function<void()> changed) {
-  return add_listener(listeners_, std::move(changed));
+  return listeners_.add(std::move(changed));
 }
 
 std::shared_ptr<void> ContainerWatch::subscribe_to_events(
     std::function<void(const ContainerEvent&)> happened) {
-  return add_listener(event_listeners_, std::move(happened));
+  return event_listeners_.add(std::move(happened));
 }
 
-void ContainerWatch::tell_change() { call_listeners(listeners_); }
+void ContainerWatch::tell_change() { listeners_.call(); }
 
 ContainerEvents ContainerWatch::events_of(const std::string& id) const {
   const auto kept = kept_events_.find(id);
@@ -253,7 +236,7 @@ void ContainerWatch::tell_event(const ContainerEvent& event) {
                                                 [](const auto& kept) { return kept.second.died; }));
   }
   add_event(kept_events_[id], event);
-  call_listeners(event_listeners_, event);
+  event_listeners_.call(event);
   if (event.action == "destroy" || event.action == "remove") kept_events_.erase(id);
 }
 

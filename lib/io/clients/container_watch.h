@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "io/clients/container_answers.h"
+#include "io/loop/listeners.h"
 #include "io/loop/loop.h"
 
 namespace fettle::io {
@@ -64,8 +65,8 @@ class ContainerWatch {
   std::vector<std::string> sockets_;
   std::vector<std::unique_ptr<Runtime>> runtimes_;
   std::map<std::string, ContainerEvents> kept_events_;  // by ID, until it is removed
-  std::vector<std::weak_ptr<std::function<void()>>> listeners_;
-  std::vector<std::weak_ptr<std::function<void(const ContainerEvent&)>>> event_listeners_;
+  Listeners<> listeners_;
+  Listeners<ContainerEvent> event_listeners_;
 };
 
 }  // namespace fettle::io
