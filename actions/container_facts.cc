@@ -7,7 +7,6 @@
 namespace fettle::actions {
 namespace {
 
-using io::kEventsLag;
 using io::kPolicyLag;
 using std::chrono::milliseconds;
 
@@ -36,11 +35,12 @@ void describe_end(const io::Container& container, const std::optional<io::Contai
     facts.restarting = by_policy;
     return;
   }
-  const bool stopped = container.started.ms == 0 || has_stop_event(container, *events);
-  facts.job = (ago < kEventsLag && ago > -kEventsLag) || (by_policy && !stopped);
+  const io::EndedBy by = ended_by(container, *events);
+  const bool stopped = by == io::EndedBy::Order;
+  facts.job = has_just_ended(container, now) || (by_policy && !stopped);
   // Only an operator's stop keeps a restart policy from acting.
   facts.told_to_stop = stopped || policy_restarts(container) ||
-                       (events->died <= container.started && looks_stopped(container));
+                       (by == io::EndedBy::Unknown && looks_stopped(container));
 }
 
 }  // namespace
@@ -95,8 +95,7 @@ std::string address_mismatch(const io::Container& container, const std::string& 
 }
 
 std::string state_in_words(const io::Container& container) {
-  constexpr std::size_t kShortId = 12;
-  std::string text = container.name + " (" + container.id.substr(0, kShortId) +
+  std::string text = container.name + " (" + container.id.substr(0, io::kShortIdDigits) +
                      "): " + container.status +
                      "\nExitCode: " + std::to_string(container.exit_code) +
                      "\nOOMKilled: " + (container.oom_killed ? "true" : "false") +

@@ -2,15 +2,16 @@
 
 #include <utility>
 
+#include "io/clients/container_answers.h"
+
 namespace fettle::daemon {
 namespace {
 
 /// While Compose replaces a container, the new one has the old one's short ID before its name.
 std::string lasting_name(const std::string& name) {
-  constexpr std::size_t kShortId = 12;
-  const bool temporary =
-      name.find_first_not_of("0123456789abcdef") == kShortId && name.at(kShortId) == '_';
-  return temporary ? name.substr(kShortId + 1) : name;
+  const bool temporary = name.find_first_not_of("0123456789abcdef") == io::kShortIdDigits &&
+                         name.at(io::kShortIdDigits) == '_';
+  return temporary ? name.substr(io::kShortIdDigits + 1) : name;
 }
 
 }  // namespace

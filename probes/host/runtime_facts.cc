@@ -20,10 +20,10 @@ RunIs state_of_unit(const core::UnitFacts& unit) {
 RunIs state_of_ended(const io::Container& container, const io::ContainerEvents& events,
                      core::WallTime now) {
   if (!container.error.empty()) return RunIs::StartFailed;
-  if (container.started.ms == 0 || io::has_stop_event(container, events)) return RunIs::Stopped;
-  const std::chrono::milliseconds ago(now.ms - container.finished.ms);
-  if (std::chrono::abs(ago) < io::kEventsLag) return RunIs::JustEnded;
-  return events.died > container.started ? RunIs::Ended : RunIs::Unknown;
+  const io::EndedBy by = io::ended_by(container, events);
+  if (by == io::EndedBy::Order) return RunIs::Stopped;
+  if (io::has_just_ended(container, now)) return RunIs::JustEnded;
+  return by == io::EndedBy::Itself ? RunIs::Ended : RunIs::Unknown;
 }
 
 RunIs state_of_container(const io::Container& container, const io::ContainerEvents& events,

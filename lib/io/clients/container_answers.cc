@@ -279,6 +279,16 @@ bool has_stop_event(const Container& container, const ContainerEvents& events) {
          std::chrono::milliseconds(container.finished.ms - events.stopped.ms) < kEndsWithin;
 }
 
+EndedBy ended_by(const Container& container, const ContainerEvents& events) {
+  if (container.started.ms == 0 || has_stop_event(container, events)) return EndedBy::Order;
+  return events.died > container.started ? EndedBy::Itself : EndedBy::Unknown;
+}
+
+bool has_just_ended(const Container& container, core::WallTime now) {
+  const std::chrono::milliseconds ago(now.ms - container.finished.ms);
+  return ago < kEventsLag && ago > -kEventsLag;
+}
+
 std::vector<std::string> parse_container_log(std::string_view body) {
   constexpr std::size_t kLineBytesMax = 1000;
   const std::string text = without_frames(body);

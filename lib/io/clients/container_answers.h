@@ -26,6 +26,9 @@ inline std::vector<std::string> container_sockets(const std::string& configured)
   return {kContainerSockets.begin(), kContainerSockets.end()};
 }
 
+/// Docker and Compose abbreviate an ID to so many digits.
+inline constexpr std::size_t kShortIdDigits = 12;
+
 inline constexpr const char* kComposeProject = "com.docker.compose.project";
 inline constexpr const char* kComposeService = "com.docker.compose.service";
 inline constexpr const char* kComposeNumber = "com.docker.compose.container-number";
@@ -121,6 +124,16 @@ bool is_being_stopped(const Container& container, const ContainerEvents& events,
                       core::WallTime now);
 /// An order has ended it.
 bool has_stop_event(const Container& container, const ContainerEvents& events);
+
+enum class EndedBy : std::uint8_t {
+  Order,   // or it was never started
+  Itself,  // the events have its end, and no order
+  Unknown  // they lack its end
+};
+/// Of a container that does not run.
+EndedBy ended_by(const Container& container, const ContainerEvents& events);
+/// It ended within kEventsLag, so ended_by() may still change.
+bool has_just_ended(const Container& container, core::WallTime now);
 
 /// The lines of `GET /containers/ID/logs`, which come in frames unless it has a terminal.
 std::vector<std::string> parse_container_log(std::string_view body);
