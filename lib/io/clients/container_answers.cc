@@ -108,6 +108,13 @@ std::string without_frames(std::string_view body) {
   return text.append(body);
 }
 
+bool has_stop_event(const Container& container, const ContainerEvents& events) {
+  // Podman's `kill` may be any signal, such as one that reloads.
+  constexpr std::chrono::milliseconds kEndsWithin = std::chrono::minutes(2);
+  return events.stopped > container.started &&
+         std::chrono::milliseconds(container.finished.ms - events.stopped.ms) < kEndsWithin;
+}
+
 }  // namespace
 
 Result<std::vector<ListedContainer>> parse_container_list(std::string_view body) {
@@ -270,13 +277,6 @@ bool is_being_stopped(const Container& container, const ContainerEvents& events,
   const std::chrono::seconds patience(std::clamp<std::int64_t>(container.stop_timeout_s, 60, 3600));
   return events.signalled > container.started &&
          std::chrono::milliseconds(now.ms - events.signalled.ms) < patience + kEventsLag;
-}
-
-bool has_stop_event(const Container& container, const ContainerEvents& events) {
-  // Podman's `kill` may be any signal, such as one that reloads.
-  constexpr std::chrono::milliseconds kEndsWithin = std::chrono::minutes(2);
-  return events.stopped > container.started &&
-         std::chrono::milliseconds(container.finished.ms - events.stopped.ms) < kEndsWithin;
 }
 
 EndedBy ended_by(const Container& container, const ContainerEvents& events) {

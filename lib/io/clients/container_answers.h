@@ -122,8 +122,6 @@ bool policy_restarts(const Container& container);
 /// Docker still says `running` while it waits for a container to stop.
 bool is_being_stopped(const Container& container, const ContainerEvents& events,
                       core::WallTime now);
-/// An order has ended it.
-bool has_stop_event(const Container& container, const ContainerEvents& events);
 
 enum class EndedBy : std::uint8_t {
   Order,   // or it was never started
