@@ -2,7 +2,6 @@
 
 #include "base/text.h"
 #include "cli/setup/words.h"
-#include "gateway/protocol/json_lines.h"
 
 namespace fettle::cli::up {
 
@@ -34,32 +33,6 @@ void EventFeed::take(const std::string& lines) {
     events.push_back(std::move(event));
   }
   on_events_(events);
-}
-
-GatewayFeed::GatewayFeed(io::Loop& loop, std::string socket, OnLine on_line)
-    : loop_(loop), socket_(std::move(socket)), on_line_(std::move(on_line)) {}
-
-void GatewayFeed::poll(const gateway::Order& order) {
-  if (stream_ != nullptr) return;
-  pending_.clear();
-  stream_ = std::make_unique<io::Stream>(loop_);
-  io::StreamEvents events;
-  events.on_open = [this, line = gateway::to_line(order)] { stream_->write(line); };
-  events.on_data = [this](std::string_view bytes) { take(bytes); };
-  events.on_end = [this](io::End, const std::string&) { stream_.reset(); };
-  stream_->connect_unix(socket_, std::move(events));
-}
-
-void GatewayFeed::take(std::string_view bytes) {
-  pending_ += bytes;
-  std::size_t start = 0;
-  for (std::size_t end = pending_.find('\n'); end != std::string::npos;) {
-    if (!on_line_(std::string_view(pending_).substr(start, end - start))) return stream_.reset();
-    start = end + 1;
-    end = pending_.find('\n', start);
-  }
-  pending_.erase(0, start);
-  if (pending_.size() > gateway::kOrderBytesMax) stream_.reset();
 }
 
 }  // namespace fettle::cli::up

@@ -21,6 +21,7 @@
 #include "io/loop/files.h"
 #include "io/loop/service.h"
 #include "io/loop/worker.h"
+#include "io/net/line_client.h"
 
 namespace fettle::cli::up {
 namespace {
@@ -63,9 +64,9 @@ class Session {
                  programs.environment, child_events(programs.print_logs)),
         events_(loop_, settings.paths.socket(),
                 [this](const auto& events) { take_events(events); }),
-        surveys_(loop_, settings.paths.gateway_socket(),
+        surveys_(loop_, settings.paths.gateway_socket(), gateway::kOrderBytesMax,
                  [this](std::string_view line) { return take_survey(line); }),
-        reports_(loop_, settings.paths.gateway_socket(),
+        reports_(loop_, settings.paths.gateway_socket(), gateway::kOrderBytesMax,
                  [this](std::string_view line) { return take_report(line); }),
         signals_(loop_, stop_signals(), [this](int number) { take_signal(number); }) {}
 
@@ -164,11 +165,12 @@ class Session {
   }
 
   void poll() {
-    reports_.poll(gateway::Follow{});
+    reports_.open(gateway::to_line(gateway::Follow{}));
     print_rescues();
     const std::string& service = services_[++polls_ % services_.size()];
-    if (!proven_.contains(service))
-      surveys_.poll(gateway::Survey{.service = service, .config = true});
+    if (!proven_.contains(service)) {
+      surveys_.open(gateway::to_line(gateway::Survey{.service = service, .config = true}));
+    }
     if (phase_ == Phase::Serving) events_.poll();
   }
 
@@ -267,8 +269,8 @@ class Session {
   Child gateway_;
   Child fettled_;
   EventFeed events_;
-  GatewayFeed surveys_;
-  GatewayFeed reports_;
+  io::LineClient surveys_;
+  io::LineClient reports_;
   io::Signals signals_;
 };
 

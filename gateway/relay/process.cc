@@ -3,6 +3,7 @@
 #include <csignal>
 #include <utility>
 
+#include "gateway/protocol/json_lines.h"
 #include "gateway/relay/log.h"
 
 namespace fettle::gateway {
@@ -37,10 +38,14 @@ Process::Process(ProcessOptions options, Handover handover)
             handle(std::move(order), respond);
           },
           [this] { return services_.saved(); }),
-      newer_(loop_, [this](const Order& order) { carry_out(order); }),
+      newer_(loop_, options_.socket, kOrderBytesMax,
+             [this](std::string_view line) {
+               if (const Result<Order> order = parse_order(line)) carry_out(*order);
+               return true;
+             }),
       servers_(loop_, output_, background_,
                [this](const Report& report) {
-                 is_child_ ? newer_.report(report) : control_.report(report);
+                 is_child_ ? newer_.write(to_line(report)) : control_.report(report);
                }),
       services_(servers_),
       list_(loop_, background_, services_, options_.state),
@@ -167,7 +172,7 @@ Status Process::upgrade() {
 void Process::tick() {
   const Time now = io::Loop::now();
   const bool ends = phase_ == Phase::Older || phase_ == Phase::Stopping;
-  if (is_child_) newer_.keep_open(options_.socket);
+  if (is_child_) newer_.open(to_line(Follow{.older = true}));
   services_.tick();
   if (now >= stops_at_) services_.fail_all(Lost::Shutdown);
   if (now >= next_second_ || phase_ == Phase::Stopping) {

@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "gateway/relay/control.h"
-#include "gateway/relay/newer_link.h"
 #include "gateway/relay/saved_list.h"
 #include "gateway/relay/server_side.h"
 #include "gateway/relay/upgrade.h"
 #include "io/loop/service.h"
+#include "io/net/line_client.h"
 
 namespace fettle::gateway {
 
@@ -55,7 +55,8 @@ class Process final : public Pinned {
   Output output_;
   Background background_;
   Control control_;
-  NewerLink newer_;
+  /// To the process that an upgrade has started: fettled's orders come from it, reports go to it.
+  io::LineClient newer_;
   ServerSide servers_;
   Services services_;
   SavedList list_;
