@@ -5,6 +5,7 @@
 
 #include "alerts/http_hook.h"
 #include "alerts/message.h"
+#include "base/text.h"
 
 namespace fettle::alerts {
 namespace {

@@ -31,12 +31,6 @@ std::string message_text(const core::Options& options, const Delivery& delivery,
   return shortened(text ? *text : escape(delivery.text), bytes_max);
 }
 
-std::string shortened(const std::string& text, std::size_t bytes_max) {
-  constexpr std::string_view kMore = "…";
-  if (text.size() <= bytes_max) return text;
-  return beginning(text, bytes_max - kMore.size()) + std::string(kMore);
-}
-
 Result<std::string> optional_secret(const core::ReceiverSpec& spec, const std::string& option,
                                     const ReceiverContext& context) {
   const std::string name = core::text_option(spec.options, option);

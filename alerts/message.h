@@ -17,9 +17,6 @@ std::string as_it_is(const std::string& text);
 std::string message_text(const core::Options& options, const Delivery& delivery,
                          std::size_t bytes_max, Escape escape = as_it_is);
 
-/// Its first bytes, with `…` for what is missing.
-std::string shortened(const std::string& text, std::size_t bytes_max);
-
 /// The secret that the option names; empty if it names none.
 Result<std::string> optional_secret(const core::ReceiverSpec& spec, const std::string& option,
                                     const ReceiverContext& context);

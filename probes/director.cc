@@ -14,7 +14,7 @@ namespace fettle::probes {
 namespace {
 
 Look seen(const core::UsersSay& users) {
-  Look look{users.outcome, beginning(users.why, kDetailBytesMax)};
+  Look look{users.outcome, shortened(users.why, kDetailBytesMax)};
   if (users.waited > core::Duration{0}) look.readings[core::kWaited] = users.waited;
   return look;
 }

@@ -79,7 +79,7 @@ class GpuProbe final : public Probe {
     outcome_ = finding.outcome;
     report_ = finding.report;
     return {.outcome = finding.outcome,
-            .detail = beginning(printable(finding.detail), kDetailBytesMax),
+            .detail = shortened(printable(finding.detail), kDetailBytesMax),
             .ranks = std::move(finding.readings),
             .host = std::move(finding.report)};
   }

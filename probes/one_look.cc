@@ -101,7 +101,7 @@ void OneLook::tell(core::Outcome outcome, const std::string& detail, core::Value
   timer_.stop();
   const Probe::Done done = std::exchange(done_, nullptr);
   done({.outcome = outcome,
-        .detail = beginning(detail, kDetailBytesMax),
+        .detail = shortened(detail, kDetailBytesMax),
         .readings = bounded(std::move(readings)),
         .latency = io::Loop::now() - began_,
         .cause = cause_});

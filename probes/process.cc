@@ -65,7 +65,7 @@ class ProcessProbe final : public Probe {
       try_port();
     }
     Look look = current();
-    look.detail = beginning(std::move(look.detail), kDetailBytesMax);
+    look.detail = shortened(look.detail, kDetailBytesMax);
     reported_ = look.host;
     answer_.begin(timeout, std::move(done), [look] { return look; });
     answer_.answer(std::move(look));

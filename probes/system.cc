@@ -175,7 +175,7 @@ class SystemProbe final : public Probe {
     if (look.outcome != Outcome::Warned && killed_at_ && counts(*killed_at_)) {
       set_warning(look, "the kernel killed one of its processes for lack of memory");
     }
-    look.detail = beginning(std::move(look.detail), kDetailBytesMax);
+    look.detail = shortened(look.detail, kDetailBytesMax);
     look.latency = io::Loop::now() - began_;
     return look;
   }

@@ -5,6 +5,8 @@
 namespace fettle {
 namespace {
 
+constexpr std::size_t kWholeWordBytesMax = 40;
+
 /// How many bytes the control character at `i` has; 0: there is none.
 std::size_t control_at(std::string_view text, std::size_t i) {
   const auto byte = static_cast<unsigned char>(text[i]);
@@ -52,6 +54,28 @@ std::string beginning(std::string text, std::size_t bytes_max) {
   while (size > 0 && (static_cast<unsigned char>(text[size]) & 0xc0U) == 0x80U) --size;
   text.resize(size);
   return text;
+}
+
+std::string first_words(const std::string& text, std::size_t bytes_max) {
+  if (text.size() <= bytes_max) return text;
+  const std::size_t space = text.find_last_of(" \n", bytes_max);
+  const bool near = space != std::string::npos && bytes_max - space <= kWholeWordBytesMax;
+  return beginning(text, near ? space : bytes_max);
+}
+
+std::string last_words(const std::string& text, std::size_t bytes_max) {
+  if (text.size() <= bytes_max) return text;
+  std::size_t start = text.size() - bytes_max;
+  const std::size_t space = text.find_first_of(" \n", start - 1);
+  if (space != std::string::npos && space <= start + kWholeWordBytesMax) start = space + 1;
+  while (start < text.size() && (static_cast<unsigned char>(text[start]) & 0xc0U) == 0x80U) ++start;
+  return text.substr(start);
+}
+
+std::string shortened(const std::string& text, std::size_t bytes_max) {
+  constexpr std::string_view kMore = "…";
+  if (text.size() <= bytes_max) return text;
+  return first_words(text, bytes_max - kMore.size()) + std::string(kMore);
 }
 
 std::string joined(const std::vector<std::string>& words, std::string_view between) {

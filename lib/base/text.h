@@ -30,6 +30,15 @@ std::string lower_case(std::string text);
 /// Its first `bytes_max` bytes, less what would be half a character of UTF-8.
 std::string beginning(std::string text, std::size_t bytes_max);
 
+/// The same, less what would be half a word. A word of more than 40 bytes may be cut, so that text
+/// without spaces is not lost.
+std::string first_words(const std::string& text, std::size_t bytes_max);
+/// The same from its end.
+std::string last_words(const std::string& text, std::size_t bytes_max);
+
+/// The text, or its first words and `…`, in at most `bytes_max` bytes, which must be 3 or more.
+std::string shortened(const std::string& text, std::size_t bytes_max);
+
 /// `text` as a part of a URL's path or query (RFC 3986, 2.1).
 std::string url_part(std::string_view text);
 

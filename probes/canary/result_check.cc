@@ -306,7 +306,7 @@ void ResultCheck::judge(Look& look) {
     if (of_this_model && !hints_.only_warns && (hints_.enforced || changed_while_running())) {
       look.outcome = Outcome::Differs;
     }
-    look.detail = beginning(look.agreement.text, kDetailBytesMax);
+    look.detail = shortened(look.agreement.text, kDetailBytesMax);
   } else if (!current || !compared().done || compared().load != load()) {
     const std::string obstacle = current ? compared().obstacle : "";
     if (!obstacle.empty()) look.detail = std::string(core::kNotCompared) + obstacle;

@@ -19,9 +19,7 @@ std::string without_middle(const std::string& text, std::size_t bytes_max) {
   if (text.size() <= bytes_max) return text;
   if (bytes_max <= kGap.size()) return "";
   const std::size_t kept = bytes_max - kGap.size();
-  std::size_t tail = text.size() - (kept / 2);
-  while (tail < text.size() && (static_cast<unsigned char>(text[tail]) & 0xc0U) == 0x80U) ++tail;
-  return beginning(text, kept - (kept / 2)) + std::string(kGap) + text.substr(tail);
+  return first_words(text, kept - (kept / 2)) + std::string(kGap) + last_words(text, kept / 2);
 }
 
 /// The room that the parts of this rank take, each with a space, if none exceeds `each_max`.

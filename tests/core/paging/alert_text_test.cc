@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/text.h"
 #include "core/paging/page_text.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"
@@ -40,6 +41,24 @@ TEST(FitAlert, TakesWholeCharactersFromTheMiddleOfTheLongestSentence) {
   EXPECT_TRUE(fitted.text.contains("é…é"));
   EXPECT_TRUE(fitted.text.ends_with("é Run this. More"));
   EXPECT_EQ(fitted.left_out, cause);
+}
+
+TEST(FitAlert, TakesWholeWordsFromTheMiddle) {
+  std::string words;
+  for (int i = 0; i < 100; ++i) words += " timeout";
+  for (std::size_t shift = 1; shift <= 8; ++shift) {
+    std::string cause(shift, 'a');
+    cause.append(words).append(" ").append(shift, 'z');
+    EXPECT_TRUE(fit_alert({{Needed, cause}}).text.contains(" timeout…timeout ")) << shift;
+  }
+}
+
+TEST(Shortened, EndsAfterAWordUnlessThatIsTooLong) {
+  EXPECT_EQ(shortened("it does not respond", 19), "it does not respond");
+  EXPECT_EQ(shortened("it does not respond", 18), "it does not…");
+  EXPECT_EQ(shortened("it does not respond", 14), "it does not…");
+  EXPECT_EQ(shortened("it does not respond", 13), "it does…");
+  EXPECT_EQ(shortened("a " + std::string(99, 'x'), 55), "a " + std::string(50, 'x') + "…");
 }
 
 TEST(FitAlert, KeepsAPlaybooksTextWholeAndOnOneLine) {
