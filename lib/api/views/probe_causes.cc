@@ -73,6 +73,12 @@ std::optional<Cause> tls_cause(const core::ServiceSpec& service, const ProbeResu
 /// Of a probe that every observer runs: the port, or the health path.
 std::optional<Cause> health_cause(const core::ServiceSpec& service, const core::ProbeSpec& probe,
                                   const ProbeResult& result) {
+  if (result.outcome == Outcome::Refused && service.discover.from == core::NodeSource::Compose) {
+    return Cause{"",
+                 "Nothing listens at port " + std::to_string(service.discover.port) +
+                     ". Check `discover.port`: it is the port inside the container, not a "
+                     "published one. Some engines open their port only when the model is loaded."};
+  }
   if (result.outcome == Outcome::Refused) {
     return Cause{
         "",
