@@ -16,6 +16,13 @@ constexpr core::Duration kAnswerWithin = std::chrono::seconds(5);
 constexpr std::size_t kAnswerBytesMax = 4U * 1024 * 1024;
 constexpr std::size_t kAtOnceMax = 32;
 
+NoResponse no_response_of(const io::HttpFailure& failure) {
+  if (failure.end == io::End::Refused) return NoResponse::Refused;
+  if (failure.end == io::End::Tls) return NoResponse::NotTls;
+  const bool closed = failure.end == io::End::Reset || failure.end == io::End::Eof;
+  return closed ? NoResponse::HangsUp : NoResponse::Silent;
+}
+
 /// The questions to one server, one after the other.
 class Interview {
  public:
@@ -93,6 +100,7 @@ class Interview {
 
   /// A TLS server hangs up on plain HTTP, or sends an alert.
   void try_next_way(const io::HttpFailure& failure) {
+    no_response_ = no_response_of(failure);
     const bool hung_up = failure.garbage || failure.end == io::End::Reset;
     if (way_ == Way::Plain && hung_up) return verify();
     const bool untrusted = failure.end == io::End::Untrusted;
@@ -113,6 +121,7 @@ class Interview {
   void finish() {
     Identity identity = identify(std::exchange(answers_, {}));
     identity.tls = tls_;
+    identity.no_response = no_response_;
     const std::string accepted = io::to_string(io::each_of(at_).front());
     done_({std::move(identity), core::parse_address(accepted).value_or(core::Address{})});
   }
@@ -126,6 +135,7 @@ class Interview {
   std::shared_ptr<io::TlsContext> context_;
   std::string problem_;  // of the attempt to verify
   std::optional<Tls> tls_;
+  NoResponse no_response_ = NoResponse::Silent;
   io::HttpConnection connection_;
   Answers answers_;
   std::function<void(Reached)> done_;

@@ -162,6 +162,7 @@ Identity identify(const Answers& answers) {
   identity.lacks_health = listed == kOk && status_of(answers, "/health") == kNotFound;
   identity.is_litellm = is_litellm(answers);
   if (!identity.several_models) identity.listed_model = models.only;
+  identity.listed_ids = models.ids;
   identity.starting = listed >= kServerError;
   return identity;
 }

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <array>
+#include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 namespace fettle::cli::setup {
@@ -30,6 +32,14 @@ struct Tls {
   bool needs_client_cert = false;
 };
 
+/// Why a server gave no response.
+enum class NoResponse : std::uint8_t {
+  Silent,   // or cannot be reached
+  Refused,  // nothing listens
+  HangsUp,  // it accepts a connection, and closes it
+  NotTls    // it replies to a TLS handshake with something else, or refuses it
+};
+
 struct Identity {
   bool answers = false;  // it speaks HTTP
   std::string engine;    // a profile of etc/engines; empty: not a model server that we know
@@ -47,6 +57,8 @@ struct Identity {
   std::string listed_model;  // the only one in /v1/models, also of an unknown engine
   bool starting = false;     // /v1/models has a status of 500 or more, as while a model loads
   bool is_gateway = false;   // it is fettle-gateway, which passes on its servers' responses
+  std::set<std::string> listed_ids;             // all in /v1/models
+  NoResponse no_response = NoResponse::Silent;  // only without `answers`
 };
 
 /// False if, by the responses so far, the request could wake a model or make it compute, or would

@@ -45,6 +45,8 @@ ModelList read_model_list(const std::string& body) {
   ModelList list{.lacks_metrics = std::ranges::all_of(models, starts_without_metrics)};
   const json* first = nullptr;
   for (const json& model : models) {
+    const json& id = field(model, "id");
+    if (id.is_string()) list.ids.insert(beginning(id.get<std::string>(), kModelBytesMax));
     if (field(model, "parent").is_string()) continue;  // an adapter
     list.several = list.several || field(model, "status").is_object();
     if (first != nullptr) {
@@ -52,7 +54,7 @@ ModelList read_model_list(const std::string& body) {
       continue;
     }
     first = &model;
-    if (const json& id = field(model, "id"); id.is_string()) list.only = id.get<std::string>();
+    if (id.is_string()) list.only = id.get<std::string>();
   }
   if (list.several || !fits_spec(list.only)) list.only.clear();
   return list;

@@ -1,6 +1,7 @@
 // ModelList: what setup reads from a server's response to GET /v1/models. Pure.
 #pragma once
 
+#include <set>
 #include <string>
 
 namespace fettle::cli::setup {
@@ -12,6 +13,7 @@ struct ModelList {
   bool several = false;  // several models, or a router's list of any length
   /// A llama.cpp router that starts all its models without `--metrics`.
   bool lacks_metrics = false;
+  std::set<std::string> ids;  // all that it lists, shortened if they are very long
 };
 
 /// Any text is accepted.

@@ -19,6 +19,9 @@ inline constexpr const char* kLimits =
 /// `gpu1 serves Qwen3-32B (vllm, http://gpu1:8000)`, and what the server lacks.
 std::vector<std::string> about_server(const Server& server, bool has_key);
 
+/// Warnings if the server, which came up last, cannot stand in for the others. It is in `services`.
+std::vector<std::string> about_peers(const Server& server, const std::vector<Service>& services);
+
 /// For an event of GET /v1/events. Empty: it is not worth a line.
 std::string event_sentence(const nlohmann::ordered_json& event);
 

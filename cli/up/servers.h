@@ -19,6 +19,7 @@ struct Server {
   core::Address address;
   bool https = false;
   setup::Identity identity;
+  core::Address numeric;  // where it responded; port 0: its name has no address
 
   [[nodiscard]] std::string url() const {
     return (https ? "https://" : "http://") + to_string(address);
@@ -30,6 +31,6 @@ Result<std::vector<Server>> read_urls(const std::vector<std::string>& urls);
 
 /// By `server.identity`. Empty: it can get requests. Else the text says why it is not up yet.
 /// Invalid: waiting would not help.
-Result<std::string> why_not_up(const Server& server, bool name_resolves);
+Result<std::string> why_not_up(const Server& server);
 
 }  // namespace fettle::cli::up

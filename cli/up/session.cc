@@ -117,7 +117,8 @@ class Session {
     for (Server& server : std::exchange(waiting_, {})) {
       const setup::Reached& reached = responses.at(server.address);
       server.identity = reached.identity;
-      const Status taken = take_server(server, reached.numeric.port != 0, first);
+      server.numeric = reached.numeric;
+      const Status taken = take_server(server, first);
       if (taken) continue;
       if (first) return stop(taken);
       note(server.name + " is left out. " + taken.error().what);
@@ -128,8 +129,8 @@ class Session {
     if (up_.size() > before) apply_spec();
   }
 
-  Status take_server(const Server& server, bool name_resolves, bool first) {
-    FETTLE_TRY(const std::string why, why_not_up(server, name_resolves));
+  Status take_server(const Server& server, bool first) {
+    FETTLE_TRY(const std::string why, why_not_up(server));
     if (!why.empty()) {
       if (first) note(server.url() + " is not up yet: " + why + ". It joins when it is.");
       waiting_.push_back(server);
@@ -142,6 +143,7 @@ class Session {
     up_ = std::move(all);
     if (services.size() > services_.size()) services_.push_back(services.back().name);
     for (const std::string& line : about_server(server, !settings_.api_key.empty())) note(line);
+    for (const std::string& line : about_peers(server, services)) note(line);
     return {};
   }
 

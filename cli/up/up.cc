@@ -2,6 +2,7 @@
 
 #include <netdb.h>
 #include <sys/resource.h>
+#include <sys/un.h>
 
 #include <algorithm>
 #include <csignal>
@@ -59,8 +60,31 @@ int try_to_bind(const core::Address& at) {
   return bound ? 0 : errno;
 }
 
-Status check_free(const core::Address& at, const std::string& option) {
-  const int code = try_to_bind(at);
+/// The programs bind their ports only once a server is up. Until then, only this tells the `fettle
+/// up` of any user that a port is taken. It is a name in the abstract socket namespace, which needs
+/// no file and ends with the process.
+class PortClaims {
+ public:
+  /// The errno of a bind there, or 0: then the address is claimed.
+  int claim(const core::Address& at) {
+    if (const int code = try_to_bind(at); code != 0) return code;
+    const std::string name = "fettle-up/" + to_string(at);
+    sockaddr_un address{};
+    address.sun_family = AF_UNIX;
+    name.copy(&address.sun_path[1], sizeof address.sun_path - 1);
+    io::Descriptor held(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    const auto* raw = static_cast<const sockaddr*>(static_cast<const void*>(&address));
+    if (bind(held.get(), raw, sizeof address) != 0 && errno == EADDRINUSE) return EADDRINUSE;
+    held_.push_back(std::move(held));
+    return 0;
+  }
+
+ private:
+  std::vector<io::Descriptor> held_;
+};
+
+Status claim_port(PortClaims& claims, const core::Address& at, const std::string& option) {
+  const int code = claims.claim(at);
   if (code == 0) return {};
   std::string why = std::strerror(code);
   if (code == EADDRINUSE) why = "the port is in use";
@@ -71,14 +95,15 @@ Status check_free(const core::Address& at, const std::string& option) {
       "Cannot listen on " + to_string(at) + ": " + why + ". Choose another with " + option + ".");
 }
 
-Result<core::Address> choose_web_ui(std::uint16_t wanted, const core::Address& listen) {
+Result<core::Address> choose_web_ui(PortClaims& claims, std::uint16_t wanted,
+                                    const core::Address& listen) {
   constexpr int kPortsTried = 80;
   core::Address at{"127.0.0.1", wanted == 0 ? kFirstUiPort : wanted};
   for (int i = 0; wanted == 0 && i < kPortsTried; ++i, ++at.port) {
-    if (at.port != listen.port && try_to_bind(at) == 0) break;
+    if (at.port != listen.port && claims.claim(at) == 0) return at;
   }
   if (at.port == listen.port) return fail(Code::Invalid, "--ui-port is the port of --listen.");
-  FETTLE_CHECK(check_free(at, "--ui-port"));
+  FETTLE_CHECK(claim_port(claims, at, "--ui-port"));
   return at;
 }
 
@@ -107,8 +132,10 @@ Status check_no_loop(const Server& server, const core::Address& listen) {
            (setup::is_wildcard(ip) && core::is_loopback(listen.host));
   };
   if (std::ranges::none_of(numeric_addresses(server.address.host), reaches_listener)) return {};
-  return fail(Code::Invalid, server.url() + " is where the gateway itself would listen (" +
-                                 to_string(listen) + "). Choose another port with --listen.");
+  return fail(
+      Code::Invalid,
+      server.url() + " is where the gateway itself would listen (" + to_string(listen) +
+          "). The URLs name your inference servers. Give --listen another port, for your clients.");
 }
 
 /// Only beside this program, as a build and an installation have them: one from PATH could be of
@@ -159,8 +186,9 @@ Status serve(const Common& common, const Options& options) {
   FETTLE_TRY(programs.fettled, find_program("fettled"));
   FETTLE_TRY(programs.gateway, find_program("fettle-gateway"));
   FETTLE_TRY(const auto folder, Folder::take(settings.paths));
-  FETTLE_CHECK(check_free(settings.listen, "--listen"));
-  FETTLE_TRY(settings.web_ui, choose_web_ui(options.ui_port, settings.listen));
+  PortClaims claims;
+  FETTLE_CHECK(claim_port(claims, settings.listen, "--listen"));
+  FETTLE_TRY(settings.web_ui, choose_web_ui(claims, options.ui_port, settings.listen));
   FETTLE_CHECK(write_first_files(settings));
   return run_session(settings, programs, std::move(servers));
 }

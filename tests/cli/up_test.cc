@@ -19,6 +19,7 @@ Server serving(const std::string& url, const Words& models, const std::string& o
   for (const std::string& id : models) list["data"].push_back({{"id", id}, {"owned_by", owner}});
   Server server = read_urls({url}).value().at(0);
   server.identity = setup::identify({{"/v1/models", {200, list.dump()}}});
+  server.numeric = server.address;
   return server;
 }
 
@@ -42,27 +43,42 @@ TEST(UpUrls, ABadOneIsNamedWithoutItsLogin) {
     EXPECT_TRUE(read_urls({url}).error().what.starts_with(std::string("'") + url + "' is not"));
   }
   EXPECT_FALSE(read_urls({"http://me:secret@gpu1:1"}).error().what.contains("secret"));
-  EXPECT_EQ(read_urls({"gpu1:1", "http://gpu1:1/v1"}).error().what, "gpu1:1 is named twice.");
+  EXPECT_EQ(read_urls({"gpu1:1", "http://gpu1:1/v1"}).error().what,
+            "gpu1:1 is named twice. Name each server once.");
+}
+
+TEST(UpUrls, ACommonMistakeGetsItsCorrection) {
+  const auto error = [](const char* url) { return read_urls({url}).error().what; };
+  EXPECT_TRUE(error("http://gpu1:1/v1/chat/completions").ends_with("Write http://gpu1:1"));
+  EXPECT_TRUE(error("8000").ends_with("write http://127.0.0.1:8000"));
+  EXPECT_TRUE(error("http://gpu1:1,http://gpu2:1").ends_with("Separate the URLs with spaces."));
+  EXPECT_TRUE(error("ftp://gpu1:1/a").ends_with("or https://HOST:PORT."));
 }
 
 TEST(UpServers, AreAwaitedWhileSilentOrLoading) {
   Server server = read_urls({"gpu1:1"})->at(0);
-  EXPECT_EQ(why_not_up(server, false), "its name has no address");
-  EXPECT_EQ(why_not_up(server, true), "it does not respond");
+  EXPECT_EQ(why_not_up(server), "its name has no address");
+  server.numeric = {"10.0.0.1", 1};
+  EXPECT_EQ(why_not_up(server), "it does not respond");
+  server.identity.no_response = setup::NoResponse::Refused;
+  EXPECT_EQ(why_not_up(server), "nothing listens at that port");
   server.identity = setup::identify({{"/v1/models", {503, "Loading model"}}});
-  EXPECT_EQ(why_not_up(server, true), "it is starting");
+  EXPECT_EQ(why_not_up(server), "it is starting");
   server.identity = setup::identify(setup::recorded("vllm"));
-  EXPECT_EQ(why_not_up(server, true), "");
+  EXPECT_EQ(why_not_up(server), "");
 }
 
 TEST(UpServers, AreRefusedIfWaitingWouldNotHelp) {
   Server server = read_urls({"gpu1:1"})->at(0);
+  server.numeric = {"10.0.0.1", 1};
   server.identity = setup::identify({{"/v1/models", {404, ""}}});
-  EXPECT_TRUE(why_not_up(server, true).error().what.contains("not as an inference server"));
+  EXPECT_TRUE(why_not_up(server).error().what.contains("not as an inference server"));
   server.identity.tls = setup::Tls{.problem = "self-signed"};
-  EXPECT_TRUE(why_not_up(server, true).error().what.contains("Write https://gpu1:1"));
+  EXPECT_TRUE(why_not_up(server).error().what.contains("Write https://gpu1:1"));
   server.https = true;
-  EXPECT_TRUE(why_not_up(server, true).error().what.contains("(self-signed). Pass its CA"));
+  EXPECT_TRUE(why_not_up(server).error().what.contains("(self-signed). Pass its CA"));
+  server.identity = {.no_response = setup::NoResponse::NotTls};
+  EXPECT_TRUE(why_not_up(server).error().what.ends_with("plain HTTP, write http://gpu1:1"));
 }
 
 TEST(UpServices, AreOneForEachModel) {
@@ -114,6 +130,22 @@ TEST(UpFiles, AreValidAndDoNotHoldTheKey) {
   EXPECT_TRUE(member.files_are_spec());
   EXPECT_EQ(member.listen_socket, "/tmp/a b/run/fettled.sock");
   EXPECT_EQ(member.allow.at("gateway"), Words{"127.0.0.1:8080"});
+}
+
+TEST(UpSentences, WarnOfServersThatCannotStandInForEachOther) {
+  const auto about = [](const Server& first, const Server& second) {
+    return joined(about_peers(second, services_of({first, second}).value()), "|");
+  };
+  EXPECT_EQ(about(serving("a:1", {"x", "y"}), serving("b:1", {"y", "x"})), "");
+  EXPECT_EQ(about(serving("a:1", {"/a/m.gguf"}), serving("b:1", {"/b/m.gguf"})), "");
+  const std::string differ = about(serving("a:1", {"x", "y"}), serving("b:1", {"x", "z"}));
+  EXPECT_TRUE(differ.starts_with("b lacks models that a has: y.")) << differ;
+  EXPECT_TRUE(differ.contains("|a lacks models that b has: z.")) << differ;
+  EXPECT_EQ(about(serving("a:1", {"x"}), serving("b:1", {"y"})),
+            "b and a do not list the same model, so neither takes over the other's requests.");
+  Server twin = serving("b:1", {"x"});
+  twin.numeric = {"a", 1};
+  EXPECT_TRUE(about(serving("a:1", {"x"}), twin).starts_with("b and a are both at a:1."));
 }
 
 TEST(UpSentences, AnEventIsOnePrintableLineOrNone) {

@@ -191,7 +191,7 @@ story('servers join when they are up, with a key, TLS and another model', async 
   const first = await user.server({ later: true, key: 'sk-secret' });
   const second = await user.server({ later: true, key: 'sk-secret', model: 'org/Coder', tls });
   const up = await user.up(['--tls-ca', cert, first.url, second.url], { FETTLE_API_KEY: 'sk-secret' });
-  await up.says(/is not up yet: it does not respond.*Waiting for the first server/s);
+  await up.says(/is not up yet: nothing listens at that port.*Waiting for the first server/s);
   await first.start();
   await up.says(/serves reciter.*Ctrl-C stops/s);
   await second.start();
@@ -216,14 +216,26 @@ story('servers join when they are up, with a key, TLS and another model', async 
   assert.match(await user.fettle(2, ['up', ...ports, `127.0.0.1:${user.port}`], other), /is a Fettle gateway/);
 });
 
+story('its ports are taken while it waits for its first server', async (user) => {
+  const { url } = await user.server({ later: true });
+  const up = await user.up([url]);
+  await up.says(/Waiting for the first server/);
+  const other = { FETTLE_UP_DIR: `${user.folder}-2` };
+  for (const [listen, ui, option] of [[user.port, await freePort(), 'listen'], [await freePort(), user.uiPort, 'ui-port']]) {
+    const output = await user.fettle(4, ['up', '--listen', String(listen), '--ui-port', String(ui), url], other);
+    assert.match(output, new RegExp(`the port is in use. Choose another with --${option}`));
+  }
+});
+
 story('bad input gets a clear error', async (user) => {
   const { url, port } = await user.server();
-  const free = String(await freePort());
+  const [free, uiPort] = [String(await freePort()), String(await freePort())];
   for (const [code, args, wanted] of [
     [2, [], /url is required/],
     [2, [`${url}/v1/chat`], /is not a server's URL: it has a path/],
     [2, ['--listen', 'gpu1', url], /--listen 'gpu1' is not valid/],
     [2, ['--listen', free, `http://localhost:${free}`], /where the gateway itself would listen/],
+    [2, ['--listen', free, '--ui-port', uiPort, `https://127.0.0.1:${port}`], /speaks plain HTTP, write http:/],
     [2, ['--api-key-file', `${user.folder}.key`, url], /--api-key-file: .*up.key/],
     [4, ['--listen', String(port), `127.0.0.1:${free}`], /the port is in use. Choose another with --listen/],
     [4, ['--listen', free, '--ui-port', String(port), url], /the port is in use. Choose another with --ui-port/],
