@@ -73,7 +73,7 @@ class PortClaims {
     address.sun_family = AF_UNIX;
     name.copy(&address.sun_path[1], sizeof address.sun_path - 1);
     io::Descriptor held(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    const auto* raw = static_cast<const sockaddr*>(static_cast<const void*>(&address));
+    const auto* raw = reinterpret_cast<const sockaddr*>(&address);
     if (bind(held.get(), raw, sizeof address) != 0 && errno == EADDRINUSE) return EADDRINUSE;
     held_.push_back(std::move(held));
     return 0;

@@ -1,7 +1,6 @@
 // Verbs: the definition of the command line. The parser, `--help`, the completion, the man page and
 // the reference are all made from it. The files `verbs_*.cc` are compiled together with main.cc,
-// because CLI11 is slow to compile. A verb only notes its act; cli/commands/commands.h has the
-// acts.
+// because CLI11 is slow to compile. A verb only notes its act; commands/commands.h has the acts.
 #pragma once
 
 #include <CLI/CLI.hpp>

@@ -277,8 +277,7 @@ bool is_clients(const Command& command) {
 }
 
 Status check_usable(const Command& command) {
-  if (std::holds_alternative<command::KvPut>(command))
-    return {};  // core/cluster/kv.h has its bounds
+  if (std::holds_alternative<command::KvPut>(command)) return {};  // cluster/kv.h has its bounds
   const auto* apply = std::get_if<command::ApplySpec>(&command);
   if (apply == nullptr) {
     const bool clients = is_clients(command);

@@ -74,8 +74,7 @@ struct ProbeSpec {
   std::uint32_t rise = 2;
   Duration start_period{0};
   Options options;
-  std::string
-      pass;  // conditions on what a look reads (core/model/look_rules.h); empty: as its kind says
+  std::string pass;  // conditions on what a look reads (look_rules.h); empty: as its kind says
   std::string warn;
   Question question() const { return {fault_class, from}; }
   friend bool operator==(const ProbeSpec&, const ProbeSpec&) = default;

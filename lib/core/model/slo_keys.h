@@ -1,5 +1,4 @@
-// The keys of what a service promises, as core/model/spec_keys.h describes those of everything
-// else.
+// The keys of what a service promises, as model/spec_keys.h describes those of everything else.
 #pragma once
 
 #include "core/model/kind.h"

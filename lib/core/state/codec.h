@@ -1,6 +1,5 @@
 // The bytes of commands and of the whole engine state: one fields() per struct (base/bytes.h).
-// A new field needs a gate (core/model/gates.h). A state and an entry are written at their own
-// level.
+// A new field needs a gate (model/gates.h). A state and an entry are written at their own level.
 #pragma once
 
 #include "base/bytes.h"
