@@ -221,7 +221,8 @@ story('its ports are taken while it waits for its first server', async (user) =>
   const up = await user.up([url]);
   await up.says(/Waiting for the first server/);
   const other = { FETTLE_UP_DIR: `${user.folder}-2` };
-  for (const [listen, ui, option] of [[user.port, await freePort(), 'listen'], [await freePort(), user.uiPort, 'ui-port']]) {
+  const free = await freePort();
+  for (const [listen, ui, option] of [[user.port, free, 'listen'], [free, user.uiPort, 'ui-port']]) {
     const output = await user.fettle(4, ['up', '--listen', String(listen), '--ui-port', String(ui), url], other);
     assert.match(output, new RegExp(`the port is in use. Choose another with --${option}`));
   }
