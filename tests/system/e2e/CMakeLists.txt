@@ -33,6 +33,7 @@ set(slow access agents agreement alertmanager_restart compaction containers cut_
   other_balancers package page playbook_tests process real_engines receiver_faults restart rollout setup_podman
   soak systemd trained_models trial_nginx tutorial_containers wan warning_signs)
 list(APPEND slow gateway_engines gateway_unit trial_gateway)
+list(APPEND slow keepalived)
 
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
