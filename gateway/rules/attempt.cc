@@ -18,7 +18,7 @@ Attempt::Attempt(Exchange& exchange, std::shared_ptr<Server> at, AttemptReport r
       outside_(outside),
       report_(std::move(report)) {
   report_.server = server->config.name;
-  ++server->running;
+  server->running.emplace(this, &exchange);
 }
 
 void Attempt::pace(bool alone) {
@@ -72,7 +72,8 @@ void Attempt::keep_held(std::string_view bytes) {
 void Attempt::count_end(AttemptEnd how) {
   if (std::exchange(counted_, true)) return;
   end_pacing();
-  if (--server->running == 0) server->prompts_read = server->prompts_sent;
+  server->running.erase(this);
+  if (server->running.empty()) server->prompts_read = server->prompts_sent;
   if (writes_) --server->streams;
   ++server->ended.at(static_cast<std::size_t>(how));
   report_.end = how;

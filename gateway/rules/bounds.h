@@ -15,6 +15,8 @@ inline constexpr std::size_t kMiB = kKiB * kKiB;
 /// Times are checked this often; those of a request without trouble at one tick in kCalmTicks.
 inline constexpr core::Duration kTick = std::chrono::milliseconds(100);
 inline constexpr std::size_t kCalmTicks = 600;
+/// So many requests of a server that may be dead are checked at one tick.
+inline constexpr std::size_t kStrandedInOneTick = 128;
 
 // Clients.
 inline constexpr std::size_t kClientsMax = 20'000;  // connections; fewer if descriptors are short

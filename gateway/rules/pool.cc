@@ -67,12 +67,12 @@ std::shared_ptr<Server> Pool::among(const Servers& candidates, std::uint64_t con
   double requests = 1;
   double shares = 0;
   for (const auto& server : candidates) {
-    requests += static_cast<double>(server->running);
+    requests += static_cast<double>(server->running.size());
     shares += share_of(*server);
   }
   const std::uint64_t key = conversation != 0 ? conversation : ++turn_ * 0x9e3779b97f4a7c15U;
   const auto cost = [&](const std::shared_ptr<Server>& server) {
-    const auto running = static_cast<double>(server->running);
+    const auto running = static_cast<double>(server->running.size());
     const double fair = requests * share_of(*server) / shares;
     const bool within = running < std::max(std::ceil(fair), std::floor(fair * kLoadFactor));
     const double load = conversation != 0 && within ? 0 : running / share_of(*server);

@@ -20,7 +20,8 @@ void Server::tick(const std::string& health_path) {
     const bool connected = check_->is_connected();
     finish_check(connected ? "" : "no connection in time", connected && worked_at_ <= check_began_);
   }
-  const bool pauses = (streams > 0 || (fails && running > 0)) && now - worked_at_ >= kCheckedAfter;
+  const bool pauses =
+      (streams > 0 || (fails && !running.empty())) && now - worked_at_ >= kCheckedAfter;
   if (check_ || !(wanted_ || pauses) || now < check_due_ || config.host.empty()) return;
   wanted_ = doubted_again_ = false;
   check_began_ = now;
@@ -49,7 +50,7 @@ ServerStatus Server::status() const {
                       .admin = admin,
                       .weight = weight,
                       .check_fails = config.host.empty() ? "it has no address" : check_fails_,
-                      .running = running};
+                      .running = running.size()};
   for (std::size_t i = 0; i < ended.size(); ++i) {
     status.ended.emplace(name_of(static_cast<AttemptEnd>(i)), ended.at(i));
   }

@@ -5,12 +5,16 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 
 #include "gateway/rules/ports.h"
 
 namespace fettle::gateway {
+
+class Attempt;
+class Exchange;
 
 class Server final : public ServerEvents {
  public:
@@ -58,8 +62,10 @@ class Server final : public ServerEvents {
   Time full_until;
   std::uint64_t prompts_sent = 0;  // bytes, in all
   std::uint64_t prompts_read = 0;
-  std::size_t running = 0;   // attempts
-  std::size_t streams = 0;   // of them: streams that have had a token
+  std::map<const Attempt*, Exchange*> running;
+  const Attempt* next_stranded = nullptr;  // where Service goes on if it may be dead
+
+  std::size_t streams = 0;   // of those that run: streams that have had a token
   std::size_t rescues = 0;   // of them: rescued ones that count against its pace
   std::size_t suspects = 0;  // of those: suspects that it takes one by one
   std::array<std::uint64_t, kAttemptEnds> ended{};

@@ -8,7 +8,7 @@ namespace fettle::gateway {
 namespace {
 
 /// One part of a walk during which the map may change.
-void in_turn(const auto& exchanges, const Exchange*& next, std::size_t count, const auto& visit) {
+void in_turn(const auto& exchanges, auto& next, std::size_t count, const auto& visit) {
   auto one = exchanges.lower_bound(next);
   for (; one != exchanges.end() && count > 0; ++one, --count) visit(*one->second);
   next = one == exchanges.end() ? nullptr : one->first;
@@ -137,14 +137,14 @@ void Service::settle() {
   discarded_.clear();
 }
 
-/// A walk over thousands of requests would delay their events, so it is made only for a dead
-/// server.
+/// A walk over thousands of requests would delay the events of all others.
 void Service::tick_exchanges(Time now) {
-  const auto strands = [](const auto& server) {
-    return server->running > 0 && server->may_be_dead();
-  };
-  if (std::ranges::any_of(pool.servers, strands) || std::ranges::any_of(former_, strands)) {
-    for (const auto& [address, exchange] : exchanges_) watched_.insert(exchange.get());
+  for (const Servers* servers : {&pool.servers, &former_}) {
+    for (const auto& server : *servers) {
+      if (!server->may_be_dead()) continue;
+      in_turn(server->running, server->next_stranded, kStrandedInOneTick,
+              [this](Exchange& one) { watch(one); });
+    }
   }
   for (Exchange* exchange : std::vector(watched_.begin(), watched_.end())) {
     exchange->tick(now);

@@ -170,6 +170,18 @@ TEST(GatewayRescue, NoSecondAttemptStartsWhileMostServersHangOrTheClientDoesNotR
   EXPECT_EQ(gateway.calls.size(), 1U);
 }
 
+TEST(GatewayRescue, EachOfManyStreamsAtAHungServerGetsASecondAttempt) {
+  Rig gateway;
+  constexpr std::size_t kStreams = (2 * kStrandedInOneTick) + 10;
+  for (std::size_t i = 0; i < kStreams; ++i) begun(gateway, std::to_string(i));
+  for (int second = 0; second < 30; ++second) {
+    gateway.hang({"a"});
+    gateway.pass(seconds(1));
+  }
+  EXPECT_EQ(gateway.open_at("a").size(), kStreams);
+  EXPECT_EQ(gateway.open_at("b").size() + gateway.open_at("c").size(), kStreams);
+}
+
 TEST(GatewayRescue, ASilentStreamLeavesAServerThatHasStoppedListeningWithoutFettled) {
   Rig gateway;
   begun(gateway);
