@@ -91,7 +91,7 @@ fettle::manual::About about() {
           .description =
               "fettled probes the nodes of AI services, takes failed ones out of traffic, repairs "
               "them and sends alerts. It runs as fettled.service and logs to stderr. SIGTERM stops "
-              "it; traffic stays as it was last set. SIGHUP reloads the files.",
+              "it; diversions end, and isolated nodes stay isolated. SIGHUP reloads the files.",
           .exit_codes = {{"0", "clean exit; with --check: no problem found"},
                          {"1", "it could not start; with --check: something would fail now"},
                          {"2", "bad usage or configuration"},

@@ -80,7 +80,7 @@ std::string word_for(OptionType type) {
     case OptionType::Container:
       return "container name";
     case OptionType::ServerName:
-      return "HAProxy name";
+      return "name at the load balancer";
     case OptionType::Service:
       return "service name";
     case OptionType::Node:
@@ -183,27 +183,33 @@ std::string keys_of(T member = {}) {
   return text;
 }
 
-std::string options_of(const core::KindSpec& kind) {
-  std::string text;
-  for (const OptionSpec& option : kind.options) {
-    text += (text.empty() ? "" : "<br>") + quoted(option.name) + " (" + takes(option) +
-            (option.required ? "; required" : "") +
-            (option.default_text.empty() ? "" : "; " + quoted(option.default_text)) +
-            "): " + option.doc;
+/// A row for each option of each kind. `heading`: of the first column.
+std::string options_of(const std::string& heading, const std::vector<core::KindSpec>& kinds) {
+  std::string text =
+      row({heading, "option", "type", "default", "meaning"}) + "|---|---|---|---|---|\n";
+  for (const core::KindSpec& kind : kinds) {
+    for (const OptionSpec& option : kind.options) {
+      text += row({quoted(kind.name), quoted(option.name), takes(option),
+                   option.required ? "required" : quoted(option.default_text), option.doc});
+    }
   }
   return text;
 }
 
 std::string probes() {
-  std::string text = "| kind | purpose | class | options | readings |\n|---|---|---|---|---|\n";
+  std::string text = "| kind | purpose | class |\n|---|---|---|\n";
   for (const core::KindSpec& kind : probe_kinds()) {
-    std::string readings;
+    text += row({quoted(kind.name), kind.doc, std::string(to_string(kind.fault_class))});
+  }
+  return text;
+}
+
+std::string readings() {
+  std::string text = "| kind | reading | type | meaning |\n|---|---|---|---|\n";
+  for (const core::KindSpec& kind : probe_kinds()) {
     for (const core::ValueSpec& one : kind.readings) {
-      readings += (readings.empty() ? "" : "<br>") + quoted(one.name) + " (" +
-                  std::string(to_string(one.type)) + "): " + one.doc;
+      text += row({quoted(kind.name), quoted(one.name), std::string(to_string(one.type)), one.doc});
     }
-    text += row({quoted(kind.name), kind.doc, std::string(to_string(kind.fault_class)),
-                 options_of(kind), readings});
   }
   return text;
 }
@@ -223,17 +229,17 @@ std::string what_it_means(const core::Meaning& means) {
 }
 
 std::string actions() {
-  std::string text = "| action | purpose | properties | input |\n|---|---|---|---|\n";
+  std::string text = "| action | purpose | properties |\n|---|---|---|\n";
   for (const core::KindSpec& kind : step_kinds()) {
-    text += row({quoted(kind.name), kind.doc, what_it_means(kind.means), options_of(kind)});
+    text += row({quoted(kind.name), kind.doc, what_it_means(kind.means)});
   }
   return text;
 }
 
 std::string kinds(const std::vector<core::KindSpec>& all) {
-  std::string text = "| kind | purpose | options |\n|---|---|---|\n";
+  std::string text = "| kind | purpose |\n|---|---|\n";
   for (const core::KindSpec& kind : all) {
-    text += row({quoted(kind.name), kind.doc, options_of(kind)});
+    text += row({quoted(kind.name), kind.doc});
   }
   return text;
 }
@@ -254,13 +260,18 @@ Tables spec_tables() {
           {"parts", keys_of<core::PartSpec>()},
           {"probes", keys_of<core::ProbeSpec>()},
           {"probe kinds", probes()},
+          {"probe options", options_of("kind", probe_kinds())},
+          {"probe readings", readings()},
           {"traffic", keys_of<core::TrafficSpec>()},
           {"director kinds", kinds(director_kinds())},
+          {"director options", options_of("kind", director_kinds())},
           {"playbooks", keys_of<core::PlaybookSpec>()},
           {"steps", keys_of<core::StepSpec>()},
           {"actions", actions()},
+          {"action options", options_of("action", step_kinds())},
           {"receivers", keys_of<core::ReceiverSpec>()},
           {"receiver kinds", kinds(receiver_kinds())},
+          {"receiver options", options_of("kind", receiver_kinds())},
           {"route", keys_of<core::RouteSpec>()},
           {"deadman", keys_of<core::DeadmanSpec>()},
           {"maintenance", keys_of<core::WindowSpec>()},

@@ -76,7 +76,7 @@ std::string why_renew(const std::string& member, WallTime until, WallTime ca_unt
   const std::string harm = ": from then on " + member + " can open no link. To do: ";
   if (ends(ca_until)) {
     return "the CA of " + member + " ends at " + to_string(ca_until) + harm +
-           "give the group a new CA (docs/access.md)";
+           "give the group a new CA (docs/guide/access.md)";
   }
   if (!ends(until)) return "";
   return "the certificate of " + member + " ends at " + to_string(until) + harm +

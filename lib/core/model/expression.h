@@ -1,6 +1,6 @@
 // Expression: a condition on named values, such as `ttft > duration("5s") || tokens == 0`. One
 // language for the `pass` and `warn` of probes, the `conditions` of playbooks, the `if` of steps
-// and for `${…}` in texts: a typed subset of CEL (docs/reference/spec.md, "Expressions").
+// and for `${…}` in texts: a typed subset of CEL (docs/reference/expressions.md).
 // Total and bounded: it has no loops, no calculation and no I/O, and a name without a value makes
 // its result unknown, unless the rest decides (`false && x` is false, `true || x` is true). Pure.
 #pragma once

@@ -187,7 +187,7 @@ template <typename Visitor>
 void describe(Visitor& v, ServiceSpec& service) {
   using std::chrono::milliseconds;
   using std::chrono::seconds;
-  v.key({.name = "engine", .doc = "engine profile: a ready set of probes (etc/engines/)"},
+  v.key({.name = "engine", .doc = "engine profile: a ready set of probes, such as `vllm`"},
         service.engine);
   Mode mode = service.observes ? Mode::Observe : Mode::Enforce;
   v.key({.name = "mode",
@@ -263,7 +263,8 @@ void describe(Visitor& v, TriggerSpec& trigger) {
   v.key({.name = "class", .doc = "only faults of these classes", .words = words_of<FaultClass>()},
         trigger.classes);
   v.key({.name = "reason",
-         .doc = "only faults with these probe results",
+         .doc = "only faults with these probe results; `pass`, `nothing` and `cannot_probe` are "
+                "accepted, but cause no fault",
          .words = words_of<Outcome>()},
         trigger.reasons);
   v.key({.name = "probe", .doc = "only faults that these probes found"}, trigger.probes);
@@ -393,7 +394,7 @@ void describe(Visitor& v, EscalationSpec& escalate) {
   v.key({.name = "receiver",
          .type = OptionType::Receiver,
          .required = true,
-         .doc = "who is told too if nobody acknowledges a critical page"},
+         .doc = "also gets a critical alert that nobody acknowledges"},
         escalate.receiver);
   v.key({.name = "after",
          .min = ns(minutes(1)),
@@ -423,7 +424,7 @@ void describe(Visitor& v, WindowSpec& window) {
   v.key({.name = "nodes",
          .type = OptionType::Node,
          .required = true,
-         .doc = "they are not repaired in it, and page nobody"},
+         .doc = "they get no repair and send no alert in it"},
         window.nodes);
   v.key({.name = "weekdays",
          .doc = "the days on which it begins; default: all",
@@ -440,7 +441,7 @@ template <typename Visitor>
 void describe(Visitor& v, RouteSpec& route) {
   using std::chrono::hours;
   using std::chrono::minutes;
-  v.key({.name = "receiver", .type = OptionType::Receiver, .required = true, .doc = "who is told"},
+  v.key({.name = "receiver", .type = OptionType::Receiver, .required = true, .doc = "gets alerts"},
         route.receiver);
   v.key({.name = "group_wait",
          .max = ns(minutes(1)),

@@ -1,6 +1,6 @@
 // Limits: what no playbook, and no person without force, may pass. They protect capacity: a node
 // that serves nobody leaves traffic beyond them, where real requests show it too. They count
-// decided effects, also unfinished or in doubt, in the entry that decides. docs/explain/rules.md
+// decided effects, also unfinished or in doubt, in the entry that decides. docs/dev/rules.md
 // explains each; a Hold names the rule. Pure.
 #pragma once
 

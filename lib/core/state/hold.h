@@ -8,7 +8,7 @@
 
 namespace fettle::core {
 
-/// What holds an act back; docs/explain/rules.md explains each by its word.
+/// What holds an act back; docs/reference/rules.md explains each by its word.
 enum class Rule : std::uint8_t {
   Approval,
   Breaker,
