@@ -55,7 +55,7 @@ class Clockwork {
 };
 
 /// Writes in order, several in one transaction; a crash loses what was not durable, and the
-/// transaction under way may or may not have made it, as a whole (docs/explain/durability.md).
+/// transaction under way may or may not have made it, as a whole (docs/dev/durability.md).
 /// While it is full each write fails, which ends the process.
 class Disk {
  public:

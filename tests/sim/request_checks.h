@@ -1,6 +1,6 @@
 // RequestChecks: what the group must make of its load balancers' reports: diversions, convictions,
 // proofs of a hang, and the drain before a restart. The rules are those of the manual
-// (docs/explain/diversion.md, detection.md), worked out here from the reports in the state, without
+// (docs/explain/detection.md), worked out here from the reports in the state, without
 // the engine's functions for them. Told of each entry as somebody applies it first.
 #pragma once
 
