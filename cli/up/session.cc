@@ -21,6 +21,7 @@
 #include "io/loop/files.h"
 #include "io/loop/service.h"
 #include "io/loop/worker.h"
+#include "io/net/line_client.h"
 
 namespace fettle::cli::up {
 namespace {
@@ -63,9 +64,9 @@ class Session {
                  programs.environment, child_events(programs.print_logs)),
         events_(loop_, settings.paths.socket(),
                 [this](const auto& events) { take_events(events); }),
-        surveys_(loop_, settings.paths.gateway_socket(),
+        surveys_(loop_, settings.paths.gateway_socket(), gateway::kOrderBytesMax,
                  [this](std::string_view line) { return take_survey(line); }),
-        reports_(loop_, settings.paths.gateway_socket(),
+        reports_(loop_, settings.paths.gateway_socket(), gateway::kOrderBytesMax,
                  [this](std::string_view line) { return take_report(line); }),
         signals_(loop_, stop_signals(), [this](int number) { take_signal(number); }) {}
 
@@ -116,7 +117,8 @@ class Session {
     for (Server& server : std::exchange(waiting_, {})) {
       const setup::Reached& reached = responses.at(server.address);
       server.identity = reached.identity;
-      const Status taken = take_server(server, reached.numeric.port != 0, first);
+      server.numeric = reached.numeric;
+      const Status taken = take_server(server, first);
       if (taken) continue;
       if (first) return stop(taken);
       note(server.name + " is left out. " + taken.error().what);
@@ -127,8 +129,8 @@ class Session {
     if (up_.size() > before) apply_spec();
   }
 
-  Status take_server(const Server& server, bool name_resolves, bool first) {
-    FETTLE_TRY(const std::string why, why_not_up(server, name_resolves));
+  Status take_server(const Server& server, bool first) {
+    FETTLE_TRY(const std::string why, why_not_up(server));
     if (!why.empty()) {
       if (first) note(server.url() + " is not up yet: " + why + ". It joins when it is.");
       waiting_.push_back(server);
@@ -141,6 +143,7 @@ class Session {
     up_ = std::move(all);
     if (services.size() > services_.size()) services_.push_back(services.back().name);
     for (const std::string& line : about_server(server, !settings_.api_key.empty())) note(line);
+    for (const std::string& line : about_peers(server, services)) note(line);
     return {};
   }
 
@@ -164,11 +167,12 @@ class Session {
   }
 
   void poll() {
-    reports_.poll(gateway::Follow{});
+    reports_.open(gateway::to_line(gateway::Follow{}));
     print_rescues();
     const std::string& service = services_[++polls_ % services_.size()];
-    if (!proven_.contains(service))
-      surveys_.poll(gateway::Survey{.service = service, .config = true});
+    if (!proven_.contains(service)) {
+      surveys_.open(gateway::to_line(gateway::Survey{.service = service, .config = true}));
+    }
     if (phase_ == Phase::Serving) events_.poll();
   }
 
@@ -267,8 +271,8 @@ class Session {
   Child gateway_;
   Child fettled_;
   EventFeed events_;
-  GatewayFeed surveys_;
-  GatewayFeed reports_;
+  io::LineClient surveys_;
+  io::LineClient reports_;
   io::Signals signals_;
 };
 

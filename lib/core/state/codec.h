@@ -1,5 +1,5 @@
 // The bytes of commands and of the whole engine state: one fields() per struct (base/bytes.h).
-// A new field needs a gate (core/gates.h). A state and an entry are written at their own level.
+// A new field needs a gate (model/gates.h). A state and an entry are written at their own level.
 #pragma once
 
 #include "base/bytes.h"
@@ -275,7 +275,7 @@ void fields(Archive& ar, DirectorWatch& v) {
   since(ar, kGateEndRequests, v.hung);
   since(ar, kGateNoDeadEnd, v.given_up_after, v.restarts);
   since(ar, kGateDiscovery, v.followed, v.compose);
-  since(ar, kGateGatewayKind, v.gateway);
+  since(ar, kGateGateway, v.gateway);
 }
 
 namespace command {

@@ -108,6 +108,13 @@ std::string without_frames(std::string_view body) {
   return text.append(body);
 }
 
+bool has_stop_event(const Container& container, const ContainerEvents& events) {
+  // Podman's `kill` may be any signal, such as one that reloads.
+  constexpr std::chrono::milliseconds kEndsWithin = std::chrono::minutes(2);
+  return events.stopped > container.started &&
+         std::chrono::milliseconds(container.finished.ms - events.stopped.ms) < kEndsWithin;
+}
+
 }  // namespace
 
 Result<std::vector<ListedContainer>> parse_container_list(std::string_view body) {
@@ -272,11 +279,14 @@ bool is_being_stopped(const Container& container, const ContainerEvents& events,
          std::chrono::milliseconds(now.ms - events.signalled.ms) < patience + kEventsLag;
 }
 
-bool has_stop_event(const Container& container, const ContainerEvents& events) {
-  // Podman's `kill` may be any signal, such as one that reloads.
-  constexpr std::chrono::milliseconds kEndsWithin = std::chrono::minutes(2);
-  return events.stopped > container.started &&
-         std::chrono::milliseconds(container.finished.ms - events.stopped.ms) < kEndsWithin;
+EndedBy ended_by(const Container& container, const ContainerEvents& events) {
+  if (container.started.ms == 0 || has_stop_event(container, events)) return EndedBy::Order;
+  return events.died > container.started ? EndedBy::Itself : EndedBy::Unknown;
+}
+
+bool has_just_ended(const Container& container, core::WallTime now) {
+  const std::chrono::milliseconds ago(now.ms - container.finished.ms);
+  return ago < kEventsLag && ago > -kEventsLag;
 }
 
 std::vector<std::string> parse_container_log(std::string_view body) {
