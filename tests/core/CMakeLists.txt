@@ -22,7 +22,7 @@ fettle_sanitize(request_judge_test lib/base/*.cc lib/core/detect/requests/*.cc l
   lib/core/detect/user_requests.cc lib/core/detect/usual_kind.cc lib/core/detect/versions.cc
   lib/core/model/losses.cc lib/core/model/model.cc lib/core/model/time.cc lib/core/model/value.cc
   lib/core/model/words.cc)
-target_compile_options(request_judge_test_code PUBLIC -O1) # it simulates hours of traffic
+target_compile_options(request_judge_test_code PUBLIC $<$<CONFIG:Debug>:-O1>) # it runs seven times as fast
 
 fettle_folder_test(core_test LINKS fettle_core fettle_spec
   EXCEPT ${stories} ${judge_tests} act/executor_random_test.cc cluster/level_test.cc
