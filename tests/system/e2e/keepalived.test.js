@@ -277,8 +277,14 @@ const STEPS = {
   },
 
   async 'the two remaining voters still change the traffic'(site) {
-    await eventually(() => site.fettle('restore', 'chat-a'));
-    await site.fettle('isolate', 'chat-b');
+    // An order that comes before this waits for lb2's response, until its step times out.
+    await eventually(async () => {
+      const { incidents } = JSON.parse(await site.fettle('incidents', '--output', 'json'));
+      assert.ok(incidents.some((one) => one.reason.includes('member lb2 is lost') && !one.resolved_at));
+    });
+    await site.fettle('restore', 'chat-a');
+    await site.untilServing(['chat-a', 'chat-b']);
+    await eventually(() => site.fettle('isolate', 'chat-b')); // refused until chat-a is known to serve
     assert.deepStrictEqual(await site.servingNodes(), ['chat-a']);
   },
 
