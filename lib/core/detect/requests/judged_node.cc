@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ranges>
 #include <set>
+#include <utility>
 
 #include "base/check.h"
 #include "core/detect/engine_reading.h"
@@ -107,7 +108,8 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
   constexpr Duration kFullFor = std::chrono::seconds(10);
   if (is_overload(request)) full_at_ = at;
   if (is_overload(request) && request.ending == Ending::Refused) queue_until_ = at + kQueueLastsFor;
-  const bool paced = whole && canaries_.count_response() && at - full_at_ >= kFullFor;
+  const bool paced =
+      whole && canaries_.count_response() && at - std::max(full_at_, queued_at_) >= kFullFor;
   // Counters do not show which 5xx it was, and a canary does.
   const bool unclear = !setting.logged && request.ending == Ending::Refused && is_overload(request);
   // The gateway holds an error only briefly, and a canary shows at once whose fault it is.
@@ -137,8 +139,11 @@ bool JudgedNode::probed(const Sample& sample, Outcome counted, const BalancerSet
     return newly_fails;
   if (counted != Outcome::Nothing || !sample.canary) progress_.probed(sample);
   const std::optional<double> queued = engine_reading(sample, kWaiting);
-  if (queued.value_or(0) > 0) full_at_ = at;
-  if (queued) queue_until_ = *queued > 0 ? at + kQueueLastsFor : at;
+  if (queued) {
+    // Requests wait for a moment behind any prompt, which is no reason to spare the node a canary.
+    queued_at_ = std::exchange(queued_, *queued > 0) && queued_ ? at : Time{};
+    queue_until_ = queued_ ? at + kQueueLastsFor : at;
+  }
   if (sample.from == From::Each && counted == Outcome::Refused) port_closed_ = true;
   if (sample.from == From::Each && counted == Outcome::Pass && std::exchange(port_closed_, false))
     found_.restarted_at = at;

@@ -109,8 +109,10 @@ class JudgedNode {
   bool port_closed_ = false;
   Time returned_at_;  // into traffic
   Time diverted_at_;
-  Time bound_at_;  // a request last reached it during a diversion
-  Time full_at_;   // it last had a queue, or no room
+  Time bound_at_;        // a request last reached it during a diversion
+  Time full_at_;         // it last had no room
+  bool queued_ = false;  // at the newest reading of its gauges
+  Time queued_at_;       // that reading, if the one before had a queue too; else zero
   Time queue_until_;
   Time unusual_at_;             // its silence last was
   Time result_at_;              // a request for inference was last served or failed

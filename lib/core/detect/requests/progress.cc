@@ -75,18 +75,31 @@ void Progress::find_longest_prompt() {
   // Streams that went on for so long after a prompt came show that the engine reads it in chunks,
   // with their tokens in between. Then it explains only one chunk of their silence.
   constexpr Duration kInterleavedFor = std::chrono::milliseconds(1500);
-  constexpr double kChunkSeconds = 3;
-  const bool streams_stand = waiting(NextToken) > 0 || unanswered_.overtaken_at;
   prompt_explains_ = 0;
   for (const auto& [id, request] : list_) {
     const bool was_there =
         request.waits_since <= silent_since + kTogether || FETTLE_MUTANT(judge_late_prompt_excuses);
     if (request.phase != Response || !was_there) continue;
     const double seconds = prompts_.explains(request.request_bytes.value_or(0));
-    const bool chunked = streams_stand && at(NextToken) > request.waits_since + kInterleavedFor;
+    const bool chunked = streams_stand() && at(NextToken) > request.waits_since + kInterleavedFor;
     prompt_explains_ =
-        std::max(prompt_explains_, chunked ? std::min(seconds, kChunkSeconds) : seconds);
+        std::max(prompt_explains_, chunked ? std::min(seconds, seconds_for_chunk()) : seconds);
   }
+}
+
+bool Progress::streams_stand() const { return waiting(NextToken) > 0 || unanswered_.overtaken_at; }
+
+/// Engines read up to about 8,000 tokens in one step.
+double Progress::seconds_for_chunk() const {
+  constexpr double kLeast = 3;
+  constexpr std::uint64_t kChunkBytes = 32'000;
+  return std::max(kLeast, prompts_.explains(PromptTime::kOrdinaryBytes + kChunkBytes));
+}
+
+/// An engine that reports its memory takes more of it with each chunk.
+bool Progress::reads_no_prompt() const {
+  return streams_stand() && engine_ && engine_->memory &&
+         seconds_in(engine_->read - std::max(engine_->since, at(Response))) >= seconds_for_chunk();
 }
 
 /// As follow(), where only the bytes of tokens are counted.
@@ -159,15 +172,16 @@ void Progress::probed(const Sample& sample) {
   const std::optional<double> heartbeat = engine_reading(sample, kHeartbeat);
   if (!heartbeat) return;
   // Memory grows while the engine reads a prompt. A move shows progress after the earlier reading.
-  Engine now{ended, *heartbeat, engine_reading(sample, kMemory)};
-  now.stood = engine_ && now.heartbeat == engine_->heartbeat && now.memory == engine_->memory;
-  if (engine_ && !now.stood && engine_->read > at(FirstToken))
-    progressed(FirstToken, engine_->read);
+  Engine now{ended, *heartbeat, engine_reading(sample, kMemory), ended};
+  const bool stood =
+      engine_ && now.heartbeat == engine_->heartbeat && now.memory == engine_->memory;
+  if (stood) now.since = engine_->since;
+  if (engine_ && !stood && engine_->read > at(FirstToken)) progressed(FirstToken, engine_->read);
   engine_ = now;
 }
 
 bool Progress::heartbeat_stands() const {
-  return engine_ && engine_->stood && engine_->read > at(Response);
+  return engine_ && engine_->since < engine_->read && engine_->read > at(Response);
 }
 
 bool Progress::clients_gave_up(Time now) const {

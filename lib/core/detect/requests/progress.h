@@ -72,6 +72,8 @@ class Progress {
   /// For how many seconds the node may be silent because it reads a prompt. It is the longest one
   /// that was there when the silence began: requests pile up at a hung node too.
   [[nodiscard]] double prompt_explains() const { return prompt_explains_; }
+  /// Streams wait, and the engine's counters show that no prompt is being read.
+  [[nodiscard]] bool reads_no_prompt() const;
   [[nodiscard]] const Unanswered& unanswered() const { return unanswered_; }
   [[nodiscard]] bool heartbeat_stands() const;
   /// Clients have given up since the last progress, and none has waited longer than they did. So
@@ -102,12 +104,14 @@ class Progress {
     Time read;
     double heartbeat = 0;
     std::optional<double> memory;
-    bool stood = false;  // since the reading before
+    Time since;  // the first reading with these values
   };
 
   bool follow(Running& request, std::uint64_t bytes, Time at);
   bool follow_tokens(Running& request, const RequestLook& seen, Time at);
   void find_longest_prompt();
+  [[nodiscard]] bool streams_stand() const;
+  [[nodiscard]] double seconds_for_chunk() const;
   void progressed(Phase phase, Time at);
   void served(Phase phase, Time began, Time at);
 

@@ -44,7 +44,7 @@ void SilenceTest::follow(Pause& pause, bool waits, const Progress& node, Time pr
   }
   const bool goes_on = waits || node.unanswered().abandoned > 0;
   const double explained = FETTLE_MUTANT(judge_long_prompt_is_silence) ? 0 : node.prompt_explains();
-  pause.explained = goes_on ? std::max(pause.explained, explained) : 0;
+  pause.explained = goes_on && !node.reads_no_prompt() ? std::max(pause.explained, explained) : 0;
   const double step = waits ? seconds_in(std::min(now - updated_, kStepMax)) : 0;
   const double since_progress = seconds_in(now - progress);
   pause.seconds = goes_on ? std::min(pause.seconds + step, since_progress) : 0;

@@ -114,6 +114,28 @@ TEST(BehindGateway, ALongPromptBesideWhichStreamsWentOnExplainsLittle) {
   EXPECT_LE(fleet.until_named(minutes(1)), seconds(6));
 }
 
+TEST(BehindGateway, ALongPromptExplainsNothingOnceTheEnginesCountersStand) {
+  const auto named_after = [](double memory_per_second) {
+    Fleet fleet;
+    fleet.nodes[0].hangs = true;
+    fleet.begin(0, 800'000);
+    for (int second = 1; second <= 20; ++second) {
+      fleet.run(seconds(1));
+      if (fleet.is_named(0)) return Duration{seconds(second)};
+      fleet.requests.probed({.node = "a",
+                             .probe = "progress",
+                             .outcome = Outcome::Pass,
+                             .at = fleet.now,
+                             .readings = {{kHeartbeat, 7.0}, {kMemory, memory_per_second * second}},
+                             .from = From::Turn},
+                            Outcome::Pass);
+    }
+    return kNot;
+  };
+  EXPECT_LE(named_after(0), seconds(6));
+  EXPECT_EQ(named_after(0.01), kNot) << "it reads the prompt, and holds its streams back meanwhile";
+}
+
 TEST(BehindGateway, ALongPromptThatComesDuringASilenceExplainsNothing) {
   Fleet fleet;
   fleet.nodes[0].hangs = true;

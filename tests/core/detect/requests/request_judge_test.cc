@@ -363,4 +363,24 @@ TEST(CanaryPace, IsOneForTenRequestsButNoneExtraForOneSlotOrAFullNode) {
   EXPECT_LE(in_a_minute(10, full), 5U);
 }
 
+TEST(CanaryPace, RestsOnlyWhileAQueueLasts) {
+  const auto in_a_minute = [](int queued_every) {
+    Fleet fleet({.pace = 10});
+    const std::size_t before = fleet.nodes[0].canaries;
+    for (int i = 0; i < 12; ++i) {
+      fleet.requests.probed({.node = Fleet::name(0),
+                             .probe = "progress",
+                             .outcome = Outcome::Pass,
+                             .at = fleet.now,
+                             .readings = {{kWaiting, i % queued_every == 0 ? 1.0 : 0.0}},
+                             .from = From::Turn},
+                            Outcome::Pass);
+      fleet.run(seconds(5));
+    }
+    return fleet.nodes[0].canaries - before;
+  };
+  EXPECT_EQ(in_a_minute(2), 16U);
+  EXPECT_LE(in_a_minute(1), 6U);
+}
+
 }  // namespace fettle::core::request_judge_test
