@@ -44,6 +44,7 @@ struct Options {
   std::string container_socket;
   bool edit = false;
   std::optional<std::string> gateway;  // empty: at any free port on loopback
+  bool observe = false;
 };
 
 /// A server that was asked what it is.

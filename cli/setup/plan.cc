@@ -57,6 +57,7 @@ Result<Plan> extend(const Found& found, const Options& options, const spec::Memb
   const bool new_receiver =
       !options.receiver.empty() && file_at(found, kSecretPath, options.receiver + "\n").changes();
   if (options.gateway) plan.notes.emplace_back("--gateway needs --replace on this host.");
+  if (options.observe) plan.notes.emplace_back("--observe needs --replace on this host.");
   if (new_receiver || !options.backends.empty() || !options.nodes.empty()) {
     plan.notes.emplace_back(
         "The spec stays as it is. --receiver, --backend and --node need --replace on this host.");
@@ -189,6 +190,12 @@ Result<Plan> propose(const Found& found, Options options, const OldMember& old) 
   }
   Plan plan{.founds_group = !options.cluster.empty(), .container_socket = found.container_socket};
   FETTLE_CHECK(take_services(found, options, plan));
+  plan.observes = options.observe && !plan.services.empty();
+  if (plan.observes) {
+    plan.notes.emplace_back(
+        "With `mode: observe`, Fettle diverts, isolates and restarts nothing, and runs no drill. "
+        "It alerts, and records what it would do. To let it act, remove that line and reload.");
+  }
   std::string name = core::is_name(found.host_name) ? found.host_name : name_from(found.host_name);
   if (!options.name.empty()) name = options.name;
   if (old) name = old->name;

@@ -109,14 +109,16 @@ void print_file(const File& file) {
   if (lost > 0) std::printf("- %td of the present file's lines would be removed\n", lost);
 }
 
-void print_deaths(const std::vector<Death>& deaths) {
+/// The simulation always lets Fettle act.
+void print_deaths(const std::vector<Death>& deaths, bool observes) {
+  const char* how = observes ? "(simulated without `mode: observe`)" : "(simulated)";
   Words skipped;
   for (const Death& death : deaths) {
     if (death.steps.empty()) {
       skipped.push_back(death.node);
       continue;
     }
-    heading("If " + death.node + " died and stayed dead (simulated)");
+    heading("If " + death.node + " died and stayed dead " + how);
     for (const Step& step : death.steps) {
       const double seconds = std::chrono::duration<double>(step.after).count();
       std::printf("  %6.1f s  %s\n", seconds, printable(step.text).c_str());
@@ -191,7 +193,7 @@ void print_plan(const Plan& plan, const std::vector<Death>& deaths) {
     if (is_shown(file) && file.changes()) print_file(file);
     changes.push_back(change_of(file) + (" " + file.path));
   }
-  print_deaths(deaths);
+  print_deaths(deaths, plan.observes);
   print_items("Change this in HAProxy's configuration (setup never edits it)", plan.advice);
   for (const Balancer& balancer : plan.balancers) print_changes(balancer);
   print_changes("Change this at your containers (required)", plan.container_changes);
@@ -215,8 +217,9 @@ void print_next_steps(const Plan& plan) {
   if (plan.spec && !plan.spec->route.receiver.empty()) {
     std::printf("  fettle alert test %s\n", plan.spec->route.receiver.c_str());
   }
+  if (plan.observes) std::printf("  fettle incidents    # what Fettle would have done\n");
   for (const Service& service : plan.services) {
-    if (!service.no_drill.empty()) continue;
+    if (plan.observes || !service.no_drill.empty()) continue;
     std::printf("  fettle drill start %s    # kills one server\n", service.drill().c_str());
     std::printf("  fettle drill start %s    # freezes one\n", service.hang_drill().c_str());
   }
@@ -258,6 +261,7 @@ ordered_json document_of(const Found& found, const Plan& plan, const std::vector
           {"nodes", nodes_document(plan, true)},
           {"files", files},
           {"deaths", played},
+          {"observe", plan.observes},
           {"notes", plan.notes},
           {"obstacle", plan.obstacle}};
 }

@@ -130,6 +130,16 @@ std::string pool_yaml(const Balancer& balancer, const Pool& pool) {
   return text;
 }
 
+std::string mode_yaml(const Plan& plan) {
+  if (!plan.observes) {
+    return choice(4, "To only alert, and record what Fettle would do, uncomment the next line.",
+                  "# mode: observe");
+  }
+  return choice(
+      4, "Fettle only alerts and records. To let it act and run drills, remove the next line.",
+      "mode: observe");
+}
+
 std::string service_yaml(const std::string& member, const Service& service, const Plan& plan) {
   const auto [balancer, pool] = pool_of(plan.balancers, service.name);
   std::string why = service.backends.empty()
@@ -139,8 +149,7 @@ std::string service_yaml(const std::string& member, const Service& service, cons
   if (pool != nullptr) why = "The servers of " + pool->name + " at " + balancer->title + ".";
   return choice(2, why, "- name: " + scalar(service.name)) + engine_yaml(service) +
          nodes_yaml(member, service) +
-         (pool != nullptr ? pool_yaml(*balancer, *pool) : traffic_yaml(service)) +
-         choice(4, "To only watch and alert, uncomment the next line.", "# builtin: false");
+         (pool != nullptr ? pool_yaml(*balancer, *pool) : traffic_yaml(service)) + mode_yaml(plan);
 }
 
 std::string kind_of_receiver(const Options& options) {

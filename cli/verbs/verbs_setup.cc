@@ -17,6 +17,8 @@ void add_setup(CLI::App& app, Chosen& chosen) {
                  "with --yes: also edit nginx's files and its Compose service, and apply that");
   verb->add_flag("--dry-run", options->dry_run, "show the proposal and change nothing");
   verb->add_flag("--replace", options->replace, "replace files that differ; keeps a copy of each");
+  verb->add_flag("--observe", options->observe,
+                 "write `mode: observe`: Fettle only alerts, and records what it would do");
   const auto add = [verb](const char* name, const char* type, auto& into, const char* help) {
     return verb->add_option(name, into, help)->type_name(type);
   };

@@ -209,6 +209,17 @@ TEST(SetupPlan, WrongOptionsAreRefused) {
   EXPECT_FALSE(check_options({.nodes = {"host"}}));
 }
 
+TEST(SetupObserve, TheServicesOnlyObserveWithTheFlag) {
+  const Plan acting = make_plan(site(), {}).value();
+  EXPECT_FALSE(acting.spec.value().services.at(0).observes);
+  const Plan observing = make_plan(site(), {.observe = true}).value();
+  EXPECT_EQ(observing.obstacle, "");
+  EXPECT_TRUE(observing.spec.value().services.at(0).observes);
+  EXPECT_EQ(observing.spec.value().drills.size(), 2U);
+  // The heading of the preview says that it is simulated without the mode.
+  EXPECT_EQ(story(play_deaths(observing).at(0)), story(play_deaths(acting).at(0)));
+}
+
 TEST(SetupDeaths, OnlyANodeWithAUnitIsRestarted) {
   Found found = site();
   found.servers[kB].unit.clear();
