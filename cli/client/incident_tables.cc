@@ -46,6 +46,8 @@ std::string times_of(const ordered_json& incident) {
                          ? "detected " + time_cell(incident["detected_at"])
                          : "first sign " + time_cell(incident["fault_at"]) + ", detected after " +
                                duration_cell(incident["mttd_ms"]);
+  const ordered_json diverted = incident.value("diverted_at", ordered_json());
+  if (!diverted.is_null()) text += ", diverted " + time_cell(diverted);
   if (!incident["isolated_at"].is_null())
     text += ", isolated " + time_cell(incident["isolated_at"]);
   if (incident["resolved_at"].is_null()) return text + ", still open";

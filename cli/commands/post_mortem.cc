@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cstdio>
 #include <sstream>
+#include <vector>
 
 #include "base/text.h"
 #include "cli/client/tables.h"
@@ -56,7 +57,24 @@ std::string after(const ordered_json& from, const ordered_json& time) {
   return clock_of(time) + ", after " + rough_time(double(ms_of(time) - ms_of(from)));
 }
 
-/// What happened when, on one line.
+/// `23:05`, of milliseconds since 1970.
+std::string minute_text(std::int64_t ms) {
+  const std::int64_t minutes = ms / 60'000;
+  const auto two = [](std::int64_t number) { return std::to_string(100 + number).substr(1); };
+  return two(minutes / 60 % 24) + ":" + two(minutes % 60);
+}
+
+/// The first end of a diversion from `from` on, or `otherwise`.
+std::int64_t diversion_end(const ordered_json& incident, std::int64_t from,
+                           std::int64_t otherwise) {
+  for (const ordered_json& entry : incident["timeline"]) {
+    const std::int64_t at = ms_of(entry["at"]);
+    if (entry["what"] == "node.diversion_ended" && at > from) return at;
+  }
+  return otherwise;
+}
+
+/// What happened when, on one line. A diversion is drawn over the other phases.
 void draw_phases(const ordered_json& incident) {
   struct Phase {
     const char* name;
@@ -69,10 +87,16 @@ void draw_phases(const ordered_json& incident) {
   const std::int64_t out = at(incident["isolated_at"].is_null() ? "resolved_at" : "isolated_at");
   const std::int64_t end = at("resolved_at");
   if (end <= begin) return;
-  const std::array<Phase, 3> phases{
-      {{"not seen", "#c0392b", begin, seen},
-       {"seen, in traffic", "#e67e22", seen, std::max(seen, out)},
-       {"out of traffic, until it was healthy", "#2980b9", std::max(seen, out), end}}};
+  std::vector<Phase> phases{
+      {"not seen", "#c0392b", begin, seen},
+      {"seen, in traffic", "#e67e22", seen, std::max(seen, out)},
+      {"out of traffic, until it was healthy", "#2980b9", std::max(seen, out), end}};
+  if (!incident.value("diverted_at", ordered_json()).is_null()) {
+    const std::int64_t from = std::clamp(at("diverted_at"), begin, end);
+    const std::int64_t to = std::clamp(diversion_end(incident, from, out), from, end);
+    if (from <= seen && to >= out) phases.erase(phases.begin() + 1);  // never seen and in traffic
+    phases.insert(phases.end() - 1, Phase{"diverted", "#8e44ad", from, to});
+  }
   constexpr double kWidth = 700;
   const auto x = [&](std::int64_t ms) { return double(ms - begin) * kWidth / double(end - begin); };
   std::ostringstream svg;
@@ -82,7 +106,7 @@ void draw_phases(const ordered_json& incident) {
     const Phase& phase = phases[i];
     const double width = std::max(1.0, x(phase.to) - x(phase.from));
     svg << "<rect x=\"" << x(phase.from) << "\" y=\"4\" width=\"" << width
-        << "\" height=\"20\" fill=\"" << phase.colour << "\"/><text x=\"" << 230 * i
+        << "\" height=\"20\" fill=\"" << phase.colour << "\"/><text x=\"" << 150 * i
         << "\" y=\"48\" font-size=\"12\" fill=\"" << phase.colour << "\">" << phase.name
         << "</text>";
   }
@@ -111,7 +135,8 @@ void draw_users(const ordered_json& users) {
   }
   svg << "<text x=\"0\" y=\"116\" font-size=\"12\">" << clock_of(users.front()["at"]).substr(0, 5)
       << "</text><text x=\"660\" y=\"116\" font-size=\"12\">"
-      << clock_of(users.back()["at"]).substr(0, 5) << "</text></svg>";
+      << minute_text(ms_of(users.back()["at"]) + users.back().value("ms", std::int64_t{0}))
+      << "</text></svg>";
   print_line("Requests of its service's users, and in red those that were lost:");
   print_line();
   print_line(svg.str());
@@ -124,7 +149,14 @@ void tell_figures(const ordered_json& one) {
   print_line("|---|---|");
   print_line("| it began | " + cell(fault) + " |");
   print_line("| it was seen | " + after(fault, one["detected_at"]) + " |");
-  print_line("| it left traffic | " + after(fault, one["isolated_at"]) + " |");
+  const ordered_json diverted = one.value("diverted_at", ordered_json());
+  if (!diverted.is_null()) {
+    const bool earlier = ms_of(diverted) < ms_of(fault);
+    print_line("| it was diverted: no new requests | " +
+               (earlier ? cell(diverted) : after(fault, diverted)) + " |");
+  }
+  print_line((diverted.is_null() ? "| it left traffic | " : "| it was isolated | ") +
+             after(fault, one["isolated_at"]) + " |");
   const ordered_json& person = one["acknowledged"];
   if (!person.is_null()) {
     print_line("| somebody was at it | " + after(fault, person["at"]) + ": " + plain(person["by"]) +

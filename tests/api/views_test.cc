@@ -128,7 +128,8 @@ TEST(Views, AnIncidentHasTheDocumentedKeys) {
                                       "detected_at", "isolated_at",    "acknowledged",
                                       "resolved_at", "mttd_ms",        "mttr_ms",
                                       "runs",        "timeline",       "lost",
-                                      "saved",       "earlier_faults", "would_have_been"}));
+                                      "saved",       "earlier_faults", "would_have_been",
+                                      "diverted_at"}));
   EXPECT_EQ(keys_of(shown["votes"][0]),
             (std::vector<std::string>{"observer", "opinion", "outcome", "age_ms"}));
   EXPECT_EQ(keys_of(shown["timeline"][0]),

@@ -144,6 +144,14 @@ TEST(CliText, DurationsHaveAUnitThatFits) {
   EXPECT_EQ(duration_cell(nullptr), "-");
 }
 
+TEST(CliText, AnIncidentSaysWhenItsNodeWasDiverted) {
+  core::Incident incident;
+  incident.node = "chat-a";
+  EXPECT_FALSE(printed(print_incident, api::incident_view(incident)).contains(", diverted 20"));
+  incident.diverted_at = api::kExampleTime;
+  EXPECT_TRUE(printed(print_incident, api::incident_view(incident)).contains(", diverted 20"));
+}
+
 TEST(CliText, DoctorSaysWhereAlertsGo) {
   const auto no_results = [](const std::string&) { return std::vector<core::ProbeLooks>{}; };
   const ordered_json checks = api::doctor_view(snapshot_of(single_host()), {}, no_results);

@@ -71,7 +71,8 @@ ordered_json incident_view(const core::Incident& incident) {
             {"continued", incident.saved.continued},
             {"waited", incident.saved.waited}}},
           {"earlier_faults", std::move(earlier)},
-          {"would_have_been", core::would_have_been(incident)}};
+          {"would_have_been", core::would_have_been(incident)},
+          {"diverted_at", or_null(incident.diverted_at)}};
 }
 
 ordered_json incidents_view(const core::State& state) {

@@ -49,7 +49,9 @@ void about_users(const Incident& incident, const ServiceSpec& service, Lessons& 
   }
   const bool canary = std::ranges::any_of(
       service.probes, [](const ProbeSpec& probe) { return is_canary(probe.question()); });
-  if (incident.mttd_ms < kSeenLateMs) return;
+  // An earlier verdict would not have spared users: the node was diverted already.
+  const bool spared = incident.diverted_at && incident.diverted_at->ms < incident.detected_at.ms;
+  if (incident.mttd_ms < kSeenLateMs || (canary && spared)) return;
   const std::string took = std::to_string(incident.mttd_ms / 1000) + " s";
   lessons.push_back(canary ? "It took " + took +
                                  " until the fault was seen: a shorter `interval` of its probes "

@@ -170,6 +170,13 @@ std::string times(std::uint32_t falls) {
   return falls < 2 ? "" : " (went down " + std::to_string(falls) + " times)";
 }
 
+/// Since when the node is diverted, if it is. That often begins before its incident opens.
+std::optional<WallTime> diverted_since(const State& state, const std::string& name) {
+  const auto found = state.diversions.find(name);
+  if (found == state.diversions.end() || !found->second.active) return std::nullopt;
+  return found->second.since;
+}
+
 void open(Applying& ap, const std::string& name, NodeState& node, Verdict before) {
   const RunId work = planned_work_at(ap.state, name);
   const bool planned = work.value != 0 || kept_out_by_person(node);
@@ -182,6 +189,7 @@ void open(Applying& ap, const std::string& name, NodeState& node, Verdict before
   Incident& incident = last != nullptr ? *last : new_incident(ap, node.service, name);
   describe(ap, incident, node);
   if (!same) date(ap.state, incident, node);
+  if (ap.state.level >= kGateShortAlerts) incident.diverted_at = diverted_since(ap.state, name);
   node.incident = node.last_incident = incident.id;
   incident.work = work;
   incident.planned = planned;

@@ -52,7 +52,8 @@ inline constexpr std::uint32_t kGateRequestJudge = 3;
 /// A node that does not serve has a next act, or an operator is alerted (repair/next/next_act.h).
 inline constexpr std::uint32_t kGateNoDeadEnd = 3;
 
-/// An incident keeps its earlier faults, and counts its crashes (health/incidents.h).
+/// An incident keeps its earlier faults and when its node was diverted, and counts its crashes
+/// (health/incidents.h).
 inline constexpr std::uint32_t kGateShortAlerts = 3;
 
 /// An optional check goes to one node first, and rests once a node hangs or dies of it.

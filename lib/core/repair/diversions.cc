@@ -131,6 +131,11 @@ void begin_diversion(Applying& ap, const ServiceSpec& service, const std::string
   if (one.began.ns == 0) one.began = ap.state.now;
   one.alert_at = one.began + (fails ? kDivertedAlertAfter : hang_after);
   one.forget_at = kNever;
+  const auto incident = std::as_const(ap.state.nodes).at(name).incident;
+  if (one.active && incident && ap.state.level >= kGateShortAlerts) {
+    std::optional<WallTime>& first = ap.state.incidents.at(*incident).diverted_at;
+    if (!first) first = one.since;
+  }
   const bool alone = ap.state.members.size() == 1;
   const std::string witness = alone ? "" : " (witness: " + *one.witnesses.begin() + ")";
   announce(ap, name,

@@ -128,7 +128,7 @@ void fields(Archive& ar, Incident& v) {
      v.told, v.mender, v.firing, v.resolved, v.alarms, v.acknowledged, v.answered, v.told_at,
      v.calls_since, v.escalated_at, v.told_critical, v.turned, v.observed);
   since(ar, kGateNoDeadEnd, v.own_restarts);
-  since(ar, kGateShortAlerts, v.cause, v.reason_since, v.earlier_faults, v.crashes);
+  since(ar, kGateShortAlerts, v.cause, v.reason_since, v.earlier_faults, v.crashes, v.diverted_at);
   since(ar, kGateGateway, v.saved);
 }
 template <typename Archive>

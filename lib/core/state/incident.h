@@ -102,7 +102,8 @@ struct Incident {
   Outcome cause = Outcome::Pass;         // of `reason`; Pass: not known
   std::optional<WallTime> reason_since;  // if `reason` began after `fault_at`
   std::vector<EarlierFault> earlier_faults;
-  std::uint32_t crashes = 0;  // of `falls`: its process died, and not by a restart
+  std::uint32_t crashes = 0;            // of `falls`: its process died, and not by a restart
+  std::optional<WallTime> diverted_at;  // first for this fault; may be before it was detected
 
   Saves saved;  // kGateGateway: as far as the gateways' hosts have told
 

@@ -59,6 +59,17 @@ TEST(Convictions, OfAStallAreDatedFromWhenUsersBeganToWait) {
   EXPECT_EQ(fleet.story.last_incident().mttd_ms, 23'000);
 }
 
+TEST(Diversions, ThatBeganBeforeAnIncidentAreKeptInIt) {
+  Fleet fleet;
+  fleet.suspects({"a"});
+  const WallTime since = fleet.story.engine.state().diversions.at("a").since;
+  fleet.story.live(seconds(5));
+  fleet.story.all_say("a", Verdict::Down, Outcome::Refused);
+  const Incident incident = fleet.story.last_incident();
+  EXPECT_EQ(incident.diverted_at.value_or(WallTime{}).ms, since.ms);
+  EXPECT_LT(since.ms, incident.detected_at.ms);
+}
+
 TEST(Diversions, FollowTheSuspicionAndAreNoVerdict) {
   Fleet fleet;
   const std::size_t incidents = fleet.story.engine.state().incidents.size();
