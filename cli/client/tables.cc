@@ -72,11 +72,19 @@ std::string answers_to(const ordered_json& run) {
 
 namespace {
 
+/// `, 1 diverted`, or nothing. A diverted node still counts as one that can serve.
+std::string diverted_count_text(const ordered_json& nodes) {
+  const auto count = std::ranges::count_if(
+      nodes, [](const ordered_json& node) { return node.value("diverted", false); });
+  return count == 0 ? "" : ", " + std::to_string(count) + " diverted";
+}
+
 void print_service(const ordered_json& service) {
   const bool nobody = service["serving"] == 0 && service["total"] != 0;
   const std::string nodes =
       (nobody ? "NO node" : cell(service["serving"]) + " of " + cell(service["total"])) +
-      " can serve requests, " + cell(service["healthy"]) + " healthy";
+      " can serve requests, " + cell(service["healthy"]) + " healthy" +
+      diverted_count_text(service["nodes"]);
   const bool outage = !nobody && !service.value("outage", "").empty();
   line("service " + bold(cell(service["name"])) + " is " + coloured(cell(service["verdict"])) +
        ": " + (outage ? cell(service["outage"]) : nodes));

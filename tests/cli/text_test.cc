@@ -91,6 +91,14 @@ TEST(CliText, WhyNamesTheContainerTheNextActAndItsKey) {
   EXPECT_TRUE(printed(print_why, why).contains("once it is healthy"));
 }
 
+TEST(CliText, StatusCountsTheDivertedNodes) {
+  ordered_json status = api::status_view(snapshot_of(single_host()));
+  EXPECT_TRUE(printed(print_status, status).contains(" healthy\n"));
+  status["services"][0]["nodes"][0]["diverted"] = true;
+  status["services"][0]["nodes"][0]["reason"] = "it stalls";
+  EXPECT_TRUE(printed(print_status, status).contains(" healthy, 1 diverted\n"));
+}
+
 TEST(CliText, StatusShowsTheGroupOnlyIfThereIsOne) {
   ordered_json status = api::status_view(snapshot_of(single_host()));
   status["services"][0]["nodes"][0]["next_act"] = a_restart();
