@@ -120,10 +120,7 @@ class ContainerRuntime final : public Runtime {
     read_.inspect([this, log_lines](const Result<io::Container>& found) {
       if (!found) return reading_.answer(std::unexpected(found.error()));
       if (log_lines == 0) return read_processes(*found, {});
-      read_.log(log_lines, [this, container = *found](const Result<std::vector<std::string>>& log) {
-        // Some logging drivers cannot be read back.
-        read_processes(container, log ? *log : std::vector{"no log: " + log.error().what});
-      });
+      read_log(*found, log_lines);
     });
   }
 
@@ -155,6 +152,18 @@ class ContainerRuntime final : public Runtime {
     Error error;
     core::Time until;
   };
+
+  /// Lines with whole prompts may exceed the bound of a response. Then fewer are read.
+  void read_log(const io::Container& container, std::size_t lines) {
+    read_.log(lines, [this, container, lines](const Result<std::vector<std::string>>& log) {
+      constexpr std::size_t kFewLines = 60;
+      if (!log && log.error().code == Code::Corrupt && lines > kFewLines) {
+        return read_log(container, kFewLines);
+      }
+      // Some logging drivers cannot be read back.
+      read_processes(container, log ? *log : std::vector{"no log: " + log.error().what});
+    });
+  }
 
   void read_processes(const io::Container& container, const std::vector<std::string>& log) {
     const auto work = [container, log] {

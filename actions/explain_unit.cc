@@ -9,6 +9,7 @@
 #include <sstream>
 #include <utility>
 
+#include "actions/evidence_text.h"
 #include "actions/unit_visits.h"
 #include "base/text.h"
 #include "core/act/confidences.h"
@@ -25,6 +26,7 @@ namespace fettle::actions {
 namespace {
 
 constexpr std::size_t kLogLines = 60;
+constexpr std::size_t kLogLinesRead = 600;  // most may be access lines of probes
 // All of it together has to fit into an answer (core::kAnswerBytesMax).
 constexpr std::size_t kLogBytesMax = std::size_t{5} * 1024;
 constexpr std::size_t kProcessBytesMax = 1536;
@@ -40,17 +42,6 @@ constexpr std::size_t kFaultsMax = 10;  // lines of the kernel
 constexpr core::Duration kMetricsWithin = std::chrono::seconds(3);
 /// A driver that hangs lets nvidia-smi wait for ever.
 constexpr core::Duration kToolsWithin = std::chrono::seconds(5);
-
-/// The newest lines that fit.
-std::string log_of(const std::vector<std::string>& lines) {
-  std::string text;
-  for (auto line = lines.rbegin(); line != lines.rend(); ++line) {
-    std::string shown = printable(core::without_confidences(*line)) + "\n";
-    if (text.size() + shown.size() > kLogBytesMax) break;
-    text.insert(0, shown);
-  }
-  return text;
-}
 
 std::string text_of(const std::vector<io::UnitProcess>& processes) {
   std::string text;
@@ -103,21 +94,6 @@ std::vector<Tool> tools_for(const std::vector<io::UnitProcess>& processes,
   return tools;
 }
 
-/// The counters that are not 0, without the shares of histograms.
-std::string counters_in(const std::string& page) {
-  std::string text;
-  std::istringstream lines(page);
-  for (std::string line; std::getline(lines, line);) {
-    const bool share = line.find("_bucket") != std::string::npos;
-    const bool nothing = line.ends_with(" 0") || line.ends_with(" 0.0");
-    if (line.empty() || line.front() == '#' || share || nothing) continue;
-    const std::string shown = printable(core::without_confidences(line)) + "\n";
-    if (text.size() + shown.size() > kMetricsBytesMax) break;
-    text += shown;
-  }
-  return text;
-}
-
 class Explanation final : public Door::Visit {
  public:
   Explanation(io::Loop& loop, io::Worker& files, io::Processes& processes,
@@ -139,7 +115,7 @@ class Explanation final : public Door::Visit {
     if (const std::string why = why_not_unit(allow, request_.unit); !why.empty()) {
       return answer_.answer({core::TaskState::Refused, why, {}});
     }
-    runtime_->read(kLogLines, answer_.if_open([this](const Result<UnitReading>& reading) {
+    runtime_->read(kLogLinesRead, answer_.if_open([this](const Result<UnitReading>& reading) {
       if (reading) return keep(*reading);
       answer_.answer({core::TaskState::Failed, reading.error().what, {}});
     }));
@@ -148,7 +124,7 @@ class Explanation final : public Door::Visit {
 
  private:
   void keep(const UnitReading& reading) {
-    kept_["log"] = log_of(reading.log);
+    kept_["log"] = log_evidence(reading.log, kLogLines, kLogBytesMax);
     kept_["processes"] = text_of(reading.processes);
     kept_["container"] = lines_of(reading.state, kStateBytesMax);
     auto found = std::make_shared<core::Options>();
@@ -199,7 +175,7 @@ class Explanation final : public Door::Visit {
                         [this](const io::HttpResult& result) {
                           const auto* page = std::get_if<io::HttpAnswer>(&result);
                           if (page != nullptr && page->status == 200) {
-                            kept_["metrics"] = counters_in(page->body);
+                            kept_["metrics"] = metrics_evidence(page->body, kMetricsBytesMax);
                           }
                           part_is_read();
                         });
