@@ -23,6 +23,8 @@ inline constexpr const char* kDropInPath = "/etc/systemd/system/fettled.service.
 inline constexpr const char* kGatewayUnit = "fettle-gateway.service";
 inline constexpr const char* kHaproxyPath = "/etc/haproxy/haproxy.cfg";
 inline constexpr const char* kHaproxyBesidePath = "/etc/haproxy/fettle.cfg";
+/// Begins each of Found::notes that says that an admin socket cannot be used.
+inline constexpr const char* kSocketNote = "HAProxy's socket ";
 
 /// docs/reference/commands.md explains each option.
 struct Options {

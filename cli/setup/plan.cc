@@ -177,6 +177,10 @@ Status take_services(const Found& found, const Options& options, Plan& plan) {
         "--haproxy-config FILE, --nginx-config FILE, --traefik-config FILE, "
         "--litellm-config FILE, --backend NAME or --node HOST:PORT.");
   }
+  if (options.gateway && backends.empty()) {  // HAProxy has no part in this plan
+    std::erase_if(plan.notes,
+                  [](const std::string& note) { return note.starts_with(kSocketNote); });
+  }
   if (options.gateway) return use_gateway(found, *options.gateway, plan);
   if (!found.haproxy_files.empty()) plan.advice = advise(found.haproxy, backends, found.socket);
   offer_gateway(plan);

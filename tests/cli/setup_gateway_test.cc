@@ -54,6 +54,16 @@ TEST(SetupGateway, BehindHaproxyItPrintsTheOneServerLine) {
   EXPECT_FALSE(plan.member.allow.contains("haproxy"));
 }
 
+TEST(SetupGateway, SaysNothingOfAHaproxyThatHasNoneOfItsServers) {
+  const std::string note = std::string(kSocketNote) + "/run/a.sock cannot be used now";
+  Found unused = host_with({"chat"});
+  Found used = site();
+  unused.notes = used.notes = {note};
+  EXPECT_FALSE(has(make_plan(unused, {.gateway = ""}).value().notes, note));
+  EXPECT_TRUE(has(make_plan(unused, {}).value().notes, note));
+  EXPECT_TRUE(has(make_plan(used, {.gateway = ""}).value().notes, note));
+}
+
 TEST(SetupGateway, RefusesABadAddressAndAPortInUse) {
   for (const char* wrong : {"gpu1:80", "0", "70000", "10.0.0.1", "10.0.0.0/8:80", "http://x"}) {
     EXPECT_FALSE(check_options({.gateway = wrong})) << wrong;
