@@ -313,10 +313,6 @@ void print_report(const ordered_json& report) {
   after("out of traffic", "out_ms");
   after(recovery_word(report), "healed_ms");
   line("  requests lost: " + cell(report["requests_lost"]) + ", pages: " + cell(report["pages"]));
-  // Requests are counted by the minute, so the report cannot know whether any ran meanwhile.
-  if (report["requests_lost"] == 0) {
-    line("  0 lost proves something only if users sent requests during the drill");
-  }
   for (const ordered_json& missed : report["missed"]) line("  NOT AS EXPECTED: " + cell(missed));
 }
 

@@ -23,8 +23,6 @@ inline constexpr const char* kDropInPath = "/etc/systemd/system/fettled.service.
 inline constexpr const char* kGatewayUnit = "fettle-gateway.service";
 inline constexpr const char* kHaproxyPath = "/etc/haproxy/haproxy.cfg";
 inline constexpr const char* kHaproxyBesidePath = "/etc/haproxy/fettle.cfg";
-/// Begins each of Found::notes that says that an admin socket cannot be used.
-inline constexpr const char* kSocketNote = "HAProxy's socket ";
 
 /// docs/reference/commands.md explains each option.
 struct Options {
@@ -74,6 +72,7 @@ struct Found {
   Words gpus;                        // the model of each
   std::vector<HostAccess> access;
   Words notes;                      // problems while looking
+  Words socket_notes;               // why admin sockets of HAProxy cannot be used
   std::vector<Balancer> balancers;  // other than HAProxy
   bool other_balancer = false;      // one runs that setup cannot read, such as Caddy
   std::set<std::uint16_t> ports;    // on which this host listens, but for Fettle's gateway

@@ -90,8 +90,8 @@ Status look_at_haproxy(const Options& options, Found& found) {
   for (const std::string& socket : sockets) {
     const Status used = use_socket(socket, found);
     if (used) return {};
-    found.notes.push_back(kSocketNote + socket + " cannot be used now: " + used.error().what +
-                          ". Start or reload HAProxy.");
+    found.socket_notes.push_back("HAProxy's socket " + socket + " cannot be used now: " +
+                                 used.error().what + ". Start or reload HAProxy.");
   }
   if (!sockets.empty()) found.socket = sockets.front();
   return {};

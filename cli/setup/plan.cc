@@ -159,6 +159,10 @@ Status take_services(const Found& found, const Options& options, Plan& plan) {
       if (change) plan.container_changes.push_back(std::move(*change));
     }
   }
+  const bool without_haproxy = options.gateway && backends.empty() && !plan.services.empty();
+  if (!without_haproxy) {
+    plan.notes.insert(plan.notes.begin(), found.socket_notes.begin(), found.socket_notes.end());
+  }
   const auto missing = [&](std::string text) {
     for (const std::string& note : plan.notes) text += "\n" + ascii(note);
     return fail(Code::NotFound, text);
@@ -176,10 +180,6 @@ Status take_services(const Found& found, const Options& options, Plan& plan) {
         "No model server was found. Start the servers, or name them with "
         "--haproxy-config FILE, --nginx-config FILE, --traefik-config FILE, "
         "--litellm-config FILE, --backend NAME or --node HOST:PORT.");
-  }
-  if (options.gateway && backends.empty()) {  // HAProxy has no part in this plan
-    std::erase_if(plan.notes,
-                  [](const std::string& note) { return note.starts_with(kSocketNote); });
   }
   if (options.gateway) return use_gateway(found, *options.gateway, plan);
   if (!found.haproxy_files.empty()) plan.advice = advise(found.haproxy, backends, found.socket);

@@ -55,10 +55,10 @@ TEST(SetupGateway, BehindHaproxyItPrintsTheOneServerLine) {
 }
 
 TEST(SetupGateway, SaysNothingOfAHaproxyThatHasNoneOfItsServers) {
-  const std::string note = std::string(kSocketNote) + "/run/a.sock cannot be used now";
+  const std::string note = "HAProxy's socket /run/a.sock cannot be used now";
   Found unused = host_with({"chat"});
   Found used = site();
-  unused.notes = used.notes = {note};
+  unused.socket_notes = used.socket_notes = {note};
   EXPECT_FALSE(has(make_plan(unused, {.gateway = ""}).value().notes, note));
   EXPECT_TRUE(has(make_plan(unused, {}).value().notes, note));
   EXPECT_TRUE(has(make_plan(used, {.gateway = ""}).value().notes, note));

@@ -144,16 +144,6 @@ TEST(CliText, ATimelineFoldsRepetitionsButKeepsChangesAndFaultsApart) {
   EXPECT_EQ(rows[6][2], "last_answers: 1 request runs");
 }
 
-TEST(CliText, ADrillThatLostNothingSaysWhatThatProves) {
-  ordered_json report = ordered_json::parse(R"({
-    "drill": "d", "state": "passed", "fault": "unit.kill", "node": "a", "reason": "", "found": "",
-    "started_at": "2026-01-01T00:00:00.000Z", "detected_ms": 1, "out_ms": 2, "healed_ms": 3,
-    "requests_lost": 0, "pages": 0, "missed": []})");
-  EXPECT_TRUE(printed(print_report, report).contains("only if users sent requests"));
-  report["requests_lost"] = 2;
-  EXPECT_FALSE(printed(print_report, report).contains("only if users sent requests"));
-}
-
 TEST(CliText, DurationsHaveAUnitThatFits) {
   EXPECT_EQ(duration_cell(31), "31 ms");
   EXPECT_EQ(duration_cell(2450), "2.4 s");
