@@ -291,7 +291,7 @@ set_source_files_properties(lib/spec/kinds.cc probes/registry.cc actions/registr
 # every program and preloaded library that is not slow.
 add_custom_target(system_programs)
 add_dependencies(system_programs fettled fettle fettle-gateway fettle-stop-thread fettle-soak-target
-  fettle-nvml-double fettle-stream-load)
+  fettle-nvml-double fettle-stream-load fettle-delay-switch)
 if(NOT FETTLE_SANITIZE)
   add_dependencies(system_programs fettle-clock-shim)
 endif()

@@ -78,4 +78,4 @@ if(TEST e2e_tutorial_containers) # two hosts, each with many steps
   set_tests_properties(e2e_tutorial_containers PROPERTIES TIMEOUT 3000)
 endif()
 set_tests_properties(e2e_gateway_engines PROPERTIES TIMEOUT 3000) # three engines, one after another
-fettle_slow(fettle-delay-switch fettle-slow-sync)
+fettle_slow(fettle-slow-sync)

@@ -60,8 +60,9 @@ async function assertShown(site) {
       [true, why.diversion, 'healthy', 'in_service']);
   }
   assert.deepStrictEqual([nodes[1].diverted, nodes[1].diversion], [false, null]);
+  assert.match(await site.fettle('status'), /3 healthy, 1 diverted$/m);
   for (const table of ['status', 'nodes']) {
-    const rows = (await site.fettle(table)).split('\n').filter((row) => row.includes('diverted'));
+    const rows = (await site.fettle(table)).split('\n').filter((row) => /\sdiverted\s/.test(row));
     assert.match(rows.join('\n'), /^.*\ba\b.*healthy.*diverted.*$/, table);
   }
   const text = await site.fettle('why', 'a');
