@@ -12,7 +12,9 @@ const { ROOT, Scene, READY_MS } = require('../../support/js/scene.js');
 const { FETTLE, FETTLED } = require('../../support/js/standalone.js');
 const { Wan } = require('../../support/js/wan.js');
 
-const skip = process.getuid() === 0 ? false : 'needs root: it makes network namespaces';
+const skip = process.getuid() === 0 && fs.existsSync('/dev/net/tun')
+  ? false
+  : 'needs root and /dev/net/tun: it makes network namespaces';
 const HOSTS = ['m1', 'm2', 'm3', 'a1', 'laptop'];
 const PATIENCE_MS = 40000;
 
