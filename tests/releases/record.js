@@ -6,6 +6,7 @@ const assert = require('node:assert');
 const fs = require('node:fs');
 const path = require('node:path');
 const { Scene } = require('../support/js/scene.js');
+const { LIST, surveyGateway } = require('./gateway.js');
 const { siteOf, startAndSettle } = require('./opened.js');
 const { Site, FOLDER } = require('./site.js');
 const survey = require('./survey.js');
@@ -94,6 +95,11 @@ async function record(release, etc) {
     list('spec_keys', await survey.specKeys());
     list('member_keys', await survey.memberKeys(scene));
     list('examples', await survey.examples(path.join(release, 'etc')));
+  });
+  await Scene.play(async (scene) => {
+    const { stateFile, offered } = await surveyGateway(scene);
+    fs.copyFileSync(stateFile, path.join(release, LIST));
+    list('gateway', offered);
   });
 }
 

@@ -7,6 +7,7 @@ const path = require('node:path');
 const { test } = require('node:test');
 const { Scene } = require('../support/js/scene.js');
 const { runToEnd } = require('../support/js/processes.js');
+const { LIST, assertServesByList, surveyGateway } = require('./gateway.js');
 const { assertListKept, lost } = require('./kept.js');
 const { testMigration } = require('./migration.js');
 const { readJson, siteOf, startAndSettle } = require('./opened.js');
@@ -84,4 +85,12 @@ for (const { name } of releases) {
       recorded['/v1/spec/history'].revisions.at(-1).revision += RECOVERY_GAP;
       await assertGoesOn(site, release, recorded);
     }));
+
+  if (!fs.existsSync(path.join(release, LIST))) continue;
+
+  test(`${name}: its gateway's flags and metrics are there`, LIMIT, () =>
+    Scene.play(async (scene) => assertListKept(release, 'gateway', (await surveyGateway(scene)).offered)));
+
+  test(`${name}: the gateway serves by its saved list`, LIMIT, () =>
+    Scene.play((scene) => assertServesByList(scene, release)));
 }

@@ -68,9 +68,9 @@ class GatewaySite {
     });
   }
 
-  /** @param {string} name @param {{key: Buffer, cert: Buffer}} [tls] */
-  async addServer(name, tls) {
-    const server = new ScriptedServer(this.bus, { name, port: await freePort(), calls: this.calls, tls });
+  /** @param {string} name @param {{key: Buffer, cert: Buffer}} [tls] @param {number} [port] */
+  async addServer(name, tls, port) {
+    const server = new ScriptedServer(this.bus, { name, port: port ?? await freePort(), calls: this.calls, tls });
     await server.start();
     this.scene.atEnd(() => server.die());
     this.servers[name] = server;
