@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(fettle VERSION 0.2.0 LANGUAGES C CXX)
+project(fettle VERSION 0.3.0 LANGUAGES C CXX)
 
 option(FETTLE_WERROR "Treat warnings as errors (our presets switch it on; packagers need not)" OFF)
 option(FETTLE_BENCH "Build the bench's client" OFF)

@@ -1,7 +1,7 @@
 # Two vLLM engines behind HAProxy, and Fettle, which isolates and restarts an engine that fails.
 # The host needs two GPUs and the NVIDIA Container Toolkit. In a copy of this folder:
 #
-#   docker load -i fettle-0.2.0-image.tar
+#   docker load -i fettle-0.3.0-image.tar
 #   (umask 077; echo https://hooks.example.com/your-webhook >oncall_url)
 #   docker compose up -d
 #   docker compose exec fettle fettle status
@@ -39,7 +39,7 @@ services:
       - haproxy:/var/lib/haproxy
 
   fettle:
-    image: localhost/fettle:0.2.0
+    image: localhost/fettle:0.3.0
     pull_policy: never
     restart: unless-stopped
     stop_grace_period: 20s

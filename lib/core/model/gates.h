@@ -40,7 +40,7 @@ inline constexpr std::uint32_t kGateHostReports = 2;
 /// The results of a service's nodes are compared (health/agreement.h).
 inline constexpr std::uint32_t kGateAgreement = 2;
 
-// Level 3: not released yet.
+// Level 3: release 0.3.0.
 /// A service is down while most of its requests fail or stand still (health/outage_reports.h).
 inline constexpr std::uint32_t kGateOutage = 3;
 /// A service in `mode: observe` reports what Fettle would do, and Fettle changes nothing.
