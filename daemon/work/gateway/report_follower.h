@@ -4,12 +4,11 @@
 
 #include <cstddef>
 #include <functional>
-#include <memory>
 #include <string>
 #include <string_view>
 
 #include "io/loop/timer.h"
-#include "io/net/stream.h"
+#include "io/net/line_client.h"
 
 namespace fettle::daemon {
 
@@ -25,15 +24,7 @@ class ReportFollower {
   void open();
 
  private:
-  void take(std::string_view bytes);
-  void closed();
-
-  io::Loop& loop_;
-  std::string socket_;
-  Take take_;
-  std::unique_ptr<io::Stream> stream_;
-  bool was_open_ = false;  // of `stream_`
-  std::string line_;       // its beginning
+  io::LineClient client_;
   io::Timer again_;
 };
 

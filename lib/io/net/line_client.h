@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "io/net/stream.h"
 
@@ -30,17 +31,22 @@ class LineClient {
 
   /// Connects and sends `request`. Does nothing while there is a connection.
   void open(std::string_view request);
+  /// `on_closed` is called when a connection that was established has ended.
+  void set_on_closed(std::function<void()> on_closed) { on_closed_ = std::move(on_closed); }
   /// The bytes are lost while there is no connection.
   void write(std::string_view bytes);
 
  private:
   void take(std::string_view bytes);
+  void close();
 
   Loop& loop_;
   std::string socket_;
   std::size_t line_bytes_max_;
   OnLine on_line_;
+  std::function<void()> on_closed_;
   std::unique_ptr<Stream> stream_;
+  bool established_ = false;
   std::string unread_;
 };
 
