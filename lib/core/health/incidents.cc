@@ -177,19 +177,26 @@ std::optional<WallTime> diverted_since(const State& state, const std::string& na
   return found->second.since;
 }
 
+/// The node fails in the same way soon after its incident was resolved.
+bool only_seemed_over(const State& state, const Incident& last, const NodeState& node) {
+  constexpr std::int64_t kSameFaultMs = 60'000;
+  return last.resolved_at && state.wall.ms - last.resolved_at->ms < kSameFaultMs &&
+         !is_other_fault(last.cause, node.cause);
+}
+
 void open(Applying& ap, const std::string& name, NodeState& node, Verdict before) {
   const RunId work = planned_work_at(ap.state, name);
   const bool planned = work.value != 0 || kept_out_by_person(node);
   Incident* last = to_continue(ap.state, node.last_incident, planned);
-  constexpr std::int64_t kSameFaultMs = 60'000;  // it only seemed to be over
-  const bool same = last != nullptr && last->resolved_at &&
-                    ap.state.wall.ms - last->resolved_at->ms < kSameFaultMs;
+  const bool same = last != nullptr && only_seemed_over(ap.state, *last, node);
   if (same) note_unmended(ap.state, *last);
   if (last != nullptr) reopen(ap, *last);
   Incident& incident = last != nullptr ? *last : new_incident(ap, node.service, name);
   describe(ap, incident, node);
   if (!same) date(ap.state, incident, node);
-  if (ap.state.level >= kGateShortAlerts) incident.diverted_at = diverted_since(ap.state, name);
+  if (ap.state.level >= kGateShortAlerts && !(same && incident.diverted_at)) {
+    incident.diverted_at = diverted_since(ap.state, name);
+  }
   node.incident = node.last_incident = incident.id;
   incident.work = work;
   incident.planned = planned;

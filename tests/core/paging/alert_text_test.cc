@@ -135,6 +135,22 @@ TEST(EarlierFaults, KeepTheirReasonAndTimesWhenTheIncidentReopens) {
   EXPECT_EQ(now.earlier_faults[0].ended, before.resolved_at);
 }
 
+TEST(EarlierFaults, GiveTheirStartOnlyToTheSameFaultSoonAfter) {
+  ToldStory story(three_nodes());
+  const auto start_of = [&](Outcome outcome) {
+    story.dies("a", outcome);
+    story.live(seconds(20));
+    story.returns("a");
+    for (int i = 0; i < 300 && !story.last_incident().resolved_at; ++i) story.live(seconds(1));
+    return story.last_incident().fault_at;
+  };
+  const WallTime first = start_of(Outcome::Timeout);
+  const IncidentId id = story.last_incident().id;
+  EXPECT_EQ(start_of(Outcome::Timeout), first);
+  EXPECT_GT(start_of(Outcome::Refused).ms, first.ms + 40'000);
+  EXPECT_EQ(story.last_incident().id, id);
+}
+
 TEST(EarlierFaults, KeepAFaultThatAnotherFollowsAtOnce) {
   ToldStory story(three_nodes());
   story.all_say("a", Verdict::Degraded, Outcome::Slow);
