@@ -32,17 +32,17 @@ const tell = (text) => process.stderr.write(`${text}\n`);
 function found(stage, expected, began) {
   const { events, watch } = stage;
   if (expected === 'alone') return null;
-  const verdict = expected === 'out' ? 'down' : 'degraded';
-  const said = events.first('verdict.changed', { node: SICK, value: verdict }, began);
+  const first = (value) => events.first('verdict.changed', { node: SICK, value }, began);
+  const said = expected === 'out' ? first('down') : (first('degraded') ?? first('down'));
   if (!said) return null;
-  if (expected === 'seen') return { at: said.arrived, by: said.reason };
+  if (expected !== 'out') return { at: said.arrived, by: said.reason };
   const out = watch.changeTo(SICK, 'maint', began);
   return out ? { at: out.at, by: said.reason } : null;
 }
 
 /** Verdicts and isolations that nobody deserved. */
 function wrongs(stage, expected, began) {
-  const guilty = (node) => node === SICK && expected === 'out';
+  const guilty = (node) => node === SICK && ['out', 'found'].includes(expected);
   const verdicts = stage.events.all.filter(
     (event) =>
       event.kind === 'verdict.changed' &&

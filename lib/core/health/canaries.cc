@@ -226,7 +226,11 @@ Answer beside_others(const State& state, const ServiceSpec& service, const std::
   const Answer users = users_of(state, service, node);
   if (canary.cause == Outcome::Crawls) {
     // An observer may hold it down since earlier canaries that got no answer in time.
-    const bool both = is_bad(users.verdict) && users.cause == Outcome::Crawls;
+    const bool users_crawl = is_bad(users.verdict) && users.cause == Outcome::Crawls;
+    // A canary that only waits in a queue shows nothing of why users' requests stand still.
+    const bool users_stand = state.level >= kGateNoDeadEnd && users_wait(node) &&
+                             !quorum_finds(state, service, node, kCanary, &Findings::queued);
+    const bool both = users_crawl || users_stand;
     // Out of traffic it has no users, and its peers have more to do. Neither is good news of it.
     const bool stays = state.level >= kGateFindings && node.verdict == Verdict::Down &&
                        node.cause == Outcome::Crawls && node.admin != Admin::InService;

@@ -82,6 +82,13 @@ Need need_of(const State& state, const Incident& incident) {
   return need;
 }
 
+bool is_worse_than_told(const State& state, const Incident& incident, Told now) {
+  const bool in_outage = state.level >= kGateShortAlerts && !incident.node.empty() &&
+                         incident.told_critical && outage_is_known(state, incident.service);
+  if (in_outage) now.severity = incident.told.severity;
+  return now > incident.told;
+}
+
 bool fell_untold(const State& state, const Incident& incident) {
   if (!incident.page || incident.resolved_at || !state.nodes.contains(incident.node)) return false;
   if (incident.since <= state.incidents.at(*incident.page).told_at) return false;

@@ -22,6 +22,10 @@ Need need_of(const State& state, const Incident& incident);
 /// People need not know more of it: it is resolved, and not by a node that will only crash again.
 bool is_over(const State& state, IncidentId id);
 
+/// It is worse than the newest message said. A higher severity of one node is not, while people
+/// know of an outage of its service.
+bool is_worse_than_told(const State& state, const Incident& incident, Told now);
+
 /// The incident is on a page, and its node has stopped serving since the newest message of that
 /// page. This is news if too few nodes serve. It is no news while people know of an outage of the
 /// service, or in a crash loop that was on a critical message already.

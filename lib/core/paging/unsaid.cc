@@ -50,7 +50,8 @@ void add_unsaid(const State& state, const Incident& incident, bool few, Unsaid& 
     const bool fell = few && !need.starting && fell_untold(state, incident);
     if (fell) unsaid.few.push_back(incident.id);
     const bool pause = incident.node.empty() && incident.resolved_at;  // of a crash loop
-    const bool worse = need.worst > incident.told && !FETTLE_MUTANT(core_worse_fault_not_told);
+    const bool worse = is_worse_than_told(state, incident, need.worst) &&
+                       !FETTLE_MUTANT(core_worse_fault_not_told);
     due = news || fell || (due && !pause && worse);
     if (due) unsaid.worse.push_back(incident.id);
   } else {

@@ -2,6 +2,7 @@
 // says what is to come of it:
 //   out    the server is taken out of traffic
 //   seen   it is degraded, and keeps its traffic
+//   found  it is degraded or down, and may be taken out of traffic
 //   alone  no server is called down, and none is taken out
 // `begin` does it; `seconds` is how long Fettle has, or how long it is watched.
 'use strict';
@@ -62,7 +63,7 @@ const FAULTS = {
   },
   error_bursts: {
     tells: 'now and then all completions fail for 0.8 s',
-    expected: 'seen',
+    expected: 'found', // a trial or a canary may meet a burst by chance
     seconds: 50,
     begin: errorBursts,
   },

@@ -372,6 +372,21 @@ TEST_F(Canary, ANodeThatCrawlsIsDownIfBothSaySoAndItsPeersHaveRoom) {
   EXPECT_EQ(verdict("a"), Verdict::Down);
 }
 
+TEST_F(Canary, ANodeWhoseStreamsStopIsDownUnlessItsCanaryOnlyWaitsInAQueue) {
+  const auto crawls = [&](bool queued) {
+    ClassOpinion said{.question = kCanary, .grade = Verdict::Degraded, .outcome = Outcome::Crawls};
+    said.findings.queued = queued;
+    for (const char* observer : {"m1", "m2", "m3"}) story.says(observer, "a", said);
+  };
+  story.says(
+      "m1", "a",
+      {.question = kUsers, .grade = Verdict::Healthy, .outcome = Outcome::Pass, .calls = true});
+  crawls(true);
+  EXPECT_NE(for_traffic("a"), Verdict::Down);
+  crawls(false);
+  EXPECT_EQ(verdict("a"), Verdict::Down);
+}
+
 TEST_F(LoneCanary, OfAServiceWithOneNodeCounts) {
   canaries("a", Verdict::Down, Outcome::BadStatus);
   EXPECT_EQ(verdict("a"), Verdict::Down);

@@ -121,6 +121,19 @@ TEST(AlertText, DoesNotCallTwoHangsAndACrashThreeCrashes) {
   EXPECT_TRUE(says(story.heard[0], "a keeps failing: 3 times")) << story.heard[0];
 }
 
+TEST(OutageAlert, IsNotRepeatedWhenTheLoadBalancerSendsToADownNodeAgain) {
+  ToldStory story(three_nodes());
+  story.shows("m1", {{"c", ServerView{.sends = false}}});
+  for (const char* node : {"a", "b", "c"}) story.dies(node);
+  story.shows("m1", {{"c", ServerView{.sends = false}}});
+  story.live(seconds(30));
+  const std::size_t told = story.heard.size();
+  ASSERT_GT(told, 0U);
+  story.shows("m1", {});
+  story.live(seconds(30));
+  EXPECT_EQ(story.heard.size(), told) << story.heard.back();
+}
+
 TEST(EarlierFaults, KeepTheirReasonAndTimesWhenTheIncidentReopens) {
   ToldStory story(three_nodes());
   fails_briefly(story, "a", Outcome::Timeout);
