@@ -98,7 +98,10 @@ void Fleet::check_found() {
   counts_[Count::FoundMs] += std::uint64_t(took / milliseconds(1));
   counts_[Count::Misled] += users_->misled();
   const bool hangs = order_.fault == Fault::Hang || order_.fault == Fault::KeepAlive;
-  if (hangs && requests_at_fault_ >= kMany && took > std::chrono::seconds(3)) {
+  const auto [from, until] = last_pause_;
+  const Instant paused =
+      std::max(until - std::max(from, servers_.front()->failed_at()), Instant{0});
+  if (hangs && requests_at_fault_ >= kMany && took - paused > std::chrono::seconds(3)) {
     violation_ = "a hang with many requests kept its traffic for " + core::to_string(took);
   } else if (users_->misled() > kMisledMax) {
     violation_ = std::to_string(users_->misled()) + " requests went to the faulty node";
@@ -312,7 +315,9 @@ void Fleet::report(const std::string& observer, core::Opinion opinion) {
 
 /// The whole host does, and the director with it.
 void Fleet::stands_still(const std::string& observer, Instant until) {
-  if (observer == kAtDirector) users_->pause(until);
+  if (observer != kAtDirector) return;
+  users_->pause(until);
+  if (!found_at_) last_pause_ = {clock_.now(), until};
 }
 
 /// Which probe finds something, each time that it begins to.

@@ -107,7 +107,8 @@ class Fleet {
   using Asked =
       std::pair<std::pair<std::string, std::string>, core::Question>;  // who, of which node
   std::set<Asked> bad_;
-  std::optional<Instant> found_at_;  // the faulty node was first diverted or isolated
+  std::optional<Instant> found_at_;         // the faulty node was first diverted or isolated
+  std::pair<Instant, Instant> last_pause_;  // of the load balancer's member, before that
   std::size_t requests_at_fault_ = 0;
   bool isolated_ = false;  // it is, and the run ends
   bool outage_ = false;    // nothing was called down wrongly, but the day ends
