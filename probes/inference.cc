@@ -235,10 +235,12 @@ class InferenceProbe final : public Probe {
       return client_.finish(Outcome::Nonsense, "it repeats itself: " + printable(answer_.text()),
                             readings_);
     }
-    if (mute ||
-        (answer_.is_prose() && may_be_looping(answer_.text(), answer_.tokens(), asked_.prompt))) {
+    const LoopSign loop = answer_.is_prose()
+                              ? loop_sign(answer_.text(), answer_.tokens(), asked_.prompt)
+                              : LoopSign::None;
+    if (mute || loop != LoopSign::None) {
       suspected_after_ = client_.latency();
-      if (decides_) node_.doubt();
+      if (decides_ && (mute || loop == LoopSign::Strong)) node_.doubt();  // which diverts the node
       return pose("Describe a town by the sea.",
                   std::max(spec_.max_tokens, std::int64_t{kConfirmationTokens}));
     }

@@ -84,16 +84,18 @@ bool repeats_often(const TextLoop& loop, std::string_view text) {
 
 }  // namespace
 
-bool may_be_looping(std::string_view text, std::size_t tokens, std::string_view prompt) {
+LoopSign loop_sign(std::string_view text, std::size_t tokens, std::string_view prompt) {
   constexpr std::size_t kPhraseBytesMin = 4, kBlankTokensMin = 4;
   const std::string_view written = without_outer_blanks(text);
-  if (written.empty()) return !text.empty() && tokens >= kBlankTokensMin;
+  if (written.empty()) {
+    return !text.empty() && tokens >= kBlankTokensMin ? LoopSign::Strong : LoopSign::None;
+  }
   const TextLoop loop = final_loop(written);
-  if (loop.times == 0 || echoes_prompt(loop.run, prompt)) return false;
+  if (loop.times == 0 || echoes_prompt(loop.run, prompt)) return LoopSign::None;
   const bool phrase_twice =
       loop.unit.size() >= kPhraseBytesMin && loop.run.size() * 4 >= written.size() * 3;
-  const bool word_twice = loop.unit.size() > 2 && loop.unit.starts_with(' ');
-  return phrase_twice || word_twice || repeats_often(loop, written);
+  if (phrase_twice || repeats_often(loop, written)) return LoopSign::Strong;
+  return loop.unit.size() > 2 && loop.unit.starts_with(' ') ? LoopSign::Weak : LoopSign::None;
 }
 
 bool is_looping(std::string_view text, std::size_t tokens, std::string_view prompt) {

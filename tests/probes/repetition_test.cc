@@ -11,7 +11,7 @@ constexpr std::string_view kPrompt = "(17983000000 chat-a) Repeat exactly: 7 4 1
 
 /// Of a model that writes this text to both questions.
 bool convicted(const std::string& text, std::size_t tokens = 8) {
-  return may_be_looping(text, tokens, kPrompt) && is_looping(text, tokens, kPrompt);
+  return loop_sign(text, tokens, kPrompt) != LoopSign::None && is_looping(text, tokens, kPrompt);
 }
 
 std::string times(const std::string& unit, int count) {
@@ -38,7 +38,7 @@ TEST(Repetition, AGoodBeginningDoesNotHideALoop) {
 
 TEST(Repetition, APhraseThatFitsTwiceIsOnlyASuspicion) {
   const std::string text = times(" I do not know", 2);
-  EXPECT_TRUE(may_be_looping(text, 8, kPrompt));
+  EXPECT_NE(loop_sign(text, 8, kPrompt), LoopSign::None);
   EXPECT_FALSE(is_looping(text, 8, kPrompt));
 }
 
@@ -68,7 +68,7 @@ TEST(Repetition, OrdinaryAnswersAreNone) {
 }
 
 TEST(Repetition, AnEchoOfThePromptIsNone) {
-  EXPECT_FALSE(may_be_looping(times(" 7 4 1", 6), 18, kPrompt));
+  EXPECT_EQ(loop_sign(times(" 7 4 1", 6), 18, kPrompt), LoopSign::None);
   EXPECT_FALSE(may_be_looping(times(std::string(kPrompt) + "\n", 4), 64, kPrompt));
   EXPECT_FALSE(convicted("(17983000000"));
 }
