@@ -48,14 +48,12 @@ Outcome Signals::outcome(const std::string& service, const Question& question, c
   }
   if (is_progress(question)) engines_[sample.node].asleep = false;  // it is not known any more
   if (is_progress(question) && seen == Outcome::Nothing) {
-    // llama.cpp serves its counters between two steps, so they hang when it does.
-    Engine& engine = engines_.at(sample.node);
-    if (engine.moved && sample.latency >= kStill / 2 && asked_in_vain(sample.node)) {
-      follow(engine.still_since, true, sample.at);
-      engine.looked = sample.at + sample.latency;
-      engine.stood = true;
-    }
+    counters_unread(sample);
     if (still_stands(sample.node)) return Outcome::NoProgress;
+  }
+  if (question.from == From::Each && seen == Outcome::Timeout) {
+    const auto engine = engines_.find(sample.node);
+    if (engine != engines_.end()) engine->second.health_late = sample.at + sample.latency;
   }
   const bool gone = is_death(seen);
   if (gone || (is_canary(question) && seen != Outcome::Timeout)) {
@@ -66,6 +64,17 @@ Outcome Signals::outcome(const std::string& service, const Question& question, c
     }
   }
   return is_canary(question) ? canary(service, sample, seen) : seen;
+}
+
+/// llama.cpp serves its counters between two steps, so they hang when it does. But where the health
+/// path is late too, all requests share one queue, and a late response shows only that it is long.
+void Signals::counters_unread(const Sample& sample) {
+  Engine& engine = engines_.at(sample.node);
+  const bool queued = engine.health_late && sample.at - *engine.health_late < kWorksFor;
+  if (queued || !engine.moved || sample.latency < kStill / 2 || !asked_in_vain(sample.node)) return;
+  follow(engine.still_since, true, sample.at);
+  engine.looked = sample.at + sample.latency;
+  engine.stood = engine.stood || engine.looked - *engine.still_since >= kStuck;
 }
 
 Outcome Signals::canary(const std::string& service, const Sample& sample, Outcome seen) {

@@ -76,8 +76,9 @@ class Signals {
     std::optional<Time> moves_since;  // the look before the newest that found it moved
     std::optional<Time> still_since;  // with work
     std::optional<Time> stuck_since;
-    std::optional<Time> moved;  // the newest sample that found it moved
-    bool stood = false;         // it made no progress, and there is no good news since
+    std::optional<Time> moved;        // the newest sample that found it moved
+    std::optional<Time> health_late;  // its newest timeout
+    bool stood = false;               // it made no progress, and there is no good news since
     bool owes_canary =
         false;  // one has timed out, and the heartbeat has not moved since it was sent
     bool asleep = false;
@@ -85,6 +86,7 @@ class Signals {
   };
 
   Outcome progress(const Sample& sample);
+  void counters_unread(const Sample& sample);
   Outcome canary(const std::string& service, const Sample& sample, Outcome seen);
   bool still_stands(const std::string& node) const;
   static void follow_ranks(Engine& engine, const Sample& sample);

@@ -76,6 +76,21 @@ TEST(Signals, CountersThatHangWithTheCanaryStandStill) {
   EXPECT_TRUE(story.signals.frozen("a", {}).frozen);
 }
 
+TEST(Signals, CountersThatWaitInOneQueueWithTheHealthPathShowNothing) {
+  Story story;
+  const auto late = [&story](const Question& question, Outcome seen) {
+    const Sample sample{.node = "a", .at = story.now, .latency = seconds(20)};
+    story.now = story.now + seconds(20);
+    return story.signals.outcome("chat", question, sample, seen);
+  };
+  story.reads(engine(100, 0));
+  story.reads(engine(200, 0));
+  story.asks("a", seconds(60), Outcome::Timeout);
+  late({FaultClass::Service, From::Each}, Outcome::Timeout);
+  for (int i = 0; i < 4; ++i) EXPECT_EQ(late(kProgress, Outcome::Nothing), Outcome::Nothing);
+  EXPECT_EQ(late(kProgress, Outcome::Nothing), Outcome::NoProgress) << "the health path responds";
+}
+
 TEST(Signals, AnIdleEngineIsWell) {
   Story story;
   for (int i = 0; i < 100; ++i) EXPECT_EQ(story.reads(engine(200, 0)), Outcome::Pass);
