@@ -351,7 +351,8 @@ class InferenceProbe final : public Probe {
     if (suspected_after_) {
       // The second question is longer than the timeout was set for, and no measure of speed.
       const bool too_slow = look.outcome == Outcome::Timeout && answer_.tokens() > 0;
-      const bool loops = may_be_looping(answer_.text(), answer_.tokens(), asked_.prompt);
+      const bool loops =
+          loop_sign(answer_.text(), answer_.tokens(), asked_.prompt) != LoopSign::None;
       // What has come so far confirms nothing, but only a good response ends the doubt.
       if (too_slow && loops)
         look = {Outcome::Full, "it may repeat itself, and is too slow to tell"};

@@ -20,6 +20,12 @@ std::string times(const std::string& unit, int count) {
   return text;
 }
 
+TEST(Repetition, AWordThatComesTwiceIsOnlyAWeakSign) {
+  EXPECT_EQ(loop_sign("The sea by the town is very very", 8, kPrompt), LoopSign::Weak);
+  EXPECT_EQ(loop_sign("The very very very very very", 6, kPrompt), LoopSign::Strong);
+  EXPECT_EQ(loop_sign("!!!!!!!!", 8, kPrompt), LoopSign::Strong);
+}
+
 TEST(Repetition, AnyTokenOrPhraseAgainAndAgainIsALoop) {
   for (const std::string& text :
        {times("!", 8), times("\xef\xbf\xbd", 8), times("\x1b", 8), times("0", 8), times("的", 8),
@@ -69,7 +75,7 @@ TEST(Repetition, OrdinaryAnswersAreNone) {
 
 TEST(Repetition, AnEchoOfThePromptIsNone) {
   EXPECT_EQ(loop_sign(times(" 7 4 1", 6), 18, kPrompt), LoopSign::None);
-  EXPECT_FALSE(may_be_looping(times(std::string(kPrompt) + "\n", 4), 64, kPrompt));
+  EXPECT_EQ(loop_sign(times(std::string(kPrompt) + "\n", 4), 64, kPrompt), LoopSign::None);
   EXPECT_FALSE(convicted("(17983000000"));
 }
 
