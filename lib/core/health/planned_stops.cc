@@ -47,10 +47,14 @@ bool step_reaches(const State& state, const StepProgress& step, const NodeSpec& 
          (step.means.whole_host || other->unit == node.unit);
 }
 
-bool is_fettle_at_work(const State& state, const std::string& name) {
+bool is_drilled(const State& state, const std::string& name) {
   const Drill* drill = open_drill(state);
+  return drill != nullptr && drill->node == name;
+}
+
+bool is_fettle_at_work(const State& state, const std::string& name) {
   const NodeSpec* spec = spec_of(state, name);
-  if (spec == nullptr || (drill != nullptr && drill->node == name)) return true;
+  if (spec == nullptr || is_drilled(state, name)) return true;
   if (state.nodes.at(name).halted || planned_work_at(state, name).value != 0) return true;
   return std::ranges::any_of(open_runs(state), [&](const Run& run) {
     return run.mode != Mode::Observe &&
@@ -210,6 +214,7 @@ bool take_late_stop(Applying& ap, const std::string& name) {
   NodeState& node = ap.state.nodes.at(name);
   if (!node.incident || !is_bad(node.verdict) || !is_operators_order(node.planned_stop.sign))
     return false;
+  if (is_drilled(ap.state, name)) return false;  // the host takes a drill's stop for an operator's
   const Incident& incident = ap.state.incidents.at(*node.incident);
   const bool is_new = incident.falls <= 1 && ap.state.now - incident.since <= kPlannedGrace;
   if (!is_new || is_slowness(incident.cause) || has_fault_of_its_own(node)) return false;

@@ -230,7 +230,7 @@ TEST_F(HostReports, AGpusFaultSoonAfterAnotherOneIsDatedByItself) {
   ASSERT_EQ(story.heard.size(), 1U) << "a reset does not wait for `warn_after`";
   EXPECT_TRUE(says(story.heard[0], "the GPU needs a reset")) << story.heard[0];
   if (EngineStory::level < kGateShortAlerts) return;
-  EXPECT_EQ(story.last_incident().reason_since, story.node("a").since);
+  EXPECT_EQ(story.last_incident().detected_at, story.node("a").since);
 }
 
 TEST_F(HostReports, AGpusFaultStaysTheIncidentsReasonThroughItsRepair) {

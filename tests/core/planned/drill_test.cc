@@ -287,6 +287,23 @@ TEST_F(Drills, PassIfOnlyTheyCanEndTheFault) {
   EXPECT_EQ(drill().state, DrillState::Passed);
 }
 
+TEST_F(Drills, ThatStopAUnitAreNoPlannedStopOfAnOperator) {
+  applies([](Spec& spec) { spec.drills[0].fault = Fault::Stop; });
+  is_broken("a");
+  story.says("m2", "a",
+             {.question = kProcess,
+              .grade = Verdict::Down,
+              .outcome = Outcome::Exited,
+              .host = {.text = "its process has ended", .stop = StopSign::Stopped}});
+  dies(story, "a");
+  host_has_done(kEvidence);
+  ASSERT_EQ(story.performed.back().action, kRestartUnit);
+  story.tell(command::TaskFinished{story.performed.back().key, {TaskState::Refused, "", {}}});
+  story.pass(seconds(5));
+  EXPECT_EQ(story.node("a").incident, drill().incident);
+  EXPECT_EQ(drill().score.healed_ms, std::nullopt);
+}
+
 TEST_F(Drills, EndAtOnceWhenAPersonNeedsTheService) {
   is_broken("a");
   story.tell(command::Freeze{.service = "chat", .length = hours(1), .by = "bob"});
