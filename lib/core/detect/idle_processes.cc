@@ -33,7 +33,7 @@ bool IdleProcesses::take(const ProcessSample& sample) {
   const bool idle =
       computes && idle_for() >= kIdleFor && sample.gpu == ProcessSample::Gpu::IdleOrNone;
   hung_ = idle && (hung_ ? sample.at - worked_at_ < kEndsWithoutWork
-                         : work && sample.at - work_since_ >= kWorkFor);
+                         : work && sample.at - work_since_ >= kWorkFor && !works_slowly(sample.at));
 
   const bool rests = idle_for() >= kIdleSuspectFor;
   const bool odd = sample.stopped || sample.requests_run || sample.work_reported || work;
@@ -64,6 +64,13 @@ void IdleProcesses::follow_usage(const ProcessSample& sample) {
     used_.pop_front();
     idle_since_ = used_.front().at;
   }
+}
+
+/// The idle time before the work came must not make up for what the processes have used since.
+bool IdleProcesses::works_slowly(Time now) const {
+  const auto first = std::ranges::lower_bound(used_, work_since_, {}, &Used::at);
+  const std::chrono::duration<double> allowed = kIdleCpu;
+  return used_.back().cpu - first->cpu > allowed / kIdleFor * (now - first->at);
 }
 
 /// What others say is void once this member's canary has got a response: a request may only wait

@@ -89,6 +89,7 @@ class IdleProcesses {
   };
 
   void follow_usage(const ProcessSample& sample);
+  [[nodiscard]] bool works_slowly(Time now) const;
   bool finds_work(const ProcessSample& sample);
   bool asks_for_canary(const ProcessSample& sample);
 

@@ -108,6 +108,15 @@ TEST(IdleProcesses, TwentySecondsOfIdlenessWithWorkProveAHang) {
   EXPECT_EQ(engine.run(5, milliseconds(900)), 1);
 }
 
+TEST(IdleProcesses, ARestBeforeTheWorkDoesNotMakeASlowEngineIdle) {
+  for (const int cpu_ms : {4, 10}) {
+    Engine engine;
+    engine.run(60, Duration{0});
+    engine.now.canary_waits = true;
+    EXPECT_EQ(engine.run(60, milliseconds(cpu_ms)), cpu_ms == 4 ? 11 : 0);
+  }
+}
+
 TEST(IdleProcesses, ANewProcessOfAUnitThatHasComputedNeedNotShowThatAgain) {
   Engine engine;
   engine.rule.begin_anew();
