@@ -52,8 +52,9 @@ Evidence ProbeCheck::evidence(const Progress& progress, const SilenceTest& silen
                                                        seconds_in(kPatienceMax));
   const Duration ago =
       progress.served_at() == Time{} ? Duration::max() : now - progress.served_at();
-  const bool in_time =
-      ago < (pause.seconds > 0 ? kPatienceMax : kSpeaksFor) && pause.seconds < patience;
+  // Requests that a trial has excused make no pause, but the node is still busy with them.
+  const bool has_work = pause.seconds > 0 || progress.running() > 0;
+  const bool in_time = ago < (has_work ? kPatienceMax : kSpeaksFor) && pause.seconds < patience;
   const bool broke = progress.broke_at() >= *since_;
   const bool served_new = progress.served_began() >= *since_;
   // A server that stops politely still finishes its responses.
