@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "core/detect/requests/signs.h"
 #include "core/detect/engine_reading.h"
+#include "core/detect/requests/signs.h"
 #include "tests/core/detect/requests/balanced_fleet.h"
 
 namespace fettle::core::request_judge_test {
