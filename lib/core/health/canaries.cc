@@ -228,9 +228,9 @@ Answer beside_others(const State& state, const ServiceSpec& service, const std::
     // An observer may hold it down since earlier canaries that got no answer in time.
     const bool users_crawl = is_bad(users.verdict) && users.cause == Outcome::Crawls;
     // A canary that only waits in a queue shows nothing of why users' requests stand still.
-    const bool users_stand = state.level >= kGateNoDeadEnd && users_wait(node) &&
+    const bool users_stuck = state.level >= kGateNoDeadEnd && users_wait(node) &&
                              !quorum_finds(state, service, node, kCanary, &Findings::queued);
-    const bool both = users_crawl || users_stand;
+    const bool both = users_crawl || users_stuck;
     // Out of traffic it has no users, and its peers have more to do. Neither is good news of it.
     const bool stays = state.level >= kGateFindings && node.verdict == Verdict::Down &&
                        node.cause == Outcome::Crawls && node.admin != Admin::InService;
@@ -248,8 +248,8 @@ Answer beside_others(const State& state, const ServiceSpec& service, const std::
   const bool served = !hidden && users.verdict == Verdict::Healthy && users.votes > 0 &&
                       !(silent && (node.mute || users_wait(node)));
   // The question may be wrong, unless the peers or the users show that the node is.
-  const bool users_stand = silent && (users_wait(node) || witness_of(state, name).waits);
-  const bool shown = (hidden && passes_somewhere(state, service)) || users_stand;
+  const bool nobody_answered = silent && (users_wait(node) || witness_of(state, name).waits);
+  const bool shown = (hidden && passes_somewhere(state, service)) || nobody_answered;
   const bool never_passed = !node.canary_passed && node.admin == Admin::InService &&
                             !(state.level >= kGateFindings && shown);
   return never_passed || served ? degraded : beside_peers(state, service, node, canary);

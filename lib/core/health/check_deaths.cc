@@ -28,8 +28,7 @@ UnansweredCheck died_after(const NodeState& node) {
 
 /// A drill or an operator has ended it, whatever question was under way then.
 bool has_other_cause(const State& state, const std::string& name) {
-  const Drill* drill = open_drill(state);
-  return (drill != nullptr && drill->node == name) || is_planned_stop(state.nodes.at(name));
+  return is_drilled(state, name) || is_planned_stop(state.nodes.at(name));
 }
 
 std::string why_check_stopped(const std::string& service, const std::string& node,

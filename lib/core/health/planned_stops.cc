@@ -47,11 +47,6 @@ bool step_reaches(const State& state, const StepProgress& step, const NodeSpec& 
          (step.means.whole_host || other->unit == node.unit);
 }
 
-bool is_drilled(const State& state, const std::string& name) {
-  const Drill* drill = open_drill(state);
-  return drill != nullptr && drill->node == name;
-}
-
 bool is_fettle_at_work(const State& state, const std::string& name) {
   const NodeSpec* spec = spec_of(state, name);
   if (spec == nullptr || is_drilled(state, name)) return true;

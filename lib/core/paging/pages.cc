@@ -88,7 +88,7 @@ void tell(Applying& ap, const Unsaid& unsaid) {
     const bool turn = is_peoples_turn(state, incident);
     if (turn) incident.acknowledged.reset();
     bool& alarm = pages[*incident.page];
-    alarm = alarm || turn || worst > incident.told;
+    alarm = alarm || turn || is_worse_than_told(state, incident, worst);
     incident.told = std::max(incident.told, worst);
   }
   for (const IncidentId id : unsaid.few) pages[*state.incidents.at(id).page] = true;

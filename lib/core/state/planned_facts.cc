@@ -52,4 +52,9 @@ const Drill* open_drill(const State& state) {
   return nullptr;
 }
 
+bool is_drilled(const State& state, const std::string& node) {
+  const Drill* drill = open_drill(state);
+  return drill != nullptr && drill->node == node;
+}
+
 }  // namespace fettle::core

@@ -35,4 +35,7 @@ void is_peoples(State& state, const std::string& node);
 /// The drill that goes on, or null.
 const Drill* open_drill(const State& state);
 
+/// That drill is at this node.
+bool is_drilled(const State& state, const std::string& node);
+
 }  // namespace fettle::core

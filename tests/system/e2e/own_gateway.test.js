@@ -13,13 +13,14 @@ const { contract } = require('../../balancers/contract.js');
 const { ownGateway } = require('../../balancers/kinds.js');
 const { MODEL } = require('../../support/js/api.js');
 const { eventually } = require('../../support/js/eventually.js');
-const { GatewaySite, sendLine } = require('../../support/js/gateway_site.js');
-const { memberFiles, startLightMember, untilLogged } = require('../../support/js/light.js');
+const { GatewayHost } = require('../../support/js/gateway_host.js');
+const { sendLine } = require('../../support/js/gateway_site.js');
+const { untilLogged } = require('../../support/js/light.js');
 const { runToEnd } = require('../../support/js/processes.js');
 const { RecitingEngine } = require('../../support/js/reciting_engine.js');
 const { Scene, freePort } = require('../../support/js/scene.js');
 const { WAIT_MS } = require('../../support/js/scripted_server.js');
-const { FETTLE, FETTLED, ask } = require('../../support/js/standalone.js');
+const { FETTLED } = require('../../support/js/standalone.js');
 
 /** How long something that must not happen is given to happen. */
 const QUIET_MS = 1500;
@@ -59,93 +60,9 @@ class Runtime {
   }
 }
 
-class Host {
-  /** Starts three engines, and writes a spec with two of them. @param {Scene} scene */
-  static async prepare(scene) {
-    const host = new Host();
-    const site = new GatewaySite(scene);
-    for (const name of 'abc') new RecitingEngine(await site.addServer(name));
-    site.port = await freePort();
-    Object.assign(host, { scene, site, files: await memberFiles(scene, '') });
-    const keys = `allow: {gateway: ["127.0.0.1:*"]}\ngateway_socket: ${site.socket}`;
-    host.editKeys((text) => text.replace(/^allow: .*/m, keys));
-    host.write({});
-    return host;
-  }
-
-  /** Changes the host configuration. @param {(text: string) => string} change */
-  editKeys(change) {
-    fs.writeFileSync(this.files.member, change(fs.readFileSync(this.files.member, 'utf8')));
-  }
-
-  /** @param {{name?: string, nodes?: string, standby?: string, more?: object}} service a letter for each node */
-  write({ name = 'chat', nodes = 'ab', standby = '', more = {} }) {
-    const nodeOf = (letter) => ({
-      name: letter,
-      address: `127.0.0.1:${this.site.servers[letter].port}`,
-      role: standby === letter ? 'standby' : 'active',
-    });
-    const service = {
-      name, engine: 'vllm', nodes: [...nodes].map(nodeOf), traffic: { kind: 'gateway', listen: this.site.port },
-      probes: [{ name: 'canary', kind: 'inference', interval: '1s', timeout: '2m' }], ...more,
-    };
-    fs.writeFileSync(this.files.spec, JSON.stringify({ version: 1, services: [service] }));
-  }
-
-  /** @param {Parameters<Host['write']>[0]} service */
-  change(service) {
-    this.write(service);
-    this.scene.processes.signal('fettled', 'SIGHUP');
-  }
-
-  async start() {
-    await this.site.start();
-    await this.startFettled();
-    await this.untilStates('a:ready b:ready');
-  }
-
-  async startFettled() {
-    this.fettled = await startLightMember(this.scene, this.files);
-  }
-
-  untilProofEnds() {
-    return untilLogged(this.fettled, /gateway\.proof .*streams continue for chat/, WAIT_MS);
-  }
-
-  async config() {
-    return (await this.site.order({ survey: { service: 'chat', config: true } })).status.config;
-  }
-
-  /** @param {string} states */
-  untilStates(states, service = 'chat') {
-    return eventually(async () => {
-      const { servers } = await this.site.status(service);
-      assert.strictEqual(servers.map(({ name, admin }) => `${name}:${admin}`).sort().join(' '), states);
-    });
-  }
-
-  /** @param {...string} args */
-  fettle(...args) {
-    return runToEnd(FETTLE, ['--socket', this.files.socket, ...args], WAIT_MS);
-  }
-
-  /** Whatever its exit code. @param {RegExp} pattern @param {...string} args */
-  untilDoctorSays(pattern, ...args) {
-    return eventually(async () => {
-      const text = await this.fettle('doctor', ...args).catch((error) => error.message);
-      assert.match(text.replace(/\s+/g, ' '), pattern);
-    }, WAIT_MS);
-  }
-
-  untilHealthy() {
-    return eventually(async () =>
-      assert.ok((await ask(this.files, 'nodes')).nodes.every((node) => node.verdict === 'healthy' && !node.stale)));
-  }
-}
-
-/** @param {string} title @param {(host: Host) => Promise<void>} body */
+/** @param {string} title @param {(host: GatewayHost) => Promise<void>} body */
 const story = (title, body) =>
-  it(title, { timeout: 5 * WAIT_MS }, () => Scene.play(async (scene) => body(await Host.prepare(scene))));
+  it(title, { timeout: 5 * WAIT_MS }, () => Scene.play(async (scene) => body(await GatewayHost.prepare(scene))));
 
 describe('the gateway as a load balancer', { concurrency: 4 }, () => {
   contract('gateway', ownGateway);
