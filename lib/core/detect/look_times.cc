@@ -208,6 +208,7 @@ bool LookTimes::is_ready(const std::string& node) {
 }
 
 bool LookTimes::may_ask(Target& canary, Time now) {
+  const bool awake = std::exchange(canary.awake, false);
   if (canary.paused || !is_ready(canary.node)) return false;
   if (now - canary.hour >= std::chrono::hours(1)) {
     canary.hour = now;
@@ -215,7 +216,7 @@ bool LookTimes::may_ask(Target& canary, Time now) {
   }
   const bool extra = now - canary.began < canary.interval / 2;
   if (canary.sent >= kCanariesMax && extra && !canary.hurried) return false;
-  if (awaits_wakefulness(canary, now)) return false;
+  if (!awake && awaits_wakefulness(canary, now)) return false;
   if (!std::exchange(canary.hurried, false)) ++canary.sent;
   return true;
 }
@@ -223,7 +224,7 @@ bool LookTimes::may_ask(Target& canary, Time now) {
 /// A question may crash an engine that sleeps, so whether it does is asked first: then the canary
 /// follows that look.
 bool LookTimes::awaits_wakefulness(Target& canary, Time now) {
-  if (std::exchange(canary.follows, false)) return false;
+  canary.follows = false;
   for (auto& [key, target] : of_node(canary.node)) {
     if (!knows_sleep(target.spec)) continue;
     canary.follows = true;
@@ -254,7 +255,9 @@ void LookTimes::finished(const Target& finished, const Judgement& judgement, con
 void LookTimes::send_canaries(const std::string& node, bool following, Time now) {
   for (auto& [key, target] : of_node(node)) {
     if (!is_canary(target.spec.question()) || target.in_flight) continue;
-    if (!following || target.follows) set_due(target, std::min(target.due, now));
+    if (following && !std::exchange(target.follows, false)) continue;
+    target.awake = following;
+    set_due(target, std::min(target.due, now));
   }
 }
 

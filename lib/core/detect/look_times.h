@@ -73,6 +73,7 @@ class LookTimes {
     bool paused = false;     // CanaryHints::paused
     bool hurried = false;    // the next one is beyond kCanariesMax
     bool follows = false;    // the look that tells whether the engine sleeps
+    bool awake = false;      // that look has just ended, and did not find it asleep
     Time hour;               // since when they are counted
     std::uint32_t sent = 0;  // since then
   };

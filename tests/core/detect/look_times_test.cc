@@ -59,6 +59,24 @@ class BehindADirector : public testing::Test {
   int most_at_once = 0;
 };
 
+using CanaryAtAnEngineThatMaySleep = BehindADirector;
+
+TEST_F(CanaryAtAnEngineThatMaySleep, WaitsForTheEnginesResponseBeyondItsOwnNextSlot) {
+  Watch watch{.node = "a", .probes = {probe("canary", From::Turn), probe("engine", From::Turn)}};
+  watch.probes[0].fault_class = kCanary.fault_class;
+  watch.probes[1].fault_class = FaultClass::Progress;
+  watch.probes[1].options["asleep"] = std::vector<std::string>{"rests"};
+  times.watch({watch}, now);
+  const auto first = times.begin(now).begin;
+  ASSERT_EQ(first.size(), 1U);
+  ASSERT_EQ(first[0].target->spec.name, "engine");
+  live(seconds(2));
+  EXPECT_EQ(looks["canary"]["a"], 0);
+  times.finished(*first[0].target, {.counted = Outcome::Pass}, now);
+  live(LookTimes::kSlot);
+  EXPECT_EQ(looks["canary"]["a"], 1);
+}
+
 using PausedCanary = BehindADirector;
 
 TEST_F(PausedCanary, IsNotSentEvenIfHurriedAndFollowsAtOnceAfterwards) {
