@@ -351,7 +351,10 @@ void Fleet::look_at_director() {
   };
   if (observers_.front()->stands_still()) return clock_.after(kLookCloselyEvery, again);
   const core::Time now = time_of(clock_.now());
-  const core::DirectorWatch watch = engine_.director_watches(kAtDirector).at(0);
+  if (std::exchange(watched_index_, index_) != index_) {
+    watch_ = engine_.director_watches(kAtDirector).at(0);
+  }
+  const core::DirectorWatch& watch = watch_;
   requests_.watch(watch, now);
   const core::UserRequests::Log log{.path = logged_ ? "requests.sock" : "", .problem = {}};
   divert(watch.diverted);

@@ -100,6 +100,8 @@ class Fleet {
   core::OutageJudge outage_judge_;
   core::Engine engine_;
   std::uint64_t index_ = 0;
+  std::uint64_t watched_index_ = 0;  // of the entry after which watch_ was made
+  core::DirectorWatch watch_;
   std::uint64_t looks_ = 0;  // at the director, numbered: an older one is void
   bool watches_changed_ = false;
   std::map<std::string, Instant> diverted_;  // by node: since when
