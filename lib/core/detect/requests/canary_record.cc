@@ -47,7 +47,8 @@ void CanaryRecord::take(const Sample& sample, Outcome counted) {
             .began = sample.at,
             .ended = sample.at + sample.latency,
             .since = says == result.says ? result.since : sample.at,
-            .has_passed = result.has_passed || says == Says::Passes};
+            .has_passed = result.has_passed || says == Says::Passes,
+            .full = counted == Outcome::Full};
   pace_ = says == Says::Passes ? sample.pace : 0;
   if (responses_ < pace_) responses_ = 0;
 }

@@ -30,6 +30,7 @@ class CanaryRecord {
     Time ended;
     Time since;  // when it began to say so
     bool has_passed = false;
+    bool full = false;  // it was rejected as by a full queue
   };
 
   /// `counted`: Judgement::counted.

@@ -186,7 +186,9 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
   found_.clients_known = setting.logged;
   found_.sticky = setting.sticky;
   found_.bound = bound_at_ != Time{} && now - bound_at_ < CircuitBreaker::kHoldMax;
-  found_.may_be_full = may_run_ && table_.rejects_as_full();
+  // Without a log, users' 429 looks like any other 4xx. A canary sees which it is.
+  const bool is_full = found_.canary && found_.canary->full && progress_.running() > 0;
+  found_.may_be_full = is_full || (may_run_ && table_.rejects_as_full());
   found_.running = progress_.running();
   found_.abandoned = progress_.unanswered().abandoned > 0;
   found_.all_time_out = all_time_out(setting, now);
@@ -292,6 +294,7 @@ bool JudgedNode::pauses(Time now) const {
 void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& setting, Time now) {
   view.evidence = probes_.evidence(progress_, silence_, of_peers(&JudgedNode::silence_),
                                    found_.peers_served_at, now);
+  found_.only_busy = view.evidence == Evidence::Answers;
   pending_.describe(
       {.at = now,
        .runs = runs,

@@ -40,6 +40,7 @@ struct NodeFindings {
   bool sticky = false;         // the load balancer says that clients stick to servers
   bool bound = false;          // requests have reached the node during a diversion
   bool may_be_full = false;    // it rejects as a full node does, and requests may run there
+  bool only_busy = false;      // at the last poll its probes failed, but load explained its pause
   std::uint64_t running = 0;
   bool abandoned = false;        // a client has given up since the last progress
   bool all_time_out = false;     // for two minutes, also in a trial if it has peers

@@ -153,6 +153,19 @@ TEST(Rejections, AnyStatusIsAFailureIfOneNodeGivesItToAll) {
   }
 }
 
+TEST(Rejections, ConvictNoNodeThatWorksAndIsFullForItsCanary) {
+  Fleet fleet;
+  std::size_t asked = 0;
+  fleet.fault = [&](const Ask& ask) {
+    if (ask.node != 0) return Reply{};
+    if (ask.canary) return Reply{.status = 429};
+    return ++asked == 1 ? Reply{.takes = seconds(30)} : Reply{.status = 400};
+  };
+  fleet.run(seconds(25));
+  EXPECT_GT(fleet.diversions, 0U);
+  EXPECT_FALSE(fleet.ever_convicted);
+}
+
 TEST(Rejections, OfOneClientOrOfAllNodesDivertNone) {
   const std::array<Fault, 2> faults{
       [](const Ask& ask) { return Reply{.status = std::uint16_t(ask.client == 0 ? 400 : 200)}; },
