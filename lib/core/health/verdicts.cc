@@ -306,6 +306,11 @@ void date_unfitness(const State& state, NodeState& node) {
   node.unfit_since = std::max(state.now - std::chrono::milliseconds(age_ms), Time{1});
 }
 
+Answer answer_of(Conviction conviction) {
+  return conviction == Conviction::Stalled ? Answer{Verdict::Degraded, Outcome::NoProgress, 1}
+                                           : Answer{Verdict::Down, Outcome::BadStatus, 1};
+}
+
 void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& name) {
   NodeState& node = ap.state.nodes.at(name);
   ap.news.nodes.insert(name);
@@ -320,11 +325,11 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   watch_blindness(ap.state, service, node);
   Answer& worst = whole.worst;
   node.convicted = conviction_of(ap.state, service, name);
-  if (node.convicted != Conviction::None && worst.verdict != Verdict::Down) {
-    const Answer users = node.convicted == Conviction::Stalled
-                             ? Answer{Verdict::Degraded, Outcome::NoProgress, 1}
-                             : Answer{Verdict::Down, Outcome::BadStatus, 1};
-    whole = {.worst = users, .question = kUsers, .by_quorum = true};
+  // What fewer than a quorum see may not take the node down, so it must not hide a conviction.
+  const bool needs_quorum = ap.state.level >= kGateNoDeadEnd && !whole.by_quorum && !was_down &&
+                            (!was_stalled || node.cause_of == kUsers);
+  if (node.convicted != Conviction::None && (worst.verdict != Verdict::Down || needs_quorum)) {
+    whole = {.worst = answer_of(node.convicted), .question = kUsers, .by_quorum = true};
   }
   const bool new_fault = update_fault(ap.state, node, whole.question, worst.verdict);
   // A node that was down is well once its canary has passed, too.
@@ -355,7 +360,7 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   node.busy = node.busy && late && !FETTLE_MUTANT(core_busy_is_down);
   if (node.busy) worst.verdict = Verdict::Degraded;
   if (!whole.by_quorum && node.verdict != Verdict::Unknown) {
-    const Verdict before = is_stalled(node) ? Verdict::Down : node.verdict;
+    const Verdict before = is_stalled(node) && !needs_quorum ? Verdict::Down : node.verdict;
     worst.verdict = std::min(worst.verdict, before);
   }
   worst = weigh_waiting(ap.state, service, name, whole.question, worst);
