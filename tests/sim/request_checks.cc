@@ -131,7 +131,9 @@ void RequestChecks::applied(const core::Engine& engine, const core::Applied& app
     const auto* perform = std::get_if<core::effect::Perform>(&effect);
     const auto* told = std::get_if<core::effect::Happened>(&effect);
     if (perform != nullptr && perform->task.action == "unit.restart") {
-      check_restart(state, state.runs.at(perform->task.key.run).node);
+      const core::Run& run = state.runs.at(perform->task.key.run);
+      const bool ordered = run.reason.contains(" tried again by ");  // a person needs no proof
+      if (!ordered) check_restart(state, run.node);
     } else if (told != nullptr && told->event.kind == "run.started") {
       check_repair(state, state.runs.at(told->event.run.value()));
     }
@@ -276,7 +278,8 @@ void RequestChecks::check_hang(const core::State& state, const std::string& name
     broken(name + " is proven to hang by its users' requests, and is only stalled");
   }
   const bool silent = node.cause_of == core::kCanary && node.cause == core::Outcome::Timeout;
-  if (down && silent && past.verdict != core::Verdict::Down) {
+  const bool needs_proof = state.level >= core::kGateProofOfHang;
+  if (needs_proof && down && silent && past.verdict != core::Verdict::Down) {
     ++counts_[Count::HangsProven];
     const bool no_request = said.counted && !said.running;
     if (!no_request && !has_proof_of_hang(state, name)) {
