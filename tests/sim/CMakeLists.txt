@@ -46,8 +46,10 @@ foreach(target fettle_core_mutants fettle_raft_mutants fettle_group_mutants fett
   target_compile_options(${target} PRIVATE ${optimised})
   target_precompile_headers(${target} REUSE_FROM fettle_sim_headers)
 endforeach()
-# It only parses arguments and prints, with headers that are slow to optimise.
-set_source_files_properties(main.cc PROPERTIES COMPILE_OPTIONS -O0 SKIP_PRECOMPILE_HEADERS ON)
+# It only parses arguments and prints, with headers that are slow to optimise. A release build still
+# optimises it, because the linker takes its copies of inline functions for the whole program.
+set_source_files_properties(main.cc PROPERTIES
+  COMPILE_OPTIONS $<$<CONFIG:Debug>:-O0> SKIP_PRECOMPILE_HEADERS ON)
 fettle_slow(fettle-sim)
 
 # fettle-sim-plain: the simulator on the libraries that are shipped, so without planted defects. It runs

@@ -55,6 +55,18 @@ bool is_down_for_users(const core::NodeState& node) {
          node.cause != core::Outcome::NoProgress;
 }
 
+bool refuses(const core::NodeState& node) {
+  return node.verdict == core::Verdict::Down && core::is_death(node.cause) &&
+         node.cause_of != core::kCanary;
+}
+
+/// The engine takes the results of its tasks first, and may begin a step before it reads opinions.
+bool has_results_and_opinions(const core::LogEntry* entry) {
+  const auto* heard =
+      entry == nullptr ? nullptr : std::get_if<core::command::Heard>(&entry->command);
+  return heard != nullptr && !heard->answers.empty() && !heard->opinions.empty();
+}
+
 /// Its restart waits for its requests.
 bool waits_for_requests(const core::State& state, const std::string& name) {
   const auto repair = core::next_repair(state, name);
@@ -115,7 +127,11 @@ void RequestChecks::applied(const core::Engine& engine, const core::Applied& app
       past.waits_since = state.now;
     }
   }
-  if (entry != nullptr && applied.answer.ok) take_order(state, *entry);
+  if (entry != nullptr && applied.answer.ok) {
+    take_order(state, *entry);
+    const bool retry = std::holds_alternative<core::command::Retry>(entry->command);
+    if (retry) retried_.insert(RunId{applied.answer.number});
+  }
   Names diverted;
   for (const auto& [name, one] : state.diversions) {
     if (one.active) diverted.insert(name);
@@ -131,15 +147,19 @@ void RequestChecks::applied(const core::Engine& engine, const core::Applied& app
     const auto* perform = std::get_if<core::effect::Perform>(&effect);
     const auto* told = std::get_if<core::effect::Happened>(&effect);
     if (perform != nullptr && perform->task.action == "unit.restart") {
-      const core::Run& run = state.runs.at(perform->task.key.run);
-      const bool ordered = run.reason.contains(" tried again by ");  // a person needs no proof
-      if (!ordered) check_restart(state, run.node);
+      const RunId run = perform->task.key.run;
+      const std::string& node = state.runs.at(run).node;
+      const bool refused = has_results_and_opinions(entry) && past_.at(node).refused;
+      if (!retried_.contains(run) && !refused) check_restart(state, node);
     } else if (told != nullptr && told->event.kind == "run.started") {
       check_repair(state, state.runs.at(told->event.run.value()));
     }
   }
   diverted_ = std::move(diverted);
-  for (const auto& [name, node] : state.nodes) past_.at(name).verdict = node.verdict;
+  for (const auto& [name, node] : state.nodes) {
+    past_.at(name).verdict = node.verdict;
+    past_.at(name).refused = refuses(node);
+  }
 }
 
 /// A command that is asked again under its key has no second effect.
@@ -296,8 +316,7 @@ void RequestChecks::check_restart(const core::State& state, const std::string& n
   const core::NodeState& node = state.nodes.at(name);
   const Reports& said = reports_.at(name);
   const bool down = node.verdict == core::Verdict::Down;
-  const bool refuses = down && core::is_death(node.cause) && node.cause_of != core::kCanary;
-  if (refuses || has_proof_of_hang(state, name)) return;
+  if (refuses(node) || has_proof_of_hang(state, name)) return;
   const bool in_traffic = node.admin == core::Admin::InService;
   if (!said.running && (in_traffic ? said.counted : said.idle)) return;
   const bool may_be_writing = in_traffic && node.cause == core::Outcome::Timeout;

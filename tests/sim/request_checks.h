@@ -43,6 +43,7 @@ class RequestChecks {
     core::Time down_since;
     core::Time waits_since;  // it was last healthy, or a request ran there
     core::Time spared_until;
+    bool refused = false;  // it was down, and its port or its process was gone
     bool convicted = false;
     bool overruled = false;  // convicted, but it serves another load balancer
     bool stalled = false;
@@ -72,6 +73,7 @@ class RequestChecks {
   Names diverted_;                          // before the entry
   std::map<std::string, Names> weights_;    // by host: the nodes that it was to divert
   Names clients_;                           // whose command was applied
+  std::set<RunId> retried_;                 // a person has ordered them, and needs no proof
   std::string violation_;
 };
 

@@ -10,6 +10,7 @@
 #include "core/health/director_hosts.h"
 #include "core/health/host_reports.h"
 #include "core/health/liveness.h"
+#include "core/health/standing.h"
 #include "core/health/verdicts.h"
 #include "core/health/votes.h"
 #include "core/model/host_probes.h"
@@ -83,6 +84,13 @@ bool replace_lookers(Applying& ap, const ServiceSpec& service, const std::string
   return true;
 }
 
+/// Its verdict may change because a load balancer has left the spec, or its host the group.
+bool depends_on_views(const Applying& ap, const std::string& name, const NodeState& node) {
+  if (ap.state.level < kGateNoDeadEnd) return false;
+  return is_stalled(node) ||
+         conviction_of(ap.state, *ap.service(node.service), name) != node.convicted;
+}
+
 }  // namespace
 
 void assign(Applying& ap) {
@@ -118,7 +126,8 @@ void assign(Applying& ap) {
   // Only now is it known who counts: to weigh one node may mean to weigh its peers.
   recount_canaries(ap.state);
   for (const auto& [name, node] : ap.state.nodes) {
-    if (changed.contains(name) || node.canary.how > CanaryStand::How::Called) {
+    if (changed.contains(name) || node.canary.how > CanaryStand::How::Called ||
+        depends_on_views(ap, name, node)) {
       update_verdict(ap, name);
     }
   }

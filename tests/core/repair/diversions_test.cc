@@ -264,6 +264,44 @@ TEST(Convictions, DoNotCountWhileTheNodeServesAnotherLoadBalancer) {
   EXPECT_EQ(fleet.story.node("a").verdict, Verdict::Down);
 }
 
+TEST(Convictions, CountOnceTheLoadBalancerThatTheNodeServedLeavesTheSpec) {
+  Spec spec = unit_spec({"a", "b", "c"});
+  spec.services[0].traffic.hosts = {"m1", "m3"};
+  Fleet fleet(spec);
+  fleet.story.shows("m3", {{"a", {.serving = true}}});
+  fleet.convicts("a", Conviction::Errors);
+  ASSERT_EQ(fleet.story.node("a").verdict, Verdict::Healthy);
+  spec.services[0].traffic.hosts = {"m1"};
+  ASSERT_TRUE(fleet.story.tell(command::ApplySpec{.spec = spec, .any_base = true}).ok);
+  EXPECT_EQ(fleet.story.node("a").verdict, Verdict::Down);
+}
+
+/// A quorum saw the probes of `a` time out while it served. Now only one observer still says so.
+void leave_old_timeout(Fleet& fleet) {
+  fleet.story.shows("m1", {{"a", {.evidence = Evidence::Answers}}});
+  fleet.story.all_say("a", Verdict::Down, Outcome::Timeout);
+  fleet.story.says("m1", "a", Verdict::Unknown, Outcome::Nothing);
+  fleet.story.says("m2", "a", Verdict::Healthy);
+  ASSERT_NE(fleet.story.node("a").verdict, Verdict::Down);
+}
+
+TEST(Convictions, AreNotHiddenByWhatFewerThanAQuorumSee) {
+  Fleet fleet;
+  leave_old_timeout(fleet);
+  fleet.convicts("a", Conviction::Errors);
+  EXPECT_EQ(fleet.story.node("a").verdict, Verdict::Down);
+  EXPECT_EQ(fleet.story.node("a").cause_of, kUsers);
+}
+
+TEST(Convictions, OfAStallLetNoFewerThanAQuorumTakeTheNodeDownAfterwards) {
+  Fleet fleet;
+  leave_old_timeout(fleet);
+  fleet.convicts("a", Conviction::Stalled);
+  ASSERT_TRUE(is_stalled(fleet.story.node("a")));
+  fleet.convicts("a", Conviction::None);
+  EXPECT_NE(fleet.story.node("a").verdict, Verdict::Down);
+}
+
 TEST(Convictions, For503Or404BringNoRestartAndLastWhileTheLoadBalancerIsAway) {
   Fleet fleet;
   fleet.convicts("a", Conviction::Unavailable);

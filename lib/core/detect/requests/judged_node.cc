@@ -172,6 +172,8 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
   found_.silence = silence_.find(progress_, of_peers(&JudgedNode::silence_), responses,
                                  setting.outlier.pause, now);
   if (found_.silence.unusual) unusual_at_ = now;
+  found_.evidence = probes_.evidence(progress_, silence_, of_peers(&JudgedNode::silence_),
+                                     found_.peers_served_at, now);
   found_.slowness =
       slowness_.find(of_peers(&JudgedNode::slowness_), responses, setting.outlier.latency, now);
   found_.canary = canaries_.worst(now);
@@ -188,7 +190,7 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
   found_.bound = bound_at_ != Time{} && now - bound_at_ < CircuitBreaker::kHoldMax;
   // Without a log, users' 429 looks like any other 4xx. A canary sees which it is.
   const bool is_full = found_.canary && found_.canary->full && progress_.running() > 0;
-  found_.may_be_full = is_full || (may_run_ && table_.rejects_as_full());
+  found_.may_be_full = (is_full && !setting.logged) || (may_run_ && table_.rejects_as_full());
   found_.running = progress_.running();
   found_.abandoned = progress_.unanswered().abandoned > 0;
   found_.all_time_out = all_time_out(setting, now);
@@ -292,9 +294,7 @@ bool JudgedNode::pauses(Time now) const {
 }
 
 void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& setting, Time now) {
-  view.evidence = probes_.evidence(progress_, silence_, of_peers(&JudgedNode::silence_),
-                                   found_.peers_served_at, now);
-  found_.only_busy = view.evidence == Evidence::Answers;
+  view.evidence = found_.evidence;
   pending_.describe(
       {.at = now,
        .runs = runs,

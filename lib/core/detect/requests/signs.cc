@@ -81,7 +81,8 @@ bool has_recovered(const NodeFindings& node, const CircuitBreaker& breaker, Cana
 /// A conviction needs a second witness: the canary, a trial, or the requests that came meanwhile.
 Conviction proof(const NodeFindings& node, const CircuitBreaker& breaker, Canary canary, Time now) {
   if (node.all_time_out) return Conviction::Stalled;
-  if (node.silence.shows(TestFinding::Proof) && !node.only_busy) {
+  const bool load_explains_pause = node.evidence == Evidence::Answers;
+  if (node.silence.shows(TestFinding::Proof) && !load_explains_pause) {
     const bool by_canary = canary == Canary::Awaited || node.canary_says() == Says::Late;
     const bool by_users =
         breaker.failed_trial() || node.abandoned || node.newest_start > breaker.since();

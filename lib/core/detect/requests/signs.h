@@ -35,12 +35,12 @@ struct NodeFindings {
 
   bool in_traffic = true;  // apart from a diversion
   bool diverted = false;
-  bool only_gets = false;      // no request of the service has asked for inference yet
-  bool clients_known = false;  // else only counters tell of requests
-  bool sticky = false;         // the load balancer says that clients stick to servers
-  bool bound = false;          // requests have reached the node during a diversion
-  bool may_be_full = false;    // it rejects as a full node does, and requests may run there
-  bool only_busy = false;      // at the last poll its probes failed, but load explained its pause
+  bool only_gets = false;              // no request of the service has asked for inference yet
+  bool clients_known = false;          // else only counters tell of requests
+  bool sticky = false;                 // the load balancer says that clients stick to servers
+  bool bound = false;                  // requests have reached the node during a diversion
+  bool may_be_full = false;            // it rejects as a full node does, and requests may run there
+  Evidence evidence = Evidence::None;  // what its users' requests say while its probes fail
   std::uint64_t running = 0;
   bool abandoned = false;        // a client has given up since the last progress
   bool all_time_out = false;     // for two minutes, also in a trial if it has peers

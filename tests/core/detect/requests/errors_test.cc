@@ -153,13 +153,13 @@ TEST(Rejections, AnyStatusIsAFailureIfOneNodeGivesItToAll) {
   }
 }
 
-TEST(Rejections, ConvictNoNodeThatWorksAndIsFullForItsCanary) {
-  Fleet fleet;
+TEST(Rejections, WithoutALogConvictNoNodeThatWorksAndIsFullForItsCanary) {
+  Fleet fleet({.logged = false});
   std::size_t asked = 0;
   fleet.fault = [&](const Ask& ask) {
     if (ask.node != 0) return Reply{};
     if (ask.canary) return Reply{.status = 429};
-    return ++asked == 1 ? Reply{.takes = seconds(30)} : Reply{.status = 400};
+    return ++asked == 1 ? Reply{.takes = seconds(30)} : Reply{.status = 429};
   };
   fleet.run(seconds(25));
   EXPECT_GT(fleet.diversions, 0U);

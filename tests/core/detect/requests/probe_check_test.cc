@@ -88,6 +88,23 @@ TEST_F(ProbesFail, PeersThatWaitAsLongExplainItButNotWhileNobodyIsServed) {
   EXPECT_EQ(after(seconds(30)).evidence, Evidence::None);
 }
 
+TEST_F(ProbesFail, ANodeIsNotConvictedWhileItsPeersPausesExplainItsOwn) {
+  watch.diverts = true;
+  judge.watch(watch, now);
+  after(seconds(10), "abc");
+  for (const char* node : {"b", "c"}) begin(node);
+  after(seconds(20), "a");
+  after(seconds(20), "abc");
+  probe(Outcome::Timeout);
+  begin("a");
+  after(seconds(30), "bc");
+  begin("a");
+  const ServerView busy = after(seconds(30), "bc");
+  EXPECT_EQ(busy.evidence, Evidence::Answers);
+  EXPECT_EQ(busy.convicted, Conviction::None);
+  EXPECT_EQ(after(minutes(1), "bc").convicted, Conviction::Stalled);
+}
+
 TEST_F(ProbesFail, AHangIsFoundAlsoBeyondTheEndOfAListThatIsCutOff) {
   watch.diverts = true;
   judge.watch(watch, now);
