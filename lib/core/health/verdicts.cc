@@ -325,9 +325,11 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   watch_blindness(ap.state, service, node);
   Answer& worst = whole.worst;
   node.convicted = conviction_of(ap.state, service, name);
-  // What fewer than a quorum see may not take the node down, so it must not hide a conviction.
-  const bool needs_quorum = ap.state.level >= kGateNoDeadEnd && !whole.by_quorum && !was_down &&
-                            (!was_stalled || node.cause_of == kUsers);
+  // What fewer than a quorum see only keeps up a fault that probes have found. Without one, it
+  // neither hides a conviction nor takes the node down.
+  const bool found_by_probes = (was_down || was_stalled) && node.cause_of != kUsers;
+  const bool needs_quorum =
+      ap.state.level >= kGateNoDeadEnd && !whole.by_quorum && !found_by_probes;
   if (node.convicted != Conviction::None && (worst.verdict != Verdict::Down || needs_quorum)) {
     whole = {.worst = answer_of(node.convicted), .question = kUsers, .by_quorum = true};
   }

@@ -93,12 +93,20 @@ TEST_F(ProbesFail, ANodeIsNotConvictedWhileItsPeersPausesExplainItsOwn) {
   judge.watch(watch, now);
   after(seconds(10), "abc");
   for (const char* node : {"b", "c"}) begin(node);
-  after(seconds(20), "a");
-  after(seconds(20), "abc");
+  // Their users wait, and their canaries pass meanwhile.
+  for (int i = 0; i < 20; ++i) {
+    for (const char* node : {"b", "c"}) {
+      judge.probed(node, {.node = node, .outcome = Outcome::Pass, .at = now, .canary = true},
+                   Outcome::Pass);
+    }
+    after(seconds(1), "a");
+  }
+  after(seconds(5), "abc");
   probe(Outcome::Timeout);
-  begin("a");
-  after(seconds(30), "bc");
-  begin("a");
+  for (int i = 0; i < 3; ++i) {
+    begin("a");
+    after(seconds(10), "bc");
+  }
   const ServerView busy = after(seconds(30), "bc");
   EXPECT_EQ(busy.evidence, Evidence::Answers);
   EXPECT_EQ(busy.convicted, Conviction::None);
