@@ -3,6 +3,7 @@
 
 const assert = require('node:assert');
 const { describe } = require('node:test');
+const { setImmediate } = require('node:timers/promises');
 const { CHAT, story } = require('../../support/js/gateway_site.js');
 const { WAIT_MS, event } = require('../../support/js/scripted_server.js');
 
@@ -29,7 +30,11 @@ describe('in the end', { concurrency: true }, () => {
   story('a client that does not read is dropped, and its work ends', {}, async (site) => {
     const [client, call] = await site.stream(['one']);
     client.response.pause();
-    for (let i = 0; i < 400; i += 1) call.write(event({ choices: [{ delta: { content: 'x'.repeat(100000) } }] }));
+    const chunk = Buffer.from(event({ choices: [{ delta: { content: 'x'.repeat(100000) } }] }));
+    for (let i = 0; i < 400; i += 1) {
+      call.write(chunk);
+      await setImmediate(); // this process is every story's servers, and the gateway leaves one whose health path stands
+    }
     await site.bus.until('the request is closed', LONG_MS, () => call.closed);
     await site.quiet();
   });
