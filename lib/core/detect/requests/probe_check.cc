@@ -54,14 +54,18 @@ Evidence ProbeCheck::evidence(const Progress& progress, const SilenceTest& silen
       progress.served_at() == Time{} ? Duration::max() : now - progress.served_at();
   // Requests that a trial has excused make no pause, but the node is still busy with them.
   const bool has_work = pause.seconds > 0 || progress.running() > 0;
-  const bool in_time = ago < (has_work ? kPatienceMax : kSpeaksFor) && pause.seconds < patience;
+  // Its probes need time to pass again once a queue is gone, also if all its clients have left.
+  const Duration quiet = has_work ? ago : std::min(ago, now - busy_at_);
+  const bool in_time =
+      ago < kPatienceMax && (has_work || quiet < kSpeaksFor) && pause.seconds < patience;
+  const bool usual_pause = in_time && (pause.seconds > 0 || seconds_in(quiet) < patience);
+  if (has_work) busy_at_ = usual_pause ? now : Time{};
   const bool broke = progress.broke_at() >= *since_;
   const bool served_new = progress.served_began() >= *since_;
   // A server that stops politely still finishes its responses.
   if (in_time && progress.served_at() >= *since_ && (served_new || !(refuses_ && broke)))
     return Evidence::Answers;
   if (broke && (!served_new || progress.broke_at() > progress.served_at())) return Evidence::Fails;
-  const bool usual_pause = in_time && (pause.seconds > 0 || seconds_in(ago) < patience);
   if (usual_pause && !refuses_ && !FETTLE_MUTANT(judge_no_pause_explained))
     return Evidence::Answers;
   const bool peer_served = seconds_in(now - peer_served_at) < pause.seconds;

@@ -43,6 +43,7 @@ class ProbeCheck {
   bool bad_verdict_ = false;
   std::optional<Time> since_;
   bool refuses_ = false;  // connections are refused or reset
+  Time busy_at_;          // it last had requests, in a pause that load explains
 };
 
 }  // namespace fettle::core

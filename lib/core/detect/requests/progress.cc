@@ -18,6 +18,14 @@ void Progress::counted(const ServerLook& look, bool counts_running, Time at) {
       std::int64_t(std::max(look.counts.answers, before.answers) - before.answers);
   counts_running_ = counts_running;
   if (counts_running) running_ = look.running;
+  const Time last = std::exchange(counted_, at);
+  if (last == Time{} || at - last <= kPollGapMax) return;
+  paused_from_ = last + kPollGapMax;
+  paused_until_ = at;
+}
+
+Duration Progress::watched(Duration length, Time now) const {
+  return length - std::max(paused_until_ - std::max(paused_from_, now - length), Duration{0});
 }
 
 std::vector<Timing> Progress::listed(std::span<const RequestLook* const> list, bool logged,

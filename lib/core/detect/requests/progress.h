@@ -25,6 +25,8 @@ class Progress {
   static constexpr double kTokenBytesPerSecond = 64;
   /// An overtaken attempt counts as waiting for so much longer, as its client would have.
   static constexpr Duration kOvertakenWaits = std::chrono::seconds(10);
+  /// Of a longer time between two polls, the rest may be a pause of this host.
+  static constexpr Duration kPollGapMax = std::chrono::seconds(2);
 
   /// What a running request waits for. Progress in one phase also counts for the phases before it.
   enum Phase : std::uint8_t {
@@ -74,6 +76,9 @@ class Progress {
   [[nodiscard]] double prompt_explains() const { return prompt_explains_; }
   /// Streams wait, and the engine's counters show that no prompt is being read.
   [[nodiscard]] bool reads_no_prompt() const;
+  /// The part of the last `length` in which this host ran. Its load balancer may have stood still
+  /// with it, and kept the clients waiting itself.
+  [[nodiscard]] Duration watched(Duration length, Time now) const;
   [[nodiscard]] const Unanswered& unanswered() const { return unanswered_; }
   [[nodiscard]] bool heartbeat_stands() const;
   /// Clients have given up since the last progress, and none has waited longer than they did. So
@@ -116,6 +121,8 @@ class Progress {
   void served(Phase phase, Time began, Time at);
 
   std::optional<ServerCounts> counts_;
+  Time counted_;
+  Time paused_from_, paused_until_;  // the newest pause of this host
   bool counts_running_ = true;
   std::uint64_t running_ = 0;
   std::unordered_map<std::uint64_t, Running> list_;  // by id

@@ -20,8 +20,9 @@ void SilenceTest::update(const Progress& progress, Time now) {
   }
   follow(users_, progress.waiting() > 0 || overtaken, progress, progress.served_at(), now);
   // What waited in vain shows a pause even if no list of running requests had it.
-  const auto at_least = [now](Pause& pause, Duration waited) {
-    pause.seconds = std::max(pause.seconds, seconds_in(std::min(waited, now - pause.progress)));
+  const auto at_least = [&](Pause& pause, Duration waited) {
+    const Duration seen = progress.watched(std::min(waited, now - pause.progress), now);
+    pause.seconds = std::max(pause.seconds, seconds_in(seen));
     pause.in_all = std::max(pause.in_all, pause.seconds);
   };
   at_least(pauses_.front(), std::max(unanswered.longest, unanswered.canaries));
@@ -35,8 +36,6 @@ void SilenceTest::update(const Progress& progress, Time now) {
 
 void SilenceTest::follow(Pause& pause, bool waits, const Progress& node, Time progress,
                          Time now) const {
-  // Of a longer time between two updates, the rest may be a pause of this host.
-  constexpr Duration kStepMax = std::chrono::seconds(2);
   if (progress > std::exchange(pause.progress, progress)) {
     pause.longest.add(std::min(pause.unexplained(), pause.limit.value_or(pause.seconds)), now);
     pause.limit.reset();
@@ -45,7 +44,7 @@ void SilenceTest::follow(Pause& pause, bool waits, const Progress& node, Time pr
   const bool goes_on = waits || node.unanswered().abandoned > 0;
   const double explained = FETTLE_MUTANT(judge_long_prompt_is_silence) ? 0 : node.prompt_explains();
   pause.explained = goes_on && !node.reads_no_prompt() ? std::max(pause.explained, explained) : 0;
-  const double step = waits ? seconds_in(std::min(now - updated_, kStepMax)) : 0;
+  const double step = waits ? seconds_in(std::min(now - updated_, Progress::kPollGapMax)) : 0;
   const double since_progress = seconds_in(now - progress);
   pause.seconds = goes_on ? std::min(pause.seconds + step, since_progress) : 0;
   pause.in_all = std::min(pause.in_all + step, since_progress);

@@ -113,6 +113,32 @@ TEST_F(ProbesFail, ANodeIsNotConvictedWhileItsPeersPausesExplainItsOwn) {
   EXPECT_EQ(after(minutes(1), "bc").convicted, Conviction::Stalled);
 }
 
+TEST_F(ProbesFail, ABusyNodeGetsTimeToPassThemAfterItsLastClientHasLeft) {
+  begin("a");
+  for (int i = 0; i < 3; ++i) {
+    after(seconds(10), "bc");
+    complete("a", seconds(10));
+  }
+  probe(Outcome::Timeout);
+  ASSERT_EQ(after(seconds(35), "bc").evidence, Evidence::Answers);
+  look.requests->running.clear();
+  look.servers.at("a").running = 0;
+  EXPECT_EQ(after(seconds(10), "bc").evidence, Evidence::Answers);
+  EXPECT_EQ(after(seconds(25), "bc").evidence, Evidence::None);
+}
+
+TEST_F(ProbesFail, ClientsThatLeftWhileThisHostStoodStillConvictNoNode) {
+  watch.diverts = true;
+  judge.watch(watch, now);
+  begin("a");
+  after(seconds(10), "abc");
+  now = now + seconds(30);
+  for (int i = 0; i < 3; ++i)
+    judge.ended("a", {.ending = Ending::Left, .speaks = true, .took = seconds(35)}, true, now);
+  EXPECT_EQ(after(seconds(5), "bc").convicted, Conviction::None);
+  EXPECT_EQ(after(seconds(20), "bc").convicted, Conviction::Stalled);
+}
+
 TEST_F(ProbesFail, AHangIsFoundAlsoBeyondTheEndOfAListThatIsCutOff) {
   watch.diverts = true;
   judge.watch(watch, now);
