@@ -5,6 +5,23 @@
 #include "base/check.h"
 
 namespace fettle::core {
+namespace {
+
+/// Load explains a pause that most peers have too, but not that nobody is served at all.
+double seconds_that_load_explains(const SilenceTest::Pause& pause, const Peers<SilenceTest>& peers,
+                                  Time peer_served_at, Time now) {
+  const double theirs =
+      most_peers_reach(peers, [now](const SilenceTest& peer) {
+        return std::max(peer.for_users().seconds, peer.for_users().longest.at(now));
+      }).value_or(0);
+  const bool peers_serve = now - peer_served_at < 2 * ProbeCheck::kSpeaksFor;
+  const double usual = std::max(pause.longest.at(now), peers_serve ? theirs : 0);
+  return pause.explained + std::clamp(ProbeCheck::kPauses * usual,
+                                      seconds_in(ProbeCheck::kPatienceMin),
+                                      seconds_in(ProbeCheck::kPatienceMax));
+}
+
+}  // namespace
 
 bool ProbeCheck::probed(const std::string& probe, Outcome counted, Time at) {
   if (counted == Outcome::CannotProbe) return false;
@@ -41,15 +58,7 @@ Evidence ProbeCheck::evidence(const Progress& progress, const SilenceTest& silen
   end_if_over();
   if (!since_) return Evidence::None;
   const SilenceTest::Pause& pause = silence.for_users();
-  // Load explains a pause that most peers have too, but not that nobody is served at all.
-  const double theirs =
-      most_peers_reach(peers, [now](const SilenceTest& peer) {
-        return std::max(peer.for_users().seconds, peer.for_users().longest.at(now));
-      }).value_or(0);
-  const bool peers_serve = now - peer_served_at < 2 * kSpeaksFor;
-  const double usual = std::max(pause.longest.at(now), peers_serve ? theirs : 0);
-  const double patience = pause.explained + std::clamp(kPauses * usual, seconds_in(kPatienceMin),
-                                                       seconds_in(kPatienceMax));
+  const double patience = seconds_that_load_explains(pause, peers, peer_served_at, now);
   const Duration ago =
       progress.served_at() == Time{} ? Duration::max() : now - progress.served_at();
   // Requests that a trial has excused make no pause, but the node is still busy with them.
