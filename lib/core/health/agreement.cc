@@ -207,12 +207,13 @@ bool update_agreement(Applying& ap, const std::string& name) {
   if (service == nullptr || !compares_results(ap.state, *service)) return false;
   follow_rollout(ap, *service, name);
   update_warning(ap, *service, name);
-  count_check_death(ap, *service, name);
+  const bool must_agree =
+      (node.verdict == Verdict::Down && computes_wrongly(node.cause)) ||
+      (agreement_of(ap.state, name).must_agree && node.canary.how != CanaryStand::How::Passes);
+  count_check_death(ap, *service, name, must_agree);
   follow_check_trial(ap, *service, name);
 
   const NodeAgreement& before = agreement_of(ap.state, name);
-  const bool must_agree = (node.verdict == Verdict::Down && computes_wrongly(node.cause)) ||
-                          (before.must_agree && node.canary.how != CanaryStand::How::Passes);
   const bool needed = must_agree && is_needed(ap.state, *service, name);
   if (must_agree == before.must_agree && needed == before.needed) {
     return needed && node.verdict == Verdict::Healthy && node.admin == Admin::InService;

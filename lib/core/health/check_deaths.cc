@@ -51,7 +51,8 @@ std::string why_check_stopped(const std::string& service, const std::string& nod
 
 }  // namespace
 
-void count_check_death(Applying& ap, const ServiceSpec& service, const std::string& name) {
+void count_check_death(Applying& ap, const ServiceSpec& service, const std::string& name,
+                       bool is_wrong) {
   const NodeState& node = ap.state.nodes.at(name);
   const bool safe = ap.state.level >= kGateSafeChecks;
   const bool down = node.verdict == Verdict::Down;
@@ -64,7 +65,7 @@ void count_check_death(Applying& ap, const ServiceSpec& service, const std::stri
   const bool depth = after.check == ResultTest::Depth;
   NodeAgreement& own = ap.state.agreements.nodes[name];
   own.death_counted = true;
-  if (safe && has_other_cause(ap.state, name)) return;
+  if (safe && (is_wrong || has_other_cause(ap.state, name))) return;
   ServiceAgreement& all = ap.state.agreements.services[service.name];
   CheckDeaths& deaths = depth ? all.depth : all.questions;
   const std::optional<Time> before = std::exchange(deaths.latest, ap.state.now);

@@ -11,8 +11,11 @@
 
 namespace fettle::core {
 
-/// To be called after the node's verdict may have changed.
-void count_check_death(Applying& ap, const ServiceSpec& service, const std::string& name);
+/// To be called after the node's verdict may have changed. `is_wrong`: it is out for wrong results.
+/// Such a node is checked often, so its repair may well cut a check off. That stops no check, or
+/// the node would return with its fault.
+void count_check_death(Applying& ap, const ServiceSpec& service, const std::string& name,
+                       bool is_wrong);
 /// The spec changes: both checks may be sent again, and one that was stopped gets a new trial.
 void forget_check_deaths(Applying& ap, const ServiceSpec& service);
 

@@ -111,6 +111,18 @@ TEST(SafeChecksInADrill, TheDrillsOwnFaultIsBlamedOnNoQuestion) {
   EXPECT_FALSE(story.engine.state().agreements.services.at("chat").questions.stopped);
 }
 
+TEST_F(SafeChecks, TheRestartOfANodeWithWrongResultsIsBlamedOnNoCheck) {
+  all_agree(story);
+  fails(story, "b");
+  ASSERT_FALSE(in_traffic("b"));
+  story.dies("b");
+  canaries(story, "b", {.agreement = {.unanswered = {ResultTest::Depth, 1024}}});
+  EXPECT_TRUE(agreement_of(story.engine.state(), "b").death_counted);
+  EXPECT_EQ(stopped(), "");
+  story.returns("b");
+  EXPECT_TRUE(hints("b").depth && hints("b").required);
+}
+
 TEST_F(SafeChecks, ACheckThatWasOnlySlowGoesOn) {
   all_agree(story);
   passes(story, "a", {.unanswered = {ResultTest::Depth, 8192}});
