@@ -44,7 +44,7 @@ test('rpm installs, upgrades and erases it', LONG, () =>
     const host = await bootWith(scene, packageFile('.rpm'));
     const rpm = (words) => host.run('sh', '-c', `rpm --dbpath /var/lib/rpm --force-debian ${words} 2>&1`);
     await assert.rejects(rpm('--install /srv/*.rpm'), /libssl\.so\.3\(OPENSSL_3\.0\.0\)\(64bit\) is needed by fettle/);
-    assert.match(await rpm('--install --nodeps /srv/*.rpm'), /^(Creating group.*\n)?fettle: not configured yet.*\n$/);
+    assert.match(await rpm('--install --nodeps /srv/*.rpm'), /^(Creating (group|user) .*\n)*fettle: not configured yet.*\n$/);
     assert.strictEqual(await host.run('rpm', '--dbpath', '/var/lib/rpm', '--verify', '--nodeps', 'fettle'), '');
     assert.deepStrictEqual(await host.show('UnitFileState'), { UnitFileState: 'enabled' });
     assert.match(await host.run('getent', 'group', 'fettle'), /^fettle:/);
