@@ -16,6 +16,11 @@ services:
     probes: [{name: canary, kind: inference, interval: 2s, request: {kind: embeddings}}]
     nodes:
       - {name: embed-a, address: "127.0.0.1:8004", host: gpu1, unit: embed.service, gpus: ["0"]}
+  - name: watched
+    engine: generic
+    mode: observe
+    nodes:
+      - {name: watched-a, address: "localhost:8002"}
 playbooks:
   - name: tell
     mode: enforce
