@@ -59,7 +59,7 @@ function wrongs(stage, expected, began) {
 async function playFault(stage, fault, seconds) {
   const { bus } = stage.scene;
   await stage.start();
-  await stage.pass(fault.learns ?? WARM_UP_S);
+  await stage.pass(WARM_UP_S);
   if (fault.idle) {
     stage.clients.stop();
     await stage.pass(2);

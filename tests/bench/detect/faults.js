@@ -5,7 +5,6 @@
 //   found  it is degraded or down, and may be taken out of traffic
 //   alone  no server is called down, and none is taken out
 // `begin` does it; `seconds` is how long Fettle has, or how long it is watched.
-// `learns` is the seconds of healthy traffic before it, if they are not 20.
 'use strict';
 
 const SICK = 'chat-b';
@@ -47,7 +46,6 @@ const FAULTS = {
   slow: {
     tells: 'each answer takes 20 times as long',
     expected: 'out',
-    learns: 120,
     seconds: 120,
     begin: fault({ slow_ms: 1200 }),
   },
