@@ -2,6 +2,8 @@
 
 #include <bit>
 #include <cmath>
+#include <limits>
+#include <ranges>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -10,6 +12,12 @@ namespace fettle::core {
 namespace {
 
 int load_class(double load) { return int(std::bit_width(std::uint64_t(load))); }
+
+/// The entries of one kind of work, from the lowest load on.
+auto of_kind(const auto& entries, const Work& kind) {
+  return std::ranges::subrange(entries.lower_bound({kind, 0}),
+                               entries.upper_bound({kind, std::numeric_limits<int>::max()}));
+}
 
 }  // namespace
 
@@ -40,6 +48,14 @@ double Longest::at(Time now) const {
 }
 
 void UsualSpeed::learn(const Timing& timing, double load) {
+  // The first canary meets a cold engine, and those of all other observers. So the past begins
+  // only once they stop getting quicker.
+  if (timing.of.what == Work::Canary) {
+    const auto past = of_kind(entries_, timing.of);
+    const bool only_one = std::ranges::distance(past) == 1 && past.front().second.count == 1;
+    if (only_one && seconds_in(timing.took) < past.front().second.seconds)
+      entries_.erase(past.begin());
+  }
   const Key key{timing.of, load_class(load)};
   if (entries_.size() >= kEntriesMax && !entries_.contains(key)) {
     // A path can be spelled in many ways, so what is rare goes first.
@@ -61,12 +77,18 @@ void UsualSpeed::learn(const Timing& timing, double load) {
 }
 
 std::optional<double> UsualSpeed::expected(const Timing& timing, double load) const {
-  const Entry* nearest = nullptr;  // the highest load up to this one, or else the lowest
-  for (auto one = entries_.lower_bound({timing.of, 0});
-       one != entries_.end() && one->first.first == timing.of; ++one) {
-    if (nearest != nullptr && one->first.second > load_class(load)) break;
-    if (one->second.count >= needed_) nearest = &one->second;
-  }
+  // The highest load up to this one, or else the lowest.
+  const auto nearest_with = [&](double timings) {
+    const Entry* found = nullptr;
+    for (const auto& [key, entry] : of_kind(entries_, timing.of)) {
+      if (found != nullptr && key.second > load_class(load)) break;
+      if (entry.count >= timings) found = &entry;
+    }
+    return found;
+  };
+  const Entry* nearest = nearest_with(needed_);
+  // Canaries are rare, and all that a diverted node gets. But each is the same work.
+  if (nearest == nullptr && timing.of.what == Work::Canary) nearest = nearest_with(1);
   if (nearest == nullptr) return std::nullopt;
   const double more_load =
       FETTLE_MUTANT(judge_load_is_slowness) ? 1 : (load + 1) / (nearest->load + 1);

@@ -59,7 +59,7 @@ class UsualSpeed {
   static constexpr double kTimings = 20;
   static constexpr std::size_t kEntriesMax = 256;
 
-  /// A kind is known after `needed` timings at one load.
+  /// A kind is known after `needed` timings at one load. Until then, one will do for a canary.
   explicit UsualSpeed(double needed) : needed_(needed) {}
 
   void learn(const Timing& timing, double load);

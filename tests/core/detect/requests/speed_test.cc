@@ -75,6 +75,22 @@ TEST_F(Spells, DoNotBeginBesideAPeerThatWasFirstTimedWhenAllWereSlow) {
   EXPECT_EQ(nodes[0].find(peer, 10'000, 3, now).level, TestFinding::None);
 }
 
+TEST_F(Spells, OfADivertedNodeAreProvenByCanariesThatHaveOnlyAShortPast) {
+  const Peers<SlownessTest> peer{&nodes[1]}, first{nodes.data()};
+  const auto canary = [&](std::size_t node, Duration took) {
+    nodes.at(node).timed({.of = {Work::Canary}, .began = now, .took = took},
+                         node == 0 ? peer : first, 3);
+    now = now + took;
+  };
+  for (const int took : {500, 60, 70}) {
+    for (const std::size_t node : {0U, 1U}) canary(node, milliseconds(took));
+  }
+  for (int i = 0; i < 30; ++i) canary(0, milliseconds(1200));
+  const SlownessFinding found = nodes[0].find(peer, 200, 3, now);
+  EXPECT_TRUE(found.shows(TestFinding::Proof));
+  EXPECT_GT(found.times, 10);
+}
+
 class Canaries : public testing::Test {
  protected:
   Canaries() { speed.keep({{"a", 1}, {"b", 1}, {"c", 1}}); }
@@ -124,6 +140,17 @@ TEST_F(Canaries, ANodeCrawlsAtTenTimesItsPastUntilItIsFaster) {
   EXPECT_TRUE(rounds(100, 15 * kUsual, kUsual));
   EXPECT_TRUE(rounds(1, 5 * kUsual, kUsual));
   EXPECT_FALSE(rounds(1, 2 * kUsual, kUsual));
+}
+
+TEST_F(Canaries, ASlowFirstOneIsNoPartOfThePast) {
+  rounds(1, 15 * kUsual, 15 * kUsual);
+  rounds(1, kUsual, kUsual, 1);
+  EXPECT_TRUE(rounds(1, 15 * kUsual, kUsual));
+}
+
+TEST_F(Canaries, TheFirstOneIsThePastIfTheSecondIsSlow) {
+  rounds(1, kUsual, kUsual);
+  EXPECT_TRUE(rounds(1, 15 * kUsual, kUsual));
 }
 
 TEST_F(Canaries, AllThatBecomeSlowGetOneWarningUntilTheyRecover) {
