@@ -57,6 +57,8 @@ bool is_late(const State& state, const NodeState& node) {
   return std::ranges::any_of(node.opinions, [&](const auto& held) {
     const bool recent = state.now - held.second.at <= kJustNow;
     return std::ranges::any_of(held.second.classes, [&](const ClassOpinion& said) {
+      // Observers take turns, so its next probe may come much later, and complete a quorum.
+      if (said.late && said.question.from == From::Turn) return true;
       const bool silent = is_bad(said.grade) && said.outcome == Outcome::Timeout;
       // Under load the node stays healthy only while its requests show that it works.
       const bool blocks = may_block_in_requests(state, said.question) &&

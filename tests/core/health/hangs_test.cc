@@ -104,6 +104,16 @@ TEST_F(UnderLoad, ANodeThatServesStaysHealthyUntilItAloneIsLate) {
   EXPECT_EQ(verdict("a"), Verdict::Degraded) << "peers that get worse are no good news of it";
 }
 
+TEST_F(UnderLoad, RequestsAreWatchedUntilALateCanaryIsAskedAgain) {
+  const auto canary = [&](bool late) {
+    story.says("m2", "a", {.question = kCanary, .grade = Verdict::Healthy, .late = late});
+    story.live(minutes(1));
+    return story.engine.director_watches("m1").front().late.contains("a");
+  };
+  EXPECT_TRUE(canary(true)) << "the next one may complete a quorum";
+  EXPECT_FALSE(canary(false));
+}
+
 TEST_F(UnderLoad, ANodeThatStopsServingIsDown) {
   queued(kPort);
   EXPECT_EQ(verdict("a"), Verdict::Healthy);
