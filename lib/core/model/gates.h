@@ -11,7 +11,7 @@
 namespace fettle::core {
 
 /// The highest engine level that this version supports (cluster/level.h).
-inline constexpr std::uint32_t kEngineLevel = 3;
+inline constexpr std::uint32_t kEngineLevel = 4;
 
 // Level 1: the release at commit d0984e1. It has no gates.
 
@@ -40,7 +40,7 @@ inline constexpr std::uint32_t kGateHostReports = 2;
 /// The results of a service's nodes are compared (health/agreement.h).
 inline constexpr std::uint32_t kGateAgreement = 2;
 
-// Level 3: release 0.3.0.
+// Level 3: release 0.3.0, at commit 5de0f476.
 /// A service is down while most of its requests fail or stand still (health/outage_reports.h).
 inline constexpr std::uint32_t kGateOutage = 3;
 /// A service in `mode: observe` reports what Fettle would do, and Fettle changes nothing.
@@ -73,5 +73,11 @@ inline constexpr std::uint32_t kGatePlannedStops = 3;
 /// A service's load balancer may be Fettle's own gateway (model/spec/gateway_watch.h), and
 /// incidents count the requests that it saved.
 inline constexpr std::uint32_t kGateGateway = 3;
+
+// Level 4: it has no release yet.
+/// Silence alone makes no node down and restarts none (health/hangs.h).
+inline constexpr std::uint32_t kGateNoHarm = 4;
+/// The group decides by typed causes, and no longer by the words of a member's report.
+inline constexpr std::uint32_t kGateTypedCauses = 4;
 
 }  // namespace fettle::core
