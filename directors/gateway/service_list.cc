@@ -84,6 +84,20 @@ gateway::ServiceConfig ServiceList::config(const gateway::ServiceConfig& saved) 
   return config;
 }
 
+gateway::Suspicions ServiceList::suspicions(const core::Suspicions& judged, bool may_return) const {
+  gateway::Suspicions order{.service = core::text_option(options, "service_name"),
+                            .stalled = judged.stalled,
+                            .slow = judged.slow,
+                            .failing = judged.failing,
+                            .full = judged.full,
+                            .batching = judged.batching,
+                            .recovering = watch.recovering || may_return};
+  for (const auto& [name, node] : watch.nodes) {
+    if (node.hangs) order.dead.push_back(servers.at(name));
+  }
+  return order;
+}
+
 gateway::ServiceConfig ServiceList::with_states(gateway::ServiceConfig config) const {
   std::set<std::string> out;
   for (const auto& [name, node] : watch.nodes) {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "core/detect/requests/suspicions.h"
 #include "core/model/sample.h"
 #include "directors/director.h"
 #include "gateway/protocol/messages.h"
@@ -33,6 +34,9 @@ struct ServiceList {
   [[nodiscard]] gateway::ServiceConfig config(const gateway::ServiceConfig& saved) const;
   /// `config` with ServerConfig::starts_as, whose change alone is no reason to send it.
   [[nodiscard]] gateway::ServiceConfig with_states(gateway::ServiceConfig config) const;
+  /// `may_return`: a node is down, and a supervisor may be restarting it.
+  [[nodiscard]] gateway::Suspicions suspicions(const core::Suspicions& judged,
+                                               bool may_return) const;
   /// The server is a replica that must pass its first canary, while another one can serve.
   [[nodiscard]] bool withholds(const std::string& server) const;
 };

@@ -59,7 +59,9 @@ core::RequestsLook look_of_attempts(const std::vector<gateway::RunningAttempt>& 
                             .client_paced = attempt.client_paced,
                             .request_bytes = attempt.request_bytes,
                             .age = attempt.age,
-                            .first_token = attempt.first_token});
+                            .first_token = attempt.first_token,
+                            .due = attempt.due,
+                            .model = attempt.model});
   }
   return look;
 }
@@ -162,6 +164,8 @@ core::EndedRequest ended_request_of(const gateway::AttemptReport& report, std::u
   request.overtaken = report.end == AttemptEnd::Overtaken;
   request.request_bytes = report.origin.bytes;
   request.first_token = report.first_token;
+  request.due = report.due;
+  request.model = report.model;
   return request;
 }
 

@@ -20,6 +20,7 @@ constexpr Names<kAttemptEnds> names(AttemptEnd /*of*/) {
   return {"whole", "not_connected", "failed", "cut", "refused", "left", "overtaken", "dropped"};
 }
 constexpr Names<3> names(Saved /*of*/) { return {"moved", "continued", "waited"}; }
+constexpr Names<3> names(TokensDue /*of*/) { return {"never", "after_first", "from_start"}; }
 constexpr Names<11> names(Lost /*of*/) {
   return {"server_error", "not_repeatable", "not_continuable", "unproven",    "two_deaths", "fatal",
           "refused",      "attempts",       "no_server",       "client_left", "shutdown"};
@@ -54,8 +55,9 @@ void each(Is<SetServer> auto& v, auto&& f) {
   f("service", v.service), f("server", v.server), f("admin", v.admin), f("weight", v.weight);
 }
 void each(Is<Suspicions> auto& v, auto&& f) {
-  f("service", v.service), f("hanging", v.hanging), f("failing", v.failing);
-  f("full", v.full), f("recovering", v.recovering);
+  f("service", v.service), f("hanging", v.stalled), f("dead", v.dead), f("slow", v.slow);
+  f("failing", v.failing), f("full", v.full), f("batching", v.batching);
+  f("recovering", v.recovering);
 }
 void each(Is<EndAttempts> auto& v, auto&& f) { f("service", v.service), f("server", v.server); }
 void each(Is<Survey> auto& v, auto&& f) {
@@ -70,6 +72,7 @@ void each(Is<RunningAttempt> auto& v, auto&& f) {
   f("id", v.id), f("server", v.server), f("inference", v.inference);
   f("request_bytes", v.request_bytes), f("age_us", v.age), f("progress", v.progress);
   f("first_token_us", v.first_token), f("client_paced", v.client_paced);
+  f("due", v.due), f("model", v.model);
 }
 void each(Is<ServiceStatus> auto& v, auto&& f) {
   f("listen", v.listen), f("listen_fails", v.listen_fails), f("servers", v.servers);
@@ -89,6 +92,7 @@ void each(Is<AttemptReport> auto& v, auto&& f) {
   f("service", v.service), f("server", v.server), f("end", v.end), each(v.origin, f);
   f("inference", v.inference), f("status", v.status), f("streamed", v.streamed);
   f("took_us", v.took), f("first_token_us", v.first_token), f("progress", v.progress);
+  f("due", v.due), f("model", v.model);
 }
 void each(Is<RescueReport> auto& v, auto&& f) {
   f("service", v.service), f("server", v.server), each(v.origin, f), f("result", v.result);
@@ -274,6 +278,7 @@ std::string_view name_of(Admin admin) { return lines::names(admin).at(std::size_
 std::string_view name_of(AttemptEnd end) { return lines::names(end).at(std::size_t(end)); }
 std::string_view name_of(Saved how) { return lines::names(how).at(std::size_t(how)); }
 std::string_view name_of(Lost why) { return lines::names(why).at(std::size_t(why)); }
+std::string_view name_of(TokensDue due) { return lines::names(due).at(std::size_t(due)); }
 
 std::string to_line(const Order& order) { return lines::write(order); }
 std::string to_line(const Reply& reply) { return lines::write(reply); }

@@ -12,12 +12,14 @@
 #include <vector>
 
 #include "core/model/time.h"
+#include "core/model/tokens_due.h"
 #include "gateway/formats/continuation.h"
 
 namespace fettle::gateway {
 
 using core::Duration;
 using core::Time;
+using core::TokensDue;
 
 inline constexpr const char* kDefaultSocket = "/run/fettle-gateway/control.sock";
 
@@ -97,9 +99,12 @@ struct Suspicions {
   static constexpr Duration kValidFor = std::chrono::seconds(10);
 
   std::string service;
-  std::vector<std::string> hanging;  // their silent requests are also started at a peer
+  std::vector<std::string> stalled;  // their silent requests are also started at a peer
+  std::vector<std::string> dead;     // the same, and the hang is proven
+  std::vector<std::string> slow;     // their requests are also started at a peer
   std::vector<std::string> failing;  // their error responses move to a peer
   std::vector<std::string> full;     // they have a queue, and are passed over while a peer has none
+  std::vector<std::string> batching;  // memory limits them, and no number of slots
   bool recovering = false;           // a restart, a start or a standby is on its way
 };
 
@@ -133,7 +138,7 @@ enum class AttemptEnd : std::uint8_t {
   Cut,           // the response began, and then broke off or had an error event
   Refused,       // a 4xx or 503
   Left,          // the client left
-  Overtaken,     // it was silent, and an attempt at a peer moved first
+  Overtaken,     // its server was stalled or slow, and a second attempt won
   Dropped        // the gateway closed it for a reason that says nothing of the server
 };
 inline constexpr std::size_t kAttemptEnds = 8;
@@ -158,6 +163,8 @@ struct RunningAttempt {
   std::uint64_t progress = 0;
   Duration first_token{0};    // from its start; zero: none yet
   bool client_paced = false;  // the client still sends, or does not read
+  TokensDue due = TokensDue::Never;
+  std::uint64_t model = 0;  // a hash of the name that it asks for
 };
 
 struct ServiceStatus {
@@ -204,7 +211,9 @@ struct AttemptReport {
   bool streamed = false;     // the response was a stream of events
   Duration took{0};
   Duration first_token{0};     // zero: there was none
-  std::uint64_t progress = 0;  // as in RunningAttempt
+  std::uint64_t progress = 0;  // as in RunningAttempt, like the next two
+  TokensDue due = TokensDue::Never;
+  std::uint64_t model = 0;
 };
 
 enum class Saved : std::uint8_t {
@@ -244,5 +253,6 @@ std::string_view name_of(Admin admin);
 std::string_view name_of(AttemptEnd end);
 std::string_view name_of(Saved how);
 std::string_view name_of(Lost why);
+std::string_view name_of(TokensDue due);
 
 }  // namespace fettle::gateway

@@ -5,6 +5,31 @@
 #include "gateway/relay/http_writer.h"
 
 namespace fettle::gateway {
+namespace {
+
+constexpr Break::Cause kUnreachable = Break::Cause::Unreachable;
+
+Break::Cause cause_of(io::End how) {
+  switch (how) {
+    case io::End::Local:
+      return Break::Cause::Shortage;
+    case io::End::Refused:
+      return Break::Cause::Refused;
+    case io::End::Full:
+    case io::End::Timeout:
+    case io::End::Unreachable:
+    case io::End::Tls:
+    case io::End::Untrusted:
+      return kUnreachable;
+    case io::End::Eof:
+    case io::End::Reset:
+    case io::End::Overflow:
+      break;
+  }
+  return Break::Cause::Closed;
+}
+
+}  // namespace
 
 ServerConnection::ServerConnection(io::Loop& loop, Output& output)
     : output_(output), stream_(loop), resolving_(loop), reader_(HttpReader::Of::Responses, *this) {
@@ -14,15 +39,15 @@ ServerConnection::ServerConnection(io::Loop& loop, Output& output)
 
 void ServerConnection::connect(const ServerConfig& server, io::Resolver& resolver,
                                Result<std::shared_ptr<io::TlsContext>> tls) {
-  if (!tls) return resolving_.start(Duration{0}, [this, why = tls.error().what] { fail(why); });
+  if (!tls) return resolving_.start(Duration{0}, [this, why = tls.error().what] { fail(why, kUnreachable); });
   if (const auto known = resolver.known(server.host, server.port)) return connect_to(*known, *tls);
-  resolving_.start(kConnectWithin, [this] { fail("its name was not resolved in time"); });
+  resolving_.start(kConnectWithin, [this] { fail("its name was not resolved in time", kUnreachable); });
   resolver.resolve(
       server.host, server.port,
       [this, alive = std::weak_ptr(alive_), context = *tls](const Result<io::SockAddress>& found) {
         if (alive.expired() || spent_) return;
         resolving_.stop();
-        if (!found) return fail(found.error().what);
+        if (!found) return fail(found.error().what, kUnreachable);
         connect_to(*found, context);
       });
 }
@@ -88,14 +113,14 @@ void ServerConnection::received(std::string_view bytes) {
 void ServerConnection::closed(io::End how, const std::string& text) {
   spent_ = true;
   if (how == io::End::Eof) reader_.closed();
-  fail(text);
+  fail(text, cause_of(how));
 }
 
-void ServerConnection::fail(const std::string& why) {
+void ServerConnection::fail(const std::string& why, Break::Cause cause) {
   spent_ = true;
   stream_.reset();
   ServerEvents* events = std::exchange(events_, nullptr);
-  if (events != nullptr && !responded_) events->broken(why);
+  if (events != nullptr && !responded_) events->broken({cause, why});
 }
 
 void ServerConnection::on_head(MessageHead head) {

@@ -37,7 +37,7 @@ class ServerConnection final : private HttpReader::Events {
   void connect_to(const io::SockAddress& address, std::shared_ptr<io::TlsContext> tls);
   void received(std::string_view bytes);
   void closed(io::End how, const std::string& text);
-  void fail(const std::string& why);
+  void fail(const std::string& why, Break::Cause cause = Break::Cause::Closed);
 
   Output& output_;
   io::Stream stream_;

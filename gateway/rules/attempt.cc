@@ -163,7 +163,7 @@ void Attempt::end() {
   exchange_.review_held();
 }
 
-void Attempt::broken(const std::string& /*why*/) {
+void Attempt::broken(const Break& /*why*/) {
   if (!held_since) return exchange_.broke(*this);
   port.reset();
 }

@@ -75,7 +75,7 @@ class Attempt final : public ServerEvents {
   void head(ResponseHead head) override;
   void body(std::string_view bytes) override;
   void end() override;
-  void broken(const std::string& why) override;
+  void broken(const Break& why) override;
   void keep_held(std::string_view bytes);
   void gather(std::string_view bytes);
   void cut_events(std::string_view bytes);

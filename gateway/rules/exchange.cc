@@ -414,7 +414,7 @@ void Exchange::count_kept() {
   std::size_t bytes = request_.body.size() + (answer_ ? answer_->kept_bytes() : 0);
   for (const auto& attempt : attempts_) bytes += attempt->kept_bytes();
   request_.kept.set(bytes);
-  if (request_.kept.total() > kShedAboveBytes && bytes > kHeldBytesMax) fail(Lost::Shutdown);
+  if (request_.kept.must_end()) fail(Lost::Shutdown);
 }
 
 void Exchange::list_attempts(std::vector<RunningAttempt>& into, Time now) const {

@@ -5,6 +5,8 @@
 #include <memory>
 #include <utility>
 
+#include "gateway/rules/bounds.h"
+
 namespace fettle::gateway {
 
 class Kept {
@@ -22,6 +24,8 @@ class Kept {
     *total_ = *total_ - own_ + bytes;
     own_ = bytes;
   }
+  /// So much is kept in all that this request has to end.
+  [[nodiscard]] bool must_end() const { return *total_ > kShedAboveBytes && own_ > kHeldBytesMax; }
   [[nodiscard]] std::size_t total() const { return *total_; }
 
  private:

@@ -55,6 +55,18 @@ class ServerPort : public Pinned {
   virtual void hold_response(bool held) = 0;
 };
 
+/// Why a connection to a server has ended before its response did.
+struct Break {
+  enum class Cause : std::uint8_t {
+    Shortage,     // the gateway lacks descriptors, ports or memory
+    Refused,      // nothing listens there
+    Unreachable,  // no connection in time, no address, or no TLS
+    Closed        // the server closed or reset it, or its response is no HTTP
+  };
+  Cause cause = Cause::Closed;
+  std::string text;  // for operators. It has no user's text
+};
+
 class ServerEvents : public Pinned {
  public:
   virtual void connected() = 0;
@@ -62,8 +74,7 @@ class ServerEvents : public Pinned {
   virtual void head(ResponseHead head) = 0;
   virtual void body(std::string_view bytes) = 0;
   virtual void end() = 0;
-  /// No connection came about, it broke, or the response is no HTTP. `why` has no user's text.
-  virtual void broken(const std::string& why) = 0;
+  virtual void broken(const Break& why) = 0;
 };
 
 class Outside : public Pinned {

@@ -76,7 +76,7 @@ class Server final : public ServerEvents {
   void head(ResponseHead head) override;
   void body(std::string_view /*bytes*/) override {}
   void end() override {}
-  void broken(const std::string& why) override { finish_check(why); }
+  void broken(const Break& why) override { finish_check(why.text); }
   void finish_check(const std::string& failure, bool unresponsive = false);
 
   Outside& outside_;

@@ -47,7 +47,8 @@ void Service::configure(ServiceConfig config) {
 
 void Service::suspect(const Suspicions& suspicions) {
   const auto set_of = [](const auto& names) { return std::set(names.begin(), names.end()); };
-  const auto hanging = set_of(suspicions.hanging);
+  auto hanging = set_of(suspicions.stalled);
+  hanging.insert(suspicions.dead.begin(), suspicions.dead.end());
   const auto failing = set_of(suspicions.failing);
   const auto full = set_of(suspicions.full);
   for (const Servers* servers : {&pool.servers, &former_}) {

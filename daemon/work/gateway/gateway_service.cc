@@ -107,20 +107,11 @@ void GatewayService::update_list() {
 }
 
 gateway::Suspicions GatewayService::suspicions() const {
-  const directors::ServiceList& list = director_.list();
-  std::set<std::string> hanging(judged_.hanging.begin(), judged_.hanging.end());
-  for (const auto& [name, node] : list.watch.nodes) {
-    if (node.hangs) hanging.insert(list.servers.at(name));
-  }
   const std::optional<gateway::ServiceConfig>& saved = director_.saved();
   const core::Duration wait = saved ? saved->wait : core::Duration{0};
   const bool may_return = std::ranges::any_of(
       down_since_, [&](const auto& one) { return io::Loop::now() - one.second < wait; });
-  return {.service = name(),
-          .hanging = {hanging.begin(), hanging.end()},
-          .failing = judged_.failing,
-          .full = judged_.full,
-          .recovering = list.watch.recovering || may_return};
+  return director_.list().suspicions(judged_, may_return);
 }
 
 void GatewayService::send_suspicions() {
@@ -144,8 +135,8 @@ bool GatewayService::may_prove_at(const std::string& node) const {
   const auto names_it = [&](const std::vector<std::string>& servers) {
     return std::ranges::binary_search(servers, list.servers.at(node));
   };
-  return host_.canaries.contains(node) && !names_it(judged_.full) && !names_it(judged_.hanging) &&
-         !names_it(judged_.failing);
+  return host_.canaries.contains(node) && !names_it(judged_.full) && !names_it(judged_.stalled) &&
+         !names_it(judged_.slow) && !names_it(judged_.failing);
 }
 
 /// Sends the proof's next request, if one is due. It stays at one node while that will do.

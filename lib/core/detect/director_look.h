@@ -11,6 +11,7 @@
 
 #include "core/model/server_view.h"
 #include "core/model/time.h"
+#include "core/model/tokens_due.h"
 
 namespace fettle::core {
 
@@ -59,6 +60,8 @@ struct RequestLook {
   std::optional<std::uint64_t> request_bytes;  // of its body
   Duration age{0};                             // since the server got it
   Duration first_token{0};                     // from its start; zero: none yet
+  TokensDue due = TokensDue::Never;
+  std::uint64_t model = 0;  // a hash of the name that it asks for
 };
 
 struct RequestsLook {

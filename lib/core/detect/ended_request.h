@@ -9,6 +9,7 @@
 
 #include "core/model/request_kind.h"
 #include "core/model/time.h"
+#include "core/model/tokens_due.h"
 
 namespace fettle::core {
 
@@ -56,9 +57,11 @@ struct EndedRequest {
   /// One attempt of the gateway. It speaks of its server, and says nothing of what the user got:
   /// if it failed, a RescuedRequest follows.
   bool is_attempt = false;
-  bool overtaken = false;  // it was silent, and an attempt at a peer moved first
+  bool overtaken = false;  // its node was stalled or slow, and a second attempt won
   std::optional<std::uint64_t> request_bytes;  // of an attempt's body
   Duration first_token{0};                     // from an attempt's start; zero: there was none
+  TokensDue due = TokensDue::Never;            // of an attempt
+  std::uint64_t model = 0;                     // as in RequestLook
 };
 
 /// What became of a request that the gateway had to rescue.

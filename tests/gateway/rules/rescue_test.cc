@@ -253,7 +253,7 @@ TEST(GatewayRescue, AnIdleConnectionThatTheServerClosesIsNoDeathButARefusalAfter
   Rig gateway({"a"});
   gateway.reuses = true;
   const Client& client = gateway.ask(chat("q"));
-  gateway.calls.back().events->broken("closed");
+  gateway.calls.back().events->broken({});
   gateway.settle();
   finish(gateway.calls.back());
   EXPECT_TRUE(client.is_whole());
@@ -332,7 +332,7 @@ TEST(GatewayRescue, ConnectionsThatLivingServersCloseMakeNoRequestFatal) {
   Rig gateway;
   const Client& client = gateway.ask(chat("q"));
   for (std::uint32_t i = 0; i < kAttemptsMax; ++i) {
-    gateway.calls.back().events->broken("closed");
+    gateway.calls.back().events->broken({});
     gateway.pass(seconds(1));
   }
   EXPECT_EQ(client.error(), "attempts");

@@ -123,7 +123,7 @@ class Rig final : public Outside {
     return status;
   }
   void hang(const std::vector<std::string>& servers) {
-    order(Suspicions{.service = "s", .hanging = servers});
+    order(Suspicions{.service = "s", .stalled = servers});
   }
   void set(const std::string& server, Admin admin) { order(SetServer{"s", server, admin}); }
 
@@ -160,7 +160,7 @@ class Rig final : public Outside {
   void kill(const std::string& server) {
     health[server] = Health::Refuses;
     for (const Call* call : open_at(server)) {
-      if (call->is_open()) call->events->broken("reset");
+      if (call->is_open()) call->events->broken({});
     }
     settle();
   }
@@ -213,7 +213,7 @@ class Rig final : public Outside {
 
   void connect(Call& call, bool is_check) {
     if (!call.is_open()) return;
-    if (health[call.server] == Health::Refuses) return call.events->broken("refused");
+    if (health[call.server] == Health::Refuses) return call.events->broken({Break::Cause::Refused, "refused"});
     call.connected = true;
     call.events->connected();
     if (!is_check || health[call.server] == Health::Silent) return;

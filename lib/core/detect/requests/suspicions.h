@@ -1,5 +1,4 @@
-// Suspicions: what the judge of requests tells the gateway of a service's servers. No limit and no
-// verdict holds them back, because a wrong one costs computation and never a request.
+// Suspicions: what the judge of requests tells the gateway of a service's servers.
 #pragma once
 
 #include <string>
@@ -9,9 +8,11 @@ namespace fettle::core {
 
 /// Names of servers, sorted.
 struct Suspicions {
-  std::vector<std::string> hanging;  // their silent requests should also start at a peer
-  std::vector<std::string> failing;  // their error responses should move to a peer
-  std::vector<std::string> full;     // they have a queue
+  std::vector<std::string> stalled;   // they show no work where they should. Silence is not enough
+  std::vector<std::string> slow;      // they are judged slow
+  std::vector<std::string> failing;   // their error responses should move to a peer
+  std::vector<std::string> full;      // they have a queue
+  std::vector<std::string> batching;  // their counters show that memory limits them, and no slots
   friend bool operator==(const Suspicions&, const Suspicions&) = default;
 };
 

@@ -65,7 +65,7 @@ class Fleet {
     return Duration::max();
   }
   [[nodiscard]] bool is_named(std::size_t node) const {
-    return std::ranges::count(requests.suspicions().hanging, name(node)) > 0;
+    return std::ranges::count(requests.suspicions().stalled, name(node)) > 0;
   }
   Duration until_named(Duration limit) {
     return until(limit, [this] { return is_named(0); });

@@ -26,7 +26,7 @@ TEST(BehindGateway, AHangIsNamedWithinThreeSeconds) {
     Fleet fleet(setup);
     fleet.nodes[0].hangs = true;
     EXPECT_LE(fleet.until_named(minutes(1)), seconds(3));
-    EXPECT_EQ(fleet.requests.suspicions().hanging, Servers{"a"});
+    EXPECT_EQ(fleet.requests.suspicions().stalled, Servers{"a"});
   }
 }
 
