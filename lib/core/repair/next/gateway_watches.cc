@@ -21,9 +21,10 @@ std::string passive_health_path(const ServiceSpec& service) {
   return "/v1/models";
 }
 
-bool hangs_by_verdict(const NodeState& node) {
-  return is_unfit(node) && (node.cause == Outcome::Timeout || node.cause == Outcome::NoProgress ||
-                            node.cause == Outcome::Crawls);
+/// The gateway counts this as a death against the requests there, so a timeout is not enough.
+bool has_proven_hang(const State& state, const ServiceSpec& service, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  return is_unfit(node) && !is_gone(node) && is_hung(state, service, name);
 }
 
 /// The node serves, or will without an operator.
@@ -52,7 +53,7 @@ GatewayWatch gateway_watch(const State& state, const ServiceSpec& service) {
                               .rollout = node.version,
                               .out = out,
                               .healthy = node.verdict == Verdict::Healthy,
-                              .hangs = hangs_by_verdict(node),
+                              .hangs = has_proven_hang(state, service, spec.name),
                               .may_return = node.verdict == Verdict::Down && node.proven &&
                                             spec.unit.empty() && !kept_out_by_person(node)};
     watch.recovering = watch.recovering || (!out && !is_unfit(node));

@@ -13,13 +13,15 @@ GatewayWatch watch_of(const EngineStory& story) {
   return gateway_watch(story.engine.state(), story.engine.state().spec.services.at(0));
 }
 
-TEST(GatewayWatch, ANodeThatTimesOutHangsAlsoOutOfTrafficAndADeadOneDoesNot) {
+TEST(GatewayWatch, ANodeHangsOnlyOnceThatIsProvenAlsoOutOfTrafficAndADeadOneDoesNot) {
   Spec spec = story_spec({"a", "b", "c"});
   spec.services[0].max_isolated = 2;
   ToldStory story(spec);
   story.dies("a", Outcome::Timeout);
   story.dies("b");
   story.live(std::chrono::seconds(30));
+  EXPECT_FALSE(watch_of(story).nodes.at("a").hangs) << "a timeout is no proof";
+  story.live(kHangAfter);
   const GatewayWatch watch = watch_of(story);
   EXPECT_TRUE(watch.nodes.at("a").hangs);
   EXPECT_TRUE(watch.nodes.at("a").out);
