@@ -102,7 +102,7 @@ class Haproxy final : public Director {
             keep_warnings(*look);
             return done(std::move(*look));
           }
-          const auto& [code, why] = look.error();
+          const auto& [code, why, cause] = look.error();
           if (code != Code::Corrupt || answer->cut) return done(fail(code, socket_ + ": " + why));
           const std::string begins = haproxy::printable(answer->text).substr(0, 60);
           done(fail(code, socket_ + ": HAProxy's socket answers garbage: '" + begins + "'"));

@@ -5,7 +5,9 @@
 namespace fettle::probes {
 
 Asker::Asker(const Target& target, ProbeContext& context)
-    : connection_(context.loop), access_(target, context, [this] { connection_.give_up(); }) {}
+    : connection_(context.loop), access_(target, context, [this] { connection_.give_up(); }) {
+  look().set_connected([this] { return connection_.connected(); });
+}
 
 void Asker::begin(core::Duration timeout, Probe::Done done, std::function<void()> ask) {
   access_.begin(timeout, std::move(done), std::move(ask));

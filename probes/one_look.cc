@@ -81,6 +81,7 @@ void OneLook::answer(core::Outcome outcome, const std::string& detail, core::Val
   if (done_ == nullptr || answered_) return;
   answered_ = true;
   ++*lookup_;  // one that is still under way is for nobody
+  unconnected_ = outcome == core::Outcome::Timeout && !(connected_ && connected_());
   hang_up_();
   if (asking_) {  // nobody is answered from within
     return timer_.start(core::Duration{0}, [=, this] { tell(outcome, detail, readings); });
@@ -104,7 +105,8 @@ void OneLook::tell(core::Outcome outcome, const std::string& detail, core::Value
         .detail = shortened(detail, kDetailBytesMax),
         .readings = bounded(std::move(readings)),
         .latency = io::Loop::now() - began_,
-        .cause = cause_});
+        .cause = cause_,
+        .unconnected = unconnected_});
 }
 
 }  // namespace fettle::probes

@@ -32,6 +32,8 @@ class OneLook {
   void answer(core::Obstacle obstacle, core::Outcome outcome, const std::string& detail);
   /// The HTTP status of the response to the newest request; 0 while none has come.
   void set_status(int status);
+  /// Tells at a timeout whether the node had accepted the connection. Without it, it had not.
+  void set_connected(std::function<bool()> connected) { connected_ = std::move(connected); }
   /// Moves the end of the present look to `left` from now. Only after its `ask` was called.
   void set_deadline(core::Duration left);
 
@@ -46,10 +48,12 @@ class OneLook {
   core::Address address_;
   ProbeContext& context_;
   std::function<void()> hang_up_;
+  std::function<bool()> connected_;
   io::Timer timer_;
   Probe::Done done_;
   core::Time began_;
   core::ProbeCause cause_;
+  bool unconnected_ = false;
   bool asking_ = false;
   bool answered_ = false;
   std::shared_ptr<int> lookup_ = std::make_shared<int>(0);  // the newest one's number

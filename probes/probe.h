@@ -41,6 +41,7 @@ struct Look {
   core::HostReport host{};
   core::AgreementReport agreement{};
   core::ProbeCause cause{};
+  bool unconnected = false;  // core::Sample::unconnected
 };
 
 class Probe {

@@ -135,7 +135,8 @@ void Scheduler::finished(const Target& target, core::Time began, Look look) {
                                                 .pace = look.pace,
                                                 .host = std::move(look.host),
                                                 .agreement = std::move(look.agreement),
-                                                .cause = look.cause});
+                                                .cause = look.cause,
+                                                .unconnected = look.unconnected});
   if (is_interruption(judgement.seen, target.spec.from)) {
     context_.memory->interrupt(services_[target.id], target.node);
   }

@@ -61,9 +61,19 @@ constexpr std::string_view to_string(Code code) {
   return "unknown";
 }
 
+/// What lies behind an error, where a caller acts on that. No code reads an error's text for it.
+enum class ErrorCause : std::uint8_t {
+  Unspecified,
+  NotRunning,  // the program that was asked does not run
+  ReadOnly,    // the file system is read-only
+  Denied,      // this user lacks the permission
+  ClosedPath,  // the gateway does not pass the request's path
+};
+
 struct Error {
   Code code = Code::Invalid;
   std::string what;
+  ErrorCause cause = ErrorCause::Unspecified;
 };
 
 template <typename T>
@@ -71,8 +81,9 @@ using Result = std::expected<T, Error>;
 using Status = Result<void>;
 
 /// Builds the error side of any Result: `return fail(Code::Io, "write group.db: disk full");`
-inline std::unexpected<Error> fail(Code code, std::string what) {
-  return std::unexpected(Error{code, std::move(what)});
+inline std::unexpected<Error> fail(Code code, std::string what,
+                                   ErrorCause cause = ErrorCause::Unspecified) {
+  return std::unexpected(Error{code, std::move(what), cause});
 }
 
 }  // namespace fettle

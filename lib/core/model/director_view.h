@@ -57,6 +57,7 @@ struct DirectorView {
   // What the gateway has saved since this host's fettled started.
   Saves saved;
   std::map<std::string, Saves> saved_at;  // by node: in its troubles
+  bool down = false;                      // with `problem`: the load balancer does not run
   friend bool operator==(const DirectorView&, const DirectorView&) = default;
 };
 

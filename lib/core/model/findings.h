@@ -29,6 +29,7 @@ struct Findings {
   bool after_canary = false;  // the node died right after a canary that has never passed there
   bool has_served = false;    // with `unavailable`: the same process has passed this probe before
   bool preparing = false;     // work waits while the node's processes compile or load from disk
+  bool accepted = false;      // a health probe timed out, although its connection was accepted
   friend bool operator==(const Findings&, const Findings&) = default;
 };
 
@@ -36,6 +37,7 @@ template <typename Archive>
 void fields(Archive& ar, Findings& v) {
   ar(v.unavailable, v.bad_response, v.queued, v.frozen, v.rank_frozen, v.after_canary);
   since(ar, kGateNoDeadEnd, v.has_served, v.preparing);
+  since(ar, kGateNoHarm, v.accepted);
 }
 
 }  // namespace fettle::core

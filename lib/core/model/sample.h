@@ -60,6 +60,7 @@ struct Sample {
   HostReport host{};
   AgreementReport agreement{};
   ProbeCause cause{};
+  bool unconnected = false;  // a Timeout before there was a connection, as at a host that is gone
 };
 
 /// One observer's answer to one question about one node.

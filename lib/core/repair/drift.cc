@@ -236,7 +236,8 @@ bool same_sight(const DirectorView& a, const DirectorView& b) {
   return a.process == b.process && a.servers == b.servers && a.problem == b.problem &&
          a.backup == b.backup && a.lost == b.lost && a.compared == b.compared && a.hung == b.hung &&
          a.deaths == b.deaths && a.others == b.others && a.saved == b.saved &&
-         a.saved_at == b.saved_at && (a.kind == b.kind || b.kind == RequestKind::Unknown);
+         a.saved_at == b.saved_at && a.down == b.down &&
+         (a.kind == b.kind || b.kind == RequestKind::Unknown);
 }
 
 /// The nodes of which the new look shows something else, or the first since their last act; of a
@@ -294,6 +295,7 @@ DirectorView bounded(const State& state, const std::string& service, DirectorVie
   std::erase_if(view.saved_at, is_elsewhere);
   if (state.level < kGateGateway) view.saved = {};
   if (state.level < kGateGateway) view.saved_at.clear();
+  if (state.level < kGateTypedCauses) view.down = false;
   const auto keep_few = [&](auto& reports) {
     std::erase_if(reports, is_elsewhere);
     const std::size_t most = state.level < kGateEndRequests ? 0 : kRequestReportsMax;

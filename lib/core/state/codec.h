@@ -52,6 +52,7 @@ void fields(Archive& ar, DirectorView& v) {
   since(ar, kGateEndRequests, v.hung, v.deaths);
   since(ar, kGateDiscovery, v.others);
   since(ar, kGateGateway, v.saved, v.saved_at);
+  since(ar, kGateTypedCauses, v.down);
 }
 template <typename Archive>
 void fields(Archive& ar, PlannedWork& v) {

@@ -119,7 +119,7 @@ void ContainerApi::order(const std::string& verb, core::Duration kill_after, Don
   request("POST", "/containers/" + id_ + "/" + verb + query, kill_after + kStartsWithin,
           [this, verb, done = std::move(done)](const Result<std::string>& body) {
             if (body) return done({});
-            const auto& [code, what] = body.error();
+            const auto& [code, what, cause] = body.error();
             if (code == Code::Timeout || code == Code::Corrupt) return done(fail(code, what));
             done(fail(Code::Refused, "cannot " + verb + " container " + name_ + ": " + what));
           });

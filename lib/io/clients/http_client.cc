@@ -197,9 +197,7 @@ void HttpConnection::ended(End end, const std::string& text) {
 }
 
 void HttpConnection::expired() {
-  fail_with({.timeout = true,
-             .text = stream_ != nullptr && stream_->open() ? "no answer in time"
-                                                           : "no connection in time"});
+  fail_with({.timeout = true, .text = connected() ? "no answer in time" : "no connection in time"});
 }
 
 void HttpConnection::answered() {

@@ -78,6 +78,8 @@ class HttpConnection {
   /// Sends one request; `done` is called exactly once, not from within, unless this is destroyed.
   void request(const Target& target, HttpRequest request, core::Duration timeout, Done done);
   bool busy() const { return done_ != nullptr; }
+  /// The peer has accepted the connection, and any handshake is over.
+  bool connected() const { return stream_ != nullptr && stream_->open(); }
   /// Ends the request under way silently, and its connection with it; a kept idle one stays.
   void give_up();
 

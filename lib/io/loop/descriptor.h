@@ -18,10 +18,16 @@
 
 namespace fettle::io {
 
+constexpr ErrorCause cause_of_errno(int code) {
+  if (code == EROFS) return ErrorCause::ReadOnly;
+  return code == EACCES ? ErrorCause::Denied : ErrorCause::Unspecified;
+}
+
 /// By errno, which the caller has not touched since.
 inline std::unexpected<Error> system_error(const std::string& what) {
   const int code = errno;
-  return fail(code == ENOENT ? Code::NotFound : Code::Io, what + ": " + std::strerror(code));
+  return fail(code == ENOENT ? Code::NotFound : Code::Io, what + ": " + std::strerror(code),
+              cause_of_errno(code));
 }
 
 class Descriptor {

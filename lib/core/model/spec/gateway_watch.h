@@ -19,7 +19,7 @@ struct GatewayNode {
   std::uint64_t rollout = 0;       // NodeState::version
   bool out = false;                // it is out of traffic, or stands by
   bool healthy = false;
-  bool hangs = false;  // by its verdict
+  bool hangs = false;  // its hang is proven (health/hangs.h)
   /// It has served, is down now, and has no `unit`: a supervisor may be restarting it unseen.
   bool may_return = false;
   friend bool operator==(const GatewayNode&, const GatewayNode&) = default;
