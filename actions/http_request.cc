@@ -111,7 +111,7 @@ class HttpRequest final : public Action {
       const auto* failure = std::get_if<io::HttpFailure>(&result);
       if (failure == nullptr) return judge(std::get<io::HttpAnswer>(result));
       constexpr std::array kNotSent{io::End::Refused, io::End::Unreachable, io::End::Local,
-                                    io::End::Untrusted};
+                                    io::End::Shortage, io::End::Untrusted};
       const bool not_sent =
           failure->end && std::ranges::find(kNotSent, *failure->end) != kNotSent.end();
       answer_.answer({not_sent ? core::TaskState::Failed : core::TaskState::InDoubt,

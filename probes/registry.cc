@@ -54,6 +54,7 @@ core::Outcome outcome_of(io::End end) {
     case io::End::Untrusted:  // who answers is not known to be the node, or does not know us
     case io::End::Full:
     case io::End::Local:
+    case io::End::Shortage:
       return core::Outcome::CannotProbe;
   }
   return core::Outcome::CannotProbe;

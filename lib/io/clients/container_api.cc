@@ -171,8 +171,8 @@ Result<std::string> ContainerApi::body_of(HttpResult result, core::Duration with
     if (failure->timeout) {
       return fail(Code::Timeout, runtime + " did not respond within " + core::to_string(within));
     }
-    const bool unsent =
-        failure->end == End::Refused || failure->end == End::Full || failure->end == End::Local;
+    const bool unsent = failure->end == End::Refused || failure->end == End::Full ||
+                        failure->end == End::Local || failure->end == End::Shortage;
     if (unsent) return fail(Code::Unreachable, runtime + " is not reachable: " + failure->text);
     return unreadable({.what = failure->text});
   }

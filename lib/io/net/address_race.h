@@ -58,7 +58,8 @@ class AddressRace {
   /// Reports the failure of the address that accepted last. If none has, it reports the first
   /// failure that is not local: a host without an IPv6 route must still see that a server refuses.
   void failed(std::size_t index, End end, const std::string& text) {
-    const bool says_more = failures_ == 0 || (end_ == End::Local && end != End::Local);
+    const bool is_local = end_ == End::Local || end_ == End::Shortage;
+    const bool says_more = failures_ == 0 || (is_local && end != End::Local);
     if (first_has_accepted_ ? index == 0 : says_more) {
       end_ = end;
       text_ = text;

@@ -39,6 +39,11 @@ End end_of(int status) {
       return End::Timeout;
     case UV_EHOSTUNREACH:
       return End::Unreachable;
+    case UV_EMFILE:
+    case UV_ENFILE:
+    case UV_ENOBUFS:
+    case UV_ENOMEM:
+      return End::Shortage;
     default:
       return End::Local;
   }
@@ -59,6 +64,7 @@ std::string_view to_string(End end) {
     case End::Unreachable:
       return "unreachable";
     case End::Local:
+    case End::Shortage:
       return "local trouble";
     case End::Tls:
       return "tls";
@@ -119,7 +125,7 @@ void Stream::connect_tcp(const SockAddress& to, StreamEvents events, core::Durat
   if (rc == 0) {
     static_cast<void>(request.release());
   } else {
-    end_later(end_of(rc), uv_strerror(rc));
+    end_later(end_of_connect(rc, to), uv_strerror(rc));
   }
 }
 
@@ -228,7 +234,7 @@ void Stream::connected(int status) noexcept {
 void Stream::begin_reading() {
   if (tcp_) uv_tcp_nodelay(tcp_.get(), 1);
   if (tls_ != nullptr) {
-    if (ssl_ == nullptr) return end_later(End::Local, "no memory for TLS");
+    if (ssl_ == nullptr) return end_later(End::Shortage, "no memory for TLS");
     attach_tls();
   }
   read();

@@ -29,14 +29,17 @@ enum class End : std::uint8_t {
   Reset,        // RST, broken pipe, or TLS cut without a close
   Timeout,      // no connection or handshake in time
   Unreachable,  // the network says the host cannot be reached
-  Local,        // our own trouble: descriptors, ports, routes, permission
+  Local,        // our own trouble: routes, permission
   Tls,          // the handshake or a record was refused
   Untrusted,    // a certificate was: the peer's here, or ours there
   Overflow,     // the peer did not read: the bound on unwritten bytes was passed
+  Shortage,     // this host lacks descriptors, ports or memory
 };
 std::string_view to_string(End end);
 /// By libuv's status, which is a negative errno.
 End end_of(int status);
+/// The same for a connect that fails at once.
+End end_of_connect(int status, const SockAddress& to);
 
 /// Why this side refused the peer's certificate.
 enum class PeerCertificate : std::uint8_t { NotRefused, OtherName, Expired, Untrusted };
@@ -100,6 +103,8 @@ class Stream {
 
   /// Reads nothing while it is held, and so does not notice the peer's close either.
   void hold_reading(bool held);
+  /// Asks the kernel, so it also works while reading is held. A half-close counts.
+  bool peer_has_closed() const;
   /// Without TLS: the peer reads the end of the stream after what was written. Reading goes on.
   void shut_writing();
 
