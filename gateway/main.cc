@@ -34,6 +34,11 @@ int main(int argc, char** argv) {
   app.add_option("--state", options.state, "the file that keeps the list of servers")
       ->type_name("FILE")
       ->capture_default_str();
+  app.add_option("--memory", options.memory,
+                 "its memory budget, such as 512MiB; default: by its limits, up to 2GiB")
+      ->transform(CLI::AsSizeValue(true).description(""))
+      ->check(CLI::Range(gateway::kMemoryBudgetMin, gateway::kMemoryBudgetMax).description(""))
+      ->type_name("SIZE");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

@@ -17,6 +17,7 @@ struct Settings {
   std::vector<std::string> more_paths;  // that the gateway passes
   std::string api_key;                  // empty: none
   std::string tls_ca;                   // an absolute path; empty: the system's
+  std::uint64_t gateway_memory = 0;     // bytes; 0: the gateway chooses
 };
 
 struct Service {

@@ -168,6 +168,26 @@ std::vector<std::string> RescueTally::take() {
   return lines;
 }
 
+void RefusalTally::add(const std::string& service, const gateway::Reply& reply) {
+  if (!reply.status) return;
+  for (const auto& [reason, count] :
+       counts_[service].growth(reply.process, reply.status->refused)) {
+    sums_[reason].requests += count;
+  }
+}
+
+std::vector<std::string> RefusalTally::take(core::Time now) {
+  std::vector<std::string> lines;
+  for (auto& [reason, sum] : sums_) {
+    if (sum.requests == 0 || now < sum.due) continue;
+    lines.push_back("The gateway refused " + std::to_string(sum.requests) +
+                    (sum.requests == 1 ? " request: " : " requests: ") +
+                    printable(gateway::refusal_named(reason).why));
+    sum = {.due = now + kEvery};
+  }
+  return lines;
+}
+
 void adapt_checks(nlohmann::ordered_json& doctor) {
   bool well = true;
   for (nlohmann::ordered_json& check : doctor["checks"]) {

@@ -9,6 +9,7 @@
 
 #include "cli/up/config.h"
 #include "gateway/protocol/messages.h"
+#include "gateway/protocol/refusal_reason.h"
 
 namespace fettle::cli::up {
 
@@ -38,6 +39,26 @@ class RescueTally {
     core::Duration pause{0};
   };
   std::map<std::pair<std::variant<gateway::Saved, gateway::Lost>, std::string>, Sum> sums_;
+};
+
+/// Counts the gateway's own refusals. The first of a reason gets a line at once, and the following
+/// ones share a line each kEvery.
+class RefusalTally {
+ public:
+  static constexpr core::Duration kEvery = std::chrono::seconds(30);
+
+  /// `reply` is to a survey of `service`.
+  void add(const std::string& service, const gateway::Reply& reply);
+  /// The lines that are due. It forgets what it returns.
+  std::vector<std::string> take(core::Time now);
+
+ private:
+  struct Sum {
+    std::uint64_t requests = 0;
+    core::Time due;
+  };
+  std::map<std::string, gateway::RefusalCounts> counts_;  // by service
+  std::map<std::string, Sum> sums_;                       // by reason
 };
 
 /// In the response of GET /v1/doctor, the lack of a receiver becomes a remark: it is meant.

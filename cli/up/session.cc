@@ -51,15 +51,22 @@ std::string time_of_day() {
   return text.data();
 }
 
+std::vector<std::string> gateway_command(const Settings& settings, const Programs& programs) {
+  std::vector<std::string> command{programs.gateway, "--socket", settings.paths.gateway_socket(),
+                                   "--state", settings.paths.gateway_state()};
+  if (settings.gateway_memory > 0) {
+    command.insert(command.end(), {"--memory", std::to_string(settings.gateway_memory)});
+  }
+  return command;
+}
+
 class Session {
  public:
   Session(const Settings& settings, const Programs& programs, std::vector<Server> servers)
       : settings_(settings),
         waiting_(std::move(servers)),
-        gateway_(loop_,
-                 {programs.gateway, "--socket", settings.paths.gateway_socket(), "--state",
-                  settings.paths.gateway_state()},
-                 programs.environment, child_events(programs.print_logs)),
+        gateway_(loop_, gateway_command(settings, programs), programs.environment,
+                 child_events(programs.print_logs)),
         fettled_(loop_, {programs.fettled, "--config", settings.paths.member()},
                  programs.environment, child_events(programs.print_logs)),
         events_(loop_, settings.paths.socket(),
@@ -169,10 +176,9 @@ class Session {
   void poll() {
     reports_.open(gateway::to_line(gateway::Follow{}));
     print_rescues();
+    for (const std::string& line : refusals_.take(io::Loop::now())) note(line);
     const std::string& service = services_[++polls_ % services_.size()];
-    if (!proven_.contains(service)) {
-      surveys_.open(gateway::to_line(gateway::Survey{.service = service, .config = true}));
-    }
+    surveys_.open(gateway::to_line(gateway::Survey{.service = service, .config = true}));
     if (phase_ == Phase::Serving) events_.poll();
   }
 
@@ -190,6 +196,7 @@ class Session {
     if (phase_ == Phase::Starting) begin_serving(reply->status->listen_fails);
     if (phase_ != Phase::Serving || !reply->status->config) return false;
     const gateway::ServiceConfig& service = *reply->status->config;
+    refusals_.add(service.name, *reply);
     const std::string proven = gateway::proven_in_words(service.continuation);
     if (!proven.empty() && proven_.insert(service.name).second) {
       note("Answers of " + printable(service.name) + " now go on if their server dies.");
@@ -262,6 +269,7 @@ class Session {
   bool reload_due_ = false;
   Status result_;
   RescueTally rescues_;
+  RefusalTally refusals_;
   io::Loop loop_;
   io::Worker printer_{"fettle-print"};
   io::BlockingCall asking_{loop_, "ask"};

@@ -176,7 +176,9 @@ Status serve(const Common& common, const Options& options) {
     return fail(Code::Invalid,
                 "`fettle up` prints text. Beside it, run: fettle events --follow --output json");
   }
-  Settings settings{.paths = paths_of_user(), .more_paths = options.paths};
+  Settings settings{.paths = paths_of_user(),
+                    .more_paths = options.paths,
+                    .gateway_memory = options.gateway_memory};
   FETTLE_TRY(settings.listen, setup::read_listen_address("--listen", options.listen));
   FETTLE_TRY(std::vector<Server> servers, read_urls(options.urls));
   FETTLE_TRY(settings.api_key, read_api_key(options.api_key_file));

@@ -6,6 +6,7 @@
 #include "cli/up/folder.h"
 #include "cli/up/up.h"
 #include "cli/verbs/verbs.h"
+#include "gateway/protocol/messages.h"
 
 namespace fettle::cli {
 
@@ -32,6 +33,12 @@ void add_up(CLI::App& app, Chosen& chosen) {
                    "the web UI's port on 127.0.0.1; default: the first free one from " +
                        std::to_string(up::kFirstUiPort))
       ->type_name("PORT");
+  verb->add_option(
+          "--gateway-memory", options->gateway_memory,
+          "the gateway's memory budget, such as 512MiB; default: by its limits, up to 2GiB")
+      ->transform(CLI::AsSizeValue(true).description(""))
+      ->check(CLI::Range(gateway::kMemoryBudgetMin, gateway::kMemoryBudgetMax).description(""))
+      ->type_name("SIZE");
   verb->add_flag("--verbose", options->verbose, "also print the logs of both programs");
   verb->callback([&chosen, options] {
     chosen.act = [&chosen, options]() -> int { up::run(chosen.common, *options); };

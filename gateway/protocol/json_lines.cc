@@ -77,7 +77,7 @@ void each(Is<RunningAttempt> auto& v, auto&& f) {
 void each(Is<ServiceStatus> auto& v, auto&& f) {
   f("listen", v.listen), f("listen_fails", v.listen_fails), f("servers", v.servers);
   f("running", v.running), f("requests", v.requests), f("saved", v.saved), f("lost", v.lost);
-  f("waiting", v.waiting), f("config", v.config);
+  f("waiting", v.waiting), f("refused", v.refused), f("config", v.config);
 }
 void each(Is<Reply> auto& v, auto&& f) {
   f("error", v.error), f("not_found", v.not_found), f("process", v.process);

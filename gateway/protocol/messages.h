@@ -22,6 +22,9 @@ using core::Time;
 using core::TokensDue;
 
 inline constexpr const char* kDefaultSocket = "/run/fettle-gateway/control.sock";
+/// The range of `fettle-gateway --memory`, in bytes.
+inline constexpr std::uint64_t kMemoryBudgetMin = std::uint64_t{16} << 20U;
+inline constexpr std::uint64_t kMemoryBudgetMax = std::uint64_t{1} << 40U;
 
 enum class Admin : std::uint8_t { Ready, Drain, Maint };
 
@@ -105,7 +108,7 @@ struct Suspicions {
   std::vector<std::string> failing;  // their error responses move to a peer
   std::vector<std::string> full;     // they have a queue, and are passed over while a peer has none
   std::vector<std::string> batching;  // memory limits them, and no number of slots
-  bool recovering = false;           // a restart, a start or a standby is on its way
+  bool recovering = false;            // a restart, a start or a standby is on its way
 };
 
 /// Closes the attempts at a server. Their requests move, or wait for a server, or fail.
@@ -177,8 +180,10 @@ struct ServiceStatus {
   // Counts of users' requests since the start of the process.
   std::uint64_t requests = 0;                  // that have ended
   std::map<std::string, std::uint64_t> saved;  // by name_of(Saved)
-  std::map<std::string, std::uint64_t> lost;   // by name_of(Lost)
+  std::map<std::string, std::uint64_t> lost;   // by name_of(Lost), or as in `refused`
   std::uint64_t waiting = 0;                   // now, for a server
+  /// By name_of(RefusalReason). Those for a shortage are also in `requests` and `lost`.
+  std::map<std::string, std::uint64_t> refused;
 };
 
 struct Reply {

@@ -12,6 +12,10 @@ namespace {
 /// bytes would be a reset, which can destroy the response.
 constexpr Duration kLingerFor = std::chrono::seconds(5);
 
+/// What a connection takes beside its buffers, and what its request and attempt add.
+constexpr std::size_t kClientConnectionBytes = 2 * kKiB;
+constexpr std::size_t kRequestBytes = 6 * kKiB;
+
 Refusal upload_too_large() {
   return {status::kTooLarge, "too_large", "The body of the request is above 1 GiB."};
 }
@@ -31,13 +35,21 @@ std::string client_behind(const std::string& peer, const Headers& headers) {
 
 }  // namespace
 
-ClientConnection::ClientConnection(ClientSide& side, std::string listener)
+ClientConnection::ClientConnection(ClientSide& side, std::string listener,
+                                   DescriptorBudget::Use use)
     : side_(side),
       listener_(std::move(listener)),
+      share_(side.descriptors, use),
+      kept_(side.services.kept()),
       stream_(side.loop),
       reader_(HttpReader::Of::Requests, *this),
       reads_since_(io::Loop::now()),
       written_at_(reads_since_) {}
+
+ClientConnection::~ClientConnection() {
+  side_.timed.erase(this);
+  side_.idle.erase({idle_since_, this});
+}
 
 void ClientConnection::accept(uv_stream_t* listener) {
   stream_.set_backlog_max(2 * kEventBytesMax);
@@ -46,12 +58,15 @@ void ClientConnection::accept(uv_stream_t* listener) {
                   .on_end = [this](io::End /*how*/, const std::string& /*text*/) { close(); },
                   .on_written = [this] { written(); }});
   address_ = stream_.peer_ip();
+  count_memory();
   begin_timing();
 }
 
 void ClientConnection::begin_reading(Reads what) {
+  if (reads_ == Reads::Nothing) side_.idle.erase({idle_since_, this});
   reads_ = what;
   reads_since_ = received_at_ = io::Loop::now();
+  if (what == Reads::Nothing) side_.idle.emplace(idle_since_ = reads_since_, this);
   begin_timing();
 }
 
@@ -65,22 +80,34 @@ void ClientConnection::received(std::string_view bytes) {
   received_at_ = io::Loop::now();
   side_.output.gather([&] {
     if (reads_ == Reads::Nothing) begin_reading(Reads::Head);
-    if (reads_ == Reads::Head || reads_ == Reads::Body) bytes.remove_prefix(reader_.read(bytes));
-    if (reader_.failure() && reads_ != Reads::NoMore) {
-      reject({reader_.failure()->status, "bad_request",
-              std::string("The request is invalid. ") + reader_.failure()->why + "."});
+    if (reads_ != Reads::Head && reads_ != Reads::Body) return;
+    if (side_.services.memory().is_spent()) {
+      return reject(refusal_for_memory(), RefusalReason::NoMemory);
     }
+    bytes.remove_prefix(reader_.read(bytes));
+    const auto& failure = reader_.failure();
+    if (!failure || reads_ == Reads::NoMore) return;
+    reject({failure->status, "bad_request",
+            std::string("The request is invalid. ") + failure->why + "."},
+           failure->status == status::kHeadTooLarge ? RefusalReason::HeadTooLarge
+                                                    : RefusalReason::BadRequest);
   });
-  if (reads_ != Reads::Later || bytes.empty()) return;
-  unread_ += bytes;
-  update_reading();
+  if (reads_ == Reads::Later && !bytes.empty()) {
+    unread_ += bytes;
+    update_reading();
+  }
+  count_memory();
 }
 
-/// It goes on reading while a response is under way, to notice that the client leaves.
+/// It goes on reading while a response is under way, to notice at once that the client leaves.
+/// While it does not read, check_times() asks the kernel. A half-close looks the same as leaving,
+/// and so ends the request, as it does at nginx, and at HAProxy with `abortonclose`.
 void ClientConnection::update_reading() {
-  const bool held = (reads_ == Reads::Body && upload_held_) ||
-                    (reads_ == Reads::Later && unread_.size() > kHeadBytesMax);
-  stream_.hold_reading(held);
+  const std::size_t unread_max = side_.services.memory().is_tight() ? 0 : kHeadBytesMax;
+  reading_held_ = (reads_ == Reads::Body && upload_held_) ||
+                  (reads_ == Reads::Later && unread_.size() > unread_max);
+  stream_.hold_reading(reading_held_);
+  if (reading_held_) begin_timing();
 }
 
 void ClientConnection::hold_upload(bool held) {
@@ -95,7 +122,8 @@ void ClientConnection::on_head(MessageHead head) {
               .is_http_1_0 = head.is_http_1_0,
               .keep_alive = head.keep_alive,
               .has_body = head.chunked || head.length.value_or(0) > 0};
-  if (head.length.value_or(0) > kUploadBytesMax) return reject(upload_too_large());
+  if (head.length.value_or(0) > kUploadBytesMax)
+    return reject(upload_too_large(), RefusalReason::TooLarge);
   std::string client = client_behind(address_, head.headers);
   RequestHead request{
       .method = std::move(head.method),
@@ -112,7 +140,8 @@ void ClientConnection::on_head(MessageHead head) {
 void ClientConnection::on_body(std::string_view bytes) {
   if (reads_ != Reads::Body) return;
   present_.body_bytes += bytes.size();
-  if (present_.body_bytes > kUploadBytesMax) return reject(upload_too_large());
+  if (present_.body_bytes > kUploadBytesMax)
+    return reject(upload_too_large(), RefusalReason::TooLarge);
   intake_->body(bytes);
 }
 
@@ -145,7 +174,17 @@ void ClientConnection::body(std::string_view bytes) {
     if (present_.chunked) return write_chunk(bytes, out);
     out += bytes;
   });
-  if (stream_.backlog() > 0) begin_timing();
+  if (stream_.backlog() == 0) return;
+  begin_timing();
+  count_memory();
+  if (!side_.services.memory().is_spent()) return;
+  side_.loop.before_waiting([weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (!self || self->closed_ || !self->side_.services.memory().is_spent()) return;
+    self->count_refusal(RefusalReason::NoMemory);
+    self->stream_.reset();
+    self->close();
+  });
 }
 
 void ClientConnection::end() {
@@ -165,17 +204,32 @@ void ClientConnection::next_request() {
   upload_held_ = false;
   begin_reading(Reads::Nothing);
   update_reading();
-  if (!unread_.empty()) received(std::exchange(unread_, {}));
+  std::string next;
+  next.swap(unread_);
+  count_memory();
+  if (!next.empty()) received(next);
 }
 
 void ClientConnection::written() {
   written_at_ = io::Loop::now();
+  count_memory();
   if (is_behind() || !intake_) return;
   intake_->client_caught_up();
   next_request();
 }
 
-void ClientConnection::reject(const Refusal& refusal) {
+/// Each write that waits has a record beside its bytes, and so has each header.
+void ClientConnection::count_memory() {
+  kept_.set(kClientConnectionBytes + (intake_ ? kRequestBytes : 0) + unread_.capacity() +
+            (2 * (reader_.head_bytes() + stream_.backlog())));
+}
+
+void ClientConnection::count_refusal(RefusalReason why) {
+  side_.services.count_refusal(listener_, why, intake_ && intake_->is_handed_over());
+}
+
+void ClientConnection::reject(const Refusal& refusal, RefusalReason why) {
+  count_refusal(why);
   if (intake_) intake_->client_left();
   if (present_.responding) return abort();
   present_.keep_alive = false;
@@ -201,18 +255,22 @@ void ClientConnection::close() {
   if (std::exchange(closed_, true)) return;
   if (intake_ && !present_.responded) intake_->client_left();
   side_.timed.erase(this);
+  side_.idle.erase({idle_since_, this});
+  kept_.set(0);
   side_.closed(*this);
 }
 
 void ClientConnection::check_times(Time now) {
   if (closed_) return;
+  if (reading_held_ && stream_.peer_has_closed()) return close();
   if (stream_.backlog() == 0) written_at_ = now;
-  if (stream_.backlog() == 0 && reads_ == Reads::Later) {
+  if (stream_.backlog() == 0 && reads_ == Reads::Later && !reading_held_) {
     timed_ = false;
     side_.timed.erase(this);
     return;
   }
   if (now - written_at_ >= kClientStallMax) {
+    count_refusal(RefusalReason::TooSlow);
     stream_.reset();
     return close();
   }
@@ -224,7 +282,8 @@ void ClientConnection::check_times(Time now) {
   const bool stalls = !upload_held_ && now - received_at_ >= kClientStallMax;
   if ((reads_ == Reads::Head && age >= kHeadWithin) ||
       (reads_ == Reads::Body && (stalls || age >= kUploadWithin))) {
-    reject({status::kTimeout, "too_slow", "The request did not arrive in time."});
+    reject({status::kTimeout, "too_slow", "The request did not arrive in time."},
+           RefusalReason::TooSlow);
   }
 }
 

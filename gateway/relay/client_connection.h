@@ -6,9 +6,12 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_set>
+#include <utility>
 
+#include "gateway/relay/descriptor_budget.h"
 #include "gateway/relay/http_reader.h"
 #include "gateway/relay/output.h"
 #include "gateway/rules/intake.h"
@@ -23,24 +26,33 @@ struct ClientSide {
   io::Loop& loop;
   Services& services;
   Output& output;
+  DescriptorBudget& descriptors;
   /// Must not destroy the connection at once.
   std::function<void(ClientConnection&)> closed;
   /// This process is ending: each response closes its connection, and an idle one lasts this long.
   std::optional<Duration> last_idle;
   /// Those that have a time limit now. A walk over all would delay their events.
   std::unordered_set<ClientConnection*> timed;
+  /// Those between two requests, the longest idle first.
+  std::set<std::pair<Time, ClientConnection*>> idle;
 };
 
 class ClientConnection final : public ClientPort,
                                private HttpReader::Events,
                                public std::enable_shared_from_this<ClientConnection> {
  public:
-  ClientConnection(ClientSide& side, std::string listener);
+  ClientConnection(ClientSide& side, std::string listener, DescriptorBudget::Use use);
+  ~ClientConnection() override;
+  ClientConnection(const ClientConnection&) = delete;
+  ClientConnection& operator=(const ClientConnection&) = delete;
+  ClientConnection(ClientConnection&&) = delete;
+  ClientConnection& operator=(ClientConnection&&) = delete;
 
   void accept(uv_stream_t* listener);
-  /// Responds without reading the request to its end, and closes.
-  void reject(const Refusal& refusal);
+  /// Responds without reading the request to its end, and closes. It counts that.
+  void reject(const Refusal& refusal, RefusalReason why);
   void check_times(Time now);
+  [[nodiscard]] bool has_written_all() const { return stream_.backlog() == 0; }
 
  private:
   enum class Reads : std::uint8_t { Nothing, Head, Body, Later, NoMore };
@@ -62,11 +74,15 @@ class ClientConnection final : public ClientPort,
   void begin_reading(Reads what);
   void begin_timing();
   void update_reading();
+  void count_memory();
+  void count_refusal(RefusalReason why);
   void shut();
   void close();
 
   ClientSide& side_;
   std::string listener_;
+  DescriptorBudget::Share share_;
+  Kept kept_;
   io::Stream stream_;
   HttpReader reader_;
   std::string address_;
@@ -77,7 +93,9 @@ class ClientConnection final : public ClientPort,
   Time reads_since_;
   Time received_at_;
   Time written_at_;  // or it last had nothing to write
+  Time idle_since_;
   bool upload_held_ = false;
+  bool reading_held_ = false;
   bool timed_ = false;
   bool closed_ = false;
 

@@ -13,8 +13,10 @@
 namespace fettle::gateway {
 
 struct Control::Connection {
-  explicit Connection(io::Loop& loop) : stream(loop) {}
+  Connection(io::Loop& loop, DescriptorBudget& descriptors)
+      : share(descriptors, DescriptorBudget::Use::Control), stream(loop) {}
 
+  DescriptorBudget::Share share;
   io::Stream stream;
   std::string unread;
   bool busy = false;     // an order awaits its reply
@@ -45,7 +47,7 @@ void Control::close() {
 }
 
 void Control::accept(uv_stream_t* listener) {
-  const auto connection = std::make_shared<Connection>(loop_);
+  const auto connection = std::make_shared<Connection>(loop_, descriptors_);
   const auto at = connections_.insert(connections_.end(), connection);
   const auto drop = [this, at] {
     (*at)->stream.reset();

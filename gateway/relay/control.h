@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "gateway/relay/descriptor_budget.h"
 #include "gateway/rules/ports.h"
 #include "io/loop/descriptor.h"
 #include "io/net/listener.h"
@@ -21,8 +22,12 @@ class Control final : public Pinned {
   using Handle = std::function<void(Result<Order> order, Respond respond)>;
 
   /// `list`: the orders that bring an older process up to date.
-  Control(io::Loop& loop, Handle handle, std::function<std::vector<Order>()> list)
-      : loop_(loop), handle_(std::move(handle)), list_(std::move(list)) {}
+  Control(io::Loop& loop, DescriptorBudget& descriptors, Handle handle,
+          std::function<std::vector<Order>()> list)
+      : loop_(loop),
+        descriptors_(descriptors),
+        handle_(std::move(handle)),
+        list_(std::move(list)) {}
 
   /// Conflict: another gateway has that socket.
   Status listen(const std::string& path);
@@ -41,6 +46,7 @@ class Control final : public Pinned {
   void send_reports();
 
   io::Loop& loop_;
+  DescriptorBudget& descriptors_;
   Handle handle_;
   std::function<std::vector<Order>()> list_;
   io::Descriptor lock_;

@@ -1,29 +1,16 @@
 #include "gateway/relay/front.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "core/model/model.h"
 #include "gateway/relay/log.h"
-#include "io/loop/service.h"
 
 namespace fettle::gateway {
 namespace {
 
 constexpr int kAcceptBacklog = 4096;
-/// So many clients above the bound get a response. Further ones get a reset.
-constexpr std::size_t kTurnedAwayMax = 64;
-
-/// Each client needs a second descriptor for its server.
-std::size_t room_for_clients() {
-  constexpr std::size_t kSpare = 4 * kTurnedAwayMax;
-  const std::size_t limit = io::raise_descriptor_limit((3 * kClientsMax) + kSpare);
-  const std::size_t room = std::min(kClientsMax, (std::max(limit, 2 * kSpare) - kSpare) / 2);
-  if (room < kClientsMax) {
-    log_line("the limit on open files leaves room for " + std::to_string(room) + " clients");
-  }
-  return room;
-}
+/// A client that has paused for so long is unlikely to send just as its connection is closed.
+constexpr Duration kGivesWayAfter = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -32,9 +19,9 @@ std::optional<io::SockAddress> parse_listen(const std::string& listen) {
   return address ? io::parse_numeric(address->host, address->port) : std::nullopt;
 }
 
-Front::Front(io::Loop& loop, Services& services, Output& output, OpenSockets inherited)
-    : side_{.loop = loop, .services = services, .output = output},
-      clients_max_(room_for_clients()),
+Front::Front(io::Loop& loop, Services& services, Output& output, DescriptorBudget& descriptors,
+             OpenSockets inherited)
+    : side_{.loop = loop, .services = services, .output = output, .descriptors = descriptors},
       inherited_(std::move(inherited)) {
   side_.closed = [this](ClientConnection& client) {
     side_.loop.before_waiting([this, &client] { clients_.erase(&client); });
@@ -54,6 +41,7 @@ void Front::follow_services() {
     listeners_.insert_or_assign(listen, std::move(opened));
   }
   inherited_.clear();
+  side_.descriptors.listeners = listeners_.size();
 }
 
 Result<std::unique_ptr<io::Listener>> Front::open(const std::string& listen) {
@@ -73,17 +61,40 @@ std::string Front::failure_at(const std::string& listen) const {
   return found->second ? "" : found->second.error().what;
 }
 
+std::optional<RefusalReason> Front::why_no_room() const {
+  if (!side_.descriptors.admits_client()) return RefusalReason::TooManyConnections;
+  if (side_.services.memory().is_spent()) return RefusalReason::NoMemory;
+  return std::nullopt;
+}
+
+bool Front::close_idle_client() {
+  if (side_.idle.empty()) return false;
+  const auto [since, client] = *side_.idle.begin();
+  if (io::Loop::now() - since < kGivesWayAfter) return false;
+  side_.idle.erase(side_.idle.begin());
+  if (client->has_written_all()) clients_.erase(client);
+  return true;
+}
+
 void Front::accept(const std::string& listen, uv_stream_t* listener) {
-  auto client = std::make_shared<ClientConnection>(side_, listen);
+  using Use = DescriptorBudget::Use;
+  std::optional<RefusalReason> why = why_no_room();
+  while (why && close_idle_client()) why = why_no_room();
+  const bool gets_response = !why || side_.descriptors.can_refuse();
+  auto client = std::make_shared<ClientConnection>(side_, listen, why ? Use::Refused : Use::Client);
   client->accept(listener);
-  if (clients_.size() >= clients_max_ + kTurnedAwayMax) {
-    side_.timed.erase(client.get());
-    return;
+  if (!gets_response) {
+    const bool lacks_memory = why == RefusalReason::NoMemory;
+    return side_.services.count_refusal(listen,
+                                        lacks_memory ? *why : RefusalReason::ConnectionReset);
   }
   clients_.emplace(client.get(), client);
-  if (clients_.size() <= clients_max_) return;
+  if (!why) return;
+  if (why == RefusalReason::NoMemory) return client->reject(refusal_for_memory(), *why);
   client->reject({status::kUnavailable, "too_many_connections",
-                  "The gateway has " + std::to_string(clients_max_) + " connections already."});
+                  "The gateway has " + std::to_string(side_.descriptors.clients_max()) +
+                      " connections already."},
+                 *why);
 }
 
 OpenSockets Front::stop_listening(Duration idle) {

@@ -21,7 +21,8 @@ std::optional<io::SockAddress> parse_listen(const std::string& listen);
 
 class Front final : public Pinned {
  public:
-  Front(io::Loop& loop, Services& services, Output& output, OpenSockets inherited);
+  Front(io::Loop& loop, Services& services, Output& output, DescriptorBudget& descriptors,
+        OpenSockets inherited);
 
   /// Opens and closes listeners to match the services. It tries those again that have failed.
   void follow_services();
@@ -38,9 +39,10 @@ class Front final : public Pinned {
  private:
   Result<std::unique_ptr<io::Listener>> open(const std::string& listen);
   void accept(const std::string& listen, uv_stream_t* listener);
+  [[nodiscard]] std::optional<RefusalReason> why_no_room() const;
+  bool close_idle_client();
 
   ClientSide side_;
-  std::size_t clients_max_;
   OpenSockets inherited_;
   std::map<std::string, Result<std::unique_ptr<io::Listener>>> listeners_;
   std::unordered_map<const ClientConnection*, std::shared_ptr<ClientConnection>> clients_;

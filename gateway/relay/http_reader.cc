@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <utility>
 
 #include "base/text.h"
@@ -12,9 +13,25 @@ namespace {
 
 HttpReader& reader_of(llhttp_t* parser) { return *static_cast<HttpReader*>(parser->data); }
 
-/// `list` is in lower case, with commas around each word.
-bool is_listed(const std::string& list, const std::string& name) {
-  return list.contains("," + lower_case(name) + ",");
+/// The headers that `Connection` names, in lower case. One pass, however long its lists are.
+std::set<std::string> named_by_connection(const Headers& headers) {
+  constexpr std::string_view kBetween = ", \t";
+  std::string lists;
+  for (const Header& header : headers) {
+    if (!is_word(header.name, "connection") || is_word(header.value, "keep-alive")) continue;
+    lists.append(lower_case(header.value)).append(",");
+  }
+  if (lists.empty()) return {};
+  std::set<std::string, std::less<>> others;
+  for (const Header& header : headers) others.insert(lower_case(header.name));
+  std::set<std::string> named;
+  for (std::size_t at = lists.find_first_not_of(kBetween); at != std::string::npos;) {
+    const std::size_t end = lists.find_first_of(kBetween, at);
+    const auto found = others.find(std::string_view(lists).substr(at, end - at));
+    if (found != others.end()) named.insert(std::move(others.extract(found).value()));
+    at = lists.find_first_not_of(kBetween, end);
+  }
+  return named;
 }
 
 /// RFC 9110, 7.6.1. The gateway writes the framing, `Host` and the answer to `Expect` itself.
@@ -22,16 +39,29 @@ void drop_hop_by_hop(Headers& headers) {
   constexpr std::array kNames{"connection", "keep-alive", "proxy-connection",  "te",
                               "trailer",    "upgrade",    "transfer-encoding", "content-length",
                               "host",       "expect"};
-  std::string named;
-  for (const Header& header : headers) {
-    if (!is_word(header.name, "connection") || is_word(header.value, "keep-alive")) continue;
-    named.append(",").append(lower_case(header.value)).append(",");
-  }
-  std::erase_if(named, [](char c) { return c == ' ' || c == '\t'; });
+  const std::set<std::string> named = named_by_connection(headers);
   std::erase_if(headers, [&](const Header& header) {
     const auto is_it = [&](std::string_view name) { return is_word(header.name, name); };
-    return std::ranges::any_of(kNames, is_it) || (!named.empty() && is_listed(named, header.name));
+    return std::ranges::any_of(kNames, is_it) ||
+           (!named.empty() && named.contains(lower_case(header.name)));
   });
+}
+
+/// RFC 9112, 3.2.2: the authority of `http://host/path` replaces `Host`. It chooses no server.
+/// False: the target is neither such a URL nor a path.
+bool reduce_to_path(MessageHead& head) {
+  std::string& target = head.text;
+  if (target.starts_with('/')) return true;
+  const std::size_t colon = target.find("://");
+  const std::string_view scheme = std::string_view(target).substr(0, colon);
+  if (colon == std::string::npos || !(is_word(scheme, "http") || is_word(scheme, "https"))) {
+    return false;
+  }
+  target.erase(0, colon + 3);
+  head.host = target.substr(0, target.find_first_of("/?#"));
+  target.erase(0, head.host.size());
+  if (!target.starts_with('/')) target.insert(0, 1, '/');
+  return !head.host.empty() && !head.host.contains('@');
 }
 
 bool has_line_break(std::string_view text) {
@@ -69,8 +99,30 @@ HttpReader::HttpReader(Of of, Events& events) : events_(events) {
   parser_.data = this;
 }
 
+/// llhttp would take a CR and any other byte for the end of a head. So it gets a head line by line,
+/// each after a check.
 std::size_t HttpReader::read(std::string_view bytes) {
-  if (failure_ || bytes.empty()) return bytes.size();
+  std::size_t taken = 0;
+  for (has_ended_ = false; taken < bytes.size() && !failure_ && !has_ended_;) {
+    std::string_view part = bytes.substr(taken);
+    if (in_head_) {
+      part = part.substr(0, std::min(part.find('\n'), part.size() - 1) + 1);
+      check_line_end(part);
+    }
+    if (!failure_) taken += execute(part);
+  }
+  return failure_ ? bytes.size() : taken;
+}
+
+void HttpReader::check_line_end(std::string_view line) {
+  const std::string_view end = line.substr(std::min(line.find('\r'), line.size()));
+  const bool after_return = std::exchange(after_return_, end == "\r");
+  if ((after_return && line != "\n") || !std::string_view("\r\n").starts_with(end)) {
+    refuse(status::kBadRequest, "A line of its head is broken");
+  }
+}
+
+std::size_t HttpReader::execute(std::string_view bytes) {
   input_ = bytes;
   if (check_chunk_end(bytes) != 0) return bytes.size();
   overhead_ += bytes.size();
@@ -79,6 +131,7 @@ std::size_t HttpReader::read(std::string_view bytes) {
   if (result == HPE_PAUSED) {
     const auto taken = static_cast<std::size_t>(llhttp_get_error_pos(&parser_) - bytes.data());
     llhttp_resume(&parser_);
+    has_ended_ = true;
     return taken;
   }
   if (result != HPE_OK) refuse(status::kBadRequest, llhttp_get_error_reason(&parser_));
@@ -130,6 +183,17 @@ bool HttpReader::is_interim() const {
   return parser_.type == HTTP_RESPONSE && parser_.status_code < status::kOk;
 }
 
+int HttpReader::end_request_head() {
+  head_.method = llhttp_method_name(static_cast<llhttp_method_t>(parser_.method));
+  const auto hosts = std::ranges::count_if(
+      head_.headers, [](const Header& one) { return is_word(one.name, "host"); });
+  if (hosts > 1 || (hosts == 0 && parser_.http_minor > 0)) {
+    return refuse(status::kBadRequest, "It must have one Host");
+  }
+  head_.host = value_of(head_.headers, "host");
+  return reduce_to_path(head_) ? 0 : refuse(status::kBadRequest, "Its target is no path");
+}
+
 int HttpReader::end_head() {
   constexpr int kSwitching = 101;
   constexpr int kNoContent = 204;
@@ -138,10 +202,7 @@ int HttpReader::end_head() {
   if (parser_.http_major != 1) return refuse(status::kBadRequest, "It is not HTTP/1");
   if (parser_.status_code == kSwitching) return refuse(status::kBadRequest, "It changes protocol");
   if (is_interim()) return 1;
-  if (parser_.type == HTTP_REQUEST) {
-    head_.method = llhttp_method_name(static_cast<llhttp_method_t>(parser_.method));
-    if (!head_.text.starts_with('/')) return refuse(status::kBadRequest, "Its target is no path");
-  }
+  if (parser_.type == HTTP_REQUEST && end_request_head() != 0) return -1;
   if ((parser_.flags & F_CONTENT_LENGTH) != 0) head_.length = parser_.content_length;
   if (head_.length && head_.chunked) return refuse(status::kBadRequest, "It has two lengths");
   head_.status = parser_.status_code;
@@ -150,9 +211,9 @@ int HttpReader::end_head() {
   if (no_body) parser_.flags |= F_SKIPBODY;
   head_.keep_alive = llhttp_should_keep_alive(&parser_) != 0;
   head_.expects_continue = is_word(value_of(head_.headers, "expect"), "100-continue");
-  head_.host = value_of(head_.headers, "host");
   drop_hop_by_hop(head_.headers);
   in_head_ = false;
+  last_head_bytes_ = head_bytes_;
   overhead_ = 0;
   events_.on_head(std::exchange(head_, {}));
   return no_body ? 1 : 0;

@@ -51,15 +51,22 @@ class HttpReader final : public Pinned {
   void closed() { llhttp_finish(&parser_); }
   /// The next response is one to HEAD, or not.
   void expect_no_body(bool none) { no_body_ = none; }
+  /// Of the head that is being read, or else of the last one.
+  [[nodiscard]] std::size_t head_bytes() const {
+    return head_bytes_ > 0 ? head_bytes_ : last_head_bytes_;
+  }
   /// From then on nothing is read.
   [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
 
  private:
   static const llhttp_settings_t& settings();
+  void check_line_end(std::string_view line);
+  std::size_t execute(std::string_view bytes);
   int refuse(std::uint16_t status, const char* why);
   int append(std::string& into, std::string_view bytes);
   int value(std::string_view bytes);
   int end_header();
+  int end_request_head();
   int end_head();
   int body(std::string_view bytes);
   int check_chunk_end(std::string_view next);
@@ -72,10 +79,13 @@ class HttpReader final : public Pinned {
   Header header_;
   bool in_head_ = true;  // else headers are trailers
   bool no_body_ = false;
+  bool has_ended_ = false;     // a message, in the present read()
+  bool after_return_ = false;  // the newest byte of the head is a CR
   std::size_t head_bytes_ = 0;
+  std::size_t last_head_bytes_ = 0;
   std::size_t overhead_ = 0;    // bytes since the last one of a body
   std::string_view chunk_end_;  // what must come next
-  std::string_view input_;      // of the present read()
+  std::string_view input_;      // of the present execute()
   char before_input_ = 0;
   std::optional<Failure> failure_;
 };

@@ -37,12 +37,17 @@ void write_response(const ResponseHead& head, bool chunked, std::string_view con
   write_headers(head.headers, head.length, chunked, out);
 }
 
-void write_chunk(std::string_view bytes, std::string& out) {
-  if (bytes.empty()) return;
+void write_chunk_size(std::size_t size, std::string& out) {
   constexpr int kHex = 16;
   std::array<char, kHex> digits{};
-  char* end = std::to_chars(digits.begin(), digits.end(), bytes.size(), kHex).ptr;
-  out.append(digits.begin(), end).append("\r\n").append(bytes).append("\r\n");
+  char* end = std::to_chars(digits.begin(), digits.end(), size, kHex).ptr;
+  out.append(digits.begin(), end).append("\r\n");
+}
+
+void write_chunk(std::string_view bytes, std::string& out) {
+  if (bytes.empty()) return;
+  write_chunk_size(bytes.size(), out);
+  out.append(bytes).append("\r\n");
 }
 
 }  // namespace fettle::gateway

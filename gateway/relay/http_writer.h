@@ -18,6 +18,8 @@ void write_request(const RequestHead& head, std::string_view host,
 /// `connection`: the value of that header; empty: none.
 void write_response(const ResponseHead& head, bool chunked, std::string_view connection,
                     std::string& out);
+/// The line before a chunk.
+void write_chunk_size(std::size_t size, std::string& out);
 /// Nothing for no bytes.
 void write_chunk(std::string_view bytes, std::string& out);
 

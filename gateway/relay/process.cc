@@ -32,8 +32,9 @@ Process::Process(ProcessOptions options, Handover handover)
     : options_(std::move(options)),
       id_(std::to_string(getpid()) + "@" + std::to_string(io::Loop::wall_now().ms)),
       background_(loop_),
+      budgets_(background_, options_.memory),
       control_(
-          loop_,
+          loop_, budgets_.descriptors,
           [this](Result<Order> order, const Control::Respond& respond) {
             handle(std::move(order), respond);
           },
@@ -43,13 +44,13 @@ Process::Process(ProcessOptions options, Handover handover)
                if (const Result<Order> order = parse_order(line)) carry_out(*order);
                return true;
              }),
-      servers_(loop_, output_, background_,
+      servers_(loop_, output_, background_, budgets_,
                [this](const Report& report) {
                  is_child_ ? newer_.write(to_line(report)) : control_.report(report);
                }),
-      services_(servers_),
+      services_(servers_, budgets_.memory),
       list_(loop_, background_, services_, options_.state),
-      front_(loop_, services_, output_, std::move(handover.sockets)),
+      front_(loop_, services_, output_, budgets_.descriptors, std::move(handover.sockets)),
       older_(std::move(handover.older)),
       ticks_(loop_),
       signals_(loop_, {SIGHUP, SIGTERM, SIGINT, SIGQUIT},
@@ -155,8 +156,11 @@ Status Process::upgrade() {
   FETTLE_CHECK(list_.save_now());
   control_.close();
   Handover handover{.sockets = front_.stop_listening(kIdleAfterUpgrade), .older = older_};
-  const Status forked = fork_and_execute(
-      {options_.program, "--socket", options_.socket, "--state", options_.state}, handover);
+  std::vector<std::string> command{options_.program, "--socket", options_.socket, "--state",
+                                   options_.state};
+  if (options_.memory > 0)
+    command.insert(command.end(), {"--memory", std::to_string(options_.memory)});
+  const Status forked = fork_and_execute(command, handover);
   if (!forked) {
     front_.listen_again(std::move(handover.sockets));
     FETTLE_CHECK(control_.listen(options_.socket));
@@ -180,6 +184,7 @@ void Process::tick() {
     front_.check_times(now);
     front_.follow_services();
     servers_.close_idle(now);
+    if (phase_ != Phase::Stopping) budgets_.tick();
     if (!is_child_) list_.retry();
     reap(older_);
   }

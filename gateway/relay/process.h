@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "gateway/relay/budgets.h"
 #include "gateway/relay/control.h"
 #include "gateway/relay/saved_list.h"
 #include "gateway/relay/server_side.h"
@@ -17,6 +18,7 @@ namespace fettle::gateway {
 struct ProcessOptions {
   std::string socket = kDefaultSocket;
   std::string state = "/var/lib/fettle-gateway/services.json";
+  std::uint64_t memory = 0;  // the budget in bytes; 0: it chooses one
   std::string version;
   std::string program;  // the path at which an upgrade finds the new one
 };
@@ -54,6 +56,7 @@ class Process final : public Pinned {
   io::Loop loop_;
   Output output_;
   Background background_;
+  Budgets budgets_;
   Control control_;
   /// To the process that an upgrade has started: fettled's orders come from it, reports go to it.
   io::LineClient newer_;

@@ -8,14 +8,22 @@ namespace fettle::gateway {
 namespace {
 
 constexpr Break::Cause kUnreachable = Break::Cause::Unreachable;
+/// What a connection takes beside its buffers, and what OpenSSL adds.
+constexpr std::size_t kServerConnectionBytes = 2 * kKiB;
+constexpr std::size_t kTlsBytes = 64 * kKiB;
+
+Break::Cause cause_of(const Error& error) {
+  return error.code == Code::Busy ? Break::Cause::Shortage : kUnreachable;
+}
 
 Break::Cause cause_of(io::End how) {
   switch (how) {
-    case io::End::Local:
+    case io::End::Shortage:
+    case io::End::Full:  // for TCP, the kernel's own tables are
       return Break::Cause::Shortage;
     case io::End::Refused:
       return Break::Cause::Refused;
-    case io::End::Full:
+    case io::End::Local:  // no route or no permission: its peers may still be reached
     case io::End::Timeout:
     case io::End::Unreachable:
     case io::End::Tls:
@@ -31,23 +39,38 @@ Break::Cause cause_of(io::End how) {
 
 }  // namespace
 
-ServerConnection::ServerConnection(io::Loop& loop, Output& output)
-    : output_(output), stream_(loop), resolving_(loop), reader_(HttpReader::Of::Responses, *this) {
-  stream_.set_backlog_max(kKeptBytesMax);
+ServerConnection::ServerConnection(io::Loop& loop, Output& output, Budgets& budgets)
+    : output_(output),
+      descriptors_(budgets.descriptors),
+      kept_(budgets.memory),
+      stream_(loop),
+      resolving_(loop),
+      reader_(HttpReader::Of::Responses, *this) {
   stream_.read_despite_failed_writes();  // a server may refuse a request before it has read it
+}
+
+void ServerConnection::fail_soon(const Error& error) {
+  resolving_.start(Duration{0}, [this, error] { fail(error.what, cause_of(error)); });
 }
 
 void ServerConnection::connect(const ServerConfig& server, io::Resolver& resolver,
                                Result<std::shared_ptr<io::TlsContext>> tls) {
-  if (!tls) return resolving_.start(Duration{0}, [this, why = tls.error().what] { fail(why, kUnreachable); });
+  if (!tls) return fail_soon(tls.error());
+  if (!descriptors_.make_room()) {
+    return fail_soon(fettle::fail(Code::Busy, "the gateway has too many open files").error());
+  }
+  share_.emplace(descriptors_, DescriptorBudget::Use::Server);
+  has_tls_ = *tls != nullptr;
+  count_memory();
   if (const auto known = resolver.known(server.host, server.port)) return connect_to(*known, *tls);
-  resolving_.start(kConnectWithin, [this] { fail("its name was not resolved in time", kUnreachable); });
+  resolving_.start(kConnectWithin,
+                   [this] { fail("its name was not resolved in time", kUnreachable); });
   resolver.resolve(
       server.host, server.port,
       [this, alive = std::weak_ptr(alive_), context = *tls](const Result<io::SockAddress>& found) {
         if (alive.expired() || spent_) return;
         resolving_.stop();
-        if (!found) return fail(found.error().what, kUnreachable);
+        if (!found) return fail(found.error().what, cause_of(found.error()));
         connect_to(*found, context);
       });
 }
@@ -58,10 +81,7 @@ void ServerConnection::connect_to(const io::SockAddress& address,
       .on_open = [this] { events_->connected(); },
       .on_data = [this](std::string_view bytes) { received(bytes); },
       .on_end = [this](io::End how, const std::string& text) { closed(how, text); },
-      .on_written =
-          [this] {
-            if (events_ != nullptr && backlog() <= kBacklogBytes) events_->caught_up();
-          }};
+      .on_written = [this] { written(); }};
   stream_.connect_tcp(address, std::move(events), kConnectWithin, std::move(tls));
 }
 
@@ -77,28 +97,64 @@ void ServerConnection::begin(const RequestHead& head, const std::string& host,
 void ServerConnection::send(std::string_view body, bool last) {
   sent_ = last;
   std::string out = std::exchange(head_, {});
-  if (chunked_) {
+  if (body.size() > kBacklogBytes) {
+    if (chunked_) write_chunk_size(body.size(), out);
+    write(out);
+    write(body);
+    out = chunked_ ? "\r\n" : "";
+  } else if (chunked_) {
     write_chunk(body, out);
-    if (last) out += kLastChunk;
-  } else if (body.size() <= kBacklogBytes) {
-    out += body;
   } else {
-    stream_.write(out);
-    return stream_.write(body);
+    out += body;
   }
-  stream_.write(out);
+  if (chunked_ && last) out += kLastChunk;
+  write(out);
+  if (!spent_) count_memory();
 }
 
-bool ServerConnection::release() {
+void ServerConnection::write(std::string_view bytes) {
+  while (!bytes.empty() && !spent_) {
+    const std::string_view part = bytes.substr(0, kBacklogBytes);
+    bytes.remove_prefix(part.size());
+    if (unsent_.empty() && stream_.backlog() < kBacklogBytes) {
+      stream_.write(part);
+    } else {
+      unsent_bytes_ += unsent_.emplace_back(part).size();
+    }
+  }
+}
+
+void ServerConnection::written() {
+  for (; !unsent_.empty() && stream_.backlog() < kBacklogBytes; unsent_.pop_front()) {
+    stream_.write(unsent_.front());
+    unsent_bytes_ -= unsent_.front().size();
+  }
+  count_memory();
+  if (events_ != nullptr && backlog() <= kBacklogBytes) events_->caught_up();
+}
+
+void ServerConnection::count_memory() {
+  kept_.set(kServerConnectionBytes + (has_tls_ ? kTlsBytes : 0) + backlog());
+}
+
+bool ServerConnection::release(bool wanted) {
   events_ = nullptr;
-  if (is_open() && sent_ && responded_ && keep_alive_ && stream_.backlog() == 0) {
+  if (wanted && is_open() && sent_ && responded_ && keep_alive_ && backlog() == 0) {
     stream_.hold_reading(false);
     return true;
   }
-  spent_ = true;
   resolving_.stop();
-  stream_.reset();
+  drop();
   return false;
+}
+
+void ServerConnection::drop() {
+  spent_ = true;
+  stream_.reset();
+  share_.reset();
+  unsent_.clear();
+  unsent_bytes_ = 0;
+  kept_.set(0);
 }
 
 void ServerConnection::received(std::string_view bytes) {
@@ -117,8 +173,7 @@ void ServerConnection::closed(io::End how, const std::string& text) {
 }
 
 void ServerConnection::fail(const std::string& why, Break::Cause cause) {
-  spent_ = true;
-  stream_.reset();
+  drop();
   ServerEvents* events = std::exchange(events_, nullptr);
   if (events != nullptr && !responded_) events->broken({cause, why});
 }

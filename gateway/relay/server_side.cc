@@ -20,9 +20,9 @@ const std::string& name_for(const ServerConfig& server) {
 
 class ServerSide::Lease final : public ServerPort {
  public:
-  Lease(ServerSide& side, std::string key, std::shared_ptr<ServerConnection> connection)
-      : side_(side), key_(std::move(key)), connection_(std::move(connection)) {}
-  ~Lease() override { side_.take_back(key_, std::move(connection_)); }
+  Lease(ServerSide& side, std::string key, std::shared_ptr<ServerConnection> connection, bool fresh)
+      : side_(side), key_(std::move(key)), connection_(std::move(connection)), fresh_(fresh) {}
+  ~Lease() override { side_.take_back(key_, std::move(connection_), fresh_); }
   Lease(const Lease&) = delete;
   Lease& operator=(const Lease&) = delete;
   Lease(Lease&&) = delete;
@@ -37,16 +37,19 @@ class ServerSide::Lease final : public ServerPort {
   ServerSide& side_;
   std::string key_;
   std::shared_ptr<ServerConnection> connection_;
+  bool fresh_;
 };
 
-ServerSide::ServerSide(io::Loop& loop, Output& output, Background& background,
+ServerSide::ServerSide(io::Loop& loop, Output& output, Background& background, Budgets& budgets,
                        std::function<void(const Report&)> report)
     : loop_(loop),
       output_(output),
       background_(background),
+      budgets_(budgets),
       report_(std::move(report)),
       resolver_(loop) {
   FETTLE_ASSERT(RAND_bytes(secret_.data(), static_cast<int>(secret_.size())) == 1);
+  budgets_.descriptors.close_one_idle = [this] { return close_one_idle(); };
 }
 
 std::unique_ptr<ServerPort> ServerSide::open(const ServerConfig& server, const RequestHead& head,
@@ -55,8 +58,10 @@ std::unique_ptr<ServerPort> ServerSide::open(const ServerConfig& server, const R
   std::string key = to_string(core::Address{server.host, server.port});
   if (server.tls) key += " " + name_for(server) + " " + server.tls->ca + " " + server.tls->cert;
   std::shared_ptr<ServerConnection> connection = fresh ? nullptr : take_idle(key);
-  if (!connection) {
-    connection = std::make_shared<ServerConnection>(loop_, output_);
+  if (connection) {
+    std::ignore = resolver_.known(server.host, server.port);  // so that the next one is up to date
+  } else {
+    connection = std::make_shared<ServerConnection>(loop_, output_, budgets_);
     connection->connect(server, resolver_, tls_for(server));
   }
   const bool keeps_host =
@@ -64,25 +69,45 @@ std::unique_ptr<ServerPort> ServerSide::open(const ServerConfig& server, const R
   const std::string host =
       keeps_host ? head.loopback_host : to_string(core::Address{name_for(server), server.port});
   connection->begin(head, host, length, events);
-  return std::make_unique<Lease>(*this, std::move(key), std::move(connection));
+  return std::make_unique<Lease>(*this, std::move(key), std::move(connection), fresh);
 }
 
 std::shared_ptr<ServerConnection> ServerSide::take_idle(const std::string& key) {
-  std::vector<Idle>& idle = idle_[key];
+  std::deque<Idle>& idle = idle_[key];
   while (!idle.empty()) {
     Idle newest = std::move(idle.back());
     idle.pop_back();
     if (newest.connection->is_open() && now() - newest.since < kServerIdleMax) {
       return newest.connection;
     }
+    discard(std::move(newest.connection));
   }
   return nullptr;
 }
 
-/// This may be called from within the connection, so that is not destroyed at once.
-void ServerSide::take_back(const std::string& key, std::shared_ptr<ServerConnection> connection) {
-  if (connection->release()) return idle_[key].push_back({std::move(connection), now()});
+/// Requests that ask for a `fresh` connection take none from the pool, so theirs would pile up
+/// there.
+void ServerSide::take_back(const std::string& key, std::shared_ptr<ServerConnection> connection,
+                           bool fresh) {
+  std::deque<Idle>& idle = idle_[key];
+  const bool wanted = !fresh && idle.size() < kIdleMax && now() - connection->made() < kReusedFor;
+  if (!wanted || !connection->release(true)) return discard(std::move(connection));
+  idle.push_back({std::move(connection), now()});
+}
+
+/// This may be called from within the connection, so that is closed at once but destroyed later.
+void ServerSide::discard(std::shared_ptr<ServerConnection> connection) {
+  connection->release(false);
   later([kept = std::move(connection)] {});
+}
+
+bool ServerSide::close_one_idle() {
+  while (!idle_.empty() && idle_.begin()->second.empty()) idle_.erase(idle_.begin());
+  if (idle_.empty()) return false;
+  std::deque<Idle>& idle = idle_.begin()->second;
+  discard(std::move(idle.front().connection));
+  idle.pop_front();
+  return true;
 }
 
 void ServerSide::close_idle(Time now) {

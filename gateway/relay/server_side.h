@@ -2,11 +2,11 @@
 #pragma once
 
 #include <array>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "gateway/relay/background.h"
 #include "gateway/relay/server_connection.h"
@@ -15,7 +15,12 @@ namespace fettle::gateway {
 
 class ServerSide final : public Outside {
  public:
-  ServerSide(io::Loop& loop, Output& output, Background& background,
+  /// Idle connections to one server.
+  static constexpr std::size_t kIdleMax = 256;
+  /// An older connection gets no further request, so that a name that has moved is followed.
+  static constexpr Duration kReusedFor = std::chrono::seconds(30);
+
+  ServerSide(io::Loop& loop, Output& output, Background& background, Budgets& budgets,
              std::function<void(const Report&)> report);
 
   [[nodiscard]] Time now() const override { return io::Loop::now(); }
@@ -44,14 +49,17 @@ class ServerSide final : public Outside {
 
   Result<std::shared_ptr<io::TlsContext>> tls_for(const ServerConfig& server);
   std::shared_ptr<ServerConnection> take_idle(const std::string& key);
-  void take_back(const std::string& key, std::shared_ptr<ServerConnection> connection);
+  void take_back(const std::string& key, std::shared_ptr<ServerConnection> connection, bool fresh);
+  void discard(std::shared_ptr<ServerConnection> connection);
+  bool close_one_idle();
 
   io::Loop& loop_;
   Output& output_;
   Background& background_;
+  Budgets& budgets_;
   std::function<void(const Report&)> report_;
   io::Resolver resolver_;
-  std::map<std::string, std::vector<Idle>> idle_;  // by address; the newest last
+  std::map<std::string, std::deque<Idle>> idle_;  // by address; the newest last
   std::map<io::ClientFiles, Loaded> tls_;
   std::array<unsigned char, 32> secret_{};
 };

@@ -75,7 +75,8 @@ void Intake::begin() {
     return refuse_with({status::kForbidden, "path_not_allowed",
                         head.method + " " + printable(head.path().substr(0, kShownBytes)) +
                             " is no inference, so the gateway does not pass it. An operator can "
-                            "allow it by `traffic.paths`, or by `fettle up --path`."});
+                            "allow it by `traffic.paths`, or by `fettle up --path`."},
+                       RefusalReason::PathNotAllowed);
   }
   for (const Service* service : services) {
     body_max_ = std::max(body_max_, service->config()->body_max);
@@ -87,23 +88,85 @@ void Intake::body(std::string_view bytes) {
   if (!request_) return;
   std::string& body = request_->body;
   body += bytes;
-  request_->kept.set(body.size());
-  const bool no_room = request_->kept.total() > kKeptBytesMax;
-  const bool too_large = request_->head.length.value_or(body.size()) > body_max_;
+  request_->kept.set(body.capacity());
+  if (body.size() <= kAlwaysKeptBytes) return;
   // Of a body that is too large anyway, the beginning may name the model.
   const bool has_beginning = body.size() > std::min<std::uint64_t>(body_max_, kMiB);
-  if (body.size() <= kAlwaysKeptBytes || !(no_room || (too_large && has_beginning))) return;
-  read_facts();
-  if (choose(services_.at(listener_)) != nullptr || !request_->facts.model.empty()) {
-    return hand_over(false);
+  if (has_beginning && request_->head.length.value_or(body.size()) > body_max_) {
+    if (try_to_pass()) return;
+    // OpenAI's Python SDK names the model after the messages.
+    if (std::exchange(body_max_, kBodyBytesMax) == kBodyBytesMax) {
+      return refuse_with(
+          {status::kTooLarge, "model_not_found",
+           "Several models are served here. A request of this size must name its `model` in its "
+           "first MiB."},
+          RefusalReason::TooLarge);
+    }
   }
-  if (no_room) return refuse_with(refusal_for(Lost::Shutdown));
-  // OpenAI's Python SDK names the model after the messages.
-  if (std::exchange(body_max_, kBodyBytesMax) < kBodyBytesMax) return;
-  refuse_with(
-      {status::kTooLarge, "model_not_found",
-       "Several models are served here. A request of this size must name its `model` in its "
-       "first MiB."});
+  if (!retry_) make_room();
+}
+
+/// Room for all of the body is taken at once. So the body is not copied as it grows, and uploads
+/// that each have a part cannot wait for each other.
+void Intake::make_room() {
+  const MemoryBudget& memory = services_.memory();
+  std::size_t capacity = capacity_wanted();
+  if (keeps_ && reserve(capacity, memory.for_keeping())) return;
+  if (std::exchange(keeps_, false) && try_to_pass()) return;
+  if (capacity <= request_->body.capacity()) return;
+  if (!request_->head.length) {
+    capacity = std::max(capacity, std::min<std::size_t>(body_max_, memory.for_keeping() / 2));
+  }
+  if (!reserve(capacity, memory.for_reading())) wait_for_memory(capacity);
+}
+
+std::size_t Intake::capacity_wanted() const {
+  const std::string& body = request_->body;
+  const std::optional<std::uint64_t>& length = request_->head.length;
+  if (length && *length <= body_max_) return *length;
+  if (length) return std::min<std::uint64_t>(*length, kMiB + kBacklogBytes);
+  const std::size_t after_a_read = body.size() + kBacklogBytes;
+  return after_a_read <= body.capacity() ? body.capacity() : 2 * after_a_read;
+}
+
+/// False: the use of memory would be above `total_max`. Room that it has taken is not asked again.
+bool Intake::reserve(std::size_t capacity, std::size_t total_max) {
+  std::string& body = request_->body;
+  const bool has_it = capacity <= body.capacity();
+  if (has_it && std::exchange(has_reserved_, true)) return true;
+  if (request_->kept.total_with(std::max(capacity, body.capacity())) > total_max) return false;
+  has_reserved_ = true;
+  if (has_it) return true;
+  std::string larger;  // the body's own reserve() might take twice as much
+  larger.reserve(capacity);
+  larger.append(body).swap(body);
+  request_->kept.set(body.capacity());
+  return true;
+}
+
+/// Unprotected. False: what has come does not show the service yet.
+bool Intake::try_to_pass() {
+  read_facts();
+  if (choose(services_.at(listener_)) == nullptr && request_->facts.model.empty()) return false;
+  hand_over(false);
+  return true;
+}
+
+void Intake::wait_for_memory(std::size_t capacity) {
+  if (capacity > services_.memory().for_reading()) {
+    return refuse_with(refusal_for_memory(), RefusalReason::NoMemory);
+  }
+  client_.hold_upload(true);
+  retry_ = std::make_shared<std::function<void()>>(
+      [this, capacity, until = services_.now() + kMemoryWithin] {
+        if (reserve(capacity, services_.memory().for_reading())) return stop_waiting();
+        if (services_.now() >= until) refuse_with(refusal_for_memory(), RefusalReason::NoMemory);
+      });
+  services_.wait_for_memory(retry_);
+}
+
+void Intake::stop_waiting() {
+  if (std::exchange(retry_, nullptr)) client_.hold_upload(false);
 }
 
 void Intake::read_facts() {
@@ -115,7 +178,8 @@ void Intake::complete() {
   if (exchange_) return exchange_->upload("", true);
   if (!request_) return;
   read_facts();
-  hand_over(true);
+  hand_over(keeps_);
+  if (exchange_ && !keeps_) exchange_->upload("", true);
 }
 
 Service* Intake::choose(const std::vector<Service*>& services) const {
@@ -135,19 +199,29 @@ Service* Intake::choose(const std::vector<Service*>& services) const {
 }
 
 void Intake::hand_over(bool whole) {
+  stop_waiting();
   request_->whole = whole;
   Service* service = choose(services_.at(listener_));
   if (service == nullptr) {
     return refuse_with({status::kNotFound, "model_not_found",
                         "The request names no `model` that is served here. GET /v1/models lists "
-                        "them."});
+                        "them."},
+                       RefusalReason::ModelNotFound);
   }
   request_->body.shrink_to_fit();
+  request_->kept.set(request_->body.size());
+  services_.note_request(*service);
   exchange_ = service->take(*std::move(request_), client_);
   request_.reset();
 }
 
+void Intake::refuse_with(const Refusal& refusal, RefusalReason why) {
+  services_.count_refusal(listener_, why);
+  refuse_with(refusal);
+}
+
 void Intake::refuse_with(const Refusal& refusal) {
+  stop_waiting();
   const Api api =
       request_->head.path().starts_with("/api/") ? Api::OllamaChat : request_->route.api;
   request_.reset();
@@ -159,6 +233,7 @@ void Intake::client_caught_up() {
 }
 
 void Intake::client_left() {
+  retry_.reset();
   request_.reset();
   if (exchange_) exchange_->client_left();
 }

@@ -2,6 +2,7 @@
 // chooses the service by `model`, and responds to what the gateway serves itself. Pure.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,6 +15,9 @@ namespace fettle::gateway {
 
 class Intake final : public Pinned {
  public:
+  /// An upload waits for memory for at most this long.
+  static constexpr Duration kMemoryWithin = std::chrono::seconds(60);
+
   /// It may respond at once. All arguments but `head` outlive it.
   Intake(Services& services, const std::string& listener, RequestHead head, ClientPort& client);
 
@@ -23,20 +27,32 @@ class Intake final : public Pinned {
   void client_caught_up();
   /// Ends the work at the server. The client's port is not used any more.
   void client_left();
+  /// A service has the request.
+  [[nodiscard]] bool is_handed_over() const { return exchange_ != nullptr; }
 
  private:
   void begin();
   [[nodiscard]] bool passes_at(const Service& service) const;
   [[nodiscard]] Service* choose(const std::vector<Service*>& services) const;
   void read_facts();
+  void make_room();
+  [[nodiscard]] std::size_t capacity_wanted() const;
+  bool reserve(std::size_t capacity, std::size_t total_max);
+  bool try_to_pass();
+  void wait_for_memory(std::size_t capacity);
+  void stop_waiting();
   void hand_over(bool whole);
   void refuse_with(const Refusal& refusal);
+  void refuse_with(const Refusal& refusal, RefusalReason why);
 
   Services& services_;
   const std::string& listener_;
   ClientPort& client_;
   std::optional<Request> request_;  // until it is handed over or has its response
   std::uint64_t body_max_ = 0;
+  bool has_reserved_ = false;
+  bool keeps_ = true;                             // else the body is only read to find its service
+  std::shared_ptr<std::function<void()>> retry_;  // while it waits for memory
   std::shared_ptr<Exchange> exchange_;
 };
 

@@ -38,6 +38,10 @@ Refusal refusal_for(Lost why) {
   return with(status::kBadGateway, "The server failed to serve this request.");
 }
 
+Refusal refusal_for_memory() {
+  return {status::kUnavailable, "no_memory", "The gateway is short of memory."};
+}
+
 void respond(ClientPort& client, std::uint16_t status, std::string_view json, Headers headers) {
   headers.push_back({"Content-Type", "application/json"});
   headers.push_back({"Access-Control-Allow-Origin", "*"});  // as vLLM and llama.cpp do

@@ -17,6 +17,7 @@ struct Refusal {
 };
 
 Refusal refusal_for(Lost why);
+Refusal refusal_for_memory();
 
 /// Sends a whole response.
 void respond(ClientPort& client, std::uint16_t status, std::string_view json, Headers headers = {});

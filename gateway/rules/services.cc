@@ -67,6 +67,9 @@ Status Services::carry_out(const Configure& order, Reply& /*reply*/) {
   auto& service = services_[order.service.name];
   if (!service) service = std::make_shared<Service>(outside_, attempt_ids_);
   service->configure(order.service);
+  std::erase_if(newest_, [&](const auto& one) {
+    return one.second == order.service.name && one.first != order.service.listen;
+  });
   return {};
 }
 
@@ -74,6 +77,8 @@ Status Services::carry_out(const KeepOnly& order, Reply& /*reply*/) {
   std::erase_if(services_, [&](const auto& entry) {
     if (std::ranges::find(order.services, entry.first) != order.services.end()) return false;
     removed_.push_back(entry.second);
+    refusals_.erase(entry.first);
+    newest_.erase(entry.second->config()->listen);
     return true;
   });
   return {};
@@ -103,7 +108,28 @@ Status Services::carry_out(const Survey& order, Reply& reply) {
   FETTLE_TRY(const Service* service, find(order.service));
   reply.status = service->status();
   if (order.config) reply.status->config = *service->config();
+  const Refusals& refusals = refusals_[order.service];
+  reply.status->refused = refusals.by_reason;
+  reply.status->requests += refusals.requests;
+  for (const auto& [reason, count] : refusals.by_reason) {
+    if (refusal_named(reason).is_shortage) reply.status->lost[reason] += count;
+  }
   return {};
+}
+
+void Services::note_request(const Service& service) {
+  newest_[service.config()->listen] = service.config()->name;
+}
+
+void Services::count_refusal(const std::string& listener, RefusalReason why, bool had_service) {
+  if (!newest_.contains(listener)) {
+    const std::vector<Service*> services = at(listener);
+    if (services.empty()) return;
+    note_request(*services.front());
+  }
+  Refusals& refusals = refusals_[newest_.at(listener)];
+  ++refusals.by_reason[std::string(name_of(why))];
+  if (kind_of(why).is_shortage && !had_service) ++refusals.requests;
 }
 
 std::vector<Order> Services::saved() const {
@@ -135,6 +161,10 @@ void Services::tick() {
   for (const auto& [name, service] : services_) service->tick();
   for (const auto& service : removed_) service->tick();
   std::erase_if(removed_, [](const auto& service) { return service->is_idle(); });
+  std::erase_if(waiting_, [](const auto& one) { return one.expired(); });
+  for (const auto& one : std::vector(waiting_)) {
+    if (const auto retry = one.lock()) (*retry)();
+  }
 }
 
 void Services::fail_all(Lost why) {

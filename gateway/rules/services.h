@@ -2,20 +2,26 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/result.h"
+#include "gateway/protocol/refusal_reason.h"
+#include "gateway/rules/kept.h"
 #include "gateway/rules/service.h"
 
 namespace fettle::gateway {
 
 class Services final : public Pinned {
  public:
-  explicit Services(Outside& outside) : outside_(outside) {}
+  explicit Services(Outside& outside,
+                    std::shared_ptr<MemoryBudget> memory = std::make_shared<MemoryBudget>())
+      : outside_(outside), memory_(std::move(memory)) {}
 
   /// Any order but Follow. The caller adds to the reply what concerns the process and its sockets,
   /// and the running attempts.
@@ -31,9 +37,27 @@ class Services final : public Pinned {
   void tick();
   void fail_all(Lost why);
   [[nodiscard]] bool is_idle() const;
-  [[nodiscard]] Kept kept() const { return Kept(kept_); }
+  [[nodiscard]] Kept kept() const { return Kept(memory_); }
+  [[nodiscard]] MemoryBudget& memory() const { return *memory_; }
+  [[nodiscard]] Time now() const { return outside_.now(); }
+
+  /// `retry` is called at each tick, the oldest first, for as long as its owner keeps it.
+  void wait_for_memory(const std::shared_ptr<std::function<void()>>& retry) {
+    waiting_.push_back(retry);
+  }
+  /// A request of that service has come.
+  void note_request(const Service& service);
+  /// Most refusals come before the service is known. So each counts for the service that got the
+  /// listener's newest request, which shares them out as the traffic is.
+  /// `had_service`: the request was handed to one, which counts it as ended.
+  void count_refusal(const std::string& listener, RefusalReason why, bool had_service = false);
 
  private:
+  struct Refusals {
+    std::map<std::string, std::uint64_t> by_reason;
+    std::uint64_t requests = 0;  // lost ones that their service has not counted
+  };
+
   Status carry_out(const Configure& order, Reply& reply);
   Status carry_out(const KeepOnly& order, Reply& reply);
   Status carry_out(const SetServer& order, Reply& reply);
@@ -45,7 +69,10 @@ class Services final : public Pinned {
 
   Outside& outside_;
   std::uint64_t attempt_ids_ = 0;
-  std::shared_ptr<std::size_t> kept_ = std::make_shared<std::size_t>(0);
+  std::shared_ptr<MemoryBudget> memory_;
+  std::vector<std::weak_ptr<std::function<void()>>> waiting_;  // for memory
+  std::map<std::string, std::string> newest_;                  // by listener: a service
+  std::map<std::string, Refusals> refusals_;                   // by service
   std::map<std::string, std::shared_ptr<Service>> services_;
   std::vector<std::shared_ptr<Service>> removed_;  // until their requests have ended
 };

@@ -119,6 +119,13 @@ void tell_gateways(Exposition& out, const std::map<std::string, GatewayMetrics>&
       out.add({{"service", service}, {"reason", reason}}, count);
     }
   }
+  out.family("fettle_gateway_refused_total", Type::Counter,
+             "Requests and connections that the gateway itself has refused.");
+  for (const auto& [service, one] : gateways) {
+    for (const auto& [reason, count] : one.refused) {
+      out.add({{"service", service}, {"reason", reason}}, count);
+    }
+  }
   out.family("fettle_gateway_waiting", Type::Gauge,
              "Requests that wait at the gateway because no node can take them.");
   for (const auto& [service, one] : gateways) out.add({{"service", service}}, one.waiting);

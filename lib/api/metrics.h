@@ -93,9 +93,10 @@ struct GroupMetrics {
 /// Users' requests of one service, since the gateway on this host started.
 struct GatewayMetrics {
   std::uint64_t requests = 0;
-  std::map<std::string, std::uint64_t> saved;  // by how
-  std::map<std::string, std::uint64_t> lost;   // by reason
-  std::uint64_t waiting = 0;                   // now
+  std::map<std::string, std::uint64_t> saved;      // by how
+  std::map<std::string, std::uint64_t> lost;       // by reason
+  std::uint64_t waiting = 0;                       // now
+  std::map<std::string, std::uint64_t> refused{};  // by reason
 };
 
 /// The work loop's part.

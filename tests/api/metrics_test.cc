@@ -38,7 +38,7 @@ Metrics example_metrics() {
       {.probe = "process", .readings = {{"cpu", 1.5}, {"memory", 7.0}}},
       {.probe = "gpu", .devices = {{"0", gpu}, {"1", {{"temperature", 40.0}}}}},
       {.probe = "system", .devices = {{"/srv", {{"free_bytes", 5.0}, {"free_inodes", 6.0}}}}}};
-  metrics.work.gateways["chat"] = {9, {{"continued", 2}}, {{"unproven", 1}}, 3};
+  metrics.work.gateways["chat"] = {9, {{"continued", 2}}, {{"unproven", 1}}, 3, {{"no_memory", 1}}};
   metrics.process = io::ProcessUsage{.cpu_seconds = 1.5, .start_time = 1767225600.25};
   return metrics;
 }

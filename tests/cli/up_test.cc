@@ -174,6 +174,24 @@ TEST(UpSentences, TheRescuesOfOneFaultShareALine) {
   EXPECT_EQ(tally.take(), Words{});
 }
 
+TEST(UpSentences, RefusalsGetALineAtOnceAndThenOneInAWhile) {
+  RefusalTally tally;
+  const auto survey = [&](const char* process, std::uint64_t count) {
+    tally.add("chat", {.process = process,
+                       .status = gateway::ServiceStatus{.refused = {{"newer_reason", count}}}});
+  };
+  const core::Time start{1};
+  survey("first", 1);
+  EXPECT_EQ(tally.take(start), Words{"The gateway refused 1 request: newer_reason"});
+  survey("first", 4);
+  survey("restarted", 2);
+  EXPECT_EQ(tally.take(start + std::chrono::seconds(1)), Words{});
+  EXPECT_EQ(tally.take(start + RefusalTally::kEvery),
+            Words{"The gateway refused 5 requests: newer_reason"});
+  survey("restarted", 2);
+  EXPECT_EQ(tally.take(start + 2 * RefusalTally::kEvery), Words{});
+}
+
 TEST(UpDoctor, ExcusesOnlyTheMissingReceiver) {
   auto doctor = nlohmann::ordered_json::parse(
       R"({"well":false,"checks":[{"well":false,"text":"nobody is alerted of faults: …"}]})");

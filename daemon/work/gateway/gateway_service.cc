@@ -51,8 +51,34 @@ void GatewayService::polled(bool responded, const core::Suspicions& judged) {
   if (!adopted_ && host_.knows_spec) update_list();
   const std::string& process = director_.last_reply().process;
   if (std::exchange(sent_to_, process) != process) sent_.clear();
+  note_refusals();
   send_suspicions();
   prove();
+}
+
+void GatewayService::note_refusals() {
+  const gateway::Reply& reply = director_.last_reply();
+  if (!reply.status) return;
+  const bool are_new = refusals_.has_begun();  // those of the first survey may be of any age
+  for (const auto& [reason, count] : refusals_.growth(reply.process, reply.status->refused)) {
+    if (are_new) refused_at_[reason] = io::Loop::now();
+  }
+}
+
+void GatewayService::describe_refusals(api::RequestsHeard& heard) const {
+  const std::optional<gateway::ServiceStatus>& status = director_.last_reply().status;
+  if (!status) return;
+  for (const auto& [reason, count] : status->refused) {
+    const gateway::RefusalKind kind = gateway::refusal_named(reason);
+    const auto at = refused_at_.find(reason);
+    const bool is_recent =
+        at != refused_at_.end() && io::Loop::now() - at->second < kShortageFailsFor;
+    auto& of_shortage = is_recent ? heard.faults : heard.warnings;
+    (kind.is_shortage ? of_shortage : heard.limits)
+        .push_back("the gateway has refused " + std::to_string(count) +
+                   (count == 1 ? " request" : " requests") +
+                   " since it started: " + printable(kind.why));
+  }
 }
 
 void GatewayService::probed(const core::Sample& sample) {
@@ -220,18 +246,24 @@ void GatewayService::describe(api::RequestsHeard& heard) const {
                            (book_.is_running() ? "; the proof goes on" : ""));
   }
   for (const std::string& limit : book_.limits()) heard.limits.push_back(printable(limit));
+  describe_refusals(heard);
 }
 
 std::optional<api::GatewayMetrics> GatewayService::metrics() const {
   const std::optional<gateway::ServiceStatus>& status = director_.last_reply().status;
   if (!responds_ || !status) return std::nullopt;
-  api::GatewayMetrics metrics{status->requests, status->saved, status->lost, status->waiting};
+  api::GatewayMetrics metrics{status->requests, status->saved, status->lost, status->waiting,
+                              status->refused};
   // A counter that begins at zero shows its first increase.
   for (int how = 0; how <= static_cast<int>(gateway::Saved::Waited); ++how) {
     metrics.saved.try_emplace(std::string(name_of(static_cast<gateway::Saved>(how))), 0);
   }
   for (int why = 0; why <= static_cast<int>(gateway::Lost::Shutdown); ++why) {
     metrics.lost.try_emplace(std::string(name_of(static_cast<gateway::Lost>(why))), 0);
+  }
+  for (const gateway::RefusalKind& kind : gateway::kRefusalKinds) {
+    metrics.refused.try_emplace(std::string(kind.name), 0);
+    if (kind.is_shortage) metrics.lost.try_emplace(std::string(kind.name), 0);
   }
   return metrics;
 }

@@ -15,6 +15,7 @@
 #include "core/detect/requests/suspicions.h"
 #include "daemon/work/gateway/proof_book.h"
 #include "directors/gateway/gateway_director.h"
+#include "gateway/protocol/refusal_reason.h"
 #include "probes/canary/follow_up.h"
 
 namespace fettle::daemon {
@@ -33,6 +34,9 @@ class GatewayService {
   static constexpr core::Duration kOrderTimeout = std::chrono::seconds(1);
   /// A member that does not catch up in this time gives its list to a gateway that has none.
   static constexpr core::Duration kAddsAfter = std::chrono::seconds(5);
+
+  /// `fettle doctor` fails for so long after the gateway has refused a user for a shortage.
+  static constexpr core::Duration kShortageFailsFor = std::chrono::minutes(5);
 
   /// `director` and `host` outlive it. `changed`: the list has news, so a poll should follow.
   GatewayService(const directors::DirectorContext& context, directors::GatewayDirector& director,
@@ -55,6 +59,8 @@ class GatewayService {
  private:
   [[nodiscard]] gateway::Suspicions suspicions() const;
   void send_suspicions();
+  void note_refusals();
+  void describe_refusals(api::RequestsHeard& heard) const;
   void note_canary(const core::Sample& sample);
   void update_list();
   void prove();
@@ -75,6 +81,9 @@ class GatewayService {
   std::string sent_;                              // the line that the gateway has
   std::string sent_to_;                           // its process
   core::Time sent_at_;
+
+  gateway::RefusalCounts refusals_;
+  std::map<std::string, core::Time> refused_at_;  // by reason: the newest that this process saw
 
   ProofBook book_;
   bool adopted_ = false;            // the gateway's proof was read back

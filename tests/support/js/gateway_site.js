@@ -52,6 +52,10 @@ class GatewaySite {
     this.scene = scene;
     this.bus = scene.bus;
     this.program = GATEWAY;
+    /** @type {string[]} further flags of the program */
+    this.flags = [];
+    /** @type {string[]} options of prlimit, under which it starts */
+    this.limits = [];
     this.socket = path.join(scene.folder, 'control.sock');
     this.stateFile = path.join(scene.folder, 'services.json');
     /** @type {Record<string, ScriptedServer>} */
@@ -80,8 +84,9 @@ class GatewaySite {
   /** Starts the program, and returns when its control socket responds. */
   async start() {
     this.port ??= await freePort();
-    const args = ['--socket', this.socket, '--state', this.stateFile];
-    this.process = this.scene.processes.start('gateway', this.program, args);
+    const args = ['--socket', this.socket, '--state', this.stateFile, ...this.flags];
+    const [program, ...before] = this.limits.length > 0 ? ['prlimit', ...this.limits, this.program] : [this.program];
+    this.process = this.scene.processes.start('gateway', program, [...before, ...args]);
     await soon(() => this.identity());
   }
 
