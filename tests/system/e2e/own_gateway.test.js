@@ -215,7 +215,7 @@ describe('the gateway as a load balancer', { concurrency: 4 }, () => {
     await host.untilProofEnds();
     assert.deepStrictEqual(all('suspicions'), []);
     host.change({});
-    const calm = { service: 'chat', hanging: [], failing: [], full: [], recovering: true };
+    const calm = { service: 'chat', hanging: [], dead: [], slow: [], failing: [], full: [], batching: [], recovering: true };
     await eventually(() => assert.deepStrictEqual(all('suspicions').slice(-2), [calm, calm]));
   });
 
