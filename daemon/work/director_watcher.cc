@@ -245,7 +245,8 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
   }
   if (core::OutageJudge* outage = outage_judge(service); outage != nullptr) {
     static const core::DirectorLook kFailed;
-    outage->polled(watched.watch, survey ? *survey : kFailed, watched.is_logged(), began);
+    outage->polled(watched.watch, survey ? *survey : kFailed, watched.is_logged(),
+                   watched.requests.suspicions().stalled, began);
   }
   view.seen = applied;
   view.hung = watched.offers.reports();

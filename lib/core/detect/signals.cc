@@ -40,9 +40,8 @@ void Signals::watch(const std::vector<Watch>& watches) {
 Outcome Signals::outcome(const std::string& service, const Question& question, const Sample& sample,
                          Outcome seen) {
   if (is_progress(question) && seen == Outcome::Pass) {
-    if (const auto running = number(sample.readings, kRunning)) {
-      speeds_[service].loaded(sample.node,
-                              *running + number(sample.readings, kWaiting).value_or(0));
+    if (const auto counters = EngineCounters::in(sample.readings); counters.running) {
+      speeds_[service].loaded(sample.node, counters.requests());
     }
     return progress(sample);
   }
@@ -92,39 +91,36 @@ Outcome Signals::canary(const std::string& service, const Sample& sample, Outcom
 }
 
 Outcome Signals::progress(const Sample& sample) {
-  const double running = number(sample.readings, kRunning).value_or(0);
-  const double waiting = number(sample.readings, kWaiting).value_or(0);
+  const EngineCounters now = EngineCounters::in(sample.readings);
   const double given = number(sample.readings, kGiven).value_or(0);
-  const auto memory = number(sample.readings, kMemory);
-  const auto heartbeat = number(sample.readings, kHeartbeat);
   const auto [found, fresh] = engines_.try_emplace(sample.node);
   Engine& engine = found->second;
 
-  follow(engine.stuck_since, waiting > 0 && running == 0 && memory == 0.0, sample.at);
+  follow(engine.stuck_since, now.waiting > 0.0 && now.running.value_or(0) == 0 && now.memory == 0.0,
+         sample.at);
   bool still = false;
   bool rests = false;
-  if (heartbeat) {
-    const bool grows = std::exchange(engine.memory, memory) != memory;
-    still = !fresh && *heartbeat == engine.heartbeat && !grows;
-    const bool moved = !fresh && !still && *heartbeat >= engine.heartbeat;
+  if (now.heartbeat) {
+    still = !now.moved_since(engine.counters);
+    const bool moved = !fresh && !still && now.heartbeat >= engine.counters.heartbeat;
     if (moved) {
       engine.moves_since = engine.looked;
       engine.moved = sample.at;
     } else if (!still) {
       engine.moves_since.reset();
     }
-    const bool has_work = running > 0 || waiting > 0 || given > 0;
+    const bool has_work = now.requests() > 0 || given > 0;
     if (!still) engine.still_since.reset();
     engine.owes_canary = engine.owes_canary && still;
     follow(engine.still_since, has_work || engine.owes_canary, sample.at);
     rests = still && !has_work;
-    engine.heartbeat = *heartbeat;
+    engine.counters = now;
   } else {
     engine.still_since.reset();
     engine.moves_since.reset();
   }
   engine.looked = sample.at;
-  engine.waiting = waiting;
+  engine.waiting = now.waiting.value_or(0);
   follow_ranks(engine, sample);
   engine.asleep = number(sample.readings, kAsleep).value_or(0) > 0;
   if (engine.asleep) {
@@ -146,18 +142,16 @@ Outcome Signals::progress(const Sample& sample) {
 void Signals::follow_ranks(Engine& engine, const Sample& sample) {
   std::map<std::string, Rank> ranks;
   for (const auto& [name, readings] : sample.ranks) {
-    const auto heartbeat = number(readings, kHeartbeat);
-    if (!heartbeat) continue;
+    Rank rank{.counters = EngineCounters::in(readings)};
+    if (!rank.counters.heartbeat) continue;
     const auto before = engine.ranks.find(name);
-    Rank rank{.heartbeat = *heartbeat, .memory = number(readings, kMemory)};
     if (before != engine.ranks.end()) {
       const Rank& was = before->second;
-      const bool still = was.heartbeat == rank.heartbeat && was.memory == rank.memory;
+      const bool still = !rank.counters.moved_since(was.counters);
       rank.moved = still ? was.moved : sample.at;
       if (still) rank.still_since = was.still_since;
     }
-    const bool has_work = number(readings, kRunning) > 0.0 || number(readings, kWaiting) > 0.0;
-    follow(rank.still_since, has_work, sample.at);
+    follow(rank.still_since, rank.counters.requests() > 0, sample.at);
     ranks.emplace(name, rank);
   }
   engine.ranks = std::move(ranks);

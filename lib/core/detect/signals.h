@@ -5,10 +5,10 @@
 // - No progress: the engine's heartbeat did not move for kStill, and each look in that time found
 //   work: requests that run or wait there, requests at this host's director of which the node
 //   answers none, or a canary that timed out; an engine's gauges may be stale. While it reads a
-//   long prompt the memory that it uses grows, and the heartbeat may rest. Or, for kStuck: requests
-//   wait, none runs, and none uses memory.
-//   It lasts until the heartbeat moves, the process is gone or a canary gets a response: that the
-//   clients gave up, or that the counters cannot be read any more, is no good news.
+//   long prompt its memory grows, and the heartbeat may rest (EngineCounters). Or, for kStuck:
+//   requests wait, none runs, and none uses memory. It lasts until the heartbeat moves, the process
+//   is gone or a canary gets a response: that the clients gave up, or that the counters cannot be
+//   read any more, is no good news.
 //
 // - Frozen: no progress for the probe's `longest_prefill`, or else for kHangsAfterNoProgress. Where
 //   an engine counts each rank apart, one that stands still beside others that move counts too.
@@ -35,7 +35,7 @@
 #include <vector>
 
 #include "core/detect/canary_speed.h"
-#include "core/detect/engine_reading.h"
+#include "core/detect/engine_counters.h"
 #include "core/model/sample.h"
 #include "core/model/time.h"
 
@@ -63,14 +63,12 @@ class Signals {
 
  private:
   struct Rank {
-    double heartbeat = 0;
-    std::optional<double> memory;
+    EngineCounters counters;
     std::optional<Time> moved;
     std::optional<Time> still_since;  // with work
   };
   struct Engine {
-    double heartbeat = 0;
-    std::optional<double> memory;
+    EngineCounters counters;  // the newest with a heartbeat
     double waiting = 0;
     Time looked;
     std::optional<Time> moves_since;  // the look before the newest that found it moved

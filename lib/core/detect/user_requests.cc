@@ -30,8 +30,7 @@ void UserRequests::watch(const DirectorWatch& watch, Time at) {
 
 bool UserRequests::probed(const Sample& sample, Outcome counted) {
   const auto server = servers_.find(sample.node);
-  // What a node's host reports is no request, and comes as a verdict.
-  if (sample.from == From::Host || server == servers_.end()) return false;
+  if (server == servers_.end()) return false;
   judge_.probed(server->second, sample, counted);
   return judge_.take_poll_now();
 }

@@ -41,6 +41,14 @@ TEST(Signals, AHeartbeatThatStandsStillWithWorkIsNoProgress) {
   EXPECT_EQ(story.reads(engine(201, 3)), Outcome::Pass);
 }
 
+TEST(Signals, MemoryIsProgressOnlyIfItGrowsForTheSameRequests) {
+  Story reads, hung;
+  for (int i = 0; i < 9; ++i) EXPECT_EQ(reads.reads(engine(7, 1, 0, 0.1 * i)), Outcome::Pass);
+  hung.reads(engine(7, 1, 0, 0.1));
+  hung.reads(engine(7, 2, 0, 0.2));
+  EXPECT_EQ(hung.reads(engine(7, 1, 0, 0.1)), Outcome::NoProgress) << "one came, and one left";
+}
+
 TEST(Signals, RequestsThatTheDirectorGaveCountAsWork) {
   Story story;
   Values hung = engine(200, 0);

@@ -382,7 +382,7 @@ void Fleet::judge_outage(const core::DirectorWatch& watch, const core::DirectorL
   const core::Time now = time_of(clock_.now());
   const auto nodes = std::views::keys(watch.servers);
   outage_judge_.keep({nodes.begin(), nodes.end()});
-  outage_judge_.polled(watch, seen, logged_, now);
+  outage_judge_.polled(watch, seen, logged_, requests_.suspicions().stalled, now);
   core::MemberFacts facts = engine_.state().members.at(kAtDirector);
   const std::string& outage = outage_judge_.judge(now);
   auto lacks = observers_.front()->warnings();

@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/detect/engine_reading.h"
-#include "core/detect/signals.h"
+#include "base/check.h"
 
 namespace fettle::core {
 namespace {
@@ -16,6 +15,7 @@ std::int64_t growth_of(std::uint64_t before, std::uint64_t now) {
 
 bool is_more_than_comments(std::uint64_t bytes, Duration within) {
   const auto seconds = static_cast<std::uint64_t>(within / std::chrono::seconds(1));
+  if (FETTLE_MUTANT(outage_comments_are_life)) return bytes > 0;
   return bytes > OutageJudge::kIdleBytesPerSecond * (seconds + 1);
 }
 
@@ -32,6 +32,7 @@ bool is_error(const EndedRequest& request) {
 bool was_given_up(const EndedRequest& request) {
   constexpr std::uint64_t kHeaderBytes = 1024;
   const std::uint64_t body = request.bytes - std::min(request.bytes, kHeaderBytes);
+  if (FETTLE_MUTANT(outage_cancelled_is_given_up)) return request.ending == Ending::Left;
   return request.ending == Ending::Left && request.took >= OutageJudge::kPatienceMin &&
          !is_more_than_comments(body, request.took);
 }
@@ -43,10 +44,13 @@ void OutageJudge::Node::lives(Time at) {
   silent_since.reset();
   given_up.clear();
   late_canaries.clear();
+  first.reset();
 }
 
 void OutageJudge::Node::rest_unless_abandoned(Time now) {
-  if (given_up.count(now) + late_canaries.count(now) == 0) silent_since.reset();
+  if (given_up.count(now) + late_canaries.count(now) > 0) return;
+  silent_since.reset();
+  first.reset();
 }
 
 bool OutageJudge::Node::has_counters(Time now) const {
@@ -57,6 +61,22 @@ bool OutageJudge::Node::has_counters(Time now) const {
 bool OutageJudge::Node::stands_still(Time now) const {
   const Time known = read_at && has_counters(now) ? *read_at : now;
   return silent_since && known - *silent_since >= kStandsAfter;
+}
+
+bool OutageJudge::Node::hangs(Time now, Duration hang_after) const {
+  if (FETTLE_MUTANT(outage_silence_is_a_stall)) return true;
+  if (now - silent_since.value_or(now) >= hang_after && !FETTLE_MUTANT(outage_no_hang_after))
+    return true;
+  return FETTLE_MUTANT(outage_gateway_is_not_asked) ? has_counters(now)
+                                                    : stalled.value_or(has_counters(now));
+}
+
+void OutageJudge::Node::listed(std::set<std::uint64_t> ids, Duration hang_after, Time now) {
+  waiting = std::ssize(ids);
+  if (!silent_since || FETTLE_MUTANT(outage_queue_behind_long_response_counts)) return;
+  if (first && !first->empty() && !hangs(now, hang_after)) given_up.clear();
+  if (first) std::erase_if(ids, [this](std::uint64_t id) { return !first->contains(id); });
+  first = std::move(ids);
 }
 
 void OutageJudge::keep(const std::set<std::string>& nodes) {
@@ -78,24 +98,21 @@ void OutageJudge::probed(const Sample& sample, Outcome counted) {
   take_canary(node->second, sample.outcome, sample.at + sample.latency);
 }
 
-/// While an engine reads a long prompt its heartbeat may rest, and its memory grows. A hung one may
-/// still reserve memory for new requests, and free it for those that leave.
 void OutageJudge::take_counters(Node& node, const Sample& sample) {
-  const auto heartbeat = engine_reading(sample, kHeartbeat);
-  if (!heartbeat) return;
-  const Counters now{.heartbeat = *heartbeat,
-                     .memory = engine_reading(sample, kMemory),
-                     .running = engine_reading(sample, kRunning)};
-  const Counters before = std::exchange(node.counters, now);
-  const bool reads_prompt = now.memory > before.memory && now.running == before.running;
-  if (now.heartbeat != before.heartbeat || reads_prompt) node.lives(sample.at);
+  const EngineCounters now = EngineCounters::of(sample);
+  if (!now.heartbeat) return;
+  if (now.moved_since(std::exchange(node.counters, now)) &&
+      !FETTLE_MUTANT(outage_counters_are_no_life))
+    node.lives(sample.at);
   node.read_at = sample.at;
 }
 
 void OutageJudge::take_canary(Node& node, Outcome outcome, Time at) {
   const bool passed = outcome == Outcome::Pass || outcome == Outcome::Slow ||
                       outcome == Outcome::Warned || outcome == Outcome::Differs;
-  node.canary_fails = !passed && node.canary_has_passed;
+  node.canary_fails =
+      !passed && (node.canary_has_passed || FETTLE_MUTANT(outage_unproven_canary_counts));
+  const bool alone = node.counted ? node.running == 0 : node.has_counters(at);
   if (passed) {
     node.canary_has_passed = posts_ = true;
     node.lives(at);
@@ -105,7 +122,7 @@ void OutageJudge::take_canary(Node& node, Outcome outcome, Time at) {
   } else if (node.canary_fails && !is_slowness(outcome) && outcome != Outcome::Full) {
     node.failed_canaries.add(at);
     canary_failed_at_ = at;
-  } else if (node.canary_fails && (node.counted ? node.running == 0 : node.has_counters(at))) {
+  } else if (node.canary_fails && (alone || FETTLE_MUTANT(outage_queued_canary_counts))) {
     // It waited behind no user. Where users cannot be counted, the counters tell if it stood still.
     node.has_work(at);
     node.late_canaries.add(at);
@@ -113,7 +130,7 @@ void OutageJudge::take_canary(Node& node, Outcome outcome, Time at) {
 }
 
 void OutageJudge::polled(const DirectorWatch& watch, const DirectorLook& look, bool logged,
-                         Time at) {
+                         const std::vector<std::string>& stalled, Time at) {
   hang_after_ = watch.hang_after > Duration{0} ? watch.hang_after : kHangAfter;
   if (servers_ != watch.servers) {
     servers_ = watch.servers;
@@ -124,7 +141,8 @@ void OutageJudge::polled(const DirectorWatch& watch, const DirectorLook& look, b
   const std::int64_t errors = growth_of(std::exchange(errors_, look.unanswered), look.unanswered);
   const auto queued = static_cast<std::int64_t>(look.waiting);
   if (std::exchange(queued_, queued) == 0) queued_since_ = at;
-  if (same_process && errors > 0 && !(look.rescues && logged)) {
+  if (same_process && errors > 0 && !(look.rescues && logged) &&
+      !FETTLE_MUTANT(outage_unlogged_errors_are_lost)) {
     unlogged_.add(at, errors);
     if (!logged || unlogged_.count(at) >= kFailedMin) failed_at_ = at;
   }
@@ -139,6 +157,8 @@ void OutageJudge::polled(const DirectorWatch& watch, const DirectorLook& look, b
     node->waiting = std::min(node->waiting, node->running);
     if (!shown) continue;
     const ServerLook& there = seen->second;
+    node->stalled =
+        look.rescues ? std::optional(std::ranges::binary_search(stalled, server)) : std::nullopt;
     node->gets_traffic = there.view.sends && !there.view.diverted &&
                          there.view.admin != ServerAdmin::Drain &&
                          there.view.admin != ServerAdmin::Maint;
@@ -164,19 +184,22 @@ void OutageJudge::take_counts(Node& node, const ServerCounts& counts, bool logge
 void OutageJudge::take_running(const RequestsLook& requests, Time at) {
   const Duration between = at - std::exchange(listed_, at);
   const auto before = std::exchange(bytes_, {});
-  for (auto& [name, node] : nodes_) node.waiting = 0;
+  std::map<const Node*, std::set<std::uint64_t>> waiting;
   for (const RequestLook& request : requests.running) {
     Node* node = node_at(request.server);
     if (node == nullptr || !request.speaks) continue;
-    if (!request.client_paced) ++node->waiting;
+    if (!request.client_paced || FETTLE_MUTANT(outage_idle_connections_wait))
+      waiting[node].insert(request.id);
     if (request.answered == 0) continue;  // its first bytes are the header
     bytes_[request.id] = request.answered;
     const auto known = before.find(request.id);
     if (known == before.end()) continue;
     const auto more = static_cast<std::uint64_t>(growth_of(known->second, request.answered));
-    if (is_more_than_comments(more, between)) node->lives(at);
+    if (is_more_than_comments(more, between) && !FETTLE_MUTANT(outage_tokens_are_no_life))
+      node->lives(at);
   }
   for (auto& [name, node] : nodes_) {
+    node.listed(std::move(waiting[&node]), hang_after_, at);
     if (!requests.whole) node.waiting = node.running;
     if (node.waiting == 0) node.rest_unless_abandoned(at);
   }
@@ -185,18 +208,21 @@ void OutageJudge::take_running(const RequestsLook& requests, Time at) {
 void OutageJudge::ended(const EndedRequest& request, Time at) {
   Node* node = node_at(request.server);
   const bool error = is_error(request);
-  if (request.is_attempt && (error || request.overtaken)) return;
+  if (request.is_attempt && (error || request.overtaken) &&
+      !FETTLE_MUTANT(outage_failed_attempt_counts))
+    return;
   if (error) unlogged_.add(at, -1);
   posts_ = posts_ || request.speaks;
-  if (posts_ && !request.speaks) return;
-  if (error || request.status == kTooManyRequests) {
+  if (posts_ && !request.speaks && !FETTLE_MUTANT(outage_gets_are_service)) return;
+  if (error || (request.status == kTooManyRequests && !FETTLE_MUTANT(outage_full_is_no_failure))) {
     failed_.add(at);
     failed_at_ = at;
   } else if (request.ending == Ending::Whole) {
     served_.add(at);
     served_at_ = at;
     if (node != nullptr) node->lives(at);
-  } else if (node != nullptr && was_given_up(request)) {
+  } else if (node != nullptr && was_given_up(request) &&
+             !FETTLE_MUTANT(outage_given_up_is_no_failure)) {
     node->has_work(at - request.took);
     node->given_up.add(at);
   }
@@ -204,7 +230,9 @@ void OutageJudge::ended(const EndedRequest& request, Time at) {
 
 /// A fatal request is refused while the service is well.
 void OutageJudge::rescued(const RescuedRequest& request, Time at) {
-  if (is_saved(request.result) || request.result == Rescue::Refused) return;
+  if (is_saved(request.result) ||
+      (request.result == Rescue::Refused && !FETTLE_MUTANT(outage_refused_body_counts)))
+    return;
   failed_.add(at);
   failed_at_ = at;
 }
@@ -229,21 +257,26 @@ OutageJudge::Tally OutageJudge::tally(Time now) const {
   int failing = 0;
   for (const auto& [name, node] : nodes_) {
     if (node.gets_traffic) failing += node.canary_fails ? 1 : -1;
-    if (!node.stands_still(now)) all.served += node.headers.count(now);
+    if (!node.stands_still(now) || FETTLE_MUTANT(outage_headers_are_service))
+      all.served += node.headers.count(now);
   }
   for (const auto& [name, node] : nodes_) {
-    const bool canaries_count = node.gets_traffic && failing > 0;
+    const bool canaries_count =
+        node.gets_traffic && (failing > 0 || FETTLE_MUTANT(outage_one_nodes_canaries_count));
     if (canaries_count) add_failed(node.failed_canaries);
     // What is left at an isolated node is no outage while the others serve.
-    if (!node.stands_still(now) || (!node.gets_traffic && all.served > 0)) continue;
+    const bool spared =
+        !node.gets_traffic && all.served > 0 && !FETTLE_MUTANT(outage_isolated_node_counts);
+    if (!node.stands_still(now) || spared) continue;
     const Duration silent_for = now - node.silent_since.value_or(now);
     all.still_for = std::min(all.still_for.value_or(silent_for), silent_for);
-    const bool hung = node.has_counters(now) || silent_for >= hang_after_;
+    const bool hung = node.hangs(now, hang_after_);
     if (hung) all.still += node.waiting;
-    all.still += node.given_up.count(now) + (canaries_count ? node.late_canaries.count(now) : 0);
+    if (hung || !node.first || node.first->empty()) all.still += node.given_up.count(now);
+    if (canaries_count) all.still += node.late_canaries.count(now);
   }
   const Duration queued_for = now - std::max(queued_since_, served_at_);
-  if (queued_ > 0 && queued_for >= kTimeToRepair) {
+  if (queued_ > 0 && queued_for >= kTimeToRepair && !FETTLE_MUTANT(outage_no_server_is_none)) {
     all.still += queued_;
     all.still_for = std::max(all.still_for.value_or(queued_for), queued_for);
   }
@@ -265,7 +298,11 @@ const std::string& OutageJudge::judge(Time now) {
     const bool canary_saw = now - canary_failed_at_ < RecentCount::kWindow;
     const Time good_at = std::max(served_at_, canary_saw ? canary_passed_at_ : Time{});
     const bool goes_on = good_at - bad_at_ < std::chrono::seconds(1);
-    if (bad >= kFailedMin && bad > all.served && (all.still > 0 || all.old) && goes_on) {
+    const bool enough = bad >= (FETTLE_MUTANT(outage_one_request_is_enough) ? 1 : kFailedMin);
+    const bool most = bad > all.served || FETTLE_MUTANT(outage_few_are_most);
+    const bool lasts =
+        ((all.still > 0 || all.old) && goes_on) || FETTLE_MUTANT(outage_repaired_failures_count);
+    if (enough && most && lasts) {
       outage_ = std::to_string(bad) + " of " + std::to_string(bad + all.served) +
                 " requests failed or stood still within a minute";
       age_when_found_ = std::max(all.failing_for, all.still_for.value_or(Duration{0}));
@@ -274,7 +311,8 @@ const std::string& OutageJudge::judge(Time now) {
   }
   const Time good_at = std::max(served_at_, users_failed ? Time{} : canary_passed_at_);
   const bool few_fail = good_at > bad_at_ - kOverAfter && all.served > 0 && all.served >= 2 * bad;
-  if (few_fail || good_at - bad_at_ >= kOverAfter) {
+  const bool quiet = bad == 0 && FETTLE_MUTANT(outage_ends_without_good_news);
+  if (few_fail || quiet || good_at - bad_at_ >= kOverAfter) {
     outage_.clear();
     failed_.clear();
     unlogged_.clear();

@@ -4,7 +4,9 @@
 //
 // A node stands still once it has had work and given no sign of life for kStandsAfter. These are
 // signs of life: its counters move, a response completes or grows by more than keep-alive comments,
-// a canary passes. What waits at such a node, or was given up there, counts as failed.
+// a canary passes. What waits at such a node counts as failed if it is stalled, by its counters or
+// by the gateway's requests, or silent for `hang_after`. Else the node may write one long response,
+// so what is given up there counts only once the requests that were there first have gone too.
 //
 // At the gateway only what users got counts: a failed attempt does not, and a request does that was
 // not saved, or that waits because no server is left.
@@ -16,9 +18,11 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "core/detect/director_look.h"
 #include "core/detect/ended_request.h"
+#include "core/detect/engine_counters.h"
 #include "core/detect/outage/recent_count.h"
 #include "core/model/sample.h"
 
@@ -44,7 +48,9 @@ class OutageJudge {
   /// `counted`: Judgement::counted.
   void probed(const Sample& sample, Outcome counted);
   /// An empty look stands for a poll that failed. `logged`: ended() gets every request.
-  void polled(const DirectorWatch& watch, const DirectorLook& look, bool logged, Time at);
+  /// `stalled`: Suspicions::stalled.
+  void polled(const DirectorWatch& watch, const DirectorLook& look, bool logged,
+              const std::vector<std::string>& stalled, Time at);
   /// A line of the request log.
   void ended(const EndedRequest& request, Time at);
   /// The gateway told what became of a request.
@@ -59,22 +65,18 @@ class OutageJudge {
   [[nodiscard]] Duration age_when_found() const { return age_when_found_; }
 
  private:
-  struct Counters {
-    double heartbeat = 0;
-    std::optional<double> memory;
-    std::optional<double> running;
-  };
   struct Node {
     // At the load balancer.
     bool gets_traffic = true;
     bool counted = false;  // `running` has all its requests
     std::int64_t running = 0;
-    std::int64_t waiting = 0;  // of these, for the engine and not for their client
+    std::int64_t waiting = 0;     // of these, for the engine and not for their client
+    std::optional<bool> stalled;  // at the gateway
     std::optional<ServerCounts> counts;
     RecentCount headers;  // responses that began well, where no log says how they ended
     // The engine's counters.
     std::optional<Time> read_at;
-    Counters counters;
+    EngineCounters counters;
     // The canary.
     bool canary_has_passed = false;
     bool canary_fails = false;
@@ -84,6 +86,7 @@ class OutageJudge {
     std::optional<Time> silent_since;  // with work
     RecentCount given_up;
     RecentCount late_canaries;
+    std::optional<std::set<std::uint64_t>> first;  // those of its first list that still run
 
     void has_work(Time at) { silent_since = silent_since.value_or(std::max(at, lived_at)); }
     void lives(Time at);
@@ -91,6 +94,9 @@ class OutageJudge {
     void rest_unless_abandoned(Time now);
     [[nodiscard]] bool has_counters(Time now) const;
     [[nodiscard]] bool stands_still(Time now) const;
+    [[nodiscard]] bool hangs(Time now, Duration hang_after) const;
+    /// `ids`: of all its requests that wait for the engine.
+    void listed(std::set<std::uint64_t> ids, Duration hang_after, Time now);
   };
   struct Tally {
     std::int64_t served = 0;

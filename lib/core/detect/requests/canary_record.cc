@@ -53,6 +53,12 @@ void CanaryRecord::take(const Sample& sample, Outcome counted) {
   if (responses_ < pace_) responses_ = 0;
 }
 
+void CanaryRecord::forget() {
+  for (auto& [probe, result] : results_)
+    result = {.ended = result.ended, .has_passed = result.has_passed};
+  looks_wrong_ = false;
+}
+
 std::optional<CanaryRecord::Result> CanaryRecord::worst(Time now) const {
   std::optional<Result> found;
   for (const auto& [probe, result] : results_) {

@@ -35,6 +35,8 @@ class CanaryRecord {
 
   /// `counted`: Judgement::counted.
   void take(const Sample& sample, Outcome counted);
+  /// The node has a new process.
+  void forget();
   /// A response looks like nonsense, and a longer one is to confirm that.
   void look_wrong() { looks_wrong_ = true; }
   [[nodiscard]] bool looks_wrong() const { return looks_wrong_; }

@@ -9,6 +9,8 @@
 #include <optional>
 #include <vector>
 
+#include "core/model/sample.h"
+
 namespace fettle::core {
 
 struct TestFinding {
@@ -23,6 +25,19 @@ struct TestFinding {
 
   /// It has reached `least`, and is this node's own fault.
   [[nodiscard]] bool shows(Level least) const { return level >= least && !common; }
+};
+
+/// What holds for all nodes behind the load balancer.
+struct BalancerSetting {
+  Outlier outlier;
+  bool logged = false;     // its log tells of each request; else only its counters do
+  bool inference = false;  // a request has asked for it
+  bool sticky = false;     // it hashes, or binds clients to servers
+  bool rescues = false;    // it is the gateway
+  Time missed_at;          // the rest as in PendingRequests::Poll
+  Duration hang_after = kHangAfter;
+  Duration drain_timeout{0};
+  Duration given_up_after{0};  // as in DirectorWatch
 };
 
 /// A node is compared with at most so many others, so the cost does not grow with the service.

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "core/detect/engine_reading.h"
 #include "core/detect/outage/outage_judge.h"
 
 namespace fettle::core {
@@ -54,9 +53,31 @@ void JudgedNode::watch(const DirectorWatch& watch, const std::map<std::string, O
   const auto restarts = watch.restarts.find(name_);
   if (restarts != watch.restarts.end() &&
       std::exchange(restarts_, restarts->second) != restarts->second)
-    found_.restarted_at = at;
-  probes_.judged(cause_in(bad, name_), at);
+    begin_life(at);
+  const std::optional<Outcome> cause = cause_in(bad, name_);
+  const bool gone = cause == Outcome::Refused || cause == Outcome::Exited;
+  if (std::exchange(judged_gone_, gone) != gone) follow_port("", gone, at);
+  silence_.judged(cause == Outcome::NoProgress, at);
+  probes_.judged(cause, at);
   pending_.judged(cause_in(watch.unfit, name_), at);
+}
+
+void JudgedNode::follow_port(const std::string& witness, bool closed, Time at) {
+  if (closed) saw_port_closed_.insert(witness);
+  if (!closed && saw_port_closed_.contains(witness)) begin_life(at);
+}
+
+/// Evidence belongs to one life of a process. The breaker's back-off and what is usual outlive it.
+void JudgedNode::begin_life(Time at) {
+  saw_port_closed_.clear();
+  found_.restarted_at = at;
+  if (FETTLE_MUTANT(judge_evidence_outlives_process)) return;
+  table_.forget_ended();
+  canaries_.forget();
+  slowness_.forget_spell();
+  progress_.excuse();
+  progress_.progressed(Progress::NextToken, at);
+  found_.errors = {};
 }
 
 void JudgedNode::polled(const DirectorLook& look, const ServerLook* seen,
@@ -90,10 +111,19 @@ bool JudgedNode::time(const Timing& timing, const BalancerSetting& setting) {
 std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const BalancerSetting& setting,
                                       ProbeCalls& calls, Time at) {
   const bool stands = found_.silence.level >= TestFinding::Suspect;
-  table_.ended(request, progress_.running() > 0 && !stands, at);
-  // Without an unusual pause, an overtaken attempt has only lost a race.
-  if (!request.overtaken || unusual_at_ > progress_.at(Progress::Response))
-    progress_.ended(request, at);
+  // Its process has ended, though its report comes only now.
+  const bool outlived =
+      at - request.took < found_.restarted_at && !FETTLE_MUTANT(judge_late_report_counts);
+  // An overtaken attempt adds to the node's pause, so that work can still refute it. Beside another
+  // model or rank that works there is no pause, and it has failed.
+  const bool beside_work =
+      request.overtaken && at - progress_.at(Progress::Response) < SilenceTest::kDoubtAfter;
+  EndedRequest row = request;
+  if (beside_work && found_.silence.overdue && !found_.silence.stalled &&
+      !FETTLE_MUTANT(judge_overtaken_is_no_failure))
+    row.ending = Ending::Failed;
+  if (!outlived) table_.ended(row, progress_.running() > 0 && !stands, at);
+  if (!outlived && !beside_work) progress_.ended(request, at);
   const bool whole = request.ending == Ending::Whole;
   const bool failed = request.ending == Ending::Failed || request.ending == Ending::Cut;
   if (request.speaks && (whole || failed)) result_at_ = at;
@@ -132,21 +162,23 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
 
 bool JudgedNode::probed(const Sample& sample, Outcome counted, const BalancerSetting& setting) {
   const Time at = sample.at + sample.latency;
+  silence_.probed(sample, counted, progress_);
+  // What a node's host reports is no request, and comes as a verdict.
+  if (sample.from == From::Host) return false;
   const bool newly_fails = probes_.probed(sample.probe, counted, at);
   pending_.probed(sample, counted);
   // An observer that is overloaded itself does not count what it saw.
-  if (counted == Outcome::CannotProbe && sample.outcome != counted && sample.canary)
-    return newly_fails;
+  const bool doubted = counted == Outcome::CannotProbe && sample.outcome != counted;
+  if (sample.canary && (doubted || sample.at < found_.restarted_at)) return newly_fails;
   if (counted != Outcome::Nothing || !sample.canary) progress_.probed(sample);
-  const std::optional<double> queued = engine_reading(sample, kWaiting);
+  const std::optional<double> queued = EngineCounters::of(sample).waiting;
   if (queued) {
     // Requests wait for a moment behind any prompt, which is no reason to spare the node a canary.
     queued_at_ = std::exchange(queued_, *queued > 0) && queued_ ? at : Time{};
     queue_until_ = queued_ ? at + kQueueLastsFor : at;
   }
-  if (sample.from == From::Each && counted == Outcome::Refused) port_closed_ = true;
-  if (sample.from == From::Each && counted == Outcome::Pass && std::exchange(port_closed_, false))
-    found_.restarted_at = at;
+  if (sample.from == From::Each && (counted == Outcome::Refused || counted == Outcome::Pass))
+    follow_port(sample.probe, counted == Outcome::Refused, at);
   if (!sample.canary) return newly_fails;
   canaries_.take(sample, counted);
   if (sample.outcome == Outcome::Pass || counted == Outcome::Crawls)
@@ -169,14 +201,13 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
     found_.errors = find_errors(table_, of_peers(&JudgedNode::table_), setting.outlier);
     tested_at_ = now;
   }
-  found_.silence = silence_.find(progress_, of_peers(&JudgedNode::silence_), responses,
-                                 setting.outlier.pause, now);
-  if (found_.silence.unusual) unusual_at_ = now;
+  found_.canary = canaries_.worst(now);
+  found_.silence = silence_.find(progress_, of_peers(&JudgedNode::silence_), responses, setting,
+                                 found_.has_canary(), now);
   found_.evidence = probes_.evidence(progress_, silence_, of_peers(&JudgedNode::silence_),
                                      found_.peers_served_at, now);
   found_.slowness =
       slowness_.find(of_peers(&JudgedNode::slowness_), responses, setting.outlier.latency, now);
-  found_.canary = canaries_.worst(now);
   const auto fail =
       most_peers_reach(peers_, [now](const JudgedNode& peer) -> std::optional<double> {
         const auto theirs = peer.canaries_.worst(now);
@@ -192,7 +223,6 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
   const bool is_full = found_.canary && found_.canary->full && progress_.running() > 0;
   found_.may_be_full = (is_full && !setting.logged) || (may_run_ && table_.rejects_as_full());
   found_.running = progress_.running();
-  found_.abandoned = progress_.unanswered().abandoned > 0;
   found_.all_time_out = all_time_out(setting, now);
   found_.newest_start = table_.newest_start();
   found_.served_at = progress_.responded_at();
@@ -211,20 +241,13 @@ void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time 
   }
   if (found_.in_traffic || breaker_.state() == CircuitBreaker::State::Failed)
     call_probes(calls, now);
-  if (found_.in_traffic && setting.rescues && !breaker_.is_open())
-    call_probes_for_gateway(calls, now);
+  if (found_.in_traffic && setting.rescues) call_probes_for_gateway(calls, now);
 }
 
 /// While it is named, the node's new requests have no fair chance. So without a canary that could
-/// end the suspicion, it ends with the requests that have waited for long.
-bool JudgedNode::hangs() const {
-  const CanaryRecord::Says says = found_.canary_says();
-  const bool has_canary = says == CanaryRecord::Says::Passes || says == CanaryRecord::Says::Late;
-  if (found_.silence.still_waits || (found_.silence.unusual && has_canary)) return true;
-  // A request that has not begun at a slow node is done sooner at a peer.
-  const double waited = seconds_in(progress_.waited(Progress::Response));
-  return breaker_.cause() == DivertCause::Slow &&
-         waited >= seconds_in(SilenceTest::kDoubtAfter) + progress_.prompt_explains();
+/// refute a stall, it ends with its sign.
+bool JudgedNode::is_stalled() const {
+  return found_.silence.overdue || (found_.silence.stalled && found_.has_canary());
 }
 
 bool JudgedNode::fails() const {
@@ -241,8 +264,10 @@ bool JudgedNode::all_time_out(const BalancerSetting& setting, Time now) const {
   if (after == Duration{0} || may_run_ || !progress_.clients_gave_up(now)) return false;
   if (!peers_.empty())
     return breaker_.failed_trial() && found_.stands_alone(now) && stands_since_ <= now - after;
+  const SilenceTest::Pause& pause = silence_.for_users();
   return progress_.unanswered().abandoned >= kRequestsMin &&
-         silence_.for_users().in_all >= seconds_in(after) && now - moved_at() >= after;
+         pause.in_all - pause.explained >= seconds_in(after) &&
+         now - progress_.at(Progress::Response) >= after;
 }
 
 /// A trial does not end it, unless no request comes for so long that nothing is known any more.
@@ -250,10 +275,10 @@ void JudgedNode::follow_standstill(Time now) {
   const Time ended = table_.by_end().empty() ? Time{} : table_.by_end().back().ended;
   const bool unused = !breaker_.is_open() && progress_.running() == 0 &&
                       now - std::max(breaker_.since(), ended) >= kQuietAfter;
-  if (unused || moved_at() > stands_since_) stands_since_ = kNever;
-  if (breaker_.cause() != DivertCause::Waiting || stands_since_ != kNever) return;
-  const std::chrono::duration<double> stood(silence_.for_users().in_all);
-  stands_since_ = std::max(moved_at(), now - std::chrono::duration_cast<Duration>(stood));
+  const Time moved = progress_.at(Progress::Response);
+  if (unused || moved > stands_since_) stands_since_ = kNever;
+  if (breaker_.cause() == DivertCause::Waiting && stands_since_ == kNever)
+    stands_since_ = std::max(moved, now - in_duration(silence_.for_users().in_all));
 }
 
 /// A doubt is cheap to check: errors by a canary, and silence by the engine's counters.
@@ -281,11 +306,15 @@ void JudgedNode::call_probes(ProbeCalls& calls, Time now) const {
     calls[{name_, kCanary}] = outdated ? kCallGap / 10 : gap;
 }
 
-/// The gateway acts on less than opens the breaker, so that is checked too.
+/// The gateway acts on a stall at once, so a healthy engine must get to show its work soon.
 void JudgedNode::call_probes_for_gateway(ProbeCalls& calls, Time now) const {
+  const Duration soon = kCallGap / 2;
+  const bool stands = progress_.heartbeat_stands() && found_.silence.level >= TestFinding::Doubt;
   if (has_queue(now)) calls[{name_, kProgress}] = kCallGap;
-  if (found_.canary && found_.silence.unusual && !peers_.empty())
-    calls[{name_, kCanary}] = kCallGap;
+  if (breaker_.state() == CircuitBreaker::State::Failed) return;
+  if (stands || now - soon >= progress_.due_since(Progress::NextToken))
+    calls[{name_, kProgress}] = soon;
+  if (found_.canary && (stands || is_stalled())) calls[{name_, kCanary}] = kCallGap;
 }
 
 bool JudgedNode::pauses(Time now) const {
@@ -309,7 +338,8 @@ void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& se
   // Where clients stick, a server may hold their conversations, which a pause is not worth.
   const bool is_pause =
       breaker_.cause() == DivertCause::Waiting || breaker_.cause() == DivertCause::Slow;
-  const bool proven = breaker_.state() == CircuitBreaker::State::Failed ||
+  const bool proven = found_.silence.shows(TestFinding::Proof) ||
+                      breaker_.state() == CircuitBreaker::State::Failed ||
                       found_.slowness.shows(TestFinding::Proof);
   const bool keeps_clients =
       setting.sticky && is_pause && !proven && !FETTLE_MUTANT(judge_pause_moves_sessions);
@@ -324,7 +354,7 @@ UsersSay JudgedNode::say(Time now) const {
   const auto& [errors, slowness] = std::tie(found_.errors, found_.slowness);
   const bool stands = found_.stands_alone(now) &&
                       (found_.in_traffic || !FETTLE_MUTANT(judge_isolation_erases_evidence));
-  const std::chrono::duration<double> waited(stands ? found_.silence.seconds : 0);
+  const Duration waited = in_duration(stands ? found_.silence.seconds : 0);
   const auto as = [&](Outcome outcome, const char* why) {
     return UsersSay{outcome, why, stands ? found_.silence.requests : 0, progress_.running(),
                     std::chrono::floor<std::chrono::milliseconds>(waited)};
@@ -349,7 +379,10 @@ UsersSay JudgedNode::say(Time now) const {
                ? as(Outcome::Crawls, "requests take ten times as long as usual")
                : as(Outcome::Slow, "requests take far longer than usual");
   }
-  if (stands) return as(Outcome::NoProgress, "it has requests and answers none, and its peers do");
+  if (stands && (found_.silence.stalled || found_.all_time_out))
+    return as(Outcome::NoProgress, "it has requests and answers none, and its peers do");
+  if (stands)
+    return as(Outcome::Nothing, "its requests are silent, which a long response explains too");
   if (!is_recent(result_at_))
     return as(Outcome::Nothing, "no request for inference has ended there lately");
   const double failed = newest_failed_share(table_);

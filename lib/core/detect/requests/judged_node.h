@@ -4,6 +4,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -17,19 +18,6 @@ namespace fettle::core {
 
 /// By node and probe (kCanary or kProgress): the time from the start of its last run to the next.
 using ProbeCalls = std::map<std::pair<std::string, Question>, Duration>;
-
-/// What holds for all nodes behind the load balancer.
-struct BalancerSetting {
-  Outlier outlier;
-  bool logged = false;     // its log tells of each request; else only its counters do
-  bool inference = false;  // a request has asked for it
-  bool sticky = false;     // it hashes, or binds clients to servers
-  bool rescues = false;    // it is the gateway
-  Time missed_at;          // the rest as in PendingRequests::Poll
-  Duration hang_after = kHangAfter;
-  Duration drain_timeout{0};
-  Duration given_up_after{0};  // as in DirectorWatch
-};
 
 class JudgedNode {
  public:
@@ -68,7 +56,8 @@ class JudgedNode {
   /// Requests run there, and none has moved or completed lately.
   [[nodiscard]] bool pauses(Time now) const;
   /// As in Suspicions, by the newest review().
-  [[nodiscard]] bool hangs() const;
+  [[nodiscard]] bool is_stalled() const;
+  [[nodiscard]] bool batches() const { return progress_.batches(); }
   [[nodiscard]] bool fails() const;
   [[nodiscard]] bool has_queue(Time now) const { return now < queue_until_; }
   CircuitBreaker& breaker() { return breaker_; }
@@ -77,10 +66,8 @@ class JudgedNode {
  private:
   template <typename Part>
   [[nodiscard]] Peers<Part> of_peers(Part JudgedNode::* part) const;
-  /// Its newest progress, or the start of a new process.
-  [[nodiscard]] Time moved_at() const {
-    return std::max(progress_.at(Progress::Response), found_.restarted_at);
-  }
+  void follow_port(const std::string& witness, bool closed, Time at);
+  void begin_life(Time at);
   void find(const BalancerSetting& setting, Time now);
   [[nodiscard]] bool all_time_out(const BalancerSetting& setting, Time now) const;
   void follow_standstill(Time now);
@@ -106,15 +93,15 @@ class JudgedNode {
   std::string process_;  // of the load balancer
   bool backup_ = false;
   bool may_run_ = false;  // requests that the load balancer does not count
-  bool port_closed_ = false;
-  Time returned_at_;  // into traffic
+  bool judged_gone_ = false;
+  std::set<std::string> saw_port_closed_;  // probes; the empty name is the verdict
+  Time returned_at_;                       // into traffic
   Time diverted_at_;
   Time bound_at_;        // a request last reached it during a diversion
   Time full_at_;         // it last had no room
   bool queued_ = false;  // at the newest reading of its gauges
   Time queued_at_;       // that reading, if the one before had a queue too; else zero
   Time queue_until_;
-  Time unusual_at_;             // its silence last was
   Time result_at_;              // a request for inference was last served or failed
   Time tested_at_;              // for errors
   Time stands_since_ = kNever;  // its requests were found to stand still, with no progress since

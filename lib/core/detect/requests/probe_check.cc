@@ -17,7 +17,7 @@ double seconds_that_load_explains(const SilenceTest::Pause& pause, const Peers<S
   const bool peers_serve = now - peer_served_at < 2 * ProbeCheck::kSpeaksFor;
   const double usual = std::max(pause.longest.at(now), peers_serve ? theirs : 0);
   return pause.explained + std::clamp(ProbeCheck::kPauses * usual,
-                                      seconds_in(ProbeCheck::kPatienceMin),
+                                      seconds_in(SilenceTest::kPatienceMin),
                                       seconds_in(ProbeCheck::kPatienceMax));
 }
 

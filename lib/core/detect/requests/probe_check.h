@@ -15,9 +15,8 @@ namespace fettle::core {
 
 class ProbeCheck {
  public:
-  /// A node answers until users have waited kPauses times as long as usual, within these bounds.
+  /// A node answers until users have waited kPauses times as long as usual, or at most so long.
   static constexpr double kPauses = 5;
-  static constexpr Duration kPatienceMin = std::chrono::seconds(5);
   static constexpr Duration kPatienceMax = std::chrono::minutes(2);
   /// A response speaks for so long while no request waits.
   static constexpr Duration kSpeaksFor = std::chrono::seconds(30);

@@ -1,10 +1,10 @@
 #include "core/detect/requests/progress.h"
 
 #include <algorithm>
+#include <unordered_set>
 #include <utility>
 
 #include "base/check.h"
-#include "core/detect/engine_reading.h"
 
 namespace fettle::core {
 
@@ -30,30 +30,30 @@ Duration Progress::watched(Duration length, Time now) const {
 
 std::vector<Timing> Progress::listed(std::span<const RequestLook* const> list, bool logged,
                                      Time at) {
-  std::unordered_map<std::uint64_t, Running> next(list.size());
-  waiting_ = {};
-  waited_ = {};
+  waits_ = {.oldest_began = at};
   double streams = 0, written = 0;
   bool tokens = false;
-  oldest_began_ = at;
+  std::unordered_set<std::uint64_t> ids(list.size());
   for (const RequestLook* one : list) {
-    auto known = list_.extract(one->id);
-    const bool is_new = known.empty();
+    ids.insert(one->id);
     const Time began = at - one->age;
-    const Running first{.began = began, .request_bytes = one->request_bytes, .waits_since = began};
-    Running& request = is_new ? next.try_emplace(one->id, first).first->second
-                              : next.insert(std::move(known)).position->second;
-    oldest_began_ = std::min(oldest_began_, request.began);
+    const auto [entry, is_new] =
+        list_.try_emplace(one->id, Running{.began = began, .marked = began});
+    Running& request = entry->second;
+    waits_.oldest_began = std::min(waits_.oldest_began, request.began);
     const bool writes = request.phase == NextToken && !one->client_paced;
     if (writes) written += double(std::max(one->answered, request.bytes) - request.bytes);
     if (writes) ++streams;
     const bool exact = one->request_bytes.has_value();
     const bool grew = exact ? follow_tokens(request, *one, at) : follow(request, one->answered, at);
     tokens = (grew && writes) || tokens;
-    if ((is_new && !exact) || one->client_paced || request.excused) continue;
-    ++waiting_.at(request.phase);
-    Duration& longest = waited_.at(request.phase);
-    if (exact) longest = std::max(longest, at - request.waits_since);
+    if (grew) served(std::exchange(request.phase, NextToken), request.began, at);
+    request.excused = request.excused && !grew;
+    const bool just_began = exact ? grew && !writes : is_new;
+    if (just_began || one->client_paced || request.excused) continue;
+    ++waits_.requests.at(request.phase);
+    Duration& longest = waits_.longest.at(request.phase);
+    if (exact) longest = std::max(longest, at - request.marked);
   }
   std::vector<Timing> timings;
   streams_waited_ = streams > 0 ? streams_waited_ + (at - listed_) : Duration{0};
@@ -64,66 +64,85 @@ std::vector<Timing> Progress::listed(std::span<const RequestLook* const> list, b
   // Without a log, a response that no list showed has completed. It may be one to a GET, so it is
   // service only if a listed request is gone with it.
   const bool completed = !logged && unlisted_responses_ > 0;
-  for (const auto& [id, gone] : std::exchange(list_, std::move(next))) {
-    if (!completed || gone.phase != Response) continue;
+  std::erase_if(list_, [&](const auto& entry) {
+    if (ids.contains(entry.first)) return false;
+    const Running& gone = entry.second;
+    if (!completed || gone.phase != Response) return true;
     served(Response, gone.began, at);
     timings.push_back({.began = gone.began, .took = at - gone.began});
-  }
+    return true;
+  });
   if (completed) progressed(Response, counted_response_at_ = at);
   unlisted_responses_ = std::clamp<std::int64_t>(unlisted_responses_, -std::ssize(list_), 0);
   listed_ = at;
-  find_longest_prompt();
+  find_due(at);
   return timings;
 }
 
-void Progress::find_longest_prompt() {
-  // An engine may read prompts together that come so soon after each other.
-  constexpr Duration kTogether = std::chrono::milliseconds(500);
-  const Time silent_since = std::max(at(Response), listed_ - std::ranges::max(waited_));
-  // Streams that went on for so long after a prompt came show that the engine reads it in chunks,
-  // with their tokens in between. Then it explains only one chunk of their silence.
-  constexpr Duration kInterleavedFor = std::chrono::milliseconds(1500);
-  prompt_explains_ = 0;
+/// A first token is due only for the request that is first in line, and from then on.
+void Progress::find_due(Time at) {
+  std::erase_if(worked_, [this](const auto& model) { return model.second < waits_.oldest_began; });
+  const Running* first = nullptr;
+  Time in_the_way = unanswered_.may_run ? Time{} : kNever;  // the oldest that may take any time
   for (const auto& [id, request] : list_) {
-    const bool was_there =
-        request.waits_since <= silent_since + kTogether || FETTLE_MUTANT(judge_late_prompt_excuses);
-    if (request.phase != Response || !was_there) continue;
-    const double seconds = prompts_.explains(request.request_bytes.value_or(0));
-    const bool chunked = streams_stand() && at(NextToken) > request.waits_since + kInterleavedFor;
-    prompt_explains_ =
-        std::max(prompt_explains_, chunked ? std::min(seconds, seconds_for_chunk()) : seconds);
+    if (request.due != TokensDue::FromStart) in_the_way = std::min(in_the_way, request.began);
+    if (request.excused) continue;
+    if (first == nullptr || request.began < first->began) first = &request;
+    const bool owes = request.due != TokensDue::Never || FETTLE_MUTANT(judge_tool_call_is_a_stall);
+    Time& since = waits_.due_since.at(NextToken);
+    if (owes && request.phase == NextToken)
+      since = std::min(since, std::max(request.marked, worked_[request.model]));
   }
+  if (first == nullptr) return;
+  for (auto& [id, request] : list_) request.may_load |= request.model != first->model;
+  if (std::exchange(first_began_, first->began) != first->began) first_since_ = at;
+  const bool is_free = first->began + kTogether < in_the_way && !first->may_load;
+  if (first->phase == Response && (is_free || FETTLE_MUTANT(judge_any_first_token_is_due)))
+    waits_.due_since.at(FirstToken) = std::max(first_since_, worked_[first->model]);
 }
 
-bool Progress::streams_stand() const { return waiting(NextToken) > 0 || unanswered_.overtaken_at; }
-
-/// Engines read up to about 8,000 tokens in one step.
-double Progress::seconds_for_chunk() const {
-  constexpr double kLeast = 3;
-  constexpr std::uint64_t kChunkBytes = 32'000;
-  return std::max(kLeast, prompts_.explains(PromptTime::kOrdinaryBytes + kChunkBytes));
+/// Prompts that are read together take one step, and only a longer one takes more.
+std::uint64_t Progress::unread_bytes(Time since) const {
+  std::uint64_t all = unanswered_.prompt_bytes, largest = all;
+  for (const auto& [id, request] : list_) {
+    // It has been read if a later one has, at an engine that takes them in their order.
+    const bool read =
+        batches() && request.due == TokensDue::Never && served_began_ > request.began + kTogether;
+    const bool late = request.marked > since && !FETTLE_MUTANT(judge_late_prompt_excuses);
+    if (request.phase != Response || read || late) continue;
+    all += request.request_bytes;
+    largest = std::max(largest, request.request_bytes);
+  }
+  return std::max(largest, std::min(all, PromptTime::kChunkBytes));
 }
 
-/// An engine that reports its memory takes more of it with each chunk.
-bool Progress::reads_no_prompt() const {
-  return streams_stand() && engine_ && engine_->memory &&
-         seconds_in(engine_->read - std::max(engine_->since, at(Response))) >= seconds_for_chunk();
+double Progress::prompt_time(Time since, std::uint64_t bytes_max) const {
+  if (FETTLE_MUTANT(judge_long_prompt_is_silence)) return 0;
+  return prompts_.explains(std::min(unread_bytes(since), bytes_max), batches());
 }
 
 /// As follow(), where only the bytes of tokens are counted.
 bool Progress::follow_tokens(Running& request, const RequestLook& seen, Time at) {
-  request.request_bytes = seen.request_bytes;  // it grows while the client sends
+  request.request_bytes = seen.request_bytes.value_or(0);  // it grows while the client sends
+  request.due = seen.client_paced ? TokensDue::Never : seen.due;
+  request.model = FETTLE_MUTANT(judge_any_model_refutes) ? 0 : seen.model;
   const bool grew = seen.answered > std::exchange(request.bytes, seen.answered);
-  if (grew || seen.client_paced) request.waits_since = at;
-  if (!grew) return false;
-  const bool first = std::exchange(request.phase, NextToken) != NextToken;
-  if (first && seen.first_token > Duration{0}) {
-    prompts_.first_token(seen.request_bytes.value_or(0), request.began,
-                         request.began + seen.first_token);
+  if (grew && request.phase == Response) {
+    if (seen.due == TokensDue::FromStart)
+      read_prompt(request.request_bytes, request.began, request.began + seen.first_token);
+    request.phase = FirstToken;
   }
-  served(first ? FirstToken : NextToken, request.began, at);
-  request.excused = false;
-  return true;
+  if (grew || seen.client_paced) request.marked = at;
+  if (grew) worked_[request.model] = at;
+  return grew;
+}
+
+/// Until the first token before this one, the request waited in a queue.
+void Progress::read_prompt(std::uint64_t bytes, Time began, Time came) {
+  if (came <= std::max(began, prompt_read_)) return;
+  const Duration took = came - std::max(began, std::exchange(prompt_read_, came));
+  prompts_.first_token(bytes, std::max(bytes, unread_bytes(began + kTogether)),
+                       seconds_in(watched(took, came)));
 }
 
 /// True: the response has grown by more than a header or keep-alive comments.
@@ -143,66 +162,70 @@ bool Progress::follow(Running& request, std::uint64_t bytes, Time at) {
   if (header) {
     request.phase = FirstToken;
     --unlisted_responses_;
-  } else if (grew) {
-    served(std::exchange(request.phase, NextToken), request.began, at);
-    request.excused = false;
   }
   return grew;
 }
 
 void Progress::ended(const EndedRequest& request, Time at) {
   if (!request.speaks) return;
+  const Time began = at - request.took;
+  const std::uint64_t bytes = request.request_bytes.value_or(0);
+  // No list may have shown its first token.
+  if (request.due == TokensDue::FromStart) read_prompt(bytes, began, began + request.first_token);
+  if (!request.streamed || !batches()) prompt_read_ = at;
   if (request.ending == Ending::Whole) {
-    const Time began = at - request.took;
     served(request.streamed ? NextToken : Response, began, at);
-    if (request.streamed && request.request_bytes && request.first_token > Duration{0})
-      prompts_.first_token(*request.request_bytes, began, began + request.first_token);
-  } else if (request.ending == Ending::Left && !FETTLE_MUTANT(judge_abandoned_is_no_work)) {
-    ++unanswered_.abandoned;
-    unanswered_.longest = std::max(unanswered_.longest, request.took);
-    if (request.overtaken) unanswered_.overtaken_at = at;
+    worked_[request.model] = at;
   }
+  if (request.ending != Ending::Left || FETTLE_MUTANT(judge_abandoned_is_no_work)) return;
+  ++unanswered_.abandoned;
+  if (request.took > patience_ + kPollGapMax) longest_left_ = at;
+  patience_ = std::max(patience_, request.took);
+  unanswered_.longest = std::max(unanswered_.longest, request.took);
+  unanswered_.newest_began = std::max(unanswered_.newest_began, began);
+  if (request.overtaken || FETTLE_MUTANT(judge_engine_drops_work_at_once)) return;
+  if (request.bytes == 0) unanswered_.prompt_bytes = std::max(unanswered_.prompt_bytes, bytes);
+  unanswered_.may_run = unanswered_.may_run || request.due == TokensDue::Never;
 }
 
 /// Neither a canary nor the engine's counters show that tokens reach their clients.
 void Progress::probed(const Sample& sample) {
   const Time ended = sample.at + sample.latency;
-  if (sample.canary && sample.outcome == Outcome::Pass) progressed(FirstToken, ended);
+  if (sample.canary && sample.outcome == Outcome::Pass) {
+    progressed(FirstToken, engine_worked_ = ended);
+    prompts_.canary(sample);
+  }
   if (sample.canary && sample.outcome == Outcome::Timeout && sample.at > at(Response)) {
     unanswered_.canaries += sample.latency;
+    unanswered_.newest_began = std::max(unanswered_.newest_began, sample.at);
   }
-  const std::optional<double> running = engine_reading(sample, kRunning);
-  if (running && !counts_running_) {
-    running_ = std::uint64_t(
-        std::clamp(*running + engine_reading(sample, kWaiting).value_or(0), 0.0, 1e9));
-    waiting_ = {running_, 0, 0};
+  const EngineCounters counters = EngineCounters::of(sample);
+  if (counters.running && !counts_running_) {
+    running_ = std::uint64_t(std::clamp(counters.requests(), 0.0, 1e9));
+    not_listed();
   }
-  const std::optional<double> heartbeat = engine_reading(sample, kHeartbeat);
-  if (!heartbeat) return;
-  // Memory grows while the engine reads a prompt. A move shows progress after the earlier reading.
-  Engine now{ended, *heartbeat, engine_reading(sample, kMemory), ended};
-  const bool stood =
-      engine_ && now.heartbeat == engine_->heartbeat && now.memory == engine_->memory;
-  if (stood) now.since = engine_->since;
-  if (engine_ && !stood && engine_->read > at(FirstToken)) progressed(FirstToken, engine_->read);
-  engine_ = now;
-}
-
-bool Progress::heartbeat_stands() const {
-  return engine_ && engine_->since < engine_->read && engine_->read > at(Response);
+  if (!counters.heartbeat) return;
+  // A move shows progress after the earlier reading.
+  const bool moved = counters.moved_since(engine_.counters);
+  if (moved) engine_worked_ = std::max(engine_worked_, engine_.read);
+  if (moved && engine_.read > at(FirstToken)) progressed(FirstToken, engine_.read);
+  engine_ = {counters, ended, moved ? ended : engine_.moved};
 }
 
 bool Progress::clients_gave_up(Time now) const {
   constexpr Duration kCountersLastFor = std::chrono::seconds(30);
-  constexpr Duration kLoggedWithin = std::chrono::seconds(2);
-  const bool has_counters = engine_ && now - engine_->read < kCountersLastFor;
-  if (has_counters || unanswered_.abandoned < 2) return false;
-  const bool patient = running_ > 0 && now - oldest_began_ > unanswered_.longest + kLoggedWithin;
+  const bool has_counters = engine_.counters.heartbeat && now - engine_.read < kCountersLastFor;
+  const bool queued =
+      unanswered_.newest_began <= longest_left_ && !FETTLE_MUTANT(judge_queue_proves_a_hang);
+  if (has_counters || unanswered_.abandoned < 2 || queued) return false;
+  const bool patient =
+      running_ > 0 && now - waits_.oldest_began > unanswered_.longest + kPollGapMax;
   return !patient || FETTLE_MUTANT(judge_patient_client_overlooked);
 }
 
 void Progress::progressed(Phase phase, Time at) {
   if (at > progress_.front()) unanswered_ = {};
+  if (at > progress_.front()) patience_ = {};
   for (std::size_t i = 0; i <= phase; ++i) progress_.at(i) = std::max(progress_.at(i), at);
 }
 
@@ -215,15 +238,13 @@ void Progress::served(Phase phase, Time began, Time at) {
 void Progress::forget_running() {
   list_.clear();
   counts_.reset();
-  waiting_ = {};
-  waited_ = {};
+  waits_ = {};
   unlisted_responses_ = 0;
 }
 
 void Progress::excuse() {
   for (auto& [id, request] : list_) request.excused = true;
-  waiting_ = {};
-  waited_ = {};
+  waits_ = {.oldest_began = waits_.oldest_began};
   unanswered_ = {};
 }
 

@@ -1,34 +1,36 @@
-// PromptTime: how long a node may be silent while it reads a prompt. It is learned from the first
-// tokens of long prompts, for each byte of their requests. Pure; it has no clock.
+// PromptTime: how long a node may take to read a prompt. A prefix cache makes most prompts far
+// quicker than the next new one, and one that was cancelled gives no first token. So the canary,
+// which no cache holds, sets the speed. Only at an engine whose counters are watched meanwhile do
+// users' large prompts lower it, to the slowest that they were read. Pure; it has no clock.
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <utility>
 
-#include "core/model/time.h"
+#include "core/model/sample.h"
 
 namespace fettle::core {
 
 class PromptTime {
  public:
-  /// So much of a request explains nothing: it is a part of the node's usual pause.
-  static constexpr std::uint64_t kOrdinaryBytes = 8000;
-  /// The rest may take kFactor times as long as it has lately.
-  static constexpr double kFactor = 2;
-  /// What is allowed for before a long prompt was seen, and at best. A prefix cache makes most
-  /// prompts far quicker than the next new one.
-  static constexpr double kFirstBytesPerSecond = 20'000, kMostBytesPerSecond = 100'000;
-  static constexpr Duration kLongest = std::chrono::minutes(2);
+  /// An engine reads up to about 8,000 tokens in one step.
+  static constexpr std::uint64_t kChunkBytes = 32'000;
 
-  /// A stream's first token. The same one may be told again.
-  void first_token(std::uint64_t request_bytes, Time began, Time came);
-  /// In seconds.
-  [[nodiscard]] double explains(std::uint64_t request_bytes) const;
+  /// A canary that has passed.
+  void canary(const Sample& sample);
+  /// A stream's first token came after `took` seconds, in which at most `all_bytes` were read.
+  void first_token(std::uint64_t bytes, std::uint64_t all_bytes, double took);
+  /// In seconds. `batches`: the engine's counters report its memory.
+  [[nodiscard]] double explains(std::uint64_t bytes, bool batches) const;
+  /// One step, where no prompt's size is known.
+  [[nodiscard]] double one_step(bool batches) const;
 
  private:
-  // Fading sums. They begin as one prompt of 64 kB.
-  double bytes_ = 64'000;
-  double seconds_ = bytes_ / kFirstBytesPerSecond / kFactor;
-  Time newest_;  // first token
+  // By the canary's model: its quickest first token, and the part of that which no step explains.
+  std::map<std::uint64_t, std::pair<double, double>> canaries_;
+  double slowest_ = 0;  // seconds for a byte of users' prompts; it fades
+  std::uint64_t largest_ = 0;
 };
 
 }  // namespace fettle::core

@@ -80,7 +80,9 @@ std::map<std::string, ServerView> RequestJudge::polled(const DirectorLook& look,
     has_open_breaker_ = has_open_breaker_ || node.breaker().is_open();
     has_pause_ = has_pause_ || node.pauses(at);
     if (!look.rescues) continue;
-    if (node.hangs()) suspicions_.stalled.push_back(server);
+    if (node.is_stalled()) suspicions_.stalled.push_back(server);
+    if (node.breaker().cause() == DivertCause::Slow) suspicions_.slow.push_back(server);
+    if (node.batches()) suspicions_.batching.push_back(server);
     if (node.fails()) suspicions_.failing.push_back(server);
     if (node.has_queue(at)) suspicions_.full.push_back(server);
   }

@@ -34,6 +34,8 @@ class RequestTable {
   void counted(std::uint64_t running, Time at);
   /// `works`: other requests run there and make progress.
   void ended(const EndedRequest& request, bool works, Time at);
+  /// The node has a new process.
+  void forget_ended() { ended_.clear(); }
 
   /// All rows in the order of their start.
   [[nodiscard]] std::vector<Row> by_start() const;

@@ -82,10 +82,11 @@ bool has_recovered(const NodeFindings& node, const CircuitBreaker& breaker, Cana
 Conviction proof(const NodeFindings& node, const CircuitBreaker& breaker, Canary canary, Time now) {
   if (node.all_time_out) return Conviction::Stalled;
   const bool load_explains_pause = node.evidence == Evidence::Answers;
-  if (node.silence.shows(TestFinding::Proof) && !load_explains_pause) {
+  const bool stalled = node.silence.stalled || FETTLE_MUTANT(judge_silence_convicts);
+  if (stalled && node.silence.shows(TestFinding::Proof) && !load_explains_pause) {
     const bool by_canary = canary == Canary::Awaited || node.canary_says() == Says::Late;
     const bool by_users =
-        breaker.failed_trial() || node.abandoned || node.newest_start > breaker.since();
+        breaker.failed_trial() || node.silence.overdue || node.newest_start > breaker.since();
     if (by_canary || (canary == Canary::CannotTell && by_users && node.stands_alone(now)))
       return Conviction::Stalled;
   }

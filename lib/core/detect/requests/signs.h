@@ -3,7 +3,7 @@
 //   cause     opens it                       convicts                        ends it
 //   Failures  errors: Suspect; or Doubt,     the canary fails too; or        errors below Suspect
 //             and the canary fails alike     nearly all fail after a trial
-//   Waiting   silence: Suspect               silence: Proof, and a canary    responses move at the
+//   Waiting   silence: Suspect               a stall: Proof, and a canary    responses move at the
 //                                            or more requests wait in vain   usual speed
 //   Slow      slowness: Suspect, 5 times     (the probe `traffic` says it)   a quick timing
 //   Canary    a wrong response or an error   (the canary's own verdict)      a good response
@@ -42,15 +42,18 @@ struct NodeFindings {
   bool may_be_full = false;            // it rejects as a full node does, and requests may run there
   Evidence evidence = Evidence::None;  // what its users' requests say while its probes fail
   std::uint64_t running = 0;
-  bool abandoned = false;        // a client has given up since the last progress
   bool all_time_out = false;     // for two minutes, also in a trial if it has peers
   Time newest_start;             // of its running requests
   Time served_at, served_began;  // as in Progress
   Time peers_served_at;
-  Time restarted_at;  // its port opened again
+  Time restarted_at;  // its present process began; zero: not known
 
   [[nodiscard]] CanaryRecord::Says canary_says() const {
     return canary ? canary->says : CanaryRecord::Says::Nothing;
+  }
+  /// A canary that is called for will give the engine work.
+  [[nodiscard]] bool has_canary() const {
+    return canary_says() == CanaryRecord::Says::Passes || canary_says() == CanaryRecord::Says::Late;
   }
   /// Requests stand still there, and a peer has served its own meanwhile.
   [[nodiscard]] bool stands_alone(Time now) const {

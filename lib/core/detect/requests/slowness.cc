@@ -38,8 +38,7 @@ bool SlownessTest::decides(const Timing& timing) const {
 
 bool SlownessTest::timed(const Timing& timing, const Peers<SlownessTest>& peers,
                          double slow_factor) {
-  constexpr double kJitter = 0.05;  // seconds: no response is expected to be quicker
-  constexpr double kDebtMax = 5;    // seconds
+  constexpr double kDebtMax = 5;  // seconds
   const bool of_streams = timing.of.what == Work::Streams;
   const double load = load_at(timing.began);
   const double took = seconds_in(timing.took);
@@ -47,7 +46,7 @@ bool SlownessTest::timed(const Timing& timing, const Peers<SlownessTest>& peers,
   // The first timings of a kind must not be slow ones.
   const bool is_slow = spell_ || took_ > slow_factor * expected_;
   if (!usual && is_slow) return false;
-  const double least = of_streams ? 0 : kJitter;
+  const double least = of_streams ? 0 : kJitterSeconds;
   const double own = std::max(usual.value_or(took), least);
   const double unloaded = std::max(usual_.expected(timing, 0).value_or(took), least);
   const double theirs = most_peers_reach(peers, &SlownessTest::slowdown).value_or(1);

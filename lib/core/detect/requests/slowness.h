@@ -40,6 +40,7 @@ class SlownessTest {
   void loaded(double requests, bool streams, const Peers<SlownessTest>& peers, Time at);
   /// True: it was slow. `slow_factor`: `outlier.latency`.
   bool timed(const Timing& timing, const Peers<SlownessTest>& peers, double slow_factor);
+  void forget_spell() { spell_.reset(); }
   /// `responses`: of the node and its peers so far.
   SlownessFinding find(const Peers<SlownessTest>& peers, double responses, double slow_factor,
                        Time now);

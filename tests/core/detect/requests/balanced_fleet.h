@@ -52,6 +52,7 @@ inline Fault for_streams_of_first_node(Reply reply) {
 struct Setup {
   bool logged = true;
   bool canary = true;
+  bool counters = false;  // the engines have them
   bool diverts = true;
   bool sticky = false;   // each client has its node while that takes requests
   bool bound = false;    // the same, also while it is diverted
@@ -90,8 +91,32 @@ class Fleet {
       advance();
       if (now >= poll_at_) poll();
       ask_canaries();
+      if (setup_.counters && steps_ % 40 == 0) read_counters();
       if (nodes[0].diverted) diverted_for += kStep;
     }
+  }
+
+  /// The node's process ends. The log tells of the requests that it cut only at `tell_cut()`.
+  void crash(std::size_t node) {
+    nodes.at(node).isolated = true;
+    std::erase_if(running_, [&](Running& one) {
+      if (one.ask.node != node) return false;
+      if (one.ask.canary) nodes.at(node).canary_runs = false;
+      one.reply.cut = true;
+      if (!one.ask.canary) cut_.push_back(one);
+      return true;
+    });
+    probe_port(node, Outcome::Refused);
+  }
+  void tell_cut() {
+    for (const Running& one : std::exchange(cut_, {})) end(one, false);
+  }
+  void probe_port(std::size_t node, Outcome outcome) {
+    requests.probed({.node = name(node), .probe = "port", .outcome = outcome, .at = now}, outcome);
+  }
+  void count_restart(std::size_t node) {
+    ++watch_.restarts[name(node)];
+    requests.watch(watch_, now);
   }
 
   struct Node {
@@ -103,6 +128,7 @@ class Fleet {
     Time canary_began;
     Time canary_due;
     std::size_t canaries = 0;
+    double steps = 0;
   };
   Fault fault;  // not set: all is well
   Time now{1'000'000'000'000};
@@ -144,6 +170,7 @@ class Fleet {
     std::erase_if(running_, [this](Running& one) {
       const bool stalls = fault && one.done >= one.reply.stalls_after;
       if (!stalls) one.done += kStep;
+      if (!stalls) ++nodes.at(one.ask.node).steps;
       const bool header = now - one.began < kStep && one.ask.stream;
       if (header && !one.ask.canary && one.reply.status == 200)
         ++nodes.at(one.ask.node).counts.answers;
@@ -198,6 +225,20 @@ class Fleet {
                         .canary = true,
                         .pace = setup_.pace};
     if (requests.probed(sample, outcome)) poll_at_ = now;
+  }
+  void read_counters() {
+    for (std::size_t i = 0; i < kNodes; ++i) {
+      const auto running = std::ranges::count(running_, i, [](auto& one) { return one.ask.node; });
+      requests.probed({.node = name(i),
+                       .probe = "progress",
+                       .outcome = Outcome::Pass,
+                       .at = now,
+                       .readings = {{kHeartbeat, nodes.at(i).steps},
+                                    {kRunning, double(running)},
+                                    {kMemory, 0.5}},
+                       .from = From::Turn},
+                      Outcome::Pass);
+    }
   }
   void ask_canaries() {
     const ProbeCalls wanted = requests.take_calls();
@@ -256,7 +297,7 @@ class Fleet {
 
   Setup setup_;
   DirectorWatch watch_;
-  std::list<Running> running_;
+  std::list<Running> running_, cut_;
   std::uint64_t steps_ = 0;
   std::uint64_t ids_ = 0;
   std::size_t turn_ = 0;

@@ -15,14 +15,14 @@ using std::chrono::minutes;
 using std::chrono::seconds;
 
 TEST(Experiment, ABrokenClientConvictsNoNode) {
-  for (const balanced::Setup setup : {balanced::Setup{.clients = 2},
-                                      {.sticky = true, .clients = 3},
-                                      {.bound = true, .clients = 3},
-                                      {.canary = false, .sticky = true, .clients = 3},
-                                      {.canary = false, .bound = true, .clients = 3},
-                                      {.logged = false, .sticky = true, .clients = 3},
-                                      {.logged = false, .bound = true, .clients = 3},
-                                      {.diverts = false, .sticky = true, .clients = 3}}) {
+  for (const balanced::Setup& setup : {balanced::Setup{.clients = 2},
+                                       {.sticky = true, .clients = 3},
+                                       {.bound = true, .clients = 3},
+                                       {.canary = false, .sticky = true, .clients = 3},
+                                       {.canary = false, .bound = true, .clients = 3},
+                                       {.logged = false, .sticky = true, .clients = 3},
+                                       {.logged = false, .bound = true, .clients = 3},
+                                       {.diverts = false, .sticky = true, .clients = 3}}) {
     Fleet fleet(setup);
     fleet.fault = [](const Ask& ask) { return ask.client == 0 && !ask.canary ? kFails : Reply{}; };
     fleet.run(minutes(5));
@@ -97,11 +97,11 @@ TEST(Experiment, OldResponsesThatStillRunOnlyDelayAConviction) {
 }
 
 TEST(Experiment, ANodeThatFailsOnlyItsUsersIsConvicted) {
-  for (const balanced::Setup setup : {balanced::Setup{},
-                                      {.clients = 1},
-                                      {.canary = false},
-                                      {.diverts = false},
-                                      {.sticky = true}}) {
+  for (const balanced::Setup& setup : {balanced::Setup{},
+                                       {.clients = 1},
+                                       {.canary = false},
+                                       {.diverts = false},
+                                       {.sticky = true}}) {
     for (const int status : {500, 503, 404}) {
       SCOPED_TRACE(testing::Message() << status << setup.canary << setup.diverts << setup.sticky);
       Fleet fleet(setup);

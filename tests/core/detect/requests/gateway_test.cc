@@ -13,13 +13,16 @@ constexpr Duration kNoTraffic = Duration::max();
 
 TEST(BehindGateway, HealthyNodesAreNeverNamed) {
   Fleet fleet({.warm_up = seconds(0)});
-  EXPECT_EQ(fleet.until(minutes(2), [&] { return fleet.requests.suspicions() != Suspicions{}; }),
-            kNot);
+  fleet.run(seconds(1));
+  const Suspicions none{.batching = {"a", "b", "c"}};
+  EXPECT_EQ(fleet.until(minutes(2), [&] { return fleet.requests.suspicions() != none; }), kNot);
+  EXPECT_EQ(Fleet({.counters = false}).requests.suspicions(), Suspicions{});
 }
 
 TEST(BehindGateway, AHangIsNamedWithinThreeSeconds) {
   for (const behind_gateway::Setup& setup : {behind_gateway::Setup{},
-                                             {.canary = false},
+                                             {.canary = false, .request_bytes = 100},
+                                             {.counters = false},
                                              {.diverts = false},
                                              {.request_bytes = 30'000},
                                              {.warm_up = seconds(1)}}) {
@@ -31,15 +34,17 @@ TEST(BehindGateway, AHangIsNamedWithinThreeSeconds) {
 }
 
 TEST(BehindGateway, TheFirstRequestEverIsEnoughToNameAHang) {
-  Fleet fleet({.canary = false, .diverts = false, .gap = kNoTraffic});
-  fleet.nodes[0].hangs = true;
-  fleet.begin(0, 2000);
-  EXPECT_LE(fleet.until_named(minutes(1)), seconds(3));
+  for (const bool counters : {true, false}) {
+    Fleet fleet({.canary = false, .counters = counters, .diverts = false, .gap = kNoTraffic});
+    fleet.nodes[0].hangs = true;
+    fleet.begin(0, {.bytes = 200});
+    EXPECT_LE(fleet.until_named(minutes(1)), seconds(counters ? 4 : 7));
+  }
 }
 
 TEST(BehindGateway, AHangIsDivertedAndConvictedThoughItsRequestsAreTakenAway) {
   for (const bool canary : {true, false}) {
-    Fleet fleet({.canary = canary});
+    Fleet fleet({.canary = canary, .counters = false, .request_bytes = 100});
     const ServerView& view = fleet.nodes[0].view;
     fleet.nodes[0].hangs = true;
     fleet.run(seconds(4));
@@ -61,7 +66,7 @@ TEST(BehindGateway, AHangIsConvictedWithoutDiversions) {
 
 TEST(BehindGateway, OnePauseConvictsNoNodeAndTeachesNoPatience) {
   for (const bool canary : {true, false}) {
-    Fleet fleet({.canary = canary, .diverts = canary});
+    Fleet fleet({.canary = canary, .diverts = canary, .request_bytes = 100});
     for (int round = 0; round < 4; ++round) {
       fleet.nodes[0].hangs = true;
       EXPECT_LE(fleet.until_named(minutes(1)), seconds(2));
@@ -79,8 +84,8 @@ TEST(BehindGateway, OnePauseConvictsNoNodeAndTeachesNoPatience) {
 TEST(BehindGateway, WithoutACanaryTheNameEndsWithTheRequestsThatWaited) {
   Fleet fleet({.canary = false, .diverts = false, .gap = kNoTraffic});
   fleet.nodes[0].hangs = true;
-  fleet.begin(0, 2000);
-  fleet.run(seconds(5));
+  fleet.begin(0, {.bytes = 200});
+  fleet.run(seconds(6));
   EXPECT_EQ(fleet.nodes[0].overtaken, 1U);
   EXPECT_FALSE(fleet.is_named(0));
 }
@@ -88,7 +93,7 @@ TEST(BehindGateway, WithoutACanaryTheNameEndsWithTheRequestsThatWaited) {
 TEST(BehindGateway, ALongPromptExplainsSilenceButMakesNoNodePatient) {
   Fleet fleet;
   fleet.nodes[0].bytes_per_second = 50'000;
-  fleet.begin(0, 400'000);
+  fleet.begin(0, {.bytes = 400'000});
   EXPECT_EQ(fleet.until(seconds(20), [&] { return fleet.is_named(0) || fleet.nodes[0].diverted; }),
             kNot);
   fleet.nodes[0].hangs = true;
@@ -96,66 +101,43 @@ TEST(BehindGateway, ALongPromptExplainsSilenceButMakesNoNodePatient) {
 }
 
 TEST(BehindGateway, ALongPromptExplainsAHangOnlyForItsTime) {
-  Fleet fleet;
+  Fleet fleet({.counters = false});
   fleet.nodes[0].hangs = true;
-  fleet.begin(0, 208'000);
+  fleet.begin(0, {.bytes = 40'000});
   const Duration took = fleet.until_named(minutes(1));
-  EXPECT_GE(took, seconds(10));
-  EXPECT_LE(took, seconds(12));
+  EXPECT_GE(took, seconds(25)) << "1,000 times the canary's prompt";
+  EXPECT_LE(took, seconds(28));
 }
 
-TEST(BehindGateway, ALongPromptBesideWhichStreamsWentOnExplainsLittle) {
-  Fleet fleet;
-  fleet.nodes[0].chunks = true;
-  fleet.nodes[0].bytes_per_second = 50'000;
-  fleet.begin(0, 400'000);
-  fleet.run(seconds(3));
+TEST(BehindGateway, ALongPromptExplainsOnlyOneStepOfCountersThatStand) {
+  Fleet fleet({.request_bytes = 30'000});
   fleet.nodes[0].hangs = true;
-  EXPECT_LE(fleet.until_named(minutes(1)), seconds(6));
-}
-
-TEST(BehindGateway, ALongPromptExplainsNothingOnceTheEnginesCountersStand) {
-  const auto named_after = [](double memory_per_second) {
-    Fleet fleet;
-    fleet.nodes[0].hangs = true;
-    fleet.begin(0, 800'000);
-    for (int second = 1; second <= 20; ++second) {
-      fleet.run(seconds(1));
-      if (fleet.is_named(0)) return Duration{seconds(second)};
-      fleet.requests.probed({.node = "a",
-                             .probe = "progress",
-                             .outcome = Outcome::Pass,
-                             .at = fleet.now,
-                             .readings = {{kHeartbeat, 7.0}, {kMemory, memory_per_second * second}},
-                             .from = From::Turn},
-                            Outcome::Pass);
-    }
-    return kNot;
-  };
-  EXPECT_LE(named_after(0), seconds(6));
-  EXPECT_EQ(named_after(0.01), kNot) << "it reads the prompt, and holds its streams back meanwhile";
+  fleet.begin(0, {.bytes = 800'000});
+  EXPECT_LE(fleet.until_named(minutes(1)), seconds(4));
 }
 
 TEST(BehindGateway, ALongPromptThatComesDuringASilenceExplainsNothing) {
   Fleet fleet;
   fleet.nodes[0].hangs = true;
   fleet.run(milliseconds(750));
-  fleet.begin(0, 400'000);
+  fleet.begin(0, {.bytes = 400'000});
   EXPECT_LE(fleet.until_named(minutes(1)), seconds(2));
 }
 
-TEST(BehindGateway, RequestsThatWaitAtASlowNodeStartAtAPeer) {
+TEST(BehindGateway, ASlowNodeIsNamedAsSlowAndNotAsStalled) {
   Fleet fleet({.diverts = false});
-  fleet.nodes[0].slower = 8;
-  fleet.nodes[0].bytes_per_second = 20'000;
-  EXPECT_LE(fleet.until_named(minutes(1)), seconds(15));
+  fleet.nodes[0].slower = 16;
+  const Suspicions& named = fleet.requests.suspicions();
+  EXPECT_LE(fleet.until(minutes(1), [&] { return !named.slow.empty(); }), seconds(15));
+  EXPECT_EQ(named.slow, Servers{"a"});
+  EXPECT_EQ(fleet.nodes[0].overtaken, 0U);
 }
 
 TEST(BehindGateway, AFailingNodeIsNamedWhileItsFirstErrorIsHeld) {
   for (const Duration gap : {Duration{milliseconds(125)}, kNoTraffic}) {
     Fleet fleet({.gap = gap, .warm_up = seconds(20)});
     fleet.nodes[0].errs = true;
-    fleet.begin(0, 2000);
+    fleet.begin(0);
     EXPECT_LE(fleet.until(minutes(1), [&] { return !fleet.requests.suspicions().failing.empty(); }),
               milliseconds(1500));
     EXPECT_EQ(fleet.requests.suspicions().failing, Servers{"a"});
@@ -177,7 +159,7 @@ TEST(BehindGateway, OneErrorAtAWellNodeNamesNone) {
 }
 
 TEST(BehindGateway, ANodeIsFullWhileItsEngineHasAQueue) {
-  Fleet fleet;
+  Fleet fleet({.counters = false});
   const auto reads = [&](double waiting) {
     fleet.requests.probed({.node = "b",
                            .probe = "progress",
@@ -228,30 +210,6 @@ TEST(BehindGateway, SavesThatFollowEachOtherAreToldTogether) {
   EXPECT_EQ(fleet.view.saved, Saves{.continued = 3});
   save_each_second(20);
   EXPECT_GE(fleet.view.saved.continued, 18U) << "they never pause";
-}
-
-TEST(PromptTime, FollowsWhatLongPromptsTookWithinBounds) {
-  const auto after = [](std::uint64_t bytes, Duration took) {
-    PromptTime prompts;
-    Time at{1};
-    for (int i = 0; i < 100; ++i, at = at + minutes(5)) prompts.first_token(bytes, at, at + took);
-    return prompts.explains(108'000);
-  };
-  EXPECT_EQ(PromptTime{}.explains(PromptTime::kOrdinaryBytes), 0);
-  EXPECT_NEAR(after(200, seconds(5)), 5, 0.01) << "short prompts teach nothing";
-  EXPECT_NEAR(after(20'000, seconds(4)), 40, 0.1);
-  EXPECT_NEAR(after(500'000, milliseconds(100)), 1, 0.01) << "those came from a cache";
-  EXPECT_EQ(after(10'000, minutes(1)), seconds_in(PromptTime::kLongest));
-}
-
-TEST(PromptTime, LeavesOutTheTimeInAQueue) {
-  PromptTime prompts;
-  const Time start{1};
-  for (int i = 1; i <= 100; ++i) {
-    prompts.first_token(20'000, start, start + seconds(i));
-    prompts.first_token(20'000, start, start + seconds(i) + milliseconds(2));  // told again
-  }
-  EXPECT_NEAR(prompts.explains(108'000), 10, 0.1);
 }
 
 }  // namespace fettle::core::behind_gateway

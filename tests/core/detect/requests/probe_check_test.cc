@@ -27,12 +27,23 @@ class ProbesFail : public testing::Test {
   void complete(const std::string& node, Duration took = milliseconds(100), bool post = true) {
     judge.ended(node, {.ending = Ending::Whole, .speaks = post, .took = took}, true, now);
   }
+  void read_counters() {
+    judge.probed("a",
+                 {.node = "a",
+                  .probe = "progress",
+                  .outcome = Outcome::Pass,
+                  .at = now,
+                  .readings = {{kHeartbeat, 7.0}, {kRunning, 1.0}, {kMemory, 0.5}},
+                  .from = From::Turn},
+                 Outcome::Pass);
+  }
   /// The nodes in `serving` complete a request at each poll.
   ServerView after(Duration length, const std::string& serving = "") {
     ServerView view;
     for (const Time end = now + length; now < end;) {
       now = now + milliseconds(200);
       for (const char node : serving) complete({node});
+      if (counters_stand) read_counters();
       view = judge.polled(look, true, now).at("a");
     }
     return view;
@@ -43,6 +54,7 @@ class ProbesFail : public testing::Test {
   DirectorLook look{.process = "7", .requests = RequestsLook{}};
   Time now{Duration(minutes(60)).count()};
   std::uint64_t ids = 0;
+  bool counters_stand = false;  // of the first node
 };
 
 TEST_F(ProbesFail, ThereIsEvidenceOnlyWhileTheyDo) {
@@ -89,6 +101,7 @@ TEST_F(ProbesFail, PeersThatWaitAsLongExplainItButNotWhileNobodyIsServed) {
 }
 
 TEST_F(ProbesFail, ANodeIsNotConvictedWhileItsPeersPausesExplainItsOwn) {
+  counters_stand = true;
   watch.diverts = true;
   judge.watch(watch, now);
   after(seconds(10), "abc");
@@ -128,6 +141,7 @@ TEST_F(ProbesFail, ABusyNodeGetsTimeToPassThemAfterItsLastClientHasLeft) {
 }
 
 TEST_F(ProbesFail, ClientsThatLeftWhileThisHostStoodStillConvictNoNode) {
+  counters_stand = true;
   watch.diverts = true;
   judge.watch(watch, now);
   begin("a");

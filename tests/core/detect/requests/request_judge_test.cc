@@ -75,7 +75,7 @@ TEST(Divert, EndsWithinASecondAfterTheResponsesMove) {
 }
 
 TEST(Divert, BecomesAStallAfterTwentySecondsUntilACanaryPasses) {
-  Fleet fleet;
+  Fleet fleet({.counters = true});
   fleet.fault = at_first_node(kHangs);
   fleet.run(seconds(19));
   EXPECT_EQ(fleet.nodes[0].view.convicted, Conviction::None);
@@ -86,6 +86,19 @@ TEST(Divert, BecomesAStallAfterTwentySecondsUntilACanaryPasses) {
   fleet.fault = nullptr;
   fleet.run(seconds(10));
   EXPECT_EQ(fleet.nodes[0].view, ServerView{});
+}
+
+TEST(Divert, SilenceAloneDivertsAndConvictsNoNodeBeforeHangAfter) {
+  for (const bool sticky : {false, true}) {
+    Fleet fleet({.sticky = sticky});
+    fleet.fault = at_first_node(kHangs);
+    fleet.run(minutes(9));
+    EXPECT_TRUE(fleet.nodes[0].diverted);
+    EXPECT_FALSE(fleet.ever_convicted);
+    EXPECT_NE(fleet.requests.say("a", fleet.now).outcome, Outcome::NoProgress);
+    fleet.run(minutes(2));
+    EXPECT_EQ(fleet.nodes[0].view.convicted, Conviction::Stalled);
+  }
 }
 
 TEST(Divert, BecomesNoStallWhileTheEnginesCountersMove) {
@@ -106,7 +119,7 @@ TEST(Divert, BecomesNoStallWhileTheEnginesCountersMove) {
 }
 
 TEST(Divert, WaitsForACanaryThatHasOnlyRestedSoFar) {
-  Fleet fleet({.canary = false});
+  Fleet fleet({.canary = false, .counters = true});
   const Sample rests{
       .node = "a", .probe = "canary", .outcome = Outcome::Nothing, .at = fleet.now, .canary = true};
   fleet.requests.probed(rests, Outcome::Nothing);
@@ -171,7 +184,7 @@ TEST(Divert, AnOperatorsChangeEndsItForTenMinutes) {
 }
 
 TEST(Silences, KeepAliveCommentsAreNoProgress) {
-  Fleet fleet({.canary = false});
+  Fleet fleet({.canary = false, .counters = true});
   fleet.fault = at_first_node({.comments = true, .stalls_after = Duration{0}});
   fleet.run(seconds(40));
   EXPECT_EQ(fleet.nodes[0].view.convicted, Conviction::Stalled);
@@ -202,7 +215,7 @@ TEST(Silences, AtAllNodesDivertNone) {
 }
 
 TEST(Silences, WhereClientsStickOnlyAStallTakesTheNodeOut) {
-  Fleet fleet({.sticky = true});
+  Fleet fleet({.counters = true, .sticky = true});
   fleet.fault = at_first_node(kHangs);
   fleet.run(seconds(18));
   EXPECT_EQ(fleet.diversions, 0U);
@@ -217,7 +230,7 @@ TEST(Silences, RequestsThatWereGivenUpAreStillWorkAlsoOutOfTraffic) {
   fleet.nodes[0].isolated = true;
   fleet.run(seconds(4));
   const UsersSay said = fleet.requests.say("a", fleet.now);
-  EXPECT_EQ(said.outcome, Outcome::NoProgress);
+  EXPECT_EQ(said.outcome, Outcome::Nothing) << "they may have been long ones";
   EXPECT_EQ(said.running, 0U);
   EXPECT_GE(said.unanswered, 2U);
 }
@@ -255,6 +268,52 @@ TEST(Silences, ProveNoHangSoSoonWhileOneClientStillWaits) {
     return Reply{.is_awaited = std::exchange(first, false), .stalls_after = Duration{0}};
   };
   EXPECT_EQ(until_hung(fleet), minutes(4));
+}
+
+TEST(Silences, ProveNoHangWhenTheClientOfALongResponseGivesUpAfterThoseBehindIt) {
+  Progress progress;
+  const Time start = Time{} + minutes(1);
+  const auto gives_up = [&](int began, int at) {
+    progress.ended({.ending = Ending::Left, .speaks = true, .took = seconds(at - began)},
+                   start + seconds(at));
+    return progress.clients_gave_up(start + seconds(at));
+  };
+  for (int began = 1; began < 110; began += 10) gives_up(began, began + 30);
+  EXPECT_FALSE(gives_up(0, 140));
+  EXPECT_FALSE(gives_up(120, 150));
+  EXPECT_TRUE(gives_up(141, 171)) << "it had the node to itself";
+}
+
+TEST(NewProcess, IsNotJudgedByTheRequestsThatTheCrashCut) {
+  for (const int way : {0, 1, 2}) {
+    SCOPED_TRACE(way == 0 ? "its port opens" : way == 1 ? "the log comes late" : "a restart");
+    Fleet fleet({}, [](const Ask& ask) {
+      return Reply{.takes = ask.canary ? milliseconds(100) : seconds(15)};
+    });
+    fleet.crash(0);
+    fleet.run(seconds(1));
+    if (way != 1) fleet.tell_cut();
+    fleet.run(seconds(15));
+    way == 2 ? fleet.count_restart(0) : fleet.probe_port(0, Outcome::Pass);
+    fleet.run(seconds(1));
+    fleet.tell_cut();
+    fleet.nodes[0].isolated = false;
+    fleet.run(minutes(1));
+    EXPECT_EQ(fleet.diversions, 0U);
+    EXPECT_FALSE(fleet.ever_convicted);
+  }
+}
+
+TEST(NewProcess, ThatFailsTooIsFoundAgain) {
+  Fleet fleet;
+  fleet.fault = at_first_node(kFails);
+  fleet.run(seconds(20));
+  ASSERT_EQ(fleet.nodes[0].view.convicted, Conviction::Errors);
+  fleet.count_restart(0);
+  fleet.run(seconds(1));
+  EXPECT_EQ(fleet.nodes[0].view.convicted, Conviction::None);
+  fleet.run(seconds(20));
+  EXPECT_EQ(fleet.nodes[0].view.convicted, Conviction::Errors);
 }
 
 TEST(Signs, ACanaryThatHasNoUsualTimeDoesNotKeepANodeDiverted) {

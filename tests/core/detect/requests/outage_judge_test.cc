@@ -47,10 +47,15 @@ class Site {
   /// Streams that have their header.
   void begin(const std::string& node, int count) {
     for (int i = 0; i < count; ++i) {
-      running.push_back(
-          {.id = running.size() + 1, .server = node, .answered = kHeader, .speaks = true});
+      running.push_back({.id = ++ids, .server = node, .answered = kHeader, .speaks = true});
     }
     look.servers.at(node).running += static_cast<std::uint64_t>(count);
+  }
+  void gives_up(std::size_t index, Duration after) {
+    const RequestLook request = running.at(index);
+    running.erase(running.begin() + std::ptrdiff_t(index));
+    --look.servers.at(request.server).running;
+    ends(request.server, Ending::Left, 200, after, request.answered);
   }
   void each_response_grows(std::uint64_t bytes) {
     for (RequestLook& request : running) request.answered += bytes;
@@ -67,7 +72,7 @@ class Site {
       if (every(5)) read_counters();
       look.requests.reset();
       if (judge.needs_requests(now)) look.requests = RequestsLook{.running = running};
-      if (balanced) judge.polled(watch, look, logged, now);
+      if (balanced) judge.polled(watch, look, logged, stalled, now);
       if (judge.judge(now).empty() == before) return passed;
     }
     return 0;
@@ -77,12 +82,14 @@ class Site {
   DirectorWatch watch;
   DirectorLook look{.process = "7"};
   std::vector<RequestLook> running;
+  std::vector<std::string> stalled;
   std::optional<double> heartbeat = 1;  // of every engine; nothing: they have no counters
   double memory = 0;
   bool balanced = true;
   bool logged = true;
   Time now = Time{} + minutes(10);
   int second = 0;
+  std::uint64_t ids = 0;
 
  private:
   void read_counters() {
@@ -161,13 +168,44 @@ TEST(Outage, WithoutCountersWaitingCountsAfterHangAfter) {
 }
 
 TEST(Outage, WithoutCountersRequestsCountOnceTheirClientsGiveUp) {
-  Site site;
-  site.heartbeat.reset();
-  site.begin("a", 60);
-  const auto gives_up = [&] {
-    if (site.second > 60) site.ends("a", Ending::Left, 200, seconds(60), kHeader + 60 * kComment);
-  };
-  EXPECT_TRUE(within(site.until_change(minutes(2), gives_up), 61, 65));
+  for (const int patience : {5, 30, 60}) {
+    Site site;
+    site.heartbeat.reset();
+    const auto gives_up = [&] {
+      site.begin("a", 1);
+      site.each_response_grows(kComment);
+      if (site.second > patience) site.gives_up(0, seconds(patience));
+    };
+    EXPECT_TRUE(within(site.until_change(minutes(2), gives_up), 45, patience < 60 ? 55 : 80));
+  }
+}
+
+TEST(Outage, ClientsThatGiveUpBehindOneLongResponseAreNone) {
+  for (const bool gateway : {false, true}) {
+    Site site;
+    site.heartbeat.reset();
+    site.look.rescues = gateway;
+    site.begin("a", 1);
+    const auto gives_up = [&] {
+      site.begin("a", 1);
+      if (site.second > 30) site.gives_up(1, seconds(30));
+    };
+    EXPECT_EQ(site.until_change(minutes(9), gives_up), 0);
+  }
+}
+
+TEST(Outage, AtTheGatewayRequestsThatWaitCountOnlyAtAStalledNode) {
+  Site reads;  // a prompt, in steps of minutes
+  reads.look.rescues = true;
+  reads.begin("a", 5);
+  EXPECT_EQ(reads.until_change(minutes(5)), 0);
+
+  Site hung;
+  hung.look.rescues = true;
+  hung.heartbeat.reset();
+  hung.stalled = {"a"};
+  hung.begin("a", 5);
+  EXPECT_TRUE(within(hung.until_change(minutes(5)), 45, 60));
 }
 
 TEST(Outage, AClientThatGivesUpInALongQueueDoesNotMakeAWorkingNodeStand) {

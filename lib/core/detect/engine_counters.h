@@ -1,0 +1,39 @@
+// EngineCounters: one reading of the counters of an engine, or of one of its ranks. All judges ask
+// it whether the engine has moved.
+#pragma once
+
+#include <optional>
+#include <variant>
+
+#include "base/check.h"
+#include "core/detect/engine_reading.h"
+
+namespace fettle::core {
+
+/// Each is missing where the engine has no such number.
+struct EngineCounters {
+  std::optional<double> heartbeat, memory, running, waiting;
+
+  static EngineCounters in(const Values& readings) {
+    const auto number = [&](const char* name) -> std::optional<double> {
+      const auto found = readings.find(name);
+      const auto* value = found == readings.end() ? nullptr : std::get_if<double>(&found->second);
+      return value == nullptr ? std::nullopt : std::optional(*value);
+    };
+    return {number(kHeartbeat), number(kMemory), number(kRunning), number(kWaiting)};
+  }
+  /// Empty for a sample of another probe.
+  static EngineCounters of(const Sample& sample) {
+    return sample.from == From::Turn ? in(sample.readings) : EngineCounters{};
+  }
+
+  [[nodiscard]] double requests() const { return running.value_or(0) + waiting.value_or(0); }
+  /// While an engine reads a long prompt its heartbeat may rest, and its memory grows. A hung one
+  /// may still reserve memory for new requests, and free it for those that leave.
+  [[nodiscard]] bool moved_since(const EngineCounters& before) const {
+    if (FETTLE_MUTANT(judge_any_memory_is_progress) && memory != before.memory) return true;
+    return heartbeat != before.heartbeat || (memory > before.memory && running == before.running);
+  }
+};
+
+}  // namespace fettle::core

@@ -1,0 +1,199 @@
+// A healthy engine is often silent. Only one that shows no work where it should is stalled.
+#include <gtest/gtest.h>
+
+#include "tests/core/detect/requests/gateway_fleet.h"
+
+namespace fettle::core::stall_test {
+
+using behind_gateway::Ask, behind_gateway::Fleet;
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+constexpr Duration kNever = Duration::max();
+constexpr double kCpu = 400;  // bytes a second
+constexpr Ask kUnstreamed{.due = TokensDue::Never, .tokens = 4000, .shown = 0};
+
+Fleet idle(bool counters, double bytes_per_second = 1e6) {
+  return Fleet({.counters = counters, .bytes_per_second = bytes_per_second, .gap = kNever});
+}
+
+/// The first node is neither named nor convicted, and its users' probe does not accuse it.
+bool stays_clear(Fleet& fleet, Duration length) {
+  return fleet.until(length, [&] {
+    return fleet.is_named(0) || fleet.nodes[0].view.convicted != Conviction::None ||
+           fleet.requests.say("a", fleet.now).outcome == Outcome::NoProgress;
+  }) == kNever;
+}
+
+void says(Fleet& fleet, From from, Outcome counted, Values readings, std::size_t ranks = 0) {
+  Sample sample{.node = "a",
+                .probe = "p",
+                .outcome = Outcome::Pass,
+                .at = fleet.now,
+                .readings = std::move(readings),
+                .from = from};
+  for (std::size_t rank = 0; rank < ranks; ++rank) sample.ranks[std::to_string(rank)] = {};
+  fleet.requests.probed(sample, counted);
+}
+
+TEST(NoStall, ALongResponseAtOneSlotWithRequestsAndCanariesBehindIt) {
+  Fleet fleet({.counters = false, .gap = seconds(3)});
+  fleet.nodes[0].one_slot = true;
+  fleet.begin(0, kUnstreamed);
+  for (int i = 0; i < 12; ++i) {
+    EXPECT_TRUE(stays_clear(fleet, seconds(10)));
+    fleet.begin(0, {.patience = seconds(30)});
+  }
+}
+
+TEST(NoStall, ButItIsOneAfterHangAfter) {
+  Fleet fleet = idle(false);
+  fleet.nodes[0].hangs = true;
+  fleet.begin(0, kUnstreamed);
+  const Duration took = fleet.until_named(minutes(20));
+  EXPECT_GE(took, kHangAfter - seconds(1));
+  EXPECT_LE(took, kHangAfter + seconds(2));
+}
+
+TEST(NoStall, AToolCallThatIsHeldBack) {
+  for (const bool counters : {true, false}) {
+    Fleet fleet = idle(counters);
+    fleet.nodes[0].one_slot = !counters;
+    fleet.begin(0, {.due = TokensDue::Never, .tokens = 3000, .shown = 80});
+    EXPECT_TRUE(stays_clear(fleet, minutes(2)));
+  }
+}
+
+TEST(NoStall, AStreamThatStopsWhileTheCountersMove) {
+  Fleet fleet({.canary = false, .gap = kNever});
+  fleet.begin(0, {.tokens = 3000, .shown = 80});
+  EXPECT_TRUE(stays_clear(fleet, minutes(1)));
+}
+
+TEST(NoStall, AToolThatTheServerRunsWhileItsEngineIsIdle) {
+  for (const bool canary : {true, false}) {
+    Fleet fleet({.canary = canary, .gap = kNever});
+    fleet.begin(0, {.due = TokensDue::Never, .outside = seconds(50)});
+    EXPECT_TRUE(stays_clear(fleet, minutes(1)));
+  }
+}
+
+TEST(NoStall, AModelThatLoads) {
+  Fleet fleet = idle(false);
+  fleet.nodes[0].hangs = true;
+  fleet.begin(0, {.due = TokensDue::AfterFirst});
+  fleet.begin(0, {.bytes = 100});
+  EXPECT_TRUE(stays_clear(fleet, minutes(3)));
+}
+
+TEST(NoStall, ARequestThatHasWaitedBehindAnotherModel) {
+  Fleet fleet = idle(false);
+  fleet.begin(0, {.model = 2});
+  fleet.run(seconds(1));
+  fleet.begin(0, {.outside = seconds(40)});
+  fleet.nodes[0].one_slot = true;
+  fleet.setup.canary = false;
+  EXPECT_TRUE(stays_clear(fleet, minutes(1)));
+}
+
+TEST(NoStall, ANewPromptOnACpuAfterManyFromTheCache) {
+  for (const double speed : {kCpu, 5 * kCpu}) {
+    for (const bool counters : {true, false}) {
+      Fleet fleet = idle(counters, speed);
+      fleet.begin(0, {.bytes = 3000});
+      EXPECT_TRUE(stays_clear(fleet, seconds(10)));
+      for (int i = 0; i < 40; ++i) {
+        fleet.begin(0, {.bytes = 100'000, .cached = 99'950});
+        EXPECT_TRUE(stays_clear(fleet, seconds(3)));
+      }
+      fleet.begin(0, {.bytes = 50, .tokens = 1000});
+      fleet.run(seconds(2));
+      fleet.begin(0, {.bytes = 100'000});
+      EXPECT_TRUE(stays_clear(fleet, minutes(5))) << speed << " " << counters;
+    }
+  }
+}
+
+TEST(NoStall, APromptOnACpuOfWhichOnlyTheCacheOrNothingIsKnown) {
+  for (const bool canary : {true, false}) {
+    Fleet fleet({.canary = canary, .counters = canary, .bytes_per_second = kCpu, .gap = kNever});
+    fleet.begin(0, {.bytes = 100'000, .cached = 99'990});
+    fleet.run(seconds(5));
+    for (int i = 0; i < 3; ++i) {
+      fleet.begin(0, {.bytes = 100'000, .patience = seconds(30)});
+      EXPECT_TRUE(stays_clear(fleet, seconds(31))) << canary;
+    }
+  }
+}
+
+TEST(NoStall, AnEngineThatGoesOnWithWhatItsClientHasLeft) {
+  for (const Ask& left : {Ask{.bytes = 50'000}, kUnstreamed}) {
+    Fleet fleet = idle(false);
+    fleet.nodes[0].hangs = true;
+    Ask ask = left;
+    ask.patience = seconds(3);
+    fleet.begin(0, ask);
+    fleet.run(seconds(4));
+    fleet.begin(0, {.bytes = 100});
+    EXPECT_TRUE(stays_clear(fleet, seconds(25)));
+  }
+}
+
+TEST(NoStall, ACompilation) {
+  Fleet fleet;
+  fleet.nodes[0].hangs = true;
+  says(fleet, From::Host, Outcome::Pass, {{kPreparing, true}});
+  EXPECT_TRUE(stays_clear(fleet, minutes(1)));
+  says(fleet, From::Host, Outcome::Pass, {{kPreparing, false}});
+  EXPECT_LE(fleet.until_named(minutes(1)), seconds(10));
+}
+
+TEST(Stall, CountersThatStandWithRequestsThatOweNoTokens) {
+  Fleet fleet = idle(true);
+  fleet.begin(0, kUnstreamed);
+  fleet.run(seconds(10));
+  fleet.nodes[0].hangs = true;
+  EXPECT_LE(fleet.until_named(minutes(1)), seconds(5));
+}
+
+TEST(Stall, StreamsThatStopWhileTheCountersCannotBeRead) {
+  Fleet fleet;
+  fleet.nodes[0].hangs = fleet.nodes[0].blocks = true;
+  EXPECT_LE(fleet.until_named(minutes(1)), seconds(3));
+}
+
+TEST(Stall, AVerdictByOtherObserversCountsAfterThePromptsTime) {
+  Fleet fleet({.canary = false, .counters = false, .gap = kNever});
+  fleet.nodes[0].hangs = true;
+  fleet.begin(0, kUnstreamed);
+  EXPECT_TRUE(stays_clear(fleet, seconds(15)));
+  fleet.watch.bad["a"] = Outcome::NoProgress;
+  fleet.requests.watch(fleet.watch, fleet.now);
+  EXPECT_TRUE(stays_clear(fleet, seconds(9)));
+  EXPECT_LE(fleet.until_named(minutes(1)), seconds(2));
+}
+
+TEST(Stall, OneRankThatStandsBesideOthersThatWork) {
+  Fleet fleet({.counters = false});
+  for (int i = 0; i < 3; ++i) {
+    says(fleet, From::Turn, Outcome::NoProgress, {}, 2);
+    fleet.run(seconds(5));
+  }
+  EXPECT_TRUE(fleet.is_named(0));
+  says(fleet, From::Turn, Outcome::Pass, {}, 2);
+  fleet.run(seconds(1));
+  EXPECT_FALSE(fleet.is_named(0));
+}
+
+TEST(Stall, OneModelThatStandsBesideAnotherAndItsSavedRequestsCountAsFailed) {
+  Fleet fleet({.canary = false, .counters = false});
+  for (int i = 0; i < 8; ++i) fleet.begin(0, {.model = 2});
+  fleet.run(seconds(1));
+  fleet.nodes[0].hung_model = 2;
+  EXPECT_LE(fleet.until_named(minutes(1)), seconds(12));
+  fleet.run(seconds(1));
+  EXPECT_EQ(fleet.nodes[0].overtaken, 8U);
+}
+
+}  // namespace fettle::core::stall_test
