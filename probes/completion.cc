@@ -8,18 +8,13 @@
 #include <vector>
 
 #include "base/text.h"
+#include "gateway/formats/failure.h"
 #include "probes/engine_json.h"
 
 namespace fettle::probes {
 namespace {
 
 using nlohmann::json;
-
-constexpr int kTooMany = 429;
-constexpr int kUnsupported = 501;
-constexpr int kUnavailable = 503;
-constexpr int kOverloaded = 529;
-constexpr int kFailedDependency = 424;  // TGI's, for an engine that broke
 
 using Path = std::vector<const char*>;
 
@@ -91,12 +86,10 @@ bool is_streamed(std::string_view line) {
 
 core::Outcome outcome_of_status(int status) {
   if (status >= 200 && status < 300) return core::Outcome::Pass;
-  if (status == kTooMany || status == kUnavailable || status == kOverloaded) {
-    return core::Outcome::Full;
-  }
-  if (status == kFailedDependency) return core::Outcome::BadStatus;
-  if (status == kUnsupported) return core::Outcome::CannotProbe;
-  return status >= 400 && status < 500 ? core::Outcome::CannotProbe : core::Outcome::BadStatus;
+  const gateway::Failure failure = gateway::failure_of(status);
+  if (failure == gateway::Failure::Full) return core::Outcome::Full;
+  return failure == gateway::Failure::Request ? core::Outcome::CannotProbe
+                                              : core::Outcome::BadStatus;
 }
 
 std::string status_with_advice(int status, const std::string& message) {
@@ -190,10 +183,10 @@ void Completion::failed(const json& error) {
   if (code != nullptr && code->is_number_integer()) error_code_ = code->get<int>();
   // A request that got tokens was not refused. vLLM 0.10 gives 400 when its engine dies in a
   // stream.
+  constexpr int kOk = 200, kOverloaded = 529;
+  const bool full = gateway::failure_of(kOk, dump_json(error)) == gateway::Failure::Full;
   if (first_ && outcome_of_status(error_code_) != core::Outcome::Full) error_code_ = 0;
-  const bool says_full = error_.find("overloaded") != std::string::npos ||
-                         error_.find("server busy") != std::string::npos;
-  if (error_code_ == 0 && says_full) error_code_ = kOverloaded;  // TGI and Ollama have no code
+  if (error_code_ == 0 && full) error_code_ = kOverloaded;  // TGI and Ollama have no code
   any_ = true;
 }
 
