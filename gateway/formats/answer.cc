@@ -37,7 +37,7 @@ class LeastTokens {
 };
 
 bool is_terminated(Framing framing, std::string_view event) {
-  if (!event.ends_with('\n')) return false;
+  if (!event.ends_with('\n')) return framing != Framing::JsonLines && event.ends_with("\r\r");
   return framing == Framing::JsonLines || event.ends_with("\n\n") || event.ends_with("\n\r\n") ||
          event.size() <= 2;
 }
@@ -110,6 +110,7 @@ struct Answer::State {
 
 /// The client has got this event.
 void Answer::State::note(const EventParts& parts) {
+  if (parts.is == EventIs::Tokens && !has_one_last_event(api)) ended = false;
   ended |= parts.is == EventIs::Last;
   opaque |= parts.opaque || parts.opens;
   has_tokens |= parts.opaque;

@@ -29,6 +29,9 @@ enum class EventIs : std::uint8_t {
   Error    // an error event, or the finish reason `abort` or `error`
 };
 
+/// llama.cpp's own API takes a list of prompts, and ends the answer to each alike.
+constexpr bool has_one_last_event(Api api) { return api != Api::LlamaCompletion; }
+
 /// Why no request can ask for the rest.
 enum class NoRest : std::uint8_t { NotContinuable, Unproven };
 

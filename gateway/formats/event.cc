@@ -16,8 +16,9 @@ struct EventFields {
 EventFields fields_of_event(Framing framing, std::string_view event, std::string& joined) {
   EventFields fields;
   joined.clear();
+  const char line_end = event.ends_with("\r\r") ? '\r' : '\n';
   while (!event.empty()) {
-    std::string_view line = event.substr(0, event.find('\n'));
+    std::string_view line = event.substr(0, event.find(line_end));
     event.remove_prefix(std::min(event.size(), line.size() + 1));
     if (line.ends_with('\r')) line.remove_suffix(1);
     const auto after = [&line](std::size_t length) {
@@ -201,7 +202,10 @@ std::size_t event_length(Framing framing, std::string_view bytes, std::size_t se
     if (before.empty() || before.ends_with('\n')) return end + 1;
     if (end + 1 < bytes.size() && bytes[end + 1] == '\n') return end + 2;
   }
-  return 0;
+  if (framing == Framing::JsonLines) return 0;
+  // The lines of server-sent events may also end with CR alone.
+  const std::size_t end = bytes.find("\r\r", searched - std::min<std::size_t>(searched, 1));
+  return end == std::string_view::npos ? 0 : end + 2;
 }
 
 EventParts read_event(Api api, Framing framing, std::string_view event, std::string& joined) {

@@ -1,8 +1,10 @@
 #include "gateway/formats/request.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "gateway/formats/json_spans.h"
 
 namespace fettle::gateway {
@@ -15,44 +17,106 @@ std::string name_in(std::string_view value) {
   return spans::text_of(value.substr(0, kRequestNameBytesMax));
 }
 
+/// Why a healthy engine may be silent about a request.
+struct Pauses {
+  bool unstreamed = true;
+  bool holds_output = false;  // a tool call, or reasoning that is not shown
+  bool prepares = false;      // a picture, a video or a grammar
+
+  [[nodiscard]] core::TokensDue due() const {
+    if (unstreamed || (holds_output && !FETTLE_MUTANT(gateway_tools_are_due))) {
+      return core::TokensDue::Never;
+    }
+    return prepares ? core::TokensDue::AfterFirst : core::TokensDue::FromStart;
+  }
+};
+
+/// Calls `on_text` for the text, or for each part of it. True: a part is no text.
+bool read_content(std::string_view content, const auto& on_text) {
+  if (!content.starts_with('[')) return on_text(content), false;
+  bool has_media = false;
+  spans::Scanner parts(content);
+  parts.items([&] {
+    const std::string_view part = parts.value();
+    const std::string_view text = spans::member(part, "text");
+    has_media |= text.empty();
+    on_text(text.empty() ? part : text);
+  });
+  return has_media;
+}
+
 /// Hashes the messages up to the first that is no instruction: later turns repeat just those.
-std::uint64_t read_conversation(spans::Scanner& scan, RequestFacts& facts, Api api) {
+std::uint64_t read_conversation(spans::Scanner& scan, RequestFacts& facts, Pauses& pauses) {
   std::uint64_t hash = 0;
   bool has_begun = false;
   scan.items([&] {
-    if (has_begun && api != Api::Responses) return;
     std::string_view role;
     std::string_view content;
     scan.members([&](std::string_view key) {
       if (key == "role") role = scan.value();
       if (key == "content") content = scan.value();
+      if (key == "images") pauses.prepares |= spans::is_set(scan.value());
       if (key == "type" && scan.value() == R"("item_reference")") facts.stateful = true;
     });
-    if (has_begun || scan.failed()) return;
+    if (scan.failed() || (has_begun && pauses.prepares)) return;
     // Clients move cache marks from turn to turn, and so switch between a text and its parts.
-    if (content.starts_with('[')) {
-      spans::Scanner parts(content);
-      parts.items([&] {
-        const std::string_view part = parts.value();
-        const std::string_view text = spans::member(part, "text");
-        hash = (hash * 31) + stable_hash_of_much(text.empty() ? part : text);
-      });
-    } else {
-      hash = (hash * 31) + stable_hash_of_much(content);
-    }
-    has_begun = role == R"("user")";
+    pauses.prepares |= read_content(content, [&](std::string_view text) {
+      if (!has_begun) hash = (hash * 31) + stable_hash_of_much(text);
+    });
+    has_begun = has_begun || role == R"("user")";
   });
   return has_begun ? std::max<std::uint64_t>(hash, 1) : 0;
 }
 
-bool names_server_state(std::string_view key) {
-  return key == "background" || key == "conversation" || key == "session_params" ||
-         key == "kv_transfer_params";
+bool is_one_of(std::string_view key, std::initializer_list<std::string_view> keys) {
+  return std::ranges::find(keys, key) != keys.end();
+}
+
+/// Anthropic's types end with a date. `web_search` is missing because Codex always lists it, and a
+/// second search changes nothing.
+bool server_runs_a_tool(spans::Scanner& scan, Pauses& pauses) {
+  constexpr std::array kTypes{R"("mcp)",
+                              R"("code_interpreter)",
+                              R"("code_execution)",
+                              R"("container)",
+                              R"("web_search_preview)",
+                              R"("file_search)",
+                              R"("image_generation)"};
+  bool runs = false;
+  scan.items([&] {
+    pauses.holds_output = true;
+    scan.members([&](std::string_view key) {
+      if (key != "type") return;
+      const std::string_view type = scan.value();
+      runs |= std::ranges::any_of(kTypes, [&](const char* one) { return type.starts_with(one); });
+    });
+  });
+  return runs && !FETTLE_MUTANT(gateway_server_tool_repeats);
+}
+
+void read_option(std::string_view key, spans::Scanner& scan, RequestFacts& facts, Pauses& pauses) {
+  if (key == "stream") {
+    const std::string_view value = scan.value();
+    if (value != "null") pauses.unstreamed = value != "true";
+  } else if (key == "tools" || key == "functions") {
+    facts.stateful |= server_runs_a_tool(scan, pauses);
+  } else if (key == "include_reasoning") {
+    pauses.holds_output |= scan.value() == "false";
+  } else if (key == "background") {  // for images it is a word such as "transparent"
+    facts.stateful |= scan.value() == "true";
+  } else if (is_one_of(key, {"conversation", "session_params", "kv_transfer_params", "mcp_servers",
+                             "integrations"})) {
+    facts.stateful |= spans::is_set(scan.value());
+  } else if (is_one_of(key, {"images", "response_format", "format", "structured_outputs",
+                             "guided_json", "grammar", "json_schema"})) {
+    pauses.prepares |= spans::is_set(scan.value());
+  }
 }
 
 RequestFacts read_json_request(Api api, std::string_view body) {
   const bool has_messages = api == Api::Chat || api == Api::Messages || api == Api::OllamaChat;
   RequestFacts facts;
+  Pauses pauses{.unstreamed = api != Api::OllamaChat && api != Api::OllamaGenerate};
   spans::Scanner scan(body);
   scan.members([&](std::string_view key) {
     if (key == "model") {
@@ -60,21 +124,21 @@ RequestFacts read_json_request(Api api, std::string_view body) {
     } else if (key == "previous_response_id") {
       facts.stored_id = name_in(scan.value());
     } else if (has_messages && key == "messages") {
-      facts.conversation = read_conversation(scan, facts, api);
+      facts.conversation = read_conversation(scan, facts, pauses);
     } else if (api == Api::Responses && key == "input") {
       const bool is_text = scan.position() != body.data() + body.size() && *scan.position() == '"';
       facts.conversation =
-          is_text ? stable_hash_of_much(scan.value()) : read_conversation(scan, facts, api);
+          is_text ? stable_hash_of_much(scan.value()) : read_conversation(scan, facts, pauses);
     } else if (api == Api::Other && key == "parameters") {  // a sequence of Triton
       const std::string_view sequence = spans::member(scan.value(), "sequence_id");
       facts.stateful |= spans::is_set(sequence) && sequence != "0";
-    } else if (names_server_state(key)) {
-      // For images, `background` is a word such as "transparent".
-      const std::string_view value = scan.value();
-      facts.stateful |= key == "background" ? value == "true" : spans::is_set(value);
+    } else {
+      read_option(key, scan, facts, pauses);
     }
   });
   facts.stateful |= !facts.stored_id.empty();
+  // The rest of a body that is cut off may have tools.
+  if (api != Api::Other && !scan.failed()) facts.due = pauses.due();
   return facts;
 }
 

@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "core/model/tokens_due.h"
+
 namespace fettle::gateway {
 
 /// Which events its response has, if it is a stream.
@@ -36,8 +38,11 @@ Route route_of(std::string_view method, std::string_view path);
 struct RequestFacts {
   std::string model;      // empty: it names none
   std::string stored_id;  // the stored response that it follows
-  /// It refers to state at a server in any way, or leaves work behind (`background`).
+  /// It refers to state at a server in any way, leaves work behind (`background`), or has a tool
+  /// that the server runs.
   bool stateful = false;
+  /// At a server that has loaded its model.
+  core::TokensDue due = core::TokensDue::Never;
   /// The same for all turns of one conversation, and different for others, even with the same
   /// system prompt. 0: it is no conversation.
   std::uint64_t conversation = 0;

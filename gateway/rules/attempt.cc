@@ -8,17 +8,28 @@
 
 namespace fettle::gateway {
 
-Attempt::Attempt(Exchange& exchange, std::shared_ptr<Server> at, AttemptReport report,
-                 Outside& outside)
+Attempt::Attempt(Exchange& exchange, std::shared_ptr<Server> at, std::uint64_t its_id,
+                 AttemptReport report, Outside& outside)
     : server(std::move(at)),
       version(server->config.version),
       began(outside.now()),
+      id(its_id),
       moved_at(began),
       exchange_(exchange),
       outside_(outside),
       report_(std::move(report)) {
   report_.server = server->config.name;
-  server->running.emplace(this, &exchange);
+  server->begins(*this);
+  if (report_.inference) inferences_before_ = server->inferences_begun++;
+}
+
+void Attempt::mark_as_copy() {
+  is_copy_ = true;
+  ++server->copies;
+}
+
+void Attempt::end_as_copy() {
+  if (std::exchange(is_copy_, false)) --server->copies;
 }
 
 void Attempt::pace(bool alone) {
@@ -49,18 +60,30 @@ void Attempt::note_sent() {
 
 void Attempt::progressed(std::size_t bytes) {
   moved_at = outside_.now();
-  if (report_.inference) server->worked(moved_at);
   report_.progress += bytes;
-  if (report_.first_token != Duration{0}) return;
-  report_.first_token = std::max(moved_at - began, Duration{1});
-  server->prompts_read = std::max(server->prompts_read, prompts_sent_);
-  writes_ = framing && report_.inference;
-  if (writes_) ++server->streams;
-  end_pacing();
+  if (!has_moved()) note_first_token();
+  if (is_work_) server->worked(moved_at);
 }
 
-void Attempt::hold(std::string_view first_bytes) {
+/// A lower bound. Requests that are sent together may arrive in any order, so they show nothing.
+std::size_t Attempt::older_running() const {
+  if (began - server->running.begin()->second->began < kSilentFor) return 0;
+  return inferences_before_ - std::min(inferences_before_, server->inferences_ended);
+}
+
+void Attempt::note_first_token() {
+  report_.first_token = std::max(moved_at - began, Duration{1});
+  server->prompts_read = std::max(server->prompts_read, prompts_sent_);
+  is_work_ = report_.inference && status() < status::kBadRequest;
+  if (is_work_ && framing) ++server->streams;
+  if (is_work_) server->served(report_.model, older_running(), moved_at);
+  end_pacing();
+  end_as_copy();
+}
+
+void Attempt::hold(std::string_view first_bytes, std::uint64_t check) {
   held_since = outside_.now();
+  awaits_check = check;
   keep_held(first_bytes);
 }
 
@@ -72,12 +95,15 @@ void Attempt::keep_held(std::string_view bytes) {
 void Attempt::count_end(AttemptEnd how) {
   if (std::exchange(counted_, true)) return;
   end_pacing();
-  server->running.erase(this);
+  end_as_copy();
+  server->running.erase(id);
+  if (report_.inference) ++server->inferences_ended;
   if (server->running.empty()) server->prompts_read = server->prompts_sent;
-  if (writes_) --server->streams;
+  if (is_work_ && framing) --server->streams;
   ++server->ended.at(static_cast<std::size_t>(how));
   report_.end = how;
-  report_.status = response.status;
+  // A full engine may say so in an event.
+  report_.status = framing && how == AttemptEnd::Refused ? status::kUnavailable : response.status;
   report_.streamed = framing.has_value();
   report_.took = outside_.now() - began;
   outside_.report(report_);
@@ -100,7 +126,9 @@ RunningAttempt Attempt::running(Time now) const {
           .request_bytes = request_bytes,
           .age = now - began,
           .progress = report_.progress,
-          .first_token = report_.first_token};
+          .first_token = report_.first_token,
+          .due = report_.due,
+          .model = report_.model};
 }
 
 void Attempt::connected() { exchange_.connected(*this); }
@@ -120,7 +148,7 @@ void Attempt::head(ResponseHead head) {
 void Attempt::body(std::string_view bytes) {
   if (held_since) return keep_held(bytes);
   framing ? cut_events(bytes) : gather(bytes);
-  if (is_live() && partial_.size() > kEventBytesMax) exchange_.broke(*this);
+  if (is_live() && partial_.size() > kEventBytesMax) exchange_.broke(*this, {});
   uncounted_bytes_ += bytes.size();
   if (uncounted_bytes_ < kAlwaysKeptBytes || !is_live()) return;
   uncounted_bytes_ = 0;
@@ -163,8 +191,8 @@ void Attempt::end() {
   exchange_.review_held();
 }
 
-void Attempt::broken(const Break& /*why*/) {
-  if (!held_since) return exchange_.broke(*this);
+void Attempt::broken(const Break& why) {
+  if (!held_since) return exchange_.broke(*this, why);
   port.reset();
 }
 

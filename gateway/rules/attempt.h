@@ -8,6 +8,7 @@
 #include <string>
 
 #include "gateway/formats/answer.h"
+#include "gateway/formats/failure.h"
 #include "gateway/rules/server.h"
 
 namespace fettle::gateway {
@@ -17,17 +18,21 @@ class Exchange;
 class Attempt final : public ServerEvents {
  public:
   /// `report`: with the service and the request filled in.
-  Attempt(Exchange& exchange, std::shared_ptr<Server> at, AttemptReport report, Outside& outside);
+  Attempt(Exchange& exchange, std::shared_ptr<Server> at, std::uint64_t its_id,
+          AttemptReport report, Outside& outside);
 
   /// Counts against the server's pace until its first token. `alone`: it is a suspect at the last
   /// server.
   void pace(bool alone);
+  /// Counts in Server::copies until its first token.
+  void mark_as_copy();
   /// Its request has been sent.
   void note_sent();
   /// So many bytes of tokens have come.
   void progressed(std::size_t bytes);
-  /// From now on the rest of the response goes to `held`, and the attempt has failed.
-  void hold(std::string_view first_bytes);
+  /// It has failed, and waits for that check of its server. The rest of its response goes to
+  /// `held`.
+  void hold(std::string_view first_bytes, std::uint64_t check);
   /// Reports its end, once, and takes it off the server's counts.
   void count_end(AttemptEnd how);
   /// The same, and no event follows.
@@ -36,19 +41,21 @@ class Attempt final : public ServerEvents {
 
   /// It may still serve the request.
   [[nodiscard]] bool is_live() const { return port && !held_since; }
-  [[nodiscard]] bool is_calm() const { return is_live() && !paces_until_ && !death_counted; }
+  [[nodiscard]] bool is_calm() const { return is_live() && !paces_until_; }
+  /// It has had a token, or a part of a response that is no stream.
+  [[nodiscard]] bool has_moved() const { return report_.first_token != Duration{0}; }
+  [[nodiscard]] bool is_copy() const { return is_copy_; }
   [[nodiscard]] std::uint16_t status() const { return response.status; }
-  /// As a full server does. Nothing has run there.
-  [[nodiscard]] bool was_turned_down() const {
-    return status() == status::kTooMany || status() == status::kUnavailable;
-  }
+  /// By its status, and by the error that it holds.
+  [[nodiscard]] Failure failure() const { return failure_of(status(), held); }
+  [[nodiscard]] Exchange& exchange() const { return exchange_; }
   [[nodiscard]] std::size_t kept_bytes() const;
   [[nodiscard]] RunningAttempt running(Time now) const;
 
   const std::shared_ptr<Server> server;
   const std::string version;  // of the server, when it began
   const Time began;
-  std::uint64_t id = 0;
+  const std::uint64_t id;
   std::unique_ptr<ServerPort> port;
   /// If it asks for the rest of an answer: the request until it is sent, and the proof for that.
   std::optional<std::string> rest;
@@ -56,9 +63,10 @@ class Attempt final : public ServerEvents {
   bool continues = false;
   std::uint64_t request_bytes = 0;
   bool sent = false;
-  bool reused = false;                // its connection has carried another request
-  bool reconnects = false;            // it replaces such an attempt, which the server may have got
-  std::optional<Time> death_counted;  // when its server was taken for dead
+  bool reused = false;                 // its connection has carried another request
+  bool reconnects = false;             // it replaces such an attempt, which the server may have got
+  bool paused = false;                 // its response is not read, so that a second attempt can win
+  std::shared_ptr<const Fault> fault;  // of its server, if that counts against the request
 
   ResponseHead response;           // status 0: none yet
   std::optional<Framing> framing;  // of a response that is a stream of events
@@ -66,7 +74,8 @@ class Attempt final : public ServerEvents {
   Time moved_at;                   // its newest token, or its start
   std::optional<Time> held_since;
   std::string held;
-  bool is_broken = false;   // it is held until a check shows whether its server has died
+  std::uint64_t awaits_check = 0;
+  bool is_broken = false;   // it is held without an error
   bool held_whole = false;  // the response ended properly
 
  private:
@@ -79,16 +88,21 @@ class Attempt final : public ServerEvents {
   void keep_held(std::string_view bytes);
   void gather(std::string_view bytes);
   void cut_events(std::string_view bytes);
+  [[nodiscard]] std::size_t older_running() const;
+  void note_first_token();
   void end_pacing();
+  void end_as_copy();
 
   Exchange& exchange_;
   Outside& outside_;
   AttemptReport report_;
   bool counted_ = false;
-  std::uint64_t prompts_sent_ = 0;   // to its server, with its own
-  bool writes_ = false;              // it counts in Server::streams
-  std::size_t uncounted_bytes_ = 0;  // since Exchange::count_kept()
-  std::string partial_;              // the beginning of an event, or of a body of JSON
+  bool is_copy_ = false;
+  std::uint64_t inferences_before_ = 0;  // begun at its server
+  std::uint64_t prompts_sent_ = 0;       // to its server, with its own
+  bool is_work_ = false;                 // its bytes show that the engine works
+  std::size_t uncounted_bytes_ = 0;      // since Exchange::count_kept()
+  std::string partial_;                  // the beginning of an event, or of a body of JSON
   std::optional<Time> paces_until_;
   bool paces_suspects_ = false;
 };

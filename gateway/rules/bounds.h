@@ -15,7 +15,7 @@ inline constexpr std::size_t kMiB = kKiB * kKiB;
 /// Times are checked this often; those of a request without trouble at one tick in kCalmTicks.
 inline constexpr core::Duration kTick = std::chrono::milliseconds(100);
 inline constexpr std::size_t kCalmTicks = 600;
-/// So many requests of a server that may be dead are checked at one tick.
+/// So many requests of a silent, slow or stalled server are checked at one tick.
 inline constexpr std::size_t kStrandedInOneTick = 128;
 
 // Clients.
@@ -55,6 +55,13 @@ inline constexpr core::Duration kServerIdleMax = std::chrono::seconds(2);
 inline constexpr core::Duration kClosedIdleWithin = std::chrono::seconds(1);
 inline constexpr core::Duration kCheckWithin = std::chrono::seconds(2);
 inline constexpr core::Duration kCheckGap = std::chrono::milliseconds(250);
+/// A check that takes longer has waited for something.
+inline constexpr core::Duration kQuickCheck = std::chrono::milliseconds(500);
+/// A request that only queues behind a silence of this length goes to a peer with a free slot.
+inline constexpr core::Duration kSilentAfter = std::chrono::seconds(3);
+/// A model counts as loaded for so long after its use. Ollama unloads it after 5 minutes.
+inline constexpr core::Duration kModelStaysFor = std::chrono::minutes(4);
+inline constexpr std::size_t kModelsKeptMax = 16;  // of a server
 /// A 429 or 503 marks its server as full for so long.
 inline constexpr core::Duration kFullFor = std::chrono::seconds(1);
 /// A conversation leaves its server when that has so many times its share of the requests.
@@ -64,11 +71,17 @@ inline constexpr std::uint64_t kUnreadSlack = 4 * kKiB;
 
 // Rescue.
 inline constexpr std::uint32_t kAttemptsMax = 3;
+/// A second attempt that yields its slot counts here instead.
+inline constexpr std::uint32_t kYieldsMax = 2;
 inline constexpr std::uint32_t kDeathsMax = 2;
 inline constexpr core::Duration kErrorHeldFor = std::chrono::seconds(2);
-/// At a server that is suspected of a hang, a request gets a second attempt after this silence.
+/// At a stalled server, a request gets a second attempt after this silence.
 inline constexpr core::Duration kSilentFor = std::chrono::milliseconds(500);
-/// A server is checked when all its streams have paused for this long.
+/// A request that arrived so near the time when a web server stopped may be the cause. It gets no
+/// second attempt for so long.
+inline constexpr core::Duration kBlocksWithin = std::chrono::seconds(2);
+inline constexpr core::Duration kBlockerWaitsFor = std::chrono::seconds(10);
+/// A server is checked when all its requests have been silent for this long, and then as often.
 inline constexpr core::Duration kCheckedAfter = std::chrono::seconds(1);
 /// So many rescued requests may wait for their first token at one server; at a full one, one.
 inline constexpr std::size_t kRescuesAtOnce = 8;

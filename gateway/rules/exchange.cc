@@ -1,9 +1,11 @@
-// The half of Exchange that decides where and whether an attempt starts.
+// The part of Exchange that decides where and whether an attempt starts.
 #include "gateway/rules/exchange.h"
 
 #include <algorithm>
 #include <utility>
 
+#include "base/bytes.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "gateway/rules/bounds.h"
 #include "gateway/rules/service.h"
@@ -45,6 +47,7 @@ Exchange::Exchange(Service& service, Request request, ClientPort& client)
       client_(&client),
       request_(std::move(request)),
       origin_(origin_of(request_)),
+      model_(stable_hash(request_.facts.model)),
       began_(service.outside().now()),
       uploading_(!request_.whole),
       sent_at_(began_),
@@ -54,14 +57,16 @@ void Exchange::begin() {
   if (request_.route.is == Route::Is::Inference) {
     // The body of a request that is not kept is gone when its server dies.
     if (!request_.whole || service_.suspects.has_length(request_.body.size())) {
-      earlier_deaths_ = service_.suspects.deaths_of(key(), began_);
+      if (!FETTLE_MUTANT(gateway_repeat_begins_anew)) {
+        faults_ = service_.suspects.faults_of(key(), began_);
+      }
+      earlier_faults_ = faults_.size();
     }
-    if (earlier_deaths_ >= kDeathsMax) return fail(Lost::Refused);
+    if (deaths_in(faults_) >= kDeathsMax) return fail(Lost::Refused);
   }
   if (uploading_) client_->hold_upload(true);
-  queued_ = true;
   try_to_start();
-  if (queued_) service_.queue(*this);
+  if (is_queued()) service_.queue(*this);
 }
 
 const Suspects::Key& Exchange::key() {
@@ -78,13 +83,26 @@ bool Exchange::is_repeatable() const {
   return request_.route.is == Route::Is::Inference && request_.whole && !request_.facts.stateful;
 }
 
+/// Of the other requests that pass, only those about a stored response change anything.
+bool Exchange::may_be_sent_twice() const {
+  const Route::Is is = request_.route.is;
+  const bool only_reads =
+      (is == Route::Is::Other || is == Route::Is::ModelList) && request_.stored_id().empty();
+  return is_repeatable() || (only_reads && request_.whole);
+}
+
 bool Exchange::has_live() const { return std::ranges::any_of(attempts_, &Attempt::is_live); }
 
 bool Exchange::has_tokens() const { return answer_ ? answer_->has_tokens() : progressed_; }
 
+/// Attempts that a server may have worked on, or still works on.
+std::size_t Exchange::runs() const {
+  return ran_ + static_cast<std::size_t>(std::ranges::count_if(attempts_, &Attempt::sent));
+}
+
 Need::Is Exchange::need_is() const {
-  if (deaths_ + earlier_deaths_ > 0 && !has_tokens()) return Need::Is::Suspect;
-  return sent_ > 0 ? Need::Is::Rescue : Need::Is::New;
+  if (unrefuted_in(faults_) > 0 && !has_tokens()) return Need::Is::Suspect;
+  return runs() > 0 ? Need::Is::Rescue : Need::Is::New;
 }
 
 std::pair<Need::Is, std::size_t> Exchange::place_in_queue() const {
@@ -97,7 +115,22 @@ Need Exchange::need() const {
   Need need{.is = need_is(),
             .conversation = request_.facts.conversation,
             .bytes = origin_.bytes,
+            .model = model_,
             .second = has_live()};
+  const auto may_live = [](const auto& attempt) {
+    const auto fault = attempt->server->fault();
+    return attempt->is_live() && (!fault || fault->is != Fault::Is::Death);
+  };
+  const auto is_only_slow = [](const auto& attempt) {
+    return attempt->is_live() && !attempt->server->is_stalled();
+  };
+  need.harmless = std::ranges::any_of(attempts_, may_live) && !FETTLE_MUTANT(gateway_copy_evicts);
+  need.free_slot = need.harmless && (yields_ > 0 || std::ranges::any_of(attempts_, is_only_slow));
+  if (unrefuted_in(faults_) >= kDeathsMax && !FETTLE_MUTANT(gateway_third_server)) {
+    for (const auto& fault : faults_) {
+      if (fault->is != Fault::Is::Refuted) need.only.push_back(fault->server);
+    }
+  }
   if (may_rest_anew_ == false) need.version = version_;
   for (const auto& attempt : attempts_) need.excluded.push_back(attempt->server.get());
   for (const auto& server : tried_) need.tried.push_back(server.get());
@@ -106,11 +139,13 @@ Need Exchange::need() const {
 
 /// Nothing: a new attempt may start.
 std::optional<Lost> Exchange::why_not_move() {
-  if (deaths_ + earlier_deaths_ >= kDeathsMax) return has_tokens() ? Lost::TwoDeaths : Lost::Fatal;
-  if (sent_ == 0) return std::nullopt;
+  if (deaths_in(faults_) >= kDeathsMax && !FETTLE_MUTANT(gateway_deaths_unlimited)) {
+    return has_tokens() ? Lost::TwoDeaths : Lost::Fatal;
+  }
+  if (!sent_ || (runs() == 0 && !head_sent_ && may_be_sent_twice())) return std::nullopt;
   if (!is_repeatable()) return Lost::NotRepeatable;
   if (head_sent_ && !answer_) return Lost::NotContinuable;
-  if (sent_ >= kAttemptsMax) return Lost::Attempts;
+  if (runs() >= kAttemptsMax && !FETTLE_MUTANT(gateway_attempts_unlimited)) return Lost::Attempts;
   if (answer_ && !may_rest_anew_ && !no_rest_) {
     const auto rest = answer_->rest(request_.body, service_.config()->continuation);
     if (rest) may_rest_anew_ = !rest->body;
@@ -126,26 +161,30 @@ Choice Exchange::choose() {
   if (server && server->admin != Admin::Maint) {
     return {.server = server->is_reachable() ? server : nullptr};
   }
-  return service_.pool.choose(need(), service_.config()->last_node, service_.outside().now());
+  const Need wanted = need();
+  if (wanted.harmless && yields_ >= kYieldsMax) return {};
+  return service_.pool.choose(wanted, service_.config()->last_node, service_.outside().now());
 }
 
 void Exchange::try_to_start() {
-  if (!queued_) return;
-  const bool second = has_live();
+  if (!is_queued()) return;
+  const bool is_first = state_ == State::Waiting;
+  FETTLE_ASSERT(is_first == attempts_.empty());
   if (const auto why = why_not_move()) {
-    queued_ = false;
-    if (!second) fail(*why);
+    if (is_first) return fail(*why);
+    state_ = State::Running;
     return;
   }
-  if (second && service_.pool.most_hang()) return;
-  const Choice choice = choose();
+  if (!is_first && service_.pool.most_stall()) return;
+  const bool is_early = service_.outside().now() < starts_after_;
+  const Choice choice = is_early ? Choice{.paced = true} : choose();
   if (choice.server) return start(choice);
-  if (!second) wait_for_server(choice);
+  if (is_first) wait_for_server(choice);
 }
 
 void Exchange::wait_for_server(const Choice& choice) {
   const Time now = service_.outside().now();
-  if (!waits_since_ && sent_ == 0 && !service_.may_wait()) return fail(Lost::NoServer);
+  if (!waits_since_ && !sent_ && !service_.may_wait()) return fail(Lost::NoServer);
   waits_since_ = waits_since_.value_or(now);
   const Time until = choice.paced ? *waits_since_ + std::max(service_.config()->wait, kTurnWithin)
                                   : service_.waits_until(*waits_since_);
@@ -166,13 +205,20 @@ void Exchange::start(const Choice& choice) {
     rescue_ = RescueReport{.result = Saved::Waited};
     in_trouble_ = true;
   }
-  queued_ = false;
-  const AttemptReport report{.service = service_.config()->name,
-                             .origin = origin_,
-                             .inference = request_.route.is == Route::Is::Inference};
-  Attempt& attempt =
-      *attempts_.emplace_back(std::make_unique<Attempt>(*this, choice.server, report, outside));
-  attempt.id = service_.next_attempt_id();
+  const bool is_copy = has_live();
+  state_ = State::Running;
+  if (!is_copy) make_room(*choice.server);
+  const bool may_load = !choice.server->has_loaded(model_, outside.now()) &&
+                        !FETTLE_MUTANT(gateway_cold_model_is_due);
+  const AttemptReport report{
+      .service = service_.config()->name,
+      .origin = origin_,
+      .inference = request_.route.is == Route::Is::Inference,
+      .due = may_load ? std::min(request_.facts.due, TokensDue::AfterFirst) : request_.facts.due,
+      .model = model_};
+  Attempt& attempt = *attempts_.emplace_back(
+      std::make_unique<Attempt>(*this, choice.server, service_.next_attempt_id(), report, outside));
+  if (is_copy) attempt.mark_as_copy();
   attempt.config = service_.config();
   attempt.continues = rest.has_value();
   attempt.request_bytes = rest ? rest->size() : origin_.bytes;
@@ -184,14 +230,30 @@ void Exchange::start(const Choice& choice) {
   // The server may close an idle connection just as it is used, which only a repeat makes up for.
   attempt.port = outside.open(choice.server->config, request_.head,
                               request_.whole ? attempt.request_bytes : request_.head.length,
-                              !is_repeatable() || sent_ > 0 || !tried_.empty(), attempt);
+                              !may_be_sent_twice() || sent_ || !tried_.empty(), attempt);
   attempt.reused = attempt.port->is_connected();
   if (attempt.reused) connected(attempt);
+  if (is_copy) update_reading();
+}
+
+/// The second attempts there leave if this request would have to wait for them.
+void Exchange::make_room(const Server& server) {
+  if (server.copies == 0 || server.has_free_slot() || FETTLE_MUTANT(gateway_copy_stays)) return;
+  std::vector<Attempt*> copies;
+  for (const auto& [id, attempt] : server.running) {
+    if (attempt->is_copy()) copies.push_back(attempt);
+  }
+  for (Attempt* copy : copies) {
+    const Attempt& first = *copy->exchange().attempts_.front();
+    const auto fault = first.server->fault();
+    const bool first_is_dead = fault && fault->is == Fault::Is::Death;
+    if (&first != copy && !first_is_dead) copy->exchange().give_up(*copy, Cause::Yields);
+  }
 }
 
 void Exchange::connected(Attempt& attempt) {
   attempt.note_sent();
-  ++sent_;
+  sent_ = true;
   attempt.port->send(attempt.rest ? *attempt.rest : request_.body, !uploading_);
   attempt.rest.reset();
   if (request_.whole) return;
@@ -205,7 +267,7 @@ void Exchange::upload(std::string_view bytes, bool last) {
   if (is_done()) return;
   uploading_ = !last;
   if (!request_.head.length) origin_.bytes += bytes.size();
-  if (sent_ == 0) {
+  if (!sent_) {
     request_.body += bytes;  // what was already read when the upload was held
     return;
   }
@@ -222,15 +284,8 @@ void Exchange::server_caught_up() {
 
 void Exchange::wake_service() { service_.wake(); }
 
-void Exchange::queue() {
-  if (!std::exchange(queued_, true)) service_.queue(*this);
-}
-
-/// After an attempt has failed. One that is left may still serve the request.
-void Exchange::move_on() {
-  if (!attempts_.empty() || close_stream()) return;
-  if (const auto why = why_not_move()) return fail(*why);
-  queue();
+void Exchange::queue(State as) {
+  if (std::exchange(state_, as) != as) service_.queue(*this);
 }
 
 void Exchange::retire(Attempt& attempt, AttemptEnd how) {
@@ -240,161 +295,25 @@ void Exchange::retire(Attempt& attempt, AttemptEnd how) {
   const auto found = std::ranges::find(attempts_, &attempt, &std::unique_ptr<Attempt>::get);
   service_.discard(std::move(*found));
   attempts_.erase(found);
-}
-
-void Exchange::note_failure(const Attempt& attempt) {
-  in_trouble_ = true;
-  service_.watch(*this);
-  if (rescue_ && !rescue_->server.empty()) return;
-  rescue_ = RescueReport{
-      .server = attempt.server->config.name, .result = Saved::Moved, .had_begun = has_tokens()};
-}
-
-void Exchange::count_death(Attempt& attempt) {
-  if (request_.route.is != Route::Is::Inference || attempt.death_counted) return;
-  attempt.death_counted = service_.outside().now();
-  ++deaths_;
-  service_.watch(*this);
-  if (!has_tokens())
-    service_.suspects.note(key(), deaths_ + earlier_deaths_, *attempt.death_counted);
-}
-
-/// The suspicion was wrong: its server has worked since.
-void Exchange::take_death_back(Attempt& attempt) {
-  attempt.death_counted.reset();
-  --deaths_;
-  if (!key_) return;
-  service_.suspects.clear(*key_);
-  if (deaths_ + earlier_deaths_ == 0 || has_tokens()) return;
-  service_.suspects.note(*key_, deaths_ + earlier_deaths_, service_.outside().now());
-}
-
-/// A server has worked on the request, so it is no suspect.
-void Exchange::acquit(Attempt& attempt) {
-  if (attempt.death_counted) take_death_back(attempt);
-  if (key_ && !progressed_) service_.suspects.clear(*key_);
-  earlier_deaths_ = 0;
-}
-
-void Exchange::broke(Attempt& attempt) {
-  if (last_event_at_) return complete(attempt);
-  const bool is_unanswered = attempt.status() == 0 && !attempt.death_counted;
-  if (attempt.reused && is_unanswered && attempts_.size() == 1 &&
-      service_.outside().now() - attempt.began < kClosedIdleWithin) {
-    return reconnect(attempt);
-  }
-  attempt.server->doubt();
-  service_.wake();
-  note_failure(attempt);
-  if (!attempt.sent && !attempt.reconnects) {
-    retire(attempt, AttemptEnd::NotConnected);
-    return move_on();
-  }
-  attempt.close(attempt.status() == 0 ? AttemptEnd::Failed : AttemptEnd::Cut);
-  attempt.hold("");
-  attempt.is_broken = true;
-  review_held();
-}
-
-/// Either the server has closed an idle connection just as it was used, or it has died. A new
-/// connection shows which.
-void Exchange::reconnect(Attempt& attempt) {
-  const Choice same{.server = attempt.server};
-  retire(attempt, AttemptEnd::Dropped);
-  --sent_;
-  start(same);
-  attempts_.back()->reconnects = true;
-}
-
-void Exchange::end_attempts_at(const Server& server) {
-  const auto found = std::ranges::find_if(
-      attempts_, [&](const auto& one) { return one->is_live() && one->server.get() == &server; });
-  if (found == attempts_.end()) return;
-  Attempt& attempt = **found;
-  if (last_event_at_) return complete(attempt);
-  note_failure(attempt);
-  if (attempt.sent) count_death(attempt);
-  retire(attempt, AttemptEnd::Dropped);
-  move_on();
-}
-
-void Exchange::review_held() {
-  const Time now = service_.outside().now();
-  for (std::size_t i = 0; i < attempts_.size();) {
-    if (!attempts_[i]->held_since || !review(*attempts_[i], now)) ++i;
-  }
-}
-
-/// True: the attempt is gone.
-bool Exchange::review_broken(Attempt& attempt, Time now) {
-  const Server& server = *attempt.server;
-  const bool is_dead = server.may_be_dead();
-  if (!is_dead && server.is_doubted() && now - *attempt.held_since < kCheckWithin) return false;
-  if (is_dead || server.is_doubted()) count_death(attempt);
-  retire(attempt, AttemptEnd::Failed);
-  move_on();
-  return true;
-}
-
-bool Exchange::review(Attempt& attempt, Time now) {
-  if (attempt.is_broken) return review_broken(attempt, now);
-  const Server& server = *attempt.server;
-  const bool is_full = attempt.was_turned_down();
-  if (is_full && (deaths_ > 0 || head_sent_)) {
-    --sent_;  // the peers are often full after a death, and the request waits for its turn again
-    retire(attempt, AttemptEnd::Refused);
-    move_on();
-    return true;
-  }
-  const bool is_dead = !server.check_fails().empty();
-  const bool is_suspected = (server.fails || server.may_hang()) && !is_full;
-  const bool may_try_peer = is_suspected || (is_full && !tried_for_room_);
-  if (is_dead || (may_try_peer && !why_not_move() && service_.pool.has_room(need(), now))) {
-    tried_for_room_ = tried_for_room_ || (is_full && !is_dead);
-    if (!is_full) count_death(attempt);
-    retire(attempt, AttemptEnd::Failed);
-    move_on();
-    return true;
-  }
-  const bool is_final = attempt.status() == status::kTooMany && !attempt.port;
-  if (!is_final && now - *attempt.held_since < kErrorHeldFor) return false;
-  if (attempts_.size() > 1) {
-    retire(attempt, AttemptEnd::Failed);
-  } else {
-    pass_error(attempt);
-  }
-  return true;
-}
-
-/// A hang counts as a death, but closes nothing.
-void Exchange::watch_silence(Time now) {
-  const auto is_silent = [now](const auto& attempt) {
-    return attempt->sent && attempt->is_live() && now - attempt->moved_at >= kSilentFor &&
-           attempt->server->may_be_dead();
-  };
-  const bool may_pause = client_behind_ || uploading_ || last_event_at_;
-  if (may_pause || !std::ranges::all_of(attempts_, is_silent)) {
-    queued_ = false;
-    return;
-  }
-  for (const auto& attempt : attempts_) count_death(*attempt);
-  if (queued_ || close_stream()) return;
-  if (!why_not_move() && !service_.pool.most_hang()) queue();
+  update_reading();
 }
 
 void Exchange::tick(Time now) {
+  if (is_done()) return;
   if (now - began_ >= kRequestWithin) return fail(Lost::Shutdown);
-  if (last_event_at_ && now - *last_event_at_ >= kErrorHeldFor) return complete(*present_);
+  if (state_ == State::Closing) {
+    const bool is_over = has_one_last_event(request_.route.api) && !client_behind_ &&
+                         now - present_->moved_at >= kErrorHeldFor;
+    if (is_over || FETTLE_MUTANT(gateway_last_event_ends)) complete(*present_);
+    return;
+  }
   for (const auto& attempt : attempts_) {
     attempt->tick(now);
-    const bool lives = attempt->death_counted && attempt->is_live() &&
-                       !attempt->server->may_hang() &&
-                       attempt->server->worked_at() > *attempt->death_counted;
-    if (lives) take_death_back(*attempt);
     const bool holds_error = attempt->held_since && !attempt->is_broken;
     if (holds_error && attempt->status() != status::kTooMany) attempt->server->want_check();
   }
   review_held();
+  update_reading();
   if (!attempts_.empty()) watch_silence(now);
   if (!is_done()) count_kept();
   if (is_done()) return;
@@ -406,7 +325,7 @@ void Exchange::tick(Time now) {
 }
 
 bool Exchange::is_calm() const {
-  return !in_trouble_ && !queued_ && !last_event_at_ && attempts_.size() == 1 &&
+  return state_ == State::Running && !in_trouble_ && attempts_.size() == 1 &&
          attempts_.front()->is_calm();
 }
 
@@ -422,7 +341,7 @@ void Exchange::list_attempts(std::vector<RunningAttempt>& into, Time now) const 
     if (!attempt->is_live()) continue;
     into.push_back(attempt->running(now));
     const bool upload_is_slow = uploading_ && attempt->sent && !attempt->port->is_behind();
-    into.back().client_paced = client_behind_ || upload_is_slow;
+    into.back().client_paced = client_behind_ || attempt->paused || upload_is_slow;
   }
 }
 

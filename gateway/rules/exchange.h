@@ -1,10 +1,9 @@
 // Exchange: one request of a client, from its first attempt to its end. Start reading here. Pure.
 //
-//   queued -> an attempt -> its response goes to the client                   exchange_response.cc
-//     ^          |- broke, or ended without its last event ----------.
-//     |          |- an error: held while the server is checked ------+-> may it move?  exchange.cc
-//     |          '- silent at a server that hangs: it stays open ----'      | no: it fails visibly
-//     '---------------------------------------------------------------------' yes
+//   Waiting <-> Running -> Closing -> Done     exchange.cc           where an attempt starts
+//                 ^  |                         exchange_failure.cc   when one is given up
+//                 |  v                         exchange_response.cc  what the client gets
+//               Stranded
 //
 // Of two open attempts, the first with a token wins. Service decides when a queued one may start.
 #pragma once
@@ -54,14 +53,16 @@ class Exchange final : public Pinned {
   void tick(Time now);
   /// Decides on errors that are held back, as far as their servers' states allow.
   void review_held();
-  void end_attempts_at(const Server& server);
+  void end_attempts_at(const Server& server, const std::shared_ptr<const Fault>& death);
   void fail(Lost why);
   /// While its server is well, tick() has nothing to do for hours.
   [[nodiscard]] bool is_calm() const;
-  [[nodiscard]] bool is_queued() const { return queued_; }
-  [[nodiscard]] bool is_done() const { return client_ == nullptr; }
-  [[nodiscard]] bool waits_for_server() const { return queued_ && waits_since_ && !has_live(); }
-  /// Lower goes first: new requests by their arrival, then streams and then suspects by their size.
+  [[nodiscard]] bool is_queued() const {
+    return state_ == State::Waiting || state_ == State::Stranded;
+  }
+  [[nodiscard]] bool is_done() const { return state_ == State::Done; }
+  [[nodiscard]] bool waits_for_server() const { return state_ == State::Waiting && waits_since_; }
+  /// Lower goes first: rescued streams and then suspects by their size, then new requests.
   [[nodiscard]] std::pair<Need::Is, std::size_t> place_in_queue() const;
   void list_attempts(std::vector<RunningAttempt>& into, Time now) const;
 
@@ -72,38 +73,69 @@ class Exchange final : public Pinned {
   void plain_body(Attempt& attempt, std::string_view bytes);
   void event(Attempt& attempt, std::string_view event);
   void ended(Attempt& attempt);
-  void broke(Attempt& attempt);
+  void broke(Attempt& attempt, const Break& why);
   void count_kept();
   void wake_service();
 
  private:
+  enum class State : std::uint8_t {
+    Waiting,   // for a server. It has no attempt
+    Running,   // its attempts are open, or have failed and wait for a check of their server
+    Stranded,  // the same, at servers that are stalled or slow. It waits for a second attempt
+    Closing,   // the client has the last event, and the server has not ended its response
+    Done
+  };
+
+  /// Why an attempt is given up.
+  enum class Cause : std::uint8_t {
+    // No server is to blame.
+    Shortage,    // of the gateway
+    ClosedIdle,  // the server closed a kept connection just as it was used
+    NoState,     // another server may have the stored response
+    Queued,      // it only waits behind a silent request, and a peer has a free slot
+    Yields,      // it is a second attempt, and a user's request needs its slot
+    Unfit,       // it cannot supply the rest of what the client has
+    // Its server has failed it.
+    Unreached,
+    Full,
+    Broken,  // the connection, or a response at a server that fettled suspects
+    Death,
+    Error  // the server lives and is not suspected, so the error is its answer
+  };
+
   // exchange.cc
   [[nodiscard]] bool is_repeatable() const;
+  [[nodiscard]] bool may_be_sent_twice() const;
   [[nodiscard]] bool has_live() const;
   [[nodiscard]] bool has_tokens() const;
+  [[nodiscard]] std::size_t runs() const;
   [[nodiscard]] Need::Is need_is() const;
   [[nodiscard]] Need need() const;
   [[nodiscard]] std::optional<Lost> why_not_move();
   Choice choose();
   void start(const Choice& choice);
+  void make_room(const Server& server);
   void wait_for_server(const Choice& choice);
-  void queue();
-  void move_on();
-  void reconnect(Attempt& attempt);
+  void queue(State as);
   void retire(Attempt& attempt, AttemptEnd how);
-  void note_failure(const Attempt& attempt);
-  void count_death(Attempt& attempt);
-  void take_death_back(Attempt& attempt);
-  void acquit(Attempt& attempt);
   const Suspects::Key& key();
+
+  // exchange_failure.cc
+  void give_up(Attempt& attempt, Cause cause);
+  void hold_error(Attempt& attempt, std::string_view first_bytes);
+  [[nodiscard]] std::optional<Cause> cause_of_held(const Attempt& attempt, Time now);
+  [[nodiscard]] std::optional<Cause> cause_of_full(const Attempt& attempt, Time now);
+  [[nodiscard]] bool peer_has_room(Time now);
+  [[nodiscard]] std::shared_ptr<Server> next_for_state(const Attempt& attempt) const;
+  void note_failure(const Attempt& attempt);
+  void count_fault(Attempt& attempt, std::shared_ptr<const Fault> fault);
+  void clear_faults(Attempt& attempt);
   void watch_silence(Time now);
-  bool review(Attempt& attempt, Time now);
-  bool review_broken(Attempt& attempt, Time now);
+  void leave_queue_at(Attempt& attempt, Time now);
 
   // exchange_response.cc
-  bool looks_elsewhere_for_state(Attempt& attempt);
   [[nodiscard]] bool holds_opening() const;
-  void hold_error(Attempt& attempt, std::string_view first_bytes);
+  void update_reading();
   void send_head(Attempt& attempt);
   bool take_over(Attempt& attempt);
   void progressed(Attempt& attempt, std::size_t bytes);
@@ -116,17 +148,21 @@ class Exchange final : public Pinned {
   void finish(std::optional<Lost> lost, AttemptEnd open_attempts = AttemptEnd::Dropped);
 
   Service& service_;
-  ClientPort* client_;  // null: it is done
+  State state_ = State::Waiting;
+  ClientPort* client_;  // null once it is done
   Request request_;
   Origin origin_;
+  std::uint64_t model_;  // as in RunningAttempt
   Time began_;
   bool uploading_;
 
   std::vector<std::unique_ptr<Attempt>> attempts_;  // open or held, the oldest first
   Attempt* present_ = nullptr;                      // whose response the client is getting
   Servers tried_;
-  std::uint32_t sent_ = 0;  // attempts
-  bool queued_ = false;
+  std::size_t ran_ = 0;  // attempts that are gone, and that a server may have worked on
+  bool sent_ = false;    // to any server
+  Time starts_after_;    // a shortage
+  std::uint32_t yields_ = 0;
   std::optional<Time> waits_since_;
   bool tried_for_room_ = false;
   // Of the answer since its newest token. To find each out costs a pass over the request.
@@ -134,8 +170,8 @@ class Exchange final : public Pinned {
   std::optional<Lost> no_rest_;
   bool closing_asked_ = false;
 
-  std::uint32_t deaths_ = 0;
-  std::uint32_t earlier_deaths_ = 0;  // of equal requests before it
+  Faults faults_;                   // at which it ran
+  std::size_t earlier_faults_ = 0;  // the first so many are those of equal requests before it
   std::optional<Suspects::Key> key_;
 
   // What the client has got.
@@ -144,7 +180,6 @@ class Exchange final : public Pinned {
   std::optional<Framing> framing_;
   std::string version_;  // of the server that wrote it
   bool progressed_ = false;
-  std::optional<Time> last_event_at_;
   bool client_behind_ = false;
   bool id_noted_ = false;
   Time sent_at_;  // the newest token, or the start

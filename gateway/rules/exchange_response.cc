@@ -1,4 +1,4 @@
-// The half of Exchange that decides what the client gets.
+// The part of Exchange that decides what the client gets.
 #include <algorithm>
 #include <utility>
 
@@ -11,32 +11,28 @@ namespace fettle::gateway {
 namespace {
 
 AttemptEnd end_by_status(std::uint16_t code) {
-  if (code < status::kBadRequest) return AttemptEnd::Whole;
-  const bool refused = code < status::kServerError || code == status::kUnavailable;
-  return refused ? AttemptEnd::Refused : AttemptEnd::Failed;
+  const Failure failure = failure_of(code);
+  if (failure == Failure::None) return AttemptEnd::Whole;
+  return failure == Failure::Server ? AttemptEnd::Failed : AttemptEnd::Refused;
 }
 
 bool is_servers_error(std::uint16_t code) {
-  // llama.cpp gives 501 for what it was not started for, such as embeddings.
-  return (code >= status::kServerError && code != status::kNotImplemented) ||
-         code == status::kTooMany;
+  return failure_of(code) != Failure::None && failure_of(code) != Failure::Request;
 }
 
 }  // namespace
 
 void Exchange::responded(Attempt& attempt) {
   const std::uint16_t code = attempt.status();
-  if (!attempt.was_turned_down()) waits_since_.reset();
-  if (code == status::kNotFound && looks_elsewhere_for_state(attempt)) return;
+  if (code == status::kNotFound && next_for_state(attempt)) return give_up(attempt, Cause::NoState);
   if (is_servers_error(code) && request_.route.is == Route::Is::Inference) {
     return hold_error(attempt, "");
   }
   const bool cannot_follow = head_sent_ && (!attempt.framing || attempt.framing != framing_);
   if (cannot_follow || (code >= status::kBadRequest && attempts_.size() > 1)) {
     // The peer refuses what the first server took, such as a text that has grown too long.
-    retire(attempt, code >= status::kBadRequest ? end_by_status(code) : AttemptEnd::Dropped);
-    no_rest_ = Lost::NotContinuable;
-    return move_on();
+    if (code >= status::kBadRequest) attempt.close(end_by_status(code));
+    return give_up(attempt, Cause::Unfit);
   }
   if (!attempt.framing || head_sent_ || attempts_.front().get() != &attempt) return;
   send_head(attempt);
@@ -48,33 +44,6 @@ void Exchange::responded(Attempt& attempt) {
 bool Exchange::holds_opening() const {
   const Api api = request_.route.api;
   return (api == Api::Responses || api == Api::Messages) && is_repeatable();
-}
-
-/// After its own restart the gateway does not know which server has a stored response.
-bool Exchange::looks_elsewhere_for_state(Attempt& attempt) {
-  const std::string& id = request_.stored_id();
-  if (id.empty() || !request_.whole || service_.stored.find(id) != nullptr) return false;
-  const auto is_left = [&](const auto& server) {
-    return server->is_reachable() && server->admin != Admin::Maint && server != attempt.server &&
-           std::ranges::find(tried_, server) == tried_.end();
-  };
-  const auto next = std::ranges::find_if(service_.pool.servers, is_left);
-  if (next == service_.pool.servers.end()) return false;
-  retire(attempt, AttemptEnd::Dropped);
-  --sent_;  // nothing ran there
-  start({.server = *next});
-  return true;
-}
-
-void Exchange::hold_error(Attempt& attempt, std::string_view first_bytes) {
-  const AttemptEnd how = attempt.framing ? AttemptEnd::Cut : end_by_status(attempt.status());
-  if (how == AttemptEnd::Refused) attempt.server->full_until = service_.outside().now() + kFullFor;
-  if (attempt.status() != status::kTooMany) attempt.server->want_check();
-  note_failure(attempt);
-  attempt.hold(first_bytes);
-  attempt.count_end(how);
-  service_.wake();
-  review_held();
 }
 
 void Exchange::send_head(Attempt& attempt) {
@@ -94,11 +63,9 @@ void Exchange::send_head(Attempt& attempt) {
 /// present one has sent an event since that cannot be sent twice.
 bool Exchange::take_over(Attempt& attempt) {
   if (answer_) {
-    const bool has_rival = sent_ > 1 || attempts_.size() > 1;
+    const bool has_rival = ran_ > 0 || attempts_.size() > 1;
     if (has_rival && !answer_->rest(request_.body, attempt.config->continuation)) {
-      retire(attempt, AttemptEnd::Dropped);
-      no_rest_ = Lost::NotContinuable;
-      move_on();
+      give_up(attempt, Cause::Unfit);
       return false;
     }
     answer_->switch_to(request_.body, attempt.config->continuation);
@@ -119,18 +86,21 @@ bool Exchange::take_over(Attempt& attempt) {
 }
 
 void Exchange::close_rivals(Attempt& winner) {
-  queued_ = false;
+  state_ = State::Running;
   while (attempts_.front().get() != &winner) {
-    note_failure(*attempts_.front());
-    retire(*attempts_.front(), AttemptEnd::Overtaken);
+    Attempt& loser = *attempts_.front();
+    note_failure(loser);
+    ++ran_;
+    // Slowness is judged by time, and is no failure.
+    retire(loser, loser.server->is_stalled() ? AttemptEnd::Overtaken : AttemptEnd::Dropped);
   }
   while (attempts_.size() > 1) retire(*attempts_.back(), AttemptEnd::Dropped);
 }
 
 void Exchange::progressed(Attempt& attempt, std::size_t bytes) {
   attempt.progressed(bytes);
-  if (queued_ || attempts_.size() > 1) close_rivals(attempt);
-  if (attempt.death_counted || key_) acquit(attempt);
+  if (state_ != State::Running || attempts_.size() > 1) close_rivals(attempt);
+  if (attempt.fault || key_) clear_faults(attempt);
   if (std::exchange(in_trouble_, false)) {
     rescue_->pause = std::max(rescue_->pause, attempt.moved_at - sent_at_);
   }
@@ -139,10 +109,8 @@ void Exchange::progressed(Attempt& attempt, std::size_t bytes) {
 }
 
 void Exchange::plain_body(Attempt& attempt, std::string_view bytes) {
-  if (present_ != &attempt && head_sent_) {
-    retire(attempt, AttemptEnd::Dropped);  // a stream has begun meanwhile
-    return move_on();
-  }
+  // A stream has begun meanwhile.
+  if (present_ != &attempt && head_sent_) return give_up(attempt, Cause::Unfit);
   if (present_ != &attempt) take_over(attempt);
   progressed(attempt, bytes.size());
   note_stored_id(attempt, bytes);
@@ -165,7 +133,10 @@ void Exchange::event(Attempt& attempt, std::string_view event) {
   }
   std::string& out = service_.scratch();
   const EventIs is = answer_->take(event, out);
-  if (last_event_at_) return send(is == EventIs::Error ? event : out);
+  if (state_ == State::Closing && (is != EventIs::Tokens || answer_->is_whole())) {
+    attempt.moved_at = service_.outside().now();
+    return send(is == EventIs::Error ? event : out);
+  }
   if (is == EventIs::Error) return hold_error(attempt, event);
   if (is != EventIs::Idle) {
     may_rest_anew_.reset();
@@ -174,7 +145,7 @@ void Exchange::event(Attempt& attempt, std::string_view event) {
     progressed(attempt, event.size());
   }
   if (is == EventIs::Last) {
-    last_event_at_ = attempt.moved_at;
+    state_ = State::Closing;
     service_.watch(*this);
   }
   note_stored_id(attempt, event);
@@ -194,13 +165,27 @@ void Exchange::send(std::string_view bytes) {
   client_->body(bytes);
   if (!client_->is_behind() || present_ == nullptr || !present_->port) return;
   client_behind_ = true;
-  present_->port->hold_response(true);
+  update_reading();
 }
 
 void Exchange::client_caught_up() {
   if (!std::exchange(client_behind_, false) || present_ == nullptr || !present_->port) return;
   present_->moved_at = service_.outside().now();
-  present_->port->hold_response(false);
+  present_->port->hold_response(present_->paused);
+}
+
+/// A slow server's next token would always beat a peer that has to read the prompt first. So its
+/// stream waits meanwhile, and goes on without loss if the second attempt fails.
+void Exchange::update_reading() {
+  if (present_ == nullptr || !present_->port) return;
+  const Server& server = *present_->server;
+  const bool was_paused = present_->paused;
+  present_->paused = attempts_.size() > 1 && attempts_.front().get() == present_ &&
+                     present_->has_moved() && server.judged().slow && !server.is_stalled();
+  if (was_paused && !present_->paused) present_->moved_at = service_.outside().now();
+  if (client_behind_ || was_paused != present_->paused) {
+    present_->port->hold_response(client_behind_ || present_->paused);
+  }
 }
 
 void Exchange::ended(Attempt& attempt) {
@@ -211,14 +196,14 @@ void Exchange::ended(Attempt& attempt) {
   }
   if (present_ != &attempt || request_.route.is != Route::Is::Inference) {
     const bool is_whole = request_.route.api == Api::Other || present_ == &attempt;
-    if (!is_whole) return broke(attempt);
+    if (!is_whole) return broke(attempt, {});
     if (present_ == &attempt || take_over(attempt)) complete(attempt);
     return;
   }
   if (answer_->is_whole()) return complete(attempt);
   // Some servers never send `[DONE]`.
   const auto closing = answer_->closing_events(request_.body);
-  if (!closing) return broke(attempt);
+  if (!closing) return broke(attempt, {});
   send(*closing);
   complete(attempt);
 }
@@ -262,7 +247,7 @@ void Exchange::pass_error(Attempt& attempt) {
 
 void Exchange::fail(Lost why) {
   if (is_done()) return;
-  if (last_event_at_) return complete(*present_);
+  if (state_ == State::Closing) return complete(*present_);
   const Refusal refusal = refusal_for(why);
   if (!head_sent_) {
     refuse(*client_, request_.route.api, refusal);
@@ -277,11 +262,11 @@ void Exchange::fail(Lost why) {
 
 void Exchange::client_left() {
   if (is_done()) return;
-  if (last_event_at_) return finish(std::nullopt, AttemptEnd::Whole);
-  const bool in_vain = in_trouble_ || queued_ || attempts_.size() > 1;
+  if (state_ == State::Closing) return finish(std::nullopt, AttemptEnd::Whole);
+  const bool in_vain = in_trouble_ || is_queued() || attempts_.size() > 1;
   if (in_vain && !attempts_.empty()) note_failure(*attempts_.front());
-  // A request that hangs two servers stays open at both, so its client gives up first.
-  const bool is_fatal = deaths_ + earlier_deaths_ >= kDeathsMax && !has_tokens();
+  // A request that hangs two servers may stay open at both until its client gives up.
+  const bool is_fatal = deaths_in(faults_) >= kDeathsMax && !has_tokens();
   const Lost why = is_fatal ? Lost::Fatal : Lost::ClientLeft;
   finish(in_vain ? std::optional(why) : std::nullopt, AttemptEnd::Left);
 }
@@ -292,7 +277,7 @@ void Exchange::finish(std::optional<Lost> lost, AttemptEnd open_attempts) {
   if (lost) rescue_->result = *lost;
   if (rescue_) rescue_->origin = origin_;
   client_ = nullptr;
-  queued_ = false;
+  state_ = State::Done;
   request_.kept.set(0);
   service_.finished(*this, std::move(rescue_));
 }

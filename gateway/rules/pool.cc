@@ -4,6 +4,7 @@
 #include <cmath>
 #include <tuple>
 
+#include "base/check.h"
 #include "gateway/rules/bounds.h"
 
 namespace fettle::gateway {
@@ -13,14 +14,20 @@ bool is_among(const std::vector<const Server*>& list, const Server& server) {
   return std::ranges::find(list, &server) != list.end();
 }
 
-bool suits(const Server& server, const Need& need) {
+bool suits(const Server& server, const Need& need, Time now) {
   if (!server.is_usable() || is_among(need.excluded, server)) return false;
   if (need.version && !is_same_version(server.config.version, *need.version)) return false;
-  if (need.second && (server.weight == 0 || server.may_hang())) return false;
-  return need.is == Need::Is::New || (!server.hangs && !server.fails);
+  if (!need.only.empty() && std::ranges::count(need.only, server.config.name) == 0) return false;
+  if (need.second && (server.weight == 0 || server.is_stalled() || server.judged().slow)) {
+    return false;
+  }
+  if (need.harmless && server.would_evict_for(need.model, now)) return false;
+  if (need.free_slot && (!server.has_free_slot() || server.is_full(now))) return false;
+  return need.is == Need::Is::New || (!server.is_stalled() && !server.judged().failing);
 }
 
 bool has_turn(const Server& server, Time now) {
+  if (FETTLE_MUTANT(gateway_rescues_unpaced)) return true;
   return now >= server.full_until && server.rescues < (server.is_full(now) ? 1 : kRescuesAtOnce);
 }
 
@@ -42,21 +49,28 @@ double affinity(const Server& server, std::uint64_t key) {
 void keep_soonest(Servers& servers, std::uint64_t more) {
   const std::uint64_t least = std::ranges::min(servers, {}, &Server::unread)->unread();
   std::erase_if(servers, [&](const auto& server) { return server->unread() > least + more; });
-  if (std::ranges::all_of(servers, &Server::has_queue)) return;
-  std::erase_if(servers, [](const auto& server) { return server->has_queue; });
+  const auto has_queue = [](const auto& server) { return server->judged().has_queue; };
+  if (!std::ranges::all_of(servers, has_queue)) std::erase_if(servers, has_queue);
+}
+
+void pass_over_silent(Servers& servers, Time now) {
+  if (std::ranges::none_of(servers, &Server::has_free_slot)) return;
+  std::erase_if(servers, [now](const auto& server) {
+    return server->is_silent(now) && !FETTLE_MUTANT(gateway_silent_gets_requests);
+  });
 }
 
 }  // namespace
 
 Servers Pool::best_for(const Need& need, Time now) const {
-  const bool avoids_hangs = !most_hang();
+  const bool avoids_stalls = !most_stall();
   const auto rank = [&](const Server& server) {
-    return std::tuple(avoids_hangs && server.may_hang(), server.weight == 0,
-                      is_among(need.tried, server), now < server.full_until);
+    return std::tuple(avoids_stalls && server.is_stalled(), server.weight == 0,
+                      is_among(need.tried, server), server.is_doubted(), now < server.full_until);
   };
   Servers best;
   for (const auto& server : servers) {
-    if (!suits(*server, need)) continue;
+    if (!suits(*server, need, now)) continue;
     if (!best.empty() && rank(*server) < rank(*best.front())) best.clear();
     if (best.empty() || rank(*server) == rank(*best.front())) best.push_back(server);
   }
@@ -84,6 +98,7 @@ std::shared_ptr<Server> Pool::among(const Servers& candidates, std::uint64_t con
 Choice Pool::choose(const Need& need, bool last_node, Time now) {
   Servers candidates = best_for(need, now);
   if (candidates.empty()) return {};
+  pass_over_silent(candidates, now);
   if (need.is == Need::Is::Suspect) return for_suspect(need, std::move(candidates), last_node, now);
   if (need.is == Need::Is::Rescue) {
     std::erase_if(candidates, [now](const auto& server) { return !has_turn(*server, now); });
@@ -96,24 +111,26 @@ Choice Pool::choose(const Need& need, bool last_node, Time now) {
 
 Choice Pool::for_suspect(const Need& need, Servers candidates, bool last_node, Time now) {
   const bool last = std::ranges::count_if(servers, [](const auto& server) {
-                      return server->is_usable() && !server->may_hang();
+                      return server->is_usable() && !server->is_stalled();
                     }) == 1;
   if (last && !last_node) return {.last = true};
   std::shared_ptr<Server> peer = for_suspects_.lock();
-  const bool stays = peer && now < for_suspects_until_ && suits(*peer, need) &&
+  const bool stays = peer && now < for_suspects_until_ && suits(*peer, need, now) &&
                      !is_among(need.tried, *peer) && find(peer->config.name) == peer;
   if (!stays) {
     keep_soonest(candidates, 0);
     for_suspects_ = peer = among(candidates, 0);
   }
   for_suspects_until_ = now + std::chrono::minutes(1);
-  if (!has_turn(*peer, now) || (last && peer->suspects > 0)) return {.paced = true};
+  const bool is_taken = last && peer->suspects > 0 && !FETTLE_MUTANT(gateway_suspects_at_once);
+  if (!has_turn(*peer, now) || is_taken) return {.paced = true};
   return {.server = peer, .last = last};
 }
 
 bool Pool::has_room(const Need& need, Time now) const {
-  return std::ranges::any_of(
-      servers, [&](const auto& server) { return suits(*server, need) && !server->is_full(now); });
+  return std::ranges::any_of(servers, [&](const auto& server) {
+    return suits(*server, need, now) && !server->is_full(now);
+  });
 }
 
 bool Pool::has_usable() const { return std::ranges::any_of(servers, &Server::is_usable); }
@@ -124,12 +141,13 @@ bool Pool::has_version(const std::string& version) const {
   });
 }
 
-bool Pool::most_hang() const {
+bool Pool::most_stall() const {
   std::ptrdiff_t majority = 0;
   for (const auto& server : servers) {
-    if (server->admin == Admin::Ready) majority += server->may_hang() ? 1 : -1;
+    if (server->admin != Admin::Ready) continue;
+    majority += server->is_stalled() && server->is_reachable() ? 1 : -1;
   }
-  return majority > 0;
+  return majority > 0 && !FETTLE_MUTANT(gateway_copies_while_most_stall);
 }
 
 std::shared_ptr<Server> Pool::find(const std::string& name) const {

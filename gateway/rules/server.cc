@@ -1,7 +1,10 @@
 #include "gateway/rules/server.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+#include "gateway/rules/attempt.h"
 #include "gateway/rules/bounds.h"
 
 namespace fettle::gateway {
@@ -12,20 +15,133 @@ Server::Server(ServerConfig first, Outside& outside, std::function<void()> check
       outside_(outside),
       checked_(std::move(checked)) {}
 
-void Server::doubt() { wanted_ = doubted_ = doubted_again_ = true; }
+void Server::begins(Attempt& attempt) {
+  if (running.empty()) quiet_since_ = attempt.began;
+  running.emplace(attempt.id, &attempt);
+}
+
+/// Engines begin requests in order, so those ahead of this one have a slot too.
+void Server::served(std::uint64_t model, std::size_t ahead, Time now) {
+  slots_ = std::max({slots_, streams, ahead + 1});
+  models_.put(model, now);
+  model_ = model;
+  const bool check_waits =
+      health_ == Health::Blocks || (check_ && now - check_began_ >= kQuickCheck);
+  if (check_waits && streams == 0) blocks_in_requests_ = true;
+}
+
+bool Server::has_free_slot() const { return judged_.batches || running.size() < slots_; }
+
+bool Server::is_silent(Time now) const {
+  return !has_free_slot() && now - quiet_since_ >= kSilentAfter;
+}
+
+bool Server::keeps_waiting(const Attempt& attempt) const {
+  return responded_at_ > attempt.began && running.size() > slots_ &&
+         std::next(running.begin(), static_cast<std::ptrdiff_t>(slots_))->first <= attempt.id;
+}
+
+bool Server::has_loaded(std::uint64_t model, Time now) const {
+  return judged_.batches || (model_ == model && now - worked_at_ < kModelStaysFor);
+}
+
+/// If its users ask for both models, it holds both or swaps them anyway.
+bool Server::would_evict_for(std::uint64_t model, Time now) const {
+  if (!model_ || has_loaded(model, now) || now - worked_at_ >= kModelStaysFor) return false;
+  const Time* served_at = models_.find(model);
+  return served_at == nullptr || now - *served_at >= kModelStaysFor;
+}
+
+void Server::judge(const Judged& judged) {
+  judged_ = judged;
+  review(outside_.now());
+}
+
+std::shared_ptr<const Fault> Server::died() {
+  if (!fault_) fault_ = std::make_shared<Fault>(config.name);
+  if (!is_stalled_) fault_->found = outside_.now();
+  fault_->is = Fault::Is::Death;
+  model_.reset();
+  return fault_;
+}
+
+/// Begins a fault, or decides it.
+void Server::review(Time now) {
+  const bool is_quiet = now - worked_at_ >= kSilentFor;
+  const bool blocks = health_ == Health::Blocks &&
+                      (streams > 0 || !blocks_in_requests_ || FETTLE_MUTANT(gateway_busy_is_stall));
+  const bool is_dead = judged_.dead || health_ == Health::Ended;
+  const bool stalled = judged_.stalled || judged_.dead || blocks || (!is_reachable() && is_quiet) ||
+                       (FETTLE_MUTANT(gateway_silence_is_stall) && is_silent(now));
+  const bool begins = stalled && !is_stalled_;
+  if (fault_ && fault_->is == Fault::Is::Death && !is_dead) fault_.reset();
+  if (stalled && !fault_) fault_ = std::make_shared<Fault>(config.name, Fault::Is::Stall, now);
+  if (begins && fault_->is == Fault::Is::Stall) fault_->found = now;
+  if (begins) find_blocker();
+  is_stalled_ = stalled;
+  if (!fault_) return;
+  if (is_dead || FETTLE_MUTANT(gateway_stall_is_death)) {
+    died();
+  } else if (!stalled && worked_at_ > fault_->found && !FETTLE_MUTANT(gateway_stall_stays)) {
+    std::exchange(fault_, nullptr)->is = Fault::Is::Refuted;
+  }
+}
+
+/// An engine may prepare a picture or a video in its web server. The check ends the suspicion.
+void Server::find_blocker() {
+  const Time stopped = std::max(quiet_since_, responded_at_);
+  Duration nearest = kBlocksWithin;
+  blocker_ = 0;
+  for (const auto& [id, attempt] : running) {
+    const Duration apart = std::chrono::abs(attempt->began - stopped);
+    if (attempt->has_moved() || apart > nearest) continue;
+    nearest = apart;
+    blocker_ = id;
+  }
+  want_check();
+}
+
+bool Server::may_be_blocked_by(const Attempt& attempt) const {
+  return attempt.id == blocker_ && is_reachable() && !judged_.dead &&
+         outside_.now() - attempt.began < kBlockerWaitsFor &&
+         !FETTLE_MUTANT(gateway_blocker_is_copied);
+}
+
+std::uint64_t Server::want_check() { return check_wanted_ = checks_begun_ + 1; }
+
+/// One connection can be lost on its way to a server that writes for others.
+void Server::cannot_connect(const Break& why) {
+  want_check();
+  const bool is_refused = why.cause == Break::Cause::Refused;
+  if (!is_refused && streams > 0) return;
+  health_ = is_refused ? Health::Ended : Health::Unreachable;
+  check_fails_ = why.text;
+  review(outside_.now());
+}
+
+bool Server::needs_check(Time now) const {
+  if (check_ || config.host.empty()) return false;
+  const Duration ago = checks_begun_ == 0 ? Duration::max() : now - check_began_;
+  if (check_wanted_ > checks_ended_ || health_ != Health::Responds) return ago >= kCheckGap;
+  const bool is_quiet = !running.empty() && now - quiet_since_ >= kCheckedAfter;
+  // A request remembers the stall, and a restart would decide it.
+  const bool is_awaited = fault_.use_count() > 1;
+  return (is_quiet || is_awaited) && ago >= kCheckedAfter;
+}
 
 void Server::tick(const std::string& health_path) {
   const Time now = outside_.now();
   if (check_ && now - check_began_ >= kCheckWithin) {
-    const bool connected = check_->is_connected();
-    finish_check(connected ? "" : "no connection in time", connected && worked_at_ <= check_began_);
+    if (!check_->is_connected()) {
+      end_check(Health::Unreachable, "no connection in time");
+    } else {
+      end_check(worked_at_ <= check_began_ ? Health::Blocks : Health::Responds);
+    }
   }
-  const bool pauses =
-      (streams > 0 || (fails && !running.empty())) && now - worked_at_ >= kCheckedAfter;
-  if (check_ || !(wanted_ || pauses) || now < check_due_ || config.host.empty()) return;
-  wanted_ = doubted_again_ = false;
+  review(now);
+  if (!needs_check(now)) return;
+  ++checks_begun_;
   check_began_ = now;
-  check_due_ = now + kCheckGap;
   const RequestHead request{
       .method = "GET", .target = health_path, .headers = {{"User-Agent", "fettle-gateway"}}};
   check_ = outside_.open(config, request, 0, true, *this);
@@ -33,15 +149,25 @@ void Server::tick(const std::string& health_path) {
 
 /// Any response below 500 shows that it lives: the gateway has no key, and may not know the path.
 void Server::head(ResponseHead head) {
-  finish_check(head.status < status::kServerError ? "" : "status " + std::to_string(head.status));
+  responded_at_ = outside_.now();
+  blocker_ = 0;
+  const bool beside_a_request = !running.empty() && check_began_ - quiet_since_ >= kCheckedAfter;
+  if (beside_a_request && responded_at_ - check_began_ < kQuickCheck) blocks_in_requests_ = false;
+  if (head.status < status::kServerError) return end_check(Health::Responds);
+  end_check(Health::Ended, "status " + std::to_string(head.status));
 }
 
-void Server::finish_check(const std::string& failure, bool unresponsive) {
-  unresponsive_ = unresponsive;
-  check_fails_ = failure;
+void Server::broken(const Break& why) {
+  if (why.cause == Break::Cause::Shortage) return check_.reset();
+  end_check(why.cause == Break::Cause::Unreachable ? Health::Unreachable : Health::Ended, why.text);
+}
+
+void Server::end_check(Health health, std::string failure) {
+  health_ = health;
+  check_fails_ = std::move(failure);
+  checks_ended_ = checks_begun_;
   check_.reset();
-  doubted_ = doubted_again_;
-  wanted_ = wanted_ || unresponsive || !check_fails_.empty();
+  review(outside_.now());
   checked_();
 }
 

@@ -1,95 +1,157 @@
-// Server: what the gateway knows of one server, and its own check of that server's health path.
-// It checks only after a failure, or while its streams pause: a server may stop listening, or
-// vanish from the network, and leave its connections open. Regular probes are fettled's job. Pure.
+// Server: what the gateway knows of one server. Pure.
+//
+//   silent   requests run there, and none gets anything. Healthy engines are often silent.
+//   stalled  fettled says that it shows no work where it should, or its health path blocks.
+//   dead     its process or runner has ended, or fettled has proven a hang.
+//
+// It checks the health path only after a failure, or while the server is silent: a server may stop
+// listening, or vanish from the network, and leave its connections open. Regular probes are
+// fettled's job.
 #pragma once
 
 #include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
+#include "gateway/rules/fault.h"
 #include "gateway/rules/ports.h"
+#include "gateway/rules/recent.h"
 
 namespace fettle::gateway {
 
 class Attempt;
-class Exchange;
 
 class Server final : public ServerEvents {
  public:
+  /// Its part of fettled's newest Suspicions.
+  struct Judged {
+    bool stalled = false;
+    bool dead = false;
+    bool slow = false;
+    bool failing = false;
+    bool has_queue = false;
+    bool batches = false;
+  };
+
   /// `checked` is called after each check.
   Server(ServerConfig first, Outside& outside, std::function<void()> checked);
 
   /// New requests may go there.
   [[nodiscard]] bool is_usable() const { return admin == Admin::Ready && is_reachable(); }
   [[nodiscard]] bool is_reachable() const {
-    return !config.host.empty() && !doubted_ && check_fails_.empty();
+    return !config.host.empty() && (health_ == Health::Responds || health_ == Health::Blocks);
   }
-  [[nodiscard]] bool is_full(Time now) const { return has_queue || now < full_until; }
-  /// fettled says so, or its health path takes a connection and then does not respond.
-  [[nodiscard]] bool may_hang() const { return hangs || unresponsive_; }
-  [[nodiscard]] bool may_be_dead() const { return may_hang() || !check_fails_.empty(); }
-  [[nodiscard]] bool is_doubted() const { return doubted_; }
-  [[nodiscard]] const std::string& check_fails() const { return check_fails_; }
-
-  /// A connection broke, or none came about. It gets no request until a check passes.
-  void doubt();
-  /// It has responded with an error, and goes on getting requests unless a check fails.
-  void want_check() { wanted_ = true; }
-  /// It has delivered tokens or a response, so a slow health path means nothing.
-  void worked(Time now) {
-    worked_at_ = now;
-    unresponsive_ = false;
+  /// A connection broke, no check has passed since, and no stream speaks for the server.
+  [[nodiscard]] bool is_doubted() const { return !has_checked(doubt_) && streams == 0; }
+  [[nodiscard]] bool is_full(Time now) const { return judged_.has_queue || now < full_until; }
+  [[nodiscard]] bool has_free_slot() const;
+  /// No slot is known to be free either, so a new request may only queue.
+  [[nodiscard]] bool is_silent(Time now) const;
+  /// Stalled or dead.
+  [[nodiscard]] bool is_stalled() const { return is_stalled_; }
+  [[nodiscard]] const Judged& judged() const { return judged_; }
+  /// Null unless it is stalled or dead.
+  [[nodiscard]] std::shared_ptr<const Fault> fault() const {
+    return is_stalled_ ? fault_ : nullptr;
   }
+  /// Its web server has stopped, just as this request arrived.
+  [[nodiscard]] bool may_be_blocked_by(const Attempt& attempt) const;
+  /// Its web server has taken the request, and older ones have all of its known slots.
+  [[nodiscard]] bool keeps_waiting(const Attempt& attempt) const;
+  /// `model`: as in RunningAttempt.
+  [[nodiscard]] bool has_loaded(std::uint64_t model, Time now) const;
+  [[nodiscard]] bool would_evict_for(std::uint64_t model, Time now) const;
   /// Bytes of prompts that it has yet to read. Engines read them in order, so a first token shows
   /// that all earlier ones are read.
   [[nodiscard]] std::uint64_t unread() const { return prompts_sent - prompts_read; }
-  [[nodiscard]] Time worked_at() const { return worked_at_; }
+  [[nodiscard]] ServerStatus status() const;
+
+  void judge(const Judged& judged);
+  /// It goes on getting requests unless that fails. Returns the number for has_checked().
+  std::uint64_t want_check();
+  [[nodiscard]] bool has_checked(std::uint64_t check) const { return checks_ended_ >= check; }
+  /// The same after a broken connection.
+  std::uint64_t doubt() { return doubt_ = want_check(); }
+  void cannot_connect(const Break& why);
+  /// For a death that no check shows.
+  std::shared_ptr<const Fault> died();
   /// Begins a check that is due, and ends one that takes too long.
   void tick(const std::string& health_path);
 
-  [[nodiscard]] ServerStatus status() const;
+  // From its attempts.
+  void begins(Attempt& attempt);
+  /// It has delivered tokens or a response.
+  void worked(Time now) {
+    quiet_since_ = worked_at_ = now;
+    if (health_ == Health::Blocks) health_ = Health::Responds;
+  }
+  /// Before the first of them for a request. `ahead`: at least so many older ones still run there.
+  void served(std::uint64_t model, std::size_t ahead, Time now);
 
   ServerConfig config;
   Admin admin;
   std::uint32_t weight = ServerConfig::kWeight;
-  // By fettled's newest Suspicions.
-  bool hangs = false;
-  bool fails = false;
-  bool has_queue = false;
 
   Time full_until;
   std::uint64_t prompts_sent = 0;  // bytes, in all
   std::uint64_t prompts_read = 0;
-  std::map<const Attempt*, Exchange*> running;
-  const Attempt* next_stranded = nullptr;  // where Service goes on if it may be dead
+  std::map<std::uint64_t, Attempt*> running;  // by id, so the oldest first
+  std::uint64_t next_watched = 0;             // where Service goes on with them
 
   std::size_t streams = 0;   // of those that run: streams that have had a token
-  std::size_t rescues = 0;   // of them: rescued ones that count against its pace
+  std::size_t copies = 0;    // second attempts without a token
+  std::size_t rescues = 0;   // rescued ones that count against its pace
   std::size_t suspects = 0;  // of those: suspects that it takes one by one
+  std::uint64_t inferences_begun = 0;
+  std::uint64_t inferences_ended = 0;
   std::array<std::uint64_t, kAttemptEnds> ended{};
 
  private:
+  enum class Health : std::uint8_t {
+    Responds,
+    Blocks,       // it takes a connection, and then does not respond
+    Unreachable,  // its host may be gone, or only its queue of connections full
+    Ended         // it refuses or closes the connection, or responds with a 5xx
+  };
+
   void connected() override { check_->send("", true); }
   void caught_up() override {}
   void head(ResponseHead head) override;
   void body(std::string_view /*bytes*/) override {}
   void end() override {}
-  void broken(const Break& why) override { finish_check(why.text); }
-  void finish_check(const std::string& failure, bool unresponsive = false);
+  void broken(const Break& why) override;
+  [[nodiscard]] bool needs_check(Time now) const;
+  void end_check(Health health, std::string failure = "");
+  void find_blocker();
+  void review(Time now);
 
   Outside& outside_;
   std::function<void()> checked_;
+  Judged judged_;
+
+  Time quiet_since_;  // its newest work, or when it stopped being idle
+  Time worked_at_;
+  bool is_stalled_ = false;
+  std::shared_ptr<Fault> fault_;  // a stall stays here until it is decided
+
   std::unique_ptr<ServerPort> check_;
   Time check_began_;
-  Time check_due_;
-  Time worked_at_;
-  bool unresponsive_ = false;
-  bool wanted_ = false;  // a check that begins from now on
-  bool doubted_ = false;
-  bool doubted_again_ = false;  // since the present check began
+  std::uint64_t checks_begun_ = 0;
+  std::uint64_t checks_ended_ = 0;
+  std::uint64_t check_wanted_ = 0;
+  std::uint64_t doubt_ = 0;
+  Health health_ = Health::Responds;
   std::string check_fails_;
+  Time responded_at_;                // to a check
+  std::uint64_t blocker_ = 0;        // see may_be_blocked_by()
+  bool blocks_in_requests_ = false;  // it responds to checks only between requests
+
+  std::size_t slots_ = 1;                               // the most that it has shown
+  Recent<std::uint64_t, Time> models_{kModelsKeptMax};  // when it last began to serve each
+  std::optional<std::uint64_t> model_;                  // the newest of them
 };
 
 }  // namespace fettle::gateway

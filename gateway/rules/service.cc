@@ -11,7 +11,7 @@ namespace {
 void in_turn(const auto& exchanges, auto& next, std::size_t count, const auto& visit) {
   auto one = exchanges.lower_bound(next);
   for (; one != exchanges.end() && count > 0; ++one, --count) visit(*one->second);
-  next = one == exchanges.end() ? nullptr : one->first;
+  next = one == exchanges.end() ? std::remove_cvref_t<decltype(next)>() : one->first;
 }
 
 }  // namespace
@@ -47,20 +47,26 @@ void Service::configure(ServiceConfig config) {
 
 void Service::suspect(const Suspicions& suspicions) {
   const auto set_of = [](const auto& names) { return std::set(names.begin(), names.end()); };
-  auto hanging = set_of(suspicions.stalled);
-  hanging.insert(suspicions.dead.begin(), suspicions.dead.end());
+  const auto stalled = set_of(suspicions.stalled);
+  const auto dead = set_of(suspicions.dead);
+  const auto slow = set_of(suspicions.slow);
   const auto failing = set_of(suspicions.failing);
   const auto full = set_of(suspicions.full);
+  const auto batching = set_of(suspicions.batching);
   for (const Servers* servers : {&pool.servers, &former_}) {
     for (const auto& server : *servers) {
-      server->hangs = hanging.contains(server->config.name);
-      server->fails = failing.contains(server->config.name);
-      server->has_queue = full.contains(server->config.name);
+      const std::string& name = server->config.name;
+      server->judge({.stalled = stalled.contains(name),
+                     .dead = dead.contains(name),
+                     .slow = slow.contains(name),
+                     .failing = failing.contains(name),
+                     .has_queue = full.contains(name),
+                     .batches = batching.contains(name)});
     }
   }
   recovering_ = suspicions.recovering;
   suspicions_until_ = outside_.now() + Suspicions::kValidFor;
-  checked_ = checked_ || !hanging.empty() || !failing.empty();
+  checked_ = checked_ || !stalled.empty() || !dead.empty() || !failing.empty();
   wake();
 }
 
@@ -72,7 +78,8 @@ std::vector<std::shared_ptr<Exchange>> Service::all() const {
 }
 
 void Service::end_attempts_at(const Server& server) {
-  for (const auto& exchange : all()) exchange->end_attempts_at(server);
+  const auto death = pool.find(server.config.name)->died();
+  for (const auto& exchange : all()) exchange->end_attempts_at(server, death);
 }
 
 void Service::fail_all(Lost why) {
@@ -142,9 +149,9 @@ void Service::settle() {
 void Service::tick_exchanges(Time now) {
   for (const Servers* servers : {&pool.servers, &former_}) {
     for (const auto& server : *servers) {
-      if (!server->may_be_dead()) continue;
-      in_turn(server->running, server->next_stranded, kStrandedInOneTick,
-              [this](Exchange& one) { watch(one); });
+      if (!server->is_stalled() && !server->judged().slow && !server->is_silent(now)) continue;
+      in_turn(server->running, server->next_watched, kStrandedInOneTick,
+              [this](const Attempt& one) { watch(one.exchange()); });
     }
   }
   for (Exchange* exchange : std::vector(watched_.begin(), watched_.end())) {

@@ -1,15 +1,15 @@
-// Suspects: the requests that ran without a token when a server died. It remembers them for
-// kRefusedFor, so that a client which repeats a fatal request does not begin a new count. It keeps
-// a keyed hash, and nothing of the text. Pure.
+// Suspects: the requests that ran without a token when a server stalled or died. It remembers their
+// faults for kRefusedFor, so that a client which repeats a fatal request does not begin a new
+// count. It keeps a keyed hash, and nothing of the text. Pure.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
 
 #include "gateway/protocol/messages.h"
 #include "gateway/rules/bounds.h"
+#include "gateway/rules/fault.h"
 #include "gateway/rules/recent.h"
 
 namespace fettle::gateway {
@@ -24,20 +24,22 @@ class Suspects {
     const Key* next = entries_.from({length, ""});
     return next != nullptr && next->first == length;
   }
-  [[nodiscard]] std::uint32_t deaths_of(const Key& key, Time now) const {
+  [[nodiscard]] Faults faults_of(const Key& key, Time now) const {
     const Entry* entry = entries_.find(key);
-    return entry != nullptr && now < entry->until ? entry->deaths : 0;
+    return entry != nullptr && now < entry->until ? entry->faults : Faults();
   }
   /// Equal requests that ran side by side do not add up.
-  void note(const Key& key, std::uint32_t deaths, Time now) {
-    entries_.put(key, {std::max(deaths, deaths_of(key, now)), now + kRefusedFor});
+  void note(const Key& key, const Faults& faults, Time now) {
+    const Faults known = faults_of(key, now);
+    entries_.put(key,
+                 {unrefuted_in(faults) >= unrefuted_in(known) ? faults : known, now + kRefusedFor});
   }
   /// A server has served it.
   void clear(const Key& key) { entries_.erase(key); }
 
  private:
   struct Entry {
-    std::uint32_t deaths = 0;
+    Faults faults;
     Time until;
   };
   Recent<Key, Entry> entries_{kSuspectsKeptMax};

@@ -85,7 +85,7 @@ void check_client(const World& world, std::size_t index) {
     return call.body.contains(question) && !world.turned_down.contains(&call);
   });
   // The repeat after a closed idle connection is no attempt of its own.
-  EXPECT_LE(reached, kAttemptsMax + (world.gateway.reuses ? 1 : 0));
+  EXPECT_LE(reached, kAttemptsMax + kYieldsMax + (world.gateway.reuses ? 1 : 0));
   EXPECT_TRUE(kWholeText.starts_with(client.text())) << client.bytes;
   if (world.left.contains(&client)) return;
   EXPECT_TRUE(client.ended);

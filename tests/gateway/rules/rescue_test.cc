@@ -8,20 +8,6 @@ using std::chrono::minutes;
 using std::chrono::seconds;
 using Outcome = decltype(RescueReport::result);
 
-/// A stream at server `a` that has written " one".
-Client& begun(Rig& gateway, const std::string& question = "q") {
-  Client& client = gateway.ask_at("a", chat(question));
-  gateway.calls.back().begin_stream();
-  gateway.calls.back().token(" one");
-  return client;
-}
-
-void finish(const Call& call) {
-  call.begin_stream();
-  call.token(" two");
-  call.end_stream();
-}
-
 TEST(GatewayRescue, AHealthyStreamIsNotChangedAndNotReportedAsRescued) {
   Rig gateway;
   const Client& client = gateway.ask(chat("q"));
@@ -152,7 +138,7 @@ TEST(GatewayRescue, ALongResponseIsNotFatalForTwoSuspicionsThatHaveEnded) {
     gateway.calls.back().respond(200, "{}");
     gateway.pass(kTick);
   }
-  ASSERT_EQ(gateway.survey().running->size(), 2U);
+  ASSERT_TRUE(gateway.calls.front().is_open());
   client.intake->client_left();
   EXPECT_EQ(gateway.ask(chat("long", false)).status, 0);
 }
@@ -380,6 +366,7 @@ TEST(GatewayRescue, WhatIsNoInferenceIsRepeatedOnlyIfItWasNeverSent) {
   gateway.health["a"] = Rig::Health::Good;
   gateway.pass(seconds(1));
   gateway.kill("b");
+  gateway.pass(kCheckGap);
   EXPECT_EQ(client.error(), "not_repeatable");
 }
 

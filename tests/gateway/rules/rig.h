@@ -56,6 +56,12 @@ struct Call {
   }
 };
 
+inline std::string with(const std::string& body, const Json& keys) {
+  Json all = Json::parse(body);
+  all.update(keys);
+  return all.dump();
+}
+
 class Client final : public ClientPort {
  public:
   void head(const ResponseHead& got) override {
@@ -103,7 +109,7 @@ class Client final : public ClientPort {
 
 class Rig final : public Outside {
  public:
-  enum class Health : std::uint8_t { Good, Failing, Refuses, Silent };
+  enum class Health : std::uint8_t { Good, Failing, Refuses, Silent, Shortage };
 
   explicit Rig(const std::vector<std::string>& servers = {"a", "b", "c"}) {
     config.continuation.proven["m"]["chat"] = {"text"};
@@ -213,7 +219,11 @@ class Rig final : public Outside {
 
   void connect(Call& call, bool is_check) {
     if (!call.is_open()) return;
-    if (health[call.server] == Health::Refuses) return call.events->broken({Break::Cause::Refused, "refused"});
+    if (health[call.server] == Health::Refuses)
+      return call.events->broken({Break::Cause::Refused, "refused"});
+    if (health[call.server] == Health::Shortage) {
+      return call.events->broken({Break::Cause::Shortage, "too many open files"});
+    }
     call.connected = true;
     call.events->connected();
     if (!is_check || health[call.server] == Health::Silent) return;
@@ -234,5 +244,19 @@ class Rig final : public Outside {
   std::unique_ptr<Services> services = std::make_unique<Services>(*this);
   std::deque<Client> clients;
 };
+
+/// A stream at server `a` that has written " one".
+inline Client& begun(Rig& gateway, const std::string& question = "q") {
+  Client& client = gateway.ask_at("a", chat(question));
+  gateway.calls.back().begin_stream();
+  gateway.calls.back().token(" one");
+  return client;
+}
+
+inline void finish(const Call& call) {
+  call.begin_stream();
+  call.token(" two");
+  call.end_stream();
+}
 
 }  // namespace fettle::gateway::rig

@@ -84,6 +84,10 @@ describe('a fatal request', { concurrency: 4 }, () => {
     await site.untilStatus(({ running }) => running.every((one) => one.age_us > 1e6));
     client.leave();
     await site.untilStatus(({ running }) => running.length === 0);
+    const repeat = site.chat(FATAL);
+    await site.quiet();
+    await site.suspect({ dead: hanging });
+    await repeat.isError('fatal');
     await assertRefused(site);
   });
 

@@ -1,0 +1,40 @@
+// Fault: one stall or death of a server, and the faults at which one request ran. Pure.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "gateway/protocol/messages.h"
+
+namespace fettle::gateway {
+
+/// Its Server decides it later, for all requests that share it.
+struct Fault {
+  enum class Is : std::uint8_t {
+    Stall,    // it is not decided yet
+    Refuted,  // the server has worked since
+    Death     // its process or runner has ended, or its hang is proven
+  };
+  std::string server;
+  Is is = Is::Stall;
+  Time found;  // a request that came later did not cause it
+};
+
+using Faults = std::vector<std::shared_ptr<const Fault>>;
+
+inline std::size_t deaths_in(const Faults& faults) {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(faults, [](const auto& one) { return one->is == Fault::Is::Death; }));
+}
+
+/// Deaths, and stalls that may prove to be deaths.
+inline std::size_t unrefuted_in(const Faults& faults) {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(faults, [](const auto& one) { return one->is != Fault::Is::Refuted; }));
+}
+
+}  // namespace fettle::gateway

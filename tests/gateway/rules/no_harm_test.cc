@@ -1,0 +1,320 @@
+// Silence, stalls and deaths are told apart, and a second attempt harms nobody.
+#include "gateway/formats/failure.h"
+#include "tests/gateway/rules/rig.h"
+
+namespace fettle::gateway::no_harm_test {
+
+using namespace rig;
+using std::chrono::seconds;
+
+const Json kTools{{"tools", {{{"type", "function"}}}}};
+
+/// One whole stream at that server.
+void serve(Rig& gateway, const std::string& server, const std::string& body = chat("warm")) {
+  gateway.ask_at(server, body);
+  finish(gateway.calls.back());
+  gateway.settle();
+}
+
+std::string due_of(Rig& gateway, const std::string& body,
+                   const std::string& path = "/v1/chat/completions") {
+  Client& client = gateway.ask(body, path);
+  const TokensDue due = gateway.survey().running->at(0).due;
+  client.intake->client_left();
+  return std::string(name_of(due));
+}
+
+TEST(GatewaySilence, FettledLearnsWhichRequestsAHealthyEngineMayKeepSilent) {
+  Rig gateway({"a"});
+  EXPECT_EQ(due_of(gateway, chat("q")), "after_first") << "the model may have to load";
+  serve(gateway, "a");
+  EXPECT_EQ(due_of(gateway, chat("q")), "from_start");
+  EXPECT_EQ(due_of(gateway, R"({"model":"m","messages":[]})", "/api/chat"), "from_start");
+  EXPECT_EQ(due_of(gateway, chat("q", false)), "never");
+  EXPECT_EQ(due_of(gateway, with(chat("q"), kTools)), "never");
+  EXPECT_EQ(due_of(gateway, with(chat("q"), {{"include_reasoning", false}})), "never");
+  EXPECT_EQ(due_of(gateway, with(chat("q"), {{"model", "other"}})), "after_first");
+  Json video = Json::parse(chat("q"));
+  video["messages"].push_back({{"role", "user"}, {"content", {{{"type", "video_url"}}}}});
+  EXPECT_EQ(due_of(gateway, video.dump()), "after_first");
+}
+
+TEST(GatewaySilence, ALongSilenceGetsNoSecondAttemptAndItsRepeatIsServed) {
+  for (const std::string& body : {chat("q"), chat("q", false), with(chat("q"), kTools)}) {
+    Rig gateway;
+    for (std::size_t tries = 1; tries <= 3; ++tries) {
+      Client& client = gateway.ask(body);
+      gateway.pass(seconds(20));
+      EXPECT_EQ(gateway.calls.size(), tries);
+      client.intake->client_left();
+    }
+    EXPECT_TRUE(gateway.rescues.empty());
+  }
+}
+
+TEST(GatewaySilence, NewRequestsAvoidASilentServerWhileAPeerHasAFreeSlot) {
+  Rig gateway({"a", "b"});
+  for (int i = 0; i < 3; ++i) {
+    gateway.ask_at("b", chat(std::to_string(i)));
+    gateway.calls.back().begin_stream();
+    gateway.calls.back().token(" one");
+  }
+  gateway.calls.back().end_stream();
+  gateway.ask_at("a", chat("long", false));
+  gateway.pass(kSilentAfter);
+  gateway.ask("{}", "/v1/embeddings");
+  EXPECT_EQ(gateway.calls.back().server, "b");
+}
+
+TEST(GatewaySilence, AStreamThatOnlyQueuesBehindASilenceGoesToAFreePeer) {
+  Rig gateway({"a", "b"});
+  gateway.ask_at("a", chat("long", false));
+  const Client& client = gateway.ask_at("a", chat("short"));
+  gateway.pass(kSilentAfter + kTick);
+  ASSERT_EQ(gateway.open_at("b").size(), 1U);
+  EXPECT_TRUE(gateway.calls.at(0).is_open() && !gateway.calls.at(1).is_open());
+  finish(gateway.calls.back());
+  EXPECT_TRUE(client.is_whole());
+  EXPECT_TRUE(gateway.rescues.empty()) << "nothing had failed";
+}
+
+TEST(GatewayStall, TwoStallsRefuseNoBodyButKeepItFromAThirdServerUntilTheyAreDecided) {
+  for (const bool proven : {false, true}) {
+    Rig gateway({"a", "b", "c", "d", "e"});
+    Client& client = gateway.ask_at("a", chat("q"));
+    gateway.hang({"a"});
+    gateway.pass(seconds(1));
+    const std::string second = gateway.calls.back().server;
+    gateway.hang({"a", second});
+    gateway.pass(seconds(1));
+    client.intake->client_left();
+    const Client& repeat = gateway.ask(chat("q"));
+    gateway.pass(seconds(1));
+    EXPECT_EQ(repeat.status, 0);
+    EXPECT_EQ(gateway.calls.size(), 2U);
+    Suspicions decided{.service = "s"};
+    if (proven) decided.dead = {"a", second};
+    gateway.order(decided);
+    EXPECT_EQ(repeat.status, proven ? 422 : 0);
+    EXPECT_EQ(gateway.open_at("a").size() + gateway.open_at(second).size(), proven ? 0U : 1U);
+  }
+}
+
+TEST(GatewayStall, OneThatWorkHasRefutedIsNoDeathWhenTheServerDiesLater) {
+  Rig gateway;
+  Client& client = gateway.ask_at("a", chat("q"));
+  gateway.hang({"a"});
+  gateway.pass(seconds(1));
+  client.intake->client_left();
+  gateway.hang({});
+  serve(gateway, "a");
+  gateway.pass(kTick);
+  gateway.kill("a");
+  gateway.pass(seconds(2));
+  const Client& repeat = gateway.ask(chat("q"));
+  gateway.kill(gateway.calls.back().server);
+  EXPECT_EQ(repeat.status, 0);
+}
+
+TEST(GatewayStall, ARequestThatCameAfterAHangDidNotCauseIt) {
+  Rig gateway({"a"});
+  gateway.hang({"a"});
+  gateway.pass(kTick);
+  const Client& client = gateway.ask(chat("q"));
+  gateway.order(EndAttempts{"s", "a"});
+  gateway.hang({});
+  gateway.kill("a");
+  EXPECT_EQ(gateway.calls.size(), 2U);
+  EXPECT_EQ(client.status, 0) << "it ran at one death that it may have caused";
+}
+
+TEST(GatewayStall, ASecondAttemptYieldsTheLastSlotUnlessTheFirstIsDead) {
+  for (const bool dead : {false, true}) {
+    Rig gateway({"a", "b"});
+    begun(gateway);
+    Suspicions found{.service = "s"};
+    (dead ? found.dead : found.stalled) = {"a"};
+    gateway.order(found);
+    gateway.pass(seconds(1));
+    const Call& copy = gateway.calls.at(1);
+    gateway.ask(chat("another user"));
+    gateway.pass(seconds(1));
+    ASSERT_EQ(copy.is_open(), dead);
+    ASSERT_EQ(gateway.calls.size(), 3U);
+    finish(gateway.calls.back());
+    gateway.pass(kTick);
+    EXPECT_EQ(gateway.open_at("b").size(), 1U);
+  }
+}
+
+TEST(GatewayStall, ASecondAttemptEvictsNoModelInUseUntilTheFirstIsDead) {
+  Rig gateway({"a", "b"});
+  serve(gateway, "b", with(chat("q"), {{"model", "other"}}));
+  begun(gateway);
+  gateway.hang({"a"});
+  gateway.pass(seconds(2));
+  EXPECT_TRUE(gateway.open_at("b").empty());
+  gateway.order(Suspicions{.service = "s", .dead = {"a"}});
+  EXPECT_EQ(gateway.open_at("b").size(), 1U);
+}
+
+TEST(GatewayStall, TheRequestThatMayHaveBlockedAWebServerAloneWaits) {
+  Rig gateway;
+  begun(gateway);
+  gateway.ask_at("a", chat("video"));
+  gateway.health["a"] = Rig::Health::Silent;
+  gateway.pass(seconds(1));
+  gateway.ask_at("a", chat("later"));
+  const auto sent = [&](const char* word) {
+    return std::ranges::count_if(gateway.calls,
+                                 [&](const Call& call) { return call.body.contains(word); });
+  };
+  gateway.pass(kBlockerWaitsFor - seconds(2));
+  EXPECT_EQ(sent(" one"), 1);
+  EXPECT_EQ(sent("later"), 2);
+  EXPECT_EQ(sent("video"), 1);
+  gateway.pass(seconds(2));
+  EXPECT_EQ(sent("video"), 2);
+}
+
+TEST(GatewayStall, AServerThatRespondsToChecksOnlyBetweenRequestsIsNotStalled) {
+  Rig gateway;
+  gateway.health["a"] = Rig::Health::Silent;
+  gateway.ask_at("a", chat("short", false));
+  gateway.pass(seconds(2));
+  gateway.calls.back().respond(200, "{}");
+  gateway.ask_at("a", chat("long", false));
+  gateway.pass(seconds(30));
+  EXPECT_EQ(gateway.calls.size(), 2U);
+}
+
+TEST(GatewayStall, ARequestWhoseToolsTheServerRunsIsNeverRepeated) {
+  Rig gateway;
+  const Client& client = gateway.ask(R"({"input":"q","tools":[{"type":"mcp"}]})", "/v1/responses");
+  const std::string server = gateway.calls.back().server;
+  gateway.hang({server});
+  gateway.pass(seconds(2));
+  gateway.kill(server);
+  EXPECT_EQ(gateway.calls.size(), 1U);
+  EXPECT_EQ(client.error(), "not_repeatable");
+}
+
+TEST(GatewaySlow, AStreamWaitsForItsSecondAttemptAndGoesOnIfThatFails) {
+  for (const bool peer_serves : {true, false}) {
+    Rig gateway({"a", "b"});
+    const Client& client = begun(gateway);
+    gateway.order(Suspicions{.service = "s", .slow = {"a"}});
+    gateway.pass(kTick);
+    ASSERT_EQ(gateway.calls.size(), 2U);
+    const Call& first = gateway.calls.front();
+    EXPECT_TRUE(first.held);
+    if (peer_serves) {
+      finish(gateway.calls.back());
+    } else {
+      gateway.calls.back().respond(400, "{}");
+      EXPECT_FALSE(first.held);
+      first.token(" two");
+      first.end_stream();
+    }
+    EXPECT_EQ(client.text(), " one two");
+  }
+}
+
+TEST(GatewayFailure, IsClassifiedByStatusAndBody) {
+  EXPECT_EQ(failure_of(200), Failure::None);
+  EXPECT_EQ(failure_of(400, R"({"error":"unknown role: server busy"})"), Failure::Request);
+  EXPECT_EQ(failure_of(501), Failure::Request);
+  EXPECT_EQ(failure_of(424), Failure::Server);
+  EXPECT_EQ(failure_of(529), Failure::Full);
+  EXPECT_EQ(failure_of(200, R"(data: {"error":{"code":503}})"), Failure::Full);
+  EXPECT_EQ(failure_of(200, R"(data: {"error":"Model is overloaded"})"), Failure::Full);
+  EXPECT_EQ(failure_of(200, R"(data: {"error":{"code":400}})"), Failure::Server);
+  EXPECT_EQ(failure_of(500, R"({"error":"llama runner process has terminated"})"), Failure::Server);
+  EXPECT_EQ(failure_of(500, R"({"error":"model runner has unexpectedly stopped"})"), Failure::Died);
+}
+
+TEST(GatewayFailure, ARunnersDeathIsADeathAlthoughTheHealthPathPasses) {
+  Rig gateway;
+  const Client& client = gateway.ask(chat("q", false));
+  for (std::size_t deaths = 1; deaths <= kDeathsMax; ++deaths) {
+    ASSERT_EQ(gateway.calls.size(), deaths);
+    gateway.calls.back().respond(
+        500, R"({"error":"an error was encountered while running the model: unexpected EOF"})");
+    gateway.settle();
+  }
+  EXPECT_EQ(client.error(), "fatal");
+}
+
+TEST(GatewayFailure, AnEventThatSaysFullCountsAsTheStatusDoes) {
+  Rig gateway({"a", "b"});
+  const Client& client = begun(gateway);
+  gateway.kill("a");
+  for (int i = 0; i < 5; ++i) {
+    gateway.calls.back().begin_stream();
+    gateway.calls.back().write("data: {\"error\":{\"code\":503}}\n\n");
+    EXPECT_EQ(gateway.attempts.back().end, AttemptEnd::Refused);
+    EXPECT_EQ(gateway.attempts.back().status, 503);
+    gateway.pass(kFullFor + kTick);
+  }
+  finish(gateway.calls.back());
+  EXPECT_EQ(client.text(), " one two");
+}
+
+TEST(GatewayFailure, TheGatewaysOwnShortageCountsAgainstNoServer) {
+  Rig gateway({"a"});
+  gateway.health["a"] = Rig::Health::Shortage;
+  const Client& client = gateway.ask(chat("q"));
+  gateway.pass(seconds(1));
+  EXPECT_EQ(gateway.survey().servers.at(0).check_fails, "");
+  for (const AttemptReport& report : gateway.attempts) EXPECT_EQ(report.end, AttemptEnd::Dropped);
+  gateway.health.clear();
+  gateway.pass(kTick);
+  finish(gateway.calls.back());
+  EXPECT_TRUE(client.is_whole());
+}
+
+TEST(GatewayFailure, ABrokenConnectionTakesNoServerOutWhileItIsChecked) {
+  Rig gateway({"a"});
+  begun(gateway);
+  gateway.ask(chat("breaks"));
+  gateway.health["a"] = Rig::Health::Silent;
+  gateway.calls.back().events->broken({});
+  gateway.settle();
+  EXPECT_EQ(gateway.ask("", "/health", "GET").status, 200);
+  gateway.ask(chat("next"));
+  EXPECT_EQ(gateway.open_at("a").size(), 2U);
+}
+
+TEST(GatewayResponse, OnlyTheServerEndsAStreamOfSeveralAnswers) {
+  for (const bool breaks : {false, true}) {
+    Rig gateway;
+    const Client& client = gateway.ask(R"({"prompt":["a","b"],"stream":true})", "/completion");
+    const Call& call = gateway.calls.back();
+    call.events->head({.status = 200, .headers = {{"content-type", "text/event-stream"}}});
+    const std::string token = "data: {\"content\":\"x\",\"stop\":false}\n\n";
+    const std::string last = "data: {\"content\":\"\",\"stop\":true}\n\n";
+    call.write(token + last);
+    gateway.pass(seconds(10));
+    ASSERT_TRUE(call.is_open());
+    call.write(breaks ? token : token + last);
+    breaks ? gateway.kill(call.server) : call.events->end();
+    gateway.pass(seconds(1));
+    EXPECT_TRUE(client.ended);
+    EXPECT_EQ(client.error(), breaks ? "not_continuable" : "");
+  }
+}
+
+TEST(GatewayResponse, EventsWhoseLinesEndWithCarriageReturnsPassUnchanged) {
+  Rig gateway;
+  const Client& client = gateway.ask(chat("q"));
+  const Call& call = gateway.calls.back();
+  call.events->head({.status = 200, .headers = {{"content-type", "text/event-stream"}}});
+  std::string bytes = token_event("x", {{"content", "a"}}) + "data: [DONE]\n\n";
+  std::ranges::replace(bytes, '\n', '\r');
+  for (const char c : bytes) call.write({c});
+  EXPECT_EQ(client.bytes, bytes);
+  call.events->end();
+  EXPECT_EQ(client.bytes, bytes);
+}
+
+}  // namespace fettle::gateway::no_harm_test
