@@ -13,6 +13,11 @@ endforeach()
 
 target_link_libraries(fettle_group_mutants PUBLIC fettle_core_mutants fettle_raft_mutants)
 
+file(GLOB gateway_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/gateway/formats/*.cc
+  ${CMAKE_SOURCE_DIR}/gateway/protocol/*.cc ${CMAKE_SOURCE_DIR}/gateway/rules/*.cc)
+add_library(fettle_gateway_mutants STATIC ${gateway_sources})
+target_link_libraries(fettle_gateway_mutants PUBLIC fettle_core_mutants nlohmann_json::nlohmann_json)
+
 # The cases of --profile traffic are the benchmark's own.
 set(bench_traffic ${CMAKE_SOURCE_DIR}/tests/bench/traffic)
 add_custom_command(OUTPUT llm_case_list.cc
@@ -25,6 +30,12 @@ list(APPEND noise_sources ${CMAKE_CURRENT_BINARY_DIR}/llm_case_list.cc)
 add_library(fettle_noise OBJECT ${noise_sources})
 target_link_libraries(fettle_noise PRIVATE fettle_core_mutants)
 
+file(GLOB fleets_sources CONFIGURE_DEPENDS fleets/*.cc)
+list(APPEND fleets_sources ${CMAKE_SOURCE_DIR}/directors/gateway/service_list.cc
+  ${CMAKE_SOURCE_DIR}/directors/gateway/status_reader.cc)
+add_library(fettle_fleets OBJECT ${fleets_sources})
+target_link_libraries(fettle_fleets PRIVATE fettle_gateway_mutants)
+
 file(GLOB sim_sources CONFIGURE_DEPENDS *.cc)
 set(borrowed directors/haproxy_log.cc directors/request_lines.cc
   tests/store/fault_vfs.cc tests/store/platter.cc
@@ -32,9 +43,10 @@ set(borrowed directors/haproxy_log.cc directors/request_lines.cc
 list(TRANSFORM borrowed PREPEND ${CMAKE_SOURCE_DIR}/)
 set_source_files_properties(main.cc ${borrowed} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 add_executable(fettle-sim ${sim_sources} ${borrowed}
-  $<TARGET_OBJECTS:fettle_noise> $<TARGET_OBJECTS:fettle_spec> $<TARGET_OBJECTS:fettle_store>)
-target_link_libraries(fettle-sim PRIVATE
-  fettle_group_mutants CLI11::CLI11 nlohmann_json::nlohmann_json SQLite::SQLite3 yaml-cpp)
+  $<TARGET_OBJECTS:fettle_noise> $<TARGET_OBJECTS:fettle_fleets> $<TARGET_OBJECTS:fettle_spec>
+  $<TARGET_OBJECTS:fettle_store>)
+target_link_libraries(fettle-sim PRIVATE fettle_group_mutants fettle_gateway_mutants
+  CLI11::CLI11 nlohmann_json::nlohmann_json SQLite::SQLite3 yaml-cpp)
 
 # With little inlining, a debug build of these takes a little over half as long as with -O2.
 set(optimised $<$<CONFIG:Debug>:-O1>
@@ -42,10 +54,15 @@ set(optimised $<$<CONFIG:Debug>:-O1>
 fettle_precompile(fettle_sim_headers OURS ${FETTLE_STATE_HEADERS})
 target_compile_definitions(fettle_sim_headers PRIVATE FETTLE_MUTANTS)
 target_compile_options(fettle_sim_headers PRIVATE ${optimised})
-foreach(target fettle_core_mutants fettle_raft_mutants fettle_group_mutants fettle_noise fettle-sim)
+foreach(target fettle_core_mutants fettle_raft_mutants fettle_group_mutants fettle_gateway_mutants
+        fettle_noise fettle_fleets fettle-sim)
   target_compile_options(${target} PRIVATE ${optimised})
   target_precompile_headers(${target} REUSE_FROM fettle_sim_headers)
 endforeach()
+foreach(target fettle_gateway_mutants fettle_fleets)
+  fettle_together(${target})
+endforeach()
+set_target_properties(fettle_gateway_mutants PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
 # It only parses arguments and prints, with headers that are slow to optimise. A release build still
 # optimises it, because the linker takes its copies of inline functions for the whole program.
 set_source_files_properties(main.cc PROPERTIES
@@ -55,14 +72,15 @@ fettle_slow(fettle-sim)
 # fettle-sim-plain: the simulator on the libraries that are shipped, so without planted defects. It runs
 # slowly in a debug build, but ./dev test does not have to compile the core a second time for it.
 add_library(fettle_noise_plain OBJECT ${noise_sources})
+add_library(fettle_fleets_plain OBJECT ${fleets_sources})
 # Under this other name, main.cc is free of the properties above.
 file(CONFIGURE OUTPUT plain_main.cc CONTENT "#include \"tests/sim/main.cc\"\n")
 list(REMOVE_ITEM sim_sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
 add_executable(fettle-sim-plain ${sim_sources} ${CMAKE_CURRENT_BINARY_DIR}/plain_main.cc ${borrowed}
-  $<TARGET_OBJECTS:fettle_noise_plain>)
-foreach(target fettle_noise_plain fettle-sim-plain)
+  $<TARGET_OBJECTS:fettle_noise_plain> $<TARGET_OBJECTS:fettle_fleets_plain>)
+foreach(target fettle_noise_plain fettle_fleets_plain fettle-sim-plain)
   target_link_libraries(${target} PRIVATE
-    fettle_group fettle_spec fettle_store CLI11::CLI11 nlohmann_json::nlohmann_json)
+    fettle_group fettle_gateway_rules fettle_spec fettle_store CLI11::CLI11 nlohmann_json::nlohmann_json)
   target_precompile_headers(${target} REUSE_FROM fettle_state_headers)
   fettle_together(${target})
   set_target_properties(${target} PROPERTIES EXPORT_COMPILE_COMMANDS OFF) # or lint checks each file twice

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "tests/sim/fleets/score.h"
 #include "tests/sim/noise/sweep.h"
 #include "tests/sim/world.h"
 
@@ -40,10 +41,12 @@ struct Options {
 
 constexpr const char* kNoise = "noise";      // its worlds are of another kind
 constexpr const char* kTraffic = "traffic";  // those worlds, under the cases of LLM traffic
+constexpr const char* kFleets = "fleets";    // drawn fleets behind the gateway, with one member
 
 bool is_fleet(const Options& order) { return order.profile == kNoise || order.profile == kTraffic; }
 
 std::vector<std::size_t> sizes(const Options& order, std::uint64_t seed) {
+  if (order.profile == kFleets) return {1};
   if (is_fleet(order)) return {3};
   if (order.members == "3") return {3};
   if (order.members == "5") return {5};
@@ -56,7 +59,9 @@ std::string profile_of(const Options& order, std::uint64_t seed) {
   return order.profile == "all" ? names[seed % names.size()] : order.profile;
 }
 
-Outcome run_seed(const Options& order, std::uint64_t seed, std::size_t members) {
+Outcome run_seed(const Options& order, std::uint64_t seed, std::size_t members,
+                 fleets::Score& score) {
+  if (order.profile == kFleets) return fleets::run_seed(seed, order.trace, score);
   if (is_fleet(order)) return noise::Fleet(seed, order.noise).run();
   return World(seed, members, profile_of(order, seed), order.trace).run();
 }
@@ -73,7 +78,8 @@ struct Word {
   bool failed = false;
   std::uint64_t hash = 0;
   Counts counts;
-  char what[400] = {};
+  fleets::Score score;
+  char what[800] = {};
 };
 static_assert(sizeof(Word) <= PIPE_BUF, "a word arrives whole");
 
@@ -86,13 +92,13 @@ void say(int pipe, const Word& word) {
     Word word{.seed = seed};
     say(pipe, word);
     for (const std::size_t members : sizes(order, seed)) {
-      const Outcome outcome = run_seed(order, seed, members);
+      const Outcome outcome = run_seed(order, seed, members, word.score);
       word.counts += outcome.counts;
       word.hash ^= outcome.trace_hash;
       if (outcome.violation.empty()) continue;
       word.failed = true;
-      std::snprintf(word.what, sizeof word.what, "%zu members: %s", members,
-                    outcome.violation.c_str());
+      const std::string size = members > 1 ? std::to_string(members) + " members: " : "";
+      std::snprintf(word.what, sizeof word.what, "%s%s", size.c_str(), outcome.violation.c_str());
     }
     word.done = true;
     say(pipe, word);
@@ -111,6 +117,7 @@ struct Total {
   std::uint64_t done = 0, failed = 0, hash = 0;
   Counts counts;
   std::map<std::uint64_t, std::string> failures;
+  std::vector<fleets::Score> scores;
 };
 
 class Run {
@@ -178,6 +185,7 @@ class Run {
     ++total_.done;
     total_.counts += word.counts;
     total_.hash ^= word.hash;
+    if (order_.profile == kFleets) total_.scores.push_back(word.score);
     if (word.failed) {
       ++total_.failed;
       total_.failures[word.seed] = word.what;
@@ -312,6 +320,18 @@ bool run_traffic(Options order) {
   return all_hold;
 }
 
+/// The tables go to stderr with `--output json`.
+bool run_fleets(const Options& order) {
+  const Total total = Run(order).all();
+  const fleets::Pooled pooled = fleets::pool(total.scores);
+  std::fputs(pooled.tables.c_str(), order.output == "json" ? stderr : stdout);
+  for (const std::string& failure : pooled.failures) {
+    std::fprintf(stderr, "pooled: %s\n", failure.c_str());
+  }
+  print(order, total);
+  return total.failed == 0 && pooled.failures.empty();
+}
+
 }  // namespace
 
 int run(int argc, char** argv) {
@@ -322,9 +342,9 @@ int run(int argc, char** argv) {
   app.add_option("--members", order.members, "3, 5 or both")
       ->check(CLI::IsMember({"3", "5", "both"}));
   std::vector<std::string> profiles = profile_names();
-  profiles.insert(profiles.end(), {"all", kNoise, kTraffic});
+  profiles.insert(profiles.end(), {"all", kNoise, kTraffic, kFleets});
   app.add_option("--profile", order.profile,
-                 "what to hunt for; all: each in turn, but for noise and traffic")
+                 "what to hunt for; all: each in turn, but for noise, traffic and fleets")
       ->check(CLI::IsMember(profiles));
   app.add_option("--mutant", order.mutant, "switch on a planted defect; ends when it is found");
   app.add_option("--jobs", order.jobs, "worker processes")->check(CLI::Range(1, 256));
@@ -372,6 +392,7 @@ int run(int argc, char** argv) {
     return 0;
   }
   if (order.profile == kTraffic) return run_traffic(order) ? 0 : 1;
+  if (order.profile == kFleets) return run_fleets(order) ? 0 : 1;
   const Total total = Run(order).all();
   const bool held = holds(order, total);
   print(order, total);

@@ -1,0 +1,66 @@
+// Canary: a model of the probe `inference` at one node. It asks as a stream and then whole, and at
+// Ollama only a model that is loaded and in use (probes/canary/ollama_chooser.cc).
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "core/detect/requests/users_say.h"
+#include "core/model/sample.h"
+#include "tests/sim/fleets/node.h"
+
+namespace fettle::sim::fleets {
+
+class Canary {
+ public:
+  /// Of the sample, it sets the outcome, latency, readings, pace and cause.
+  using Done = std::function<void(core::Sample)>;
+  using UsersSay = std::function<core::UsersSay()>;
+
+  Canary(Play& play, Node& node, UsersSay users);
+  ~Canary();
+  Canary(const Canary&) = delete;
+  Canary& operator=(const Canary&) = delete;
+
+  void look(Instant timeout, Done done);
+  [[nodiscard]] bool waits() const { return question_ != nullptr; }
+  [[nodiscard]] Instant responded_at() const { return responded_at_; }
+
+  core::CanaryHints hints;
+
+ private:
+  class Question;
+
+  void choose_model(bool is_new, Instant used_before, Instant until);
+  void ask(bool stream);
+  void heard_token();
+  void answered(core::Outcome outcome);
+  void finish(core::Outcome outcome);
+  void set_deadline(Instant within);
+  /// `task` runs unless this look ends first.
+  void after(Instant delay, std::function<void()> task);
+
+  Play& play_;
+  Node& node_;
+  UsersSay users_;
+  std::array<std::array<Request, 2>, 2> requests_;  // by model, and by `stream`
+
+  std::uint64_t look_ = 0;
+  Done done_;
+  Instant timeout_{0};
+  Instant began_{0};
+  Instant deadline_{0};
+  int model_ = 0;
+  bool loads_ = false;
+  std::optional<Instant> first_token_at_;
+  core::Values readings_;
+  std::unique_ptr<Question> question_;
+
+  std::unique_ptr<Question> lingering_;  // at Ollama, which would abort a load if it were closed
+  std::optional<int> model_before_;
+  bool in_doubt_ = false;
+  Instant responded_at_{0};
+};
+
+}  // namespace fettle::sim::fleets

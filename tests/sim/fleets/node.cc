@@ -1,0 +1,328 @@
+// The half of Node that is its process, its web server and its faults.
+#include "tests/sim/fleets/node.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "tests/sim/fleets/wire.h"
+#include "tests/sim/noise/recorded.h"
+
+namespace fettle::sim::fleets {
+namespace {
+
+namespace status = gateway::status;
+
+constexpr std::string_view kEngineDead =
+    "EngineCore encountered an issue. See stack trace (above) for the root cause.";
+constexpr std::string_view kRunnerDead =
+    "an error was encountered while running the model: unexpected EOF";
+/// A fault that has ended without a new process may still be held against the node for so long: a
+/// canary's timeout and its interval.
+constexpr Instant kFaultShowsFor = seconds(90);
+
+}  // namespace
+
+class Node::Port final : public gateway::ServerPort {
+ public:
+  Port(Node& node, std::uint64_t number, Link link)
+      : node_(node), number_(number), link_(std::move(link)) {}
+  ~Port() override { node_.closed(number_); }
+  Port(const Port&) = delete;
+  Port& operator=(const Port&) = delete;
+
+  [[nodiscard]] bool is_connected() const override { return link_->connected; }
+  void send(std::string_view body, bool last) override {
+    link_->has_text = std::max(link_->has_text, wire::text_in(body));
+    if (!last) return;
+    node_.after(kHop, [&node = node_, link = link_] {
+      node.in_web_server([&node, link](bool lives) {
+        if (lives) node.handle(link);
+      });
+    });
+  }
+  [[nodiscard]] std::size_t backlog() const override { return 0; }
+  void hold_response(bool /*held*/) override {}
+
+ private:
+  Node& node_;
+  std::uint64_t number_;
+  Link link_;
+};
+
+Node::Node(Play& play, std::size_t index)
+    : play_(play),
+      scenario_(play.scenario),
+      machine_(play.scenario.machines.at(index)),
+      index_(index),
+      name_(node_name(index)),
+      rng_(play.scenario.seed * kNodesMax + index) {
+  if (scenario_.is_ollama() && !scenario_.starts_cold) model_ = 0;
+}
+
+std::unique_ptr<gateway::ServerPort> Node::open(const Request* request, bool fresh,
+                                                gateway::ServerEvents& events) {
+  const auto link = std::make_shared<Connection>(Connection{.events = &events, .request = request});
+  connections_.emplace(++connections_made_, link);
+  if (request != nullptr && request->is_of_user())
+    ++play_.fates[request->id].connections.at(index_);
+  link->connected = !fresh && play_.clock.now() < std::exchange(idle_connection_until_, {});
+  if (!link->connected) play_.clock.after(kHop, [this, link] { connect(link); });
+  return std::make_unique<Port>(*this, connections_made_, link);
+}
+
+void Node::connect(const Link& link) {
+  if (link->events == nullptr) return;
+  link->connected = listens();
+  if (link->connected) return link->events->connected();
+  std::exchange(link->events, nullptr)
+      ->broken({gateway::Break::Cause::Refused, "connect: Connection refused"});
+}
+
+/// The engine drops the request after its present round.
+void Node::closed(std::uint64_t number) {
+  const Link link = connections_.extract(number).mapped();
+  const bool was_open = std::exchange(link->events, nullptr) != nullptr;
+  if (link->request == nullptr) return;
+  if (was_open && play_.behind_fettle)
+    play_.trace(name_, request_name(*link->request) + " is closed");
+  if (link->request->is_of_user()) --play_.fates[link->request->id].connections.at(index_);
+  if (loading_) after(kHop, [this] { abort_load(); });
+}
+
+/// llama.cpp listens while it loads, and vLLM does not.
+bool Node::listens() const {
+  const bool listens_early = !scenario_.is_vllm() && !scenario_.is_ollama();
+  return process_ == Process::Serving || (process_ == Process::Starting && listens_early);
+}
+
+std::uint16_t Node::health() const {
+  const bool serves = process_ == Process::Serving && fault_ != Fault::DeadEngine;
+  return serves ? status::kOk : status::kUnavailable;
+}
+
+void Node::get_health(Responded responded) {
+  in_web_server(
+      [this, responded = std::move(responded)](bool lives) { responded(lives ? health() : 0); });
+}
+
+void Node::get_metrics(Responded responded) {
+  in_web_server([this, responded = std::move(responded)](bool lives) {
+    if (!lives) return responded(0);
+    if (!scenario_.has_counters()) return responded(status::kNotImplemented);
+    if (scenario_.is_vllm()) return responded(status::kOk);
+    if (stands() || in_round_) return after_step_.push_back(responded);
+    responded(health());
+  });
+}
+
+void Node::in_web_server(std::function<void(bool)> task) {
+  if (web_server_stands()) return web_tasks_.push_back(std::move(task));
+  task(true);
+}
+
+void Node::resume_web_server() {
+  flush();
+  while (!web_server_stands() && !web_tasks_.empty()) {
+    const auto task = std::move(web_tasks_.front());
+    web_tasks_.pop_front();
+    task(true);
+  }
+}
+
+void Node::handle(const Link& link) {
+  if (link->events == nullptr) return;
+  const auto refuse = [&](std::uint16_t code, std::string_view message) {
+    respond(link, code, wire::error_body(*link->request, code, message));
+  };
+  if (link->request == nullptr) {
+    respond(link, health(), "{}");
+  } else if (process_ == Process::Starting) {
+    refuse(status::kUnavailable, "Loading model");
+  } else if (fault_ == Fault::DeadEngine) {
+    refuse(status::kServerError, kEngineDead);
+  } else if (fault_ == Fault::Errors && noise::chance_of(rng_) < scenario_.severity) {
+    refuse(status::kServerError, "Internal Server Error");
+  } else if (scenario_.waiting_max > 0 && waiting_.size() >= scenario_.waiting_max) {
+    refuse(status::kUnavailable, "The request queue is full.");
+  } else {
+    prepare(link);
+  }
+  flush();
+}
+
+void Node::prepare(const Link& link) {
+  const Instant takes = link->request->preparation;
+  if (takes == Instant{0}) return submit(link);
+  const bool blocks = scenario_.engine == EngineKind::Blocking;
+  if (blocks) {
+    blocked_ = true;
+    play_.trace(name_, "blocks its web server for " + request_name(*link->request) + ", for " +
+                           seconds_text(takes));
+  }
+  set_busy(true);
+  after(takes, [this, link, blocks] {
+    if (blocks) blocked_ = false;
+    submit(link);
+    resume_web_server();
+  });
+}
+
+void Node::write(const Link& link, const std::string& bytes) {
+  if (!std::exchange(link->has_head, true)) link->head = wire::stream_head(*link->request);
+  link->bytes += bytes;
+  if (unsent_.empty() || unsent_.back() != link) unsent_.push_back(link);
+}
+
+void Node::respond(const Link& link, std::uint16_t code, const std::string& body) {
+  link->has_head = true;
+  link->head = wire::json_head(code, body.size());
+  write(link, body);
+  link->end = Connection::End::Whole;
+}
+
+/// At `/v1`, Ollama swallows the error of a begun stream.
+void Node::fail(const Link& link, std::string_view message) {
+  const Request& request = *link->request;
+  if (!link->has_head) {
+    return respond(link, status::kServerError,
+                   wire::error_body(request, status::kServerError, message));
+  }
+  const bool swallows = scenario_.is_ollama() && request.api != Api::OllamaChat;
+  write(link, swallows ? "" : wire::error_event(request, message));
+  link->end = Connection::End::Whole;
+}
+
+void Node::flush() {
+  if (web_server_stands()) return;
+  for (const Link& link : std::exchange(unsent_, {})) {
+    if (link->events != nullptr && link->head) link->events->head(*std::exchange(link->head, {}));
+    if (link->events != nullptr && !link->bytes.empty()) {
+      link->events->body(std::exchange(link->bytes, {}));
+    }
+    if (link->events == nullptr || link->end == Connection::End::Open) continue;
+    gateway::ServerEvents* const events = std::exchange(link->events, nullptr);
+    if (link->end == Connection::End::Broken) {
+      events->broken({gateway::Break::Cause::Closed, "Connection reset by peer"});
+      continue;
+    }
+    idle_connection_until_ = play_.clock.now() + seconds(2);
+    events->end();
+  }
+}
+
+void Node::after(Instant delay, std::function<void()> task) {
+  play_.clock.after(delay, [this, life = life_, task = std::move(task)] {
+    if (life == life_) task();
+  });
+}
+
+void Node::strike(Fault fault) {
+  if (process_ != Process::Serving) return;
+  play_.note(name_, std::string("FAULT: ") + kFaultNames.at(static_cast<std::size_t>(fault)));
+  has_had_fault_ = true;
+  const bool crashes = fault == Fault::Kill || fault == Fault::FatalCrash;
+  if (fault == Fault::RunnerDeath || (fault == Fault::FatalCrash && scenario_.is_ollama())) {
+    sound_from_ = play_.clock.now() + seconds(5);
+    lose_engine(kRunnerDead);
+    return;
+  }
+  if (crashes) {
+    exit();
+    awaited_ = scenario_.returns == Return::ByItself;
+  } else {
+    fault_ = fault;
+  }
+  if (fault == Fault::DeadEngine) lose_engine(kEngineDead);
+  if (stands()) halt();
+  if (scenario_.returns != Return::ByItself) return;
+  after(scenario_.returns_after, [this] { return_by_itself(); });
+}
+
+void Node::return_by_itself() {
+  if (!has_process() || fault_ == Fault::DeadEngine || fault_ == Fault::FatalHang) return restart();
+  play_.note(name_, "its fault has ended");
+  fault_ = Fault::None;
+  sound_from_ = play_.clock.now() + kFaultShowsFor;
+  resume_web_server();
+  begin_round();
+}
+
+/// Ollama's queue outlives its runner.
+void Node::lose_engine(std::string_view message) {
+  halt();
+  model_.reset();
+  for (const Job& job : std::exchange(running_, {})) fail(job.link, message);
+  if (!scenario_.is_ollama()) {
+    for (const Job& job : std::exchange(waiting_, {})) fail(job.link, message);
+  }
+  flush();
+  begin_round();
+}
+
+void Node::exit() {
+  ++life_;
+  process_ = Process::Gone;
+  fault_ = Fault::None;
+  blocked_ = awaited_ = false;
+  halt();
+  running_.clear();
+  waiting_.clear();
+  model_.reset();
+  gauges_ = {};
+  idle_connection_until_ = {};
+  unsent_.clear();
+  for (const auto& [number, link] : connections_) {
+    if (!link->connected) continue;
+    link->head.reset();
+    link->bytes.clear();
+    link->end = Connection::End::Broken;
+    unsent_.push_back(link);
+  }
+  flush();
+  for (const auto& task : std::exchange(web_tasks_, {})) task(false);
+  for (const Responded& responded : std::exchange(after_step_, {})) responded(0);
+  if (on_exit) on_exit();
+}
+
+void Node::restart() {
+  exit();
+  if (has_had_fault_ && scenario_.returns == Return::Never) return;
+  awaited_ = true;
+  after(milliseconds(100), [this] { start(); });
+}
+
+void Node::start() {
+  play_.note(name_, "starts");
+  ++life_;
+  awaited_ = false;
+  process_ = Process::Starting;
+  started_at_ = play_.clock.now();
+  set_busy(true);
+  after(scenario_.start_takes, [this] {
+    play_.note(name_, "serves");
+    set_busy(false);
+    process_ = Process::Serving;
+    sound_from_ = play_.clock.now();
+  });
+}
+
+bool Node::is_sound() const {
+  return process_ == Process::Serving && fault_ == Fault::None && play_.clock.now() >= sound_from_;
+}
+
+bool Node::is_stalled() const {
+  if (web_server_stands()) return true;
+  const auto shows = [](const Job& job) {
+    return job.link->events != nullptr && job.request().is_plain_stream();
+  };
+  return stands() && (scenario_.has_counters() || std::ranges::any_of(running_, shows));
+}
+
+std::string Node::state() const {
+  if (process_ != Process::Serving) return name_ + (has_process() ? " starts" : " is gone");
+  return name_ + " runs " + std::to_string(running_.size()) + ", queues " +
+         std::to_string(waiting_.size()) + (loading_ ? ", loads" : "") +
+         (blocked_ ? ", is blocked" : "") + (stands() ? ", hangs" : "");
+}
+
+}  // namespace fettle::sim::fleets

@@ -1,0 +1,183 @@
+// Node: one inference server: its process and web server (node.cc), and its engine
+// (node_engine.cc). Proxies and canaries reach it by the gateway's own ports.
+//
+// Each step of the engine writes one token of every running response and reads a chunk of the new
+// prompts, so a prompt pauses all streams. Steps without a prompt are taken together as a round.
+// There is no prefix cache, whose savings would hide the cost of second attempts.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "core/model/value.h"
+#include "gateway/rules/ports.h"
+#include "tests/sim/fleets/play.h"
+
+namespace fettle::sim::fleets {
+
+class Node {
+ public:
+  /// Gets a status, or 0 if the process has ended first.
+  using Responded = std::function<void(std::uint16_t status)>;
+
+  Node(Play& play, std::size_t index);
+
+  // For proxies and probes.
+  /// `request`: null for a GET of the health path. `fresh`: on a new connection.
+  std::unique_ptr<gateway::ServerPort> open(const Request* request, bool fresh,
+                                            gateway::ServerEvents& events);
+  [[nodiscard]] bool listens() const;
+  /// These two may call back at once.
+  void get_health(Responded responded);
+  void get_metrics(Responded responded);
+  [[nodiscard]] core::Values counters() const;
+  /// The model that Ollama lists as loaded, which it does while it loads too.
+  [[nodiscard]] std::optional<int> model() const;
+  /// When Ollama's last request ended.
+  [[nodiscard]] Instant used_at() const { return used_at_; }
+
+  // For its host.
+  [[nodiscard]] bool has_process() const { return process_ != Process::Gone; }
+  [[nodiscard]] std::uint64_t life() const { return life_; }
+  [[nodiscard]] Instant started_at() const { return started_at_; }
+  /// Its supervisor is about to start it.
+  [[nodiscard]] bool is_awaited() const { return awaited_; }
+  [[nodiscard]] bool is_frozen() const { return fault_ == Fault::Freeze; }
+  [[nodiscard]] bool reads_disk() const { return loading_ && !stands(); }
+  /// For how long its processes have computed.
+  [[nodiscard]] Instant busy_for() const;
+  /// Ends the process, and starts another unless the fault is one without return.
+  void restart();
+  void strike(Fault fault);
+  /// Called when the process ends, and with it the connections that probes keep.
+  std::function<void()> on_exit;
+
+  // For the checks.
+  [[nodiscard]] const std::string& name() const { return name_; }
+  /// Its process serves, and has had no fault lately.
+  [[nodiscard]] bool is_sound() const;
+  /// It shows no work where it should, as rule 5 has it.
+  [[nodiscard]] bool is_stalled() const;
+  [[nodiscard]] bool has_had_fault() const { return has_had_fault_; }
+  [[nodiscard]] std::string state() const;
+
+ private:
+  enum class Process : std::uint8_t { Gone, Starting, Serving };
+  struct Connection {
+    enum class End : std::uint8_t { Open, Whole, Broken };
+
+    gateway::ServerEvents* events = nullptr;  // null: it is closed
+    const Request* request = nullptr;
+    bool connected = false;
+    std::uint32_t has_text = 0;  // tokens, in a request for a continuation
+    bool has_head = false;
+    // Not sent yet.
+    std::optional<gateway::ResponseHead> head;
+    std::string bytes;
+    End end = End::Open;
+  };
+  using Link = std::shared_ptr<Connection>;
+  class Port;
+  struct Job {
+    Link link;
+    std::uint32_t unread = 0;
+    std::uint32_t reading = 0;  // in this round
+    std::uint32_t held = 0;     // tokens in the KV cache
+    std::uint32_t written = 0;  // of Request::output()
+    std::uint32_t sent = 0;     // of those
+    std::optional<Instant> sent_at;
+    bool tool_ran = false;
+
+    [[nodiscard]] const Request& request() const { return *link->request; }
+    /// Where it next leaves the engine.
+    [[nodiscard]] std::uint32_t stop() const;
+  };
+
+  // node.cc
+  void connect(const Link& link);
+  void closed(std::uint64_t number);
+  /// Runs `task` once the web server is free, or with false when the process ends.
+  void in_web_server(std::function<void(bool lives)> task);
+  [[nodiscard]] bool web_server_stands() const { return blocked_ || is_frozen(); }
+  void resume_web_server();
+  void handle(const Link& link);
+  void prepare(const Link& link);
+  [[nodiscard]] std::uint16_t health() const;
+  void write(const Link& link, const std::string& bytes);
+  void respond(const Link& link, std::uint16_t status, const std::string& body);
+  void fail(const Link& link, std::string_view message);
+  void flush();
+  void lose_engine(std::string_view message);
+  void exit();
+  void start();
+  void return_by_itself();
+  /// `task` runs unless the process ends first.
+  void after(Instant delay, std::function<void()> task);
+
+  // node_engine.cc
+  [[nodiscard]] bool stands() const;
+  void submit(const Link& link);
+  void enqueue(Job job);
+  void admit();
+  void load(const Request& request);
+  void abort_load();
+  void begin_round();
+  void arm_round();
+  void end_round();
+  void advance(Job& job);
+  void send_tokens(Job& job);
+  /// True: it leaves the engine.
+  bool conclude(Job& job);
+  void run_tool(Job job);
+  void halt();
+  void set_busy(bool busy);
+
+  Play& play_;
+  const Scenario& scenario_;
+  const Machine& machine_;
+  std::size_t index_;
+  std::string name_;
+  Rng rng_;
+
+  Process process_ = Process::Serving;
+  std::uint64_t life_ = 0;
+  Instant started_at_ = -minutes(60);
+  bool awaited_ = false;
+  Fault fault_ = Fault::None;
+  bool has_had_fault_ = false;
+  Instant sound_from_{0};
+  std::optional<Instant> busy_since_;
+  Instant busy_for_{0};
+
+  std::uint64_t connections_made_ = 0;
+  std::map<std::uint64_t, Link> connections_;
+  Instant idle_connection_until_{0};
+  std::vector<Link> unsent_;
+  bool blocked_ = false;
+  std::deque<std::function<void(bool)>> web_tasks_;
+  std::vector<Responded> after_step_;  // llama.cpp tells its metrics only between two steps
+
+  std::deque<Job> waiting_;
+  std::vector<Job> running_;
+  std::uint64_t round_ = 0;  // numbers rounds and loads: an older one is void
+  bool in_round_ = false;
+  Instant began_{0};  // the round or the load
+  Instant step_{0};
+  std::uint32_t steps_ = 0;
+  struct {
+    double steps = 0, running = 0, waiting = 0, memory = 0;
+  } gauges_;
+
+  std::optional<int> model_;
+  bool loading_ = false;
+  Instant used_at_{0};
+  std::array<Instant, 2> cached_{};  // by model: what aborted loads have left in the page cache
+};
+
+using Nodes = std::vector<std::unique_ptr<Node>>;
+
+}  // namespace fettle::sim::fleets

@@ -1,0 +1,263 @@
+// The half of Node that is its engine: the queue, the model, and the steps.
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+#include "core/detect/engine_reading.h"
+#include "tests/sim/fleets/node.h"
+#include "tests/sim/fleets/wire.h"
+
+namespace fettle::sim::fleets {
+namespace {
+
+constexpr Instant kRound = milliseconds(300);
+/// A stream gets an event after a round, unless it had one this lately.
+constexpr Instant kEventGap = milliseconds(150);
+constexpr Instant kKeepAlive = minutes(5);
+constexpr std::uint32_t kToolResultTokens = 200;
+
+}  // namespace
+
+std::uint32_t Node::Job::stop() const {
+  const bool awaits_tool = request().server_tool > Instant{0} && !tool_ran;
+  return awaits_tool ? request().reasoning : request().output();
+}
+
+bool Node::stands() const {
+  return fault_ == Fault::Hang || fault_ == Fault::FatalHang || fault_ == Fault::Freeze;
+}
+
+/// vLLM's gauges change only when a step has ended.
+core::Values Node::counters() const {
+  if (!scenario_.is_vllm()) {
+    return {{core::kHeartbeat, gauges_.steps},
+            {core::kRunning, static_cast<double>(running_.size())},
+            {core::kWaiting, static_cast<double>(waiting_.size())}};
+  }
+  return {{core::kHeartbeat, gauges_.steps},
+          {core::kRunning, gauges_.running},
+          {core::kWaiting, gauges_.waiting},
+          {core::kMemory, gauges_.memory}};
+}
+
+std::optional<int> Node::model() const {
+  const bool idle = running_.empty() && !loading_;
+  return idle && play_.clock.now() > used_at_ + kKeepAlive ? std::nullopt : model_;
+}
+
+void Node::set_busy(bool busy) {
+  busy_for_ = busy_for();
+  busy_since_ = busy ? std::optional(play_.clock.now()) : std::nullopt;
+}
+
+Instant Node::busy_for() const {
+  return busy_for_ + (busy_since_ ? play_.clock.now() - *busy_since_ : Instant{0});
+}
+
+/// Only vLLM sends a stream's head before its first token.
+void Node::submit(const Link& link) {
+  if (fault_ == Fault::DeadEngine) return fail(link, "EngineDeadError");
+  const Request& request = *link->request;
+  Job job{.link = link, .unread = request.prompt};
+  if (link->has_text > 0) {
+    job.written = job.sent = request.reasoning + link->has_text;
+    job.unread += job.written;
+  }
+  if (request.stream && scenario_.is_vllm()) {
+    write(link, request.api == Api::Responses ? wire::opening_event(request) : "");
+  }
+  enqueue(std::move(job));
+}
+
+/// A round ends with the step that is under way.
+void Node::enqueue(Job job) {
+  waiting_.push_back(std::move(job));
+  if (!in_round_) return begin_round();
+  const auto steps = static_cast<std::uint32_t>((play_.clock.now() - began_) / step_) + 1;
+  if (steps >= steps_ || running_.size() >= machine_.slots) return;
+  steps_ = steps;
+  arm_round();
+}
+
+/// Ollama has room for one model, and changes it when the running requests have ended.
+void Node::admit() {
+  const auto size_of = [](const Job& job) { return job.request().prompt + job.request().output(); };
+  std::uint32_t reserved = 0;
+  for (const Job& job : running_) reserved += size_of(job);
+  while (!waiting_.empty() && running_.size() < machine_.slots) {
+    const Job& next = waiting_.front();
+    if (scenario_.is_ollama() && model() != next.request().model) {
+      if (running_.empty()) load(next.request());
+      return;
+    }
+    reserved += size_of(next);
+    if (machine_.memory > 0 && reserved > machine_.memory && !running_.empty()) return;
+    running_.push_back(std::move(waiting_.front()));
+    waiting_.pop_front();
+  }
+}
+
+void Node::load(const Request& request) {
+  play_.trace(name_, "loads a model for " + request_name(request));
+  if (request.is_of_user() && scenario_.fault == Fault::None && model() &&
+      play_.clock.now() < used_at_ + seconds(30)) {
+    const auto& connections = play_.fates[request.id].connections;
+    if (std::reduce(connections.begin(), connections.end()) > 1) {
+      play_.violate("no harm: a copy evicts a model in use: " + request_name(request));
+    }
+  }
+  ++play_.tally.loads;
+  model_ = request.model;
+  loading_ = true;
+  began_ = play_.clock.now();
+  set_busy(true);
+  Instant& cached = cached_.at(static_cast<std::size_t>(request.model));
+  const Instant takes = std::max<Instant>(scenario_.load_takes - cached, seconds(2));
+  after(takes, [this, &cached, round = ++round_] {
+    if (round != round_) return;
+    cached = {};
+    loading_ = false;
+    used_at_ = play_.clock.now();
+    begin_round();
+  });
+}
+
+/// Ollama does so when the request that began the load has left.
+void Node::abort_load() {
+  if (!loading_ || waiting_.front().link->events != nullptr) return;
+  cached_.at(static_cast<std::size_t>(*model_)) += (play_.clock.now() - began_) / 2;
+  halt();
+  begin_round();
+}
+
+void Node::halt() {
+  ++round_;
+  in_round_ = false;
+  if (std::exchange(loading_, false)) model_.reset();
+  set_busy(stands() && !is_frozen() && scenario_.spins);
+}
+
+void Node::begin_round() {
+  if (in_round_ || loading_ || stands()) return;
+  std::erase_if(waiting_, [](const Job& job) { return job.link->events == nullptr; });
+  admit();
+  if (loading_) return;
+  set_busy(!running_.empty() || blocked_);
+  if (running_.empty()) return;
+  std::uint32_t reads = 0, left = UINT32_MAX;
+  std::size_t writers = 0;
+  for (Job& job : running_) {
+    job.reading = std::min(job.unread, machine_.chunk - reads);
+    reads += job.reading;
+    if (job.reading > 0 && job.request().fatal) {
+      in_round_ = true;
+      steps_ = 0;
+      step_ = kRound;
+      return after(milliseconds(20), [this] { strike(scenario_.fault); });
+    }
+    if (job.unread > 0) continue;
+    ++writers;
+    left = std::min(left, job.stop() - job.written);
+  }
+  const double takes =
+      machine_.step_for(std::max<std::size_t>(writers, 1)) + reads / machine_.reads;
+  step_ = from_seconds(takes * (fault_ == Fault::Slow ? scenario_.severity : 1));
+  steps_ = std::max(reads > 0 ? 1 : std::min(static_cast<std::uint32_t>(kRound / step_), left), 1U);
+  began_ = play_.clock.now();
+  in_round_ = true;
+  arm_round();
+}
+
+void Node::arm_round() {
+  play_.clock.at(began_ + step_ * steps_, [this, round = ++round_] {
+    if (round == round_) end_round();
+  });
+}
+
+/// vLLM counts only steps that have written a token.
+void Node::end_round() {
+  in_round_ = false;
+  used_at_ = play_.clock.now();
+  bool wrote = false;
+  double held = 0;
+  std::erase_if(running_, [&](Job& job) {
+    advance(job);
+    wrote = wrote || job.unread == 0;
+    const bool leaves = job.link->events == nullptr || conclude(job);
+    if (!leaves) held += job.held;
+    return leaves;
+  });
+  std::erase_if(waiting_, [](const Job& job) { return job.link->events == nullptr; });
+  if (wrote || !scenario_.is_vllm()) gauges_.steps += steps_;
+  gauges_.running = static_cast<double>(running_.size());
+  gauges_.waiting = static_cast<double>(waiting_.size());
+  gauges_.memory = held / std::max(machine_.memory, 1U);
+  flush();
+  for (const Responded& responded : std::exchange(after_step_, {})) responded(gateway::status::kOk);
+  begin_round();
+}
+
+void Node::advance(Job& job) {
+  job.unread -= job.reading;
+  const std::uint32_t written = job.unread > 0 ? 0 : std::min(steps_, job.stop() - job.written);
+  job.written += written;
+  job.held += job.reading + written;
+  if (job.request().is_of_user()) play_.tally.computed += scenario_.cost(job.reading, written);
+}
+
+bool Node::conclude(Job& job) {
+  if (job.unread > 0) return false;
+  const Request& request = job.request();
+  const bool stops = job.written == job.stop();
+  const bool is_due = stops || !job.sent_at || play_.clock.now() >= *job.sent_at + kEventGap;
+  if (request.stream && is_due) send_tokens(job);
+  if (!stops) return false;
+  if (job.written < request.output()) {
+    run_tool(job);
+  } else if (request.stream) {
+    write(job.link, wire::closing_events(request));
+    job.link->end = Connection::End::Whole;
+  } else {
+    respond(job.link, gateway::status::kOk, wire::whole_body(request));
+  }
+  return true;
+}
+
+void Node::send_tokens(Job& job) {
+  const Request& request = job.request();
+  const bool holds_call = scenario_.buffers_calls && job.written < request.output();
+  const std::pair<wire::Part, std::uint32_t> parts[] = {
+      {wire::Part::Reasoning, request.reasoning},
+      {wire::Part::Text, request.text},
+      {wire::Part::Call, holds_call ? 0 : request.call}};
+  const bool opens = !job.sent_at && request.api == Api::Chat && !scenario_.is_ollama();
+  if (opens) write(job.link, wire::opening_event(request));
+  job.sent_at = play_.clock.now();
+  std::uint32_t begins = 0;
+  for (const auto& [part, length] : parts) {
+    const std::uint32_t until = std::min(job.written, begins + length);
+    if (job.sent < until) {
+      write(job.link, wire::token_event(request, {part, job.sent - begins, until - begins}));
+      job.sent = until;
+    }
+    begins += length;
+  }
+}
+
+/// The engine computes nothing for the request meanwhile.
+void Node::run_tool(Job job) {
+  const Request& request = job.request();
+  Play::Fate& fate = play_.fates[request.id];
+  if (++fate.tool_runs > fate.tries) {
+    play_.violate("no harm: a server's tool runs twice: " + request_name(request));
+  }
+  job.tool_ran = true;
+  job.unread = kToolResultTokens;
+  after(request.server_tool, [this, job = std::move(job)] {
+    if (fault_ != Fault::DeadEngine) return enqueue(job);
+    fail(job.link, "EngineDeadError");
+    flush();
+  });
+}
+
+}  // namespace fettle::sim::fleets

@@ -1,0 +1,79 @@
+// Play: what all parts of one play of a scenario share: its clock, its trace, and the record of
+// what really happened, which Fettle does not see.
+#pragma once
+
+#include <array>
+#include <cstdio>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "core/model/time.h"
+#include "tests/sim/fleets/scenario.h"
+#include "tests/sim/fleets/score.h"
+
+namespace fettle::sim::fleets {
+
+inline constexpr std::size_t kNodesMax = 5;
+/// From one program to another.
+inline constexpr Instant kHop = std::chrono::microseconds(200);
+
+inline std::string seconds_text(Instant time) {
+  std::array<char, 32> text{};
+  std::snprintf(text.data(), text.size(), "%.1f s", in_seconds(time));
+  return text.data();
+}
+inline std::string node_name(std::size_t index) { return "n" + std::to_string(index); }
+inline std::size_t node_index(const std::string& name) {
+  return static_cast<std::size_t>(name.at(1) - '0');
+}
+inline std::string request_name(const Request& request) {
+  return request.is_of_user() ? "#" + std::to_string(request.id) : "canary";
+}
+
+struct Play {
+  struct Fate {
+    std::uint32_t tries = 0;  // by its client
+    bool open = false;
+    std::uint32_t tool_runs = 0;
+    std::array<std::uint32_t, kNodesMax> connections{};  // that are open, by node
+  };
+
+  Play(const Scenario& drawn, bool traces)
+      : scenario(drawn), tracing(traces), fates(drawn.requests.size()) {}
+
+  /// Fettle's clock, which does not begin at 0.
+  [[nodiscard]] static core::Time time_of(Instant when) { return {when.count() + 1'000'000'000}; }
+  [[nodiscard]] static Instant instant_of(core::Time time) {
+    return Instant(time.ns - time_of({}).ns);
+  }
+  [[nodiscard]] core::Time now() const { return time_of(clock.now()); }
+
+  void trace(const std::string& who, const std::string& what) const {
+    if (!tracing) return;
+    std::fprintf(stderr, "%9.3f %-7s %s\n", in_seconds(clock.now()), who.c_str(), what.c_str());
+  }
+  /// The same for what goes into the seed's hash.
+  void note(const std::string& who, const std::string& what) {
+    hash = (hash ^ stable_hash(who + what)) * 0x100000001b3ULL;
+    hash = (hash ^ static_cast<std::uint64_t>(clock.now().count())) * 0x100000001b3ULL;
+    trace(who, what);
+  }
+  /// The play goes on, so that the pooled figures are whole.
+  void violate(const std::string& what) {
+    trace("BROKEN", what);
+    if (violation.empty()) violation = what + " (at " + seconds_text(clock.now()) + ")";
+  }
+
+  const Scenario& scenario;
+  bool tracing;
+  bool behind_fettle = false;
+  Clockwork clock;
+  std::vector<Fate> fates;  // by Request::id
+  Tally tally;
+  Counts counts;
+  std::uint64_t hash = 0;
+  std::string violation;  // the first
+};
+
+}  // namespace fettle::sim::fleets

@@ -1,0 +1,196 @@
+#include "tests/sim/fleets/prober.h"
+
+#include <utility>
+
+#include "base/check.h"
+#include "core/detect/engine_reading.h"
+
+namespace fettle::sim::fleets {
+
+Prober::Prober(Play& play, Nodes& nodes, Hooks hooks) : play_(play), hooks_(std::move(hooks)) {
+  for (const auto& node : nodes) {
+    const auto users = [this, name = node->name()] { return hooks_.users_say(name); };
+    nodes_.push_back({.node = node.get(), .canary = std::make_unique<Canary>(play, *node, users)});
+    node->on_exit = [this, name = node->name()] {
+      times_.alarm(name, {play_.now()});
+      arm();
+    };
+  }
+}
+
+/// The spec never changes here, so each probe stays. Those of the GPU and the kernel are left out.
+void Prober::watch(const std::vector<core::Watch>& watches) {
+  static const std::map<std::string, void (Prober::*)(const Target&)> kLooks{
+      {"tcp", &Prober::look_at_port},        {"http", &Prober::look_at_health},
+      {"director", &Prober::look_at_users},  {"engine", &Prober::look_at_counters},
+      {"process", &Prober::look_at_process}, {"inference", &Prober::ask_canary}};
+  for (const core::Watch& watch : watches)
+    nodes_[node_index(watch.node)].canary->hints = watch.hints;
+  judge_.watch(watches);
+  const core::LookTimes::Changes changes = times_.watch(watches, {play_.now()});
+  FETTLE_ASSERT(changes.gone.empty());
+  for (const auto& [target, watch] : changes.added) {
+    const auto look = kLooks.find(target->spec.kind);
+    probes_.resize(std::max<std::size_t>(probes_.size(), target->id + 1));
+    probes_[target->id].look = look == kLooks.end() ? nullptr : look->second;
+  }
+  arm();
+}
+
+void Prober::hurry(const std::string& node, core::Duration gap, core::Question which) {
+  times_.hurry(node, gap, {play_.now()}, which);
+  arm();
+}
+
+void Prober::arm() {
+  const core::Time due = times_.due();
+  if (due >= armed_) return;
+  armed_ = due;
+  play_.clock.at(Play::instant_of(due), [this, due] {
+    if (armed_ != due) return;
+    for (const auto& [target, late] : times_.begin({play_.now()}).begin) {
+      Probe& probe = probes_[target->id];
+      probe.began = play_.clock.now();
+      if (probe.look != nullptr) (this->*probe.look)(*target);
+    }
+    armed_ = core::kNever;
+    arm();
+  });
+}
+
+std::function<void(core::Sample)> Prober::await(const Target& target, core::Outcome late) {
+  const auto end = [this, &target, number = probes_[target.id].number](core::Sample sample) {
+    if (probes_[target.id].number != number) return;
+    sample.latency = play_.clock.now() - probes_[target.id].began;
+    finish(target, std::move(sample));
+  };
+  play_.clock.after(target.spec.timeout, [end, late] { end({.outcome = late}); });
+  return [this, end](const core::Sample& sample) {
+    play_.clock.after(kHop, [end, sample] { end(sample); });
+  };
+}
+
+/// One more pass leaves all as it is, once the judge has found the node healthy by this probe.
+void Prober::pass(const Target& target) {
+  if (probes_[target.id].passes < target.spec.rise) {
+    return finish(target, {.outcome = core::Outcome::Pass});
+  }
+  times_.finished(target, {.counted = core::Outcome::Pass}, {play_.now()});
+}
+
+void Prober::look_at_port(const Target& target) {
+  if (probed(target).node->listens()) return pass(target);
+  finish(target, {.outcome = core::Outcome::Refused});
+}
+
+void Prober::look_at_health(const Target& target) {
+  using core::Outcome;
+  Node& node = *probed(target).node;
+  if (!node.listens()) return finish(target, {.outcome = Outcome::Refused});
+  node.get_health([end = await(target, Outcome::Timeout)](std::uint16_t status) {
+    if (status == 0) return end({.outcome = Outcome::Reset});
+
+    end({.outcome = status == gateway::status::kOk ? Outcome::Pass : Outcome::BadStatus,
+         .readings = {{"status", static_cast<double>(status)}}});
+  });
+}
+
+void Prober::look_at_users(const Target& target) {
+  core::UsersSay users = hooks_.users_say(target.node);
+  if (users.outcome == core::Outcome::Pass) return pass(target);
+  core::Sample sample{.outcome = users.outcome, .detail = std::move(users.why)};
+  if (users.waited > core::Duration{0}) sample.readings[core::kWaited] = users.waited;
+  finish(target, std::move(sample));
+}
+
+void Prober::look_at_counters(const Target& target) {
+  using core::Outcome;
+  Node& node = *probed(target).node;
+  if (!node.listens()) return finish(target, {.outcome = Outcome::Nothing});
+  node.get_metrics([this, &node, end = await(target, Outcome::Nothing)](std::uint16_t status) {
+    core::Sample sample{.outcome = Outcome::Nothing, .cause = {.status = status}};
+    if (status == gateway::status::kNotImplemented)
+      sample.cause.obstacle = core::Obstacle::NoMetrics;
+    if (status != gateway::status::kOk) return end(sample);
+    sample.outcome = Outcome::Pass;
+    sample.readings = node.counters();
+    const std::uint64_t given = hooks_.users_say(node.name()).unanswered;
+    if (given > 0) sample.readings[core::kGiven] = static_cast<double>(given);
+    end(sample);
+  });
+}
+
+void Prober::ask_canary(const Target& target) {
+  probed(target).canary->look(target.spec.timeout, [this, &target](core::Sample sample) {
+    finish(target, std::move(sample));
+  });
+}
+
+/// As probes/process.cc does it.
+void Prober::look_at_process(const Target& target) {
+  using core::Outcome;
+  if (!play_.scenario.sees_processes) return finish(target, {.outcome = Outcome::Nothing});
+  Probed& known = probed(target);
+  const Node& node = *known.node;
+  if (!node.has_process()) {
+    return finish(target, {.outcome = Outcome::Exited,
+                           .host = {.text = "its process has ended",
+                                    .remedy = core::Remedy::Restart,
+                                    .stop = core::StopSign::ByItself}});
+  }
+  if (std::exchange(known.life, node.life()) != node.life()) {
+    known.idle.begin_anew();
+    known.preparation = {};
+  }
+  if (node.reads_disk()) known.disk_reads += core::Preparation::kLoadingBytes;
+  const core::UsersSay users = hooks_.users_say(target.node);
+  const core::CanaryHints& hints = known.canary->hints;
+  const core::ProcessSample used{
+      .at = play_.now(),
+      .cpu = node.busy_for(),
+      .disk_reads = known.disk_reads,
+      .gpu = core::ProcessSample::Gpu::IdleOrNone,
+      .stopped = node.is_frozen(),
+      .is_engine = true,
+      .port_open = node.listens(),
+      .canary_waits = known.canary->waits(),
+      .canary_responded = Play::time_of(known.canary->responded_at()),
+      .requests_run = users.running > 0,
+      .requests_wait = users.unanswered > 0,
+      .work_reported = hints.has_work || (node.is_frozen() && hints.must_prove)};
+  if (known.idle.take(used)) times_.hurry(target.node, core::Duration{0}, {play_.now()});
+  known.preparation.take(used, known.idle.has_work());
+  core::Sample sample{.outcome = Outcome::Pass};
+  if (known.idle.is_hung()) {
+    sample = {.outcome = Outcome::NoProgress,
+              .host = {.text = "its processes are idle", .remedy = core::Remedy::Restart}};
+  }
+  sample.readings = {{core::kWaited, std::chrono::floor<seconds>(known.idle.waited())},
+                     {core::kPreparing, known.preparation.explains_waiting()}};
+  finish(target, std::move(sample));
+}
+
+void Prober::finish(const Target& target, core::Sample sample) {
+  Probe& probe = probes_[target.id];
+  ++probe.number;
+  ++play_.counts[Count::Looks];
+  sample.node = target.node;
+  sample.probe = target.spec.name;
+  sample.at = Play::time_of(probe.began);
+  sample.from = target.spec.from;
+  sample.canary = is_canary(target.spec.question()) && target.spec.affects == core::Affects::Down;
+  const core::Judgement judgement = judge_.observe(sample, core::Duration{0});
+  const bool is_news = std::exchange(probe.last, judgement.counted) != judgement.counted;
+  if (play_.tracing && (is_news || sample.canary)) {
+    play_.trace("probe", sample.probe + " at " + sample.node + ": " +
+                             std::string(to_string(sample.outcome)) + ", counted as " +
+                             std::string(to_string(judgement.counted)) + " " + sample.detail);
+  }
+  probe.passes = judgement.counted == core::Outcome::Pass ? probe.passes + 1 : 0;
+  hooks_.probed(sample, judgement.counted);
+  times_.finished(target, judgement, {play_.now()});
+  arm();
+  if (judgement.opinion) hooks_.report(*judgement.opinion);
+}
+
+}  // namespace fettle::sim::fleets

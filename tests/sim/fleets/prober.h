@@ -1,0 +1,72 @@
+// Prober: the member's probes, begun by core::LookTimes and judged by core::Judge, as
+// probes/scheduler.cc and daemon/work/observer.cc do it.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "core/detect/idle_processes.h"
+#include "core/detect/judge.h"
+#include "core/detect/look_times.h"
+#include "core/detect/preparation.h"
+#include "tests/sim/fleets/canary.h"
+
+namespace fettle::sim::fleets {
+
+class Prober {
+ public:
+  struct Hooks {
+    std::function<core::UsersSay(const std::string& node)> users_say;
+    std::function<void(const core::Sample&, core::Outcome counted)> probed;
+    std::function<void(core::Opinion)> report;
+  };
+
+  Prober(Play& play, Nodes& nodes, Hooks hooks);
+
+  void watch(const std::vector<core::Watch>& watches);
+  void hurry(const std::string& node, core::Duration gap, core::Question which);
+  [[nodiscard]] std::map<std::string, std::string> warnings() const { return judge_.warnings(); }
+
+ private:
+  using Target = core::LookTimes::Target;
+  struct Probe {
+    void (Prober::*look)(const Target&) = nullptr;
+    Instant began{0};
+    std::uint64_t number = 0;  // of its look; an older one is void
+    std::uint32_t passes = 0;  // in a row
+    core::Outcome last = core::Outcome::CannotProbe;
+  };
+  /// What the probes keep of one node.
+  struct Probed {
+    Node* node = nullptr;
+    std::unique_ptr<Canary> canary;
+    std::uint64_t life = 0;
+    core::IdleProcesses idle;
+    core::Preparation preparation;
+    std::uint64_t disk_reads = 0;
+  };
+
+  Probed& probed(const Target& target) { return nodes_[node_index(target.node)]; }
+  void arm();
+  void look_at_port(const Target& target);
+  void look_at_health(const Target& target);
+  void look_at_users(const Target& target);
+  void look_at_counters(const Target& target);
+  void look_at_process(const Target& target);
+  void ask_canary(const Target& target);
+  /// Gives what ends the look, unless its timeout has done so with `late`.
+  std::function<void(core::Sample)> await(const Target& target, core::Outcome late);
+  void pass(const Target& target);
+  void finish(const Target& target, core::Sample sample);
+
+  Play& play_;
+  Hooks hooks_;
+  std::vector<Probed> nodes_;
+  core::Judge judge_;
+  core::LookTimes times_;
+  std::vector<Probe> probes_;  // by Target::id
+  core::Time armed_ = core::kNever;
+};
+
+}  // namespace fettle::sim::fleets

@@ -1,0 +1,146 @@
+#include "tests/sim/fleets/promises.h"
+
+#include <algorithm>
+
+#include "core/health/outage_reports.h"
+
+namespace fettle::sim::fleets {
+namespace {
+
+constexpr std::size_t kMinute = 60;
+/// A failure counts for so many seconds. So an outage has shown for this much longer than it
+/// lasted.
+constexpr std::size_t kRecent = 30;
+constexpr int kFailedMin = 3;
+
+}  // namespace
+
+/// A plain chat outlives the death or hang of one node, if it has a peer with room.
+bool Promises::must_be_saved(const Request& request) const {
+  const Scenario& scenario = play_.scenario;
+  const bool ends_node = scenario.fault != Fault::Slow && scenario.fault != Fault::Errors;
+  return ends_node && scenario.faulty.size() == 1 && nodes_.size() > 1 && scenario.proven &&
+         scenario.waiting_max == 0 && !request.has_tools;
+}
+
+void Promises::try_ended(const Request& request, TryEnd end, const std::string& error) {
+  if (!play_.behind_fettle) return;
+  Second& now = seconds_.front();
+  const bool is_impatient = end == TryEnd::GaveUp && !is_stuck(play_.fates[request.id]);
+  ++(end == TryEnd::Whole ? now.served : is_impatient ? now.impatient : now.failed);
+  if (end == TryEnd::Whole || end == TryEnd::GaveUp) return;
+  const std::string which = request_name(request) + " " + error;
+  if (end == TryEnd::CutCleanly) {
+    play_.violate("no harm: a response is cut, and ends cleanly: " + which);
+  } else if (play_.scenario.fault == Fault::None && end == TryEnd::ProxyError) {
+    play_.violate("no harm: the gateway fails a request of a healthy fleet: " + which);
+  } else if (must_be_saved(request)) {
+    play_.violate("rescue: a request without tools is lost beside a healthy peer: " + which);
+  }
+}
+
+/// After a fault, a response that has only reasoned begins anew.
+void Promises::got_twice(const Request& request, bool only_reasoning) {
+  if (only_reasoning && play_.scenario.fault != Fault::None) return;
+  play_.violate(std::string("no harm: a client gets ") +
+                (only_reasoning ? "its reasoning twice: " : "text twice, or with a gap: ") +
+                request_name(request));
+}
+
+void Promises::harmed(const Node& node, const std::string& how) {
+  if (!node.is_sound()) return;
+  play_.violate((node.has_had_fault() ? "rule 9: a recovered node " : "no harm: a healthy node ") +
+                how + "; " + node.state());
+}
+
+void Promises::called_down(const std::string& node, const std::string& reason) {
+  const Node& called = *nodes_.at(node_index(node));
+  down_in_life_[node] = called.life();
+  harmed(called, "is called down: " + reason);
+}
+
+/// A process that was rightly called down may be restarted, even if its fault has ended unseen.
+void Promises::restarts(const std::string& node, const std::string& reason) {
+  const Node& restarted = *nodes_.at(node_index(node));
+  const auto down = down_in_life_.find(node);
+  if (down != down_in_life_.end() && down->second == restarted.life()) return;
+  harmed(restarted, "is restarted: " + reason);
+}
+
+void Promises::delivered(const core::Alert& alert) {
+  if (alert.status == core::AlertStatus::Resolved) {
+    critical_pages_.erase(alert.page);
+    return;
+  }
+  if (alert.severity != core::Severity::Critical) return;
+  critical_pages_.insert(alert.page);
+  if (play_.scenario.fault == Fault::None && play_.clock.now() > may_alert_until_) {
+    play_.violate("no harm: a critical alert for a healthy fleet: " + alert.text);
+  }
+}
+
+/// It waits at stalled nodes alone, or for a node.
+bool Promises::is_stuck(const Play::Fate& fate) const {
+  for (std::size_t i = 0; i < nodes_.size(); ++i) {
+    if (fate.connections.at(i) > 0 && !nodes_[i]->is_stalled()) return false;
+  }
+  return true;
+}
+
+Promises::Open Promises::open_requests() const {
+  Open open;
+  for (const Play::Fate& fate : play_.fates) {
+    if (fate.open) ++(is_stuck(fate) ? open.stuck : open.moving);
+  }
+  return open;
+}
+
+Promises::Second Promises::last(std::size_t count) const {
+  Second sum;
+  for (std::size_t i = 0; i < std::min(count, seconds_.size()); ++i) {
+    sum.served += seconds_[i].served;
+    sum.failed += seconds_[i].failed;
+    sum.impatient += seconds_[i].impatient;
+  }
+  return sum;
+}
+
+/// Between the outage that must be told and the one that may be, Fettle is free to choose.
+void Promises::check(const core::State& state) {
+  const Open open = open_requests();
+  const Second minute = last(kMinute);
+  const int troubled = minute.failed + minute.impatient + open.stuck;
+  if (troubled > 0 && troubled >= minute.served) {
+    may_alert_until_ = play_.clock.now() + seconds(kRecent);
+  }
+  check_told(state, open);
+  check_fatal();
+  seconds_.emplace_front();
+  seconds_.resize(std::min(seconds_.size(), kMinute));
+}
+
+void Promises::check_told(const core::State& state, const Open& open) {
+  const Second recent = last(kRecent);
+  const int failed = recent.failed + open.stuck;
+  if (failed < kFailedMin || failed <= 2 * (recent.served + recent.impatient + open.moving)) {
+    return outage_since_.reset();
+  }
+  outage_since_ = outage_since_.value_or(play_.clock.now());
+  if (play_.clock.now() < *outage_since_ + seconds(kMinute + kRecent)) return;
+  const std::string& service = state.spec.services.front().name;
+  if (critical_pages_.empty()) {
+    play_.violate("told: most requests have failed for 60 s, and no critical alert is sent");
+  } else if (core::shown_verdict(state, service) == core::Verdict::Healthy) {
+    play_.violate("told: most requests have failed for 60 s, and the status is green");
+  }
+}
+
+void Promises::check_fatal() {
+  const Fault fault = play_.scenario.fault;
+  if (fault != Fault::FatalCrash && fault != Fault::FatalHang) return;
+  if (std::ranges::count_if(nodes_, &Node::has_had_fault) > 2) {
+    play_.violate("rule 6: a fatal request has ended three nodes");
+  }
+}
+
+}  // namespace fettle::sim::fleets

@@ -1,0 +1,69 @@
+// Promises: checks promises 1 and 4 and rules 6 and 9 against what really happened. Users and the
+// member tell it; promise 2 is core::DeadEnds. It has nothing to say behind the plain proxy.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "core/state/state.h"
+#include "tests/sim/fleets/node.h"
+
+namespace fettle::sim::fleets {
+
+/// How one try of a client ended.
+enum class TryEnd : std::uint8_t {
+  Whole,
+  NodeError,   // a node's own error
+  ProxyError,  // one that the proxy made, or a broken connection
+  CutCleanly,  // a part is missing, and nothing says so
+  GaveUp
+};
+
+class Promises {
+ public:
+  Promises(Play& play, const Nodes& nodes) : play_(play), nodes_(nodes) {}
+
+  // From the users.
+  void try_ended(const Request& request, TryEnd end, const std::string& error);
+  void got_twice(const Request& request, bool only_reasoning);
+
+  // From the member.
+  void called_down(const std::string& node, const std::string& reason);
+  void restarts(const std::string& node, const std::string& reason);
+  void delivered(const core::Alert& alert);
+  /// Once a second.
+  void check(const core::State& state);
+
+ private:
+  /// Tries that ended in one second.
+  struct Second {
+    int served = 0;
+    int failed = 0;
+    int impatient = 0;  // their clients left a node that works
+  };
+  struct Open {
+    int stuck = 0;
+    int moving = 0;
+  };
+
+  [[nodiscard]] bool is_stuck(const Play::Fate& fate) const;
+  [[nodiscard]] Open open_requests() const;
+  [[nodiscard]] Second last(std::size_t count) const;
+  [[nodiscard]] bool must_be_saved(const Request& request) const;
+  void check_told(const core::State& state, const Open& open);
+  void check_fatal();
+  void harmed(const Node& node, const std::string& how);
+
+  Play& play_;
+  const Nodes& nodes_;
+  std::deque<Second> seconds_{1};  // the newest first
+  std::optional<Instant> outage_since_;
+  Instant may_alert_until_{0};
+  std::map<std::string, std::uint64_t> down_in_life_;   // by node: of its newest verdict `down`
+  std::set<std::optional<IncidentId>> critical_pages_;  // that were sent, and are not resolved
+};
+
+}  // namespace fettle::sim::fleets

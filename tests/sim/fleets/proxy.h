@@ -1,0 +1,23 @@
+// Proxy: what stands between the users and the nodes.
+#pragma once
+
+#include <memory>
+
+#include "gateway/rules/ports.h"
+#include "tests/sim/fleets/node.h"
+
+namespace fettle::sim::fleets {
+
+class Proxy {
+ public:
+  /// One try of a client. Destroying it closes the connection; not within a call of its port.
+  using Call = std::unique_ptr<gateway::Pinned>;
+
+  virtual ~Proxy() = default;
+  virtual Call take(const Request& request, gateway::ClientPort& client) = 0;
+};
+
+/// HAProxy with `balance leastconn`, `option httpchk`, `option redispatch` and no timeouts.
+std::unique_ptr<Proxy> make_plain_proxy(Play& play, Nodes& nodes);
+
+}  // namespace fettle::sim::fleets

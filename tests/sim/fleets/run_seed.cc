@@ -1,0 +1,90 @@
+// The two plays of one seed.
+#include "tests/sim/fleets/score.h"
+#include "tests/sim/fleets/site.h"
+#include "tests/sim/fleets/users.h"
+
+namespace fettle::sim::fleets {
+namespace {
+
+/// After the last request, longer than an SDK's default timeout and than `hang_after`.
+constexpr Instant kEndsWithin = minutes(12);
+/// Fettle is watched for so long after all is over, since a wrong verdict may come late.
+constexpr Instant kAftermath = seconds(15);
+
+Nodes nodes_of(Play& play) {
+  Nodes nodes;
+  const Scenario& scenario = play.scenario;
+  for (std::size_t i = 0; i < scenario.machines.size(); ++i) {
+    nodes.push_back(std::make_unique<Node>(play, i));
+  }
+  for (const std::size_t i : scenario.faulty) {
+    play.clock.at(scenario.fault_at,
+                  [&node = *nodes[i], &scenario] { node.strike(scenario.fault); });
+  }
+  return nodes;
+}
+
+void run_for(Play& play, Instant length) {
+  for (const Instant until = play.clock.now() + length; play.clock.step(until);) {
+  }
+}
+
+void run_until(Play& play, const std::function<bool()>& is_over) {
+  const Instant end = play.scenario.requests.back().at + kEndsWithin;
+  while (play.clock.now() < end && !is_over()) run_for(play, seconds(5));
+}
+
+void play_behind_plain_proxy(Play& play) {
+  play.trace("", "=== behind a plain proxy; only what goes wrong");
+  Nodes nodes = nodes_of(play);
+  Promises promises(play, nodes);
+  const auto proxy = make_plain_proxy(play, nodes);
+  const Users users(play, *proxy, promises);
+  run_until(play, [&] { return users.are_done(); });
+}
+
+void play_behind_fettle(Play& play) {
+  play.trace("", "=== behind Fettle");
+  play.behind_fettle = true;
+  Nodes nodes = nodes_of(play);
+  Promises promises(play, nodes);
+  GatewayProxy gateway(play, nodes);
+  const Site site(play, nodes, gateway, promises);
+  const Users users(play, gateway, promises);
+  run_until(play, [&] { return users.are_done() && site.is_settled(); });
+  run_for(play, kAftermath);
+}
+
+void trace_tally(const Play& play) {
+  play.trace("", "lost " + std::to_string(play.tally.lost) + ", computed " +
+                     std::to_string(play.tally.computed) + " s for a served work of " +
+                     std::to_string(play.tally.served) + " s");
+}
+
+}  // namespace
+
+Outcome run_seed(std::uint64_t seed, bool tracing, Score& score) {
+  const Scenario scenario(seed);
+  Play plain(scenario, tracing);
+  plain.trace("", to_string(scenario));
+  play_behind_plain_proxy(plain);
+  trace_tally(plain);
+  FETTLE_ASSERT(plain.violation.empty());
+  Play fettle(scenario, tracing);
+  play_behind_fettle(fettle);
+  trace_tally(fettle);
+  score = {.seed = seed,
+           .engine = static_cast<std::uint8_t>(scenario.engine),
+           .traffic = static_cast<std::uint8_t>(scenario.traffic),
+           .fault = static_cast<std::uint8_t>(scenario.fault),
+           .fettle = fettle.tally,
+           .plain = plain.tally};
+  fettle.counts[Count::Events] = fettle.clock.events() + plain.clock.events();
+  fettle.counts[Count::Requests] = scenario.requests.size();
+  fettle.counts[Count::NodeMinutes] =
+      static_cast<std::uint64_t>(fettle.clock.now() * scenario.machines.size() / minutes(1));
+  if (!fettle.violation.empty()) fettle.violation += " [" + to_string(scenario) + "]";
+  return {fettle.violation, fettle.hash ^ plain.hash, fettle.counts};
+}
+
+}  // namespace fettle::sim::fleets

@@ -1,0 +1,296 @@
+#include "tests/sim/fleets/scenario.h"
+
+#include <algorithm>
+#include <cmath>
+#include <numbers>
+#include <sstream>
+
+#include "base/bytes.h"
+#include "tests/sim/noise/recorded.h"
+
+namespace fettle::sim::fleets {
+namespace {
+
+/// Until the first request: Fettle comes to know its nodes.
+constexpr double kCalmSeconds = 10;
+/// No prompt or output takes longer alone, so that promise 4 needs none of its exceptions.
+constexpr double kAloneSecondsMax = 130;
+
+class Drawing {
+ public:
+  explicit Drawing(Scenario& scenario)
+      : drawn_(scenario), rng_(scenario.seed * 0x9e3779b97f4a7c15ULL ^ stable_hash("fleets")) {}
+
+  /// Any 50 seeds in a row have each engine under each traffic, with a fault and without.
+  void draw() {
+    drawn_.engine = static_cast<EngineKind>(drawn_.seed % kEngineNames.size());
+    drawn_.traffic = static_cast<Traffic>(drawn_.seed / kEngineNames.size() % kTrafficNames.size());
+    draw_machines();
+    draw_habits();
+    draw_requests();
+    if (drawn_.seed % 2 == 1) draw_fault();
+  }
+
+ private:
+  double uniform(double low, double high) { return low + (high - low) * noise::chance_of(rng_); }
+  /// Each order of magnitude is as likely.
+  double spread(double low, double high) { return low * std::pow(high / low, uniform(0, 1)); }
+  double exponential() { return -std::log(1 - uniform(0, 1)); }
+  double log_normal(double median, double sigma) {
+    const double radius = std::sqrt(2 * exponential());
+    return median * std::exp(sigma * radius * std::cos(uniform(0, 2 * std::numbers::pi)));
+  }
+  template <typename T>
+  T one_of(std::initializer_list<T> choices) {
+    return std::data(choices)[rng_.between(0, choices.size() - 1)];
+  }
+
+  /// A power of 0 is a CPU, and one of 1 a large GPU.
+  Machine draw_machine() {
+    const double power = drawn_.is_vllm() ? uniform(0.4, 1) : std::max(uniform(-0.15, 0.8), 0.0);
+    Machine machine{.reads = 100 * std::pow(150, power), .step = 0.12 / std::pow(8, power)};
+    if (drawn_.is_vllm()) {
+      machine.slots = one_of({8U, 32U, 64U, 256U});
+      machine.knee = 100 * power;
+      machine.chunk = power > 0.75 ? 8192 : 2048;
+      machine.memory = static_cast<std::uint32_t>(spread(60'000, 600'000));
+      return machine;
+    }
+    machine.slots = drawn_.is_ollama() ? one_of({1U, 1U, 4U}) : one_of({1U, 2U, 4U, 8U});
+    machine.knee = 4;
+    machine.chunk = drawn_.is_ollama() ? 512 : 2048;
+    return machine;
+  }
+
+  void draw_machines() {
+    const Machine best = draw_machine();
+    const bool equal = rng_.chance(60);
+    drawn_.machines.assign(one_of({1U, 2U, 2U, 2U, 3U, 3U, 4U, 5U}), best);
+    weakest_ = best;
+    for (Machine& machine : drawn_.machines) {
+      const double slower = std::min(equal ? 1 : spread(1, 4), best.reads / 100);
+      machine.reads /= slower;
+      machine.step *= slower;
+      if (machine.reads < weakest_.reads) weakest_ = machine;
+    }
+    drawn_.start_takes = from_seconds(drawn_.is_ollama() ? 2 : spread(8, 90));
+    drawn_.load_takes = from_seconds(spread(3, 40));
+    drawn_.starts_cold = drawn_.is_ollama() && rng_.chance(50);
+    drawn_.buffers_calls = drawn_.is_ollama() || (drawn_.is_vllm() && rng_.chance(50));
+    if (drawn_.is_vllm() && rng_.chance(15)) drawn_.waiting_max = rng_.between(4, 32);
+    drawn_.proven = rng_.chance(85);
+    drawn_.sees_processes = rng_.chance(50);
+  }
+
+  void draw_habits() {
+    drawn_.load = one_of({0.05, 0.3, 0.3, 0.6, 0.6, 0.9, 1.5});
+    chat_percent_ = drawn_.traffic == Traffic::Embeddings ? 0 : one_of({0U, 50U, 80U});
+    const bool has_two_models = drawn_.is_ollama() && rng_.chance(40);
+    rare_percent_ = has_two_models ? one_of({5U, 15U, 40U}) : 0;
+    reasons_ = rng_.chance(drawn_.traffic == Traffic::Agents ? 70 : 20);
+    native_ = drawn_.is_ollama() && rng_.chance(50);
+    server_tools_ = drawn_.is_vllm() && rng_.chance(50);
+    if (rng_.chance(60)) usual_client_ = draw_client();
+    patience_ = one_of({20.0, 60.0, 60.0, 140.0, 300.0, 600.0});
+  }
+
+  Client draw_client() {
+    return one_of({Client::Waits, Client::GivesUp, Client::Sdk, Client::Sdk, Client::Agent});
+  }
+  std::uint32_t prompt_of(double median, double sigma) {
+    const double most = std::min(weakest_.reads * kAloneSecondsMax, 40'000.0);
+    return static_cast<std::uint32_t>(std::clamp(log_normal(median, sigma), 10.0, most));
+  }
+  std::uint32_t output_of(double median, double sigma) {
+    const double most = std::min(kAloneSecondsMax / weakest_.step, 4'000.0);
+    return static_cast<std::uint32_t>(std::clamp(log_normal(median, sigma), 4.0, most));
+  }
+
+  void make_chat(Request& request) {
+    request.stream = rng_.chance(90);
+    request.prompt = prompt_of(rng_.chance(5) ? 8000 : 300, 1);
+    request.text = output_of(150, 0.9);
+    if (reasons_) request.reasoning = output_of(80, 0.7);
+  }
+
+  void make_agent(Request& request) {
+    request.has_tools = true;
+    request.prompt = prompt_of(5000, 0.7);
+    if (reasons_) request.reasoning = output_of(60, 0.7);
+    if (server_tools_ && rng_.chance(20)) {
+      request.api = Api::Responses;
+      request.stream = rng_.chance(60);
+      request.server_tool = from_seconds(spread(1, 40));
+      request.reasoning = output_of(30, 0.5);
+      request.text = output_of(100, 0.7);
+      return;
+    }
+    if (rng_.chance(40)) request.text = output_of(30, 1);
+    if (request.text == 0 || rng_.chance(70)) request.call = output_of(150, 1.2);
+  }
+
+  void add_picture(Request& request, double seconds_max) {
+    request.picture_bytes = static_cast<std::uint32_t>(spread(30'000, 700'000));
+    request.preparation = from_seconds(spread(seconds_max / 20, seconds_max));
+    request.prompt = prompt_of(1200, 0.6);
+  }
+
+  Request draw_request() {
+    Request request{.api = native_ ? Api::OllamaChat : Api::Chat};
+    switch (rng_.chance(chat_percent_) ? Traffic::Chat : drawn_.traffic) {
+      case Traffic::Chat:
+        make_chat(request);
+        break;
+      case Traffic::Agents:
+        make_agent(request);
+        break;
+      case Traffic::Batches:
+        request.stream = false;
+        request.prompt = prompt_of(800, 1);
+        request.text = output_of(400, 0.9);
+        break;
+      case Traffic::Pictures:
+        make_chat(request);
+        request.stream = rng_.chance(60);
+        add_picture(request, drawn_.engine == EngineKind::Blocking ? 1 : 8);
+        break;
+      case Traffic::Embeddings:
+        request = {.api = Api::Embeddings, .stream = false, .prompt = prompt_of(1000, 1.3)};
+    }
+    request.model = rng_.chance(rare_percent_) ? 1 : 0;
+    request.conversation = static_cast<std::uint32_t>(rng_.between(1, 40));
+    request.client = usual_client_ ? *usual_client_ : draw_client();
+    request.patience = from_seconds(patience_);
+    return request;
+  }
+
+  /// Requests a second that keep all slots full.
+  double capacity() {
+    constexpr int kSamples = 60;
+    double read = 0, written = 0, rate = 0;
+    for (int i = 0; i < kSamples; ++i) {
+      const Request sample = draw_request();
+      read += sample.prompt;
+      written += sample.output();
+    }
+    for (const Machine& machine : drawn_.machines) rate += kSamples / machine.cost(read, written);
+    return rate;
+  }
+
+  /// A fleet that can do more than a seed may cost gets its load only for a rush.
+  void draw_requests() {
+    const double budget =
+        (rng_.chance(4) ? 800 : 150) / (drawn_.traffic == Traffic::Pictures ? 2. : 1.);
+    double rate = drawn_.load * capacity();
+    const double lasts = std::clamp(25 / rate, 150.0, 300.0);
+    rate = std::max(rate, 6 / lasts);
+    const double usual = std::min(rate, budget * 0.6 / lasts);
+    const double rush_at = uniform(30, lasts - 110);
+    const double rush_lasts = std::min(budget / rate, lasts);
+    const std::uint64_t together = drawn_.traffic == Traffic::Batches ? one_of({1U, 4U, 10U}) : 1;
+    add_arrivals({0, lasts}, usual, together);
+    if (rate > usual) {
+      add_arrivals({rush_at, std::min(rush_at + rush_lasts, lasts)}, rate - usual, together);
+    }
+    std::ranges::stable_sort(drawn_.requests, {}, &Request::at);
+    for (std::uint32_t id = 0; Request & request : drawn_.requests) request.id = id++;
+    drawn_.fault_at = from_seconds(kCalmSeconds + rush_at + uniform(0, std::min(rush_lasts, 20.0)));
+    if (drawn_.engine != EngineKind::Blocking) return;
+    for (std::uint64_t videos = rng_.between(1, 3); videos > 0; --videos) {
+      add_picture(drawn_.requests[rng_.between(0, drawn_.requests.size() - 1)], 25);
+    }
+  }
+
+  void add_arrivals(std::pair<double, double> span, double rate, std::uint64_t together) {
+    for (double at = span.first; at < span.second;
+         at += exponential() * static_cast<double>(together) / rate) {
+      for (std::uint64_t i = 0; i < together; ++i) {
+        drawn_.requests.push_back(draw_request());
+        drawn_.requests.back().at = from_seconds(kCalmSeconds + at + uniform(0, 0.05));
+      }
+    }
+  }
+
+  void draw_fault() {
+    const Fault own = drawn_.is_vllm()     ? Fault::DeadEngine
+                      : drawn_.is_ollama() ? Fault::RunnerDeath
+                                           : Fault::Kill;
+    drawn_.fault = one_of({Fault::Kill, own, own, Fault::Hang, Fault::Hang, Fault::Freeze,
+                           Fault::Slow, Fault::Errors, Fault::FatalCrash, Fault::FatalHang});
+    drawn_.returns = one_of({Return::ByItself, Return::ByItself, Return::ByRestart, Return::Never});
+    const bool ends = drawn_.fault == Fault::Kill || drawn_.fault == Fault::FatalCrash;
+    drawn_.returns_after = from_seconds(ends ? spread(0.5, 10) : spread(10, 120));
+    drawn_.severity = drawn_.fault == Fault::Slow ? spread(5, 30) : one_of({0.3, 1.0, 1.0});
+    drawn_.spins = rng_.chance(50);
+    if (drawn_.fault == Fault::FatalCrash || drawn_.fault == Fault::FatalHang) {
+      const auto next =
+          std::ranges::lower_bound(drawn_.requests, drawn_.fault_at, {}, &Request::at);
+      Request& fatal = next == drawn_.requests.end() ? drawn_.requests.back() : *next;
+      fatal.fatal = true;
+      drawn_.fault_at = fatal.at;
+      return;
+    }
+    const bool all = rng_.chance(12);
+    const std::size_t one = rng_.between(0, drawn_.machines.size() - 1);
+    for (std::size_t i = 0; i < drawn_.machines.size(); ++i) {
+      if (all || i == one) drawn_.faulty.push_back(i);
+    }
+  }
+
+  Scenario& drawn_;
+  Rng rng_;
+  Machine weakest_;
+  std::uint64_t chat_percent_ = 0;  // beside the seed's own traffic
+  std::uint64_t rare_percent_ = 0;  // that ask for a second model
+  bool reasons_ = false;
+  bool native_ = false;  // Ollama's own API
+  bool server_tools_ = false;
+  std::optional<Client> usual_client_;
+  double patience_ = 0;
+};
+
+}  // namespace
+
+Scenario::Scenario(std::uint64_t drawn_from) : seed(drawn_from) { Drawing(*this).draw(); }
+
+std::string to_string(const Request& request) {
+  constexpr std::array kApis{"chat", "ollama chat", "responses", "embeddings"};
+  constexpr std::array kClients{"waits", "gives up", "is an SDK", "is an agent"};
+  std::ostringstream out;
+  out.precision(3);
+  out << (request.fatal ? "FATAL " : "") << (request.stream ? "streamed " : "unstreamed ")
+      << kApis.at(static_cast<std::size_t>(request.api)) << ", prompt " << request.prompt;
+  if (request.reasoning > 0) out << ", reasoning " << request.reasoning;
+  if (request.text > 0) out << ", text " << request.text;
+  if (request.has_tools) out << ", tools, call " << request.call;
+  if (request.server_tool > Instant{0})
+    out << ", server's tool " << in_seconds(request.server_tool) << " s";
+  if (request.picture_bytes > 0) out << ", picture " << in_seconds(request.preparation) << " s";
+  if (request.model != 0) out << ", rare model";
+  out << "; its client " << kClients.at(static_cast<std::size_t>(request.client));
+  if (request.client != Client::Waits) out << " (" << in_seconds(request.patience) << " s)";
+  return out.str();
+}
+
+std::string to_string(const Scenario& scenario) {
+  constexpr std::array kReturns{"by itself", "by a restart", "never"};
+  std::ostringstream out;
+  out.precision(3);
+  out << kEngineNames.at(static_cast<std::size_t>(scenario.engine)) << " with "
+      << scenario.machines.front().slots << " slots; tokens read/written a second:";
+  for (const Machine& machine : scenario.machines) {
+    out << " " << std::lround(machine.reads) << "/" << std::lround(1 / machine.step);
+  }
+  out << (scenario.proven ? "" : "; unproven")
+      << (scenario.sees_processes ? "; processes seen" : "") << "; " << scenario.requests.size()
+      << " requests of " << kTrafficNames.at(static_cast<std::size_t>(scenario.traffic))
+      << " at load " << scenario.load
+      << "; fault: " << kFaultNames.at(static_cast<std::size_t>(scenario.fault));
+  if (scenario.fault == Fault::None) return out.str();
+  if (scenario.faulty.size() > 1) out << " of all";
+  out << " at " << in_seconds(scenario.fault_at) << " s, back "
+      << kReturns.at(static_cast<std::size_t>(scenario.returns));
+  return out.str();
+}
+
+}  // namespace fettle::sim::fleets

@@ -1,0 +1,145 @@
+// Scenario: all that a seed draws. It is plain data, so both plays get the same users and faults.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "tests/sim/clockwork.h"
+
+namespace fettle::sim::fleets {
+
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+inline Instant from_seconds(double time) { return Instant(static_cast<std::int64_t>(time * 1e9)); }
+inline double in_seconds(Instant time) { return static_cast<double>(time.count()) / 1e9; }
+
+enum class EngineKind : std::uint8_t {
+  Vllm,
+  Blocking,   // a vLLM that prepares videos in its web server's only thread
+  Llama,      // llama.cpp with `--metrics`
+  LlamaBare,  // without
+  Ollama
+};
+inline constexpr std::array kEngineNames{"vllm", "blocking", "llamacpp", "llamacpp_bare", "ollama"};
+
+enum class Traffic : std::uint8_t { Chat, Agents, Batches, Pictures, Embeddings };
+inline constexpr std::array kTrafficNames{"chat", "agents", "batches", "pictures", "embeddings"};
+
+enum class Fault : std::uint8_t {
+  None,
+  Kill,
+  DeadEngine,  // behind a living web server
+  Hang,        // the same
+  Freeze,      // of the whole process; the kernel still accepts connections
+  RunnerDeath,
+  Slow,
+  Errors,
+  FatalCrash,  // one request ends each node that reads it
+  FatalHang
+};
+inline constexpr std::array kFaultNames{"none",        "kill",         "dead_engine", "hang",
+                                        "freeze",      "runner_death", "slow",        "errors",
+                                        "fatal_crash", "fatal_hang"};
+
+/// How a faulty node comes back.
+enum class Return : std::uint8_t { ByItself, ByRestart, Never };
+
+enum class Api : std::uint8_t { Chat, OllamaChat, Responses, Embeddings };
+
+enum class Client : std::uint8_t {
+  Waits,
+  GivesUp,  // after `patience` without a token
+  Sdk,      // twice more after an error or `patience` without a byte, unless its stream has begun
+  Agent     // the same, also then
+};
+
+/// What one user, or a canary, asks for. Lengths are in tokens. The output is reasoning, text and a
+/// tool call, in this order.
+struct Request {
+  static constexpr std::uint32_t kOfCanary = UINT32_MAX;
+
+  std::uint32_t id = kOfCanary;  // its place in Scenario::requests
+  Instant at{0};
+  Api api = Api::Chat;
+  bool stream = true;
+  int model = 0;
+  std::uint32_t conversation = 0;
+  std::uint32_t prompt = 0;
+  std::uint32_t reasoning = 0;
+  std::uint32_t text = 0;
+  std::uint32_t call = 0;
+  bool has_tools = false;
+  Instant server_tool{0};  // the server runs a tool for so long, after the reasoning
+  std::uint32_t picture_bytes = 0;
+  Instant preparation{0};  // of its picture or video
+  bool fatal = false;
+  Client client = Client::Waits;
+  Instant patience{0};
+
+  [[nodiscard]] std::uint32_t output() const { return reasoning + text + call; }
+  [[nodiscard]] bool is_of_user() const { return id != kOfCanary; }
+  /// A stream of text without tools, whose silence can show a stall.
+  [[nodiscard]] bool is_plain_stream() const { return stream && !has_tools; }
+};
+
+struct Machine {
+  double reads = 0;  // tokens of prompts a second
+  double step = 0;   // seconds for one token of a lone response
+  double knee = 0;   // a step takes twice as long for so many responses
+  std::uint32_t slots = 1;
+  std::uint32_t chunk = 0;   // tokens of prompts in one step
+  std::uint32_t memory = 0;  // tokens in the KV cache; 0: each slot has its own
+
+  [[nodiscard]] double step_for(std::size_t writers) const {
+    return step * (1 + (static_cast<double>(writers) - 1) / knee);
+  }
+  /// The seconds that this work takes of a machine whose slots are full.
+  [[nodiscard]] double cost(double read, double written) const {
+    return read / reads + written * step_for(slots) / slots;
+  }
+};
+
+struct Scenario {
+  explicit Scenario(std::uint64_t drawn_from);
+
+  std::uint64_t seed;
+  EngineKind engine = EngineKind::Vllm;
+  std::vector<Machine> machines;
+  Instant start_takes{0};
+  Instant load_takes{0};        // Ollama
+  bool starts_cold = false;     // the same: no model is loaded
+  bool buffers_calls = false;   // a tool call leaves when it is whole
+  std::size_t waiting_max = 0;  // a longer queue gets 503; 0: it has no bound
+  bool proven = true;           // the engine has passed the gateway's proof
+  bool sees_processes = false;  // the member can read the nodes' processes
+
+  Traffic traffic = Traffic::Chat;
+  double load = 0;  // times what the fleet can do
+  std::vector<Request> requests;
+
+  Fault fault = Fault::None;
+  Instant fault_at{0};
+  std::vector<std::size_t> faulty;  // none for a fatal request
+  Return returns = Return::ByItself;
+  Instant returns_after{0};
+  double severity = 0;  // times as slow, or the share of errors
+  bool spins = false;   // a hung engine keeps its processor busy
+
+  [[nodiscard]] bool is_vllm() const {
+    return engine == EngineKind::Vllm || engine == EngineKind::Blocking;
+  }
+  [[nodiscard]] bool is_ollama() const { return engine == EngineKind::Ollama; }
+  [[nodiscard]] bool has_counters() const { return is_vllm() || engine == EngineKind::Llama; }
+  /// One measure for work, wherever it is done.
+  [[nodiscard]] double cost(double read, double written) const {
+    return machines.front().cost(read, written);
+  }
+};
+
+std::string to_string(const Request& request);
+std::string to_string(const Scenario& scenario);
+
+}  // namespace fettle::sim::fleets

@@ -1,0 +1,44 @@
+// The profile `fleets` as the simulator's main program sees it: a seed's score, and the pooled
+// checks over many.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "tests/sim/counts.h"
+
+namespace fettle::sim::fleets {
+
+/// How users fared in one play. Work is in seconds of the fleet's first machine.
+struct Tally {
+  double computed = 0;  // for users' requests
+  double served = 0;    // the work of those that got their whole response, counted once
+  double waited = 0;    // seconds from these to their first token
+  std::uint64_t requests = 0;
+  std::uint64_t lost = 0;   // after all of the client's tries
+  std::uint64_t loads = 0;  // of models
+
+  Tally& operator+=(const Tally& other);
+};
+
+/// Plain bytes, so that a worker can hand it to its parent.
+struct Score {
+  std::uint64_t seed = 0;
+  std::uint8_t engine = 0;
+  std::uint8_t traffic = 0;
+  std::uint8_t fault = 0;
+  Tally fettle;
+  Tally plain;
+};
+
+/// Plays the seed behind a plain proxy and behind Fettle.
+Outcome run_seed(std::uint64_t seed, bool tracing, Score& score);
+
+struct Pooled {
+  std::string tables;
+  std::vector<std::string> failures;
+};
+Pooled pool(std::vector<Score> scores);
+
+}  // namespace fettle::sim::fleets

@@ -1,0 +1,210 @@
+#include "tests/sim/fleets/site.h"
+
+#include <utility>
+
+#include "base/check.h"
+#include "core/repair/drift.h"
+#include "spec/parse.h"
+
+namespace fettle::sim::fleets {
+namespace {
+
+constexpr const char* kMember = "m1";
+constexpr const char* kIncarnation = "i-m1";
+constexpr const char* kService = "chat";
+constexpr Instant kCommitTakes = milliseconds(3);
+
+core::Spec spec_of(const Scenario& scenario) {
+  const char* profile = scenario.is_vllm() ? "vllm" : scenario.is_ollama() ? "ollama" : "llamacpp";
+  std::string text = std::string("version: 1\nservices:\n  - name: ") + kService +
+                     "\n    engine: " + profile + "\n    model: {id: m}\n    nodes:\n";
+  for (std::size_t i = 0; i < scenario.machines.size(); ++i) {
+    text += "      - {name: " + node_name(i) +
+            ", address: \"127.0.0.1:" + std::to_string(8000 + i) + "\", host: " + kMember +
+            ", unit: " + node_name(i) + ".service}\n";
+  }
+  text += std::string("    traffic: {kind: gateway, host: ") + kMember + ", listen: \"" +
+          GatewayProxy::kListen +
+          "\"}\n"
+          "receivers: [{name: oncall, kind: webhook, url: \"http://127.0.0.1/hook\"}]\n"
+          "route: {receiver: oncall}\n";
+  const spec::Parsed parsed = spec::parse({{"chat.yaml", text}}, spec::Strictness::Apply);
+  FETTLE_ASSERT(parsed.spec);
+  return *parsed.spec;
+}
+
+}  // namespace
+
+Site::Site(Play& play, Nodes& nodes, GatewayProxy& gateway, Promises& promises)
+    : play_(play),
+      nodes_(nodes),
+      gateway_(gateway),
+      promises_(promises),
+      prober_(play, nodes,
+              {.users_say = [this](const std::string& node) { return watcher_.users_say(node); },
+               .probed = [this](const core::Sample& sample,
+                                core::Outcome counted) { watcher_.probed(sample, counted); },
+               .report =
+                   [this](core::Opinion opinion) {
+                     propose(core::command::Heard({kMember, kIncarnation, {std::move(opinion)}}));
+                   }}),
+      watcher_(play, gateway,
+               {.hurry = [this](const std::string& node, core::Duration gap,
+                                core::Question which) { prober_.hurry(node, gap, which); },
+                .report =
+                    [this](core::DirectorView view) {
+                      auto news =
+                          news_of(engine_.state(), {kMember, {{kService, std::move(view)}}});
+                      if (!news.views.empty()) propose(core::command::Heard(std::move(news)));
+                    }}) {
+  const core::MemberFacts facts{.name = kMember,
+                                .incarnation = kIncarnation,
+                                .level = core::kEngineLevel,
+                                .allow = {{"gateway", {GatewayProxy::kListen}}, {"units", {"*"}}}};
+  apply(core::command::Found{"fleets", {facts}});
+  apply(core::command::RaiseLevel{core::kEngineLevel});
+  apply(core::command::ApplySpec{.spec = spec_of(play.scenario), .by = "fleets"});
+  each_second();
+}
+
+bool Site::is_settled() const {
+  return std::ranges::all_of(nodes_, [this](const auto& node) {
+    const core::NodeState& known = engine_.state().nodes.at(node->name());
+    if (node->is_sound()) return known.admin == core::Admin::InService && !is_bad(known.verdict);
+    return next_act(engine_.state(), node->name()).what == core::NextAct::What::Operator;
+  });
+}
+
+void Site::propose(core::Command command) {
+  play_.clock.after(kCommitTakes, [this, command = std::move(command)] { apply(command); });
+}
+
+void Site::apply(core::Command command) {
+  const core::Time now = play_.now();
+  core::LogEntry entry{
+      .stamp = now, .wall = core::WallTime{now.ns / 1'000'000}, .command = std::move(command)};
+  entry.level = engine_.state().level;
+  ++play_.counts[Count::Entries];
+  const core::Applied applied = engine_.apply(Index{++index_}, entry);
+  for (const core::Effect& effect : applied.effects) take(effect);
+  if (const std::string dead_end = dead_ends_.check(engine_); !dead_end.empty()) {
+    play_.violate("no dead end: " + dead_end);
+  }
+  follow_state();
+}
+
+void Site::take(const core::Effect& effect) {
+  namespace effects = core::effect;
+  if (const auto* happened = std::get_if<effects::Happened>(&effect)) {
+    take_event(happened->event);
+  } else if (const auto* order = std::get_if<effects::Perform>(&effect)) {
+    if (!open_tasks_.insert(order->task.key).second) return;
+    play_.clock.after(kCommitTakes, [this, task = order->task] { perform(task); });
+  } else if (const auto* cancel = std::get_if<effects::Cancel>(&effect)) {
+    answer(cancel->key, {.state = core::TaskState::Cancelled});
+  } else if (const auto* due = std::get_if<effects::Deliver>(&effect)) {
+    propose(core::command::AlertBegun{due->key, kMember});
+  } else if (const auto* send = std::get_if<effects::Send>(&effect)) {
+    deliver(*send);
+  }
+  watches_changed_ = watches_changed_ || std::holds_alternative<effects::WatchesChanged>(effect);
+}
+
+void Site::take_event(const core::Event& event) {
+  play_.note("engine", event.node + " " + event.kind + " " + event.step + " " + event.value + " " +
+                           event.reason);
+  if (event.kind != "verdict.changed" || event.node.empty()) return;
+  if (event.value == to_string(core::Verdict::Degraded)) ++play_.counts[Count::Degraded];
+  if (event.value != to_string(core::Verdict::Down)) {
+    down_.erase(event.node);
+  } else if (down_.insert(event.node).second) {
+    promises_.called_down(event.node, event.reason);
+  }
+}
+
+void Site::follow_state() {
+  if (std::exchange(watches_changed_, false)) prober_.watch(engine_.watches(kMember));
+  for (core::DirectorWatch& watch : engine_.director_watches(kMember)) {
+    watcher_.watch(std::move(watch), Index{index_});
+  }
+  const core::Time due = engine_.next_wake();
+  if (due >= woken_at_) return;
+  woken_at_ = due;
+  play_.clock.at(std::max(Play::instant_of(due), play_.clock.now() + kHop), [this, due] {
+    if (woken_at_ != due) return;
+    woken_at_ = core::kNever;
+    apply(core::command::Wake{});
+  });
+}
+
+void Site::each_second() {
+  auto lacks = watcher_.outage_reports();
+  lacks.merge(prober_.warnings());
+  if (const core::MemberFacts& known = engine_.state().members.at(kMember); lacks != known.lacks) {
+    core::MemberFacts facts = known;
+    facts.lacks = std::move(lacks);
+    propose(core::command::UpdateMembers{.facts = {std::move(facts)}});
+  }
+  promises_.check(engine_.state());
+  play_.clock.after(seconds(1), [this] { each_second(); });
+}
+
+void Site::deliver(const core::effect::Send& order) {
+  const core::Alert& alert = engine_.state().outbox.at(order.key);
+  if (alert.status == core::AlertStatus::Firing) ++play_.counts[Count::Alerts];
+  play_.note("ALERT", std::string(to_string(alert.severity)) + ", " +
+                          std::string(to_string(alert.status)) + ": " + alert.text);
+  promises_.delivered(alert);
+  propose(core::command::AlertFinished{.key = order.key, .by = kMember, .attempt = order.attempt});
+}
+
+void Site::perform(const core::Task& task) {
+  ++play_.counts[Count::Acts];
+  if (task.action == "unit.restart") return restart(task);
+  if (task.action == "evidence.collect") return answer(task.key, {.state = core::TaskState::Done});
+  FETTLE_ASSERT(task.action == "traffic.isolate" || task.action == "traffic.restore");
+  steer(task, task.action == "traffic.isolate");
+}
+
+void Site::steer(const core::Task& task, bool out) {
+  const gateway::Reply reply = gateway_.carry_out(
+      gateway::SetServer{.service = kService,
+                         .server = core::text_option(task.input, "server"),
+                         .admin = out ? gateway::Admin::Maint : gateway::Admin::Ready});
+  FETTLE_ASSERT(reply.error.empty());
+  answer(task.key, {.state = core::TaskState::Done,
+                    .output = {{"pid", reply.process},
+                               {"found", std::string("ready")},
+                               {"set", std::string(out ? "maint" : "ready")}}});
+}
+
+/// A process that has started since the fault is left to start, as core::UnitWork does it.
+void Site::restart(const core::Task& task) {
+  Node& node = *nodes_.at(node_index(core::text_option(task.input, "unit")));
+  const auto age = task.input.find("fault_age");  // at the task's deadline
+  const bool is_new = age != task.input.end() && node.has_process() &&
+                      Play::time_of(node.started_at()) + seconds(1) >
+                          task.deadline - std::get<core::Duration>(age->second);
+  if (!is_new && !node.is_awaited()) {
+    play_.note("member", "restarts " + node.name());
+    ++play_.counts[Count::Restarts];
+    promises_.restarts(node.name(), task.reason);
+    node.restart();
+  }
+  await_port(task.key, node);
+}
+
+void Site::await_port(const core::TaskKey& key, const Node& node) {
+  play_.clock.after(milliseconds(500), [this, key, &node] {
+    if (node.listens()) return answer(key, {.state = core::TaskState::Done});
+    if (node.has_process() || node.is_awaited()) return await_port(key, node);
+    answer(key, {.state = core::TaskState::Failed, .text = "it ends at each start"});
+  });
+}
+
+void Site::answer(const core::TaskKey& key, core::TaskResult result) {
+  if (open_tasks_.erase(key) == 0) return;
+  propose(core::command::Heard(core::command::TaskFinished{key, std::move(result)}));
+}
+
+}  // namespace fettle::sim::fleets

@@ -1,0 +1,53 @@
+// Site: the only member, on the host of the gateway and the nodes. It runs the real engine with the
+// engine's real profile, carries out its tasks, and delivers its alerts.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "core/engine/engine.h"
+#include "tests/sim/fleets/prober.h"
+#include "tests/sim/fleets/promises.h"
+#include "tests/sim/fleets/watcher.h"
+#include "tests/support/dead_ends.h"
+
+namespace fettle::sim::fleets {
+
+class Site {
+ public:
+  Site(Play& play, Nodes& nodes, GatewayProxy& gateway, Promises& promises);
+
+  /// Each node is healthy and in traffic, or else it is gone and left to an operator.
+  [[nodiscard]] bool is_settled() const;
+
+ private:
+  void propose(core::Command command);
+  void apply(core::Command command);
+  void take(const core::Effect& effect);
+  void take_event(const core::Event& event);
+  void follow_state();
+  void each_second();
+  void deliver(const core::effect::Send& order);
+  void perform(const core::Task& task);
+  void steer(const core::Task& task, bool out);
+  void restart(const core::Task& task);
+  void await_port(const core::TaskKey& key, const Node& node);
+  void answer(const core::TaskKey& key, core::TaskResult result);
+
+  Play& play_;
+  Nodes& nodes_;
+  GatewayProxy& gateway_;
+  Promises& promises_;
+  core::Engine engine_;
+  std::uint64_t index_ = 0;
+  core::Time woken_at_ = core::kNever;
+  bool watches_changed_ = false;
+  core::DeadEnds dead_ends_;
+  std::set<std::string> down_;
+  std::set<core::TaskKey> open_tasks_;
+  Prober prober_;
+  Watcher watcher_;
+};
+
+}  // namespace fettle::sim::fleets

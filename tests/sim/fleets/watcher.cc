@@ -1,0 +1,165 @@
+#include "tests/sim/fleets/watcher.h"
+
+#include <ranges>
+#include <utility>
+
+#include "base/check.h"
+#include "core/health/history.h"
+#include "core/health/outage_reports.h"
+#include "directors/gateway/status_reader.h"
+#include "gateway/formats/method.h"
+#include "gateway/protocol/json_lines.h"
+#include "tests/sim/fleets/wire.h"
+
+namespace fettle::sim::fleets {
+namespace {
+
+constexpr core::Duration kPollEvery = seconds(1);
+constexpr core::Duration kPollCloselyEvery = milliseconds(200);
+
+gateway::Continuation all_proven() {
+  namespace method = gateway::method;
+  gateway::Continuation continuation;
+  for (const char* model : wire::kModels) {
+    for (const gateway::Api api : {gateway::Api::Chat, gateway::Api::OllamaChat}) {
+      continuation.proven[model][method::key_of(api)] = {method::kText, method::kReasoning,
+                                                         method::kTools};
+    }
+  }
+  return continuation;
+}
+
+}  // namespace
+
+Watcher::Watcher(Play& play, GatewayProxy& gateway, Hooks hooks)
+    : play_(play), gateway_(gateway), hooks_(std::move(hooks)) {
+  if (play.scenario.proven) list_.continuation = all_proven();
+  gateway.on_report = [this](const gateway::Report& report) { heard(report); };
+}
+
+void Watcher::watch(core::DirectorWatch watch, Index applied) {
+  applied_ = applied;
+  if (watch == watch_) return;
+  const bool is_first = watch_.service.empty();
+  if (is_first || watch.diverted != watch_.diverted) poll_at(play_.now());
+  watch_ = std::move(watch);
+  const auto nodes = std::views::keys(watch_.servers);
+  outages_.keep({nodes.begin(), nodes.end()});
+  requests_.watch(watch_, play_.now());
+  deaths_.watch(watch_, play_.now());
+  list_.options = watch_.options;
+  list_.servers = watch_.servers;
+  list_.watch = watch_.gateway;
+  if (const gateway::ServiceConfig config = list_.config(config_); config != config_) {
+    config_ = config;
+    FETTLE_ASSERT(gateway_.carry_out(gateway::Configure{list_.with_states(config)}).error.empty());
+  }
+  send_suspicions();
+}
+
+void Watcher::probed(const core::Sample& sample, core::Outcome counted) {
+  if (requests_.probed(sample, counted)) poll_at(play_.now());
+  if (sample.canary || sample.from == core::From::Turn) outages_.probed(sample, counted);
+}
+
+std::map<std::string, std::string> Watcher::outage_reports() {
+  const std::string& outage = outages_.judge(play_.now());
+  if (outage.empty()) return {};
+  return {{core::outage_key(watch_.service), outage},
+          {core::outage_age_key(watch_.service),
+           std::to_string(core::to_ms(outages_.age_when_found()))}};
+}
+
+void Watcher::poll_at(core::Time due) {
+  if (due >= due_) return;
+  due_ = due;
+  play_.clock.at(std::max(Play::instant_of(due), play_.clock.now() + kHop), [this, due] {
+    if (due_ == due) poll();
+  });
+}
+
+void Watcher::poll() {
+  due_ = core::kNever;
+  const core::Time now = play_.now();
+  requests_.watch(watch_, now);
+  deaths_.watch(watch_, now);
+  const bool lists = requests_.needs_requests(now) || outages_.needs_requests(now);
+  const bool closely = watch_.closely || requests_.suspects();
+  core::DirectorLook look = directors::survey_of(
+      gateway_.carry_out(gateway::Survey{.service = config_.name, .requests = lists}));
+  divert(look);
+  core::DirectorView view = requests_.take(look, {.path = "gateway"}, now, now);
+  if (const auto node = offers_.polled(watch_, look, now)) {
+    play_.note("member", "ends the attempts at " + *node);
+    gateway_.carry_out(gateway::EndAttempts{.service = config_.name, .server = *node});
+    offers_.finished(*node, "", now);
+    poll_at(now);
+  }
+  send_suspicions();
+  outages_.polled(watch_, look, requests_.unheard().empty(), now);
+  view.seen = applied_;
+  view.hung = offers_.reports();
+  view.deaths = deaths_.reports(now);
+  call_probes();
+  poll_at(std::min(now + (closely ? kPollCloselyEvery : kPollEvery), requests_.poll_due(now)));
+  const bool is_extra = now - reported_at_ < kPollEvery && !closely && !requests_.is_diverting() &&
+                        watch_.diverted.empty() && view.servers == reported_;
+  if (is_extra) return;
+  reported_at_ = now;
+  reported_ = view.servers;
+  hooks_.report(std::move(view));
+}
+
+/// To the rest of Fettle, a diverted server is in traffic as before.
+void Watcher::divert(core::DirectorLook& look) {
+  constexpr std::uint32_t kWeight = gateway::ServerConfig::kWeight;
+  for (auto& [name, server] : look.servers) {
+    const bool is_ready = server.view.admin == core::ServerAdmin::Ready;
+    const bool is_diverted = server.weight == 0;
+    const bool wanted = watch_.diverted.contains(name);
+    if (wanted != is_diverted && (is_ready || is_diverted)) {
+      gateway_.carry_out(gateway::SetServer{config_.name, name, {}, wanted ? 0 : kWeight});
+      if (wanted) ++play_.counts[Count::Diversions];
+      poll_at(play_.now());
+    }
+    if (!is_diverted) continue;
+    server.weight = kWeight;
+    server.view.diverted = true;
+    if (!std::exchange(server.out_by_weight, false)) continue;
+    server.view.why_not.clear();
+    server.view.sends = is_ready;
+  }
+}
+
+/// Each node has a unit, so none may return unseen.
+void Watcher::send_suspicions() {
+  const gateway::Order order = list_.suspicions(requests_.suspicions(), false);
+  gateway_.carry_out(order);
+  if (!play_.tracing) return;
+  std::string line = gateway::to_line(order);
+  std::erase_if(line, [](char c) { return c == '"' || c == '\n'; });
+  if (std::exchange(suspected_, line) != line) play_.trace("judge", line);
+}
+
+void Watcher::heard(const gateway::Report& report) {
+  const core::Time now = play_.now();
+  if (const auto* rescue = std::get_if<gateway::RescueReport>(&report)) {
+    const core::RescuedRequest request = directors::rescued_request_of(*rescue);
+    requests_.rescued(request, now);
+    deaths_.rescued(request, now);
+    outages_.rescued(request, now);
+  } else if (const auto* attempt = std::get_if<gateway::AttemptReport>(&report)) {
+    const core::EndedRequest request = directors::ended_request_of(*attempt, 1);
+    deaths_.heard(request, now);
+    if (requests_.heard(request, now)) poll_at(now);
+    call_probes();
+    if (requests_.unheard().empty()) outages_.ended(request, now);
+  }
+}
+
+void Watcher::call_probes() {
+  for (const auto& [probe, gap] : requests_.take_calls())
+    hooks_.hurry(probe.first, gap, probe.second);
+}
+
+}  // namespace fettle::sim::fleets
