@@ -96,7 +96,7 @@ void Watcher::poll() {
     poll_at(now);
   }
   send_suspicions();
-  outages_.polled(watch_, look, requests_.unheard().empty(), now);
+  outages_.polled(watch_, look, requests_.unheard().empty(), requests_.suspicions().stalled, now);
   view.seen = applied_;
   view.hung = offers_.reports();
   view.deaths = deaths_.reports(now);
