@@ -10,19 +10,24 @@ const path = require('node:path');
 
 const SEEDS_MAX = 2000;
 /** Ways to find a defect that are no profile of the simulator: programs of stories. */
-const STORIES = { story: 'raft_stories_mutants', rule: 'core_stories_mutants', judge: 'core_judge_mutants' };
+const STORIES = {
+  story: 'raft_stories_mutants',
+  rule: 'core_stories_mutants',
+  judge: 'core_judge_mutants',
+  gateway: 'gateway_rules_mutants',
+};
 const STORY_MS = 60_000;
 const ROOT = path.join(__dirname, '../../..');
 
 const table = () => JSON.parse(fs.readFileSync(path.join(__dirname, 'table.json'), 'utf8'));
 
-/** The names that the sources of `core`, `raft` and `group` switch on. */
+/** The names that the sources of `core`, `raft`, `group` and the gateway switch on. */
 function switches() {
   const names = new Set();
-  for (const folder of ['core', 'raft', 'group']) {
-    for (const file of fs.readdirSync(path.join(ROOT, 'lib', folder), { recursive: true })) {
+  for (const folder of ['lib/core', 'lib/raft', 'lib/group', 'gateway']) {
+    for (const file of fs.readdirSync(path.join(ROOT, folder), { recursive: true })) {
       if (!/\.(cc|h)$/.test(file)) continue;
-      const text = fs.readFileSync(path.join(ROOT, 'lib', folder, file), 'utf8');
+      const text = fs.readFileSync(path.join(ROOT, folder, file), 'utf8');
       for (const [, name] of text.matchAll(/FETTLE_MUTANT\((\w+)\)/g)) names.add(name);
     }
   }
@@ -92,11 +97,12 @@ function checkTable() {
 async function hunt(order) {
   const known = table();
   checkTable();
-  for (const program of Object.values(STORIES)) {
+  const names = Object.keys(known).filter((name) => !order.only || order.only.includes(name));
+  for (const [way, program] of Object.entries(STORIES)) {
+    if (!names.some((name) => known[name].includes(way))) continue;
     const { code } = await run(path.join(order.bin, program), [], STORY_MS);
     if (code !== 0) throw new Error(`${program} fails without any defect`);
   }
-  const names = Object.keys(known).filter((name) => !order.only || order.only.includes(name));
   const by = {};
   const survivors = [];
   for (const name of names) {
