@@ -119,6 +119,7 @@ void Canary::choose_model(bool is_new, Instant used_before, Instant until) {
 
 void Canary::ask(bool stream) {
   in_doubt_ = true;
+  asked_at_ = play_.clock.now();
   if (loads_) set_deadline(kLoadWithin);
   const Request& request = requests_.at(static_cast<std::size_t>(model_)).at(stream ? 1 : 0);
   question_ = std::make_unique<Question>(*this, request);
@@ -128,6 +129,7 @@ void Canary::ask(bool stream) {
 void Canary::heard_token() {
   const Instant now = play_.clock.now();
   first_token_at_ = first_token_at_.value_or(now);
+  readings_["ttft"] = core::Duration(*first_token_at_ - asked_at_);
   readings_["tpot"] = core::Duration((now - *first_token_at_) / (kCanaryTokens - 1));
   after(timeout_ / 2, [this, now] {
     if (responded_at_ == now && question_->is_stream()) finish(core::Outcome::Crawls);

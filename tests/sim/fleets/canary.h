@@ -50,6 +50,7 @@ class Canary {
   Done done_;
   Instant timeout_{0};
   Instant began_{0};
+  Instant asked_at_{0};
   Instant deadline_{0};
   int model_ = 0;
   bool loads_ = false;
