@@ -19,7 +19,7 @@ Attempt::Attempt(Exchange& exchange, std::shared_ptr<Server> at, std::uint64_t i
       outside_(outside),
       report_(std::move(report)) {
   report_.server = server->config.name;
-  server->begins(*this);
+  server->begins(*this, report_.inference ? std::optional(report_.model) : std::nullopt);
   if (report_.inference) inferences_before_ = server->inferences_begun++;
 }
 

@@ -61,7 +61,6 @@ inline constexpr core::Duration kQuickCheck = std::chrono::milliseconds(500);
 inline constexpr core::Duration kSilentAfter = std::chrono::seconds(3);
 /// A model counts as loaded for so long after its use. Ollama unloads it after 5 minutes.
 inline constexpr core::Duration kModelStaysFor = std::chrono::minutes(4);
-inline constexpr std::size_t kModelsKeptMax = 16;  // of a server
 /// A 429 or 503 marks its server as full for so long.
 inline constexpr core::Duration kFullFor = std::chrono::seconds(1);
 /// A conversation leaves its server when that has so many times its share of the requests.
@@ -81,6 +80,8 @@ inline constexpr core::Duration kSilentFor = std::chrono::milliseconds(500);
 /// second attempt for so long.
 inline constexpr core::Duration kBlocksWithin = std::chrono::seconds(2);
 inline constexpr core::Duration kBlockerWaitsFor = std::chrono::seconds(10);
+/// For so long, no stream there begins anew either, which would repeat its reasoning.
+inline constexpr core::Duration kReasoningWaitsFor = std::chrono::seconds(30);
 /// A server is checked when all its requests have been silent for this long, and then as often.
 inline constexpr core::Duration kCheckedAfter = std::chrono::seconds(1);
 /// So many rescued requests may wait for their first token at one server; at a full one, one.

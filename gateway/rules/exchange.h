@@ -131,6 +131,7 @@ class Exchange final : public Pinned {
   void count_fault(Attempt& attempt, std::shared_ptr<const Fault> fault);
   void clear_faults(Attempt& attempt);
   void watch_silence(Time now);
+  [[nodiscard]] bool would_harm(Time now) const;
   void leave_queue_at(Attempt& attempt, Time now);
 
   // exchange_response.cc

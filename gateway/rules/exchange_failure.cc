@@ -182,7 +182,6 @@ void Exchange::watch_silence(Time now) {
     return attempt->sent && attempt->is_live() && attempt->server->is_stalled() &&
            now - attempt->moved_at >= kSilentFor;
   };
-  const auto may_block = [](const auto& one) { return one->server->may_be_blocked_by(*one); };
   Attempt& first = *attempts_.front();
   const bool is_alone = attempts_.size() == 1 && first.sent && first.is_live();
   const bool is_slow = is_alone && first.server->judged().slow && !first.server->is_stalled() &&
@@ -195,12 +194,23 @@ void Exchange::watch_silence(Time now) {
     return;
   }
   for (const auto& attempt : attempts_) count_fault(*attempt, attempt->server->fault());
-  if (std::ranges::any_of(attempts_, may_block)) {
-    state_ = State::Running;
-  } else if (state_ == State::Running && (is_slow || !close_stream()) && !why_not_move() &&
-             !service_.pool.most_stall()) {
-    queue(State::Stranded);
-  }
+  if (state_ == State::Running && !is_slow && close_stream()) return;
+  const bool may_copy = !why_not_move() && !service_.pool.most_stall() && !would_harm(now);
+  if (may_copy) return queue(State::Stranded);
+  state_ = State::Running;
+}
+
+/// Its server may be healthy, and a second attempt would block a peer or repeat the reasoning.
+/// After why_not_move().
+bool Exchange::would_harm(Time now) const {
+  const bool repeats =
+      has_tokens() && may_rest_anew_ == true && !FETTLE_MUTANT(gateway_reasoning_repeats);
+  return std::ranges::any_of(attempts_, [&](const auto& attempt) {
+    const Server& server = *attempt->server;
+    const bool may_go_on = !server.is_stalled() || (server.may_be_blocked() &&
+                                                    now - attempt->moved_at < kReasoningWaitsFor);
+    return server.may_be_blocked_by(*attempt) || (repeats && may_go_on);
+  });
 }
 
 /// Any other request than a stream without tools may have a slot that nobody has seen yet.

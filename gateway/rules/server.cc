@@ -15,7 +15,8 @@ Server::Server(ServerConfig first, Outside& outside, std::function<void()> check
       outside_(outside),
       checked_(std::move(checked)) {}
 
-void Server::begins(Attempt& attempt) {
+void Server::begins(Attempt& attempt, std::optional<std::uint64_t> model) {
+  if (model && std::exchange(model_, model) != model) is_loaded_ = false;
   if (running.empty()) quiet_since_ = attempt.began;
   running.emplace(attempt.id, &attempt);
 }
@@ -23,8 +24,7 @@ void Server::begins(Attempt& attempt) {
 /// Engines begin requests in order, so those ahead of this one have a slot too.
 void Server::served(std::uint64_t model, std::size_t ahead, Time now) {
   slots_ = std::max({slots_, streams, ahead + 1});
-  models_.put(model, now);
-  model_ = model;
+  is_loaded_ = model_ == model;
   const bool check_waits =
       health_ == Health::Blocks || (check_ && now - check_began_ >= kQuickCheck);
   if (check_waits && streams == 0) blocks_in_requests_ = true;
@@ -42,14 +42,13 @@ bool Server::keeps_waiting(const Attempt& attempt) const {
 }
 
 bool Server::has_loaded(std::uint64_t model, Time now) const {
-  return judged_.batches || (model_ == model && now - worked_at_ < kModelStaysFor);
+  return judged_.batches || (model_ == model && is_loaded_ && now - worked_at_ < kModelStaysFor);
 }
 
-/// If its users ask for both models, it holds both or swaps them anyway.
+/// It is not known how many models fit, so any other model may be the one too many.
 bool Server::would_evict_for(std::uint64_t model, Time now) const {
-  if (!model_ || has_loaded(model, now) || now - worked_at_ >= kModelStaysFor) return false;
-  const Time* served_at = models_.find(model);
-  return served_at == nullptr || now - *served_at >= kModelStaysFor;
+  const bool in_use = model_ && (!running.empty() || now - worked_at_ < kModelStaysFor);
+  return in_use && model_ != model && !judged_.batches;
 }
 
 void Server::judge(const Judged& judged) {
@@ -61,7 +60,7 @@ std::shared_ptr<const Fault> Server::died() {
   if (!fault_) fault_ = std::make_shared<Fault>(config.name);
   if (!is_stalled_) fault_->found = outside_.now();
   fault_->is = Fault::Is::Death;
-  model_.reset();
+  is_loaded_ = false;
   return fault_;
 }
 
@@ -101,8 +100,10 @@ void Server::find_blocker() {
   want_check();
 }
 
+bool Server::may_be_blocked() const { return blocker_ != 0 && is_reachable() && !judged_.dead; }
+
 bool Server::may_be_blocked_by(const Attempt& attempt) const {
-  return attempt.id == blocker_ && is_reachable() && !judged_.dead &&
+  return may_be_blocked() && attempt.id == blocker_ &&
          outside_.now() - attempt.began < kBlockerWaitsFor &&
          !FETTLE_MUTANT(gateway_blocker_is_copied);
 }

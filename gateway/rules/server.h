@@ -18,7 +18,6 @@
 
 #include "gateway/rules/fault.h"
 #include "gateway/rules/ports.h"
-#include "gateway/rules/recent.h"
 
 namespace fettle::gateway {
 
@@ -57,7 +56,9 @@ class Server final : public ServerEvents {
   [[nodiscard]] std::shared_ptr<const Fault> fault() const {
     return is_stalled_ ? fault_ : nullptr;
   }
-  /// Its web server has stopped, just as this request arrived.
+  /// Its web server has stopped just as a request arrived, so it may only be preparing that.
+  [[nodiscard]] bool may_be_blocked() const;
+  /// By this one, and not for long yet.
   [[nodiscard]] bool may_be_blocked_by(const Attempt& attempt) const;
   /// Its web server has taken the request, and older ones have all of its known slots.
   [[nodiscard]] bool keeps_waiting(const Attempt& attempt) const;
@@ -82,7 +83,8 @@ class Server final : public ServerEvents {
   void tick(const std::string& health_path);
 
   // From its attempts.
-  void begins(Attempt& attempt);
+  /// `model`: nothing for a request that is no inference.
+  void begins(Attempt& attempt, std::optional<std::uint64_t> model);
   /// It has delivered tokens or a response.
   void worked(Time now) {
     quiet_since_ = worked_at_ = now;
@@ -149,9 +151,9 @@ class Server final : public ServerEvents {
   std::uint64_t blocker_ = 0;        // see may_be_blocked_by()
   bool blocks_in_requests_ = false;  // it responds to checks only between requests
 
-  std::size_t slots_ = 1;                               // the most that it has shown
-  Recent<std::uint64_t, Time> models_{kModelsKeptMax};  // when it last began to serve each
-  std::optional<std::uint64_t> model_;                  // the newest of them
+  std::size_t slots_ = 1;               // the most that it has shown
+  std::optional<std::uint64_t> model_;  // of its newest request
+  bool is_loaded_ = false;              // it has served that model since
 };
 
 }  // namespace fettle::gateway

@@ -177,6 +177,25 @@ TEST(GatewayStall, TheRequestThatMayHaveBlockedAWebServerAloneWaits) {
   EXPECT_EQ(sent("video"), 2);
 }
 
+TEST(GatewayStall, ReasoningIsNotRepeatedWhileAnotherRequestMayOnlyBlockTheWebServer) {
+  for (const bool has_blocker : {true, false}) {
+    Rig gateway;
+    gateway.ask_at("a", chat("think"));
+    gateway.calls.back().begin_stream();
+    gateway.calls.back().write(token_event("a", {{"reasoning_content", "Hm"}}));
+    if (has_blocker) gateway.ask_at("a", chat("video"));
+    gateway.health["a"] = Rig::Health::Silent;
+    const auto sent = [&] {
+      return std::ranges::count_if(gateway.calls,
+                                   [](const Call& call) { return call.body.contains("think"); });
+    };
+    gateway.pass(kReasoningWaitsFor - seconds(1));
+    EXPECT_EQ(sent(), has_blocker ? 1 : 2);
+    gateway.pass(seconds(2));
+    EXPECT_EQ(sent(), 2);
+  }
+}
+
 TEST(GatewayStall, AServerThatRespondsToChecksOnlyBetweenRequestsIsNotStalled) {
   Rig gateway;
   gateway.health["a"] = Rig::Health::Silent;
