@@ -276,6 +276,7 @@ class Haproxy final : public Director {
   }
 
   void take(std::string_view bytes) {
+    has_answered_ = true;
     const std::size_t room = kAnswerBytesMax - answer_.text.size();
     answer_.text += bytes.substr(0, room);
     if (bytes.size() <= room) return;
@@ -289,6 +290,11 @@ class Haproxy final : public Director {
       again_.start(pause_, [this] { connect(); });
       pause_ = std::min<core::Duration>(pause_ * 2, kPauseMax);
       return;
+    }
+    // A socket that has never answered may only be misspelled.
+    if (end == io::End::Refused && has_answered_) {
+      return finish(fail(Code::Unreachable, "HAProxy is down: " + socket_ + ": " + text,
+                         ErrorCause::NotRunning));
     }
     if (end != io::End::Eof) return finish(fail(Code::Unreachable, socket_ + ": " + text));
     finish(std::move(answer_));
@@ -318,6 +324,7 @@ class Haproxy final : public Director {
   std::uint64_t asked_ = 0;  // tells a name that was looked up for a connection from a late one
   std::unique_ptr<io::Stream> stream_;
   Answer answer_;
+  bool has_answered_ = false;
   Answered done_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -42,7 +42,7 @@ Status reload_master(const Master& master, const Obsolete& obsolete, core::Time 
   static std::mutex one_at_a_time;
   const std::scoped_lock lock(one_at_a_time);
   const std::set<int> before = active_among(workers_of(master.pid));
-  if (before.empty()) return fail(Code::Unreachable, kNoWorker);
+  if (before.empty()) return fail(Code::Unreachable, kNoWorker, ErrorCause::NotRunning);
   if (kill(master.pid, SIGHUP) != 0) return io::system_error("reload nginx");
   core::Time patience = core::kNever;
   bool gave_up = false;
@@ -179,7 +179,7 @@ class Nginx final : public FileBalancer {
     FETTLE_TRY(const Master master, running_master(until));
     const std::vector<Worker> workers = workers_of(master.pid);
     const std::set<int> active = active_among(workers);
-    if (active.empty()) return fail(Code::Unreachable, kNoWorker);
+    if (active.empty()) return fail(Code::Unreachable, kNoWorker, ErrorCause::NotRunning);
     seen.log_writer = workers.back().user;
     if (seen.is_watch && std::exchange(version_of_, master.pid) != master.pid) {
       modern_ = has_modern_defaults(master);
@@ -218,7 +218,7 @@ class Nginx final : public FileBalancer {
     argv.insert(argv.end(), master.arguments.begin(), master.arguments.end());
     if (master.in_container) return container_.test(argv, obsolete, until);
     Status tested = run_program(argv, until);
-    if (!tested && tested.error().what.contains("Read-only file system")) {
+    if (!tested && tested.error().cause == ErrorCause::ReadOnly) {
       tested.error().what += ". Add that folder to `ReadWritePaths=` with `systemctl edit fettled`";
     }
     return tested;

@@ -27,10 +27,13 @@ std::string host_and_port(std::string server) {
   return server.substr(0, server.find('/'));
 }
 
-std::string advice_on(const std::string& why) {
+std::string advice_on(const io::HttpFailure& failure) {
+  if (failure.certificate != io::PeerCertificate::NotRefused) {
+    return " (is it a voter of the token's group?)";
+  }
+  const std::string& why = failure.text;  // in the words of libuv or OpenSSL
   if (why.contains("permission denied")) return " (use sudo, or join the group fettle)";
   if (why.contains("no such file")) return " (start fettled; on a new host run: fettle setup)";
-  if (why.contains("certificate is refused")) return " (is it a voter of the token's group?)";
   return why.contains("SSL routines") ? " (is that the API's port? It is usually 7700)" : "";
 }
 
@@ -41,6 +44,7 @@ Error error_of(const io::HttpAnswer& answer) {
   if (!ours) return {Code::Io, "the daemon answered " + std::to_string(answer.status)};
   const std::string code = body["error"].value("code", "");
   const std::string text = body["error"].value("message", "");
+  if (code == "path_not_allowed") return {Code::Io, text, ErrorCause::ClosedPath};
   for (std::uint8_t i = 0; i <= static_cast<std::uint8_t>(enum_last(Code{})); ++i) {
     if (to_string(static_cast<Code>(i)) == code) return {static_cast<Code>(i), text};
   }
@@ -182,8 +186,9 @@ Result<io::HttpAnswer> Client::ask(io::HttpRequest request, core::Duration timeo
   loop_.run();
   if (auto* answer = std::get_if<io::HttpAnswer>(&*result)) return std::move(*answer);
   const std::string name = daemon_.server.empty() ? daemon_.socket : daemon_.server;
-  const std::string& why = std::get<io::HttpFailure>(*result).text;
-  return fail(Code::Unreachable, "no answer from fettled at " + name + ": " + why + advice_on(why));
+  const auto& failure = std::get<io::HttpFailure>(*result);
+  return fail(Code::Unreachable,
+              "no answer from fettled at " + name + ": " + failure.text + advice_on(failure));
 }
 
 Result<ordered_json> Client::get(const std::string& path) {

@@ -61,7 +61,7 @@ ordered_json send_through(Client& client, const std::string& url, const ordered_
   // Fettle's gateway reports no query, and sends `/` to no node.
   const core::Texts headers{{"user-agent", "fettle " + std::string(core::kDoctorsMark) + mark}};
   auto said = director.get_text(question, headers);
-  if (!said && path + 1 >= url.size() && said.error().what.contains("traffic.paths")) {
+  if (!said && path + 1 >= url.size() && said.error().cause == ErrorCause::ClosedPath) {
     said = director.get_text("/version", headers);
   }
   if (!said && said.error().code == Code::Unreachable) {

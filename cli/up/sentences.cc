@@ -191,7 +191,7 @@ std::vector<std::string> RefusalTally::take(core::Time now) {
 void adapt_checks(nlohmann::ordered_json& doctor) {
   bool well = true;
   for (nlohmann::ordered_json& check : doctor["checks"]) {
-    if (text_at(check, "text").starts_with("nobody is alerted of faults")) {
+    if (text_at(check, "cause") == "no_route") {
       check["well"] = nullptr;
       check["text"] = kLimits;
     }

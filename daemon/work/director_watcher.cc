@@ -239,6 +239,7 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
   } else {
     watched.checked = {.unreachable = survey.error().what};
     view = watched.requests.failed(survey.error().what, began);
+    view.down = survey.error().cause == ErrorCause::NotRunning;
   }
   if (watched.gateway != nullptr) {
     watched.gateway->polled(survey.has_value(), watched.requests.suspicions());

@@ -71,7 +71,10 @@ Status run_program(const std::vector<std::string>& argv, core::Time until) {
   using How = io::ProcessEnd::How;
   if (end->how == How::Exited && end->value == 0) return {};
   if (end->how == How::NotStarted) end->output = std::strerror(end->value);
-  return fail(Code::Refused, name + " failed: " + on_one_line(end->output));
+  // Another program tells its errno only in words.
+  const bool read_only = end->output.contains(std::strerror(EROFS));
+  return fail(Code::Refused, name + " failed: " + on_one_line(end->output),
+              read_only ? ErrorCause::ReadOnly : ErrorCause::Unspecified);
 }
 
 Result<std::string> get_body(const std::string& url, core::Time until) {

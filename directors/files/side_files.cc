@@ -32,7 +32,7 @@ struct stat own_with_mode(mode_t mode) {
 
 /// Explains the error that the unit's sandbox causes.
 Status explained(Status status, const std::string& path) {
-  if (!status && status.error().what.ends_with(std::strerror(EROFS))) {
+  if (!status && status.error().cause == ErrorCause::ReadOnly) {
     status.error().what += ". Add `ReadWritePaths=" + main_folder(path) +
                            "` with `systemctl edit fettled`, and restart fettled";
   }

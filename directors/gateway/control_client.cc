@@ -89,8 +89,10 @@ void ControlClient::ended(io::End end, const std::string& text) {
   if (!awaits_bytes_) return;
   if (reused_ || end == io::End::Full) return again_.start(kPause, [this] { connect(); });
   if (end != io::End::Refused) return finish(fail(Code::Unreachable, socket_ + ": " + text));
-  finish(fail(Code::Unreachable, "the gateway is down: nothing listens at " + socket_ +
-                                     ". To start it: systemctl enable --now fettle-gateway"));
+  finish(fail(Code::Unreachable,
+              "the gateway is down: nothing listens at " + socket_ +
+                  ". To start it: systemctl enable --now fettle-gateway",
+              ErrorCause::NotRunning));
 }
 
 void ControlClient::finish(Result<gateway::Reply> reply) {

@@ -103,6 +103,11 @@ class RuntimeCalls {
   io::ContainerApi api_;
 };
 
+std::unexpected<Error> container_is_down(const std::string& name, const char* how) {
+  return fail(Code::Unreachable, "nginx is down: container " + name + " " + how,
+              ErrorCause::NotRunning);
+}
+
 }  // namespace
 
 std::unexpected<Error> obsolete_error() {
@@ -129,12 +134,11 @@ Result<Master> NginxContainer::ask_runtime(core::Time until) const {
     return fail(container.error().code,
                 "nginx's container " + name_ + " cannot be found: " + container.error().what);
   }
-  const std::string down = "nginx is down: container " + name_;
-  if (!container) return fail(Code::Unreachable, down + " does not run, and does not exist");
-  if (container->pid == 0) return fail(Code::Unreachable, down + " does not run");
+  if (!container) return container_is_down(name_, "does not run, and does not exist");
+  if (container->pid == 0) return container_is_down(name_, "does not run");
   auto master = master_under(static_cast<int>(container->pid));
   if (master) return master;
-  return fail(Code::Unreachable, down + " has no nginx master process");
+  return container_is_down(name_, "has no nginx master process");
 }
 
 Status NginxContainer::test(const std::vector<std::string>& argv, const Obsolete& obsolete,
@@ -142,9 +146,7 @@ Status NginxContainer::test(const std::vector<std::string>& argv, const Obsolete
   RuntimeCalls runtime(socket_, name_);
   const auto container = runtime.inspect(until);
   if (!container) return fail(Code::Io, container.error().what);
-  if (container->status == "paused") {
-    return fail(Code::Unreachable, "nginx is down: container " + name_ + " is paused");
-  }
+  if (container->status == "paused") return container_is_down(name_, "is paused");
   const auto ran = runtime.exec(argv, obsolete, until);
   const std::string what = "`nginx -t` in container " + name_;
   if (!ran && obsolete()) return obsolete_error();

@@ -194,7 +194,7 @@ TEST(UpSentences, RefusalsGetALineAtOnceAndThenOneInAWhile) {
 
 TEST(UpDoctor, ExcusesOnlyTheMissingReceiver) {
   auto doctor = nlohmann::ordered_json::parse(
-      R"({"well":false,"checks":[{"well":false,"text":"nobody is alerted of faults: …"}]})");
+      R"({"well":false,"checks":[{"well":false,"text":"…","cause":"no_route"}]})");
   adapt_checks(doctor);
   EXPECT_EQ(doctor["well"], true);
   doctor["checks"].push_back({{"well", false}, {"text", "it is down"}});

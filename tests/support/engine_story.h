@@ -199,8 +199,9 @@ class EngineStory {
     DirectorView view{.process = pid, .servers = std::move(servers), .seen = Index{index}};
     tell(command::ReportDirectors{host, {{"chat", std::move(view)}}});
   }
-  void cannot_see(const std::string& host, const std::string& problem) {
-    tell(command::ReportDirectors{host, {{"chat", {"", {}, problem, Index{index}}}}});
+  void cannot_see(const std::string& host, const std::string& problem, bool down = false) {
+    const DirectorView view{.problem = problem, .seen = Index{index}, .down = down};
+    tell(command::ReportDirectors{host, {{"chat", view}}});
   }
   /// The open tasks of the last entry, by host.
   ClientAnswer host_answers(const std::string& host, TaskState state, Options output = {}) {

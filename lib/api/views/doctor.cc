@@ -209,6 +209,7 @@ class Doctor {
     add(routed, routed ? "alerts go to " + state_.spec.route.receiver +
                              ". To try it: fettle alert test " + state_.spec.route.receiver
                        : "nobody is alerted of faults: the spec has no `route`");
+    if (!routed) checks_.back()["cause"] = "no_route";
     for (const auto& [about, id] : state_.troubles) {
       const bool excused = about.trouble == core::Trouble::Blind && !failing_.contains(about.node);
       add_problem(!excused, state_.incidents.at(id).reason);

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "base/check.h"
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
 #include "core/health/quiet.h"
@@ -12,17 +13,17 @@
 namespace fettle::core {
 namespace {
 
-/// The problem at each load balancer of the service. None if one has no problem, or is not heard.
-std::vector<std::string> balancer_problems(const State& state, const std::string& service) {
+/// The view of each load balancer of the service. None if one has no problem, or is not heard.
+std::vector<const DirectorView*> balancer_problems(const State& state, const std::string& service) {
   const ServiceSpec* spec = find_service(state.spec, service);
   if (spec == nullptr) return {};
-  std::vector<std::string> problems;
+  std::vector<const DirectorView*> problems;
   for (const std::string& host : director_hosts(state, *spec)) {
     const auto views = state.directors.find(host);
     if (views == state.directors.end() || !is_live(state, host)) return {};
     const auto view = views->second.find(service);
     if (view == views->second.end() || view->second.problem.empty()) return {};
-    problems.push_back(view->second.problem);
+    problems.push_back(&view->second);
   }
   return problems;
 }
@@ -67,6 +68,11 @@ Duration reported_outage_age(const State& state, const std::string& service) {
   return std::chrono::milliseconds(longest);
 }
 
+bool is_balancer_down(const State& state, const DirectorView& view) {
+  const bool typed = state.level >= kGateTypedCauses && !FETTLE_MUTANT(core_balancer_down_by_words);
+  return typed ? view.down : view.problem.contains(" is down: ");
+}
+
 bool is_outage_expected(const State& state, const std::string& service) {
   return std::ranges::all_of(state.nodes, [&](const auto& entry) {
     const auto& [name, node] = entry;
@@ -76,9 +82,10 @@ bool is_outage_expected(const State& state, const std::string& service) {
 }
 
 std::string shown_outage(const State& state, const std::string& service) {
-  const std::vector<std::string> problems = balancer_problems(state, service);
-  const bool down = !problems.empty() && std::ranges::all_of(problems, says_balancer_is_down);
-  return down ? problems.front() : reported_outage(state, service);
+  const auto views = balancer_problems(state, service);
+  const auto is_down = [&](const DirectorView* view) { return is_balancer_down(state, *view); };
+  const bool down = !views.empty() && std::ranges::all_of(views, is_down);
+  return down ? views.front()->problem : reported_outage(state, service);
 }
 
 Verdict shown_verdict(const State& state, const std::string& service) {

@@ -21,11 +21,8 @@ std::string reported_outage(const State& state, const std::string& service);
 /// How long a reported outage had lasted when it was found; zero: none is reported.
 Duration reported_outage_age(const State& state, const std::string& service);
 
-/// A load balancer's DirectorView::problem says that it does not run. For words only: no rule may
-/// depend on it.
-inline bool says_balancer_is_down(const std::string& problem) {
-  return problem.contains(" is down: ");
-}
+/// The load balancer does not run.
+bool is_balancer_down(const State& state, const DirectorView& view);
 
 /// An operator has silenced each active node, or is at work on it.
 bool is_outage_expected(const State& state, const std::string& service);

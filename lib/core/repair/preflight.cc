@@ -141,7 +141,7 @@ std::string nobody_knows(const State& state, const ServiceSpec& service, bool kn
   for (const std::string& host : director_hosts(state, service)) {
     const DirectorView* view = view_of(state, host, service.name);
     const bool heard = view != nullptr && is_live(state, host);
-    down = down && heard && says_balancer_is_down(view->problem);
+    down = down && heard && is_balancer_down(state, *view);
     text += (text.empty() ? "" : "; ") + host + ": " + (heard ? view->problem : "the host is lost");
   }
   if (down) return service.name + " gets no requests. On " + text;

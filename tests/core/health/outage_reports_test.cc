@@ -137,7 +137,7 @@ TEST(LoadBalancerDown, IsNamedAndItsServiceIsNotHealthy) {
   for (const std::string& problem : {down, std::string("llm.conf:3: unknown directive")}) {
     EngineStory story = healthy();
     story.shows("m1", {});
-    story.cannot_see("m1", problem);
+    story.cannot_see("m1", problem, problem == down);
     story.pass(std::chrono::seconds(10));
     story.pass(std::chrono::seconds(3));
     const State& state = story.engine.state();
@@ -149,6 +149,15 @@ TEST(LoadBalancerDown, IsNamedAndItsServiceIsNotHealthy) {
     story.shows("m1", {});
     EXPECT_EQ(shown_verdict(story.engine.state(), "chat"), Verdict::Healthy);
   }
+}
+
+TEST(LoadBalancerDown, IsKnownByItsCauseWhateverTheWords) {
+  EngineStory story = healthy();
+  story.shows("m1", {});
+  story.cannot_see("m1", "the backend is down: it is not in the file");
+  EXPECT_EQ(shown_outage(story.engine.state(), "chat"), "");
+  story.cannot_see("m1", "connection refused", true);
+  EXPECT_EQ(shown_verdict(story.engine.state(), "chat"), Verdict::Down);
 }
 
 }  // namespace outage_reports_test

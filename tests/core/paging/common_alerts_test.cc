@@ -128,7 +128,8 @@ std::vector<Case> wider_faults() {
           {"The load balancer is down", three_units(),
            [](ToldStory& story) {
              story.shows("m1", {});
-             story.cannot_see("m1", "/run/haproxy/admin.sock: connection refused");
+             story.cannot_see("m1", "HAProxy is down: /run/haproxy/admin.sock: connection refused",
+                              true);
              story.live(seconds(15));
            }},
           {"The load balancer refuses the isolation", without_units(),

@@ -39,10 +39,10 @@ describe('an outage', { concurrency: 5 }, () => {
       const began = performance.now();
       const fired = await alert('a critical alert', PROMISED_MS, isCritical);
       t.diagnostic(`after ${Math.round((fired.at - began) / 1000)} s: ${fired.text}`);
-      assert.match(fired.text, /its load balancer is down|nginx is down/);
-      assert.match(await site.fettle('status'), /service chat is (down|unknown)/);
+      assert.match(fired.text, new RegExp(`${name} is down`));
+      assert.match(await site.fettle('status'), /service chat is down/);
       await assert.rejects(site.fettle('status', '--check'), /exit 2\nCRITICAL/);
-      await assert.rejects(site.fettle('doctor'), /BAD .*(its load balancer|nginx) is down/);
+      await assert.rejects(site.fettle('doctor'), new RegExp(`BAD .*${name} is down`));
     }));
   }
 
