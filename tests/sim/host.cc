@@ -297,6 +297,7 @@ core::Sample Host::seen_by(const core::ProbeSpec& probe, const std::string& node
   if (health == Health::Hung || queued || world_.cannot_reach(name_, node)) {
     sample.outcome = core::Outcome::Timeout;
     sample.latency = probe.timeout;
+    sample.unconnected = world_.cannot_reach(name_, node);
   }
   return sample;
 }

@@ -161,8 +161,13 @@ bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& samp
                     status->second == Value(kUnavailable);
   follow_process(node, probe, sample.outcome);
   now.has_served = now.unavailable && probe.process_passed;
+  now.accepted =
+      probe.spec.from == From::Each && outcome == Outcome::Timeout && !sample.unconnected;
   // Its grade stays bad until `rise` probes have passed.
-  if (outcome == Outcome::Pass && is_bad(probe.grade)) now.unavailable = probe.findings.unavailable;
+  if (outcome == Outcome::Pass && is_bad(probe.grade)) {
+    now.unavailable = probe.findings.unavailable;
+    now.accepted = probe.findings.accepted;
+  }
   const auto preparing = sample.readings.find(kPreparing);
   now.preparing = preparing != sample.readings.end() && preparing->second == Value(true);
   now.bad_response = canary && outcome == Outcome::BadBody && sample.outcome == outcome;
@@ -373,7 +378,8 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
       opinion.probe = is_bad(probe.grade) ? probe.spec.name : "";
       opinion.findings = is_bad(probe.grade) ? probe.findings
                                              : Findings{.queued = probe.findings.queued,
-                                                        .preparing = probe.findings.preparing};
+                                                        .preparing = probe.findings.preparing,
+                                                        .accepted = probe.findings.accepted};
       opinion.host.text = probe.host.text;
       opinion.host.remedy = probe.host.remedy;
       began = probe.grade_began;

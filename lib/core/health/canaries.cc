@@ -232,8 +232,9 @@ Answer beside_others(const State& state, const ServiceSpec& service, const std::
                              !quorum_finds(state, service, node, kCanary, &Findings::queued);
     const bool both = users_crawl || users_stuck;
     // Out of traffic it has no users, and its peers have more to do. Neither is good news of it.
-    const bool stays = state.level >= kGateFindings && node.verdict == Verdict::Down &&
-                       node.cause == Outcome::Crawls && node.admin != Admin::InService;
+    const bool unfit = state.level >= kGateNoHarm ? is_unfit(node) : node.verdict == Verdict::Down;
+    const bool stays = state.level >= kGateFindings && unfit && node.cause == Outcome::Crawls &&
+                       node.admin != Admin::InService;
     const bool down = stays || (both && others_have_room(state, service, name));
     canary.verdict = down ? Verdict::Down : Verdict::Degraded;
     return canary;

@@ -55,6 +55,66 @@ bool only_probes_wait(const State& state, const ServiceSpec& service, const std:
   });
 }
 
+/// An observer's newest probe of the health path was accepted, and got no response in time.
+bool a_health_probe_waits(const NodeState& node) {
+  return std::ranges::any_of(node.opinions, [](const auto& held) {
+    return std::ranges::any_of(held.second.classes,
+                               [](const ClassOpinion& said) { return said.findings.accepted; });
+  });
+}
+
+/// All that its port and its health path show against the node is that it accepts connections and
+/// does not respond. A host that is gone accepts none.
+bool only_blocks(const State& state, const ServiceSpec& service, const NodeState& node) {
+  return std::ranges::all_of(node.answers, [&](const auto& entry) {
+    const auto& [question, answer] = entry;
+    if (question.from != From::Each || answer.verdict != Verdict::Down) return true;
+    return quorum_finds(state, service, node, question, &Findings::accepted) ||
+           FETTLE_MUTANT(core_lost_host_is_stalled);
+  });
+}
+
+/// Its health path blocks, and users' requests or a load may be the cause.
+bool health_path_waits(const State& state, const ServiceSpec& service, const std::string& name,
+                       Pending pending) {
+  const NodeState& node = state.nodes.at(name);
+  if (state.level < kGateNoHarm || FETTLE_MUTANT(core_blocked_health_is_down)) return false;
+  const bool requests_run = pending == Pending::Unknown
+                                ? is_stalled(node) || witness_of(state, name).waits
+                                : pending != Pending::None;
+  return (requests_run || is_preparing(state, service, node)) && only_blocks(state, service, node);
+}
+
+/// Its canary times out or crawls, and other work of the engine may be the cause.
+bool canary_waits(const State& state, const ServiceSpec& service, const NodeState& node,
+                  Outcome cause, Pending pending) {
+  const bool no_harm = state.level >= kGateNoHarm;
+  if (cause == Outcome::Crawls) {
+    // A long prompt slows the canary down. Only users' responses show the node's own speed.
+    const bool users_silent = no_harm && answer_to(node, kUsers).cause != Outcome::Crawls &&
+                              !FETTLE_MUTANT(core_long_prompt_is_a_crawl);
+    return pending != Pending::None && (users_silent || a_canary_waits(node));
+  }
+  // Counters that move show a request that passed by the load balancer.
+  const bool works = answer_to(node, kProgress).verdict == Verdict::Healthy;
+  const bool loads =
+      no_harm && is_preparing(state, service, node) && !FETTLE_MUTANT(core_abandoned_load_is_down);
+  return cause == Outcome::Timeout && (pending != Pending::None || works || loads) &&
+         !FETTLE_MUTANT(core_waiting_is_a_hang);
+}
+
+/// The probes that would make the node down may only wait behind its work.
+bool probes_wait(const State& state, const ServiceSpec& service, const std::string& name,
+                 const Question& question, Outcome cause, Pending pending) {
+  const NodeState& node = state.nodes.at(name);
+  if (node.verdict == Verdict::Down) return false;
+  const bool blocks = question.from == From::Each && cause == Outcome::Timeout;
+  const bool waits = is_canary(question)
+                         ? canary_waits(state, service, node, cause, pending)
+                         : blocks && health_path_waits(state, service, name, pending);
+  return waits && !is_hung(state, service, name);
+}
+
 }  // namespace
 
 Duration hang_after_of(const ServiceSpec& service) {
@@ -123,10 +183,6 @@ Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string
     if (!FETTLE_MUTANT(core_hang_timer_never_ends))
       node.hung_at = state.now + hang_after_of(service);
   }
-  const bool queued = down && worst.cause == Outcome::Crawls && a_canary_waits(node);
-  // Counters that move show a request that passed by the load balancer.
-  const bool works = answer_to(node, kProgress).verdict == Verdict::Healthy;
-  const bool idle = pending == Pending::None && !(silent && works);
   const bool users_wait = !down && node.convicted == Conviction::Stalled;
   // The proof lasts although the requests are ended meanwhile.
   const bool proven = users_wait && state.level >= kGateNoDeadEnd &&
@@ -135,9 +191,8 @@ Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string
                       !FETTLE_MUTANT(core_stall_by_users_never_ends);
   const bool by_users = users_wait && !proven;
   if (proven) worst.verdict = Verdict::Down;
-  const bool by_canary = is_canary(question) && (silent || queued) &&
-                         node.verdict != Verdict::Down && !idle && !is_hung(state, service, name);
-  const bool stalled = by_users || (by_canary && !FETTLE_MUTANT(core_waiting_is_a_hang));
+  const bool stalled =
+      by_users || (down && probes_wait(state, service, name, question, worst.cause, pending));
   if (!stalled) node.stalled_at = Time{};
   if (stalled && !is_stalled(node)) node.stalled_at = state.now;
   if (stalled) {
@@ -145,8 +200,8 @@ Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string
   } else if (worst.verdict == Verdict::Degraded && only_probes_wait(state, service, name)) {
     worst.verdict = Verdict::Healthy;
   }
-  if (worst.verdict == Verdict::Degraded && node.waits_until.ns == 0 &&
-      (by_users || a_canary_waits(node))) {
+  const bool waits = by_users || a_canary_waits(node) || (state.level >= kGateNoHarm && stalled);
+  if (worst.verdict == Verdict::Degraded && node.waits_until.ns == 0 && waits) {
     node.waits_until = state.now + hang_after_of(service);
   }
   return worst;
@@ -169,11 +224,15 @@ Answer weigh_ranks(const State& state, const ServiceSpec& service, const std::st
   return progress;
 }
 
-std::optional<Outcome> pending_matters(const NodeState& node) {
-  if (!is_bad(node.verdict) || is_gone(node)) return std::nullopt;
+std::optional<Outcome> pending_matters(const State& state, const NodeState& node) {
+  if (is_gone(node)) return std::nullopt;
   if (is_unfit(node)) return node.cause;
-  if (is_canary_silent(node)) return Outcome::Timeout;
-  return node.cause == Outcome::NoProgress ? std::optional(node.cause) : std::nullopt;
+  const bool bad = is_bad(node.verdict);
+  if (bad && is_canary_silent(node)) return Outcome::Timeout;
+  if (bad && node.cause == Outcome::NoProgress) return node.cause;
+  // Already before the verdict, which depends on it.
+  const bool blocks = state.level >= kGateNoHarm && a_health_probe_waits(node);
+  return blocks ? std::optional(Outcome::Timeout) : std::nullopt;
 }
 
 Time waiting_due(const State& state, const NodeState& node) {

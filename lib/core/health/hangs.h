@@ -7,6 +7,9 @@
 // the stall. While its host sees it compile or load, only `hang_after` counts. A node that is down
 // without a proof is drained before its restart.
 //
+// A health path that blocks while users' requests run there is a stall too, if the node still
+// accepts connections. So is a canary that crawls while those requests are only silent.
+//
 // Load is no verdict: a healthy node that serves its users stays healthy while its probes time out
 // as they do at its peers (Findings::queued), or while only its health path does.
 #pragma once
@@ -55,7 +58,7 @@ struct Patience {
 Patience patience_with(const State& state, const ServiceSpec& service, const NodeState& node);
 
 /// The fault for which directors are to tell ServerView::pending; nothing: there is none.
-std::optional<Outcome> pending_matters(const NodeState& node);
+std::optional<Outcome> pending_matters(const State& state, const NodeState& node);
 /// When a timer of these rules ends for the node.
 Time waiting_due(const State& state, const NodeState& node);
 /// Nobody is notified of the node's incident before this time.

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "core/health/director_hosts.h"
+#include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/liveness.h"
 #include "core/health/serving.h"
@@ -92,7 +93,11 @@ Conviction conviction_of(const State& state, const ServiceSpec& service, const s
     strongest = std::max(strongest.value_or(Conviction::None), server.convicted);
   });
   if (FETTLE_MUTANT(core_conviction_lost_with_host) && !strongest) return Conviction::None;
-  return serving ? Conviction::None : strongest.value_or(state.nodes.at(node).convicted);
+  const NodeState& known = state.nodes.at(node);
+  const bool ended = state.level >= kGateNoHarm && is_gone(known) &&
+                     !FETTLE_MUTANT(core_conviction_outlives_process);
+  return serving ? Conviction::None
+                 : strongest.value_or(ended ? Conviction::None : known.convicted);
 }
 
 bool needs_every_node(const State& state, const ServiceSpec& service) {

@@ -36,7 +36,7 @@ Witness witness_of(const State& state, const std::string& node);
 Pending pending_at(const State& state, const std::string& node);
 
 /// The strongest conviction at a load balancer of the node's service, unless the node serves the
-/// users of another one. It stands while none of them can be asked.
+/// users of another one. It stands while none of them can be asked, until the node's process ends.
 Conviction conviction_of(const State& state, const ServiceSpec& service, const std::string& node);
 
 /// Fewer than half of the active nodes, or than min_healthy, serve: no healthy node may be held

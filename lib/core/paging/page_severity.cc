@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "base/check.h"
 #include "core/health/incidents.h"
 #include "core/health/serving.h"
 
@@ -15,6 +16,12 @@ bool is_critical_trouble(const State& state, const Incident& incident) {
          (incident.verdict == Verdict::Down || serving_of(state, incident.service).few());
 }
 
+/// Probes or requests have only waited there. If users suffer, the outage has its own incident.
+bool has_only_waited(const State& state, const Incident& incident, const NodeState& node) {
+  return state.level >= kGateNoHarm && incident.verdict != Verdict::Down &&
+         node.waits_until.ns != 0 && !FETTLE_MUTANT(core_stall_is_critical);
+}
+
 }  // namespace
 
 Severity severity_of(const State& state, const std::set<IncidentId>& page) {
@@ -25,6 +32,7 @@ Severity severity_of(const State& state, const std::set<IncidentId>& page) {
     if (incident.node.empty() && is_critical_trouble(state, incident)) return Severity::Critical;
     const auto node = state.nodes.find(incident.node);
     if (node == state.nodes.end() || serves(state, incident.node)) continue;
+    if (has_only_waited(state, incident, node->second)) continue;
     const bool hurts = node->second.verdict == Verdict::Down && gets_traffic(state, incident.node);
     const bool first = counted.insert(incident.service).second;
     if (hurts || (first && serving_of(state, incident.service).few())) return Severity::Critical;

@@ -102,7 +102,7 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
       const bool late = !bad && is_late(state, node);
       if (node.restarts > 0) watch.restarts.emplace(spec.name, node.restarts);
       if (bad) watch.bad.emplace(spec.name, node.cause);
-      if (const auto fault = pending_matters(node)) watch.unfit.emplace(spec.name, *fault);
+      if (const auto fault = pending_matters(state, node)) watch.unfit.emplace(spec.name, *fault);
       if (late) watch.late.insert(spec.name);
       if (is_diverted_at(state, spec.name, member)) watch.diverted.insert(spec.name);
       watch.closely = watch.closely || bad || late || node.admin != Admin::InService ||

@@ -5,7 +5,9 @@
 #include <set>
 #include <utility>
 
+#include "base/check.h"
 #include "core/health/agreement.h"
+#include "core/health/hangs.h"
 #include "core/health/liveness.h"
 #include "core/model/allow.h"
 #include "core/model/container_name.h"
@@ -264,6 +266,11 @@ void let_start(Applying& ap, const std::string& name) {
   if (ap.state.level >= kGateNoDeadEnd) {
     ++node->second.restarts;
     ap.watches_changed = true;
+  }
+  // Probes may miss a quick restart. The new process has its own `hang_after`.
+  if (ap.state.level >= kGateNoHarm && node->second.hung_at != kNever &&
+      !FETTLE_MUTANT(core_hang_outlives_process)) {
+    node->second.hung_at = ap.state.now + hang_after_of(*service);
   }
   if (node->second.verdict == Verdict::Healthy) return;
   const Duration start = start_period_of(*service);

@@ -98,6 +98,16 @@ TEST_F(Finds, Status503OfAProcessThatHasServed) {
   EXPECT_FALSE(has_served()) << "a new process loads";
 }
 
+TEST_F(Finds, WhetherAHealthPathThatTimesOutHasAcceptedTheConnection) {
+  sees({.probe = "live", .outcome = Outcome::Timeout, .unconnected = true});
+  EXPECT_FALSE(of(kHealth).findings.accepted);
+  sees({.probe = "live", .outcome = Outcome::Timeout});
+  sees({.probe = "live", .outcome = Outcome::Pass});
+  EXPECT_TRUE(of(kHealth).findings.accepted) << "as long as its grade is bad";
+  sees({.probe = "live", .outcome = Outcome::Pass});
+  EXPECT_FALSE(of(kHealth).findings.accepted);
+}
+
 TEST_F(Finds, AnErrorInsideAResponse) {
   sees({.probe = "canary", .outcome = Outcome::BadBody});
   EXPECT_EQ(of(kCanary).findings, Findings{.bad_response = true});

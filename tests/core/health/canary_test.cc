@@ -384,6 +384,10 @@ TEST_F(Canary, ANodeWhoseStreamsStopIsDownUnlessItsCanaryOnlyWaitsInAQueue) {
   crawls(true);
   EXPECT_NE(for_traffic("a"), Verdict::Down);
   crawls(false);
+  if (EngineStory::level >= kGateNoHarm) {
+    EXPECT_TRUE(is_stalled(story.node("a"))) << "a long prompt looks the same";
+    story.no_request_runs();
+  }
   EXPECT_EQ(verdict("a"), Verdict::Down);
 }
 

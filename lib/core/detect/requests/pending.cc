@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "core/detect/engine_reading.h"
 #include "core/detect/requests/probe_check.h"
 
@@ -19,8 +20,8 @@ void PendingRequests::probed(const Sample& sample, Outcome counted) {
   if (is_slowness(counted)) failed_[counted] = sample.at;
   if (counted == Outcome::Timeout) {
     timeouts_.try_emplace(sample.probe, Timeouts{ended, ended}).first->second.newest = ended;
-  } else {
-    timeouts_.erase(sample.probe);
+  } else if (timeouts_.erase(sample.probe) > 0 && counted == Outcome::Pass) {
+    cause_since_ = FETTLE_MUTANT(core_silence_outlasts_a_pass) ? cause_since_ : ended;
   }
   if (!drain_ || sample.at < drain_->since + kReachesGauges) return;
   const std::optional<double> running = engine_reading(sample, kRunning);
@@ -32,12 +33,20 @@ void PendingRequests::probed(const Sample& sample, Outcome counted) {
 }
 
 /// Its verdict does not rest on probes that waited behind a user's request.
-bool PendingRequests::is_confirmed(Time at) const {
+bool PendingRequests::is_confirmed(const Poll& poll) const {
   if (!is_slowness(*cause_) || !ran_) return true;
-  if (!probed_ || at - *probed_ >= ProbeCheck::kProbeGoneAfter)
-    return at - *ran_ >= kOthersAskWithin;
+  if (!probed_ || poll.at - *probed_ >= ProbeCheck::kProbeGoneAfter)
+    return poll.at - *ran_ >= kOthersAskWithin;
+  const bool served = poll.served_at >= *ran_ || FETTLE_MUTANT(core_no_time_to_drop_work);
   const auto failed = failed_.find(*cause_);
-  return failed != failed_.end() && failed->second > *ran_;
+  return failed != failed_.end() && failed->second > (served ? *ran_ : *ran_ + kDropsWorkWithin);
+}
+
+/// Since its most patient client left, the node has had the time to drop that work. A probe that
+/// times out there has had its full timeout after that.
+bool PendingRequests::had_time(Time at) const {
+  const Time asked = timeouts_.empty() ? at : failed_.at(Outcome::Timeout);
+  return asked > awaited_ + kDropsWorkWithin || FETTLE_MUTANT(core_giving_up_proves_hang);
 }
 
 void PendingRequests::describe(const Poll& poll, ServerView& view) {
@@ -51,6 +60,7 @@ void PendingRequests::describe(const Poll& poll, ServerView& view) {
 
   const bool runs = poll.runs || may_run;
   if (runs) ran_ = at;
+  if (runs && poll.given_up_after == Duration{0}) awaited_ = at;
   std::erase_if(timeouts_, [at](const auto& probe) {
     return at - probe.second.newest >= ProbeCheck::kProbeGoneAfter;
   });
@@ -60,15 +70,17 @@ void PendingRequests::describe(const Poll& poll, ServerView& view) {
   const bool waits = cause_ == Outcome::Timeout || cause_ == Outcome::NoProgress;
   const bool all_gave_up =
       waits && poll.given_up_after > Duration{0} && !may_run && !lately(poll.missed_at);
-  if (all_gave_up && poll.stands_since <= at - poll.given_up_after) {
+  if (all_gave_up && poll.stands_since <= at - poll.given_up_after && had_time(at)) {
     view.pending = Pending::Hung;
-  } else if (!runs && is_confirmed(at)) {
+  } else if (!runs && is_confirmed(poll)) {
     view.pending = Pending::None;
   } else if (!lately(poll.missed_at) || lately(poll.served_at)) {
     Time silent_since = std::min(cause_since_, poll.stands_since);
     for (const auto& [probe, row] : timeouts_) silent_since = std::min(silent_since, row.first);
     const Time still = std::max({silent_since, poll.served_at, poll.missed_at});
-    view.pending = waits && at - still >= poll.hang_after ? Pending::Hung : Pending::Running;
+    const Time until = had_time(at) ? at : ran_.value_or(at);
+    const bool hung = is_slowness(*cause_) && until - still >= poll.hang_after;
+    view.pending = hung ? Pending::Hung : Pending::Running;
   }
 }
 

@@ -3,10 +3,11 @@
 //
 // A node that was slow or silent may only have been busy, so it is not enough that its last request
 // has ended. One of this host's own probes must have begun after that, and have failed in the same
-// way. A host that does not probe the node waits kOthersAskWithin instead.
+// way. If that request got no response, the node first has kDropsWorkWithin to drop it. A host that
+// does not probe the node waits kOthersAskWithin instead.
 //
 // Requests that do not move prove a hang after `hang_after` while a client still waits for them,
-// and after DirectorWatch::given_up_after if their clients give up.
+// and after DirectorWatch::given_up_after if their clients give up and the node had that time.
 //
 // Where the load balancer cannot count requests, they may always run at a node in traffic. Out of
 // traffic they have ended once the engine's gauges show none. Without gauges a drain ends after
@@ -26,6 +27,8 @@ class PendingRequests {
  public:
   /// By then a canary has passed at a node that was only busy.
   static constexpr Duration kOthersAskWithin = std::chrono::minutes(2);
+  /// An engine notices only between two steps that a client has left, and a CPU's step is long.
+  static constexpr Duration kDropsWorkWithin = std::chrono::seconds(20);
   /// For so long after a poll that missed requests, nothing is known of those that do not move.
   static constexpr Duration kUnseenFor = std::chrono::seconds(10);
   /// A request that was sent just before the node left may take so long to reach the gauges.
@@ -64,12 +67,14 @@ class PendingRequests {
     bool empty = false;  // it stays so, since a later canary shows in the gauges too
   };
 
-  [[nodiscard]] bool is_confirmed(Time at) const;
+  [[nodiscard]] bool is_confirmed(const Poll& poll) const;
+  [[nodiscard]] bool had_time(Time at) const;
 
   std::optional<Outcome> cause_;
   Time cause_since_;
   std::optional<Time> probed_;                // the end of this host's newest probe
   std::optional<Time> ran_;                   // the newest poll that found a request
+  Time awaited_;                              // the same, unless clients were giving up
   std::map<Outcome, Time> failed_;            // when the newest probe with that outcome began
   std::map<std::string, Timeouts> timeouts_;  // by probe: in a row
   std::optional<Drain> drain_;                // it is out of traffic

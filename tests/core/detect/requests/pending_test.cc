@@ -23,6 +23,8 @@ class Sick {
     requests.describe({.at = now,
                        .runs = runs,
                        .served_at = moved,
+                       .stands_since = stands_since,
+                       .given_up_after = clients_give_up ? minutes(2) : minutes(0),
                        .missed_at = missed,
                        .hang_after = hang_after_},
                       view);
@@ -35,6 +37,8 @@ class Sick {
 
   PendingRequests requests;
   Time moved, missed;
+  Time stands_since = kNever;
+  bool clients_give_up = false;
   Time now{Duration(minutes(60)).count()};
 
  private:
@@ -50,6 +54,62 @@ TEST(PendingRequests, ACanaryThatWaitedBehindAResponseProvesNothingOnceThatHasEn
   EXPECT_EQ(node.look(false), Pending::Running) << "that is of the requests before";
   node.probe(Outcome::Timeout, seconds(10));
   EXPECT_EQ(node.look(false), Pending::None);
+}
+
+TEST(PendingRequests, ANodeHasTimeToDropTheWorkOfAClientThatGaveUp) {
+  for (const bool served : {false, true}) {
+    Sick node(Outcome::Timeout);
+    node.look(true);
+    if (served) node.moved = node.now;
+    node.look(false, seconds(11));
+    node.probe(Outcome::Timeout, seconds(10));
+    EXPECT_EQ(node.look(false), served ? Pending::None : Pending::Running);
+  }
+}
+
+TEST(PendingRequests, TheLastClientThatGivesUpProvesNoHangUntilALaterCanaryHasTimedOut) {
+  Sick node(Outcome::Timeout);
+  node.stands_since = node.now;
+  node.look(true, seconds(135));
+  node.probe(Outcome::Timeout, minutes(1));
+  node.clients_give_up = true;
+  EXPECT_EQ(node.look(false), Pending::Running);
+  EXPECT_EQ(node.look(true, minutes(1)), Pending::Running);
+  node.probe(Outcome::Timeout, minutes(1));
+  EXPECT_EQ(node.look(true, minutes(1)), Pending::Running) << "it began before the node was free";
+  node.probe(Outcome::Timeout, minutes(1));
+  EXPECT_EQ(node.look(true), Pending::Hung);
+}
+
+TEST(PendingRequests, WithoutACanaryClientsThatGiveUpProveAHangOnceTheNodeHadItsTime) {
+  Sick node(Outcome::NoProgress);
+  node.stands_since = node.now;
+  node.look(true, seconds(135));
+  node.clients_give_up = true;
+  EXPECT_EQ(node.look(false, PendingRequests::kDropsWorkWithin), Pending::Running);
+  EXPECT_EQ(node.look(false), Pending::Hung);
+}
+
+TEST(PendingRequests, ThatStandStillWhileTheCanaryCrawlsAreHungAfterHangAfter) {
+  Sick node(Outcome::Crawls);
+  EXPECT_EQ(node.look(true, kHangAfter - seconds(1)), Pending::Running);
+  EXPECT_EQ(node.look(true), Pending::Hung);
+}
+
+TEST(PendingRequests, HangAfterDoesNotEndWhileANodeDropsItsWork) {
+  Sick node(Outcome::Timeout, seconds(60));
+  node.probe(Outcome::Timeout, seconds(0));
+  node.look(true, seconds(59));
+  EXPECT_EQ(node.look(false, seconds(5)), Pending::Running);
+}
+
+TEST(PendingRequests, ACanaryThatPassesBetweenAClientsRetriesEndsTheSilence) {
+  Sick node(Outcome::Timeout);
+  for (int attempt = 0; attempt < 3; ++attempt) {
+    EXPECT_EQ(node.look(true, minutes(5)), Pending::Running) << attempt;
+    node.probe(Outcome::Timeout, minutes(1));
+    node.probe(Outcome::Pass, seconds(1));
+  }
 }
 
 TEST(PendingRequests, AHostThatIsNoObserverLeavesTheOthersTimeToAskAgain) {
