@@ -74,6 +74,7 @@ void JudgedNode::begin_life(Time at) {
   if (FETTLE_MUTANT(judge_evidence_outlives_process)) return;
   table_.forget_ended();
   canaries_.forget();
+  pending_.restarted(at);
   slowness_.forget_spell();
   progress_.excuse();
   progress_.progressed(Progress::NextToken, at);

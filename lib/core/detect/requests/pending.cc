@@ -13,6 +13,11 @@ void PendingRequests::judged(std::optional<Outcome> cause, Time at) {
   if (std::exchange(cause_, cause) != cause) cause_since_ = at;
 }
 
+void PendingRequests::restarted(Time at) {
+  timeouts_.clear();
+  ran_ = awaited_ = cause_since_ = at;
+}
+
 void PendingRequests::probed(const Sample& sample, Outcome counted) {
   if (is_on_site(sample.from)) return;
   const Time ended = sample.at + sample.latency;

@@ -51,6 +51,8 @@ class PendingRequests {
 
   /// The fault for which the group wants to know (DirectorWatch::unfit). Nothing: it does not.
   void judged(std::optional<Outcome> cause, Time at);
+  /// The node has a new process, which no earlier silence speaks against.
+  void restarted(Time at);
   /// Any sample of this host. `counted`: Judgement::counted.
   void probed(const Sample& sample, Outcome counted);
   /// Sets `pending` and `idle`, by `view.admin`.

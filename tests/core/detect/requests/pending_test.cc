@@ -96,6 +96,15 @@ TEST(PendingRequests, ThatStandStillWhileTheCanaryCrawlsAreHungAfterHangAfter) {
   EXPECT_EQ(node.look(true), Pending::Hung);
 }
 
+TEST(PendingRequests, ANewProcessIsNeitherHungNorConfirmedByEarlierProbes) {
+  Sick node(Outcome::Timeout);
+  node.probe(Outcome::Timeout, minutes(1));
+  ASSERT_EQ(node.look(true, kHangAfter), Pending::Hung);
+  node.requests.restarted(node.now);
+  EXPECT_EQ(node.look(false), Pending::Running);
+  EXPECT_EQ(node.look(true), Pending::Running);
+}
+
 TEST(PendingRequests, HangAfterDoesNotEndWhileANodeDropsItsWork) {
   Sick node(Outcome::Timeout, seconds(60));
   node.probe(Outcome::Timeout, seconds(0));
