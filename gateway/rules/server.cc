@@ -86,7 +86,8 @@ void Server::review(Time now) {
   }
 }
 
-/// An engine may prepare a picture or a video in its web server. The check ends the suspicion.
+/// An engine may prepare a picture or a video in its web server. A check that passes at once
+/// ends the suspicion.
 void Server::find_blocker() {
   const Time stopped = std::max(quiet_since_, responded_at_);
   Duration nearest = kBlocksWithin;
@@ -151,9 +152,11 @@ void Server::tick(const std::string& health_path) {
 /// Any response below 500 shows that it lives: the gateway has no key, and may not know the path.
 void Server::head(ResponseHead head) {
   responded_at_ = outside_.now();
-  blocker_ = 0;
+  const bool is_quick = responded_at_ - check_began_ < kQuickCheck;
+  // A web server that has just gone on needs time for the request that blocked it.
+  if (is_quick && fault_ && responded_at_ - fault_->found < kQuickCheck) blocker_ = 0;
   const bool beside_a_request = !running.empty() && check_began_ - quiet_since_ >= kCheckedAfter;
-  if (beside_a_request && responded_at_ - check_began_ < kQuickCheck) blocks_in_requests_ = false;
+  if (is_quick && beside_a_request) blocks_in_requests_ = false;
   if (head.status < status::kServerError) return end_check(Health::Responds);
   end_check(Health::Ended, "status " + std::to_string(head.status));
 }

@@ -177,6 +177,17 @@ TEST(GatewayStall, TheRequestThatMayHaveBlockedAWebServerAloneWaits) {
   EXPECT_EQ(sent("video"), 2);
 }
 
+TEST(GatewayStall, TheRequestThatBlockedAWebServerStaysWhenThatGoesOn) {
+  Rig gateway;
+  gateway.ask_at("a", chat("video"));
+  gateway.health["a"] = Rig::Health::Silent;
+  gateway.pass(seconds(4));
+  gateway.hang({"a"});
+  gateway.health.clear();
+  gateway.pass(seconds(4));
+  EXPECT_EQ(gateway.calls.size(), 1U);
+}
+
 TEST(GatewayStall, ReasoningIsNotRepeatedWhileAnotherRequestMayOnlyBlockTheWebServer) {
   for (const bool has_blocker : {true, false}) {
     Rig gateway;
