@@ -101,6 +101,18 @@ describe('memory', { concurrency: 2 }, () => {
     });
   }
 
+  story('that is used up refuses new clients, and spares a running stream', under({ flags: ['--memory', '16MiB'] }), async (site) => {
+    const [client, call] = await site.stream(['before']);
+    const wires = Array.from({ length: 300 }, () => site.wire().send(`POST ${CHAT} HTTP/1.1\r\nX-A: ${'a'.repeat(60000)}`));
+    await site.bus.until('a refusal', WAIT_MS, () => wires.some((wire) => wire.text.includes('"no_memory"')));
+    await site.untilStatus(({ refused, lost }) => refused.no_memory > 0 && lost.no_memory === refused.no_memory);
+    call.say(' after').finish();
+    await client.isAnswer('before after');
+    for (const wire of wires) wire.socket.destroy();
+    await soon(async () => assert.strictEqual((await site.get('/health').ended()).status, 200));
+    await site.serves();
+  });
+
   story('has the budget of its flag, also after an upgrade', under({ flags: ['--memory', '20MiB'] }), async (site) => {
     site.scene.processes.signal('gateway', 'SIGHUP');
     await soon(() => assert.strictEqual(site.log.match(/budgets are 20 MiB/g)?.length, 2));
