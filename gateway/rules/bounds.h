@@ -34,12 +34,9 @@ inline constexpr core::Duration kClientIdleMax = std::chrono::seconds(120);
 inline constexpr std::size_t kBacklogBytes = 64 * kKiB;
 inline constexpr core::Duration kRequestWithin = std::chrono::hours(4);
 
-// What is kept for a second attempt.
-inline constexpr std::size_t kKeptBytesMax = 512 * kMiB;  // bodies and texts of all requests
-/// Running requests grow. Above this, those that keep more than kHeldBytesMax are ended.
-inline constexpr std::size_t kShedAboveBytes = 2 * kKeptBytesMax;
+// What is kept for a second attempt. kept.h has the budget for all of it.
 inline constexpr std::size_t kBodyBytesMax = 128 * kMiB;    // that is ever kept
-inline constexpr std::size_t kAlwaysKeptBytes = 16 * kKiB;  // of a body, even beyond that
+inline constexpr std::size_t kAlwaysKeptBytes = 16 * kKiB;  // of a body, also when memory is short
 inline constexpr std::size_t kEventBytesMax = 8 * kMiB;
 inline constexpr std::size_t kHeldBytesMax = 64 * kKiB;  // of an error, or of opening events
 inline constexpr std::size_t kGatheredBytesMax = kMiB;   // of a response that is no stream
