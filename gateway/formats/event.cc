@@ -194,18 +194,20 @@ std::optional<Framing> framing_of(std::string_view content_type) {
 }
 
 std::size_t event_length(Framing framing, std::string_view bytes, std::size_t searched) {
-  for (std::size_t end = bytes.find('\n', searched); end != std::string_view::npos;
-       end = bytes.find('\n', end + 1)) {
-    if (framing == Framing::JsonLines) return end + 1;
-    std::string_view before = bytes.substr(0, end);
-    if (before.ends_with('\r')) before.remove_suffix(1);
-    if (before.empty() || before.ends_with('\n')) return end + 1;
-    if (end + 1 < bytes.size() && bytes[end + 1] == '\n') return end + 2;
+  if (framing == Framing::JsonLines) {
+    const std::size_t end = bytes.find('\n', searched);
+    return end == std::string_view::npos ? 0 : end + 1;
   }
-  if (framing == Framing::JsonLines) return 0;
-  // The lines of server-sent events may also end with CR alone.
-  const std::size_t end = bytes.find("\r\r", searched - std::min<std::size_t>(searched, 1));
-  return end == std::string_view::npos ? 0 : end + 2;
+  // The lines of server-sent events may also end with CR alone. The first blank line counts.
+  for (std::size_t end = searched; end < bytes.size(); ++end) {
+    const char byte = bytes[end];
+    if (byte != '\n' && byte != '\r') continue;
+    std::string_view before = bytes.substr(0, end);
+    const bool after_return = before.ends_with('\r');
+    if (after_return) before.remove_suffix(1);
+    if (byte == '\r' ? after_return : before.empty() || before.ends_with('\n')) return end + 1;
+  }
+  return 0;
 }
 
 EventParts read_event(Api api, Framing framing, std::string_view event, std::string& joined) {

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/check.h"
+#include "gateway/formats/failure.h"
 #include "gateway/formats/json_spans.h"
 #include "gateway/formats/method.h"
 #include "gateway/formats/proof.h"
@@ -78,6 +79,14 @@ void take_attempt(gateway::Answer& answer, gateway::Framing framing, std::string
   answer.take(stream, out);
 }
 
+void classify_error(std::string_view error) {
+  using gateway::Failure;
+  FETTLE_ASSERT(error.empty() || gateway::failure_of(200, error) != Failure::None);
+  FETTLE_ASSERT(gateway::failure_of(400, error) == Failure::Request);
+  const Failure of_server = gateway::failure_of(500, error);
+  FETTLE_ASSERT(of_server != Failure::None && of_server != Failure::Request);
+}
+
 }  // namespace
 
 bool run_json_spans(std::string_view input) {
@@ -121,6 +130,7 @@ bool run_gateway_streams(std::string_view input) {
   for (int attempt = 0; attempt < 4 && !input.empty(); ++attempt) {
     const std::string_view stream = next_page(input);
     proof.responded(200, "text/event-stream", stream);
+    classify_error(stream);
     take_attempt(answer, framing, stream, attempt == 0);
     if (answer.closing_events(body)) break;
     const auto rest = answer.rest(body, proven);

@@ -47,7 +47,7 @@ struct CutChat {
 
 TEST(EventFraming, FindsTheEndHoweverTheBytesArrive) {
   for (const std::string event :
-       {"data: 1\n\n", "data: 1\r\n\r\n", "event: a\ndata: 1\r\n\n", "\n"}) {
+       {"data: 1\n\n", "data: 1\r\n\r\n", "event: a\ndata: 1\r\n\n", "data: 1\r\r", "\n"}) {
     const std::string bytes = event + "data: 2\n\n";
     for (std::size_t had = 0; had < event.size(); ++had) {
       EXPECT_EQ(event_length(kSse, bytes.substr(0, had)), 0U);
