@@ -54,6 +54,24 @@ bool PendingRequests::had_time(Time at) const {
   return asked > awaited_ + kDropsWorkWithin || FETTLE_MUTANT(core_giving_up_proves_hang);
 }
 
+Pending PendingRequests::pending(const Poll& poll, bool may_run) const {
+  const Time at = poll.at;
+  const auto lately = [at](Time when) { return when != Time{} && at - when < kUnseenFor; };
+  const bool waits = cause_ == Outcome::Timeout || cause_ == Outcome::NoProgress;
+  const bool all_gave_up =
+      waits && poll.given_up_after > Duration{0} && !may_run && !lately(poll.missed_at);
+  if (all_gave_up && poll.stands_since <= at - poll.given_up_after && had_time(at))
+    return Pending::Hung;
+  if (!poll.runs && !may_run && is_confirmed(poll)) return Pending::None;
+  if (lately(poll.missed_at) && !lately(poll.served_at)) return Pending::Unknown;
+  Time silent_since = std::min(cause_since_, poll.stands_since);
+  for (const auto& [probe, row] : timeouts_) silent_since = std::min(silent_since, row.first);
+  const Time still = std::max({silent_since, poll.served_at, poll.missed_at});
+  const Time until = had_time(at) ? at : ran_.value_or(at);
+  const bool hung = is_slowness(*cause_) && until - still >= poll.hang_after;
+  return hung ? Pending::Hung : Pending::Running;
+}
+
 void PendingRequests::describe(const Poll& poll, ServerView& view) {
   const Time at = poll.at;
   const bool in_traffic = view.admin == ServerAdmin::Ready || view.admin == ServerAdmin::Mixed;
@@ -65,28 +83,15 @@ void PendingRequests::describe(const Poll& poll, ServerView& view) {
 
   const bool runs = poll.runs || may_run;
   if (runs) ran_ = at;
-  if (runs && poll.given_up_after == Duration{0}) awaited_ = at;
+  // A node that gets no new requests will soon be free, and its probe then shows whether it hangs.
+  const bool empties = (drain_ || view.diverted) && !timeouts_.empty() && !hung_ &&
+                       !FETTLE_MUTANT(core_queue_is_a_hang);
+  if (runs && (poll.given_up_after == Duration{0} || empties)) awaited_ = at;
   std::erase_if(timeouts_, [at](const auto& probe) {
     return at - probe.second.newest >= ProbeCheck::kProbeGoneAfter;
   });
-  const auto lately = [at](Time when) { return when != Time{} && at - when < kUnseenFor; };
-  view.pending = Pending::Unknown;
-  if (!cause_) return;
-  const bool waits = cause_ == Outcome::Timeout || cause_ == Outcome::NoProgress;
-  const bool all_gave_up =
-      waits && poll.given_up_after > Duration{0} && !may_run && !lately(poll.missed_at);
-  if (all_gave_up && poll.stands_since <= at - poll.given_up_after && had_time(at)) {
-    view.pending = Pending::Hung;
-  } else if (!runs && is_confirmed(poll)) {
-    view.pending = Pending::None;
-  } else if (!lately(poll.missed_at) || lately(poll.served_at)) {
-    Time silent_since = std::min(cause_since_, poll.stands_since);
-    for (const auto& [probe, row] : timeouts_) silent_since = std::min(silent_since, row.first);
-    const Time still = std::max({silent_since, poll.served_at, poll.missed_at});
-    const Time until = had_time(at) ? at : ran_.value_or(at);
-    const bool hung = is_slowness(*cause_) && until - still >= poll.hang_after;
-    view.pending = hung ? Pending::Hung : Pending::Running;
-  }
+  view.pending = cause_ ? pending(poll, may_run) : Pending::Unknown;
+  hung_ = view.pending == Pending::Hung;
 }
 
 }  // namespace fettle::core

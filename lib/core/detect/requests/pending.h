@@ -71,15 +71,17 @@ class PendingRequests {
 
   [[nodiscard]] bool is_confirmed(const Poll& poll) const;
   [[nodiscard]] bool had_time(Time at) const;
+  [[nodiscard]] Pending pending(const Poll& poll, bool may_run) const;
 
   std::optional<Outcome> cause_;
   Time cause_since_;
   std::optional<Time> probed_;                // the end of this host's newest probe
   std::optional<Time> ran_;                   // the newest poll that found a request
-  Time awaited_;                              // the same, unless clients were giving up
+  Time awaited_;                              // the same, if that request was worth waiting for
   std::map<Outcome, Time> failed_;            // when the newest probe with that outcome began
   std::map<std::string, Timeouts> timeouts_;  // by probe: in a row
   std::optional<Drain> drain_;                // it is out of traffic
+  bool hung_ = false;                         // by the previous poll
 };
 
 }  // namespace fettle::core

@@ -19,7 +19,7 @@ class Sick {
   }
   Pending look(bool runs, Duration later = seconds(1)) {
     now = now + later;
-    ServerView view;
+    ServerView view{.diverted = diverted};
     requests.describe({.at = now,
                        .runs = runs,
                        .served_at = moved,
@@ -39,6 +39,7 @@ class Sick {
   Time moved, missed;
   Time stands_since = kNever;
   bool clients_give_up = false;
+  bool diverted = false;
   Time now{Duration(minutes(60)).count()};
 
  private:
@@ -103,6 +104,20 @@ TEST(PendingRequests, ANewProcessIsNeitherHungNorConfirmedByEarlierProbes) {
   node.requests.restarted(node.now);
   EXPECT_EQ(node.look(false), Pending::Running);
   EXPECT_EQ(node.look(true), Pending::Running);
+}
+
+TEST(PendingRequests, ANodeWithoutNewRequestsWorksOffItsQueueBeforeItIsCalledHung) {
+  Sick node(Outcome::Timeout);
+  node.stands_since = node.now;
+  node.clients_give_up = node.diverted = true;
+  node.probe(Outcome::Timeout, minutes(1));
+  node.look(true, minutes(3));
+  node.probe(Outcome::Timeout, minutes(1));
+  EXPECT_EQ(node.look(false), Pending::Running);
+  node.look(false, minutes(2));
+  node.probe(Outcome::Timeout, minutes(1));
+  EXPECT_EQ(node.look(false), Pending::Hung);
+  EXPECT_EQ(node.look(true), Pending::Hung) << "the proof lasts";
 }
 
 TEST(PendingRequests, HangAfterDoesNotEndWhileANodeDropsItsWork) {

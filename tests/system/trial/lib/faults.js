@@ -28,8 +28,9 @@ async function hang(trial, result, why) {
   timeline.say('trial', `a model server hangs: to be seen within ${bound} ms`, 'bold');
   watch.pace(HaproxyWatch.FAST_MS);
   const stopped = trial.signalServer(HUNG, 'SIGSTOP');
-  const down = await bus.until(`the quorum says that ${HUNG} is down`, FACT_MS, () =>
-    events.first('verdict.changed', { node: HUNG, value: 'down' }, stopped),
+  // While users' requests wait there it is only stalled, so its verdict may be `degraded`.
+  const down = await bus.until(`the quorum takes ${HUNG} out`, FACT_MS, () =>
+    events.first('run.started', { node: HUNG }, stopped),
   );
   const maint = await bus.until(`${balancer.title} has ${HUNG} out of traffic`, FACT_MS, () =>
     watch.changeTo(HUNG, balancer.out, stopped),
