@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <cmath>
-#include <variant>
 
 #include "base/check.h"
+#include "core/detect/engine_reading.h"
 
 namespace fettle::core {
 
@@ -62,15 +62,14 @@ bool CanarySpeed::crawls(const Sample& sample) {
 /// The time for a token leaves out the wait in a queue. A canary without tokens has only its whole
 /// time, which counts while the node has no other work.
 void CanarySpeed::time_tokens(Node& node, const Sample& sample) {
-  const auto reading = sample.readings.find("tpot");
-  const auto* tpot =
-      reading == sample.readings.end() ? nullptr : std::get_if<Duration>(&reading->second);
-  const bool has_tokens = tpot != nullptr && *tpot > Duration{0};
+  const auto tpot = reading_in<Duration>(sample.readings, "tpot");
+  const bool has_tokens = tpot > Duration{0};
   if (!node.load || (!has_tokens && *node.load > 0)) return;
   constexpr Duration kJitter = std::chrono::milliseconds(10);
-  const Timing timing{.of = {Work::CanaryTokens, node.work.id, has_tokens ? 1 : 0},
-                      .began = sample.at,
-                      .took = std::max(has_tokens ? *tpot : sample.latency, kJitter)};
+  const Timing timing{
+      .of = {Work::CanaryTokens, node.work.id, has_tokens ? 1 : 0},
+      .began = sample.at,
+      .took = std::max(has_tokens ? tpot.value_or(kJitter) : sample.latency, kJitter)};
   // A batch shares its steps, so a token's time grows far less than the number of requests.
   const double load = std::sqrt(*node.load + 1) - 1;
   const std::optional<double> usual = node.usual.expected(timing, load);

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <optional>
-#include <variant>
 
 #include "base/check.h"
 #include "core/detect/engine_reading.h"
@@ -15,11 +14,7 @@ struct EngineCounters {
   std::optional<double> heartbeat, memory, running, waiting;
 
   static EngineCounters in(const Values& readings) {
-    const auto number = [&](const char* name) -> std::optional<double> {
-      const auto found = readings.find(name);
-      const auto* value = found == readings.end() ? nullptr : std::get_if<double>(&found->second);
-      return value == nullptr ? std::nullopt : std::optional(*value);
-    };
+    const auto number = [&](const char* name) { return reading_in<double>(readings, name); };
     return {number(kHeartbeat), number(kMemory), number(kRunning), number(kWaiting)};
   }
   /// Empty for a sample of another probe.

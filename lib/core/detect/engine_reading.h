@@ -22,11 +22,11 @@ inline constexpr const char* kPreparing = "preparing";
 /// they report began that much earlier.
 inline constexpr const char* kWaited = "waited";
 
-/// Nothing: the sample is of another probe, or the engine has no such number.
-inline std::optional<double> engine_reading(const Sample& sample, const char* name) {
-  const auto reading = sample.readings.find(name);
-  if (sample.from != From::Turn || reading == sample.readings.end()) return std::nullopt;
-  const auto* value = std::get_if<double>(&reading->second);
+/// Nothing: there is no reading of that name and type.
+template <typename Type>
+std::optional<Type> reading_in(const Values& readings, const char* name) {
+  const auto reading = readings.find(name);
+  const Type* value = reading == readings.end() ? nullptr : std::get_if<Type>(&reading->second);
   return value == nullptr ? std::nullopt : std::optional(*value);
 }
 

@@ -7,12 +7,6 @@
 namespace fettle::core {
 namespace {
 
-std::optional<double> number(const Values& readings, const char* name) {
-  const auto found = readings.find(name);
-  const auto* held = found == readings.end() ? nullptr : std::get_if<double>(&found->second);
-  return held == nullptr ? std::nullopt : std::optional(*held);
-}
-
 /// Since when it is so, look after look.
 void follow(std::optional<Time>& since, bool is_so, Time at) {
   if (!is_so) {
@@ -92,7 +86,7 @@ Outcome Signals::canary(const std::string& service, const Sample& sample, Outcom
 
 Outcome Signals::progress(const Sample& sample) {
   const EngineCounters now = EngineCounters::in(sample.readings);
-  const double given = number(sample.readings, kGiven).value_or(0);
+  const double given = reading_in<double>(sample.readings, kGiven).value_or(0);
   const auto [found, fresh] = engines_.try_emplace(sample.node);
   Engine& engine = found->second;
 
@@ -122,7 +116,7 @@ Outcome Signals::progress(const Sample& sample) {
   engine.looked = sample.at;
   engine.waiting = now.waiting.value_or(0);
   follow_ranks(engine, sample);
-  engine.asleep = number(sample.readings, kAsleep).value_or(0) > 0;
+  engine.asleep = reading_in<double>(sample.readings, kAsleep).value_or(0) > 0;
   if (engine.asleep) {
     engine.still_since.reset();
     engine.stuck_since.reset();

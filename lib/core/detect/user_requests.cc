@@ -42,9 +42,12 @@ bool UserRequests::doubted(const std::string& node, Time at) {
 }
 
 bool UserRequests::needs_requests(Time now) const {
-  const Duration gap = kListingPerRequest * std::int64_t(std::min(running_, list_size_)) /
-                       (judge_.has_pause() ? 10 : 1);
-  return judge_.probes_fail() || ((rescues_ || is_busy(now)) && now - listed_ >= gap);
+  const bool pauses = judge_.any_node([now](const JudgedNode& node) {
+    return node.found().running > 0 && now - node.found().served_at >= SilenceTest::kDoubtAfter;
+  });
+  const Duration gap =
+      kListingPerRequest * std::int64_t(std::min(running_, list_size_)) / (pauses ? 10 : 1);
+  return suspects() || ((rescues_ || is_busy(now)) && now - listed_ >= gap);
 }
 
 bool UserRequests::is_busy(Time now) const {
@@ -53,7 +56,7 @@ bool UserRequests::is_busy(Time now) const {
 }
 
 Time UserRequests::poll_due(Time began) const {
-  const bool needed = is_busy(began) || judge_.has_open_breaker();
+  const bool needed = is_busy(began) || judge_.any_node(&JudgedNode::is_suspected);
   if ((!diverts_ && !rescues_) || servers_.size() < 2 || !needed) return kNever;
   return began + (logged_ ? kPollLogged : kPollUnlogged);
 }

@@ -49,11 +49,11 @@ class UserRequests {
   /// What a probe of this host's observer counted as. True: a look is due at once.
   bool probed(const Sample& sample, Outcome counted);
   /// Probes fail at a node, or its verdict is bad.
-  bool suspects() const { return judge_.probes_fail(); }
+  bool suspects() const { return judge_.any_node(&JudgedNode::probes_fail); }
   /// The next poll should list the running requests.
   bool needs_requests(Time now) const;
   /// This host wants a node diverted.
-  bool is_diverting() const { return diverts_ && judge_.has_open_breaker(); }
+  bool is_diverting() const { return diverts_ && judge_.any_node(&JudgedNode::is_suspected); }
   /// When diversions or rescues need the next poll, after one that began at `began`. kNever: they
   /// need none.
   Time poll_due(Time began) const;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "core/detect/requests/probe_check.h"
 
 namespace fettle::core {
 namespace {
@@ -53,16 +54,10 @@ void CanaryRecord::take(const Sample& sample, Outcome counted) {
   if (responses_ < pace_) responses_ = 0;
 }
 
-void CanaryRecord::forget() {
-  for (auto& [probe, result] : results_)
-    result = {.ended = result.ended, .has_passed = result.has_passed};
-  looks_wrong_ = false;
-}
-
 std::optional<CanaryRecord::Result> CanaryRecord::worst(Time now) const {
   std::optional<Result> found;
   for (const auto& [probe, result] : results_) {
-    if (now - result.ended > kValidFor) continue;
+    if (now - result.ended > ProbeCheck::kProbeGoneAfter) continue;
     if (!found || std::pair(result.says, result.began) > std::pair(found->says, found->began))
       found = result;
   }

@@ -12,9 +12,6 @@ namespace fettle::core {
 
 class CanaryRecord {
  public:
-  /// An older result says nothing: this host no longer sends that canary.
-  static constexpr Duration kValidFor = std::chrono::minutes(5);
-
   /// In the order of severity.
   enum class Says : std::uint8_t {
     Nothing,  // it rests, or has never passed here
@@ -36,7 +33,10 @@ class CanaryRecord {
   /// `counted`: Judgement::counted.
   void take(const Sample& sample, Outcome counted);
   /// The node has a new process.
-  void forget();
+  void forget() {
+    for (auto& [probe, result] : results_) result.says = Says::Nothing;
+    looks_wrong_ = false;
+  }
   /// A response looks like nonsense, and a longer one is to confirm that.
   void look_wrong() { looks_wrong_ = true; }
   [[nodiscard]] bool looks_wrong() const { return looks_wrong_; }

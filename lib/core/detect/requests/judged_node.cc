@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <ranges>
-#include <set>
 #include <utility>
 
 #include "base/check.h"
@@ -11,10 +10,10 @@
 namespace fettle::core {
 namespace {
 
-std::optional<Outcome> cause_in(const std::map<std::string, Outcome>& causes,
-                                const std::string& node) {
-  const auto found = causes.find(node);
-  return found == causes.end() ? std::nullopt : std::optional(found->second);
+template <typename Value>
+std::optional<Value> value_of(const std::string& node, const std::map<std::string, Value>& all) {
+  const auto found = all.find(node);
+  return found == all.end() ? std::nullopt : std::optional(found->second);
 }
 
 /// The share of Failed among the newest results. Zero: too few clients got them.
@@ -46,30 +45,20 @@ Peers<Part> JudgedNode::of_peers(Part JudgedNode::* part) const {
 
 void JudgedNode::watch(const DirectorWatch& watch, const std::map<std::string, Outcome>& bad,
                        Time at) {
-  const auto version = watch.versions.find(name_);
-  if (version != watch.versions.end() &&
-      std::exchange(version_, version->second) != version->second)
-    slowness_ = {};
-  const auto restarts = watch.restarts.find(name_);
-  if (restarts != watch.restarts.end() &&
-      std::exchange(restarts_, restarts->second) != restarts->second)
-    begin_life(at);
-  const std::optional<Outcome> cause = cause_in(bad, name_);
-  const bool gone = cause == Outcome::Refused || cause == Outcome::Exited;
-  if (std::exchange(judged_gone_, gone) != gone) follow_port("", gone, at);
+  const std::uint64_t version = value_of(name_, watch.versions).value_or(version_);
+  if (std::exchange(version_, version) != version) slowness_ = {};
+  const std::uint32_t restarts = value_of(name_, watch.restarts).value_or(restarts_);
+  if (std::exchange(restarts_, restarts) != restarts) begin_life(at);
+  const std::optional<Outcome> cause = value_of(name_, bad);
+  if (cause == Outcome::Refused || cause == Outcome::Exited) port_closed_.insert("");
+  if (!cause && port_closed_.erase("") > 0) begin_life(at);
   silence_.judged(cause == Outcome::NoProgress, at);
-  probes_.judged(cause, at);
-  pending_.judged(cause_in(watch.unfit, name_), at);
-}
-
-void JudgedNode::follow_port(const std::string& witness, bool closed, Time at) {
-  if (closed) saw_port_closed_.insert(witness);
-  if (!closed && saw_port_closed_.contains(witness)) begin_life(at);
+  probes_.probed("", cause.value_or(Outcome::Pass), at);
+  pending_.judged(value_of(name_, watch.unfit), at);
 }
 
 /// Evidence belongs to one life of a process. The breaker's back-off and what is usual outlive it.
 void JudgedNode::begin_life(Time at) {
-  saw_port_closed_.clear();
   found_.restarted_at = at;
   if (FETTLE_MUTANT(judge_evidence_outlives_process)) return;
   table_.forget_ended();
@@ -77,7 +66,7 @@ void JudgedNode::begin_life(Time at) {
   pending_.restarted(at);
   slowness_.forget_spell();
   progress_.excuse();
-  progress_.progressed(Progress::NextToken, at);
+  progress_.worked(at);
   found_.errors = {};
 }
 
@@ -92,10 +81,9 @@ void JudgedNode::polled(const DirectorLook& look, const ServerLook* seen,
     diverted_at_ = at;
   backup_ = seen->view.backup;
   may_run_ = seen->may_run || !look.counts_running;
-  if (std::exchange(process_, look.process) != look.process) progress_.forget_running();
-  progress_.counted(*seen, look.counts_running, at);
+  progress_.counted(look, *seen, at);
   if (look.counts_running) table_.counted(seen->running, at);
-  slowness_.loaded(double(progress_.running()), progress_.waiting(Progress::NextToken) > 0,
+  slowness_.loaded(double(progress_.running()), progress_.waits().begun,
                    of_peers(&JudgedNode::slowness_), at);
   const bool listed = look.counts_running && (look.requests || seen->running == 0);
   if (listed) {
@@ -117,14 +105,10 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
       at - request.took < found_.restarted_at && !FETTLE_MUTANT(judge_late_report_counts);
   // An overtaken attempt adds to the node's pause, so that work can still refute it. Beside another
   // model or rank that works there is no pause, and it has failed.
-  const bool beside_work =
-      request.overtaken && at - progress_.at(Progress::Response) < SilenceTest::kDoubtAfter;
-  EndedRequest row = request;
-  if (beside_work && found_.silence.overdue && !found_.silence.stalled &&
-      !FETTLE_MUTANT(judge_overtaken_is_no_failure))
-    row.ending = Ending::Failed;
-  if (!outlived) table_.ended(row, progress_.running() > 0 && !stands, at);
-  if (!outlived && !beside_work) progress_.ended(request, at);
+  const bool works = request.overtaken ? found_.silence.overdue && !found_.silence.stalled
+                                       : progress_.running() > 0 && !stands;
+  if (!outlived) table_.ended(request, works, at);
+  if (!outlived) progress_.ended(request, at);
   const bool whole = request.ending == Ending::Whole;
   const bool failed = request.ending == Ending::Failed || request.ending == Ending::Cut;
   if (request.speaks && (whole || failed)) result_at_ = at;
@@ -139,8 +123,7 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
   constexpr Duration kFullFor = std::chrono::seconds(10);
   if (is_overload(request)) full_at_ = at;
   if (is_overload(request) && request.ending == Ending::Refused) queue_until_ = at + kQueueLastsFor;
-  const bool paced =
-      whole && canaries_.count_response() && at - std::max(full_at_, queued_at_) >= kFullFor;
+  const bool paced = whole && canaries_.count_response() && at - full_at_ >= kFullFor;
   // Counters do not show which 5xx it was, and a canary does.
   const bool unclear = !setting.logged && request.ending == Ending::Refused && is_overload(request);
   // The gateway holds an error only briefly, and a canary shows at once whose fault it is.
@@ -152,7 +135,7 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
   const bool left = request.ending == Ending::Left;
   // The first clients give up before any test knows that the node stands still.
   const bool in_vain = request.speaks && request.took >= OutageJudge::kPatienceMin &&
-                       progress_.at(Progress::Response) <= at - request.took;
+                       progress_.newest().work <= at - request.took;
   if (left && (stands || (in_vain && !request.streamed))) {
     return request.streamed ? Loss::Cut : Loss::Failed;
   }
@@ -172,14 +155,13 @@ bool JudgedNode::probed(const Sample& sample, Outcome counted, const BalancerSet
   const bool doubted = counted == Outcome::CannotProbe && sample.outcome != counted;
   if (sample.canary && (doubted || sample.at < found_.restarted_at)) return newly_fails;
   if (counted != Outcome::Nothing || !sample.canary) progress_.probed(sample);
-  const std::optional<double> queued = EngineCounters::of(sample).waiting;
-  if (queued) {
+  if (const std::optional<double> queued = EngineCounters::of(sample).waiting) {
     // Requests wait for a moment behind any prompt, which is no reason to spare the node a canary.
-    queued_at_ = std::exchange(queued_, *queued > 0) && queued_ ? at : Time{};
+    if (std::exchange(queued_, *queued > 0) && queued_) full_at_ = at;
     queue_until_ = queued_ ? at + kQueueLastsFor : at;
   }
-  if (sample.from == From::Each && (counted == Outcome::Refused || counted == Outcome::Pass))
-    follow_port(sample.probe, counted == Outcome::Refused, at);
+  if (sample.from == From::Each && counted == Outcome::Refused) port_closed_.insert(sample.probe);
+  if (counted == Outcome::Pass && port_closed_.erase(sample.probe) > 0) begin_life(at);
   if (!sample.canary) return newly_fails;
   canaries_.take(sample, counted);
   if (sample.outcome == Outcome::Pass || counted == Outcome::Crawls)
@@ -193,7 +175,7 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
   found_.peers_served_at = {};
   for (const JudgedNode* peer : peers_) {
     responses += double(peer->table_.served());
-    found_.peers_served_at = std::max(found_.peers_served_at, peer->progress_.responded_at());
+    found_.peers_served_at = std::max(found_.peers_served_at, peer->progress_.newest().responded);
   }
   // The test for errors walks many rows, so it runs only on news, or once a second.
   const bool news = !table_.by_end().empty() && table_.by_end().back().ended >= tested_at_;
@@ -205,29 +187,23 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
   found_.canary = canaries_.worst(now);
   found_.silence = silence_.find(progress_, of_peers(&JudgedNode::silence_), responses, setting,
                                  found_.has_canary(), now);
-  found_.evidence = probes_.evidence(progress_, silence_, of_peers(&JudgedNode::silence_),
-                                     found_.peers_served_at, now);
   found_.slowness =
       slowness_.find(of_peers(&JudgedNode::slowness_), responses, setting.outlier.latency, now);
-  const auto fail =
-      most_peers_reach(peers_, [now](const JudgedNode& peer) -> std::optional<double> {
-        const auto theirs = peer.canaries_.worst(now);
-        if (!theirs || theirs->says == CanaryRecord::Says::Nothing) return std::nullopt;
-        return theirs->says >= CanaryRecord::Says::Rejected ? 1 : 0;
-      });
+  const auto fail = most_peers_reach(peers_, [now](const JudgedNode& peer) {
+    using enum CanaryRecord::Says;
+    const auto says = peer.canaries_.worst(now).value_or(CanaryRecord::Result{}).says;
+    return says == Nothing ? std::nullopt : std::optional<double>(says >= Rejected);
+  });
   found_.peers_canaries_fail = fail ? std::optional(*fail > 0) : std::nullopt;
-  found_.only_gets = setting.logged && !setting.inference;
-  found_.clients_known = setting.logged;
-  found_.sticky = setting.sticky;
+  found_.setting = setting;
   found_.bound = bound_at_ != Time{} && now - bound_at_ < CircuitBreaker::kHoldMax;
   // Without a log, users' 429 looks like any other 4xx. A canary sees which it is.
   const bool is_full = found_.canary && found_.canary->full && progress_.running() > 0;
   found_.may_be_full = (is_full && !setting.logged) || (may_run_ && table_.rejects_as_full());
   found_.running = progress_.running();
-  found_.all_time_out = all_time_out(setting, now);
-  found_.newest_start = table_.newest_start();
-  found_.served_at = progress_.responded_at();
-  found_.served_began = setting.logged ? progress_.served_began() : found_.served_at;
+  found_.all_time_out = all_time_out(now);
+  found_.served_at = progress_.newest().responded;
+  found_.served_began = setting.logged ? progress_.newest().served_began : found_.served_at;
 }
 
 void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time now) {
@@ -242,33 +218,33 @@ void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time 
   }
   if (found_.in_traffic || breaker_.state() == CircuitBreaker::State::Failed)
     call_probes(calls, now);
-  if (found_.in_traffic && setting.rescues) call_probes_for_gateway(calls, now);
 }
 
-/// While it is named, the node's new requests have no fair chance. So without a canary that could
-/// refute a stall, it ends with its sign.
-bool JudgedNode::is_stalled() const {
-  return found_.silence.overdue || (found_.silence.stalled && found_.has_canary());
-}
-
-bool JudgedNode::fails() const {
+void JudgedNode::suspect(Suspicions& all, const std::string& server, Time now) const {
+  // While it is named, the node's new requests have no fair chance. So without a canary that could
+  // refute a stall, it ends with its sign.
+  if (found_.silence.overdue || (found_.silence.stalled && found_.has_canary()))
+    all.stalled.push_back(server);
+  if (breaker_.cause() == DivertCause::Slow) all.slow.push_back(server);
   const bool canary_fails =
       found_.canary_says() == CanaryRecord::Says::Error && found_.peers_canaries_fail != true;
-  return breaker_.cause() == DivertCause::Failures || canary_fails;
+  if (breaker_.cause() == DivertCause::Failures || canary_fails) all.failing.push_back(server);
+  if (now < queue_until_) all.full.push_back(server);
+  if (progress_.counters().memory) all.batching.push_back(server);
 }
 
 /// If the peers' requests time out too, that may be an overload. Without peers it takes more
 /// requests than one client's retries.
-bool JudgedNode::all_time_out(const BalancerSetting& setting, Time now) const {
+bool JudgedNode::all_time_out(Time now) const {
   constexpr std::uint64_t kRequestsMin = 5;
-  const Duration after = setting.given_up_after;
-  if (after == Duration{0} || may_run_ || !progress_.clients_gave_up(now)) return false;
-  if (!peers_.empty())
-    return breaker_.failed_trial() && found_.stands_alone(now) && stands_since_ <= now - after;
-  const SilenceTest::Pause& pause = silence_.for_users();
-  return progress_.unanswered().abandoned >= kRequestsMin &&
-         pause.in_all - pause.explained >= seconds_in(after) &&
-         now - progress_.at(Progress::Response) >= after;
+  const Duration least = found_.setting.given_up_after;
+  if (least == Duration{0} || may_run_ || !progress_.clients_gave_up(now)) return false;
+  // Until the most patient client left, all may have waited behind its one long response.
+  const int times = FETTLE_MUTANT(judge_queue_proves_a_hang) ? 0 : 2;
+  const Duration after = std::max(least, times * progress_.unanswered().longest);
+  const bool enough = peers_.empty() ? progress_.unanswered().abandoned >= kRequestsMin
+                                     : breaker_.failed_trial() && found_.stands_alone(now);
+  return enough && stands_since_ <= now - after;
 }
 
 /// A trial does not end it, unless no request comes for so long that nothing is known any more.
@@ -276,9 +252,10 @@ void JudgedNode::follow_standstill(Time now) {
   const Time ended = table_.by_end().empty() ? Time{} : table_.by_end().back().ended;
   const bool unused = !breaker_.is_open() && progress_.running() == 0 &&
                       now - std::max(breaker_.since(), ended) >= kQuietAfter;
-  const Time moved = progress_.at(Progress::Response);
+  const Time moved = progress_.newest().work;
   if (unused || moved > stands_since_) stands_since_ = kNever;
-  if (breaker_.cause() == DivertCause::Waiting && stands_since_ == kNever)
+  const bool alone = peers_.empty() && found_.silence.level >= TestFinding::Suspect;
+  if ((alone || breaker_.cause() == DivertCause::Waiting) && stands_since_ == kNever)
     stands_since_ = std::max(moved, now - in_duration(silence_.for_users().in_all));
 }
 
@@ -288,14 +265,22 @@ void JudgedNode::call_probes(ProbeCalls& calls, Time now) const {
   const Duration gap = open && now - breaker_.since() >= CircuitBreaker::kProbation
                            ? CircuitBreaker::kFirstHold
                            : kCallGap;
-  if (found_.silence.level >= TestFinding::Doubt) calls[{name_, kProgress}] = gap;
+  // The gateway acts on a stall at once, so a healthy engine must get to show its work sooner.
+  const bool rescues = found_.setting.rescues, silent = found_.silence.level >= TestFinding::Doubt;
+  const bool stands = rescues && silent && progress_.counters_stand();
+  if (silent || (rescues && now < queue_until_)) calls[{name_, kProgress}] = gap;
+  if (stands || now - (gap / 2) >= progress_.waits().next_token)
+    calls[{name_, kProgress}] = gap / 2;
   if (!found_.canary) return;
   const CanaryRecord::Result& canary = *found_.canary;
   const bool passes = canary.says == CanaryRecord::Says::Passes;
   if (!open) {
     const bool unchecked =
         found_.errors.shows(TestFinding::Doubt) && canary.began < found_.errors.last;
-    if (unchecked) calls[{name_, kCanary}] = gap;
+    // A first token is nearly overdue, unless the canary finds that its model is not loaded.
+    const bool late =
+        now - (3 * gap) >= progress_.waits().first_token && silence_.for_users().unexplained() > 0;
+    if (unchecked || stands || late || found_.silence.overdue) calls[{name_, kCanary}] = gap;
     return;
   }
   // One that has waited through a pause does not show how fast the node is now.
@@ -307,30 +292,15 @@ void JudgedNode::call_probes(ProbeCalls& calls, Time now) const {
     calls[{name_, kCanary}] = outdated ? kCallGap / 10 : gap;
 }
 
-/// The gateway acts on a stall at once, so a healthy engine must get to show its work soon.
-void JudgedNode::call_probes_for_gateway(ProbeCalls& calls, Time now) const {
-  const Duration soon = kCallGap / 2;
-  const bool stands = progress_.heartbeat_stands() && found_.silence.level >= TestFinding::Doubt;
-  if (has_queue(now)) calls[{name_, kProgress}] = kCallGap;
-  if (breaker_.state() == CircuitBreaker::State::Failed) return;
-  if (stands || now - soon >= progress_.due_since(Progress::NextToken))
-    calls[{name_, kProgress}] = soon;
-  if (found_.canary && (stands || is_stalled())) calls[{name_, kCanary}] = kCallGap;
-}
-
-bool JudgedNode::pauses(Time now) const {
-  return progress_.running() > 0 &&
-         now - progress_.at(Progress::Response) >= SilenceTest::kDoubtAfter;
-}
-
 void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& setting, Time now) {
-  view.evidence = found_.evidence;
+  view.evidence = probes_.evidence(progress_, silence_, of_peers(&JudgedNode::silence_),
+                                   found_.peers_served_at, now);
   pending_.describe(
       {.at = now,
        .runs = runs,
        .uncounted = may_run_,
-       .served_at = progress_.served_at(),
-       .stands_since = stands_since_,
+       .served_at = progress_.newest().served,
+       .stands_since = peers_.empty() && !breaker_.is_open() ? kNever : stands_since_,
        .given_up_after = progress_.clients_gave_up(now) ? setting.given_up_after : Duration{0},
        .missed_at = setting.missed_at,
        .hang_after = setting.hang_after,
@@ -339,9 +309,8 @@ void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& se
   // Where clients stick, a server may hold their conversations, which a pause is not worth.
   const bool is_pause =
       breaker_.cause() == DivertCause::Waiting || breaker_.cause() == DivertCause::Slow;
-  const bool proven = found_.silence.shows(TestFinding::Proof) ||
-                      breaker_.state() == CircuitBreaker::State::Failed ||
-                      found_.slowness.shows(TestFinding::Proof);
+  const bool proven =
+      found_.silence.shows(TestFinding::Proof) || found_.slowness.shows(TestFinding::Proof);
   const bool keeps_clients =
       setting.sticky && is_pause && !proven && !FETTLE_MUTANT(judge_pause_moves_sessions);
   view.suspected = found_.in_traffic && !keeps_clients ? breaker_.cause() : DivertCause::None;
@@ -382,9 +351,7 @@ UsersSay JudgedNode::say(Time now) const {
   }
   if (stands && (found_.silence.stalled || found_.all_time_out))
     return as(Outcome::NoProgress, "it has requests and answers none, and its peers do");
-  if (stands)
-    return as(Outcome::Nothing, "its requests are silent, which a long response explains too");
-  if (!is_recent(result_at_))
+  if (stands || !is_recent(result_at_))
     return as(Outcome::Nothing, "no request for inference has ended there lately");
   const double failed = newest_failed_share(table_);
   if (failed >= 0.9)

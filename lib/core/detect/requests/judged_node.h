@@ -11,6 +11,7 @@
 #include "core/detect/requests/pending.h"
 #include "core/detect/requests/probe_check.h"
 #include "core/detect/requests/signs.h"
+#include "core/detect/requests/suspicions.h"
 #include "core/detect/requests/users_say.h"
 #include "core/model/losses.h"
 
@@ -48,31 +49,24 @@ class JudgedNode {
 
   [[nodiscard]] const std::string& name() const { return name_; }
   /// It gets requests and is not suspected, so other nodes may be compared with it.
-  [[nodiscard]] bool is_peer() const {
-    return found_.in_traffic && !backup_ && !breaker_.is_open();
-  }
+  [[nodiscard]] bool is_peer() const { return found_.in_traffic && !backup_ && !is_suspected(); }
+  [[nodiscard]] bool is_suspected() const { return breaker_.is_open(); }
   [[nodiscard]] const NodeFindings& found() const { return found_; }
   [[nodiscard]] bool probes_fail() const { return probes_.fail(); }
-  /// Requests run there, and none has moved or completed lately.
-  [[nodiscard]] bool pauses(Time now) const;
-  /// As in Suspicions, by the newest review().
-  [[nodiscard]] bool is_stalled() const;
-  [[nodiscard]] bool batches() const { return progress_.batches(); }
-  [[nodiscard]] bool fails() const;
-  [[nodiscard]] bool has_queue(Time now) const { return now < queue_until_; }
+  /// Adds its server to the lists, by the newest review().
+  void suspect(Suspicions& all, const std::string& server, Time now) const;
   CircuitBreaker& breaker() { return breaker_; }
   CanaryRecord& canaries() { return canaries_; }
+  bool diverting = false;  // this host asks for a diversion
 
  private:
   template <typename Part>
   [[nodiscard]] Peers<Part> of_peers(Part JudgedNode::* part) const;
-  void follow_port(const std::string& witness, bool closed, Time at);
   void begin_life(Time at);
   void find(const BalancerSetting& setting, Time now);
-  [[nodiscard]] bool all_time_out(const BalancerSetting& setting, Time now) const;
+  [[nodiscard]] bool all_time_out(Time now) const;
   void follow_standstill(Time now);
   void call_probes(ProbeCalls& calls, Time now) const;
-  void call_probes_for_gateway(ProbeCalls& calls, Time now) const;
   bool time(const Timing& timing, const BalancerSetting& setting);
 
   std::string name_;
@@ -90,17 +84,14 @@ class JudgedNode {
   ProbeCheck probes_;
   PendingRequests pending_;
 
-  std::string process_;  // of the load balancer
   bool backup_ = false;
-  bool may_run_ = false;  // requests that the load balancer does not count
-  bool judged_gone_ = false;
-  std::set<std::string> saw_port_closed_;  // probes; the empty name is the verdict
-  Time returned_at_;                       // into traffic
+  bool may_run_ = false;               // requests that the load balancer does not count
+  std::set<std::string> port_closed_;  // for these probes; the empty name is the verdict
+  Time returned_at_;                   // into traffic
   Time diverted_at_;
   Time bound_at_;        // a request last reached it during a diversion
   Time full_at_;         // it last had no room
   bool queued_ = false;  // at the newest reading of its gauges
-  Time queued_at_;       // that reading, if the one before had a queue too; else zero
   Time queue_until_;
   Time result_at_;              // a request for inference was last served or failed
   Time tested_at_;              // for errors

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "core/detect/engine_reading.h"
+#include "core/detect/engine_counters.h"
 #include "core/detect/requests/probe_check.h"
 
 namespace fettle::core {
@@ -29,10 +29,10 @@ void PendingRequests::probed(const Sample& sample, Outcome counted) {
     cause_since_ = FETTLE_MUTANT(core_silence_outlasts_a_pass) ? cause_since_ : ended;
   }
   if (!drain_ || sample.at < drain_->since + kReachesGauges) return;
-  const std::optional<double> running = engine_reading(sample, kRunning);
-  if (running.value_or(0) > 0 || engine_reading(sample, kWaiting).value_or(0) > 0) {
+  const EngineCounters gauges = EngineCounters::of(sample);
+  if (gauges.requests() > 0) {
     drain_->busy_until = sample.at + kGaugesLastFor;
-  } else if (running) {
+  } else if (gauges.running) {
     drain_->empty = true;
   }
 }

@@ -41,7 +41,7 @@ class PendingRequests {
     Time at;
     bool runs = false;           // the load balancer has a request there
     bool uncounted = false;      // it cannot rule out others
-    Time served_at;              // Progress::served_at()
+    Time served_at;              // Progress::Newest::served
     Time stands_since = kNever;  // its requests have stood still since then
     Duration given_up_after{0};  // DirectorWatch's, if clients give up; else zero
     Time missed_at;              // when a poll last failed to show all requests

@@ -4,43 +4,32 @@
 #pragma once
 
 #include <map>
-#include <optional>
 #include <string>
 
-#include "core/detect/requests/progress.h"
 #include "core/detect/requests/silence.h"
-#include "core/model/server_view.h"
 
 namespace fettle::core {
 
 class ProbeCheck {
  public:
-  /// A node answers until users have waited kPauses times as long as usual, or at most so long.
-  static constexpr double kPauses = 5;
-  static constexpr Duration kPatienceMax = std::chrono::minutes(2);
   /// A response speaks for so long while no request waits.
   static constexpr Duration kSpeaksFor = std::chrono::seconds(30);
   /// A probe that has had no result for so long is not sent from here any more.
   static constexpr Duration kProbeGoneAfter = std::chrono::minutes(5);
 
-  /// A probe of this host. True: it is the first that fails, or the node has died since.
+  /// A probe of this host, or under the empty name the cause of the verdict. True: it is the first
+  /// that fails, or the node has died since.
   bool probed(const std::string& probe, Outcome counted, Time at);
-  /// The cause of its bad verdict. Nothing: that is good.
-  void judged(std::optional<Outcome> cause, Time at);
   /// A probe fails there, or its verdict is bad.
-  [[nodiscard]] bool fail() const { return since_.has_value(); }
+  [[nodiscard]] bool fail() const { return !failing_.empty(); }
 
   /// `peer_served_at`: the newest progress of a user's response at any peer.
   Evidence evidence(const Progress& progress, const SilenceTest& silence,
                     const Peers<SilenceTest>& peers, Time peer_served_at, Time now);
 
  private:
-  bool begin(Outcome outcome, Time at);
-  void end_if_over();
-
   std::map<std::string, Time> failing_;  // by probe: its newest failure
-  bool bad_verdict_ = false;
-  std::optional<Time> since_;
+  Time since_;
   bool refuses_ = false;  // connections are refused or reset
   Time busy_at_;          // it last had requests, in a pause that load explains
 };

@@ -1,59 +1,69 @@
 #include "core/detect/requests/progress.h"
 
 #include <algorithm>
-#include <unordered_set>
 #include <utility>
 
 #include "base/check.h"
+#include "core/detect/outage/outage_judge.h"
 
 namespace fettle::core {
 
-void Progress::counted(const ServerLook& look, bool counts_running, Time at) {
+void Progress::counted(const DirectorLook& look, const ServerLook& server, Time at) {
   const auto broken = [](const ServerCounts& c) {
     return c.not_connected + c.not_answered + c.repeated + c.moved + c.broken_off;
   };
-  const ServerCounts before = std::exchange(counts_, look.counts).value_or(look.counts);
-  if (look.check_fails || broken(look.counts) > broken(before)) broke_at_ = at;
-  unlisted_responses_ +=
-      std::int64_t(std::max(look.counts.answers, before.answers) - before.answers);
-  counts_running_ = counts_running;
-  if (counts_running) running_ = look.running;
+  // A new process has new ids and counters.
+  if (std::exchange(process_, look.process) != look.process) {
+    list_.clear();
+    counts_.reset();
+    waits_ = {};
+  }
+  const ServerCounts& counts = server.counts;
+  const ServerCounts before = std::exchange(counts_, counts).value_or(counts);
+  if (server.check_fails || broken(counts) > broken(before)) newest_.broke = at;
+  unlisted_responses_ += std::int64_t(std::max(counts.answers, before.answers) - before.answers);
+  counts_running_ = look.counts_running;
+  if (counts_running_) running_ = server.running;
   const Time last = std::exchange(counted_, at);
   if (last == Time{} || at - last <= kPollGapMax) return;
   paused_from_ = last + kPollGapMax;
   paused_until_ = at;
 }
 
-Duration Progress::watched(Duration length, Time now) const {
-  return length - std::max(paused_until_ - std::max(paused_from_, now - length), Duration{0});
+double Progress::watched(Time since, Time until) const {
+  if (since > until) return -1;
+  const Duration paused = std::min(paused_until_, until) - std::max(paused_from_, since);
+  return seconds_in(until - since - std::max(paused, Duration{0}));
 }
 
 std::vector<Timing> Progress::listed(std::span<const RequestLook* const> list, bool logged,
                                      Time at) {
+  std::unordered_map<std::uint64_t, Running> gone = std::exchange(list_, {});
+  list_.reserve(list.size());
   waits_ = {.oldest_began = at};
   double streams = 0, written = 0;
   bool tokens = false;
-  std::unordered_set<std::uint64_t> ids(list.size());
   for (const RequestLook* one : list) {
-    ids.insert(one->id);
-    const Time began = at - one->age;
-    const auto [entry, is_new] =
-        list_.try_emplace(one->id, Running{.began = began, .marked = began});
-    Running& request = entry->second;
+    const bool is_new = !list_.insert(gone.extract(one->id)).inserted;
+    const Running first{.began = at - one->age, .marked = at - one->age};
+    Running& request = list_.try_emplace(one->id, first).first->second;
     waits_.oldest_began = std::min(waits_.oldest_began, request.began);
-    const bool writes = request.phase == NextToken && !one->client_paced;
+    const bool exact = one->request_bytes.has_value();
+    const bool may_hold = exact && one->due == TokensDue::Never;  // a tool call back
+    const bool holds = may_hold && at - request.marked > kPollGapMax;
+    const bool writes = request.has_tokens && !one->client_paced && !holds;
     if (writes) written += double(std::max(one->answered, request.bytes) - request.bytes);
     if (writes) ++streams;
-    const bool exact = one->request_bytes.has_value();
     const bool grew = exact ? follow_tokens(request, *one, at) : follow(request, one->answered, at);
     tokens = (grew && writes) || tokens;
-    if (grew) served(std::exchange(request.phase, NextToken), request.began, at);
+    if (grew) served(std::exchange(request.has_tokens, true), request.began, request.model, at);
     request.excused = request.excused && !grew;
     const bool just_began = exact ? grew && !writes : is_new;
     if (just_began || one->client_paced || request.excused) continue;
-    ++waits_.requests.at(request.phase);
-    Duration& longest = waits_.longest.at(request.phase);
-    if (exact) longest = std::max(longest, at - request.marked);
+    ++waits_.requests;
+    if (request.has_tokens ? !may_hold : request.has_header) ++waits_.streams;
+    waits_.begun = waits_.begun || request.has_tokens;
+    if (exact) waits_.longest = std::max(waits_.longest, at - request.marked);
   }
   std::vector<Timing> timings;
   streams_waited_ = streams > 0 ? streams_waited_ + (at - listed_) : Duration{0};
@@ -64,17 +74,15 @@ std::vector<Timing> Progress::listed(std::span<const RequestLook* const> list, b
   // Without a log, a response that no list showed has completed. It may be one to a GET, so it is
   // service only if a listed request is gone with it.
   const bool completed = !logged && unlisted_responses_ > 0;
-  std::erase_if(list_, [&](const auto& entry) {
-    if (ids.contains(entry.first)) return false;
-    const Running& gone = entry.second;
-    if (!completed || gone.phase != Response) return true;
-    served(Response, gone.began, at);
-    timings.push_back({.began = gone.began, .took = at - gone.began});
-    return true;
-  });
-  if (completed) progressed(Response, counted_response_at_ = at);
+  for (const auto& [id, request] : gone) {
+    if (!completed || request.has_header) continue;
+    served(false, request.began, request.model, at);
+    timings.push_back({.began = request.began, .took = at - request.began});
+  }
+  if (completed) worked(newest_.responded = at);
   unlisted_responses_ = std::clamp<std::int64_t>(unlisted_responses_, -std::ssize(list_), 0);
   listed_ = at;
+  unread_bytes_ = unread_bytes(at);
   find_due(at);
   return timings;
 }
@@ -89,16 +97,15 @@ void Progress::find_due(Time at) {
     if (request.excused) continue;
     if (first == nullptr || request.began < first->began) first = &request;
     const bool owes = request.due != TokensDue::Never || FETTLE_MUTANT(judge_tool_call_is_a_stall);
-    Time& since = waits_.due_since.at(NextToken);
-    if (owes && request.phase == NextToken)
-      since = std::min(since, std::max(request.marked, worked_[request.model]));
+    const Time since = std::max({request.marked, worked_[request.model], newest_.engine});
+    if (owes && request.has_tokens) waits_.next_token = std::min(waits_.next_token, since);
   }
   if (first == nullptr) return;
   for (auto& [id, request] : list_) request.may_load |= request.model != first->model;
   if (std::exchange(first_began_, first->began) != first->began) first_since_ = at;
   const bool is_free = first->began + kTogether < in_the_way && !first->may_load;
-  if (first->phase == Response && (is_free || FETTLE_MUTANT(judge_any_first_token_is_due)))
-    waits_.due_since.at(FirstToken) = std::max(first_since_, worked_[first->model]);
+  if (!first->has_tokens && (is_free || FETTLE_MUTANT(judge_any_first_token_is_due)))
+    waits_.first_token = std::max({first_since_, worked_[first->model], newest_.engine});
 }
 
 /// Prompts that are read together take one step, and only a longer one takes more.
@@ -106,19 +113,19 @@ std::uint64_t Progress::unread_bytes(Time since) const {
   std::uint64_t all = unanswered_.prompt_bytes, largest = all;
   for (const auto& [id, request] : list_) {
     // It has been read if a later one has, at an engine that takes them in their order.
-    const bool read =
-        batches() && request.due == TokensDue::Never && served_began_ > request.began + kTogether;
+    const bool read = counters_.memory && request.due == TokensDue::Never &&
+                      newest_.served_began > request.began + kTogether;
     const bool late = request.marked > since && !FETTLE_MUTANT(judge_late_prompt_excuses);
-    if (request.phase != Response || read || late) continue;
+    if (request.has_tokens || read || late || FETTLE_MUTANT(judge_long_prompt_is_silence)) continue;
     all += request.request_bytes;
     largest = std::max(largest, request.request_bytes);
   }
   return std::max(largest, std::min(all, PromptTime::kChunkBytes));
 }
 
-double Progress::prompt_time(Time since, std::uint64_t bytes_max) const {
-  if (FETTLE_MUTANT(judge_long_prompt_is_silence)) return 0;
-  return prompts_.explains(std::min(unread_bytes(since), bytes_max), batches());
+double Progress::step_time(Time since) const {
+  const std::uint64_t bytes = unread_bytes(since);
+  return prompt_time(counters_.memory ? std::min(bytes, PromptTime::kChunkBytes) : bytes);
 }
 
 /// As follow(), where only the bytes of tokens are counted.
@@ -127,22 +134,12 @@ bool Progress::follow_tokens(Running& request, const RequestLook& seen, Time at)
   request.due = seen.client_paced ? TokensDue::Never : seen.due;
   request.model = FETTLE_MUTANT(judge_any_model_refutes) ? 0 : seen.model;
   const bool grew = seen.answered > std::exchange(request.bytes, seen.answered);
-  if (grew && request.phase == Response) {
-    if (seen.due == TokensDue::FromStart)
-      read_prompt(request.request_bytes, request.began, request.began + seen.first_token);
-    request.phase = FirstToken;
+  if (grew && !request.has_tokens && seen.due == TokensDue::FromStart) {
+    prompts_.first_token(request.request_bytes, unread_bytes_, request.began,
+                         request.began + seen.first_token);
   }
   if (grew || seen.client_paced) request.marked = at;
-  if (grew) worked_[request.model] = at;
   return grew;
-}
-
-/// Until the first token before this one, the request waited in a queue.
-void Progress::read_prompt(std::uint64_t bytes, Time began, Time came) {
-  if (came <= std::max(began, prompt_read_)) return;
-  const Duration took = came - std::max(began, std::exchange(prompt_read_, came));
-  prompts_.first_token(bytes, std::max(bytes, unread_bytes(began + kTogether)),
-                       seconds_in(watched(took, came)));
 }
 
 /// True: the response has grown by more than a header or keep-alive comments.
@@ -151,18 +148,15 @@ bool Progress::follow(Running& request, std::uint64_t bytes, Time at) {
   const double seconds = seconds_in(at - request.marked);
   const double least = FETTLE_MUTANT(judge_comments_are_progress)
                            ? 1
-                           : kTokenBytesPerSecond * std::max(1.0, seconds);
-  const bool header = request.phase == Response;
+                           : OutageJudge::kIdleBytesPerSecond * std::max(1.0, seconds);
+  const bool header = !std::exchange(request.has_header, true);
   const bool grew = !header && double(bytes) >= double(request.marked_bytes) + least;
   request.bytes = bytes;
   if (header || grew || seconds >= 1) {
     request.marked_bytes = bytes;
     request.marked = at;
   }
-  if (header) {
-    request.phase = FirstToken;
-    --unlisted_responses_;
-  }
+  if (header) --unlisted_responses_;
   return grew;
 }
 
@@ -171,34 +165,26 @@ void Progress::ended(const EndedRequest& request, Time at) {
   const Time began = at - request.took;
   const std::uint64_t bytes = request.request_bytes.value_or(0);
   // No list may have shown its first token.
-  if (request.due == TokensDue::FromStart) read_prompt(bytes, began, began + request.first_token);
-  if (!request.streamed || !batches()) prompt_read_ = at;
-  if (request.ending == Ending::Whole) {
-    served(request.streamed ? NextToken : Response, began, at);
-    worked_[request.model] = at;
-  }
+  if (request.due == TokensDue::FromStart)
+    prompts_.first_token(bytes, unread_bytes_, began, began + request.first_token);
+  if (!request.streamed || !counters_.memory) prompts_.is_free(at);
+  if (request.ending == Ending::Whole) served(request.streamed, began, request.model, at);
   if (request.ending != Ending::Left || FETTLE_MUTANT(judge_abandoned_is_no_work)) return;
   ++unanswered_.abandoned;
-  if (request.took > patience_ + kPollGapMax) longest_left_ = at;
-  patience_ = std::max(patience_, request.took);
   unanswered_.longest = std::max(unanswered_.longest, request.took);
-  unanswered_.newest_began = std::max(unanswered_.newest_began, began);
   if (request.overtaken || FETTLE_MUTANT(judge_engine_drops_work_at_once)) return;
   if (request.bytes == 0) unanswered_.prompt_bytes = std::max(unanswered_.prompt_bytes, bytes);
   unanswered_.may_run = unanswered_.may_run || request.due == TokensDue::Never;
 }
 
-/// Neither a canary nor the engine's counters show that tokens reach their clients.
 void Progress::probed(const Sample& sample) {
   const Time ended = sample.at + sample.latency;
   if (sample.canary && sample.outcome == Outcome::Pass) {
-    progressed(FirstToken, engine_worked_ = ended);
+    worked(newest_.engine = ended);
     prompts_.canary(sample);
   }
-  if (sample.canary && sample.outcome == Outcome::Timeout && sample.at > at(Response)) {
+  if (sample.canary && sample.outcome == Outcome::Timeout && sample.at > newest_.work)
     unanswered_.canaries += sample.latency;
-    unanswered_.newest_began = std::max(unanswered_.newest_began, sample.at);
-  }
   const EngineCounters counters = EngineCounters::of(sample);
   if (counters.running && !counts_running_) {
     running_ = std::uint64_t(std::clamp(counters.requests(), 0.0, 1e9));
@@ -206,40 +192,29 @@ void Progress::probed(const Sample& sample) {
   }
   if (!counters.heartbeat) return;
   // A move shows progress after the earlier reading.
-  const bool moved = counters.moved_since(engine_.counters);
-  if (moved) engine_worked_ = std::max(engine_worked_, engine_.read);
-  if (moved && engine_.read > at(FirstToken)) progressed(FirstToken, engine_.read);
-  engine_ = {counters, ended, moved ? ended : engine_.moved};
+  if (counters.moved_since(std::exchange(counters_, counters))) {
+    worked(newest_.engine = std::max(newest_.engine, newest_.read));
+    newest_.moved = ended;
+  }
+  newest_.read = ended;
 }
 
 bool Progress::clients_gave_up(Time now) const {
-  constexpr Duration kCountersLastFor = std::chrono::seconds(30);
-  const bool has_counters = engine_.counters.heartbeat && now - engine_.read < kCountersLastFor;
-  const bool queued =
-      unanswered_.newest_began <= longest_left_ && !FETTLE_MUTANT(judge_queue_proves_a_hang);
-  if (has_counters || unanswered_.abandoned < 2 || queued) return false;
+  const bool has_counters = counters_.heartbeat && now - newest_.read < RecentCount::kWindow / 2;
+  if (has_counters || unanswered_.abandoned < 2) return false;
   const bool patient =
       running_ > 0 && now - waits_.oldest_began > unanswered_.longest + kPollGapMax;
   return !patient || FETTLE_MUTANT(judge_patient_client_overlooked);
 }
 
-void Progress::progressed(Phase phase, Time at) {
-  if (at > progress_.front()) unanswered_ = {};
-  if (at > progress_.front()) patience_ = {};
-  for (std::size_t i = 0; i <= phase; ++i) progress_.at(i) = std::max(progress_.at(i), at);
+void Progress::worked(Time at) {
+  if (at > std::exchange(newest_.work, std::max(newest_.work, at))) unanswered_ = {};
 }
 
-void Progress::served(Phase phase, Time began, Time at) {
-  progressed(phase, at);
-  served_at_ = at;
-  served_began_ = std::max(served_began_, began);
-}
-
-void Progress::forget_running() {
-  list_.clear();
-  counts_.reset();
-  waits_ = {};
-  unlisted_responses_ = 0;
+void Progress::served(bool streamed, Time began, std::uint64_t model, Time at) {
+  worked(newest_.served = newest_.responded = worked_[model] = at);
+  if (streamed) newest_.streamed = at;
+  newest_.served_began = std::max(newest_.served_began, began);
 }
 
 void Progress::excuse() {

@@ -3,48 +3,45 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "core/detect/engine_reading.h"
 #include "core/detect/requests/usual.h"
 
 namespace fettle::core {
-namespace {
 
 /// The first token of a smaller prompt shows mostly what any request costs.
 constexpr double kSmallPromptBytes = 1000;
 
-}  // namespace
-
 void PromptTime::canary(const Sample& sample) {
-  const std::optional<double> first_token = seconds_read(sample, "ttft");
-  if (!first_token) return;
-  const std::pair took(*first_token,
-                       *first_token - seconds_read(sample, "tpot").value_or(0) - kJitterSeconds);
+  // A canary without a stream gives only the upper bound.
+  const Duration first = reading_in<Duration>(sample.readings, "ttft").value_or(sample.latency);
+  const Duration step = reading_in<Duration>(sample.readings, "tpot").value_or(first);
+  const std::pair took(seconds_in(first), seconds_in(first - step) - kJitterSeconds);
   auto& quickest = canaries_.try_emplace(timing_of(sample).of.id, took).first->second;
   quickest = std::min(quickest, took);
 }
 
-void PromptTime::first_token(std::uint64_t bytes, std::uint64_t all_bytes, double took) {
+void PromptTime::first_token(std::uint64_t bytes, std::uint64_t all_bytes, Time began, Time came) {
   constexpr double kFades = 0.998;
-  slowest_ = std::max(slowest_ * kFades, took / (double(all_bytes) + (2 * kSmallPromptBytes)));
+  if (came <= std::max(began, free_at_)) return;
+  const double took = seconds_in(came - std::max(began, std::exchange(free_at_, came)));
+  const double read = double(std::max(bytes, all_bytes)) + (2 * kSmallPromptBytes);
+  slowest_ = std::max(slowest_ * kFades, 2 * took / read);
   largest_ = std::max(largest_, bytes);
 }
 
-double PromptTime::explains(std::uint64_t bytes, bool batches) const {
+double PromptTime::explains(std::optional<std::uint64_t> bytes, bool reports_memory) const {
   // About half of the canary's prompt. Without a canary, it is read at 100 tokens a second.
   constexpr double kCanaryBytes = 40, kUnknownSeconds = 0.2;
-  std::pair slowest(
-      canaries_.empty() && !FETTLE_MUTANT(judge_unknown_speed_is_quick) ? kUnknownSeconds : 0, 0.0);
-  for (const auto& [model, took] : canaries_) slowest = std::max(slowest, took);
-  const double at_most = slowest.first / kCanaryBytes, at_least = slowest.second / kCanaryBytes;
-  if (!batches && !FETTLE_MUTANT(judge_cached_prompts_teach_speed))
-    return double(bytes) * std::max(at_most, 2 * slowest_);
-  const double unproven = at_most / (1 + (double(largest_) / kSmallPromptBytes));
-  return double(bytes) * std::min(at_most, std::max({at_least, unproven, 2 * slowest_}));
-}
-
-double PromptTime::one_step(bool batches) const {
-  PromptTime chunks = *this;
-  chunks.largest_ = kChunkBytes;
-  return chunks.explains(kChunkBytes, batches);
+  const bool unknown = canaries_.empty() && !FETTLE_MUTANT(judge_unknown_speed_is_quick);
+  std::pair canary(unknown ? kUnknownSeconds : 0, 0.0);
+  for (const auto& [model, took] : canaries_) canary = std::max(canary, took);
+  const double at_most = canary.first / kCanaryBytes, at_least = canary.second / kCanaryBytes;
+  const double unproven =
+      at_most / (1 + (double(bytes ? largest_ : kChunkBytes) / kSmallPromptBytes));
+  const double per_byte = reports_memory || FETTLE_MUTANT(judge_cached_prompts_teach_speed)
+                              ? std::min(at_most, std::max({at_least, unproven, slowest_}))
+                              : std::max(at_most, slowest_);
+  return double(bytes.value_or(kChunkBytes)) * per_byte;
 }
 
 }  // namespace fettle::core

@@ -1,11 +1,12 @@
 // PromptTime: how long a node may take to read a prompt. A prefix cache makes most prompts far
 // quicker than the next new one, and one that was cancelled gives no first token. So the canary,
-// which no cache holds, sets the speed. Only at an engine whose counters are watched meanwhile do
-// users' large prompts lower it, to the slowest that they were read. Pure; it has no clock.
+// which no cache holds, sets the speed. Only at an engine that reports its memory do users' large
+// prompts raise it, up to the slowest that they were read. Pure; it has no clock.
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "core/model/sample.h"
@@ -19,18 +20,19 @@ class PromptTime {
 
   /// A canary that has passed.
   void canary(const Sample& sample);
-  /// A stream's first token came after `took` seconds, in which at most `all_bytes` were read.
-  void first_token(std::uint64_t bytes, std::uint64_t all_bytes, double took);
-  /// In seconds. `batches`: the engine's counters report its memory.
-  [[nodiscard]] double explains(std::uint64_t bytes, bool batches) const;
-  /// One step, where no prompt's size is known.
-  [[nodiscard]] double one_step(bool batches) const;
+  /// A stream's first token, which may be told again. Meanwhile `all_bytes` may have been read.
+  void first_token(std::uint64_t bytes, std::uint64_t all_bytes, Time began, Time came);
+  /// Until then, the next prompt may have waited in a queue.
+  void is_free(Time at) { free_at_ = at; }
+  /// In seconds. Without a size, it is one chunk.
+  [[nodiscard]] double explains(std::optional<std::uint64_t> bytes, bool reports_memory) const;
 
  private:
   // By the canary's model: its quickest first token, and the part of that which no step explains.
   std::map<std::uint64_t, std::pair<double, double>> canaries_;
   double slowest_ = 0;  // seconds for a byte of users' prompts; it fades
   std::uint64_t largest_ = 0;
+  Time free_at_;
 };
 
 }  // namespace fettle::core

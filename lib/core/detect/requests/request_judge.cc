@@ -7,24 +7,27 @@
 
 namespace fettle::core {
 
+/// Adds `at` to `times`, unless they have `most` within `span` already.
+bool RequestJudge::admit(std::deque<Time>& times, std::size_t most, Duration span, Time at) {
+  std::erase_if(times, [&](Time one) { return at - one >= span; });
+  if (times.size() >= most) return false;
+  times.push_back(at);
+  return true;
+}
+
 void RequestJudge::watch(const DirectorWatch& watch, Time at) {
   setting_.outlier = watch.outlier;
   setting_.drain_timeout = watch.drain_timeout;
   setting_.given_up_after = watch.given_up_after;
   diverts_ = watch.diverts;
   hang_after_ = watch.hang_after;
-  const std::size_t gone = std::erase_if(nodes_, [&](const auto& entry) {
+  std::erase_if(nodes_, [&](const auto& entry) {
     const auto stays = watch.servers.find(entry.second.name());
     return stays == watch.servers.end() || stays->second != entry.first;
   });
   const std::map<std::string, Outcome> bad = suspects_of(watch);
-  for (const auto& [name, server] : watch.servers) {
-    JudgedNode& node = nodes_.try_emplace(server, name).first->second;
-    node.watch(watch, bad, at);
-    probes_fail_ = probes_fail_ || node.probes_fail();
-  }
-  if (gone == 0) return;
-  std::erase_if(diverting_, [this](const std::string& server) { return !nodes_.contains(server); });
+  for (const auto& [name, server] : watch.servers)
+    nodes_.try_emplace(server, name).first->second.watch(watch, bad, at);
   choose_peers();
 }
 
@@ -49,6 +52,9 @@ std::map<std::string, ServerView> RequestJudge::polled(const DirectorLook& look,
   if (look.requests) {
     for (const RequestLook& request : look.requests->running) {
       if (request.speaks) lists[request.server].push_back(&request);
+      if (request.timeout == Duration{0}) continue;
+      const bool same = std::exchange(timeout_of_, look.process) == look.process;
+      timeout_ = same ? std::max(timeout_, request.timeout) : request.timeout;
     }
     if (!look.requests->whole) setting_.missed_at = at;
   }
@@ -57,14 +63,14 @@ std::map<std::string, ServerView> RequestJudge::polled(const DirectorLook& look,
   setting_.sticky = look.sticky && !look.rescues;
   setting_.rescues = look.rescues;
   setting_.inference = setting_.inference || !lists.empty();
-  learn_timeout(look);
+  setting_.hang_after = hang_after_ > Duration{0} ? hang_after_ : timeout_;
   for (auto& [server, node] : nodes_) {
     const auto seen = look.servers.find(server);
     node.polled(look, seen == look.servers.end() ? nullptr : &seen->second, lists[server], setting_,
                 at);
   }
   choose_peers();
-  poll_now_ = probes_fail_ = has_open_breaker_ = has_pause_ = false;
+  poll_now_ = false;
   suspicions_ = {};
   std::map<std::string, ServerView> views;
   for (auto& [server, node] : nodes_) {
@@ -74,34 +80,11 @@ std::map<std::string, ServerView> RequestJudge::polled(const DirectorLook& look,
     if (seen == look.servers.end()) continue;
     ServerView& view = views.emplace(node.name(), seen->second.view).first->second;
     node.describe(view, look.older_runs || seen->second.running > 0, setting_, at);
-    if (!may_divert(server, view.suspected != DivertCause::None, look.costly, at))
+    if (!may_divert(node, view.suspected != DivertCause::None, look.costly, at))
       view.suspected = DivertCause::None;
-    probes_fail_ = probes_fail_ || node.probes_fail();
-    has_open_breaker_ = has_open_breaker_ || node.breaker().is_open();
-    has_pause_ = has_pause_ || node.pauses(at);
-    if (!look.rescues) continue;
-    if (node.is_stalled()) suspicions_.stalled.push_back(server);
-    if (node.breaker().cause() == DivertCause::Slow) suspicions_.slow.push_back(server);
-    if (node.batches()) suspicions_.batching.push_back(server);
-    if (node.fails()) suspicions_.failing.push_back(server);
-    if (node.has_queue(at)) suspicions_.full.push_back(server);
+    if (look.rescues) node.suspect(suspicions_, server, at);
   }
   return views;
-}
-
-/// Without `hang_after` in the spec, the load balancer's response timeout stands for it.
-void RequestJudge::learn_timeout(const DirectorLook& look) {
-  Duration longest = look.process == timeout_of_ ? timeout_ : Duration{0};
-  if (look.requests) {
-    for (const RequestLook& request : look.requests->running)
-      longest = std::max(longest, request.timeout);
-  }
-  if (longest > Duration{0}) {
-    timeout_ = longest;
-    timeout_of_ = look.process;
-  }
-  const Duration learned = timeout_ > Duration{0} ? timeout_ : kHangAfter;
-  setting_.hang_after = hang_after_ > Duration{0} ? hang_after_ : learned;
 }
 
 /// A slow node that still serves is better than no room at the others.
@@ -118,75 +101,54 @@ void RequestJudge::spare_peers(JudgedNode& node, Time at) const {
   }
 }
 
-bool RequestJudge::may_divert(const std::string& server, bool suspected, bool needs_reload,
-                              Time at) {
-  if (!suspected || !diverts_) {
-    diverting_.erase(server);
-    return false;
-  }
-  if (!needs_reload || diverting_.contains(server) || FETTLE_MUTANT(judge_reloads_unlimited))
-    return true;
-  std::erase_if(reloads_, [at](Time began) { return at - began >= std::chrono::minutes(1); });
-  if (reloads_.size() >= kReloadsPerMinute) return false;
-  reloads_.push_back(at);
-  diverting_.insert(server);
-  return true;
+bool RequestJudge::may_divert(JudgedNode& node, bool suspected, bool needs_reload, Time at) {
+  const bool is_free = !needs_reload || FETTLE_MUTANT(judge_reloads_unlimited);
+  node.diverting = suspected && diverts_ &&
+                   (node.diverting || is_free ||
+                    admit(reloads_, kReloadsPerMinute, std::chrono::minutes(1), at));
+  return node.diverting;
 }
 
 std::optional<Loss> RequestJudge::ended(const std::string& server, const EndedRequest& request,
                                         bool logged, Time at) {
-  JudgedNode* node = node_at(server);
   // A hung engine's web server still answers GETs, so they count only where nothing else comes.
   setting_.logged = logged;
   setting_.inference = setting_.inference || request.speaks;
-  if (node == nullptr || (logged && setting_.inference && !request.speaks)) return std::nullopt;
-  if (!node->breaker().is_open()) {
+  if (!nodes_.contains(server) || (logged && setting_.inference && !request.speaks)) return {};
+  JudgedNode& node = nodes_.at(server);
+  if (!node.breaker().is_open()) {
     constexpr double kWeight = 0.1;
     overload_ += ((is_overload(request) ? 1 : 0) - overload_) * kWeight;
     if (is_overload(request)) overload_at_ = at;
     const bool fails =
         request.ending == Ending::Failed || request.ending == Ending::Cut ||
-        (request.ending == Ending::Refused && node->found().errors.level > TestFinding::None);
-    if (fails && !node->found().errors.common) poll_for_failure(at);
+        (request.ending == Ending::Refused && node.found().errors.level > TestFinding::None);
+    // Where errors are usual, the polls must not follow each other without a pause.
+    if (fails && !node.found().errors.common && admit(failure_polls_, 10, JudgedNode::kCallGap, at))
+      poll_now_ = true;
   }
-  return node->ended(request, setting_, calls_, at);
-}
-
-/// Where errors are usual, the polls must not follow each other without a pause.
-void RequestJudge::poll_for_failure(Time at) {
-  constexpr std::size_t kPerSecond = 10;
-  std::erase_if(failure_polls_, [at](Time asked) { return at - asked >= std::chrono::seconds(1); });
-  if (failure_polls_.size() == kPerSecond) return;
-  failure_polls_.push_back(at);
-  poll_now_ = true;
+  return node.ended(request, setting_, calls_, at);
 }
 
 void RequestJudge::probed(const std::string& server, const Sample& sample, Outcome counted) {
-  JudgedNode* node = node_at(server);
-  if (node == nullptr) return;
-  if (sample.canary && sample.outcome == Outcome::Pass && node->canaries().looks_wrong()) {
+  if (!nodes_.contains(server)) return;
+  JudgedNode& node = nodes_.at(server);
+  if (sample.canary && sample.outcome == Outcome::Pass && node.canaries().looks_wrong()) {
     distrust_until_ = sample.at + std::chrono::hours(1);
   }
-  poll_now_ = node->probed(sample, counted, setting_) || poll_now_;
-  probes_fail_ = probes_fail_ || node->probes_fail();
+  poll_now_ = node.probed(sample, counted, setting_) || poll_now_;
 }
 
 void RequestJudge::looks_wrong(const std::string& server, Time at) {
-  JudgedNode* node = node_at(server);
-  if (node == nullptr || at < distrust_until_) return;
-  const auto canary = node->canaries().worst(at);
-  if (!canary || !canary->has_passed) return;
-  node->canaries().look_wrong();
+  if (!nodes_.contains(server) || at < distrust_until_) return;
+  CanaryRecord& canaries = nodes_.at(server).canaries();
+  if (!canaries.worst(at).value_or(CanaryRecord::Result{}).has_passed) return;
+  canaries.look_wrong();
   poll_now_ = true;
 }
 
 void RequestJudge::overruled(const std::string& server, Time at) {
-  if (JudgedNode* node = node_at(server)) node->breaker().suspend(kPauseAfterOperator, at);
-}
-
-JudgedNode* RequestJudge::node_at(const std::string& server) {
-  const auto found = nodes_.find(server);
-  return found == nodes_.end() ? nullptr : &found->second;
+  if (nodes_.contains(server)) nodes_.at(server).breaker().suspend(kPauseAfterOperator, at);
 }
 
 }  // namespace fettle::core

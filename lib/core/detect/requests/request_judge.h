@@ -16,13 +16,11 @@
 
 #include <deque>
 #include <map>
-#include <optional>
-#include <set>
+#include <ranges>
 #include <string>
 #include <utility>
 
 #include "core/detect/requests/judged_node.h"
-#include "core/detect/requests/suspicions.h"
 
 namespace fettle::core {
 
@@ -63,35 +61,30 @@ class RequestJudge {
   /// True once after an input that a poll should judge at once.
   bool take_poll_now() { return std::exchange(poll_now_, false); }
   ProbeCalls take_calls() { return std::exchange(calls_, {}); }
-  /// At any node: probes fail; the breaker is open; requests make no progress.
-  [[nodiscard]] bool probes_fail() const { return probes_fail_; }
-  [[nodiscard]] bool has_open_breaker() const { return has_open_breaker_; }
-  [[nodiscard]] bool has_pause() const { return has_pause_; }
+  [[nodiscard]] bool any_node(auto is_so) const {
+    return std::ranges::any_of(nodes_ | std::views::values, is_so);
+  }
 
  private:
-  JudgedNode* node_at(const std::string& server);
   void choose_peers();
-  void poll_for_failure(Time at);
-  void learn_timeout(const DirectorLook& look);
+  static bool admit(std::deque<Time>& times, std::size_t most, Duration span, Time at);
   void spare_peers(JudgedNode& node, Time at) const;
-  bool may_divert(const std::string& server, bool suspected, bool needs_reload, Time at);
+  bool may_divert(JudgedNode& node, bool suspected, bool needs_reload, Time at);
 
   std::map<std::string, JudgedNode> nodes_;  // by server
   BalancerSetting setting_;
   bool diverts_ = false;
-  Duration hang_after_{0};           // of the spec
-  Duration timeout_{0};              // the load balancer's for a response; zero: not known
-  std::string timeout_of_;           // its process
-  double overload_ = 0;              // the share of the newest requests that found no room
-  Time overload_at_;                 // the newest of them
-  std::set<std::string> diverting_;  // servers
-  std::deque<Time> reloads_;         // the diversions of the last minute
-  Time distrust_until_;              // some models repeat themselves now and then
-  std::deque<Time> failure_polls_;   // of the last second
+  Duration hang_after_{0};          // of the spec
+  Duration timeout_ = kHangAfter;   // the load balancer's for a response, which stands in for that
+  std::string timeout_of_;          // its process
+  double overload_ = 0;             // the share of the newest requests that found no room
+  Time overload_at_;                // the newest of them
+  std::deque<Time> reloads_;        // the diversions of the last minute
+  Time distrust_until_;             // some models repeat themselves now and then
+  std::deque<Time> failure_polls_;  // of the last second
   ProbeCalls calls_;
   Suspicions suspicions_;
   bool poll_now_ = false;
-  bool probes_fail_ = false, has_open_breaker_ = false, has_pause_ = false;
 };
 
 }  // namespace fettle::core

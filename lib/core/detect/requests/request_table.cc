@@ -23,7 +23,8 @@ RequestTable::Result result_of(const EndedRequest& request, bool works) {
     case Ending::NoWord:
       break;
   }
-  return Result::Unknown;
+  if (FETTLE_MUTANT(judge_overtaken_is_no_failure)) return Result::Unknown;
+  return request.overtaken && works ? Result::Failed : Result::Unknown;
 }
 
 }  // namespace

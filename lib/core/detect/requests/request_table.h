@@ -32,7 +32,8 @@ class RequestTable {
 
   /// The load balancer's count of running requests. Each new one gets an open row.
   void counted(std::uint64_t running, Time at);
-  /// `works`: other requests run there and make progress.
+  /// `works`: other requests run there and make progress. Of an overtaken one: only its model or
+  /// rank stalls.
   void ended(const EndedRequest& request, bool works, Time at);
   /// The node has a new process.
   void forget_ended() { ended_.clear(); }
@@ -41,7 +42,6 @@ class RequestTable {
   [[nodiscard]] std::vector<Row> by_start() const;
   [[nodiscard]] const std::deque<Row>& by_end() const { return ended_; }
   [[nodiscard]] std::size_t open_since(Time began) const;
-  [[nodiscard]] Time newest_start() const { return open_.empty() ? Time{} : open_.back(); }
   /// The share of Failed among far more requests than the table keeps; never zero.
   [[nodiscard]] double failed_share() const { return (failures_ + 1) / (results_ + 2); }
   [[nodiscard]] std::uint64_t served() const { return served_; }

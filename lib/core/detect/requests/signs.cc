@@ -19,23 +19,23 @@ bool canary_confirms_errors(const NodeFindings& node) {
 
 /// One or two clients may be all that fail, because they stick to this node.
 bool blames_clients(const NodeFindings& node) {
-  const bool few = node.clients_known ? node.bound && node.errors.clients < kManyClients
-                                      : node.bound || node.sticky;
+  const bool few = node.setting.logged ? node.bound && node.errors.clients < kManyClients
+                                       : node.bound || node.setting.sticky;
   return few && !canary_confirms_errors(node);
 }
 
 DivertCause suspicion(const NodeFindings& node, const CircuitBreaker& breaker) {
   const Time since = breaker.since();
+  const bool only_gets = node.setting.logged && !node.setting.inference;
   const ErrorFinding& errors = node.errors;
   const bool users_fail = errors.shows(TestFinding::Suspect) && errors.enough_since > since;
   const bool both_fail = errors.shows(TestFinding::Doubt) && errors.last > since &&
                          canary_confirms_errors(node) && node.served_began < node.canary->since;
-  if ((users_fail || both_fail) && !node.only_gets && !blames_clients(node))
+  if ((users_fail || both_fail) && !only_gets && !blames_clients(node))
     return DivertCause::Failures;
   if (node.silence.shows(TestFinding::Suspect) || node.all_time_out) return DivertCause::Waiting;
   const bool slow = node.slowness.times >= kDivertsAtTimes && node.slowness.slow_until > since;
-  if (node.slowness.shows(TestFinding::Suspect) && slow && !node.only_gets)
-    return DivertCause::Slow;
+  if (node.slowness.shows(TestFinding::Suspect) && slow && !only_gets) return DivertCause::Slow;
   if (canary_accuses(node, Says::Wrong)) return DivertCause::Canary;
   // Users who are served outweigh a canary's errors, and a trial is there to find that out.
   const bool on_trial = breaker.state() == CircuitBreaker::State::HalfOpen;
@@ -78,18 +78,14 @@ bool has_recovered(const NodeFindings& node, const CircuitBreaker& breaker, Cana
          (node.slowness.quick_until > breaker.since() || drained);
 }
 
-/// A conviction needs a second witness: the canary, a trial, or the requests that came meanwhile.
+/// A conviction needs a second witness: the canary, a trial, or a sign of a stall that lasts.
 Conviction proof(const NodeFindings& node, const CircuitBreaker& breaker, Canary canary, Time now) {
   if (node.all_time_out) return Conviction::Stalled;
-  const bool load_explains_pause = node.evidence == Evidence::Answers;
   const bool stalled = node.silence.stalled || FETTLE_MUTANT(judge_silence_convicts);
-  if (stalled && node.silence.shows(TestFinding::Proof) && !load_explains_pause) {
-    const bool by_canary = canary == Canary::Awaited || node.canary_says() == Says::Late;
-    const bool by_users =
-        breaker.failed_trial() || node.silence.overdue || node.newest_start > breaker.since();
-    if (by_canary || (canary == Canary::CannotTell && by_users && node.stands_alone(now)))
-      return Conviction::Stalled;
-  }
+  const bool waits =
+      canary == Canary::Awaited || node.canary_says() == Says::Late ||
+      (canary == Canary::CannotTell && node.silence.overdue && node.stands_alone(now));
+  if (stalled && waits && node.silence.shows(TestFinding::Proof)) return Conviction::Stalled;
   const ErrorFinding& errors = node.errors;
   if (breaker.cause() != DivertCause::Failures || !errors.shows(TestFinding::Doubt) ||
       node.peers_served_at <= errors.first || (errors.rejections && node.may_be_full)) {
@@ -98,8 +94,8 @@ Conviction proof(const NodeFindings& node, const CircuitBreaker& breaker, Canary
   const bool by_canary = canary_confirms_errors(node) && node.canary->began >= breaker.since() &&
                          now - breaker.since() >= CircuitBreaker::kFirstHold;
   // Where clients stick, one with broken requests may be alone at this node.
-  const bool not_one_client = (node.clients_known && errors.clients >= kManyClients) ||
-                              (breaker.failed_trial() && !node.sticky && !node.bound);
+  const bool not_one_client = (node.setting.logged && errors.clients >= kManyClients) ||
+                              (breaker.failed_trial() && !node.setting.sticky && !node.bound);
   const bool nearly_all =
       errors.failures >= kVerdictFailures && errors.failures * 10 >= errors.rows * 9;
   const bool by_users = errors.level == TestFinding::Proof && nearly_all && not_one_client &&

@@ -3,8 +3,8 @@
 //   cause     opens it                       convicts                        ends it
 //   Failures  errors: Suspect; or Doubt,     the canary fails too; or        errors below Suspect
 //             and the canary fails alike     nearly all fail after a trial
-//   Waiting   silence: Suspect               a stall: Proof, and a canary    responses move at the
-//                                            or more requests wait in vain   usual speed
+//   Waiting   silence: Suspect               a stall for 20 s, while a       responses move at the
+//                                            canary or a request waits       usual speed
 //   Slow      slowness: Suspect, 5 times     (the probe `traffic` says it)   a quick timing
 //   Canary    a wrong response or an error   (the canary's own verdict)      a good response
 //
@@ -27,6 +27,7 @@ inline constexpr std::size_t kVerdictFailures = 4;
 
 /// All that is known of a node at one poll.
 struct NodeFindings {
+  BalancerSetting setting;
   ErrorFinding errors;
   SilenceFinding silence;
   SlownessFinding slowness;
@@ -35,15 +36,10 @@ struct NodeFindings {
 
   bool in_traffic = true;  // apart from a diversion
   bool diverted = false;
-  bool only_gets = false;              // no request of the service has asked for inference yet
-  bool clients_known = false;          // else only counters tell of requests
-  bool sticky = false;                 // the load balancer says that clients stick to servers
-  bool bound = false;                  // requests have reached the node during a diversion
-  bool may_be_full = false;            // it rejects as a full node does, and requests may run there
-  Evidence evidence = Evidence::None;  // what its users' requests say while its probes fail
+  bool bound = false;        // requests have reached the node during a diversion
+  bool may_be_full = false;  // it rejects as a full node does, and requests may run there
   std::uint64_t running = 0;
   bool all_time_out = false;     // for two minutes, also in a trial if it has peers
-  Time newest_start;             // of its running requests
   Time served_at, served_began;  // as in Progress
   Time peers_served_at;
   Time restarted_at;  // its present process began; zero: not known

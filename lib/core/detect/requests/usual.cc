@@ -21,13 +21,6 @@ auto of_kind(const auto& entries, const Work& kind) {
 
 }  // namespace
 
-std::optional<double> seconds_read(const Sample& sample, const char* name) {
-  const auto found = sample.readings.find(name);
-  const auto* time =
-      found == sample.readings.end() ? nullptr : std::get_if<Duration>(&found->second);
-  return time == nullptr ? std::nullopt : std::optional(seconds_in(*time));
-}
-
 Timing timing_of(const EndedRequest& request, Time ended) {
   return {.of = {request.streamed ? Work::StreamedResponse : Work::Response, request.kind,
                  int(std::bit_width(request.bytes)) / 2},

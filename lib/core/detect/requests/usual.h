@@ -18,8 +18,6 @@ inline double seconds_in(Duration length) { return std::chrono::duration<double>
 inline Duration in_duration(double seconds) {
   return std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
 }
-/// A reading that is a time. Nothing: the sample has none.
-std::optional<double> seconds_read(const Sample& sample, const char* name);
 /// What any response may take, in seconds.
 inline constexpr double kJitterSeconds = 0.05;
 

@@ -108,6 +108,9 @@ class Fleet {
     });
     probe_port(node, Outcome::Refused);
   }
+  void let_all_give_up() {
+    for (Running& one : running_) one.reply.is_awaited = false;
+  }
   void tell_cut() {
     for (const Running& one : std::exchange(cut_, {})) end(one, false);
   }

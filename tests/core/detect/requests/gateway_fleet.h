@@ -50,6 +50,7 @@ class Fleet {
     std::uint64_t slower = 1;
     double bytes_per_second = 1e6;  // of prompts. Nothing else moves while it reads one
     bool one_slot = false;
+    bool loads = false;   // its canary rests
     bool blocks = false;  // its counters cannot be read
     std::uint64_t hung_model = 0;
 
@@ -232,12 +233,14 @@ class Fleet {
   }
   void end_canary(std::size_t index) {
     Node& node = nodes.at(index);
-    const bool waits = node.hangs || in_engine(index, !node.one_slot) > 0;
+    const bool waits = !node.loads && (node.hangs || in_engine(index, !node.one_slot) > 0);
     const Duration took = now - node.canary_began;
     if (took < (waits ? seconds(10) : milliseconds(100 * node.slower))) return;
     node.canary_runs.reset();
     if (!waits) ++node.steps;
-    const Outcome otherwise = node.errs ? Outcome::BadStatus : Outcome::Pass;
+    const Outcome otherwise = node.errs    ? Outcome::BadStatus
+                              : node.loads ? Outcome::Nothing
+                                           : Outcome::Pass;
     const Sample sample{
         .node = name(index),
         .probe = "canary",

@@ -58,7 +58,7 @@ TEST(BehindGateway, AHangIsDivertedAndConvictedThoughItsRequestsAreTakenAway) {
 }
 
 TEST(BehindGateway, AHangIsConvictedWithoutDiversions) {
-  Fleet fleet({.canary = false, .diverts = false});
+  Fleet fleet({.canary = false, .diverts = false, .request_bytes = 100});
   fleet.nodes[0].hangs = true;
   fleet.run(seconds(25));
   EXPECT_EQ(fleet.nodes[0].view.convicted, Conviction::Stalled);

@@ -101,7 +101,6 @@ TEST_F(ProbesFail, PeersThatWaitAsLongExplainItButNotWhileNobodyIsServed) {
 }
 
 TEST_F(ProbesFail, ANodeIsNotConvictedWhileItsPeersPausesExplainItsOwn) {
-  counters_stand = true;
   watch.diverts = true;
   judge.watch(watch, now);
   after(seconds(10), "abc");
@@ -109,8 +108,10 @@ TEST_F(ProbesFail, ANodeIsNotConvictedWhileItsPeersPausesExplainItsOwn) {
   // Their users wait, and their canaries pass meanwhile.
   for (int i = 0; i < 20; ++i) {
     for (const char* node : {"b", "c"}) {
-      judge.probed(node, {.node = node, .outcome = Outcome::Pass, .at = now, .canary = true},
-                   Outcome::Pass);
+      judge.probed(
+          node,
+          {.node = node, .probe = "canary", .outcome = Outcome::Pass, .at = now, .canary = true},
+          Outcome::Pass);
     }
     after(seconds(1), "a");
   }
@@ -123,6 +124,7 @@ TEST_F(ProbesFail, ANodeIsNotConvictedWhileItsPeersPausesExplainItsOwn) {
   const ServerView busy = after(seconds(30), "bc");
   EXPECT_EQ(busy.evidence, Evidence::Answers);
   EXPECT_EQ(busy.convicted, Conviction::None);
+  counters_stand = true;
   EXPECT_EQ(after(minutes(1), "bc").convicted, Conviction::Stalled);
 }
 

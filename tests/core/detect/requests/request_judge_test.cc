@@ -271,17 +271,19 @@ TEST(Silences, ProveNoHangSoSoonWhileOneClientStillWaits) {
 }
 
 TEST(Silences, ProveNoHangWhenTheClientOfALongResponseGivesUpAfterThoseBehindIt) {
-  Progress progress;
-  const Time start = Time{} + minutes(1);
-  const auto gives_up = [&](int began, int at) {
-    progress.ended({.ending = Ending::Left, .speaks = true, .took = seconds(at - began)},
-                   start + seconds(at));
-    return progress.clients_gave_up(start + seconds(at));
+  Fleet fleet({.canary = false, .patience = seconds(30)});
+  fleet.nodes[1].isolated = fleet.nodes[2].isolated = true;
+  fleet.run(seconds(1));
+  bool first = true;
+  fleet.fault = [&first](const Ask&) {
+    return Reply{.is_awaited = std::exchange(first, false), .stalls_after = Duration{0}};
   };
-  for (int began = 1; began < 110; began += 10) gives_up(began, began + 30);
-  EXPECT_FALSE(gives_up(0, 140));
-  EXPECT_FALSE(gives_up(120, 150));
-  EXPECT_TRUE(gives_up(141, 171)) << "it had the node to itself";
+  fleet.run(seconds(140));
+  fleet.let_all_give_up();
+  fleet.run(seconds(20));
+  EXPECT_FALSE(fleet.ever_convicted);
+  fleet.run(minutes(3));
+  EXPECT_TRUE(fleet.ever_convicted) << "later requests had the node to themselves";
 }
 
 TEST(NewProcess, IsNotJudgedByTheRequestsThatTheCrashCut) {
@@ -291,7 +293,6 @@ TEST(NewProcess, IsNotJudgedByTheRequestsThatTheCrashCut) {
       return Reply{.takes = ask.canary ? milliseconds(100) : seconds(15)};
     });
     fleet.crash(0);
-    fleet.run(seconds(1));
     if (way != 1) fleet.tell_cut();
     fleet.run(seconds(15));
     way == 2 ? fleet.count_restart(0) : fleet.probe_port(0, Outcome::Pass);

@@ -65,8 +65,23 @@ TEST(NoStall, AToolCallThatIsHeldBack) {
   }
 }
 
+TEST(NoStall, ToolCallsMakeANodeNeitherSlowNorPatient) {
+  Fleet fleet;
+  for (int i = 0; i < 40; ++i)
+    fleet.begin(0, {.due = TokensDue::Never, .tokens = 1500, .shown = 10});
+  EXPECT_EQ(fleet.until(seconds(40), [&] { return fleet.nodes[0].diverted; }), kNever);
+  fleet.setup.gap = kNever;
+  fleet.begin(0, {.due = TokensDue::Never, .tokens = 1500, .shown = 10});
+  fleet.run(seconds(40));
+  fleet.begin(0);
+  fleet.run(seconds(1));
+  fleet.nodes[0].hangs = true;
+  EXPECT_LE(fleet.until_named(minutes(1)), seconds(3));
+}
+
 TEST(NoStall, AStreamThatStopsWhileTheCountersMove) {
-  Fleet fleet({.canary = false, .gap = kNever});
+  Fleet fleet({.canary = false, .request_bytes = 100});
+  fleet.setup.gap = kNever;
   fleet.begin(0, {.tokens = 3000, .shown = 80});
   EXPECT_TRUE(stays_clear(fleet, minutes(1)));
 }
@@ -85,6 +100,20 @@ TEST(NoStall, AModelThatLoads) {
   fleet.begin(0, {.due = TokensDue::AfterFirst});
   fleet.begin(0, {.bytes = 100});
   EXPECT_TRUE(stays_clear(fleet, minutes(3)));
+}
+
+TEST(NoStall, AModelThatWasUnloadedSoonAfterItsLastUse) {
+  Fleet fleet = idle(false);
+  fleet.run(seconds(1));
+  fleet.nodes[0].hangs = fleet.nodes[0].loads = true;
+  fleet.begin(0, {.bytes = 100});
+  EXPECT_TRUE(stays_clear(fleet, minutes(3)));
+}
+
+TEST(PromptTime, IsBoundedByACanaryThatIsNoStream) {
+  PromptTime prompts;
+  prompts.canary({.outcome = Outcome::Pass, .latency = milliseconds(20)});
+  EXPECT_NEAR(prompts.explains(4000, true), 2, 0.01);
 }
 
 TEST(NoStall, ARequestThatHasWaitedBehindAnotherModel) {
@@ -186,7 +215,7 @@ TEST(Stall, OneRankThatStandsBesideOthersThatWork) {
   EXPECT_FALSE(fleet.is_named(0));
 }
 
-TEST(Stall, OneModelThatStandsBesideAnotherAndItsSavedRequestsCountAsFailed) {
+TEST(Stall, OneModelThatStandsBesideAnother) {
   Fleet fleet({.canary = false, .counters = false});
   for (int i = 0; i < 8; ++i) fleet.begin(0, {.model = 2});
   fleet.run(seconds(1));
@@ -194,6 +223,14 @@ TEST(Stall, OneModelThatStandsBesideAnotherAndItsSavedRequestsCountAsFailed) {
   EXPECT_LE(fleet.until_named(minutes(1)), seconds(12));
   fleet.run(seconds(1));
   EXPECT_EQ(fleet.nodes[0].overtaken, 8U);
+}
+
+TEST(Stall, AnAttemptThatIsOvertakenBesideOtherWorkHasFailed) {
+  RequestTable table;
+  for (const bool works : {true, false}) {
+    table.ended({.ending = Ending::Left, .overtaken = true}, works, Time{1});
+    EXPECT_EQ(table.by_end().back().result == RequestTable::Result::Failed, works);
+  }
 }
 
 }  // namespace fettle::core::stall_test
