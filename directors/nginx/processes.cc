@@ -133,7 +133,7 @@ Result<Master> find_master(const std::string& pid_file) {
   std::istringstream(*text) >> pid;
   auto master = master_at(pid);
   if (!master) {
-    return fail(Code::Unreachable, "nginx is not running: " + pid_file + " names no nginx master",
+    return fail(Code::Unreachable, "nginx is down: " + pid_file + " names no nginx master",
                 ErrorCause::NotRunning);
   }
   // Fettle runs its program, so it must not be one that another user has chosen.
