@@ -32,7 +32,7 @@ set(slow agents agreement alertmanager_restart compaction containers cut_off det
   divert_group drift files gateway_timeouts late_reply leases limping litellm_plugin long_response nginx_host no_leader one_slot
   other_balancers package page playbook_tests process real_engines receiver_faults restart rollout setup_podman
   soak systemd trained_models trial_nginx tutorial_containers wan warning_signs)
-list(APPEND slow gateway_engines gateway_unit trial_gateway)
+list(APPEND slow gateway_engines gateway_no_harm gateway_unit trial_gateway)
 list(APPEND slow keepalived)
 
 foreach(story ${stories})
