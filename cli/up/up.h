@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cli/commands/commands.h"
+#include "gateway/protocol/messages.h"
 
 namespace fettle::cli::up {
 
@@ -21,6 +22,9 @@ struct Options {
   std::uint64_t gateway_memory = 0;  // bytes; 0: the gateway chooses
   bool verbose = false;
 };
+
+using gateway::kMemoryBudgetMax;
+using gateway::kMemoryBudgetMin;
 
 /// Above the ports of a system's fettled, which may be restarting just now.
 inline constexpr std::uint16_t kFirstUiPort = 7710;

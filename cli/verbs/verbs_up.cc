@@ -6,7 +6,6 @@
 #include "cli/up/folder.h"
 #include "cli/up/up.h"
 #include "cli/verbs/verbs.h"
-#include "gateway/protocol/messages.h"
 
 namespace fettle::cli {
 
@@ -37,7 +36,7 @@ void add_up(CLI::App& app, Chosen& chosen) {
           "--gateway-memory", options->gateway_memory,
           "the gateway's memory budget, such as 512MiB; default: by its limits, up to 2GiB")
       ->transform(CLI::AsSizeValue(true).description(""))
-      ->check(CLI::Range(gateway::kMemoryBudgetMin, gateway::kMemoryBudgetMax).description(""))
+      ->check(CLI::Range(up::kMemoryBudgetMin, up::kMemoryBudgetMax).description(""))
       ->type_name("SIZE");
   verb->add_flag("--verbose", options->verbose, "also print the logs of both programs");
   verb->callback([&chosen, options] {
