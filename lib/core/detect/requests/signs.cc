@@ -107,7 +107,8 @@ Conviction proof(const NodeFindings& node, const CircuitBreaker& breaker, Canary
 bool is_common(const NodeFindings& node, DivertCause cause) {
   if (cause == DivertCause::Canary) return node.peers_canaries_fail == true;
   if (cause == DivertCause::Failures) return node.errors.common || blames_clients(node);
-  return !node.all_time_out && (node.silence.common || node.slowness.common);
+  const bool stands = node.all_time_out || node.silence.shows(TestFinding::Suspect);
+  return !stands && (node.silence.common || node.slowness.common);
 }
 
 }  // namespace signs

@@ -328,6 +328,18 @@ TEST(Signs, ACanaryThatHasNoUsualTimeDoesNotKeepANodeDiverted) {
   EXPECT_TRUE(signs_of(node, breaker, opened + seconds(3)).recovered);
 }
 
+TEST(Signs, SlownessThatThePeersShareDoesNotCloseTheBreakerOfANodeThatAloneStands) {
+  NodeFindings node;
+  node.silence.level = TestFinding::Suspect;
+  node.slowness.common = true;
+  CircuitBreaker breaker;
+  for (int poll = 1; poll <= 4; ++poll) {
+    const Time now = Time{} + seconds(poll);
+    breaker.review(signs_of(node, breaker, now), now);
+    EXPECT_EQ(breaker.cause(), DivertCause::Waiting) << poll;
+  }
+}
+
 TEST(Silences, ShowInTheLogAloneOnceClientsGiveUp) {
   Fleet fleet({.canary = false, .counts_running = false, .patience = seconds(3)});
   fleet.fault = at_first_node(kHangs);
