@@ -22,7 +22,9 @@ bool suits(const Server& server, const Need& need, Time now) {
     return false;
   }
   if (need.harmless && server.would_evict_for(need.model, now)) return false;
-  if (need.free_slot && (!server.has_free_slot() || server.is_full(now))) return false;
+  // An engine that batches reports a queue whenever it reads prompts, and its turn paces that.
+  const bool is_full = server.judged().batches ? now < server.full_until : server.is_full(now);
+  if (need.free_slot && (!server.has_free_slot() || is_full)) return false;
   return need.is == Need::Is::New || (!server.is_stalled() && !server.judged().failing);
 }
 
