@@ -266,7 +266,9 @@ void Checks::note_stalls(const core::Engine& engine) {
 void Checks::verdict_down(Index index, const std::string& node, const core::Engine& engine) {
   const core::Question cause = engine.state().nodes.at(node).cause_of;
   if (cause == core::kUsers) return;  // RequestChecks asks for its conviction
-  if (cause == core::kCanary && stalled_by_quorum_.contains(node)) return;
+  const bool blocks = cause.from == core::From::Each &&
+                      engine.state().nodes.at(node).cause == core::Outcome::Timeout;
+  if ((cause == core::kCanary || blocks) && stalled_by_quorum_.contains(node)) return;
   const auto [saw, all] = witnesses(node, engine);
   if (saw * 2 > all) return;
   broken(node + " is down at index " + std::to_string(index.value) + ", but only " +

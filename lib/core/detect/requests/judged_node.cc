@@ -304,7 +304,8 @@ void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& se
        .given_up_after = progress_.clients_gave_up(now) ? setting.given_up_after : Duration{0},
        .missed_at = setting.missed_at,
        .hang_after = setting.hang_after,
-       .drain_timeout = setting.drain_timeout},
+       .drain_timeout = setting.drain_timeout,
+       .has_peers = !peers_.empty()},
       view);
   // Where clients stick, a server may hold their conversations, which a pause is not worth.
   const bool is_pause =

@@ -83,10 +83,9 @@ void PendingRequests::describe(const Poll& poll, ServerView& view) {
 
   const bool runs = poll.runs || may_run;
   if (runs) ran_ = at;
-  // A node that gets no new requests will soon be free, and its probe then shows whether it hangs.
-  const bool empties = (drain_ || view.diverted) && !timeouts_.empty() && !hung_ &&
-                       !FETTLE_MUTANT(core_queue_is_a_hang);
-  if (runs && (poll.given_up_after == Duration{0} || empties)) awaited_ = at;
+  // A node with peers can leave traffic. Once it is free, its probe shows whether it hangs.
+  const bool empties = poll.has_peers && !timeouts_.empty() && !FETTLE_MUTANT(core_queue_is_a_hang);
+  if (runs && (poll.given_up_after == Duration{0} || (empties && !hung_))) awaited_ = at;
   std::erase_if(timeouts_, [at](const auto& probe) {
     return at - probe.second.newest >= ProbeCheck::kProbeGoneAfter;
   });

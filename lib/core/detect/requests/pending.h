@@ -47,6 +47,7 @@ class PendingRequests {
     Time missed_at;              // when a poll last failed to show all requests
     Duration hang_after = kHangAfter;
     Duration drain_timeout{0};
+    bool has_peers = false;  // in traffic
   };
 
   /// The fault for which the group wants to know (DirectorWatch::unfit). Nothing: it does not.

@@ -19,14 +19,15 @@ class Sick {
   }
   Pending look(bool runs, Duration later = seconds(1)) {
     now = now + later;
-    ServerView view{.diverted = diverted};
+    ServerView view;
     requests.describe({.at = now,
                        .runs = runs,
                        .served_at = moved,
                        .stands_since = stands_since,
                        .given_up_after = clients_give_up ? minutes(2) : minutes(0),
                        .missed_at = missed,
-                       .hang_after = hang_after_},
+                       .hang_after = hang_after_,
+                       .has_peers = has_peers},
                       view);
     return view.pending;
   }
@@ -39,7 +40,7 @@ class Sick {
   Time moved, missed;
   Time stands_since = kNever;
   bool clients_give_up = false;
-  bool diverted = false;
+  bool has_peers = false;
   Time now{Duration(minutes(60)).count()};
 
  private:
@@ -106,10 +107,10 @@ TEST(PendingRequests, ANewProcessIsNeitherHungNorConfirmedByEarlierProbes) {
   EXPECT_EQ(node.look(true), Pending::Running);
 }
 
-TEST(PendingRequests, ANodeWithoutNewRequestsWorksOffItsQueueBeforeItIsCalledHung) {
+TEST(PendingRequests, ANodeWithPeersWorksOffItsQueueBeforeItIsCalledHung) {
   Sick node(Outcome::Timeout);
   node.stands_since = node.now;
-  node.clients_give_up = node.diverted = true;
+  node.clients_give_up = node.has_peers = true;
   node.probe(Outcome::Timeout, minutes(1));
   node.look(true, minutes(3));
   node.probe(Outcome::Timeout, minutes(1));
