@@ -21,7 +21,7 @@ TEST(GatewayWatch, ANodeHangsOnlyOnceThatIsProvenAlsoOutOfTrafficAndADeadOneDoes
   story.dies("b");
   story.live(std::chrono::seconds(30));
   EXPECT_FALSE(watch_of(story).nodes.at("a").hangs) << "a timeout is no proof";
-  story.live(kHangAfter);
+  story.shows("m1", {{"a", {.pending = Pending::Hung}}});
   const GatewayWatch watch = watch_of(story);
   EXPECT_TRUE(watch.nodes.at("a").hangs);
   EXPECT_TRUE(watch.nodes.at("a").out);
