@@ -47,7 +47,7 @@ void SilenceTest::update(const Progress& node, Time now) {
 void SilenceTest::probed(const Sample& sample, Outcome counted, const Progress& node) {
   const Time at = sample.at + sample.latency;
   prepares_ = reading_in<bool>(sample.readings, kPreparing).value_or(prepares_);
-  if (sample.canary) rests_ = counted == Outcome::Nothing && !FETTLE_MUTANT(judge_load_is_a_stall);
+  if (sample.canary && counted == Outcome::Nothing) rested_at_ = at;
   if (sample.from != From::Turn || sample.canary) return;
   counters_at_ = counted == Outcome::NoProgress ? std::min(counters_at_, at) : kNever;
   // The other ranks go on, so the node has no pause.
@@ -90,9 +90,10 @@ bool SilenceTest::shows_stall(const Progress& node, double step, bool sized, boo
   // The canary's own long prompt may be ahead.
   const double unseen = canary ? node.prompt_time(PromptTime::kChunkBytes / 4) : 0;
   const bool beside_work = waits.next_token < work_.progress;
-  return lasts(waits.next_token, beside_work ? patience : step + (counts ? second : 0)) ||
-         (!rests_ &&
-          lasts(waits.first_token, std::max({patience, unseen, 2 * work_.longest.at(now)})));
+  if (lasts(waits.next_token, beside_work ? patience : step + (counts ? second : 0))) return true;
+  const bool loads = seconds_in(now - rested_at_) <= kPatienceSeconds + second;
+  if (loads && !FETTLE_MUTANT(judge_load_is_a_stall)) return false;
+  return lasts(waits.first_token, std::max({patience, unseen, 2 * work_.longest.at(now)}));
 }
 
 SilenceFinding SilenceTest::find(const Progress& node, const Peers<SilenceTest>& peers,

@@ -70,7 +70,7 @@ class SilenceTest {
   bool stalled_ = false;
   Time verdict_at_ = kNever, counters_at_ = kNever;  // since when they say NoProgress
   bool rank_stands_ = false;
-  bool rests_ = false;     // its canary finds no model loaded
+  Time rested_at_;         // its canary found no model loaded
   bool prepares_ = false;  // it compiles, or loads a model
 };
 

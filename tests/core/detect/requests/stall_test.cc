@@ -108,6 +108,8 @@ TEST(NoStall, AModelThatWasUnloadedSoonAfterItsLastUse) {
   fleet.nodes[0].hangs = fleet.nodes[0].loads = true;
   fleet.begin(0, {.bytes = 100});
   EXPECT_TRUE(stays_clear(fleet, minutes(3)));
+  fleet.nodes[0].loads = false;
+  EXPECT_LE(fleet.until_named(minutes(1)), seconds(7)) << "it is loaded, and the canary waits too";
 }
 
 TEST(PromptTime, IsBoundedByACanaryThatIsNoStream) {
