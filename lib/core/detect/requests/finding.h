@@ -34,7 +34,7 @@ struct BalancerSetting {
   bool inference = false;  // a request has asked for it
   bool sticky = false;     // it hashes, or binds clients to servers
   bool rescues = false;    // it is the gateway
-  Time missed_at;          // the rest as in PendingRequests::Poll
+  Time missed_at;          // when a poll last failed to show all requests
   Duration hang_after = kHangAfter;
   Duration drain_timeout{0};
   Duration given_up_after{0};  // as in DirectorWatch

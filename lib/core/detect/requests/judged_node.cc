@@ -19,16 +19,13 @@ std::optional<Value> value_of(const std::string& node, const std::map<std::strin
 /// The share of Failed among the newest results. Zero: too few clients got them.
 double newest_failed_share(const RequestTable& table) {
   constexpr double kResults = 10;
+  using enum RequestTable::Result;
   double failed = 0, all = 0;
   std::set<std::uint64_t> clients;
   for (const RequestTable::Row& row : table.by_end() | std::views::reverse) {
-    if (row.result == RequestTable::Result::Failed) {
-      ++failed;
-      clients.insert(row.client);
-    } else if (row.result != RequestTable::Result::Served) {
-      continue;
-    }
-    if (++all == kResults) break;
+    if ((row.result == Served || row.result == Failed) && ++all > kResults) break;
+    if (row.result == Failed) ++failed;
+    if (row.result == Failed) clients.insert(row.client);
   }
   return clients.size() < kManyClients ? 0 : failed / kResults;
 }
@@ -136,9 +133,8 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
   // The first clients give up before any test knows that the node stands still.
   const bool in_vain = request.speaks && request.took >= OutageJudge::kPatienceMin &&
                        progress_.newest().work <= at - request.took;
-  if (left && (stands || (in_vain && !request.streamed))) {
+  if (left && (stands || (in_vain && !request.streamed)))
     return request.streamed ? Loss::Cut : Loss::Failed;
-  }
   const bool late = whole ? request.took > Duration{0} && time(timing_of(request, at), setting)
                           : left && found_.slowness.level >= TestFinding::Suspect;
   return late ? std::optional(Loss::Late) : std::nullopt;
@@ -178,7 +174,7 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
     found_.peers_served_at = std::max(found_.peers_served_at, peer->progress_.newest().responded);
   }
   // The test for errors walks many rows, so it runs only on news, or once a second.
-  const bool news = !table_.by_end().empty() && table_.by_end().back().ended >= tested_at_;
+  const bool news = table_.newest_end() >= tested_at_;
   const bool matters = found_.errors.level > TestFinding::None || found_.errors.common;
   if ((news && !found_.errors.common) || (matters && now - tested_at_ >= kCallGap)) {
     found_.errors = find_errors(table_, of_peers(&JudgedNode::table_), setting.outlier);
@@ -249,14 +245,12 @@ bool JudgedNode::all_time_out(Time now) const {
 
 /// A trial does not end it, unless no request comes for so long that nothing is known any more.
 void JudgedNode::follow_standstill(Time now) {
-  const Time ended = table_.by_end().empty() ? Time{} : table_.by_end().back().ended;
   const bool unused = !breaker_.is_open() && progress_.running() == 0 &&
-                      now - std::max(breaker_.since(), ended) >= kQuietAfter;
-  const Time moved = progress_.newest().work;
-  if (unused || moved > stands_since_) stands_since_ = kNever;
+                      now - std::max(breaker_.since(), table_.newest_end()) >= kQuietAfter;
+  if (unused || progress_.newest().work > stands_since_) stands_since_ = kNever;
   const bool alone = peers_.empty() && found_.silence.level >= TestFinding::Suspect;
   if ((alone || breaker_.cause() == DivertCause::Waiting) && stands_since_ == kNever)
-    stands_since_ = std::max(moved, now - in_duration(silence_.for_users().in_all));
+    stands_since_ = now - in_duration(found_.silence.in_all);
 }
 
 /// A doubt is cheap to check: errors by a canary, and silence by the engine's counters.
@@ -302,9 +296,7 @@ void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& se
        .served_at = progress_.newest().served,
        .stands_since = peers_.empty() && !breaker_.is_open() ? kNever : stands_since_,
        .given_up_after = progress_.clients_gave_up(now) ? setting.given_up_after : Duration{0},
-       .missed_at = setting.missed_at,
-       .hang_after = setting.hang_after,
-       .drain_timeout = setting.drain_timeout,
+       .setting = setting,
        .has_peers = !peers_.empty()},
       view);
   // Where clients stick, a server may hold their conversations, which a pause is not worth.

@@ -55,20 +55,20 @@ bool PendingRequests::had_time(Time at) const {
 }
 
 Pending PendingRequests::pending(const Poll& poll, bool may_run) const {
-  const Time at = poll.at;
+  const Time at = poll.at, missed_at = poll.setting.missed_at;
   const auto lately = [at](Time when) { return when != Time{} && at - when < kUnseenFor; };
   const bool waits = cause_ == Outcome::Timeout || cause_ == Outcome::NoProgress;
   const bool all_gave_up =
-      waits && poll.given_up_after > Duration{0} && !may_run && !lately(poll.missed_at);
+      waits && poll.given_up_after > Duration{0} && !may_run && !lately(missed_at);
   if (all_gave_up && poll.stands_since <= at - poll.given_up_after && had_time(at))
     return Pending::Hung;
   if (!poll.runs && !may_run && is_confirmed(poll)) return Pending::None;
-  if (lately(poll.missed_at) && !lately(poll.served_at)) return Pending::Unknown;
+  if (lately(missed_at) && !lately(poll.served_at)) return Pending::Unknown;
   Time silent_since = std::min(cause_since_, poll.stands_since);
   for (const auto& [probe, row] : timeouts_) silent_since = std::min(silent_since, row.first);
-  const Time still = std::max({silent_since, poll.served_at, poll.missed_at});
+  const Time still = std::max({silent_since, poll.served_at, missed_at});
   const Time until = had_time(at) ? at : ran_.value_or(at);
-  const bool hung = is_slowness(*cause_) && until - still >= poll.hang_after;
+  const bool hung = is_slowness(*cause_) && until - still >= poll.setting.hang_after;
   return hung ? Pending::Hung : Pending::Running;
 }
 
@@ -77,7 +77,8 @@ void PendingRequests::describe(const Poll& poll, ServerView& view) {
   const bool in_traffic = view.admin == ServerAdmin::Ready || view.admin == ServerAdmin::Mixed;
   drain_ = in_traffic ? std::nullopt : std::optional(drain_.value_or(Drain{at, at}));
   const bool may_run = poll.uncounted && !(drain_ && drain_->empty);
-  const Duration drains_for = poll.drain_timeout - std::min(kBeforeTimeout, poll.drain_timeout / 2);
+  const Duration timeout = poll.setting.drain_timeout;
+  const Duration drains_for = timeout - std::min(kBeforeTimeout, timeout / 2);
   const bool overdue = drain_ && at - drain_->since >= drains_for && at >= drain_->busy_until;
   view.idle = view.admin != ServerAdmin::Ready && !poll.runs && (!may_run || overdue);
 

@@ -18,7 +18,7 @@
 #include <optional>
 #include <string>
 
-#include "core/model/sample.h"
+#include "core/detect/requests/finding.h"
 #include "core/model/server_view.h"
 
 namespace fettle::core {
@@ -44,9 +44,7 @@ class PendingRequests {
     Time served_at;              // Progress::Newest::served
     Time stands_since = kNever;  // its requests have stood still since then
     Duration given_up_after{0};  // DirectorWatch's, if clients give up; else zero
-    Time missed_at;              // when a poll last failed to show all requests
-    Duration hang_after = kHangAfter;
-    Duration drain_timeout{0};
+    BalancerSetting setting;
     bool has_peers = false;  // in traffic
   };
 

@@ -41,6 +41,7 @@ class RequestTable {
   /// All rows in the order of their start.
   [[nodiscard]] std::vector<Row> by_start() const;
   [[nodiscard]] const std::deque<Row>& by_end() const { return ended_; }
+  [[nodiscard]] Time newest_end() const { return ended_.empty() ? Time{} : ended_.back().ended; }
   [[nodiscard]] std::size_t open_since(Time began) const;
   /// The share of Failed among far more requests than the table keeps; never zero.
   [[nodiscard]] double failed_share() const { return (failures_ + 1) / (results_ + 2); }

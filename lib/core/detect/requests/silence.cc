@@ -27,15 +27,16 @@ void SilenceTest::update(const Progress& node, Time now) {
       pause.explained = 0;
     }
     const bool goes_on = waiting || unanswered.abandoned > 0;
-    const double more = waiting ? step : 0, at_most = seconds_in(now - progress);
+    const double more = std::min(pause.seconds + (waiting ? step : 0), seconds_in(now - progress));
     pause.explained = goes_on ? std::max(pause.explained, prompt) : 0;
-    pause.seconds = std::max(goes_on ? std::min(pause.seconds + more, at_most) : 0,
-                             node.watched(std::max(progress, now - waited), now));
-    pause.in_all = std::max(std::min(pause.in_all + more, at_most), pause.seconds);
+    pause.seconds =
+        std::max(goes_on ? more : 0, node.watched(std::max(progress, now - waited), now));
   };
   const double longest = std::max(work_.seconds, streams_.seconds);
   const Duration waited = std::max(waits.longest, unanswered.longest);
   follow(work_, waits.requests > 0 || left, newest.work, std::max(waited, unanswered.canaries));
+  in_all_ += waits.requests > 0 || left ? step : 0;
+  in_all_ = std::max(std::min(in_all_, seconds_in(now - newest.work)), work_.seconds);
   follow(users_, waits.requests > 0 || left, newest.served, waited);
   // Neither a canary nor the engine's counters show that the tokens of a stream reach its client.
   const Time streamed =
@@ -107,7 +108,7 @@ SilenceFinding SilenceTest::find(const Progress& node, const Peers<SilenceTest>&
   };
   const double step =
       std::max({2 * learned(&SilenceTest::streams_), std::clamp(2 * unknown, 1.0, 2.0), least});
-  const bool overdue = (work_.seconds > 0 && work_.in_all >= seconds_in(setting.hang_after)) ||
+  const bool overdue = (work_.seconds > 0 && in_all_ >= seconds_in(setting.hang_after)) ||
                        shows_stall(node, step, setting.rescues, canary, now);
   stalled_ = stalled_ || (overdue && now - work_.progress >= kDoubtAfter);
   const bool at_once = stalled_ && setting.rescues;
@@ -118,11 +119,11 @@ SilenceFinding SilenceTest::find(const Progress& node, const Peers<SilenceTest>&
   const Progress::Waits& waits = node.waits();
   const auto in_vain =
       node.unanswered().abandoned + (node.unanswered().canaries.count() > 0 ? 1 : 0);
-  SilenceFinding worst{.overdue = overdue, .stalled = stalled_};
+  SilenceFinding worst{.in_all = in_all_, .overdue = overdue, .stalled = stalled_};
   for (const auto kind : {&SilenceTest::work_, &SilenceTest::streams_}) {
     const Pause& pause = this->*kind;
     if (pause.seconds == 0) continue;
-    SilenceFinding found{.seconds = pause.seconds, .overdue = overdue, .stalled = stalled_};
+    SilenceFinding found{{}, 0, pause.seconds, in_all_, overdue, stalled_};
     // If nothing else has moved meanwhile, all requests stand still.
     found.requests = in_vain + (work_.progress <= pause.progress ? waits.requests : waits.streams);
     // The limit is 10 times the usual pause for one request, and twice for very many.
@@ -133,9 +134,8 @@ SilenceFinding SilenceTest::find(const Progress& node, const Peers<SilenceTest>&
     if (pause.seconds >= seconds_in(kDoubtAfter)) found.level = TestFinding::Doubt;
     if (at_once || (pause.unexplained() >= limit && weight >= 2)) {
       limit_ = std::min(limit_, limit);
-      const bool proven = (at_once || pause.unexplained() >= 2 * limit) &&
-                          pause.in_all >= seconds_in(kProofAfter) &&
-                          now - work_.progress >= kProofAfter;
+      const bool proven =
+          (at_once || pause.unexplained() >= 2 * limit) && in_all_ >= seconds_in(kProofAfter);
       found.level = proven ? TestFinding::Proof : TestFinding::Suspect;
     }
     // The peers' requests may have come later, so a part of this pause is enough there.

@@ -20,9 +20,9 @@ namespace fettle::core {
 
 struct SilenceFinding : TestFinding {
   std::uint64_t requests = 0;  // that stand still or were given up; a canary that timed out is one
-  double seconds = 0;
-  bool overdue = false;  // a sign of a stall is there now, if only at one model or rank
-  bool stalled = false;  // there was one, and the node has shown no work since
+  double seconds = 0, in_all = 0;  // of this pause; of all waiting since the last work
+  bool overdue = false;            // a sign of a stall is there now, if only at one model or rank
+  bool stalled = false;            // there was one, and the node has shown no work since
 };
 
 class SilenceTest {
@@ -37,7 +37,6 @@ class SilenceTest {
 
   struct Pause {
     double seconds = 0;    // the present one, since Progress::excuse()
-    double in_all = 0;     // the same, with the time before that
     double explained = 0;  // the seconds of it that a long prompt may take
     Time progress;
     Longest longest;
@@ -63,6 +62,7 @@ class SilenceTest {
 
   Pause work_;  // the node's clock, which any work sets back
   Pause users_, streams_;
+  double in_all_ = 0;  // the seconds of `work_`, with those before Progress::excuse()
   Time updated_;
   /// The present pause has reached this limit. It is learned as no longer, or one hang would make
   /// the node patient. Zero: requests have left in a stall.

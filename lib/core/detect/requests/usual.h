@@ -15,9 +15,7 @@
 namespace fettle::core {
 
 inline double seconds_in(Duration length) { return std::chrono::duration<double>(length).count(); }
-inline Duration in_duration(double seconds) {
-  return std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
-}
+inline Duration in_duration(double seconds) { return Duration(std::int64_t(seconds * 1e9)); }
 /// What any response may take, in seconds.
 inline constexpr double kJitterSeconds = 0.05;
 

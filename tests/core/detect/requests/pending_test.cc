@@ -25,8 +25,7 @@ class Sick {
                        .served_at = moved,
                        .stands_since = stands_since,
                        .given_up_after = clients_give_up ? minutes(2) : minutes(0),
-                       .missed_at = missed,
-                       .hang_after = hang_after_,
+                       .setting = {.missed_at = missed, .hang_after = hang_after_},
                        .has_peers = has_peers},
                       view);
     return view.pending;
