@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdio>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -61,7 +62,7 @@ struct Play {
   }
   /// The play goes on, so that the pooled figures are whole.
   void violate(const std::string& what) {
-    trace("BROKEN", what);
+    if (std::exchange(newest_violation, what) != what) trace("BROKEN", what);
     if (violation.empty()) violation = what + " (at " + seconds_text(clock.now()) + ")";
   }
 
@@ -74,6 +75,7 @@ struct Play {
   Counts counts;
   std::uint64_t hash = 0;
   std::string violation;  // the first
+  std::string newest_violation;
 };
 
 }  // namespace fettle::sim::fleets

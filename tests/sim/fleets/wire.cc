@@ -47,7 +47,8 @@ std::string body_of(const Request& request) {
   const std::string prompt = std::to_string(request.id) + std::string(bytes, 'p');
   std::string body = "{" + model_member(request);
   if (request.api == Api::Embeddings) {
-    return body + R"(,"input":")" + prompt + std::string(request.picture_bytes, 'A') + R"("})";
+    if (request.picture_bytes == 0) return body + R"(,"input":")" + prompt + R"("})";
+    return body + R"(,"messages":[)" + user_message(request, prompt) + "]}";
   }
   body += request.stream ? R"(,"stream":true)" : R"(,"stream":false)";
   if (request.api == Api::Responses) {
