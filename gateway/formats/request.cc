@@ -123,8 +123,9 @@ RequestFacts read_json_request(Api api, std::string_view body) {
       facts.model = name_in(scan.value());
     } else if (key == "previous_response_id") {
       facts.stored_id = name_in(scan.value());
-    } else if (has_messages && key == "messages") {
-      facts.conversation = read_conversation(scan, facts, pauses);
+    } else if (key == "messages") {  // also of embeddings with pictures
+      const std::uint64_t conversation = read_conversation(scan, facts, pauses);
+      if (has_messages) facts.conversation = conversation;
     } else if (api == Api::Responses && key == "input") {
       const bool is_text = scan.position() != body.data() + body.size() && *scan.position() == '"';
       facts.conversation =
@@ -137,6 +138,7 @@ RequestFacts read_json_request(Api api, std::string_view body) {
     }
   });
   facts.stateful |= !facts.stored_id.empty();
+  facts.needs_preparing = pauses.prepares;
   // The rest of a body that is cut off may have tools.
   if (api != Api::Other && !scan.failed()) facts.due = pauses.due();
   return facts;

@@ -41,6 +41,8 @@ struct RequestFacts {
   /// It refers to state at a server in any way, leaves work behind (`background`), or has a tool
   /// that the server runs.
   bool stateful = false;
+  /// It has a picture, a video or a grammar, which a server prepares before its engine begins.
+  bool needs_preparing = false;
   /// At a server that has loaded its model.
   core::TokensDue due = core::TokensDue::Never;
   /// The same for all turns of one conversation, and different for others, even with the same

@@ -62,6 +62,7 @@ class Attempt final : public ServerEvents {
   std::shared_ptr<const ServiceConfig> config;
   bool continues = false;
   std::uint64_t request_bytes = 0;
+  bool needs_preparing = false;  // as RequestFacts has it
   bool sent = false;
   bool reused = false;                 // its connection has carried another request
   bool reconnects = false;             // it replaces such an attempt, which the server may have got

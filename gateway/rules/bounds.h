@@ -77,7 +77,9 @@ inline constexpr core::Duration kSilentFor = std::chrono::milliseconds(500);
 /// second attempt for so long.
 inline constexpr core::Duration kBlocksWithin = std::chrono::seconds(2);
 inline constexpr core::Duration kBlockerWaitsFor = std::chrono::seconds(10);
-/// For so long, no stream there begins anew either, which would repeat its reasoning.
+/// If it has a picture or a video, all work that would begin anew waits for so long.
+inline constexpr core::Duration kPreparingMayTake = std::chrono::seconds(30);
+/// For so long, no stream there begins anew in any case, which would repeat its reasoning.
 inline constexpr core::Duration kReasoningWaitsFor = std::chrono::seconds(30);
 /// A server is checked when all its requests have been silent for this long, and then as often.
 inline constexpr core::Duration kCheckedAfter = std::chrono::seconds(1);

@@ -220,6 +220,7 @@ void Exchange::start(const Choice& choice) {
       std::make_unique<Attempt>(*this, choice.server, service_.next_attempt_id(), report, outside));
   if (is_copy) attempt.mark_as_copy();
   attempt.config = service_.config();
+  attempt.needs_preparing = request_.facts.needs_preparing;
   attempt.continues = rest.has_value();
   attempt.request_bytes = rest ? rest->size() : origin_.bytes;
   attempt.rest = std::move(rest);

@@ -200,7 +200,7 @@ void Exchange::watch_silence(Time now) {
   state_ = State::Running;
 }
 
-/// Its server may be healthy, and a second attempt would block a peer or repeat the reasoning.
+/// Its server may be healthy, and a second attempt would block a peer, or repeat work or reasoning.
 /// After why_not_move().
 bool Exchange::would_harm(Time now) const {
   const bool repeats =
@@ -209,7 +209,8 @@ bool Exchange::would_harm(Time now) const {
     const Server& server = *attempt->server;
     const bool may_go_on = !server.is_stalled() || (server.may_be_blocked() &&
                                                     now - attempt->moved_at < kReasoningWaitsFor);
-    return server.may_be_blocked_by(*attempt) || (repeats && may_go_on);
+    const bool doubles = !has_tokens() && server.may_prepare_beside(*attempt);
+    return server.may_be_blocked_by(*attempt) || doubles || (repeats && may_go_on);
   });
 }
 

@@ -92,9 +92,12 @@ void Server::find_blocker() {
   const Time stopped = std::max(quiet_since_, responded_at_);
   Duration nearest = kBlocksWithin;
   blocker_ = 0;
+  prepares_since_.reset();
   for (const auto& [id, attempt] : running) {
     const Duration apart = std::chrono::abs(attempt->began - stopped);
-    if (attempt->has_moved() || apart > nearest) continue;
+    if (attempt->has_moved() || apart > kBlocksWithin) continue;
+    if (attempt->needs_preparing) prepares_since_ = attempt->began;
+    if (apart > nearest) continue;
     nearest = apart;
     blocker_ = id;
   }
@@ -107,6 +110,12 @@ bool Server::may_be_blocked_by(const Attempt& attempt) const {
   return may_be_blocked() && attempt.id == blocker_ &&
          outside_.now() - attempt.began < kBlockerWaitsFor &&
          !FETTLE_MUTANT(gateway_blocker_is_copied);
+}
+
+bool Server::may_prepare_beside(const Attempt& attempt) const {
+  return may_be_blocked() && prepares_since_ && attempt.began <= *prepares_since_ &&
+         outside_.now() - *prepares_since_ < kPreparingMayTake &&
+         !FETTLE_MUTANT(gateway_video_is_copied);
 }
 
 std::uint64_t Server::want_check() { return check_wanted_ = checks_begun_ + 1; }

@@ -60,6 +60,8 @@ class Server final : public ServerEvents {
   [[nodiscard]] bool may_be_blocked() const;
   /// By this one, and not for long yet.
   [[nodiscard]] bool may_be_blocked_by(const Attempt& attempt) const;
+  /// By one with a picture or a video, and not for long yet. Its engine may work on this attempt.
+  [[nodiscard]] bool may_prepare_beside(const Attempt& attempt) const;
   /// Its web server has taken the request, and older ones have all of its known slots.
   [[nodiscard]] bool keeps_waiting(const Attempt& attempt) const;
   /// `model`: as in RunningAttempt.
@@ -147,9 +149,10 @@ class Server final : public ServerEvents {
   std::uint64_t doubt_ = 0;
   Health health_ = Health::Responds;
   std::string check_fails_;
-  Time responded_at_;                // to a check
-  std::uint64_t blocker_ = 0;        // see may_be_blocked_by()
-  bool blocks_in_requests_ = false;  // it responds to checks only between requests
+  Time responded_at_;                   // to a check
+  std::uint64_t blocker_ = 0;           // see may_be_blocked_by()
+  std::optional<Time> prepares_since_;  // see may_prepare_beside()
+  bool blocks_in_requests_ = false;     // it responds to checks only between requests
 
   std::size_t slots_ = 1;               // the most that it has shown
   std::optional<std::uint64_t> model_;  // of its newest request

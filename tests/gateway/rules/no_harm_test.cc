@@ -188,6 +188,23 @@ TEST(GatewayStall, TheRequestThatBlockedAWebServerStaysWhenThatGoesOn) {
   EXPECT_EQ(gateway.calls.size(), 1U);
 }
 
+TEST(GatewayStall, AVideoAndTheUnstreamedWorkBesideItAreNotCopiedWhileItMayBePrepared) {
+  Rig gateway;
+  begun(gateway);
+  gateway.ask_at("a", chat("batch", false));
+  gateway.ask_at("a", R"({"messages":[{"role":"user","content":[{"type":"video_url"}]}]})");
+  gateway.health["a"] = Rig::Health::Silent;
+  const auto sent = [&](const char* word) {
+    return std::ranges::count_if(gateway.calls,
+                                 [&](const Call& call) { return call.body.contains(word); });
+  };
+  gateway.pass(kPreparingMayTake - seconds(1));
+  EXPECT_EQ(sent(" one"), 1) << "a stream goes on at a peer";
+  EXPECT_EQ(sent("batch") + sent("video"), 2);
+  gateway.pass(seconds(5));
+  EXPECT_EQ(sent("batch"), 2);
+}
+
 TEST(GatewayStall, ReasoningIsNotRepeatedWhileAnotherRequestMayOnlyBlockTheWebServer) {
   for (const bool has_blocker : {true, false}) {
     Rig gateway;
