@@ -101,7 +101,7 @@ std::size_t Exchange::runs() const {
 }
 
 Need::Is Exchange::need_is() const {
-  if (unrefuted_in(faults_) > 0 && !has_tokens()) return Need::Is::Suspect;
+  if (has_stall_or_death(faults_) && !has_tokens()) return Need::Is::Suspect;
   return runs() > 0 ? Need::Is::Rescue : Need::Is::New;
 }
 

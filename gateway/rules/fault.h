@@ -1,4 +1,4 @@
-// Fault: one stall or death of a server, and the faults at which one request ran. Pure.
+// Fault: one silence, stall or death of a server, and the faults at which one request ran. Pure.
 #pragma once
 
 #include <algorithm>
@@ -15,6 +15,7 @@ namespace fettle::gateway {
 /// Its Server decides it later, for all requests that share it.
 struct Fault {
   enum class Is : std::uint8_t {
+    Silence,  // a client has left it without a token. That never becomes a stall or a death
     Stall,    // it is not decided yet
     Refuted,  // the server has worked since
     Death     // its process or runner has ended, or its hang is proven
@@ -31,7 +32,13 @@ inline std::size_t deaths_in(const Faults& faults) {
       std::ranges::count_if(faults, [](const auto& one) { return one->is == Fault::Is::Death; }));
 }
 
-/// Deaths, and stalls that may prove to be deaths.
+inline bool has_stall_or_death(const Faults& faults) {
+  return std::ranges::any_of(faults, [](const auto& one) {
+    return one->is == Fault::Is::Stall || one->is == Fault::Is::Death;
+  });
+}
+
+/// Deaths, and what may prove to be one.
 inline std::size_t unrefuted_in(const Faults& faults) {
   return static_cast<std::size_t>(
       std::ranges::count_if(faults, [](const auto& one) { return one->is != Fault::Is::Refuted; }));

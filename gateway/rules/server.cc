@@ -61,7 +61,13 @@ std::shared_ptr<const Fault> Server::died() {
   if (!is_stalled_) fault_->found = outside_.now();
   fault_->is = Fault::Is::Death;
   is_loaded_ = false;
+  silence_.reset();
   return fault_;
+}
+
+std::shared_ptr<const Fault> Server::left_in_silence() {
+  if (!silence_) silence_ = std::make_shared<Fault>(config.name, Fault::Is::Silence, core::kNever);
+  return silence_;
 }
 
 /// Begins a fault, or decides it.

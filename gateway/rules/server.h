@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "gateway/rules/fault.h"
 #include "gateway/rules/ports.h"
@@ -81,6 +82,8 @@ class Server final : public ServerEvents {
   void cannot_connect(const Break& why);
   /// For a death that no check shows.
   std::shared_ptr<const Fault> died();
+  /// A client has left without a token. The next work of this process refutes that.
+  std::shared_ptr<const Fault> left_in_silence();
   /// Begins a check that is due, and ends one that takes too long.
   void tick(const std::string& health_path);
 
@@ -91,6 +94,7 @@ class Server final : public ServerEvents {
   void worked(Time now) {
     quiet_since_ = worked_at_ = now;
     if (health_ == Health::Blocks) health_ = Health::Responds;
+    if (silence_) std::exchange(silence_, nullptr)->is = Fault::Is::Refuted;
   }
   /// Before the first of them for a request. `ahead`: at least so many older ones still run there.
   void served(std::uint64_t model, std::size_t ahead, Time now);
@@ -140,6 +144,7 @@ class Server final : public ServerEvents {
   Time worked_at_;
   bool is_stalled_ = false;
   std::shared_ptr<Fault> fault_;  // a stall stays here until it is decided
+  std::shared_ptr<Fault> silence_;
 
   std::unique_ptr<ServerPort> check_;
   Time check_began_;

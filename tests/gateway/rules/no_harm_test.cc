@@ -52,6 +52,19 @@ TEST(GatewaySilence, ALongSilenceGetsNoSecondAttemptAndItsRepeatIsServed) {
   }
 }
 
+TEST(GatewaySilence, ABodyThatWasLeftAtTwoSilentServersReachesNoThirdUntilOneWorks) {
+  Rig gateway;
+  for (const char* server : {"a", "b"}) gateway.ask_at(server, chat("q")).intake->client_left();
+  const Client& repeat = gateway.ask_at("c", chat("q"));
+  gateway.pass(kTick);
+  EXPECT_TRUE(gateway.open_at("c").empty());
+  EXPECT_EQ(gateway.calls.size(), 3U);
+  repeat.intake->client_left();
+  serve(gateway, "a");
+  gateway.ask_at("c", chat("q"));
+  EXPECT_EQ(gateway.open_at("c").size(), 1U);
+}
+
 TEST(GatewaySilence, NewRequestsAvoidASilentServerWhileAPeerHasAFreeSlot) {
   Rig gateway({"a", "b"});
   for (int i = 0; i < 3; ++i) {
