@@ -65,6 +65,7 @@ bool OutageJudge::Node::stands_still(Time now) const {
 
 bool OutageJudge::Node::hangs(Time now, Duration hang_after) const {
   if (FETTLE_MUTANT(outage_silence_is_a_stall)) return true;
+  if (!blocked.empty() && !FETTLE_MUTANT(outage_blocked_health_is_silence)) return true;
   if (now - silent_since.value_or(now) >= hang_after && !FETTLE_MUTANT(outage_no_hang_after))
     return true;
   return FETTLE_MUTANT(outage_gateway_is_not_asked) ? has_counters(now)
@@ -93,9 +94,26 @@ OutageJudge::Node* OutageJudge::node_at(const std::string& server) {
 void OutageJudge::probed(const Sample& sample, Outcome counted) {
   const auto node = nodes_.find(sample.node);
   if (node == nodes_.end()) return;
+  if (!sample.canary && sample.from == From::Each)
+    return take_health(node->second, sample, counted);
   if (!sample.canary) return take_counters(node->second, sample);
   if (counted == Outcome::CannotProbe || counted == Outcome::Nothing) return;
   take_canary(node->second, sample.outcome, sample.at + sample.latency);
+}
+
+/// Some servers respond only between two requests, so there a long response blocks it too.
+void OutageJudge::take_health(Node& node, const Sample& sample, Outcome counted) {
+  constexpr Duration kAtOnce = std::chrono::milliseconds(500);
+  if (counted == Outcome::Timeout && node.respond_beside_work.contains(sample.probe)) {
+    node.blocked.insert(sample.probe);
+  }
+  if (sample.outcome != Outcome::Timeout) node.blocked.erase(sample.probe);
+  if (counted != Outcome::Pass) return;
+  if (sample.latency >= kAtOnce) {
+    node.respond_beside_work.erase(sample.probe);
+  } else if (node.running > 0) {
+    node.respond_beside_work.insert(sample.probe);
+  }
 }
 
 void OutageJudge::take_counters(Node& node, const Sample& sample) {

@@ -4,9 +4,10 @@
 //
 // A node stands still once it has had work and given no sign of life for kStandsAfter. These are
 // signs of life: its counters move, a response completes or grows by more than keep-alive comments,
-// a canary passes. What waits at such a node counts as failed if it is stalled, by its counters or
-// by the gateway's requests, or silent for `hang_after`. Else the node may write one long response,
-// so what is given up there counts only once the requests that were there first have gone too.
+// a canary passes. What waits at such a node counts as failed if it is stalled, by its counters,
+// its health path or the gateway's requests, or silent for `hang_after`. Else the node may write
+// one long response, so what is given up there counts only once the requests that were there first
+// have gone too.
 //
 // At the gateway only what users got counts: a failed attempt does not, and a request does that was
 // not saved, or that waits because no server is left.
@@ -77,6 +78,9 @@ class OutageJudge {
     // The engine's counters.
     std::optional<Time> read_at;
     EngineCounters counters;
+    // The health path and the port, by probe.
+    std::set<std::string> respond_beside_work;
+    std::set<std::string> blocked;  // of those
     // The canary.
     bool canary_has_passed = false;
     bool canary_fails = false;
@@ -108,6 +112,7 @@ class OutageJudge {
   };
 
   static void take_counters(Node& node, const Sample& sample);
+  static void take_health(Node& node, const Sample& sample, Outcome counted);
   void take_canary(Node& node, Outcome outcome, Time at);
   void take_counts(Node& node, const ServerCounts& counts, bool logged, Time at);
   void take_running(const RequestsLook& requests, Time at);

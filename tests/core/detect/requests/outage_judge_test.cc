@@ -208,6 +208,23 @@ TEST(Outage, AtTheGatewayRequestsThatWaitCountOnlyAtAStalledNode) {
   EXPECT_TRUE(within(hung.until_change(minutes(5)), 45, 60));
 }
 
+TEST(Outage, AFrozenServerWithoutCountersShowsByAHealthPathThatUsuallyResponds) {
+  for (const bool responds_beside_work : {true, false}) {
+    Site site;
+    site.heartbeat.reset();
+    const auto health = [&](Outcome outcome, Duration latency) {
+      site.judge.probed(
+          {.node = "a", .probe = "live", .outcome = outcome, .at = site.now, .latency = latency},
+          outcome);
+    };
+    site.begin("a", 5);
+    site.until_change(seconds(2));
+    health(Outcome::Pass, seconds(responds_beside_work ? 0 : 2));
+    const int took = site.until_change(minutes(5), [&] { health(Outcome::Timeout, seconds(5)); });
+    EXPECT_TRUE(responds_beside_work ? within(took, 40, 60) : within(took, 0, 0));
+  }
+}
+
 TEST(Outage, AClientThatGivesUpInALongQueueDoesNotMakeAWorkingNodeStand) {
   Site site;
   site.begin("a", 400);
