@@ -126,11 +126,12 @@ Need Exchange::need() const {
   };
   need.harmless = std::ranges::any_of(attempts_, may_live) && !FETTLE_MUTANT(gateway_copy_evicts);
   need.free_slot = need.harmless && (yields_ > 0 || std::ranges::any_of(attempts_, is_only_slow));
-  if (unrefuted_in(faults_) >= kDeathsMax && !FETTLE_MUTANT(gateway_third_server)) {
-    for (const auto& fault : faults_) {
-      if (fault->is != Fault::Is::Refuted) need.only.push_back(fault->server);
-    }
+  for (const auto& fault : faults_) {
+    if (fault->is == Fault::Is::Refuted || std::ranges::count(need.only, fault->server) > 0)
+      continue;
+    need.only.push_back(fault->server);
   }
+  if (need.only.size() < kDeathsMax || FETTLE_MUTANT(gateway_third_server)) need.only.clear();
   if (may_rest_anew_ == false) need.version = version_;
   for (const auto& attempt : attempts_) need.excluded.push_back(attempt->server.get());
   for (const auto& server : tried_) need.tried.push_back(server.get());

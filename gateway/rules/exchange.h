@@ -129,6 +129,7 @@ class Exchange final : public Pinned {
   [[nodiscard]] std::shared_ptr<Server> next_for_state(const Attempt& attempt) const;
   void note_failure(const Attempt& attempt);
   void count_fault(Attempt& attempt, std::shared_ptr<const Fault> fault);
+  void count_silence(Attempt& attempt);
   void clear_faults(Attempt& attempt);
   void watch_silence(Time now);
   [[nodiscard]] bool would_harm(Time now) const;

@@ -23,6 +23,7 @@ void Exchange::give_up(Attempt& attempt, Cause cause) {
   if (cause == Cause::Shortage) starts_after_ = service_.outside().now() + kTick;
   if (cause == Cause::Unfit) no_rest_ = Lost::NotContinuable;
   if (cause == Cause::Yields) ++yields_;
+  if (cause == Cause::Yields) count_silence(attempt);
   if (has_run) ++ran_;
   if (has_run) waits_since_.reset();
   // An attempt that was held has reported its end already.
@@ -166,6 +167,13 @@ void Exchange::count_fault(Attempt& attempt, std::shared_ptr<const Fault> fault)
   attempt.fault = std::move(fault);
   if (std::ranges::count(faults_, attempt.fault) == 0) faults_.push_back(attempt.fault);
   if (!has_tokens()) service_.suspects.note(key(), faults_, service_.outside().now());
+}
+
+/// Before it is closed. A hang that it has caused may not show before the request goes elsewhere.
+void Exchange::count_silence(Attempt& attempt) {
+  if (!attempt.sent || !attempt.is_live() || attempt.fault || has_tokens()) return;
+  if (FETTLE_MUTANT(gateway_silence_is_forgotten)) return;
+  count_fault(attempt, attempt.server->left_in_silence());
 }
 
 /// The attempt's server has worked on the request. So that did not stop it, and is no suspect.

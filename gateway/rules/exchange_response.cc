@@ -266,13 +266,7 @@ void Exchange::client_left() {
   if (state_ == State::Closing) return finish(std::nullopt, AttemptEnd::Whole);
   const bool in_vain = in_trouble_ || is_queued() || attempts_.size() > 1;
   if (in_vain && !attempts_.empty()) note_failure(*attempts_.front());
-  // Without counters, the hang that a request causes may not show before its client repeats it.
-  for (const auto& attempt : attempts_) {
-    const bool may_have_hung_it = attempt->sent && attempt->is_live() && !has_tokens();
-    if (!may_have_hung_it || attempt->fault || FETTLE_MUTANT(gateway_silence_is_forgotten))
-      continue;
-    count_fault(*attempt, attempt->server->left_in_silence());
-  }
+  for (const auto& attempt : attempts_) count_silence(*attempt);
   // A request that hangs two servers may stay open at both until its client gives up.
   const bool is_fatal = deaths_in(faults_) >= kDeathsMax && !has_tokens();
   const Lost why = is_fatal ? Lost::Fatal : Lost::ClientLeft;

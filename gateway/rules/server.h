@@ -82,7 +82,7 @@ class Server final : public ServerEvents {
   void cannot_connect(const Break& why);
   /// For a death that no check shows.
   std::shared_ptr<const Fault> died();
-  /// A client has left without a token. The next work of this process refutes that.
+  /// An attempt is closed without a token. The next work of this process refutes that.
   std::shared_ptr<const Fault> left_in_silence();
   /// Begins a check that is due, and ends one that takes too long.
   void tick(const std::string& health_path);

@@ -160,6 +160,21 @@ TEST(GatewayStall, ASecondAttemptYieldsTheLastSlotUnlessTheFirstIsDead) {
   }
 }
 
+TEST(GatewayStall, ASecondAttemptThatHasYieldedMayHaveHungItsServer) {
+  Rig gateway;
+  gateway.ask_at("a", chat("fatal"));
+  gateway.set("c", Admin::Drain);
+  gateway.hang({"a"});
+  gateway.pass(kBlockerWaitsFor + seconds(1));
+  gateway.hang({"a"});
+  gateway.pass(seconds(1));
+  ASSERT_EQ(gateway.open_at("b").size(), 1U);
+  gateway.ask(chat("another user"));
+  gateway.set("c", Admin::Ready);
+  gateway.pass(seconds(1));
+  EXPECT_TRUE(gateway.open_at("c").empty());
+}
+
 TEST(GatewayStall, ASecondAttemptEvictsNoModelInUseUntilTheFirstIsDead) {
   Rig gateway({"a", "b"});
   serve(gateway, "b", with(chat("q"), {{"model", "other"}}));
