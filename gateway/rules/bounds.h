@@ -81,6 +81,9 @@ inline constexpr core::Duration kBlockerWaitsFor = std::chrono::seconds(10);
 inline constexpr core::Duration kPreparingMayTake = std::chrono::seconds(30);
 /// For so long, no stream there begins anew in any case, which would repeat its reasoning.
 inline constexpr core::Duration kReasoningWaitsFor = std::chrono::seconds(30);
+/// At any other stall it waits for so long, since a long step of a healthy engine can look like
+/// one.
+inline constexpr core::Duration kLongStepMayTake = std::chrono::seconds(6);
 /// A server is checked when all its requests have been silent for this long, and then as often.
 inline constexpr core::Duration kCheckedAfter = std::chrono::seconds(1);
 /// So many rescued requests may wait for their first token at one server; at a full one, one.

@@ -215,8 +215,9 @@ bool Exchange::would_harm(Time now) const {
       has_tokens() && may_rest_anew_ == true && !FETTLE_MUTANT(gateway_reasoning_repeats);
   return std::ranges::any_of(attempts_, [&](const auto& attempt) {
     const Server& server = *attempt->server;
-    const bool may_go_on = !server.is_stalled() || (server.may_be_blocked() &&
-                                                    now - attempt->moved_at < kReasoningWaitsFor);
+    const Duration waits = server.may_be_blocked() ? kReasoningWaitsFor : kLongStepMayTake;
+    const bool may_live = server.is_reachable() && !server.judged().dead;
+    const bool may_go_on = !server.is_stalled() || (may_live && now - attempt->moved_at < waits);
     const bool doubles = !has_tokens() && server.may_prepare_beside(*attempt);
     return server.may_be_blocked_by(*attempt) || doubles || (repeats && may_go_on);
   });

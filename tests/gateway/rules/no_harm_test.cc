@@ -245,7 +245,9 @@ TEST(GatewayStall, ReasoningIsNotRepeatedWhileAnotherRequestMayOnlyBlockTheWebSe
       return std::ranges::count_if(gateway.calls,
                                    [](const Call& call) { return call.body.contains("think"); });
     };
-    gateway.pass(kReasoningWaitsFor - seconds(1));
+    gateway.pass(kLongStepMayTake - seconds(1));
+    EXPECT_EQ(sent(), 1);
+    gateway.pass(kReasoningWaitsFor - kLongStepMayTake);
     EXPECT_EQ(sent(), has_blocker ? 1 : 2);
     gateway.pass(seconds(2));
     EXPECT_EQ(sent(), 2);
