@@ -114,6 +114,15 @@ foreach(profile default fifo membership snapshots transfer slow_client dead_for_
   fettle_sim_test(sim_${profile}_more --profile ${profile} --seeds ${seeds})
 endforeach()
 
+# Fleets behind the gateway. The pooled checks of each engine and traffic need 1,000 seeds.
+set(seeds 1000)
+if(FETTLE_SEEDS)
+  set(seeds ${FETTLE_SEEDS})
+endif()
+add_test(NAME sim_fleets COMMAND fettle-sim-plain --output json --profile fleets --seeds 50)
+set_tests_properties(sim_fleets PROPERTIES LABELS sim TIMEOUT 900 COST 100)
+fettle_sim_test(sim_fleets_more --profile fleets --seeds ${seeds})
+
 # Busy fleets: a seed is a node-day, and takes some seconds.
 set(node_days 15)
 if(FETTLE_SEEDS)

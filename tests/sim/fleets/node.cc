@@ -220,6 +220,7 @@ void Node::strike(Fault fault) {
   if (process_ != Process::Serving) return;
   play_.note(name_, std::string("FAULT: ") + kFaultNames.at(static_cast<std::size_t>(fault)));
   has_had_fault_ = true;
+  struck_at_ = play_.clock.now();
   const bool crashes = fault == Fault::Kill || fault == Fault::FatalCrash;
   if (fault == Fault::RunnerDeath || (fault == Fault::FatalCrash && scenario_.is_ollama())) {
     sound_from_ = play_.clock.now() + seconds(5);
@@ -315,7 +316,11 @@ bool Node::is_stalled() const {
   const auto shows = [](const Job& job) {
     return job.link->events != nullptr && job.request().is_plain_stream();
   };
-  return stands() && (scenario_.has_counters() || std::ranges::any_of(running_, shows));
+  // The counters of llama.cpp cannot be read during a step, so they stand only by
+  // `longest_prefill`.
+  const bool counters_stand = scenario_.is_vllm() || (scenario_.has_counters() &&
+                                                      play_.clock.now() > struck_at_ + minutes(5));
+  return stands() && (counters_stand || std::ranges::any_of(running_, shows));
 }
 
 std::string Node::state() const {

@@ -149,6 +149,7 @@ class Node {
   bool awaited_ = false;
   Fault fault_ = Fault::None;
   bool has_had_fault_ = false;
+  Instant struck_at_{0};
   Instant sound_from_{0};
   std::optional<Instant> busy_since_;
   Instant busy_for_{0};

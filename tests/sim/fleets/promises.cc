@@ -123,10 +123,14 @@ void Promises::check_told(const core::State& state, const Open& open) {
   const Second recent = last(kRecent);
   const int failed = recent.failed + open.stuck;
   if (failed < kFailedMin || failed <= 2 * (recent.served + recent.impatient + open.moving)) {
+    is_told_ = false;
     return outage_since_.reset();
   }
   outage_since_ = outage_since_.value_or(play_.clock.now());
+  is_told_ = is_told_ || !critical_pages_.empty();
   if (play_.clock.now() < *outage_since_ + seconds(kMinute + kRecent)) return;
+  // Its failures are still recent when it is over, and its alert resolved.
+  if (is_told_ && std::ranges::all_of(nodes_, &Node::is_sound)) return;
   const std::string& service = state.spec.services.front().name;
   if (critical_pages_.empty()) {
     play_.violate("told: most requests have failed for 60 s, and no critical alert is sent");

@@ -61,6 +61,7 @@ class Promises {
   const Nodes& nodes_;
   std::deque<Second> seconds_{1};  // the newest first
   std::optional<Instant> outage_since_;
+  bool is_told_ = false;  // that outage
   Instant may_alert_until_{0};
   std::map<std::string, std::uint64_t> down_in_life_;   // by node: of its newest verdict `down`
   std::set<std::optional<IncidentId>> critical_pages_;  // that were sent, and are not resolved

@@ -10,6 +10,9 @@ namespace fettle::sim::fleets {
 namespace {
 
 constexpr double kExtraWorkMax = 0.02;
+/// In a smaller pool one seed's routing outweighs that. A run of 50 seeds judges only their sum.
+constexpr std::size_t kSeedsOfKindMin = 100, kSeedsInAllMin = 25;
+constexpr const char* kAll = "all";
 /// Waits and loads that are so much worse are listed.
 constexpr double kListedFrom = 1.1;
 
@@ -44,6 +47,9 @@ struct Group {
     }
   }
 
+  [[nodiscard]] bool is_judged() const {
+    return scores.size() >= (name == kAll ? kSeedsInAllMin : kSeedsOfKindMin);
+  }
   [[nodiscard]] double extra_share() const {
     return extra_work(sum) / std::max(sum.plain.computed, 1.0);
   }
@@ -68,7 +74,7 @@ struct Group {
   Score sum;
 };
 
-/// By engine and by traffic.
+/// By engine, by traffic, by fault, and in all.
 std::vector<Group> groups_of(const std::vector<Score>& scores, bool faulty) {
   std::vector<Group> groups;
   const auto add = [&](const auto& names, std::uint8_t Score::* kind) {
@@ -82,6 +88,8 @@ std::vector<Group> groups_of(const std::vector<Score>& scores, bool faulty) {
   add(kEngineNames, &Score::engine);
   add(kTrafficNames, &Score::traffic);
   if (faulty) add(kFaultNames, &Score::fault);
+  Group all(kAll, scores, [&](const Score& score) { return (score.fault != 0) == faulty; });
+  if (!all.scores.empty()) groups.push_back(std::move(all));
   return groups;
 }
 
@@ -134,14 +142,14 @@ Pooled pool(std::vector<Score> scores) {
   std::string listed;
   for (const Group& group : healthy) {
     listed += for_routing(group);
-    if (group.extra_share() <= kExtraWorkMax) continue;
+    if (!group.is_judged() || group.extra_share() <= kExtraWorkMax) continue;
     pooled.failures.push_back(printed("%s: healthy servers compute %.1f%% more%s",
                                       group.name.c_str(), 100 * group.extra_share(),
                                       group.worst(extra_work).c_str()));
   }
   for (const Group& group : faulty) {
     const bool is_by_fault = std::ranges::find(kFaultNames, group.name) != kFaultNames.end();
-    if (is_by_fault || extra_losses(group.sum) <= 0) continue;
+    if (is_by_fault || !group.is_judged() || extra_losses(group.sum) <= 0) continue;
     pooled.failures.push_back(printed("%s: faults lose %lu requests, against %lu%s",
                                       group.name.c_str(), group.sum.fettle.lost,
                                       group.sum.plain.lost, group.worst(extra_losses).c_str()));
