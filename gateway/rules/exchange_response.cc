@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "gateway/rules/bounds.h"
 #include "gateway/rules/exchange.h"
 #include "gateway/rules/refusal.h"
