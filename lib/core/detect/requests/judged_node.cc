@@ -108,6 +108,8 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
   if (!outlived) progress_.ended(request, at);
   const bool whole = request.ending == Ending::Whole;
   const bool failed = request.ending == Ending::Failed || request.ending == Ending::Cut;
+  const bool closed = request.is_attempt && (request.killed || request.ending == Ending::Left);
+  if (closed && request.speaks && request.took < kCallGap) pending_.left_between_polls(at);
   if (request.speaks && (whole || failed)) result_at_ = at;
   // A request may have been on its way while the load balancer was changed.
   const bool start_known =

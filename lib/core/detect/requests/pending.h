@@ -52,6 +52,7 @@ class PendingRequests {
   void judged(std::optional<Outcome> cause, Time at);
   /// The node has a new process, which no earlier silence speaks against.
   void restarted(Time at);
+  void left_between_polls(Time at) { ran_ = at; }
   /// Any sample of this host. `counted`: Judgement::counted.
   void probed(const Sample& sample, Outcome counted);
   /// Sets `pending` and `idle`, by `view.admin`.

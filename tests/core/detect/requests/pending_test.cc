@@ -68,6 +68,14 @@ TEST(PendingRequests, ANodeHasTimeToDropTheWorkOfAClientThatGaveUp) {
   }
 }
 
+TEST(PendingRequests, ItHasThatTimeAlsoIfNoPollSawTheRequest) {
+  Sick node(Outcome::Timeout);
+  node.requests.left_between_polls(node.now);
+  node.look(false, seconds(11));
+  node.probe(Outcome::Timeout, seconds(10));
+  EXPECT_EQ(node.look(false), Pending::Running);
+}
+
 TEST(PendingRequests, TheLastClientThatGivesUpProvesNoHangUntilALaterCanaryHasTimedOut) {
   Sick node(Outcome::Timeout);
   node.stands_since = node.now;
