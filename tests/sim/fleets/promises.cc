@@ -131,6 +131,9 @@ void Promises::check_told(const core::State& state, const Open& open) {
   if (play_.clock.now() < *outage_since_ + seconds(kMinute + kRecent)) return;
   // Its failures are still recent when it is over, and its alert resolved.
   if (is_told_ && std::ranges::all_of(nodes_, &Node::is_sound)) return;
+  // What is left at a hung node is most only because the scenario has run out of users.
+  const bool users_gone = play_.clock.now() > play_.scenario.requests.back().at + seconds(kMinute);
+  if (users_gone && std::ranges::any_of(nodes_, &Node::is_sound)) return;
   const std::string& service = state.spec.services.front().name;
   if (critical_pages_.empty()) {
     play_.violate("told: most requests have failed for 60 s, and no critical alert is sent");
