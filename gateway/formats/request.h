@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/model/tokens_due.h"
+#include "core/model/gateway/tokens_due.h"
 
 namespace fettle::gateway {
 

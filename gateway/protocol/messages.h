@@ -11,8 +11,8 @@
 #include <variant>
 #include <vector>
 
+#include "core/model/gateway/tokens_due.h"
 #include "core/model/time.h"
-#include "core/model/tokens_due.h"
 #include "gateway/formats/continuation.h"
 
 namespace fettle::gateway {

@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
+#include "core/model/gateway/tokens_due.h"
 #include "core/model/server_view.h"
 #include "core/model/time.h"
-#include "core/model/tokens_due.h"
 
 namespace fettle::core {
 

@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
+#include "core/model/gateway/tokens_due.h"
 #include "core/model/request_kind.h"
 #include "core/model/time.h"
-#include "core/model/tokens_due.h"
 
 namespace fettle::core {
 
