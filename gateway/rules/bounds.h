@@ -67,6 +67,8 @@ inline constexpr std::uint64_t kUnreadSlack = 4 * kKiB;
 
 // Rescue.
 inline constexpr std::uint32_t kAttemptsMax = 3;
+/// A slow server's stream waits so long for its second attempt, which then yields.
+inline constexpr core::Duration kPausedAtMost = std::chrono::seconds(20);
 /// A second attempt that yields its slot counts here instead.
 inline constexpr std::uint32_t kYieldsMax = 2;
 inline constexpr std::uint32_t kDeathsMax = 2;

@@ -316,6 +316,9 @@ void Exchange::tick(Time now) {
   }
   review_held();
   update_reading();
+  if (present_ != nullptr && present_->paused && now - attempts_.back()->began >= kPausedAtMost) {
+    give_up(*attempts_.back(), Cause::Yields);
+  }
   if (!attempts_.empty()) watch_silence(now);
   if (!is_done()) count_kept();
   if (is_done()) return;

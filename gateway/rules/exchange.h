@@ -93,7 +93,7 @@ class Exchange final : public Pinned {
     ClosedIdle,  // the server closed a kept connection just as it was used
     NoState,     // another server may have the stored response
     Queued,      // it only waits behind a silent request, and a peer has a free slot
-    Yields,      // it is a second attempt, and a user's request needs its slot
+    Yields,      // it is a second attempt, and keeps a user's request or its own stream waiting
     Unfit,       // it cannot supply the rest of what the client has
     // Its server has failed it.
     Unreached,

@@ -297,6 +297,18 @@ TEST(GatewaySlow, AStreamWaitsForItsSecondAttemptAndGoesOnIfThatFails) {
   }
 }
 
+TEST(GatewaySlow, AStreamDoesNotWaitForLongForASecondAttempt) {
+  Rig gateway({"a", "b"});
+  begun(gateway);
+  const Call& first = gateway.calls.front();
+  for (Duration waited{0}; gateway.calls.size() < 2 || gateway.calls.at(1).is_open();) {
+    ASSERT_LE(waited += seconds(1), kPausedAtMost + seconds(2));
+    gateway.order(Suspicions{.service = "s", .slow = {"a"}});
+    gateway.pass(seconds(1));
+  }
+  EXPECT_TRUE(first.is_open());
+}
+
 TEST(GatewayFailure, IsClassifiedByStatusAndBody) {
   EXPECT_EQ(failure_of(200), Failure::None);
   EXPECT_EQ(failure_of(400, R"({"error":"unknown role: server busy"})"), Failure::Request);
