@@ -32,14 +32,6 @@ double newest_failed_share(const RequestTable& table) {
 
 }  // namespace
 
-template <typename Part>
-Peers<Part> JudgedNode::of_peers(Part JudgedNode::* part) const {
-  Peers<Part> parts;
-  parts.reserve(peers_.size());
-  for (const JudgedNode* peer : peers_) parts.push_back(&(peer->*part));
-  return parts;
-}
-
 void JudgedNode::watch(const DirectorWatch& watch, const std::map<std::string, Outcome>& bad,
                        Time at) {
   const std::uint64_t version = value_of(name_, watch.versions).value_or(version_);

@@ -61,7 +61,12 @@ class JudgedNode {
 
  private:
   template <typename Part>
-  [[nodiscard]] Peers<Part> of_peers(Part JudgedNode::* part) const;
+  [[nodiscard]] Peers<Part> of_peers(Part JudgedNode::* part) const {
+    Peers<Part> parts;
+    parts.reserve(peers_.size());
+    for (const JudgedNode* peer : peers_) parts.push_back(&(peer->*part));
+    return parts;
+  }
   void begin_life(Time at);
   void find(const BalancerSetting& setting, Time now);
   [[nodiscard]] bool all_time_out(Time now) const;
