@@ -202,12 +202,13 @@ class Drawing {
   }
 
   void add_arrivals(std::pair<double, double> span, double rate, std::uint64_t together) {
-    for (double at = span.first; at < span.second;
-         at += exponential() * static_cast<double>(together) / rate) {
+    double at = span.first;
+    while (at < span.second) {
       for (std::uint64_t i = 0; i < together; ++i) {
         drawn_.requests.push_back(draw_request());
         drawn_.requests.back().at = from_seconds(kCalmSeconds + at + uniform(0, 0.05));
       }
+      at += exponential() * static_cast<double>(together) / rate;
     }
   }
 
