@@ -25,7 +25,7 @@ struct Process::Listing {
   std::string service;
   RunningLines lines;
   Control::Respond respond;
-  const Exchange* next = nullptr;
+  std::uint64_t next = 0;
 };
 
 Process::Process(ProcessOptions options, Handover handover)
@@ -113,7 +113,7 @@ void Process::list_attempts(const std::shared_ptr<Listing>& listing) {
   std::vector<RunningAttempt> attempts;
   if (service) (*service)->list_attempts(listing->next, kInOneTurn, attempts);
   for (const RunningAttempt& attempt : attempts) listing->lines.add(attempt);
-  const bool last = !service || listing->next == nullptr;
+  const bool last = !service || listing->next == 0;
   if (last || listing->lines.size() >= kPartBytes) listing->respond(listing->lines.take(last));
   if (!last) loop_.post_always([this, listing] { list_attempts(listing); });
 }

@@ -42,8 +42,9 @@ std::string without_boundary(std::string_view body, std::string_view content_typ
 
 }  // namespace
 
-Exchange::Exchange(Service& service, Request request, ClientPort& client)
-    : service_(service),
+Exchange::Exchange(Service& service, std::uint64_t arrival, Request request, ClientPort& client)
+    : number(arrival),
+      service_(service),
       client_(&client),
       request_(std::move(request)),
       origin_(origin_of(request_)),

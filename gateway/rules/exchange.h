@@ -39,7 +39,10 @@ struct Request {
 
 class Exchange final : public Pinned {
  public:
-  Exchange(Service& service, Request request, ClientPort& client);
+  Exchange(Service& service, std::uint64_t arrival, Request request, ClientPort& client);
+
+  /// From 1, by arrival. Requests are taken in this order, so that a simulation repeats itself.
+  const std::uint64_t number;
 
   // From the client. After the end they do nothing.
   void upload(std::string_view bytes, bool last);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <unordered_set>
 #include <utility>
 
 namespace fettle::gateway {
@@ -73,7 +74,7 @@ void Service::suspect(const Suspicions& suspicions) {
 std::vector<std::shared_ptr<Exchange>> Service::all() const {
   std::vector<std::shared_ptr<Exchange>> all;
   all.reserve(exchanges_.size());
-  for (const auto& [address, exchange] : exchanges_) all.push_back(exchange);
+  for (const auto& [number, exchange] : exchanges_) all.push_back(exchange);
   return all;
 }
 
@@ -95,15 +96,15 @@ ServiceStatus Service::status() const {
   return status;
 }
 
-void Service::list_attempts(const Exchange*& next, std::size_t count,
+void Service::list_attempts(std::uint64_t& next, std::size_t count,
                             std::vector<RunningAttempt>& into) const {
   const Time now = outside_.now();
   in_turn(exchanges_, next, count, [&](const Exchange& one) { one.list_attempts(into, now); });
 }
 
 std::shared_ptr<Exchange> Service::take(Request request, ClientPort& client) {
-  auto exchange = std::make_shared<Exchange>(*this, std::move(request), client);
-  exchanges_.emplace(exchange.get(), exchange);
+  auto exchange = std::make_shared<Exchange>(*this, ++taken_, std::move(request), client);
+  exchanges_.emplace(exchange->number, exchange);
   exchange->begin();
   return exchange;
 }
@@ -154,9 +155,9 @@ void Service::tick_exchanges(Time now) {
               [this](const Attempt& one) { watch(one.exchange()); });
     }
   }
-  for (Exchange* exchange : std::vector(watched_.begin(), watched_.end())) {
+  for (const auto& [number, exchange] : std::vector(watched_.begin(), watched_.end())) {
     exchange->tick(now);
-    if (exchange->is_calm()) watched_.erase(exchange);
+    if (exchange->is_calm()) watched_.erase(number);
   }
 }
 
@@ -178,7 +179,7 @@ std::string& Service::scratch() {
 }
 
 void Service::queue(Exchange& exchange) {
-  queue_.push_back(exchanges_.at(&exchange));
+  queue_.push_back(exchanges_.at(exchange.number));
   watch(exchange);
   wake();
 }
@@ -195,8 +196,8 @@ void Service::discard(std::unique_ptr<Attempt> attempt) {
 
 void Service::finished(Exchange& exchange, std::optional<RescueReport> rescue) {
   ++requests_;
-  watched_.erase(&exchange);
-  discarded_.push_back(std::move(exchanges_.extract(&exchange).mapped()));
+  watched_.erase(exchange.number);
+  discarded_.push_back(std::move(exchanges_.extract(exchange.number).mapped()));
   wake();
   if (!rescue) return;
   const auto name = std::visit([](auto one) { return name_of(one); }, rescue->result);

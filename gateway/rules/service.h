@@ -7,7 +7,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <unordered_set>
 #include <vector>
 
 #include "gateway/rules/exchange.h"
@@ -26,8 +25,8 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   void fail_all(Lost why);
   /// Without its running attempts.
   [[nodiscard]] ServiceStatus status() const;
-  /// Appends those of the next `count` requests. `next` begins as null, and is so again at the end.
-  void list_attempts(const Exchange*& next, std::size_t count,
+  /// Appends those of the next `count` requests. `next` begins as 0, and is so again at the end.
+  void list_attempts(std::uint64_t& next, std::size_t count,
                      std::vector<RunningAttempt>& into) const;
 
   std::shared_ptr<Exchange> take(Request request, ClientPort& client);
@@ -44,7 +43,7 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   std::string& scratch();
   void queue(Exchange& exchange);
   /// It gets each tick until it is calm.
-  void watch(Exchange& exchange) { watched_.insert(&exchange); }
+  void watch(Exchange& exchange) { watched_.emplace(exchange.number, &exchange); }
   /// There is room for one more new request without a server.
   [[nodiscard]] bool may_wait() const { return queue_.size() < kWaitingMax || serving_queue_; }
   /// For a request that has found no server since then.
@@ -67,9 +66,10 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   std::uint64_t& attempt_ids_;
   std::shared_ptr<const ServiceConfig> config_;
   Servers former_;  // they have left the list, and requests still run there
-  std::map<const Exchange*, std::shared_ptr<Exchange>> exchanges_;
-  std::unordered_set<Exchange*> watched_;
-  const Exchange* next_calm_ = nullptr;  // they get a tick in turns
+  std::uint64_t taken_ = 0;
+  std::map<std::uint64_t, std::shared_ptr<Exchange>> exchanges_;  // by Exchange::number
+  std::map<std::uint64_t, Exchange*> watched_;
+  std::uint64_t next_calm_ = 0;  // they get a tick in turns
   std::vector<std::shared_ptr<Exchange>> queue_;
   std::vector<std::shared_ptr<void>> discarded_;
   std::string scratch_;

@@ -124,7 +124,7 @@ class Rig final : public Outside {
   }
   ServiceStatus survey() {
     ServiceStatus status = *order(Survey{.service = "s"}).status;
-    const Exchange* next = nullptr;
+    std::uint64_t next = 0;
     (*services->find("s"))->list_attempts(next, clients.size(), status.running.emplace());
     return status;
   }

@@ -53,7 +53,7 @@ gateway::Reply GatewayProxy::carry_out(const gateway::Order& order) {
   reply.process = "1";
   const auto* survey = std::get_if<gateway::Survey>(&order);
   if (survey != nullptr && survey->requests && reply.status) {
-    const gateway::Exchange* next = nullptr;
+    std::uint64_t next = 0;
     (*services_.find(survey->service))
         ->list_attempts(next, SIZE_MAX, reply.status->running.emplace());
   }
