@@ -137,6 +137,7 @@ TEST(GatewayStall, ARequestThatCameAfterAHangDidNotCauseIt) {
   gateway.order(EndAttempts{"s", "a"});
   gateway.hang({});
   gateway.kill("a");
+  gateway.pass(seconds(3));
   EXPECT_EQ(gateway.calls.size(), 2U);
   EXPECT_EQ(client.status, 0) << "it ran at one death that it may have caused";
 }
