@@ -35,8 +35,8 @@ class RequestJudge {
 
   /// Its nodes point to each other, so it cannot be copied.
   RequestJudge() = default;
-  RequestJudge(RequestJudge&&) = default;
-  RequestJudge& operator=(RequestJudge&&) = default;
+  RequestJudge(RequestJudge&&) noexcept = default;
+  RequestJudge& operator=(RequestJudge&&) noexcept = default;
 
   /// Nodes that stay keep their past. All other calls name a node by its server.
   void watch(const DirectorWatch& watch, Time at);
