@@ -3,6 +3,7 @@
 // ignores fields that it does not know, so the two programs may be of different releases.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -54,8 +55,11 @@ struct ServerConfig {
 inline constexpr char kServedMark = '\t';
 
 inline bool is_same_version(std::string_view one, std::string_view other) {
-  return one == other || one == other.substr(0, other.find(kServedMark)) ||
-         other == one.substr(0, one.find(kServedMark));
+  // With string_view::find(), GCC 12 wrongly warns of an overread.
+  const auto declared = [](std::string_view version) {
+    return std::string_view(version.begin(), std::ranges::find(version, kServedMark));
+  };
+  return one == other || one == declared(other) || other == declared(one);
 }
 
 struct ServiceConfig {
