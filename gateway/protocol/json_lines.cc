@@ -41,23 +41,25 @@ void each(Is<TlsConfig> auto& v, auto&& f) {
 }
 void each(Is<ServerConfig> auto& v, auto&& f) {
   f("name", v.name), f("host", v.host), f("port", v.port), f("tls", v.tls);
-  f("version", v.version), f("starts_as", v.starts_as);
+  f("version", v.version), f("starts_as", v.starts_as), f("models", v.models);
 }
 void each(Is<ServiceConfig> auto& v, auto&& f) {
   f("name", v.name), f("listen", v.listen), f("models", v.models);
   f("health_path", v.health_path), f("paths", v.paths), f("wait_us", v.wait);
   f("body_max", v.body_max), f("last_node", v.last_node);
   f("proven", v.continuation.proven), f("proof_ended", v.proof_ended), f("servers", v.servers);
+  f("wait_is_fixed", v.wait_is_fixed);
 }
 void each(Is<Configure> auto& v, auto&& f) { each(v.service, f); }
 void each(Is<KeepOnly> auto& v, auto&& f) { f("services", v.services); }
 void each(Is<SetServer> auto& v, auto&& f) {
   f("service", v.service), f("server", v.server), f("admin", v.admin), f("weight", v.weight);
+  f("vacate", v.vacate);
 }
 void each(Is<Suspicions> auto& v, auto&& f) {
   f("service", v.service), f("hanging", v.stalled), f("dead", v.dead), f("slow", v.slow);
   f("failing", v.failing), f("full", v.full), f("batching", v.batching);
-  f("recovering", v.recovering);
+  f("recovering", v.recovering), f("repair_takes_us", v.repair_takes), f("loaded", v.loaded);
 }
 void each(Is<EndAttempts> auto& v, auto&& f) { f("service", v.service), f("server", v.server); }
 void each(Is<Survey> auto& v, auto&& f) {

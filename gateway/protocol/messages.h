@@ -48,6 +48,8 @@ struct ServerConfig {
   /// A stream continues only at a server of the same version (is_same_version()).
   std::string version;
   Admin starts_as = Admin::Ready;  // only for a server that the gateway does not know yet
+  /// The models, aliases and adapters that it lists, sorted. Empty: they are not known.
+  std::vector<std::string> models;
   friend bool operator==(const ServerConfig&, const ServerConfig&) = default;
 };
 
@@ -78,6 +80,7 @@ struct ServiceConfig {
   Continuation continuation;
   bool proof_ended = false;  // so `continuation` will not grow; only for `fettle up` to show
   std::vector<ServerConfig> servers;
+  bool wait_is_fixed = false;  // the operator wrote `wait`, so no repair extends it
   friend bool operator==(const ServiceConfig&, const ServiceConfig&) = default;
 };
 
@@ -98,6 +101,9 @@ struct SetServer {
   std::string server;
   std::optional<Admin> admin;
   std::optional<std::uint32_t> weight;  // 0: new requests go there only if no other server is left
+  /// Its drain has reached the deadline. Until it is Ready again, its requests move to peers as far
+  /// as they can without loss. This is not saved.
+  bool vacate = false;
 };
 
 /// What fettled thinks of a service's servers. It replaces the previous one, and is forgotten after
@@ -113,6 +119,10 @@ struct Suspicions {
   std::vector<std::string> full;     // they have a queue, and are passed over while a peer has none
   std::vector<std::string> batching;  // memory limits them, and no number of slots
   bool recovering = false;            // a restart, a start or a standby is on its way
+  /// While `recovering`: how long the whole repair is expected to take. Nothing: it is not known.
+  std::optional<Duration> repair_takes;
+  /// By server, for those that load models on demand: the ones in memory, or on their way there.
+  std::map<std::string, std::vector<std::string>> loaded;
 };
 
 /// Closes the attempts at a server. Their requests move, or wait for a server, or fail.
