@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
-#include "base/bytes.h"
 #include "base/check.h"
 #include "gateway/formats/json_spans.h"
 
@@ -31,45 +31,66 @@ struct Pauses {
   }
 };
 
-/// Calls `on_text` for the text, or for each part of it. True: a part is no text.
-bool read_content(std::string_view content, const auto& on_text) {
-  if (!content.starts_with('[')) return on_text(content), false;
-  bool has_media = false;
-  spans::Scanner parts(content);
-  parts.items([&] {
-    const std::string_view part = parts.value();
-    const std::string_view text = spans::member(part, "text");
-    has_media |= text.empty();
-    on_text(text.empty() ? part : text);
-  });
-  return has_media;
-}
-
-/// Hashes the messages up to the first that is no instruction: later turns repeat just those.
-std::uint64_t read_conversation(spans::Scanner& scan, RequestFacts& facts, Pauses& pauses) {
-  std::uint64_t hash = 0;
-  bool has_begun = false;
-  scan.items([&] {
-    std::string_view role;
-    std::string_view content;
-    scan.members([&](std::string_view key) {
-      if (key == "role") role = scan.value();
-      if (key == "content") content = scan.value();
-      if (key == "images") pauses.prepares |= spans::is_set(scan.value());
-      if (key == "type" && scan.value() == R"("item_reference")") facts.stateful = true;
-    });
-    if (scan.failed() || (has_begun && pauses.prepares)) return;
-    // Clients move cache marks from turn to turn, and so switch between a text and its parts.
-    pauses.prepares |= read_content(content, [&](std::string_view text) {
-      if (!has_begun) hash = (hash * 31) + stable_hash_of_much(text);
-    });
-    has_begun = has_begun || role == R"("user")";
-  });
-  return has_begun ? std::max<std::uint64_t>(hash, 1) : 0;
-}
-
 bool is_one_of(std::string_view key, std::initializer_list<std::string_view> keys) {
   return std::ranges::find(keys, key) != keys.end();
+}
+
+/// Calls `on_piece(value, is_media)` for what the model reads of a text, a part, or a list of
+/// parts. Clients move cache marks from turn to turn, and so switch between these forms.
+void read_content(spans::Scanner& scan, const auto& on_piece, int depth = 0) {
+  constexpr int kDepthMax = 6;  // Anthropic's parts of a tool's result are at 4
+  const std::string_view value = scan.value();
+  const bool is_list = value.starts_with('[');
+  if (depth == kDepthMax || (!is_list && !value.starts_with('{'))) {
+    if (spans::is_set(value)) on_piece(value, false);
+    return;
+  }
+  spans::Scanner inner(value);
+  if (is_list) return inner.items([&] { read_content(inner, on_piece, depth + 1); });
+  bool has_text = false;
+  inner.members([&](std::string_view key) {
+    if (!is_one_of(key, {"text", "content", "thinking", "input"})) return;
+    has_text = true;
+    read_content(inner, on_piece, key == "input" ? kDepthMax : depth + 1);
+  });
+  if (!has_text) on_piece(value, true);
+}
+
+void read_text(spans::Scanner& scan, PromptHasher& prompt, Pauses& pauses) {
+  read_content(scan, [&](std::string_view piece, bool is_media) {
+    pauses.prepares |= is_media;
+    is_media ? prompt.add_media(piece) : prompt.add_text(piece);
+  });
+}
+
+Prefix::Of part_of(std::string_view role) {
+  if (is_one_of(role, {R"("system")", R"("developer")"})) return Prefix::Of::Instructions;
+  return role == R"("user")" ? Prefix::Of::Opening : Prefix::Of::Dialogue;
+}
+
+/// Also the items of the Responses API.
+void read_messages(spans::Scanner& scan, RequestFacts& facts, PromptHasher& prompt,
+                   Pauses& pauses) {
+  scan.items([&] {
+    std::string_view role, content, call, images;
+    scan.members([&](std::string_view key) {
+      if (key == "role") role = scan.value();
+      if (key == "content" || key == "output") content = scan.value();
+      if (is_one_of(key, {"tool_calls", "arguments", "input"})) call = scan.value();
+      if (key == "images") images = scan.value();
+      if (key == "type" && scan.value() == R"("item_reference")") facts.stateful = true;
+    });
+    if (scan.failed()) return;
+    prompt.enter(part_of(role));
+    if (content.starts_with('"')) {
+      prompt.add_text(content);
+    } else if (spans::Scanner parts(content); !content.empty()) {
+      read_text(parts, prompt, pauses);
+    }
+    if (spans::is_set(call)) prompt.add_text(call);
+    if (spans::is_set(images)) prompt.add_media(images);
+    pauses.prepares |= spans::is_set(images);
+  });
 }
 
 /// Anthropic's types end with a date. `web_search` is missing because Codex always lists it, and a
@@ -98,8 +119,6 @@ void read_option(std::string_view key, spans::Scanner& scan, RequestFacts& facts
   if (key == "stream") {
     const std::string_view value = scan.value();
     if (value != "null") pauses.unstreamed = value != "true";
-  } else if (key == "tools" || key == "functions") {
-    facts.stateful |= server_runs_a_tool(scan, pauses);
   } else if (key == "include_reasoning") {
     pauses.holds_output |= scan.value() == "false";
   } else if (key == "background") {  // for images it is a word such as "transparent"
@@ -114,22 +133,28 @@ void read_option(std::string_view key, spans::Scanner& scan, RequestFacts& facts
 }
 
 RequestFacts read_json_request(Api api, std::string_view body) {
-  const bool has_messages = api == Api::Chat || api == Api::Messages || api == Api::OllamaChat;
+  PromptHasher prompt;
   RequestFacts facts;
   Pauses pauses{.unstreamed = api != Api::OllamaChat && api != Api::OllamaGenerate};
   spans::Scanner scan(body);
   scan.members([&](std::string_view key) {
+    const char* const begin = scan.position();
+    const bool is_input = api == Api::Responses && key == "input";
+    const bool is_text = begin != body.data() + body.size() && *begin == '"';
     if (key == "model") {
       facts.model = name_in(scan.value());
     } else if (key == "previous_response_id") {
       facts.stored_id = name_in(scan.value());
-    } else if (key == "messages") {  // also of embeddings with pictures
-      const std::uint64_t conversation = read_conversation(scan, facts, pauses);
-      if (has_messages) facts.conversation = conversation;
-    } else if (api == Api::Responses && key == "input") {
-      const bool is_text = scan.position() != body.data() + body.size() && *scan.position() == '"';
-      facts.conversation =
-          is_text ? stable_hash_of_much(scan.value()) : read_conversation(scan, facts, pauses);
+    } else if (key == "messages" || (is_input && !is_text)) {  // also of embeddings with pictures
+      read_messages(scan, facts, prompt, pauses);
+    } else if (is_input || is_one_of(key, {"prompt", "input_prefix"})) {
+      prompt.enter(Prefix::Of::Opening);
+      prompt.add_text(scan.value());
+    } else if (key == "system" || key == "instructions") {
+      read_content(scan, [&](std::string_view text, bool) { prompt.add_instructions(text); });
+    } else if (key == "tools" || key == "functions") {
+      facts.stateful |= server_runs_a_tool(scan, pauses);
+      prompt.add_instructions({begin, scan.position()});
     } else if (api == Api::Other && key == "parameters") {  // a sequence of Triton
       const std::string_view sequence = spans::member(scan.value(), "sequence_id");
       facts.stateful |= spans::is_set(sequence) && sequence != "0";
@@ -139,6 +164,9 @@ RequestFacts read_json_request(Api api, std::string_view body) {
   });
   facts.stateful |= !facts.stored_id.empty();
   facts.needs_preparing = pauses.prepares;
+  if (api != Api::Other) facts.prompt = std::move(prompt).finish(facts.model);
+  facts.streams = !pauses.unstreamed && facts.prompt.bytes > 0;  // not Ollama's embeddings
+  if (facts.prompt.bytes == 0) facts.prompt = {.bytes = pauses.prepares ? 0 : body.size()};
   // The rest of a body that is cut off may have tools.
   if (api != Api::Other && !scan.failed()) facts.due = pauses.due();
   return facts;

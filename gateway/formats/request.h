@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "core/model/gateway/tokens_due.h"
+#include "gateway/formats/prompt.h"
 
 namespace fettle::gateway {
 
@@ -45,9 +46,8 @@ struct RequestFacts {
   bool needs_preparing = false;
   /// At a server that has loaded its model.
   core::TokensDue due = core::TokensDue::Never;
-  /// The same for all turns of one conversation, and different for others, even with the same
-  /// system prompt. 0: it is no conversation.
-  std::uint64_t conversation = 0;
+  bool streams = false;
+  Prompt prompt;
 };
 /// `body` may be only the beginning of the body, a form with a file, or anything else. What cannot
 /// be read stays empty: the engine judges the request. The cost is linear, and small.

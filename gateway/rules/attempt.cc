@@ -9,7 +9,7 @@
 namespace fettle::gateway {
 
 Attempt::Attempt(Exchange& exchange, std::shared_ptr<Server> at, std::uint64_t its_id,
-                 AttemptReport report, Outside& outside)
+                 AttemptReport report, const Workload::Plan& plan, Outside& outside)
     : server(std::move(at)),
       version(server->config.version),
       began(outside.now()),
@@ -19,8 +19,10 @@ Attempt::Attempt(Exchange& exchange, std::shared_ptr<Server> at, std::uint64_t i
       outside_(outside),
       report_(std::move(report)) {
   report_.server = server->config.name;
-  server->begins(*this, report_.inference ? std::optional(report_.model) : std::nullopt);
-  if (report_.inference) inferences_before_ = server->inferences_begun++;
+  server->begins(*this, report_.inference ? std::optional(exchange.model()) : std::nullopt);
+  if (!report_.inference) return;
+  inferences_before_ = server->inferences_begun++;
+  job_ = server->work.begin(plan, began);
 }
 
 void Attempt::mark_as_copy() {
@@ -33,36 +35,26 @@ void Attempt::end_as_copy() {
 }
 
 void Attempt::pace(bool alone) {
-  paces_until_ = began + kRescueCountsFor;
+  paces_ = true;
   paces_suspects_ = alone;
   ++server->rescues;
-  if (!alone) return;
-  ++server->suspects;
-  paces_until_ = *paces_until_ +
-                 std::chrono::seconds(std::min(request_bytes / kReadPerSecond, kReadSecondsMax));
+  if (alone) ++server->suspects;
 }
 
 void Attempt::end_pacing() {
-  if (!std::exchange(paces_until_, std::nullopt)) return;
+  if (!std::exchange(paces_, false)) return;
   --server->rescues;
   if (paces_suspects_) --server->suspects;
   exchange_.wake_service();
-}
-
-void Attempt::tick(Time now) {
-  if (paces_until_ && now >= *paces_until_) end_pacing();
-}
-
-void Attempt::note_sent() {
-  sent = true;
-  if (report_.inference) prompts_sent_ = server->prompts_sent += request_bytes;
 }
 
 void Attempt::progressed(std::size_t bytes) {
   moved_at = outside_.now();
   report_.progress += bytes;
   if (!has_moved()) note_first_token();
-  if (is_work_) server->worked(moved_at);
+  if (!is_work_) return;
+  server->worked(moved_at);
+  server->work.progressed(*job_, bytes, moved_at);
 }
 
 /// A lower bound. Requests that are sent together may arrive in any order, so they show nothing.
@@ -73,10 +65,10 @@ std::size_t Attempt::older_running() const {
 
 void Attempt::note_first_token() {
   report_.first_token = std::max(moved_at - began, Duration{1});
-  server->prompts_read = std::max(server->prompts_read, prompts_sent_);
   is_work_ = report_.inference && status() < status::kBadRequest;
+  if (is_work_ && !framing) job_->plan.streams = job_->plan.is_prompt = false;
   if (is_work_ && framing) ++server->streams;
-  if (is_work_) server->served(report_.model, older_running(), moved_at);
+  if (is_work_) server->served(exchange_.model(), older_running(), moved_at);
   end_pacing();
   end_as_copy();
 }
@@ -98,7 +90,7 @@ void Attempt::count_end(AttemptEnd how) {
   end_as_copy();
   server->running.erase(id);
   if (report_.inference) ++server->inferences_ended;
-  if (server->running.empty()) server->prompts_read = server->prompts_sent;
+  if (job_) server->work.end(*job_, how == AttemptEnd::Whole, outside_.now());
   if (is_work_ && framing) --server->streams;
   ++server->ended.at(static_cast<std::size_t>(how));
   report_.end = how;
@@ -140,7 +132,6 @@ void Attempt::head(ResponseHead head) {
   if (status() == status::kOk && (encoding.empty() || is_word(encoding, "identity"))) {
     framing = framing_of(value_of(response.headers, "content-type"));
   }
-  if (framing && paces_until_ && paces_suspects_) paces_until_ = *paces_until_ + kSuspectStreamFor;
   exchange_.responded(*this);
 }
 

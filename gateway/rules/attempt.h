@@ -19,15 +19,13 @@ class Attempt final : public ServerEvents {
  public:
   /// `report`: with the service and the request filled in.
   Attempt(Exchange& exchange, std::shared_ptr<Server> at, std::uint64_t its_id,
-          AttemptReport report, Outside& outside);
+          AttemptReport report, const Workload::Plan& plan, Outside& outside);
 
   /// Counts against the server's pace until its first token. `alone`: it is a suspect at the last
   /// server.
   void pace(bool alone);
   /// Counts in Server::copies until its first token.
   void mark_as_copy();
-  /// Its request has been sent.
-  void note_sent();
   /// So many bytes of tokens have come.
   void progressed(std::size_t bytes);
   /// It has failed, and waits for that check of its server. The rest of its response goes to
@@ -37,11 +35,9 @@ class Attempt final : public ServerEvents {
   void count_end(AttemptEnd how);
   /// The same, and no event follows.
   void close(AttemptEnd how);
-  void tick(Time now);
 
   /// It may still serve the request.
   [[nodiscard]] bool is_live() const { return port && !held_since; }
-  [[nodiscard]] bool is_calm() const { return is_live() && !paces_until_; }
   /// It has had a token, or a part of a response that is no stream.
   [[nodiscard]] bool has_moved() const { return report_.first_token != Duration{0}; }
   [[nodiscard]] bool is_copy() const { return is_copy_; }
@@ -100,11 +96,11 @@ class Attempt final : public ServerEvents {
   bool counted_ = false;
   bool is_copy_ = false;
   std::uint64_t inferences_before_ = 0;  // begun at its server
-  std::uint64_t prompts_sent_ = 0;       // to its server, with its own
+  std::optional<Workload::Job> job_;     // of an inference
   bool is_work_ = false;                 // its bytes show that the engine works
   std::size_t uncounted_bytes_ = 0;      // since Exchange::count_kept()
   std::string partial_;                  // the beginning of an event, or of a body of JSON
-  std::optional<Time> paces_until_;
+  bool paces_ = false;
   bool paces_suspects_ = false;
 };
 

@@ -60,10 +60,14 @@ inline constexpr core::Duration kSilentAfter = std::chrono::seconds(3);
 inline constexpr core::Duration kModelStaysFor = std::chrono::minutes(4);
 /// A 429 or 503 marks its server as full for so long.
 inline constexpr core::Duration kFullFor = std::chrono::seconds(1);
-/// A conversation leaves its server when that has so many times its share of the requests.
-inline constexpr double kLoadFactor = 1.25;
-/// So many more bytes of prompts may always wait there than at another server.
-inline constexpr std::uint64_t kUnreadSlack = 4 * kKiB;
+
+// Routing.
+inline constexpr std::size_t kPrefixesMax = 100'000;  // hashes, for each service
+inline constexpr core::Duration kPrefixKeptFor = std::chrono::hours(1);
+/// After this time without a sample, a server is taken to be as fast as its peers.
+inline constexpr core::Duration kSpeedKnownFor = std::chrono::minutes(3);
+/// A request that gets 404 for its model tries so many servers.
+inline constexpr std::size_t kAskedForModelMax = 16;
 
 // Rescue.
 inline constexpr std::uint32_t kAttemptsMax = 3;
@@ -88,16 +92,12 @@ inline constexpr core::Duration kReasoningWaitsFor = std::chrono::seconds(30);
 inline constexpr core::Duration kLongStepMayTake = std::chrono::seconds(6);
 /// A server is checked when all its requests have been silent for this long, and then as often.
 inline constexpr core::Duration kCheckedAfter = std::chrono::seconds(1);
-/// So many rescued requests may wait for their first token at one server; at a full one, one.
+/// So many rescued requests may be without a token at one server; of suspects at the last server,
+/// one. That doubles while a request waits, since a response that is no stream shows no token.
 inline constexpr std::size_t kRescuesAtOnce = 8;
-/// A rescued request counts for at most this long, since a response that is no stream shows no
-/// token.
-inline constexpr core::Duration kRescueCountsFor = std::chrono::seconds(1);
-/// A suspect at the last server also counts for the time that its prompt may take, and a stream for
-/// some more, since it will show its first token.
-inline constexpr std::uint64_t kReadPerSecond = 20'000;  // bytes
-inline constexpr std::uint64_t kReadSecondsMax = 10;
-inline constexpr core::Duration kSuspectStreamFor = std::chrono::seconds(5);
+inline constexpr core::Duration kRescuesDoubleEvery = std::chrono::milliseconds(250);
+/// With no server left, a request waits at most this long for a repair, unless `wait` is longer.
+inline constexpr core::Duration kRepairAwaitedMax = std::chrono::minutes(15);
 /// A rescued request waits for its turn at least this long, even if the key `wait` is shorter.
 inline constexpr core::Duration kTurnWithin = std::chrono::seconds(30);
 inline constexpr core::Duration kRefusedFor = std::chrono::minutes(10);

@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "gateway/protocol/model_name.h"
 #include "gateway/rules/bounds.h"
 #include "gateway/rules/service.h"
 
@@ -40,6 +41,14 @@ std::string without_boundary(std::string_view body, std::string_view content_typ
   return same.append(body);
 }
 
+Demand demand_of(const Request& request) {
+  const std::string_view model = without_default_tag(request.facts.model);
+  return {.model = model,
+          .kind = stable_hash(model) + std::to_underlying(request.route.api),
+          .streams = request.facts.streams,
+          .is_prompt = request.facts.streams && request.facts.due == TokensDue::FromStart};
+}
+
 }  // namespace
 
 Exchange::Exchange(Service& service, std::uint64_t arrival, Request request, ClientPort& client)
@@ -48,7 +57,7 @@ Exchange::Exchange(Service& service, std::uint64_t arrival, Request request, Cli
       client_(&client),
       request_(std::move(request)),
       origin_(origin_of(request_)),
-      model_(stable_hash(request_.facts.model)),
+      demand_(demand_of(request_)),
       began_(service.outside().now()),
       uploading_(!request_.whole),
       sent_at_(began_),
@@ -64,6 +73,7 @@ void Exchange::begin() {
       earlier_faults_ = faults_.size();
     }
     if (deaths_in(faults_) >= kDeathsMax) return fail(Lost::Refused);
+    demand_.reading = service_.pool.conversations.recognise(request_.facts.prompt, began_);
   }
   if (uploading_) client_->hold_upload(true);
   try_to_start();
@@ -113,14 +123,10 @@ std::pair<Need::Is, std::size_t> Exchange::place_in_queue() const {
 }
 
 Need Exchange::need() const {
-  Need need{.is = need_is(),
-            .conversation = request_.facts.conversation,
-            .bytes = origin_.bytes,
-            .model = model_,
-            .second = has_live()};
+  Need need{.is = need_is(), .demand = demand_, .second = has_live()};
+  if (paced_since_) need.paced_for = service_.outside().now() - *paced_since_;
   const auto may_live = [](const auto& attempt) {
-    const auto fault = attempt->server->fault();
-    return attempt->is_live() && (!fault || fault->is != Fault::Is::Death);
+    return attempt->is_live() && !attempt->server->is_ending();
   };
   const auto is_only_slow = [](const auto& attempt) {
     return attempt->is_live() && !attempt->server->is_stalled();
@@ -135,6 +141,7 @@ Need Exchange::need() const {
   if (need.only.size() < kDeathsMax || FETTLE_MUTANT(gateway_third_server)) need.only.clear();
   if (may_rest_anew_ == false) need.version = version_;
   for (const auto& attempt : attempts_) need.excluded.push_back(attempt->server.get());
+  for (const auto& server : without_model_) need.excluded.push_back(server.get());
   for (const auto& server : tried_) need.tried.push_back(server.get());
   return need;
 }
@@ -180,6 +187,8 @@ void Exchange::try_to_start() {
   if (!is_first && service_.pool.most_stall()) return;
   const bool is_early = service_.outside().now() < starts_after_;
   const Choice choice = is_early ? Choice{.paced = true} : choose();
+  if (!choice.paced && !choice.server) paced_since_.reset();
+  if (choice.paced && !paced_since_) paced_since_ = service_.outside().now();
   if (choice.server) return start(choice);
   if (is_first) wait_for_server(choice);
 }
@@ -188,7 +197,7 @@ void Exchange::wait_for_server(const Choice& choice) {
   const Time now = service_.outside().now();
   if (!waits_since_ && !sent_ && !service_.may_wait()) return fail(Lost::NoServer);
   waits_since_ = waits_since_.value_or(now);
-  const Time until = choice.paced ? *waits_since_ + std::max(service_.config()->wait, kTurnWithin)
+  const Time until = choice.paced ? *paced_since_ + std::max(service_.config()->wait, kTurnWithin)
                                   : service_.waits_until(*waits_since_);
   if (now >= until) fail(Lost::NoServer);
 }
@@ -210,16 +219,18 @@ void Exchange::start(const Choice& choice) {
   const bool is_copy = has_live();
   state_ = State::Running;
   if (!is_copy) make_room(*choice.server);
-  const bool may_load = !choice.server->has_loaded(model_, outside.now()) &&
+  if (!is_copy) note_reader(*choice.server);
+  const bool may_load = !choice.server->has_loaded(model(), outside.now()) &&
                         !FETTLE_MUTANT(gateway_cold_model_is_due);
   const AttemptReport report{
       .service = service_.config()->name,
       .origin = origin_,
       .inference = request_.route.is == Route::Is::Inference,
       .due = may_load ? std::min(request_.facts.due, TokensDue::AfterFirst) : request_.facts.due,
-      .model = model_};
-  Attempt& attempt = *attempts_.emplace_back(
-      std::make_unique<Attempt>(*this, choice.server, service_.next_attempt_id(), report, outside));
+      .model = stable_hash(request_.facts.model)};
+  const auto plan = Estimate(service_.pool.servers, demand_, outside.now()).plan_at(*choice.server);
+  Attempt& attempt = *attempts_.emplace_back(std::make_unique<Attempt>(
+      *this, choice.server, service_.next_attempt_id(), report, plan, outside));
   if (is_copy) attempt.mark_as_copy();
   attempt.config = service_.config();
   attempt.needs_preparing = request_.facts.needs_preparing;
@@ -239,6 +250,11 @@ void Exchange::start(const Choice& choice) {
   if (is_copy) update_reading();
 }
 
+void Exchange::note_reader(const Server& server) {
+  if (request_.route.is != Route::Is::Inference) return;
+  service_.pool.conversations.note(request_.facts.prompt, server, service_.outside().now());
+}
+
 /// The second attempts there leave if this request would have to wait for them.
 void Exchange::make_room(const Server& server) {
   if (server.copies == 0 || server.has_free_slot() || FETTLE_MUTANT(gateway_copy_stays)) return;
@@ -248,15 +264,13 @@ void Exchange::make_room(const Server& server) {
   }
   for (Attempt* copy : copies) {
     const Attempt& first = *copy->exchange().attempts_.front();
-    const auto fault = first.server->fault();
-    const bool first_is_dead = fault && fault->is == Fault::Is::Death;
-    if (&first != copy && !first_is_dead) copy->exchange().give_up(*copy, Cause::Yields);
+    if (&first != copy && !first.server->is_ending())
+      copy->exchange().give_up(*copy, Cause::Yields);
   }
 }
 
 void Exchange::connected(Attempt& attempt) {
-  attempt.note_sent();
-  sent_ = true;
+  attempt.sent = sent_ = true;
   attempt.port->send(attempt.rest ? *attempt.rest : request_.body, !uploading_);
   attempt.rest.reset();
   if (request_.whole) return;
@@ -311,13 +325,13 @@ void Exchange::tick(Time now) {
     return;
   }
   for (const auto& attempt : attempts_) {
-    attempt->tick(now);
     const bool holds_error = attempt->held_since && !attempt->is_broken;
     if (holds_error && attempt->status() != status::kTooMany) attempt->server->want_check();
   }
   review_held();
   update_reading();
-  if (present_ != nullptr && present_->paused && now - attempts_.back()->began >= kPausedAtMost) {
+  if (present_ != nullptr && present_->paused && !present_->server->vacates &&
+      now - attempts_.back()->began >= kPausedAtMost) {
     give_up(*attempts_.back(), Cause::Yields);
   }
   if (!attempts_.empty()) watch_silence(now);
@@ -332,7 +346,7 @@ void Exchange::tick(Time now) {
 
 bool Exchange::is_calm() const {
   return state_ == State::Running && !in_trouble_ && attempts_.size() == 1 &&
-         attempts_.front()->is_calm();
+         attempts_.front()->is_live();
 }
 
 void Exchange::count_kept() {

@@ -70,6 +70,7 @@ class Exchange final : public Pinned {
   void list_attempts(std::vector<RunningAttempt>& into, Time now) const;
 
   // From its attempts.
+  [[nodiscard]] std::string_view model() const { return demand_.model; }
   void connected(Attempt& attempt);
   void server_caught_up();
   void responded(Attempt& attempt);
@@ -95,6 +96,7 @@ class Exchange final : public Pinned {
     Shortage,    // of the gateway
     ClosedIdle,  // the server closed a kept connection just as it was used
     NoState,     // another server may have the stored response
+    NoModel,     // another server may have the model
     Queued,      // it only waits behind a silent request, and a peer has a free slot
     Yields,      // it is a second attempt, and keeps a user's request or its own stream waiting
     Unfit,       // it cannot supply the rest of what the client has
@@ -117,6 +119,7 @@ class Exchange final : public Pinned {
   [[nodiscard]] std::optional<Lost> why_not_move();
   Choice choose();
   void start(const Choice& choice);
+  void note_reader(const Server& server);
   void make_room(const Server& server);
   void wait_for_server(const Choice& choice);
   void queue(State as);
@@ -130,6 +133,7 @@ class Exchange final : public Pinned {
   [[nodiscard]] std::optional<Cause> cause_of_full(const Attempt& attempt, Time now);
   [[nodiscard]] bool peer_has_room(Time now);
   [[nodiscard]] std::shared_ptr<Server> next_for_state(const Attempt& attempt) const;
+  [[nodiscard]] bool peer_may_have_model(const Attempt& attempt) const;
   void note_failure(const Attempt& attempt);
   void count_fault(Attempt& attempt, std::shared_ptr<const Fault> fault);
   void count_silence(Attempt& attempt);
@@ -157,18 +161,20 @@ class Exchange final : public Pinned {
   ClientPort* client_;  // null once it is done
   Request request_;
   Origin origin_;
-  std::uint64_t model_;  // as in RunningAttempt
+  Demand demand_;
   Time began_;
   bool uploading_;
 
   std::vector<std::unique_ptr<Attempt>> attempts_;  // open or held, the oldest first
   Attempt* present_ = nullptr;                      // whose response the client is getting
   Servers tried_;
+  Servers without_model_;
   std::size_t ran_ = 0;  // attempts that are gone, and that a server may have worked on
   bool sent_ = false;    // to any server
   Time starts_after_;    // a shortage
   std::uint32_t yields_ = 0;
   std::optional<Time> waits_since_;
+  std::optional<Time> paced_since_;
   bool tried_for_room_ = false;
   // Of the answer since its newest token. To find each out costs a pass over the request.
   std::optional<bool> may_rest_anew_;  // false: it needs a continuation

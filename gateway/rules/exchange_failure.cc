@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "gateway/protocol/model_name.h"
 #include "gateway/rules/bounds.h"
 #include "gateway/rules/exchange.h"
 #include "gateway/rules/service.h"
@@ -22,10 +23,11 @@ void Exchange::give_up(Attempt& attempt, Cause cause) {
   if (cause == Cause::Broken) count_fault(attempt, server->fault());
   if (cause == Cause::Shortage) starts_after_ = service_.outside().now() + kTick;
   if (cause == Cause::Unfit) no_rest_ = Lost::NotContinuable;
+  if (cause == Cause::NoModel) without_model_.push_back(server);
   if (cause == Cause::Yields) ++yields_;
   if (cause == Cause::Yields) count_silence(attempt);
   if (has_run) ++ran_;
-  if (has_run) waits_since_.reset();
+  if (has_run) waits_since_ = paced_since_ = std::nullopt;
   // An attempt that was held has reported its end already.
   retire(attempt, cause == Cause::Unreached ? AttemptEnd::NotConnected : AttemptEnd::Dropped);
 
@@ -151,6 +153,18 @@ std::shared_ptr<Server> Exchange::next_for_state(const Attempt& attempt) const {
   return next == service_.pool.servers.end() ? nullptr : *next;
 }
 
+/// After a 404. Lists of models may be old or unknown, and only a server that lists it is waited
+/// for.
+bool Exchange::peer_may_have_model(const Attempt& attempt) const {
+  if (model().empty() || without_model_.size() + 1 >= kAskedForModelMax) return false;
+  if (!may_be_sent_twice()) return false;
+  return std::ranges::any_of(service_.pool.servers, [&](const auto& server) {
+    return server != attempt.server && std::ranges::count(without_model_, server) == 0 &&
+           ((server->is_usable() && !server->is_stalled()) ||
+            (attempt.server->lacks(model()) && lists_model(server->config.models, model())));
+  });
+}
+
 void Exchange::note_failure(const Attempt& attempt) {
   in_trouble_ = true;
   service_.watch(*this);
@@ -192,8 +206,8 @@ void Exchange::watch_silence(Time now) {
   };
   Attempt& first = *attempts_.front();
   const bool is_alone = attempts_.size() == 1 && first.sent && first.is_live();
-  const bool is_slow = is_alone && first.server->judged().slow && !first.server->is_stalled() &&
-                       service_.pool.has_room(need(), now) &&
+  const bool is_slow = is_alone && first.server->sheds_requests() &&
+                       (first.server->vacates || service_.pool.has_room(need(), now)) &&
                        !FETTLE_MUTANT(gateway_slow_keeps_requests);
   const bool may_pause = client_behind_ || uploading_;
   if (may_pause || !(is_slow || std::ranges::all_of(attempts_, is_stalled))) {
@@ -215,6 +229,7 @@ bool Exchange::would_harm(Time now) const {
       has_tokens() && may_rest_anew_ == true && !FETTLE_MUTANT(gateway_reasoning_repeats);
   return std::ranges::any_of(attempts_, [&](const auto& attempt) {
     const Server& server = *attempt->server;
+    if (server.vacates) return false;
     const Duration waits = server.may_be_blocked() ? kReasoningWaitsFor : kLongStepMayTake;
     const bool may_live = server.is_reachable() && !server.judged().dead;
     const bool may_go_on = !server.is_stalled() || (may_live && now - attempt->moved_at < waits);

@@ -25,6 +25,9 @@ bool is_servers_error(std::uint16_t code) {
 void Exchange::responded(Attempt& attempt) {
   const std::uint16_t code = attempt.status();
   if (code == status::kNotFound && next_for_state(attempt)) return give_up(attempt, Cause::NoState);
+  if (code == status::kNotFound && peer_may_have_model(attempt)) {
+    return give_up(attempt, Cause::NoModel);
+  }
   if (is_servers_error(code) && request_.route.is == Route::Is::Inference) {
     return hold_error(attempt, "");
   }
@@ -98,6 +101,7 @@ void Exchange::close_rivals(Attempt& winner) {
 }
 
 void Exchange::progressed(Attempt& attempt, std::size_t bytes) {
+  if (attempt.is_copy()) note_reader(*attempt.server);
   attempt.progressed(bytes);
   if (state_ != State::Running || attempts_.size() > 1) close_rivals(attempt);
   if (attempt.fault || key_) clear_faults(attempt);
@@ -181,7 +185,7 @@ void Exchange::update_reading() {
   const Server& server = *present_->server;
   const bool was_paused = present_->paused;
   present_->paused = attempts_.size() > 1 && attempts_.front().get() == present_ &&
-                     present_->has_moved() && server.judged().slow && !server.is_stalled();
+                     present_->has_moved() && server.sheds_requests();
   if (was_paused && !present_->paused) present_->moved_at = service_.outside().now();
   if (client_behind_ || was_paused != present_->paused) {
     present_->port->hold_response(client_behind_ || present_->paused);

@@ -1,11 +1,9 @@
 // Pool: the servers of one service, and the choice among them. Pure.
 //
-// Of the usable servers, those of the best rank are considered. A server ranks lower if it is
-// stalled, has weight 0, has failed this request, is in doubt, or has just turned one down, in that
-// order. A silent server is passed over while another has a free slot.
-// A rescued request goes where the fewest bytes of prompts wait. A new one avoids a server at which
-// far more wait, and then one with a queue. A conversation goes to its server by rendezvous
-// hashing, unless that has too much load. Another request goes to the server with the least load.
+// Of the usable servers, those of the best rank are considered. A server ranks lower if it does not
+// list the model, is stalled, has weight 0, has failed this request, is in doubt, or has just
+// turned one down, in that order. The request goes where it would start soonest (estimate.h).
+// Servers that are equal in that take turns, by their weights.
 #pragma once
 
 #include <cstdint>
@@ -14,11 +12,9 @@
 #include <string>
 #include <vector>
 
-#include "gateway/rules/server.h"
+#include "gateway/rules/estimate.h"
 
 namespace fettle::gateway {
-
-using Servers = std::vector<std::shared_ptr<Server>>;
 
 struct Need {
   enum class Is : std::uint8_t {
@@ -27,10 +23,9 @@ struct Need {
     New       // no server has worked on it
   };
   Is is = Is::New;
-  std::uint64_t conversation = 0;
-  std::uint64_t bytes = 0;
+  Demand demand;
+  Duration paced_for{0};               // it has waited for its turn
   std::optional<std::string> version;  // that the server must have
-  std::uint64_t model = 0;             // as in RunningAttempt
   bool second = false;                 // an attempt still runs, so only a good server is worth it
   bool harmless = false;               // that attempt may live, so no model in use may be evicted
   bool free_slot = false;
@@ -58,13 +53,14 @@ class Pool {
   [[nodiscard]] std::shared_ptr<Server> find(const std::string& name) const;
 
   Servers servers;
+  Conversations conversations;
 
  private:
   [[nodiscard]] Servers best_for(const Need& need, Time now) const;
-  std::shared_ptr<Server> among(const Servers& candidates, std::uint64_t conversation);
-  Choice for_suspect(const Need& need, Servers candidates, bool last_node, Time now);
+  std::shared_ptr<Server> among(const Servers& candidates, const Demand& demand, Time now);
+  Choice for_suspect(const Need& need, const Servers& candidates, bool last_node, Time now);
 
-  std::uint64_t turn_ = 0;
+  double turn_ = 0;  // the highest Server::turn that was taken
   std::weak_ptr<Server> for_suspects_;
   Time for_suspects_until_;
 };

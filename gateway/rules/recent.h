@@ -28,6 +28,10 @@ class Recent {
     const auto found = entries_.find(key);
     return found == entries_.end() ? nullptr : &found->second.first;
   }
+  [[nodiscard]] Value* find(const Key& key) {
+    const auto found = entries_.find(key);
+    return found == entries_.end() ? nullptr : &found->second.first;
+  }
   /// The least key that is not below `key`.
   [[nodiscard]] const Key* from(const Key& key) const {
     const auto found = entries_.lower_bound(key);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "gateway/protocol/model_name.h"
 #include "gateway/rules/attempt.h"
 #include "gateway/rules/bounds.h"
 
@@ -15,15 +16,16 @@ Server::Server(ServerConfig first, Outside& outside, std::function<void()> check
       outside_(outside),
       checked_(std::move(checked)) {}
 
-void Server::begins(Attempt& attempt, std::optional<std::uint64_t> model) {
+void Server::begins(Attempt& attempt, std::optional<std::string_view> model) {
   if (model && std::exchange(model_, model) != model) is_loaded_ = false;
   if (running.empty()) quiet_since_ = attempt.began;
   running.emplace(attempt.id, &attempt);
 }
 
 /// Engines begin requests in order, so those ahead of this one have a slot too.
-void Server::served(std::uint64_t model, std::size_t ahead, Time now) {
+void Server::served(std::string_view model, std::size_t ahead, Time now) {
   slots_ = std::max({slots_, streams, ahead + 1});
+  running_max_ = std::max(running_max_, running.size());
   is_loaded_ = model_ == model;
   const bool check_waits =
       health_ == Health::Blocks || (check_ && now - check_began_ >= kQuickCheck);
@@ -41,12 +43,29 @@ bool Server::keeps_waiting(const Attempt& attempt) const {
          std::next(running.begin(), static_cast<std::ptrdiff_t>(slots_))->first <= attempt.id;
 }
 
-bool Server::has_loaded(std::uint64_t model, Time now) const {
+bool Server::has_loaded(std::string_view model, Time now) const {
   return judged_.batches || (model_ == model && is_loaded_ && now - worked_at_ < kModelStaysFor);
 }
 
+bool Server::lacks(std::string_view model) const {
+  return !config.models.empty() && !lists_model(config.models, model);
+}
+
+/// When a new request gets its turn. fettled's list may not show yet what the newest one loads.
+std::vector<std::string> Server::in_memory() const {
+  const bool is_news =
+      !running.empty() || (is_loaded_ && outside_.now() - worked_at_ < Suspicions::kValidFor);
+  if (model_ && is_news && !lists_model(*judged_.loaded, *model_)) return {*model_};
+  return *judged_.loaded;
+}
+
+bool Server::must_load(std::string_view model) const {
+  return judged_.loaded && !model.empty() && !lists_model(in_memory(), model);
+}
+
 /// It is not known how many models fit, so any other model may be the one too many.
-bool Server::would_evict_for(std::uint64_t model, Time now) const {
+bool Server::would_evict_for(std::string_view model, Time now) const {
+  if (judged_.loaded && !must_load(model)) return false;
   const bool in_use = model_ && (!running.empty() || now - worked_at_ < kModelStaysFor);
   return in_use && model_ != model && !judged_.batches;
 }
@@ -61,6 +80,7 @@ std::shared_ptr<const Fault> Server::died() {
   if (!is_stalled_) fault_->found = outside_.now();
   fault_->is = Fault::Is::Death;
   is_loaded_ = false;
+  cache = std::make_shared<Cache>();
   silence_.reset();
   return fault_;
 }

@@ -15,10 +15,13 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "gateway/rules/fault.h"
 #include "gateway/rules/ports.h"
+#include "gateway/rules/workload.h"
 
 namespace fettle::gateway {
 
@@ -34,7 +37,10 @@ class Server final : public ServerEvents {
     bool failing = false;
     bool has_queue = false;
     bool batches = false;
+    std::optional<std::vector<std::string>> loaded;  // nothing: it is not known to load on demand
   };
+  /// Stands for the prefix cache of one process.
+  struct Cache {};
 
   /// `checked` is called after each check.
   Server(ServerConfig first, Outside& outside, std::function<void()> checked);
@@ -48,10 +54,18 @@ class Server final : public ServerEvents {
   [[nodiscard]] bool is_doubted() const { return !has_checked(doubt_) && streams == 0; }
   [[nodiscard]] bool is_full(Time now) const { return judged_.has_queue || now < full_until; }
   [[nodiscard]] bool has_free_slot() const;
+  [[nodiscard]] std::size_t slots() const { return slots_; }
+  [[nodiscard]] bool has_shown_all_slots() const { return running_max_ > 2 * slots_; }
   /// No slot is known to be free either, so a new request may only queue.
   [[nodiscard]] bool is_silent(Time now) const;
   /// Stalled or dead.
   [[nodiscard]] bool is_stalled() const { return is_stalled_; }
+  /// It works, but its requests should go on elsewhere.
+  [[nodiscard]] bool sheds_requests() const { return (judged_.slow || vacates) && !is_stalled_; }
+  /// Its requests will not end there: it is dead, or about to be stopped.
+  [[nodiscard]] bool is_ending() const {
+    return vacates || (is_stalled_ && fault_ && fault_->is == Fault::Is::Death);
+  }
   [[nodiscard]] const Judged& judged() const { return judged_; }
   /// Null unless it is stalled or dead.
   [[nodiscard]] std::shared_ptr<const Fault> fault() const {
@@ -65,12 +79,13 @@ class Server final : public ServerEvents {
   [[nodiscard]] bool may_prepare_beside(const Attempt& attempt) const;
   /// Its web server has taken the request, and older ones have all of its known slots.
   [[nodiscard]] bool keeps_waiting(const Attempt& attempt) const;
-  /// `model`: as in RunningAttempt.
-  [[nodiscard]] bool has_loaded(std::uint64_t model, Time now) const;
-  [[nodiscard]] bool would_evict_for(std::uint64_t model, Time now) const;
-  /// Bytes of prompts that it has yet to read. Engines read them in order, so a first token shows
-  /// that all earlier ones are read.
-  [[nodiscard]] std::uint64_t unread() const { return prompts_sent - prompts_read; }
+  /// Its list is known, and has no such name.
+  [[nodiscard]] bool lacks(std::string_view model) const;
+  /// These two are both false where it is not known.
+  [[nodiscard]] bool has_loaded(std::string_view model, Time now) const;
+  [[nodiscard]] bool must_load(std::string_view model) const;
+  [[nodiscard]] bool holds_a_model() const { return judged_.loaded && !in_memory().empty(); }
+  [[nodiscard]] bool would_evict_for(std::string_view model, Time now) const;
   [[nodiscard]] ServerStatus status() const;
 
   void judge(const Judged& judged);
@@ -89,7 +104,7 @@ class Server final : public ServerEvents {
 
   // From its attempts.
   /// `model`: nothing for a request that is no inference.
-  void begins(Attempt& attempt, std::optional<std::uint64_t> model);
+  void begins(Attempt& attempt, std::optional<std::string_view> model);
   /// It has delivered tokens or a response.
   void worked(Time now) {
     quiet_since_ = worked_at_ = now;
@@ -97,22 +112,24 @@ class Server final : public ServerEvents {
     if (silence_) std::exchange(silence_, nullptr)->is = Fault::Is::Refuted;
   }
   /// Before the first of them for a request. `ahead`: at least so many older ones still run there.
-  void served(std::uint64_t model, std::size_t ahead, Time now);
+  void served(std::string_view model, std::size_t ahead, Time now);
 
   ServerConfig config;
   Admin admin;
   std::uint32_t weight = ServerConfig::kWeight;
+  bool vacates = false;  // see SetServer
 
   Time full_until;
-  std::uint64_t prompts_sent = 0;  // bytes, in all
-  std::uint64_t prompts_read = 0;
+  Workload work;
+  std::shared_ptr<const Cache> cache = std::make_shared<Cache>();
+  double turn = 0;  // of servers that are equally good, the one with the lowest is next
   std::map<std::uint64_t, Attempt*> running;  // by id, so the oldest first
   std::uint64_t next_watched = 0;             // where Service goes on with them
 
   std::size_t streams = 0;   // of those that run: streams that have had a token
   std::size_t copies = 0;    // second attempts without a token
-  std::size_t rescues = 0;   // rescued ones that count against its pace
-  std::size_t suspects = 0;  // of those: suspects that it takes one by one
+  std::size_t rescues = 0;   // rescued ones without a token
+  std::size_t suspects = 0;  // of those: suspects that came when it was the last server
   std::uint64_t inferences_begun = 0;
   std::uint64_t inferences_ended = 0;
   std::array<std::uint64_t, kAttemptEnds> ended{};
@@ -133,6 +150,7 @@ class Server final : public ServerEvents {
   void broken(const Break& why) override;
   [[nodiscard]] bool needs_check(Time now) const;
   void end_check(Health health, std::string failure = "");
+  [[nodiscard]] std::vector<std::string> in_memory() const;
   void find_blocker();
   void review(Time now);
 
@@ -159,9 +177,12 @@ class Server final : public ServerEvents {
   std::optional<Time> prepares_since_;  // see may_prepare_beside()
   bool blocks_in_requests_ = false;     // it responds to checks only between requests
 
-  std::size_t slots_ = 1;               // the most that it has shown
-  std::optional<std::uint64_t> model_;  // of its newest request
-  bool is_loaded_ = false;              // it has served that model since
+  std::size_t slots_ = 1;  // the most that it has shown
+  std::size_t running_max_ = 0;
+  std::optional<std::string> model_;  // of its newest request
+  bool is_loaded_ = false;            // it has served that model since
 };
+
+using Servers = std::vector<std::shared_ptr<Server>>;
 
 }  // namespace fettle::gateway

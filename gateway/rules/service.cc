@@ -57,15 +57,19 @@ void Service::suspect(const Suspicions& suspicions) {
   for (const Servers* servers : {&pool.servers, &former_}) {
     for (const auto& server : *servers) {
       const std::string& name = server->config.name;
+      const auto loaded = suspicions.loaded.find(name);
       server->judge({.stalled = stalled.contains(name),
                      .dead = dead.contains(name),
                      .slow = slow.contains(name),
                      .failing = failing.contains(name),
                      .has_queue = full.contains(name),
-                     .batches = batching.contains(name)});
+                     .batches = batching.contains(name),
+                     .loaded = loaded == suspicions.loaded.end() ? std::nullopt
+                                                                 : std::optional(loaded->second)});
     }
   }
   recovering_ = suspicions.recovering;
+  repair_takes_ = suspicions.repair_takes;
   suspicions_until_ = outside_.now() + Suspicions::kValidFor;
   checked_ = checked_ || !stalled.empty() || !dead.empty() || !failing.empty();
   wake();
@@ -150,7 +154,7 @@ void Service::settle() {
 void Service::tick_exchanges(Time now) {
   for (const Servers* servers : {&pool.servers, &former_}) {
     for (const auto& server : *servers) {
-      if (!server->is_stalled() && !server->judged().slow && !server->is_silent(now)) continue;
+      if (!server->is_stalled() && !server->sheds_requests() && !server->is_silent(now)) continue;
       in_turn(server->running, server->next_watched, kStrandedInOneTick,
               [this](const Attempt& one) { watch(one.exchange()); });
     }
@@ -186,7 +190,11 @@ void Service::queue(Exchange& exchange) {
 
 /// If nothing is on its way, a long outage does not make each new request wait in vain.
 Time Service::waits_until(Time since) const {
-  return (recovering_ ? since : std::min(since, no_server_since_.value_or(since))) + config_->wait;
+  const Duration wait = config_->wait;
+  if (!recovering_) return std::min(since, no_server_since_.value_or(since)) + wait;
+  if (config_->wait_is_fixed) return since + wait;
+  const Duration with_margin = repair_takes_.value_or(kRepairAwaitedMax) * 3 / 2;
+  return since + std::max(wait, std::min(with_margin, kRepairAwaitedMax));
 }
 
 void Service::discard(std::unique_ptr<Attempt> attempt) {

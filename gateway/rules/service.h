@@ -79,6 +79,7 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
 
   std::optional<Time> suspicions_until_;
   bool recovering_ = false;
+  std::optional<Duration> repair_takes_;
   std::optional<Time> no_server_since_;
 
   std::uint64_t requests_ = 0;

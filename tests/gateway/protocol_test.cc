@@ -23,7 +23,7 @@ TEST(GatewayProtocol, AConfigurationComesBackAsItWas) {
 
 TEST(GatewayProtocol, TheSpellingStays) {
   EXPECT_EQ(to_line(SetServer{.service = "s", .server = "a", .admin = Admin::Drain}),
-            R"({"set":{"service":"s","server":"a","admin":"drain"}})"
+            R"({"set":{"service":"s","server":"a","admin":"drain","vacate":false}})"
             "\n");
   EXPECT_TRUE(std::holds_alternative<Follow>(parse_order(R"({"follow":{}})").value()));
   EXPECT_TRUE(to_line(RescueReport{.result = Lost::TwoDeaths})

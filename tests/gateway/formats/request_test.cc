@@ -75,17 +75,26 @@ TEST(RequestFacts, TheModelIsTheOneThatTheEngineReads) {
   EXPECT_EQ(read_request(Api::Other, "multipart/form-data; boundary=\"b\"", form).model, "whisper");
 }
 
-TEST(RequestFacts, AConversationIsKnownByItsBeginning) {
+TEST(RequestFacts, APromptIsKnownInEachFormOfItsMessages) {
   const auto of = [](const std::string& more) {
     return facts_of_json(R"({"messages":[{"role":"system","content":"Be brief"},)" + more + "]}")
-        .conversation;
+        .prompt.prefixes.at(1)
+        .hash;
   };
   const std::uint64_t first = of(R"({"role":"user","content":"A"})");
-  EXPECT_NE(first, 0U);
   EXPECT_EQ(of(R"({"content": "A", "role": "user"},{"role":"assistant"},{"role":"user"})"), first);
   EXPECT_EQ(of(R"({"role":"user","content":[{"text":"A","cache_control":{}}]})"), first);
   EXPECT_NE(of(R"({"role":"user","content":"B"})"), first);
-  EXPECT_EQ(facts_of_json(R"({"input":"A"})", Api::Other).conversation, 0U);
+  EXPECT_TRUE(facts_of_json(R"({"input":"A"})", Api::Other).prompt.prefixes.empty());
+}
+
+TEST(RequestFacts, APromptHasFewPrefixesAndAPictureCountsAsAShortText) {
+  std::string body = R"({"messages":[)";
+  for (int i = 0; i < 20'000; ++i) body += R"({"role":"user","content":"A"},)";
+  body += R"({"content":[{"image_url":")" + std::string(1'000'000, 'x') + R"("}]}]})";
+  const Prompt prompt = facts_of_json(body).prompt;
+  EXPECT_LT(prompt.prefixes.size(), 500U);
+  EXPECT_EQ(prompt.bytes, 60'000U + 4096);
 }
 
 TEST(RequestFacts, StateAtAServerIsFound) {

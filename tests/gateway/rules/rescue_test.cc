@@ -210,7 +210,7 @@ TEST(GatewayRescue, StreamsSpreadShortestFirstAndPacedWhileSuspectsGoToOnePeer) 
   EXPECT_EQ(gateway.open_at("b").size(), kRescuesAtOnce);
   EXPECT_EQ(gateway.open_at("c").size(), kRescuesAtOnce);
   EXPECT_TRUE(gateway.calls.at(40).body.contains("\"x\""));
-  gateway.pass(3 * kRescueCountsFor);
+  gateway.pass(3 * kRescuesDoubleEvery);
   EXPECT_EQ(gateway.calls.size(), 80U);
 
   Rig other;
@@ -219,14 +219,14 @@ TEST(GatewayRescue, StreamsSpreadShortestFirstAndPacedWhileSuspectsGoToOnePeer) 
   EXPECT_EQ(other.open_at(other.calls.back().server).size(), 4U);
 }
 
-TEST(GatewayRescue, SuspectsGoToTheLastServerOneByOneOrNotAtAll) {
+TEST(GatewayRescue, SuspectsGoToTheLastServerOneAtFirstOrNotAtAll) {
   for (const bool last_node : {true, false}) {
     Rig gateway({"a", "b"});
     gateway.config.last_node = last_node;
     gateway.order(Configure{gateway.config});
     for (const char* question : {"1", "2"}) gateway.ask_at("a", chat(question));
     gateway.kill("a");
-    gateway.pass(kSilentFor);
+    gateway.pass(kTick);
     ASSERT_EQ(gateway.open_at("b").size(), last_node ? 1U : 0U);
     if (!last_node) continue;
     finish(gateway.calls.back());

@@ -4,6 +4,8 @@
 namespace fettle::gateway::routing_test {
 
 using namespace rig;
+using std::chrono::minutes;
+using std::chrono::seconds;
 
 std::string served_by(Rig& gateway, const std::string& body,
                       const std::string& path = "/v1/chat/completions") {
@@ -12,19 +14,176 @@ std::string served_by(Rig& gateway, const std::string& body,
   return gateway.calls.back().server;
 }
 
-TEST(GatewayRouting, AConversationStaysAndOnlyThoseOfALostServerMove) {
-  Rig gateway;
-  std::vector<std::string> homes(60);
-  for (std::size_t i = 0; i < homes.size(); ++i)
-    homes[i] = served_by(gateway, chat(std::to_string(i)));
-  EXPECT_GT(std::ranges::count(homes, "c"), 8);
-  gateway.set("c", Admin::Drain);
-  for (std::size_t i = 0; i < homes.size(); ++i) {
-    Json next = Json::parse(chat(std::to_string(i)));
-    next["messages"].push_back({{"role", "assistant"}, {"content", "yes"}});
-    next["messages"].push_back({{"role", "user"}, {"content", "why?"}});
-    EXPECT_EQ(served_by(gateway, next.dump()) == homes[i], homes[i] != "c");
+/// All agents have the same instructions and first message, and differ from the first reply on.
+std::string turn_of(int agent, int turn, const std::string& path = "/v1/chat/completions") {
+  const std::string instructions(8 * kKiB, 'i');
+  Json body{{"model", "m"}, {"stream", true}};
+  Json list{{{"role", "user"}, {"content", std::string(8 * kKiB, 'f')}}};
+  for (int i = 0; i < turn; ++i) {
+    const std::string result = std::to_string(agent) + std::string(4 * kKiB, 'r');
+    if (path == "/v1/responses") {
+      list.push_back({{"type", "function_call"}, {"arguments", "{}"}});
+      list.push_back({{"type", "function_call_output"}, {"output", result}});
+    } else if (path == "/v1/messages") {
+      Json part{{"type", "tool_result"}, {"content", result}};
+      if (i + 1 == turn) part["cache_control"] = {{"type", "ephemeral"}};
+      list.push_back({{"role", "assistant"}, {"content", "Next"}});
+      list.push_back({{"role", "user"}, {"content", {part}}});
+    } else {
+      list.push_back({{"role", "assistant"}, {"content", nullptr}});
+      list.push_back({{"role", "tool"}, {"content", result}});
+    }
   }
+  if (path.contains("chat")) {
+    list.insert(list.begin(), Json{{"role", "system"}, {"content", instructions}});
+  } else {
+    body[path == "/v1/messages" ? "system" : "instructions"] = instructions;
+  }
+  body[path == "/v1/responses" ? "input" : "messages"] = list;
+  return body.dump();
+}
+
+TEST(GatewayRouting, AgentsWithOneOpeningSpreadAndEachStaysAtEveryApi) {
+  for (const char* path : {"/v1/chat/completions", "/v1/messages", "/v1/responses", "/api/chat"}) {
+    Rig gateway;
+    std::map<int, std::string> homes;
+    std::map<std::string, int> agents;
+    for (int agent = 0; agent < 24; ++agent) served_by(gateway, turn_of(agent, 0, path), path);
+    for (int agent = 0; agent < 24; ++agent) {
+      ++agents[homes[agent] = served_by(gateway, turn_of(agent, 1, path), path)];
+    }
+    for (const char* server : {"a", "b", "c"}) EXPECT_NEAR(agents[server], 8, 2) << path;
+    for (int agent = 24; agent-- > 0;) {
+      for (const int turn : {2, 3}) {
+        EXPECT_EQ(served_by(gateway, turn_of(agent, turn, path), path), homes[agent]) << path;
+      }
+    }
+  }
+}
+
+TEST(GatewayRouting, AConversationThatHasMovedStaysWhenItsFirstServerReturns) {
+  Rig gateway;
+  const std::string first = served_by(gateway, turn_of(0, 1));
+  gateway.set(first, Admin::Drain);
+  const std::string second = served_by(gateway, turn_of(0, 2));
+  EXPECT_NE(second, first);
+  gateway.set(first, Admin::Ready);
+  for (int turn = 3; turn < 6; ++turn) EXPECT_EQ(served_by(gateway, turn_of(0, turn)), second);
+}
+
+TEST(GatewayRouting, AConversationWaitsUnlessReadingItAnewTakesLess) {
+  for (const std::size_t ahead : {40 * kKiB, 800 * kKiB}) {
+    Rig gateway({"a", "b"});
+    gateway.order(Suspicions{.service = "s", .batching = {"a", "b"}});
+    const std::string home = served_by(gateway, turn_of(0, 40));
+    gateway.ask_at(home, chat(std::string(ahead, 'x')));
+    EXPECT_EQ(served_by(gateway, turn_of(0, 41)) == home, ahead == 40 * kKiB);
+  }
+}
+
+TEST(GatewayRouting, TheTableOfConversationsForgetsTheOldestAndWhatADeathHasTaken) {
+  Rig gateway;
+  Server server({.name = "a"}, gateway, [] {});
+  Conversations table;
+  const auto prompt = [](std::uint64_t hash) {
+    return Prompt{{{hash, 100, Prefix::Of::Dialogue}}, 120};
+  };
+  for (std::uint64_t hash = 0; hash <= kPrefixesMax; ++hash) table.note(prompt(hash), server, {});
+  EXPECT_EQ(table.recognise(prompt(0), {}).at(server), 120U);
+  EXPECT_EQ(table.recognise(prompt(1), {}).at(server), 20U);
+  EXPECT_EQ(table.recognise(prompt(1), Time() + kPrefixKeptFor).at(server), 120U);
+  server.died();
+  EXPECT_EQ(table.recognise(prompt(1), {}).at(server), 120U);
+}
+
+TEST(GatewayRouting, ALargeUnstreamedRequestKeepsOthersAwayOnlyForSeconds) {
+  Rig gateway({"a", "b"});
+  gateway.order(Suspicions{.service = "s", .batching = {"a", "b"}});
+  gateway.ask_at("a", chat(std::string(kMiB, 'x'), false));
+  gateway.pass(seconds(5));
+  for (int i = 0; i < 9; ++i) gateway.ask(chat(std::to_string(i)));
+  EXPECT_EQ(gateway.open_at("a").size(), 5U);
+}
+
+TEST(GatewayModels, ARequestGoesToAServerThatListsItsModelAndAnUnlistedOneToAny) {
+  Rig gateway;
+  for (ServerConfig& server : gateway.config.servers) server.models = {"m"};
+  gateway.config.servers.at(1).models = {"m", "sql:latest"};
+  gateway.order(Configure{gateway.config});
+  std::set<std::string> any;
+  for (int i = 0; i < 3; ++i) any.insert(served_by(gateway, R"({"model":"gpt"})"));
+  EXPECT_EQ(any.size(), 3U);
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(served_by(gateway, R"({"model":"sql"})"), "b");
+}
+
+TEST(GatewayModels, A404ReachesTheClientOnlyIfEachServerGivesIt) {
+  for (const int last : {200, 404}) {
+    Rig gateway;
+    const Client& client = gateway.ask(chat("q", false));
+    std::set<std::string> asked;
+    for (const int code : {404, 404, last}) {
+      asked.insert(gateway.calls.back().server);
+      gateway.calls.back().respond(static_cast<std::uint16_t>(code), "{}");
+      gateway.settle();
+    }
+    EXPECT_EQ(asked.size(), 3U);
+    EXPECT_EQ(client.status, last);
+    EXPECT_TRUE(gateway.rescues.empty());
+  }
+}
+
+TEST(GatewayModels, ALoadCountsAsWaitingTime) {
+  Rig gateway({"a", "b"});
+  gateway.order(Suspicions{.service = "s", .loaded = {{"a", {"other"}}, {"b", {"m:latest"}}}});
+  for (int i = 0; i < 2; ++i) gateway.ask(chat(std::to_string(i)));
+  EXPECT_TRUE(gateway.open_at("a").empty());
+  for (int i = 2; i < 12; ++i) gateway.ask(chat(std::to_string(i)));
+  EXPECT_FALSE(gateway.open_at("a").empty()) << "the queue takes longer than a load";
+}
+
+TEST(GatewayWaiting, UnstreamedRequestsAllReachTheLastServerWithinTwoSeconds) {
+  Rig gateway({"a", "b"});
+  for (int i = 0; i < 80; ++i) gateway.ask_at("a", chat(std::to_string(i), false));
+  gateway.kill("a");
+  gateway.pass(seconds(2));
+  EXPECT_EQ(gateway.open_at("b").size(), 80U);
+}
+
+TEST(GatewayWaiting, LastsAsLongAsTheRepairUnlessTheOperatorHasSetIt) {
+  const auto minutes_waited = [](std::optional<Duration> repair, bool is_fixed = false) {
+    Rig gateway({"a"});
+    gateway.config.wait_is_fixed = is_fixed;
+    gateway.order(Configure{gateway.config});
+    gateway.set("a", Admin::Maint);
+    const Client& client = gateway.ask(chat("q"));
+    int waited = 0;
+    for (; client.status == 0 && waited < 20; ++waited) {
+      gateway.time = gateway.time + minutes(1);
+      gateway.order(Suspicions{.service = "s", .recovering = true, .repair_takes = repair});
+    }
+    return waited;
+  };
+  EXPECT_EQ(minutes_waited(seconds(10)), 2);
+  EXPECT_EQ(minutes_waited(minutes(6)), 9);
+  EXPECT_EQ(minutes_waited(minutes(60)), 15);
+  EXPECT_EQ(minutes_waited(std::nullopt), 15);
+  EXPECT_EQ(minutes_waited(minutes(6), true), 2);
+}
+
+TEST(GatewayDrain, AtItsDeadlineAStreamMovesEvenToABusyPeerAndOneThatCannotGoesOn) {
+  Rig gateway({"a", "b"});
+  const Client& moved = begun(gateway);
+  gateway.ask_at("a", with(chat("stateful"), {{"conversation", "c"}}));
+  gateway.ask_at("b", chat("busy"));
+  gateway.set("a", Admin::Drain);
+  gateway.pass(seconds(1));
+  ASSERT_EQ(gateway.calls.size(), 3U);
+  gateway.order(SetServer{.service = "s", .server = "a", .vacate = true});
+  gateway.pass(kPausedAtMost + seconds(1));
+  ASSERT_EQ(gateway.calls.size(), 4U);
+  finish(gateway.calls.back());
+  EXPECT_EQ(moved.text(), " one two");
+  EXPECT_EQ(gateway.open_at("a"), std::vector{&gateway.calls.at(1)});
 }
 
 TEST(GatewayRouting, OneConversationCannotOverloadItsServer) {
@@ -35,6 +194,7 @@ TEST(GatewayRouting, OneConversationCannotOverloadItsServer) {
 
 TEST(GatewayRouting, NoRequestQueuesBehindALongPromptWhileAPeerIsFree) {
   Rig gateway;
+  gateway.order(Suspicions{.service = "s", .batching = {"a", "b", "c"}});
   for (int i = 0; i < 4; ++i) {
     gateway.ask_at("a", chat(std::to_string(i)));
     gateway.calls.back().begin_stream();

@@ -9,8 +9,7 @@ const { WAIT_MS } = require('../../support/js/scripted_server.js');
 // Of gateway/rules/bounds.h, the times a little shorter.
 const WAITING_MAX = 1000;
 const RESCUES_AT_ONCE = 8;
-const RESCUE_COUNTS_MS = 900;
-const SUSPECT_COUNTS_MS = 4900;
+const RESCUES_DOUBLE_MS = 240;
 
 const FATAL = { messages: [{ role: 'user', content: 'This ends a server' }] };
 
@@ -158,16 +157,16 @@ describe('the requests of a dead server', { concurrency: 4 }, () => {
     assert.strictEqual(peers.size, 3);
   });
 
-  story('move to the last server one by one if they had no token', {}, async (site) => {
-    const clients = await streamsAt(site, 'a', 3, []);
+  story('move to the last server at a growing pace if they had no token', {}, async (site) => {
+    const clients = await streamsAt(site, 'a', 4, []);
     const diedAt = performance.now();
     site.servers.a.die();
-    for (let i = 0; i < clients.length; i += 1) {
-      const call = await site.next();
-      await site.bus.pass(300);
-      assert.ok(site.calls.length === 0 || performance.now() - diedAt > SUSPECT_COUNTS_MS);
-      call.say('one').finish();
+    const calls = [];
+    for (const doublings of [0, 1, 2, 2]) {
+      calls.push(await site.next());
+      assert.ok(performance.now() - diedAt >= doublings * RESCUES_DOUBLE_MS);
     }
+    for (const call of calls) call.say('one').finish();
     for (const client of clients) await client.isAnswer('one');
   });
 
@@ -193,7 +192,7 @@ describe('the requests of a dead server', { concurrency: 4 }, () => {
     const diedAt = performance.now();
     site.servers.a.die();
     await site.bus.until('more than the first rescues', WAIT_MS, () => site.calls.length > RESCUES_AT_ONCE);
-    const turns = Math.ceil((performance.now() - diedAt) / RESCUE_COUNTS_MS);
+    const turns = Math.ceil((performance.now() - diedAt) / RESCUES_DOUBLE_MS);
     assert.ok(site.calls.length <= RESCUES_AT_ONCE * turns, `${site.calls.length} in ${turns} turns`);
     for (let i = 0; i < clients.length; i += 1) (await site.next()).say('2').finish();
     for (const client of clients) await client.isAnswer('12');

@@ -26,7 +26,7 @@ async function placesOf(site, count, turns = 0) {
 const distinct = (names) => [...new Set(names)].sort().join('');
 
 describe('a conversation', { concurrency: 4 }, () => {
-  story('stays with its server, and moves only while that is out', { servers: 'abc' }, async (site) => {
+  story('stays with its server, moves if that is out, and then stays at the new one', { servers: 'abc' }, async (site) => {
     const homes = await placesOf(site, 40);
     assert.strictEqual(distinct(homes), 'abc');
     assert.deepStrictEqual(await placesOf(site, 40, 1), homes);
@@ -35,7 +35,7 @@ describe('a conversation', { concurrency: 4 }, () => {
     assert.strictEqual(distinct(meanwhile), 'bc');
     assert.deepStrictEqual(meanwhile.map((place, i) => (homes[i] === 'a' ? 'a' : place)), homes);
     await site.set('a', { admin: 'ready' });
-    assert.deepStrictEqual(await placesOf(site, 40, 3), homes);
+    assert.deepStrictEqual(await placesOf(site, 40, 3), meanwhile);
   });
 
   story('does not pile up at one server', { servers: 'abc' }, async (site) => {

@@ -1,0 +1,119 @@
+#include "gateway/rules/estimate.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+
+namespace fettle::gateway {
+namespace {
+
+// Until the first measurements, in seconds: for a byte of a prompt, a request and a model's load.
+constexpr double kReadingGuess = 1.0 / 20'000;
+constexpr double kServingGuess = 10;
+constexpr double kLoadingGuess = 15;
+constexpr double kGuessWeight = 0.2;  // in samples
+constexpr double kGuessBytes = 2'000;
+constexpr std::size_t kBatchGuess = 8;  // requests, at an engine that memory limits
+
+/// Speeds that differ by less are taken for equal, since load and chance do as much.
+constexpr double kAlikeWithin = 1.4;
+/// A server's own speed outweighs that of its pool after so many seconds of reading.
+constexpr double kOwnReadingAfter = 3;
+/// A request in a slot delays a new one by this share of what one in the queue does.
+constexpr double kNeighbourShare = 0.1;
+/// A conversation is expected to go on for so many turns.
+constexpr double kTurnsAhead = 8;
+
+double unless_alike(double ratio) {
+  return ratio < kAlikeWithin && ratio > 1 / kAlikeWithin ? 1 : ratio;
+}
+
+}  // namespace
+
+Estimate::Estimate(const Servers& pool, const Demand& demand, Time now)
+    : demand_(demand), now_(now) {
+  Average reading, recent, serving, loading;
+  for (const auto& server : pool) {
+    reading += server->work.reading;
+    if (server->work.has_read_lately(now)) recent += server->work.reading;
+    serving += server->work.serving;
+    loading += server->work.loading;
+    slots_ = std::max({slots_, server->slots(), server->judged().batches ? kBatchGuess : 1});
+    if (!server->is_usable()) continue;
+    if (demand.reading.is_home(*server) && !server->is_stalled()) home_ = server.get();
+    if (const auto pace = server->work.pace(demand.kind, now)) {
+      best_pace_ = std::min(*pace, best_pace_.value_or(*pace));
+    }
+    weight_ = std::max(weight_, server->weight);
+  }
+  reading_ = recent.with(reading.with(kReadingGuess, kGuessBytes), kGuessBytes);
+  serving_ = serving.with(kServingGuess, kGuessWeight);
+  loading_ = loading.with(kLoadingGuess, kGuessWeight);
+}
+
+/// It may have more slots than it has shown, unless requests have had to wait there.
+double Estimate::slots_of(const Server& server) const {
+  const bool is_silent = server.is_silent(now_) && !FETTLE_MUTANT(gateway_silent_gets_requests);
+  return static_cast<double>(is_silent || server.has_shown_all_slots() ? server.slots() : slots_);
+}
+
+double Estimate::reading_of(const Server& server) const {
+  if (!server.work.has_read_lately(now_)) return reading_;
+  const double own = server.work.reading.with(reading_, kOwnReadingAfter / reading_);
+  return reading_ * unless_alike(own / reading_);
+}
+
+/// At least 1.
+double Estimate::slowness_of(const Server& server) const {
+  const auto pace = server.work.pace(demand_.kind, now_);
+  return pace && best_pace_ ? unless_alike(*pace / *best_pace_) : 1;
+}
+
+Workload::Plan Estimate::plan_at(const Server& server) const {
+  const auto bytes = static_cast<double>(demand_.reading.at(server));
+  const double slots = slots_of(server);
+  const double ahead = std::max(static_cast<double>(server.running.size()) + 1 - slots, 0.0);
+  const bool may_queue = !server.judged().batches || server.judged().has_queue;
+  return {.kind = demand_.kind,
+          .bytes = bytes,
+          .reads_for = bytes * reading_of(server),
+          .rounds = may_queue ? ahead / slots : 0,
+          .loads = server.must_load(demand_.model),
+          .streams = demand_.streams,
+          .is_prompt = demand_.is_prompt};
+}
+
+double Estimate::wait_at(const Server& server, const Workload::Plan& plan) const {
+  const double slowness = slowness_of(server);
+  const double serving = serving_ * slowness;
+  // A queue that its counters show may be of requests that have not passed the gateway.
+  const double running =
+      static_cast<double>(server.running.size()) + (server.is_full(now_) ? 1 : 0);
+  const double neighbours =
+      kNeighbourShare * (((running + 1) * slowness) - 1) * serving_ / static_cast<double>(slots_);
+  const double late = std::min(server.work.overdue(now_), serving);
+  double wait = neighbours + std::max(plan.rounds * serving, late) + server.work.backlog(now_);
+  if (plan.loads) wait += loading_;
+  // The other model leaves when its requests have ended, and has to be loaded again.
+  if (plan.loads && server.holds_a_model()) wait += loading_ + (running > 0 ? serving : 0);
+  return wait;
+}
+
+/// What a conversation's move adds to its own time. Each request there pauses while the prompt is
+/// read anew. A faster server makes up for that in later turns.
+double Estimate::move_to(const Server& server, const Workload::Plan& plan) const {
+  if (home_ == nullptr || home_ == &server) return 0;
+  const double again =
+      static_cast<double>(demand_.reading.elsewhere - demand_.reading.at_home) * reading_of(server);
+  const double pauses = again * static_cast<double>(server.running.size());
+  const double gain = kTurnsAhead * serving_ * (1 - (slowness_of(server) / slowness_of(*home_)));
+  return pauses - (plan.rounds > 0 ? 0 : std::clamp(gain, 0.0, again + pauses));
+}
+
+double Estimate::at(const Server& server) const {
+  const Workload::Plan plan = plan_at(server);
+  const double share = static_cast<double>(std::max(server.weight, 1U)) / weight_;
+  return (wait_at(server, plan) / share) + plan.reads_for + move_to(server, plan);
+}
+
+}  // namespace fettle::gateway
