@@ -14,15 +14,20 @@ const { judge } = require('./traffic/requirements.js');
 const { SETUPS } = require('./traffic/setups.js');
 const { playSideBySide } = require('./traffic/side_by_side.js');
 const { readTrace } = require('./traffic/trace.js');
+const { TURN_CASES } = require('./traffic/turns/cases.js');
+const { poolTurns } = require('./traffic/turns/count.js');
+const { judgeTurns, turnTablesOf, withRatios } = require('./traffic/turns/report.js');
+const { conversationsOf } = require('./traffic/turns/workload.js');
 const { paceOf, workloadOf } = require('./traffic/workload.js');
 
 const SHARE_OF_CORES = 0.3;
 const USAGE = `usage: ./dev bench traffic [--only CASE,…] [--setups SETUP,…] [--runs N] [--seed S] [--trace FILE]
                            [--pace X] [--scale X] [--cores X] [--keep FOLDER] [--output text|json]
-  --only CASE,…     TRAFFIC/CONDITION, a traffic, a condition, "faults" or "healthy" (all)
+  --only CASE,…     TRAFFIC/CONDITION, a traffic, a condition, "faults", "healthy", "routing" or "rescues" (all)
                     traffic: ${Object.keys(TRAFFICS).join(', ')}; with --trace: trace
                     faults: ${FAULTS.join(', ')}
                     healthy: equal; under chat also ${Object.keys(HEALTHY_CHAT).join(', ')}
+${['routing', 'rescues'].map((group) => `                    ${group}: ${select(TURN_CASES, [group]).map((one) => one.name).join(', ')}`).join('\n')}
   --setups SETUP,…  ${Object.keys(SETUPS).join(', ')}
                     (those that the case needs, and that are installed)
   --runs N          runs of each case, each with other traffic; the figures are pooled (1)
@@ -59,7 +64,7 @@ function take(values, whole) {
   if (values.pace !== undefined && values.trace === undefined) throw new Error('--pace needs --trace');
   const trace = values.trace === undefined ? undefined : readTrace(values.trace);
   const pace = trace && number('pace', 0.001, 100, paceOf(trace));
-  const cases = pace ? traceCases(pace) : CASES;
+  const cases = pace ? traceCases(pace) : [...CASES, ...TURN_CASES];
   return {
     cases: values.only === undefined ? cases : select(cases, values.only.split(',')),
     setups, trace, pace,
@@ -75,11 +80,13 @@ function take(values, whole) {
 function jobsOf({ cases, setups, runs, seed, scale, trace, keep }) {
   const seeds = Array.from({ length: runs }, (_, run) => seed + run);
   const installed = Object.keys(SETUPS).filter((name) => !missingPeer(SETUPS[name].needs));
+  /** @type {(name: string, one: Job['case']) => boolean} */
+  const plays = (name, one) => ('converses' in one ? one.setups.includes(name) : SETUPS[name].plays.includes(one.fault ? 'faults' : 'healthy'));
   return cases.flatMap((one) => seeds.map((own) => ({
     case: one,
     seed: own,
-    workload: workloadOf(one, { seed: own, scale, trace }),
-    setups: installed.filter((name) => setups?.includes(name) ?? SETUPS[name].plays.includes(one.fault ? 'faults' : 'healthy')),
+    workload: 'converses' in one ? conversationsOf(one, { seed: own, scale }) : workloadOf(one, { seed: own, scale, trace }),
+    setups: installed.filter((name) => setups?.includes(name) ?? plays(name, one)),
     keep: keep && path.join(keep, one.name.replace('/', '-'), `seed-${own}`),
   })));
 }
@@ -96,14 +103,15 @@ async function play(options) {
     console.error(`${results.size}/${jobs.length} ${job.case.name}: ${said}${strain.overloaded ? ' (overloaded)' : ''}`);
   });
   const played = jobs.flatMap((job) => [results.get(job) ?? []].flat().map((result) => ({ job, ...result })));
-  const rows = options.cases.flatMap((one) => {
+  const rowsOf = (/** @type {boolean} */ converses) => options.cases.filter((one) => 'converses' in one === converses).flatMap((one) => {
     const runs = played.flatMap(({ job, report }) => (job.case === one && 'figures' in report ? [report.figures] : []));
     if (runs.length === 0) return [];
-    const setups = Object.fromEntries(Object.keys(runs[0]).map((name) => [name, pool(runs.map((run) => run[name]))]));
+    const setups = Object.fromEntries(Object.keys(runs[0]).map((name) => [name, (converses ? poolTurns : pool)(runs.map((run) => run[name]))]));
     return [{ case: one.name, fault: one.fault ?? null, setups }];
   });
   return {
-    rows,
+    rows: rowsOf(false),
+    conversations: rowsOf(true),
     unplayed: played.flatMap(({ job, report }) => ('error' in report ? [`${job.case.name}, seed ${job.seed}: not played: ${report.error}`] : [])),
     machine: {
       cores: os.availableParallelism(),
@@ -118,13 +126,14 @@ async function main() {
   const strings = ['only', 'setups', 'trace', 'pace', 'scale', 'cores', 'keep'].map((name) => [name, { type: 'string' }]);
   const own = { ...Object.fromEntries(strings), seed: { type: 'string', default: '1' } };
   const options = /** @type {Options} */ (readOptions({ usage: USAGE, own, take }));
-  const { rows, unplayed, machine } = await play(options);
+  const { rows, conversations, unplayed, machine } = await play(options);
   const { missed, unchecked } = judge(rows);
+  for (const row of conversations) judgeTurns(row, { missed, unchecked });
   if (options.scale < 1) unchecked.push('with --scale below 1, a healthy fleet may end before a warning is due');
   if (!options.setups) unchecked.push(...Object.values(SETUPS).flatMap(({ needs }) => missingPeer(needs) || []));
   const broken = [...unplayed, ...missed];
   const overloaded = machine.runs.filter((run) => run.overloaded);
-  console.log(tablesOf(rows));
+  console.log([tablesOf(rows), turnTablesOf(conversations)].filter(Boolean).join('\n'));
   for (const text of broken) console.log(`broken  ${text}`);
   for (const text of unchecked) console.log(`not checked  ${text}`);
   console.log(`${machine.minutes} minutes; ${machine.cores} cores, ${Math.round(100 * machine.cpu_mean)}% busy`);
@@ -135,7 +144,7 @@ async function main() {
   if (options.json) {
     const { runs, seed, scale, cores, traceFile = null, pace = null } = options;
     const faults = rows.filter((row) => row.fault);
-    const figures = { faults, sums: sumsOf(faults), healthy: rows.filter((row) => !row.fault) };
+    const figures = { faults, sums: sumsOf(faults), healthy: rows.filter((row) => !row.fault), conversations: conversations.map(withRatios) };
     const settings = { runs, seed, scale, cores, trace: traceFile, pace };
     console.log(JSON.stringify({ bench: 'traffic', settings, ...figures, machine, overloaded: overloaded.length > 0, ok, broken, unchecked }));
   }

@@ -14,10 +14,10 @@ const provesChat = (state) => /"proven":\{"[^"]+":\{"chat":\["/.test(fs.readFile
 
 /**
  * @param {import('../../support/js/scene.js').Scene} scene
- * @param {{port: number, hook: number, servers: {name: string, port: number}[]}} places
+ * @param {{port: number, hook: number, servers: {name: string, port: number}[], engine?: string}} places
  * @param {string[]} [wrapper] a command that executes the program
  */
-async function startGateway(scene, { port, hook, servers }, wrapper = []) {
+async function startGateway(scene, { port, hook, servers, engine = 'vllm' }, wrapper = []) {
   const [socket, state] = ['gateway.sock', 'gateway.json'].map((name) => path.join(scene.folder, name));
   const [command, ...args] = [...wrapper, path.join(BIN, 'fettle-gateway'), '--socket', socket, '--state', state];
   const { pid } = scene.processes.start('gateway', command, args);
@@ -25,7 +25,7 @@ async function startGateway(scene, { port, hook, servers }, wrapper = []) {
   const spec = `version: 1
 services:
   - name: ${SERVICE}
-    engine: vllm
+    engine: ${engine}
     nodes:
 ${servers.map((one) => `      - {name: ${one.name}, address: "127.0.0.1:${one.port}"}`).join('\n')}
     traffic: {kind: gateway, listen: "127.0.0.1:${port}"}

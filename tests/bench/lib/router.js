@@ -22,9 +22,10 @@ const OPTIONS = {
  * @param {import('../../support/js/scene.js').Scene} scene
  * @param {{port: number, servers: {port: number}[]}} places
  * @param {string[]} [wrapper] a command that executes the program
+ * @param {Record<string, string | number>} [more] options
  */
-async function startRouter(scene, { port, servers }, wrapper = []) {
-  const options = { ...OPTIONS, host: '127.0.0.1', port, 'prometheus-host': '127.0.0.1', 'prometheus-port': await freePort() };
+async function startRouter(scene, { port, servers }, wrapper = [], more = {}) {
+  const options = { ...OPTIONS, ...more, host: '127.0.0.1', port, 'prometheus-host': '127.0.0.1', 'prometheus-port': await freePort() };
   const { pid } = scene.processes.start('smg', 'env', [
     `HOME=${scene.folder}`, 'HF_HUB_OFFLINE=1', ...wrapper, programOf('smg'), 'launch', '--disable-tokenizer-autoload',
     ...Object.entries(options).flatMap(([name, value]) => [`--${name}`, String(value)]),

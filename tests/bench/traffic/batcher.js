@@ -12,7 +12,8 @@ const SECONDS_PER_DECODE = 0.0002; // what each running request adds to a step
  * @property {number} slots running requests, at most
  * @property {number} kv tokens in the KV cache, at most
  *
- * @typedef {{prompt: number, output: number, read: number, made: number}} Job all in tokens
+ * @typedef {{prompt: number, output: number, read: number, made: number, admit?: () => void}} Job all in tokens.
+ *   `admit` is called when it begins to run, and may set `read` to what a cache has
  * @typedef {{seconds: number, reads: Map<Job, number>, writers: Job[]}} Step
  */
 
@@ -52,6 +53,7 @@ class Batcher {
       if (budget === 0 || this.running.size >= slots || reserved + job.prompt + job.output > kv) break;
       this.waiting.delete(job);
       this.running.add(job);
+      job.admit?.();
       schedule(job);
     }
     next.seconds = step + SECONDS_PER_DECODE * next.writers.length + (chunk - budget) / prefill;

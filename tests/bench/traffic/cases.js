@@ -54,12 +54,18 @@ const CASES = [
 const traceCases = (pace) => casesUnder('trace', { pace: [[0, pace]], cores: BASE.cores * Math.max(1, pace) });
 
 /**
- * @param {Case[]} cases
- * @param {string[]} words each a case's name, a traffic, a condition, `faults` or `healthy`
+ * @template {{name: string, fault?: string, converses?: boolean, ratioMin?: number}} T
+ * @param {T[]} cases
+ * @param {string[]} words each a case's name, a traffic, a condition, or a group
  */
 function select(cases, words) {
-  /** @type {(one: Case, word: string) => boolean} */
-  const fits = (one, word) => [one.name, ...one.name.split('/'), one.fault ? 'faults' : 'healthy'].includes(word);
+  /** @type {(one: T) => string} */
+  const groupOf = (one) => {
+    if (one.converses) return one.ratioMin ? 'routing' : 'rescues';
+    return one.fault ? 'faults' : 'healthy';
+  };
+  /** @type {(one: T, word: string) => boolean} */
+  const fits = (one, word) => [one.name, ...one.name.split('/'), groupOf(one)].includes(word);
   const unknown = words.find((word) => !cases.some((one) => fits(one, word)));
   if (unknown !== undefined) throw new Error(`--only: '${unknown}' names no case`);
   return cases.filter((one) => words.some((word) => fits(one, word)));

@@ -113,4 +113,4 @@ function timelineOf({ startedAt, fault, outcomes, changes, verdicts, alerts }) {
     .map((one) => ({ ...one, at: round(one.at, 2) }));
 }
 
-module.exports = { figuresOf, pool, sum, timelineOf };
+module.exports = { figuresOf, pool, statistic, sum, timelineOf };

@@ -68,6 +68,12 @@ function draw(shape, seconds, random) {
   return arrivals;
 }
 
+/** Writes JSON with each table on one line. @param {string} file @param {object} shapes */
+function writeShapes(file, shapes) {
+  const text = JSON.stringify(shapes, null, 2).replace(/\[[\d\s.,]+\]/g, (list) => `[${JSON.parse(list).join(', ')}]`);
+  fs.writeFileSync(file, `${text}\n`);
+}
+
 if (require.main === module) {
   const [name, trace] = process.argv.slice(2);
   if (!trace || !Object.hasOwn(SHAPES, name)) {
@@ -77,8 +83,7 @@ if (require.main === module) {
   const file = path.join(__dirname, 'shapes.json');
   const all = JSON.parse(fs.readFileSync(file, 'utf8'));
   Object.assign(all.shapes[name], fit(readTrace(trace)));
-  const text = JSON.stringify(all, null, 2).replace(/\[[\d\s.,]+\]/g, (list) => `[${JSON.parse(list).join(', ')}]`);
-  fs.writeFileSync(file, `${text}\n`);
+  writeShapes(file, all);
 }
 
-module.exports = { SHAPES, fit, draw };
+module.exports = { SHAPES, fit, draw, tableOf, valueAt, writeShapes };

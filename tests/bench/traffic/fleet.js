@@ -25,24 +25,31 @@ class Fleet {
   events = new Events(this.scene.bus);
   cli = path.join(this.scene.folder, 'cli.sock');
   port = 0;
+  #startAt = 0;
+  /** Seconds since the traffic began. */
+  clock = (at = performance.now()) => (at - this.#startAt) / 1000;
 
-  /** @param {import('./cases.js').Case} theCase @param {import('./setups.js').Setup} setup */
-  constructor(theCase, setup) {
-    this.fault = theCase.fault;
-    this.traffic = theCase.traffic;
+  /**
+   * @param {import('./worker.js').Job['case']} theCase
+   * @param {import('./setups.js').Setup} setup
+   * @param {(speed: number) => Server} [serverOf]
+   */
+  constructor(theCase, setup, serverOf = (speed) => new Server(theCase.machine, speed, setup.streamInterval)) {
+    this.case = theCase;
     this.setup = setup;
-    this.servers = theCase.speeds.map((speed) => new Server(theCase.machine, speed, setup.streamInterval));
+    this.serverOf = serverOf;
+    this.servers = theCase.speeds.map(serverOf);
   }
 
   async start() {
     const { scene, setup } = this;
     const servers = [];
     for (const [i, server] of this.servers.entries()) {
-      servers.push({ name: NODES[i], port: await freePort() });
+      servers.push({ name: NODES[i], port: await freePort(), speed: server.speed });
       await server.listen(servers[i].port);
     }
     const [port, hook] = [(this.port = await freePort()), await freePort()];
-    this.front = await setup.start(scene, { port, hook, servers, traffic: this.traffic }, setup);
+    this.front = await setup.start(scene, { ...this.case, port, hook, servers }, setup);
     if (setup.fettle) await this.#startFettle(this.front, hook);
     await this.front.ready?.();
   }
@@ -64,49 +71,59 @@ class Fleet {
     throw new Error(`Fettle did not report the service healthy within ${HEALTHY_MS / 1000} s`);
   }
 
-  /**
-   * Ends with the last request, so the fault lasts until then.
-   * @param {import('./workload.js').Workload} workload
-   * @returns {Promise<import('./count.js').Recording>}
-   */
-  async play({ requests, seconds, faultAt, target }) {
-    const { bus } = this.scene;
+  /** @param {import('./worker.js').Job['workload']} workload @returns {Promise<import('./count.js').Recording>} */
+  async play(workload) {
     const watch = /** @type {import('./setups.js').Front} */ (this.front).watch?.();
-    const startAt = performance.now();
-    const clock = (at = performance.now()) => (at - startAt) / 1000;
-    const until = (/** @type {number} */ at) => (at > clock() ? bus.pass(1000 * (at - clock())) : undefined);
-    /** @type {import('./count.js').Recording['fault']} */
-    let fault = null;
-    const fail = () => {
-      const streams = this.servers[target].jobs.filter((job) => job.stream && job.user !== '').map((job) => Number(job.user));
-      fault = { at: clock(), node: NODES[target], streams };
-      this.servers[target].fail(/** @type {import('./server.js').Fault} */ (this.fault));
-    };
-    const timer = faultAt === null ? undefined : setTimeout(fail, 1000 * faultAt);
-    const sent = [];
+    this.#startAt = performance.now();
     try {
-      for (const one of requests) {
-        await until(one.at);
-        sent.push(send(this.port, one, clock));
-      }
-      await until(seconds);
-      const outcomes = await Promise.all(sent);
-      if (bus.failure) throw bus.failure;
+      const { outcomes, ...more } = await this.drive(workload);
+      if (this.scene.bus.failure) throw this.scene.bus.failure;
       const nodeOf = (/** @type {number} */ id) => NODES.findLast((_, i) => this.servers[i].received.has(String(id))) ?? null;
       return {
-        seconds, fault, nodes: NODES, startedAt: new Date(performance.timeOrigin + startAt),
+        ...more, seconds: workload.seconds, nodes: NODES, startedAt: new Date(performance.timeOrigin + this.#startAt),
         outcomes: outcomes.map((one) => ({ ...one, node: nodeOf(one.request.id) })),
-        changes: watch?.changes.map((one) => ({ ...one, at: clock(one.at) })) ?? null,
-        ...this.#told(clock),
+        changes: watch?.changes.map((one) => ({ ...one, at: this.clock(one.at) })) ?? null,
+        ...this.#told(),
       };
     } finally {
-      clearTimeout(timer);
       watch?.close();
     }
   }
 
-  /** Fettle's bad verdicts since the traffic began, and all its alerts. @param {(at: number) => number} clock */
-  #told(clock) {
+  /** Sends the traffic. Ends with the last request, so the fault lasts until then. @param {import('./workload.js').Workload} workload */
+  async drive({ requests, seconds, faultAt, target }) {
+    /** @type {import('./count.js').Recording['fault']} */
+    let fault = null;
+    const timer = faultAt === null ? undefined : setTimeout(() => (fault = this.fail(target)), 1000 * faultAt);
+    const sent = [];
+    try {
+      for (const one of requests) {
+        await this.until(one.at);
+        sent.push(send(this.port, one, this.clock));
+      }
+      await this.until(seconds);
+      return { outcomes: await Promise.all(sent), fault };
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  /** @param {number} at of the clock */
+  async until(at) {
+    if (at > this.clock()) await this.scene.bus.pass(1000 * (at - this.clock()));
+  }
+
+  /** Brings the case's fault to a server. @param {number} target */
+  fail(target) {
+    const streams = this.servers[target].jobs.filter((job) => job.stream && job.user !== '').map((job) => Number(job.user));
+    const fault = { at: this.clock(), node: NODES[target], streams };
+    this.servers[target].fail(/** @type {import('./server.js').Fault} */ (this.case.fault));
+    return fault;
+  }
+
+  /** Fettle's bad verdicts since the traffic began, and all its alerts. */
+  #told() {
+    const { clock } = this;
     const verdicts = this.events.all
       .filter(({ kind, node, value }) => kind === 'verdict.changed' && node && ['degraded', 'down'].includes(value))
       .map(({ arrived, node, value, reason }) => ({ at: clock(arrived), node, verdict: value, reason }));

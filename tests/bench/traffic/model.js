@@ -71,4 +71,4 @@ function writerOf(prompt, prefix = '') {
 /** @type {(prompt: string, tokens: number) => string} */
 const textOf = (prompt, tokens) => Array.from({ length: tokens }, writerOf(prompt)).join('');
 
-module.exports = { MODEL, CONTEXT_TOKENS, UNFIT, tokensIn, tokensWritten, promptOf, readPrompt, writerOf, textOf };
+module.exports = { MODEL, BYTES_PER_TOKEN, CONTEXT_TOKENS, UNFIT, tokensIn, tokensWritten, promptOf, readPrompt, writerOf, textOf };

@@ -8,6 +8,7 @@ const { SETUPS } = require('./setups.js');
 const DIVERTED_SHARE_MAX = 0.002;
 const FIRST_TOKEN = { factor: 1.1, seconds: 0.2 };
 const HANG = { streams: 20, seconds: 3 };
+const GARBAGE_SHARE_MAX = 0.2;
 const HANGS = ['hang', 'keepalive'];
 const HALVED = [...HANGS, 'slow'].map((fault) => `chat/${fault}`);
 /** The faults of which the gateway saves every request, with the limit of the median pause under chat traffic.
@@ -83,6 +84,14 @@ function judgeGateway(rows, { missed, unchecked }) {
   if (own > behind) missed.push(`the sum of the other faults, ${title}: bad requests: ${own}; the limit is the ${behind} of ${SETUPS.fettle.title}`);
 }
 
+/** @type {(rows: Row[], findings: Findings) => void} */
+function judgeGarbage(rows, { missed, unchecked }) {
+  const { title } = SETUPS.gateway;
+  if (rows.some(({ setups }) => !setups.expert)) return void unchecked.push(`${title}: garbage needs the set-up expert`);
+  const [own, expert] = ['gateway', 'expert'].map((name) => sum(rows, (row) => row.setups[name].bad));
+  if (own > GARBAGE_SHARE_MAX * expert) missed.push(`garbage, ${title}: bad requests: ${own}; the limit is a fifth of the expert's ${expert}`);
+}
+
 /** @param {Row[]} rows @returns {Findings} */
 function judge(rows) {
   /** @type {Findings} */
@@ -93,6 +102,7 @@ function judge(rows) {
   }
   judgeAgainstExpert(rows.filter((row) => row.fault), findings);
   judgeGateway(rows.filter((row) => row.setups.gateway), findings);
+  judgeGarbage(rows.filter((row) => row.setups.gateway && row.fault === 'garbage'), findings);
   return findings;
 }
 

@@ -18,9 +18,9 @@ const DONE = 'data: [DONE]\n\n';
 
 /**
  * @typedef {'kill' | 'dead' | 'hang' | 'keepalive' | 'slow' | 'garbage' | 'errors'} Fault
- * @typedef {import('./batcher.js').Job & {response: http.ServerResponse, id: string, user: string, chat: boolean,
- *   stream: boolean, logprobs: boolean, finish: string, write: () => string, tokens: string[]}} Job
- *   `user`: the number of a user's request; empty for a probe
+ * @typedef {import('./batcher.js').Job & {response: http.ServerResponse, user: string, stream: boolean, send: () => unknown}} Running
+ *   `user`: the number of a user's request; empty for a probe. `send` is called for each token
+ * @typedef {Running & {id: string, chat: boolean, logprobs: boolean, finish: string, write: () => string, tokens: string[]}} Job
  */
 
 /** @type {(code: number, message: string) => object} */
@@ -70,6 +70,9 @@ function contextOf(asked, chat) {
 }
 
 class Server {
+  port = 0;
+  /** If not 0, steps end only at its multiples, so that the servers of a process wake together. The speed stays. */
+  tickMs = 0;
   /** @type {Fault | null} */
   fault = null;
   /** @type {Set<string>} the number of each user's request that arrived */
@@ -91,12 +94,13 @@ class Server {
     this.http = http.createServer((request, response) => {
       let body = '';
       request.setEncoding('utf8').on('data', (text) => (body += text));
-      request.on('end', () => (request.method === 'POST' ? this.#post(request, body, response) : this.#get(request, response)));
+      request.on('end', () => (request.method === 'POST' ? this.post(request, body, response) : this.get(request, response)));
     });
   }
 
   /** @param {number} port */
   async listen(port) {
+    this.port = port;
     await once(this.http.listen(port, '127.0.0.1', BACKLOG), 'listening');
   }
 
@@ -109,7 +113,7 @@ class Server {
 
   /** The requests that run or wait. */
   get jobs() {
-    return /** @type {Job[]} */ ([...this.batcher.running, ...this.batcher.waiting]);
+    return /** @type {Running[]} */ ([...this.batcher.running, ...this.batcher.waiting]);
   }
 
   /** A fault never ends. @param {Fault} fault */
@@ -137,7 +141,7 @@ class Server {
   }
 
   /** @param {http.IncomingMessage} request @param {http.ServerResponse} response */
-  #get({ url }, response) {
+  get({ url }, response) {
     if (url === '/health') return reply(response, this.fault === 'dead' ? 500 : 200, '');
     if (url === '/v1/models') {
       const model = { id: MODEL, object: 'model', owned_by: 'vllm', root: MODEL, max_model_len: CONTEXT_TOKENS };
@@ -155,7 +159,7 @@ class Server {
   }
 
   /** @param {http.IncomingMessage} request @param {string} body @param {http.ServerResponse} response */
-  #post({ url }, body, response) {
+  post({ url }, body, response) {
     const chat = url === '/v1/chat/completions';
     if (!chat && url !== '/v1/completions') return reply(response, 404, { detail: 'Not Found' });
     let asked, text, prefix;
@@ -180,9 +184,14 @@ class Server {
     const [id, finish] = [randomUUID().replaceAll('-', ''), output < left ? 'length' : 'stop'];
     const write = left > 0 ? writerOf(text, prefix) : () => '';
     /** @type {Job} */
-    const job = { prompt, output, read: 0, made: 0, response, id, user, chat, stream, logprobs, finish, write, tokens: [] };
+    const job = { prompt, output, read: 0, made: 0, response, id, user, chat, stream, logprobs, finish, write, tokens: [], send: () => this.#send(job) };
     if (stream) response.writeHead(200, { 'content-type': 'text/event-stream; charset=utf-8' }).flushHeaders();
-    response.on('close', () => this.batcher.remove(job));
+    this.enqueue(job);
+  }
+
+  /** @param {Running} job */
+  enqueue(job) {
+    job.response.on('close', () => this.batcher.remove(job));
     this.batcher.waiting.add(job);
     if (!this.#stepTimer && !this.#stands) this.#step(performance.now());
   }
@@ -193,10 +202,13 @@ class Server {
     this.#stepTimer = undefined;
     if (!step) return;
     const until = from + (1000 * step.seconds) / this.speed;
-    this.#stepTimer = setTimeout(() => {
-      for (const job of this.batcher.finish(step)) this.#send(/** @type {Job} */ (job));
+    const finish = () => {
+      for (const job of this.batcher.finish(step)) /** @type {Running} */ (job).send();
       this.#step(Math.max(until, performance.now() - CATCH_UP_MS));
-    }, Math.max(1, until - performance.now()));
+    };
+    if (this.tickMs && until <= performance.now()) return finish();
+    const due = this.tickMs ? Math.ceil(until / this.tickMs) * this.tickMs : until;
+    this.#stepTimer = setTimeout(finish, Math.max(1, due - performance.now()));
   }
 
   /** Sends or keeps the job's newest token. @param {Job} job */
@@ -213,4 +225,4 @@ class Server {
   }
 }
 
-module.exports = { Server };
+module.exports = { Server, errorOf, reply };

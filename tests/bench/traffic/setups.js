@@ -18,10 +18,21 @@ const { startLitellm } = require('./litellm.js');
 
 const CONNECTIONS_MAX = 2000;
 const NGINX_POLL_MS = 200;
+const ID_HEADER = 'x-conversation-id';
+const HASHED = [`balance hdr(${ID_HEADER})`, 'hash-type consistent'];
+/** The expert's check, with time for the long prompts that may be ahead of it. It also ends the turns that hang. */
+const HANG_CHECK = [
+  'option httpchk',
+  'timeout check 20s',
+  `http-check send meth POST uri /v1/completions ver HTTP/1.1 hdr host chat hdr content-type application/json body '{"prompt":"count","max_tokens":5}'`,
+  'default-server inter 5s fastinter 1s downinter 1s fall 2 on-marked-down shutdown-sessions',
+];
+const CACHE_AWARE = { policy: 'cache_aware', 'cache-threshold': 0.7, 'worker-warmup-divert-every': 0 };
 
 /**
  * @typedef {import('../../support/js/scene.js').Scene} Scene
- * @typedef {{port: number, hook: number, servers: {name: string, port: number}[], traffic: string}} Places
+ * @typedef {{port: number, hook: number, servers: {name: string, port: number, speed: number}[], traffic: string,
+ *   fault?: string, engine?: string, clients?: Record<string, number>}} Places
  * @typedef {{changes: import('./haproxy_watch.js').Change[], close: () => void}} Watch
  *
  * @typedef {object} Front
@@ -32,13 +43,15 @@ const NGINX_POLL_MS = 200;
  * @typedef {object} Setup
  * @property {string} title
  * @property {(scene: Scene, places: Places, setup: Setup) => Promise<Front>} start
- * @property {('faults' | 'healthy')[]} plays by default
+ * @property {('faults' | 'healthy')[]} plays by default; a case with conversations names its own
  * @property {boolean} [fettle] it runs fettled; the others are the peers
  * @property {string} [without] the set-up without Fettle to which a healthy fleet is compared
  * @property {string} [needs] a program of `./dev balancers --peers`
  * @property {number} [streamInterval] tokens in each of its servers' events
  * @property {number} [cost] its CPU, as a multiple of a fleet's behind HAProxy
  * @property {string} [backend] HAProxy's, in the place of the recommended one
+ * @property {(places: Places) => string[]} [balance] HAProxy's lines in the place of `balance`; its servers then have weights by their speed
+ * @property {string} [header] in which clients send their conversation's ID
  */
 
 /** A completion as the health check, and errors of users' requests. @param {string} interval */
@@ -59,16 +72,23 @@ function replaced(text, pattern, by) {
 }
 
 /** @type {(folder: string, places: Places, setup: Setup) => string} */
-function haproxyConfig(folder, { port, servers }, { fettle, backend }) {
+function haproxyConfig(folder, places, { fettle, backend, balance }) {
+  const { port, servers, fault } = places;
   const socket = path.join(folder, 'haproxy.sock');
   let text = beside.haproxyConfig('both', { socket, port, servers, log: 'SYSLOG', chroot: folder, asRoot: false });
   text = replaced(text, /^ *log SYSLOG .*/m, `    nbthread 1\n    maxconn ${CONNECTIONS_MAX}`);
   if (!fettle) text = replaced(text, /^ *log \S+fettle\.sock .*\n/m, '');
+  if (balance) {
+    const lines = (/** @type {string[]} */ list) => list.map((line) => `    ${line}\n`).join('');
+    text = replaced(text, /^ *balance leastconn\n/m, lines(balance(places)));
+    if (fault === 'hang') text = replaced(text, /^(?= *server )/m, lines(HANG_CHECK));
+    for (const { name, speed } of servers) text = replaced(text, new RegExp(`^ *server ${name} .*`, 'm'), `$& weight ${100 * speed}`);
+  }
   return backend ? replaced(text, /^backend [^]*?(?=^ *server )/m, backend) : text;
 }
 
 /** @type {(scene: Scene, port: number, setup: Setup) => Promise<void>} */
-const responds = (scene, port, { title }) => untilAnswers(scene.bus, `${title} responds`, READY_MS, { port, path: '/health' });
+const responds = (scene, port, { title }) => untilAnswers(scene.bus, `${title} responds`, READY_MS, { port, path: '/v1/models' });
 
 /** @type {Setup['start']} */
 async function haproxy(scene, places, setup) {
@@ -115,11 +135,25 @@ async function nginx(scene, { port, hook, servers }, setup) {
 /** @type {Setup['start']} */
 async function gateway(scene, places) {
   const { files, socket, proven } = await startGateway(scene, places);
-  return { files, ready: proven, watch: () => new GatewayWatch(socket, (error) => scene.bus.fail(error)) };
+  // An Ollama is proven only once its users have loaded a model.
+  return { files, ready: places.engine === 'ollama' ? undefined : proven, watch: () => new GatewayWatch(socket, (error) => scene.bus.fail(error)) };
 }
 
 /** @type {(start: (scene: Scene, places: Places) => Promise<unknown>) => Setup['start']} */
 const unwatched = (start) => (scene, places) => start(scene, places).then(() => ({}));
+
+/** @type {(scene: Scene, places: Places) => Promise<unknown>} */
+const cacheAwareRouter = (scene, places) => startRouter(scene, places, [], CACHE_AWARE);
+
+/** Each model has its own server. @param {Places} places */
+const byModel = ({ clients = {}, servers }) => [
+  'balance leastconn',
+  'option http-buffer-request',
+  ...Object.keys(clients).map((model, i) => `use-server ${servers[i].name} if { req.body -m sub '"model":"${model}"' }`),
+];
+
+/** @type {(title: string, balance: Setup['balance']) => Setup} */
+const tuned = (title, balance) => ({ title: `HAProxy, ${title}`, start: haproxy, plays: [], balance, header: ID_HEADER });
 
 /** @type {Record<string, Setup>} */
 const SETUPS = {
@@ -132,6 +166,12 @@ const SETUPS = {
   nginx: { title: 'nginx alone', start: nginx, plays: ['healthy'] },
   smg: { title: 'smg', start: unwatched(startRouter), plays: ['faults', 'healthy'], needs: 'smg' },
   litellm: { title: 'LiteLLM', start: unwatched(startLitellm), plays: ['faults'], needs: 'litellm-peer', streamInterval: 10, cost: 8 },
+  leastconn: tuned('least connections', () => ['balance leastconn']),
+  sticky: tuned('hash of the ID', () => HASHED),
+  sticky_bounded: tuned('bounded hash of the ID', () => [...HASHED, 'hash-balance-factor 200']),
+  stick_table: tuned('table of IDs', () => ['balance leastconn', 'stick-table type string size 10k expire 1h', `stick on req.hdr(${ID_HEADER})`]),
+  by_model: tuned('a server for each model', byModel),
+  smg_cache: { title: 'smg, cache-aware', start: unwatched(cacheAwareRouter), plays: [], needs: 'smg' },
 };
 
 module.exports = { SETUPS };

@@ -10,6 +10,7 @@ const { round } = require('../lib/figures.js');
 const { SETUPS } = require('./setups.js');
 
 const STAGGER_MS = 2000; // starting a job costs more than running it
+const HEAP_GROWTH = '--heap-growing-percent=50'; // else the agents' old bodies fill most of a gigabyte
 const SAMPLE_MS = 5000;
 /** The lag is half of what the first token may lose. One step of 250 streams in five set-ups takes 40 ms. */
 const OVERLOAD = { lagP99Ms: 100, cpu: 0.95 };
@@ -38,7 +39,7 @@ function cpuMeter() {
 const playInWorker = (job, onQuiet) =>
   new Promise((resolve) => {
     const env = { TMPDIR: '/dev/shm', ...process.env };
-    const worker = fork(path.join(__dirname, 'worker.js'), { env, serialization: 'advanced' });
+    const worker = fork(path.join(__dirname, 'worker.js'), { env, execArgv: [...process.execArgv, HEAP_GROWTH], serialization: 'advanced' });
     worker.on('message', (message) => (message === 'quiet' ? onQuiet() : resolve(/** @type {Report} */ (message))));
     worker.on('error', (error) => resolve({ error: error.message }));
     worker.on('disconnect', () => resolve({ error: 'its process ended without a report' }));

@@ -7,14 +7,16 @@ const { monitorEventLoopDelay } = require('node:perf_hooks');
 const { figuresOf, timelineOf } = require('./count.js');
 const { Fleet } = require('./fleet.js');
 const { SETUPS } = require('./setups.js');
+const { turnFiguresOf } = require('./turns/count.js');
+const { ConversingFleet } = require('./turns/fleet.js');
 
 const LAG_RESOLUTION_MS = 20;
 const ERROR_CHARACTERS_MAX = 400;
 
 /**
  * @typedef {object} Job
- * @property {import('./cases.js').Case} case
- * @property {import('./workload.js').Workload} workload
+ * @property {import('./cases.js').Case | import('./turns/cases.js').Case} case
+ * @property {import('./workload.js').Workload | import('./turns/workload.js').Workload} workload
  * @property {string[]} setups
  * @property {string} [keep] a folder
  *
@@ -29,15 +31,19 @@ async function play(fleets, { workload, setups }) {
   setTimeout(() => (lag.disable(), process.send?.('quiet', () => {})), 1000 * workload.seconds);
   const figures = await Promise.all(fleets.map(async (fleet, i) => {
     const recording = await fleet.play(workload);
-    fleet.scene.write('logs/timeline.jsonl', timelineOf(recording).map((one) => `${JSON.stringify(one)}\n`).join(''));
-    return [setups[i], figuresOf(recording)];
+    /** @type {(name: string, list: object[]) => void} */
+    const log = (name, list) => fleet.scene.write(`logs/${name}.jsonl`, list.map((one) => `${JSON.stringify(one)}\n`).join(''));
+    log('timeline', timelineOf(recording));
+    if (!(fleet instanceof ConversingFleet)) return [setups[i], figuresOf(recording)];
+    log('turns', recording.outcomes);
+    return [setups[i], turnFiguresOf(recording)];
   }));
   return { figures: Object.fromEntries(figures), lagP99Ms: Math.max(0, Math.round(lag.percentile(99) / 1e6 - LAG_RESOLUTION_MS)) };
 }
 
 async function main() {
   const [job] = /** @type {[Job]} */ (await once(process, 'message'));
-  const fleets = job.setups.map((name) => new Fleet(job.case, SETUPS[name]));
+  const fleets = job.setups.map((name) => new ('converses' in job.case ? ConversingFleet : Fleet)(job.case, SETUPS[name]));
   const interrupted = new Promise((_, reject) => {
     for (const event of ['SIGINT', 'SIGTERM', 'disconnect']) process.on(event, () => reject(new Error('interrupted')));
   });

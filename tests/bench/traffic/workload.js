@@ -24,6 +24,9 @@ const TRACE_LOAD = { prefill: 0.4, output: 1500 };
  * @typedef {{rate: number, piece: (seconds: number, random: () => number) => Arrival[]}} Source
  */
 
+/** @type {(seed: number, name: string) => () => number} */
+const randomFor = (seed, name) => randomOf(crypto.createHash('sha256').update(`${seed} ${name}`).digest().readUInt32BE());
+
 /** @param {string} name @returns {Source} */
 function shapeSource(name) {
   const shape = SHAPES[/** @type {keyof typeof SHAPES} */ (name)];
@@ -76,7 +79,7 @@ function typicalPiece({ rate, piece }, spans, random) {
  * @returns {Workload}
  */
 function workloadOf({ name, traffic, fault, machine, speeds, pace, whole, unfit, healthySeconds }, { seed, scale = 1, trace }) {
-  const random = randomOf(crypto.createHash('sha256').update(`${seed} ${name}`).digest().readUInt32BE());
+  const random = randomFor(seed, name);
   const faultAt = fault ? scale * (SECONDS.warmUp + random() * SECONDS.phase) : null;
   const seconds = faultAt === null ? scale * healthySeconds : faultAt + scale * SECONDS.fault;
   const target = Math.floor(random() * speeds.length);
@@ -96,4 +99,4 @@ function workloadOf({ name, traffic, fault, machine, speeds, pace, whole, unfit,
   return { requests, seconds, faultAt, target };
 }
 
-module.exports = { paceOf, workloadOf };
+module.exports = { paceOf, randomFor, workloadOf };

@@ -117,6 +117,12 @@ test('with the gateway, four faults lose no request, and pause the median chat s
   }
 });
 
+test("garbage may cost the gateway a fifth of the expert's bad requests", () => {
+  const missed = (expert) => judge([rowOf('chat/garbage', 'garbage', { gateway: losing(0), expert: losing(expert) })]).missed.join();
+  assert.strictEqual(missed(120), '');
+  assert.match(missed(119), /30; the limit is a fifth of the expert's 149/);
+});
+
 test('with the gateway, the other faults cost no more than behind HAProxy, and a healthy fleet loses nothing', () => {
   const rest = (slow) => judge([
     rowOf('chat/slow', 'slow', { gateway: losing(slow), fettle: losing(2) }),
