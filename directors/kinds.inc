@@ -80,9 +80,10 @@ FETTLE_KIND(gateway, .name = "gateway", .doc = "Fettle's own gateway, `fettle-ga
                          .doc = "the member at the gateway; short for `hosts` with one name"},
                         {.name = "paths", .type = OptionType::Path, .list = true,
                          .doc = "more paths that pass; a final `*` matches any rest"},
-                        {.name = "wait", .type = OptionType::Span, .default_text = "2m", .min = 0,
+                        {.name = "wait", .type = OptionType::Span, .min = 0,
                          .max = 3'600'000'000'000,
-                         .doc = "how long a request waits while no node can take it"},
+                         .doc = "how long a request waits while no node can take it; "
+                                "default: 2m, and up to 15m while a repair may come"},
                         {.name = "body_max", .type = OptionType::Integer,
                          .default_text = "8388608", .min = 1, .max = 134'217'728,
                          .doc = "in bytes; a larger request gets no second attempt"},

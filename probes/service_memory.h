@@ -53,8 +53,9 @@ struct NodeRecord {
   std::set<std::string> served;  // the models that were loaded at the latest canary
   /// The connection was lost during a request of this kind, which had never passed.
   std::set<core::RequestKind> crashed_on;
-  bool starting = false;  // its port has not opened since its main process started
-  bool sleeps = false;    // it unloads its model when idle
+  bool starting = false;         // its port has not opened since its main process started
+  bool sleeps = false;           // it unloads its model when idle
+  bool routed_by_model = false;  // the gateway sends it no requests for models that it lacks
   /// A canary is waiting for its response, or the latest one failed.
   bool canary_in_doubt = false;
   bool canary_waits = false;       // its request is sent, and the response is not complete

@@ -26,20 +26,52 @@ std::string group_of(const setup::Identity& is) {
   return setup::is_file_path(is.listed_model) ? last_part(is.listed_model) : is.listed_model;
 }
 
+/// The first name of one of the servers that all of them list. Empty: there is none. A further name
+/// alone will not do, since different models may share one such as `default`.
+std::string common_model(const std::vector<Server>& servers) {
+  for (const Server& server : servers) {
+    const std::string& model = server.identity.listed_model;
+    const auto lists_it = [&](const Server& one) {
+      return !one.identity.listed_model.empty() && one.identity.listed_ids.contains(model);
+    };
+    if (std::ranges::all_of(servers, lists_it)) return model;
+  }
+  return "";
+}
+
+bool belongs_to(const Service& service, const Server& server) {
+  if (group_of(service.servers.front().identity) == group_of(server.identity)) return true;
+  std::vector<Server> all = service.servers;
+  all.push_back(server);
+  return !common_model(all).empty();
+}
+
+/// vLLM refuses a model that it lacks, and the gateway then tries a peer. llama.cpp and SGLang
+/// would respond with their own model.
+Status check_models_are_known(const Service& service) {
+  const auto hidden = std::ranges::find_if(service.servers, [](const Server& server) {
+    const setup::Identity& is = server.identity;
+    return is.needs_key && is.listed_ids.empty() && is.engine != "vllm";
+  });
+  if (service.servers.size() == 1 || hidden == service.servers.end()) return {};
+  return fail(Code::Invalid, hidden->url() + " shows its model only with its API key (" +
+                                 hidden->identity.refusal +
+                                 "), so a request could get the answer of another model. Give the "
+                                 "key by FETTLE_API_KEY or --api-key-file.");
+}
+
 Status agree_on_identity(Service& service) {
   const Server& first = service.servers.front();
   std::vector<setup::Node> nodes;
-  std::set<std::string> models;
   for (const Server& server : service.servers) {
     if (server.https != first.https) {
       return fail(Code::Invalid, first.url() + " and " + server.url() +
                                      " serve one model, so both must use http or both https.");
     }
     nodes.push_back({.asked = {.identity = server.identity}});
-    models.insert(server.identity.listed_model);
   }
   service.identity = setup::common_identity(nodes);
-  service.identity.model = models.size() == 1 ? *models.begin() : "";
+  service.identity.model = common_model(service.servers);
   service.identity.listed_model = first.identity.listed_model;
   return {};
 }
@@ -90,18 +122,20 @@ std::string file_text(const ordered_json& document) {
 
 Result<std::vector<Service>> services_of(const std::vector<Server>& servers) {
   std::vector<Service> services;
-  std::map<std::string, std::size_t> by_group;
   std::set<std::string> names{"fettle"};  // the service of Fettle's own incidents
   for (const Server& server : servers) {
     names.insert(server.name);
-    const std::string group = group_of(server.identity);
-    const auto [at, fresh] = by_group.emplace(group, services.size());
-    if (fresh)
-      services.push_back({.name = setup::unique_name(lower_case(last_part(group)), names)});
-    services[at->second].servers.push_back(server);
+    auto own =
+        std::ranges::find_if(services, [&](const Service& one) { return belongs_to(one, server); });
+    if (own == services.end()) {
+      const std::string wish = lower_case(last_part(group_of(server.identity)));
+      own = services.insert(own, {.name = setup::unique_name(wish, names)});
+    }
+    own->servers.push_back(server);
   }
   std::vector<std::string> unnamed;
   for (Service& service : services) {
+    FETTLE_CHECK(check_models_are_known(service));
     FETTLE_CHECK(agree_on_identity(service));
     if (service.identity.model.empty()) unnamed.push_back(service.servers.front().url());
   }

@@ -1,7 +1,6 @@
 #include "cli/up/sentences.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "base/text.h"
@@ -76,16 +75,6 @@ const char* clause_of(gateway::Lost why) {
   return "";
 }
 
-/// For two servers of one service. Empty: `server` has all models of `other`.
-std::string lacking_models(const Server& server, const Server& other) {
-  std::vector<std::string> lacking;
-  std::ranges::set_difference(other.identity.listed_ids, server.identity.listed_ids,
-                              std::back_inserter(lacking));
-  if (lacking.empty() || server.identity.needs_key) return "";
-  return server.name + " lacks models that " + other.name + " has: " + few(lacking) +
-         ". Requests go to either server, so some will fail. Give both the same models.";
-}
-
 }  // namespace
 
 std::vector<std::string> about_server(const Server& server, bool has_key) {
@@ -114,23 +103,16 @@ std::vector<std::string> about_server(const Server& server, bool has_key) {
 std::vector<std::string> about_peers(const Server& server, const std::vector<Service>& services) {
   const auto own = std::ranges::find(
       services, server.name, [](const Service& service) { return service.servers.back().name; });
-  const Server& first = own->servers.front();
   std::vector<std::string> lines;
   if (own->servers.size() == 1 && services.size() > 1) {
     lines.push_back(server.name + " and " + services.front().servers.front().name +
                     " do not list the same model, so neither takes over the other's requests.");
-  }
-  // Servers with one model were grouped by it, and may have its file in different folders.
-  if (server.identity.listed_model.empty()) {
-    lines.push_back(lacking_models(server, first));
-    lines.push_back(lacking_models(first, server));
   }
   const auto twin = std::ranges::find(own->servers, server.numeric, &Server::numeric);
   if (twin->name != server.name) {
     lines.push_back(server.name + " and " + twin->name + " are both at " +
                     to_string(server.numeric) + ". If that is one server, name it once.");
   }
-  std::erase(lines, "");
   for (std::string& line : lines) line = printable(line);
   return lines;
 }

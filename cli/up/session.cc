@@ -17,6 +17,7 @@
 #include "cli/up/sentences.h"
 #include "gateway/formats/proof.h"
 #include "gateway/protocol/json_lines.h"
+#include "gateway/protocol/model_differences.h"
 #include "io/loop/blocking_call.h"
 #include "io/loop/files.h"
 #include "io/loop/service.h"
@@ -197,6 +198,7 @@ class Session {
     if (phase_ != Phase::Serving || !reply->status->config) return false;
     const gateway::ServiceConfig& service = *reply->status->config;
     refusals_.add(service.name, *reply);
+    note_differences(service);
     const std::string proven = gateway::proven_in_words(service.continuation);
     if (!proven.empty() && proven_.insert(service.name).second) {
       note("Answers of " + printable(service.name) + " now go on if their server dies.");
@@ -206,6 +208,17 @@ class Session {
            "why.");
     }
     return false;
+  }
+
+  void note_differences(const gateway::ServiceConfig& service) {
+    const std::vector<std::string> lines = gateway::model_differences(service);
+    const std::vector<std::string> before = std::exchange(differences_[service.name], lines);
+    for (const std::string& line : lines) {
+      if (std::ranges::count(before, line) == 0) note(line + ".");
+    }
+    if (lines.empty() && !before.empty()) {
+      note("The servers of " + printable(service.name) + " list the same models again.");
+    }
   }
 
   void begin_serving(const std::string& listen_fails) {
@@ -263,6 +276,7 @@ class Session {
   std::string spec_;
   std::vector<std::string> services_;
   std::set<std::string> proven_;  // services whose proof has a result
+  std::map<std::string, std::vector<std::string>> differences_;  // of models, by service
   std::size_t polls_ = 0;
   Phase phase_ = Phase::NoServerYet;
   bool asked_once_ = false;

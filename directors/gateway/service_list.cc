@@ -13,6 +13,7 @@ gateway::ServiceConfig config_of_options(const core::Options& options) {
   config.paths = core::list_option(options, "paths");
   if (const auto wait = options.find("wait"); wait != options.end()) {
     if (const auto* span = std::get_if<core::Duration>(&wait->second)) config.wait = *span;
+    config.wait_is_fixed = true;
   }
   config.body_max = static_cast<std::uint64_t>(
       core::integer_option(options, "body_max", static_cast<std::int64_t>(config.body_max)));
@@ -28,6 +29,12 @@ std::string container_host(const ServiceList& list, const gateway::ServerConfig&
   const std::set<std::string>& addresses = container->second.addresses;
   const auto address = addresses.empty() ? std::nullopt : core::parse_address(*addresses.begin());
   return address ? address->host : "";
+}
+
+bool fits_its_share(const ServiceList& list, const std::vector<std::string>& models) {
+  std::size_t bytes = 0;
+  for (const std::string& model : models) bytes += model.size() + sizeof R"("")";
+  return bytes * list.servers.size() <= ServiceList::kModelBytesMax;
 }
 
 }  // namespace
@@ -74,6 +81,11 @@ gateway::ServiceConfig ServiceList::config(const gateway::ServiceConfig& saved) 
                     by_name ? node.address.host : tls.server_name};
     }
     const std::string declared = declared_version(watch, node);
+    if (declared_part(server.version) != declared) server.models.clear();
+    if (const auto read = models.find(server.name); read != models.end()) {
+      server.models = read->second;
+    }
+    if (!fits_its_share(*this, server.models)) server.models.clear();
     const auto seen = served.find(name);
     if (seen != served.end()) {
       server.version = declared + gateway::kServedMark + seen->second;
@@ -94,6 +106,9 @@ gateway::Suspicions ServiceList::suspicions(const core::Suspicions& judged, bool
                             .recovering = watch.recovering || may_return};
   for (const auto& [name, node] : watch.nodes) {
     if (node.hangs) order.dead.push_back(servers.at(name));
+  }
+  for (const auto& [server, names] : loaded) {
+    if (fits_its_share(*this, names)) order.loaded[server] = names;
   }
   return order;
 }

@@ -19,6 +19,11 @@ std::string declared_version(const core::GatewayWatch& watch, const core::Gatewa
 std::string declared_part(const std::string& version);
 
 struct ServiceList {
+  using ModelsByServer = std::map<std::string, std::vector<std::string>>;
+  /// Of the names of all servers, so that an order stays within kOrderBytesMax. A list that is
+  /// larger than its server's share counts as unknown, since a part of it would deny the rest.
+  static constexpr std::size_t kModelBytesMax = std::size_t{1} << 20U;
+
   core::Options options;
   std::map<std::string, std::string> servers;  // by node
   core::GatewayWatch watch;
@@ -26,6 +31,9 @@ struct ServiceList {
   std::optional<ServerContainers> containers;
   /// By node, the model and revision that its canary saw last.
   std::map<std::string, std::string> served;
+  /// As in ServerConfig. For a server that is not here, the gateway's own stay.
+  ModelsByServer models;
+  ModelsByServer loaded;  // as in gateway::Suspicions
   bool proof_ended = false;
   /// Nothing: the gateway's own stays.
   std::optional<gateway::Continuation> continuation;

@@ -77,8 +77,8 @@ constexpr KnownPath kKnownPaths[] = {
     {"POST", "/api/embed", kInferencePath, Api::OllamaGenerate},
     {"POST", "/api/embeddings", kInferencePath, Api::OllamaGenerate},
     {"POST", "/api/show", kOtherPath, Api::OllamaGenerate},
-    {"GET", "/api/tags", kOtherPath, Api::OllamaGenerate},
-    {"GET", "/api/ps", kOtherPath, Api::OllamaGenerate},
+    {"GET", "/api/tags", Route::Is::ModelList, Api::OllamaGenerate},
+    {"GET", "/api/ps", Route::Is::ModelList, Api::OllamaGenerate},
     {"GET", "/api/version", kOtherPath, Api::OllamaGenerate},
     {"GET", "/", kOtherPath},  // its clients begin with this
     // TGI and TEI

@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <array>
-#include <nlohmann/json.hpp>
+#include <tuple>
 #include <utility>
 
 #include "base/text.h"
+#include "core/model/doctors_mark.h"
+#include "gateway/formats/json_spans.h"
+#include "gateway/protocol/model_name.h"
 
 namespace fettle::gateway {
 namespace {
@@ -23,18 +26,35 @@ bool matches(std::string_view pattern, std::string_view path) {
   return path.starts_with(pattern) && !may_escape(path);
 }
 
-std::string model_list(const std::vector<Service*>& services) {
-  auto models = nlohmann::json::array();
-  for (const Service* service : services) {
-    for (const std::string& model : service->config()->models) {
-      models.push_back({{"id", model},
-                        {"object", "model"},
-                        {"created", 0},
-                        {"owned_by", service->config()->name}});
-    }
+/// Of a request about a model whose body has no `model`. Empty: it is no such request.
+std::string model_asked_about(std::string_view path, std::string_view body) {
+  constexpr std::string_view kModelPath = "/v1/models/";
+  constexpr std::size_t kAskedBytesMax = 1024;
+  if (path == "/api/show") {
+    return spans::text_of(spans::member(body, "name")).substr(0, kAskedBytesMax);
   }
-  return nlohmann::json{{"object", "list"}, {"data", models}}.dump(
-      -1, ' ', false, nlohmann::json::error_handler_t::replace);
+  if (!path.starts_with(kModelPath)) return "";
+  std::string name(path.substr(kModelPath.size(), kAskedBytesMax));
+  for (std::size_t at = name.find('%'); at != std::string::npos; at = name.find('%', at + 1)) {
+    if (is_word(name.substr(at, 3), "%2f")) name.replace(at, 3, "/");
+  }
+  return name;
+}
+
+/// How a service has a model; the later, the better.
+enum class Offer : std::uint8_t { None, Listed, Declared, ListedAndUp, DeclaredAndUp };
+
+Offer offer_of(const Service& service, const std::string& model) {
+  if (lists_model(service.config()->models, model)) {
+    return service.pool.has_usable() ? Offer::DeclaredAndUp : Offer::Declared;
+  }
+  Offer offer = Offer::None;
+  for (const auto& server : service.pool.servers) {
+    if (!lists_model(server->config.models, model)) continue;
+    if (server->is_usable()) return Offer::ListedAndUp;
+    offer = Offer::Listed;
+  }
+  return offer;
 }
 
 }  // namespace
@@ -66,10 +86,6 @@ void Intake::begin() {
     return respond(client_, status::kOk, R"({"status":"ok"})");
   }
   if (services.empty()) return refuse_with(refusal_for(Lost::NoServer));
-  if (request_->route.is == Route::Is::ModelList && services.size() > 1) {
-    request_.reset();
-    return respond(client_, status::kOk, model_list(services));
-  }
   if (std::ranges::none_of(services, [this](const Service* one) { return passes_at(*one); })) {
     constexpr std::size_t kShownBytes = 100;
     return refuse_with({status::kForbidden, "path_not_allowed",
@@ -162,7 +178,7 @@ void Intake::wait_for_memory(std::size_t capacity) {
         if (reserve(capacity, services_.memory().for_reading())) return stop_waiting();
         if (services_.now() >= until) refuse_with(refusal_for_memory(), RefusalReason::NoMemory);
       });
-  services_.wait_for_memory(retry_);
+  services_.each_tick(retry_);
 }
 
 void Intake::stop_waiting() {
@@ -172,11 +188,26 @@ void Intake::stop_waiting() {
 void Intake::read_facts() {
   request_->facts = read_request(request_->route.api,
                                  value_of(request_->head.headers, "content-type"), request_->body);
+  std::string& model = request_->facts.model;
+  if (model.empty()) model = model_asked_about(request_->head.path(), request_->body);
+}
+
+/// False: the request is for one server.
+bool Intake::merge_lists() {
+  if (request_->route.is != Route::Is::ModelList) return false;
+  const std::vector<Service*> services = services_.at(listener_);
+  // `fettle doctor --through` waits for the report of an attempt.
+  const bool is_doctor =
+      value_of(request_->head.headers, "user-agent").contains(core::kDoctorsMark);
+  if (is_doctor || !request_->body.empty() || !ModelListing::is_needed(services)) return false;
+  listing_ = std::make_unique<ModelListing>(services_, services, request_->head, client_,
+                                            [this] { hand_over(true); });
+  return true;
 }
 
 void Intake::complete() {
   if (exchange_) return exchange_->upload("", true);
-  if (!request_) return;
+  if (!request_ || merge_lists()) return;
   read_facts();
   hand_over(keeps_);
   if (exchange_ && !keeps_) exchange_->upload("", true);
@@ -184,18 +215,23 @@ void Intake::complete() {
 
 Service* Intake::choose(const std::vector<Service*>& services) const {
   const Request& request = *request_;
-  const auto fit = [&](const Service* service) {
-    const std::vector<std::string>& models = service->config()->models;
-    if (!passes_at(*service)) return 0;
-    if (std::ranges::find(models, request.facts.model) != models.end()) return 5;
-    if (service->stored.find(request.stored_id()) != nullptr) return 4;
-    if (models.empty() || services.size() == 1) return 3;
-    // A POST without `model`, such as one to `/tokenize`, could be meant for any of them.
-    if (!request.facts.model.empty() || request.head.method == "POST") return 0;
-    return service->pool.has_usable() ? 2 : 1;
-  };
-  const auto best = std::ranges::max_element(services, {}, fit);
-  return best == services.end() || fit(*best) == 0 ? nullptr : *best;
+  if (services.size() == 1) return passes_at(*services.front()) ? services.front() : nullptr;
+  // A POST without `model`, such as one to `/tokenize`, could be meant for any of them.
+  const bool any_will_do = request.facts.model.empty() && request.head.method != "POST";
+  Service* best = nullptr;
+  std::tuple<bool, bool, Offer, bool, bool> best_fit;
+  for (Service* service : services) {
+    const Offer offer = offer_of(*service, request.facts.model);
+    const bool has_model = offer != Offer::None;
+    const bool has_stored = service->stored.find(request.stored_id()) != nullptr;
+    const bool takes_any = service->config()->models.empty();
+    if (!passes_at(*service) || !(has_model || has_stored || takes_any || any_will_do)) continue;
+    const std::tuple fit(has_model, has_stored, offer, takes_any, service->pool.has_usable());
+    if (best != nullptr && fit <= best_fit) continue;
+    best = service;
+    best_fit = fit;
+  }
+  return best;
 }
 
 void Intake::hand_over(bool whole) {
@@ -234,6 +270,7 @@ void Intake::client_caught_up() {
 
 void Intake::client_left() {
   retry_.reset();
+  if (listing_) listing_->cancel();
   request_.reset();
   if (exchange_) exchange_->client_left();
 }

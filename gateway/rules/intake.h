@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "gateway/rules/model_listing.h"
 #include "gateway/rules/refusal.h"
 #include "gateway/rules/services.h"
 
@@ -35,6 +36,7 @@ class Intake final : public Pinned {
   [[nodiscard]] bool passes_at(const Service& service) const;
   [[nodiscard]] Service* choose(const std::vector<Service*>& services) const;
   void read_facts();
+  bool merge_lists();
   void make_room();
   [[nodiscard]] std::size_t capacity_wanted() const;
   bool reserve(std::size_t capacity, std::size_t total_max);
@@ -53,6 +55,7 @@ class Intake final : public Pinned {
   bool has_reserved_ = false;
   bool keeps_ = true;                             // else the body is only read to find its service
   std::shared_ptr<std::function<void()>> retry_;  // while it waits for memory
+  std::unique_ptr<ModelListing> listing_;
   std::shared_ptr<Exchange> exchange_;
 };
 

@@ -42,7 +42,7 @@ class Services final : public Pinned {
   [[nodiscard]] Time now() const { return outside_.now(); }
 
   /// `retry` is called at each tick, the oldest first, for as long as its owner keeps it.
-  void wait_for_memory(const std::shared_ptr<std::function<void()>>& retry) {
+  void each_tick(const std::shared_ptr<std::function<void()>>& retry) {
     waiting_.push_back(retry);
   }
   /// A request of that service has come.
@@ -70,7 +70,7 @@ class Services final : public Pinned {
   Outside& outside_;
   std::uint64_t attempt_ids_ = 0;
   std::shared_ptr<MemoryBudget> memory_;
-  std::vector<std::weak_ptr<std::function<void()>>> waiting_;  // for memory
+  std::vector<std::weak_ptr<std::function<void()>>> waiting_;  // for the next tick
   std::map<std::string, std::string> newest_;                  // by listener: a service
   std::map<std::string, Refusals> refusals_;                   // by service
   std::map<std::string, std::shared_ptr<Service>> services_;

@@ -109,6 +109,7 @@ std::optional<std::string> ModelChooser::missing_model(const ModelList& list) {
     return list.find(declared_) == nullptr ? std::optional(detail()) : std::nullopt;
   }
   if (list.server == Server::LlamaCpp) return std::nullopt;  // it answers to any name
+  if (list.server != Server::Plain && node_.record().routed_by_model) return std::nullopt;
   const std::vector<ServiceMemory::Peer> peers = node_.peers();
   std::set<std::string> lacking = served_by_all(peers);
   const bool has_some = std::erase_if(lacking, [&](const auto& one) { return list.find(one); }) > 0;

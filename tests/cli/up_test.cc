@@ -101,6 +101,33 @@ TEST(UpServices, AModelFileMayLieInAnotherFolderOnEachHost) {
   EXPECT_EQ(spec.services[0].model.id, "");
 }
 
+TEST(UpServices, ServersWithOneModelUnderSeveralNamesAreOneIfAFirstNameIsCommon) {
+  const auto named = [](const std::string& url, const Words& names) {
+    Server server = serving(url, {names.front()});
+    server.identity.listed_ids.insert(names.begin(), names.end());
+    return server;
+  };
+  const core::Spec spec = spec_for({named("a:1", {"phi-4", "Phi"}), named("b:1", {"Phi"})});
+  ASSERT_EQ(spec.services.size(), 1U);
+  EXPECT_EQ(spec.services[0].name + " " + spec.services[0].model.id, "phi-4 Phi");
+  EXPECT_EQ(services_of({named("a:1", {"x", "default"}), named("b:1", {"y", "default"})})->size(),
+            2U);
+}
+
+TEST(UpServices, ServersThatHideTheirModelArePeersOnlyIfTheyRefuseOtherModels) {
+  const auto hidden = [](const std::string& url, const std::string& engine) {
+    Server server = read_urls({url}).value().at(0);
+    server.identity =
+        setup::identify({{"/v1/models", {401, ""}}, {"/metrics", {200, engine + ":x 1"}}});
+    return server;
+  };
+  EXPECT_TRUE(services_of({hidden("a:1", "vllm"), hidden("b:1", "vllm")}));
+  EXPECT_TRUE(services_of({hidden("a:1", "llamacpp"), serving("b:1", {"m"})}));
+  const auto mixed = services_of({hidden("a:1", "llamacpp"), hidden("b:1", "llamacpp")});
+  ASSERT_FALSE(mixed);
+  EXPECT_TRUE(mixed.error().what.contains("FETTLE_API_KEY"));
+}
+
 TEST(UpServices, AnUnknownEngineGetsACanaryOnlyForItsOneModel) {
   const auto has_canary = [](const Words& models) {
     const core::Spec spec = spec_for({serving("a:1", models, "me")});
@@ -138,9 +165,6 @@ TEST(UpSentences, WarnOfServersThatCannotStandInForEachOther) {
   };
   EXPECT_EQ(about(serving("a:1", {"x", "y"}), serving("b:1", {"y", "x"})), "");
   EXPECT_EQ(about(serving("a:1", {"/a/m.gguf"}), serving("b:1", {"/b/m.gguf"})), "");
-  const std::string differ = about(serving("a:1", {"x", "y"}), serving("b:1", {"x", "z"}));
-  EXPECT_TRUE(differ.starts_with("b lacks models that a has: y.")) << differ;
-  EXPECT_TRUE(differ.contains("|a lacks models that b has: z.")) << differ;
   EXPECT_EQ(about(serving("a:1", {"x"}), serving("b:1", {"y"})),
             "b and a do not list the same model, so neither takes over the other's requests.");
   Server twin = serving("b:1", {"x"});

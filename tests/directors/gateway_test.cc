@@ -4,7 +4,9 @@
 
 #include <array>
 
+#include "directors/gateway/drain_deadlines.h"
 #include "directors/gateway/gateway_director.h"
+#include "directors/gateway/repair_outlook.h"
 #include "directors/gateway/status_reader.h"
 #include "directors/held.h"
 #include "gateway/protocol/json_lines.h"
@@ -38,6 +40,53 @@ TEST(GatewayList, HasTheSpecsAddressesModelAndTls) {
   const gateway::ServerConfig& b = config.servers.at(1);
   EXPECT_EQ(std::tuple(b.name, b.host, b.port), std::tuple("srv-b", "gpu2", 82));
   EXPECT_EQ(b.tls, (gateway::TlsConfig{"/ca", "/c", "/k", "llm"}));
+}
+
+TEST(GatewayList, AListOfModelsThatIsTooLargeIsUnknownAndNotCut) {
+  ServiceList list = two_nodes();
+  list.models = {{"srv-a", {"m"}}, {"srv-b", {"m", std::string(ServiceList::kModelBytesMax, 'n')}}};
+  EXPECT_EQ(list.config({}).servers.at(0).models.size(), 1U);
+  EXPECT_TRUE(list.config({}).servers.at(1).models.empty());
+}
+
+TEST(GatewayOutlook, ASupervisorHasTheTimeOfAStartUnlessTheOperatorWroteWait) {
+  using std::chrono::minutes;
+  const core::Time down{1};
+  RepairOutlook outlook;
+  outlook.watch({.nodes = {{"a", {.healthy = true}}}}, minutes(4), down);
+  EXPECT_EQ(outlook.takes(down), minutes(0));
+  EXPECT_FALSE(outlook.may_return({}, down));
+  core::GatewayWatch watch{.engine = "vllm", .nodes = {{"a", {.may_return = true}}}};
+  outlook.watch(watch, minutes(4), down);
+  EXPECT_EQ(outlook.takes(down), minutes(4));
+  EXPECT_FALSE(outlook.takes(down + minutes(5))) << "it is overdue";
+  EXPECT_TRUE(outlook.may_return({}, down + minutes(5)));
+  EXPECT_FALSE(outlook.may_return({.wait_is_fixed = true}, down + minutes(3)));
+  EXPECT_FALSE(outlook.may_return({}, down + minutes(7)));
+  watch.engine = "generic";
+  outlook.watch(watch, minutes(1), down + minutes(7));
+  EXPECT_TRUE(outlook.may_return({}, down + minutes(14)));
+  EXPECT_FALSE(outlook.may_return({}, down + minutes(15)));
+  outlook.watch({.nodes = {{"a", {.healthy = true}}}}, minutes(4), down + minutes(15));
+  EXPECT_FALSE(outlook.takes(down + minutes(15))) << "the gateway may not have seen it return";
+  EXPECT_EQ(outlook.takes(down + minutes(16)), minutes(0));
+}
+
+TEST(GatewayDrains, AServerIsVacatedBeforeTheDeadlineOfItsPresentDrain) {
+  DrainDeadlines drains;
+  const auto is_due = [&](int second, gateway::Admin admin = gateway::Admin::Maint) {
+    const core::Time now = core::Time{1} + std::chrono::seconds(second);
+    const gateway::ServerStatus server{.name = "a", .admin = admin, .running = 1};
+    drains.polled({.status = gateway::ServiceStatus{.servers = {server}}}, now);
+    return drains.take_due(std::chrono::minutes(5), now).has_value();
+  };
+  EXPECT_FALSE(is_due(0));
+  EXPECT_FALSE(is_due(269));
+  EXPECT_TRUE(is_due(270));
+  EXPECT_FALSE(is_due(271));
+  EXPECT_TRUE(is_due(272));
+  EXPECT_FALSE(is_due(280, gateway::Admin::Ready));
+  EXPECT_FALSE(is_due(290));
 }
 
 TEST(GatewayList, ANodeThatIsOutStartsOutAndThatAloneIsNoNews) {

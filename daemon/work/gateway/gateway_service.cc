@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "daemon/common/log.h"
 #include "gateway/protocol/json_lines.h"
+#include "gateway/protocol/model_differences.h"
 
 namespace fettle::daemon {
 
@@ -26,22 +27,22 @@ void GatewayService::watch(const core::DirectorWatch& watch) {
   director_.use_list(host_.knows_spec            ? Authority::Replace
                      : now - made_ >= kAddsAfter ? Authority::Add
                                                  : Authority::None);
+  const auto probed = host_.probed.find(watch.service);
+  probed_ = probed == host_.probed.end() ? GatewayHost::Probed{} : probed->second;
+  outlook_.watch(watch.gateway, probed_.start_period, now);
+  drain_timeout_ = watch.drain_timeout;
   directors::ServiceList& list = director_.list();
   if (list.servers == watch.servers && list.watch == watch.gateway) return;
   list.servers = watch.servers;
   list.watch = watch.gateway;
   const auto& nodes = list.watch.nodes;
   std::erase_if(list.served, [&](const auto& one) { return !nodes.contains(one.first); });
-  const auto before = std::exchange(down_since_, {});
-  for (const auto& [name, node] : nodes) {
-    if (node.may_return) down_since_[name] = before.contains(name) ? before.at(name) : now;
-  }
   if (erred_ && nodes.contains(proving_at_) && !nodes.at(proving_at_).healthy) {
     book_.failed(*erred_, "a node failed after its request", now);
     erred_.reset();
   }
   update_list();
-  send_suspicions();
+  send_orders();
   prove();
 }
 
@@ -52,7 +53,42 @@ void GatewayService::polled(bool responded, const core::Suspicions& judged) {
   const std::string& process = director_.last_reply().process;
   if (std::exchange(sent_to_, process) != process) sent_.clear();
   note_refusals();
-  send_suspicions();
+  if (responded) drains_.polled(director_.last_reply(), io::Loop::now());
+  watch_models();
+  send_orders();
+  prove();
+}
+
+void GatewayService::watch_models() {
+  const std::optional<gateway::ServiceConfig>& saved = director_.saved();
+  if (!saved || !responds_ || only_reads_ || host_.probes == nullptr || !host_.knows_spec) return;
+  if (!models_) models_.emplace(*host_.probes, [this](bool names) { take_models(names); });
+  // The credentials go to the spec's addresses, whatever list the gateway has.
+  const gateway::ServiceConfig config = director_.list().config(*saved);
+  models_->watch(config.servers, probed_.access);
+  director_.list().loaded = models_->loaded();
+  const auto before = std::exchange(differences_, gateway::model_differences(config));
+  for (const std::string& line : differences_) {
+    if (std::ranges::count(before, line) > 0) continue;
+    log::warn("gateway.models service=" + name() + ": " + line);
+  }
+  if (differences_.empty() && !before.empty()) {
+    log::info("gateway.models service=" + name() + ": the nodes list the same models again");
+  }
+  for (const auto& [node, server] : director_.list().servers) {
+    const auto canary = host_.canaries.find(node);
+    if (canary == host_.canaries.end()) continue;
+    host_.probes->memory->join(canary->second.service, node)->routed_by_model = true;
+  }
+}
+
+void GatewayService::take_models(bool names_changed) {
+  director_.list().loaded = models_.value().loaded();
+  if (names_changed) {
+    director_.list().models = models_.value().names();
+    update_list();
+  }
+  send_orders();
   prove();
 }
 
@@ -134,14 +170,28 @@ void GatewayService::update_list() {
 
 gateway::Suspicions GatewayService::suspicions() const {
   const std::optional<gateway::ServiceConfig>& saved = director_.saved();
-  const core::Duration wait = saved ? saved->wait : core::Duration{0};
-  const bool may_return = std::ranges::any_of(
-      down_since_, [&](const auto& one) { return io::Loop::now() - one.second < wait; });
-  return director_.list().suspicions(judged_, may_return);
+  const core::Time now = io::Loop::now();
+  auto order = director_.list().suspicions(judged_, saved && outlook_.may_return(*saved, now));
+  order.repair_takes = outlook_.takes(now);
+  return order;
+}
+
+/// In observe mode, only an operator's order begins a drain.
+void GatewayService::send_orders() {
+  if (!responds_ || only_reads_ || client_.busy()) return;
+  if (!director_.list().watch.observes) send_suspicions();
+  if (client_.busy()) return;
+  const auto due = drains_.take_due(drain_timeout_, io::Loop::now());
+  if (!due) return;
+  if (due->is_first) {
+    log::info("gateway.vacate service=" + name() + " server=" + printable(due->server) +
+              ": its drain nears the deadline, so its requests move to peers if they can");
+  }
+  client_.command(gateway::SetServer{.service = name(), .server = due->server, .vacate = true},
+                  kOrderTimeout, [this](const Status& /*status*/) { send_orders(); });
 }
 
 void GatewayService::send_suspicions() {
-  if (!responds_ || only_reads_ || director_.list().watch.observes || client_.busy()) return;
   const gateway::Order order = suspicions();
   std::string line = gateway::to_line(order);
   const core::Time now = io::Loop::now();
@@ -149,8 +199,8 @@ void GatewayService::send_suspicions() {
   sent_ = std::move(line);
   sent_at_ = now;
   client_.command(order, kOrderTimeout, [this](const Status& status) {
-    if (status) return send_suspicions();  // they may have changed meanwhile
-    sent_.clear();                         // the next poll sends them again
+    if (status) return send_orders();  // they may have changed meanwhile
+    sent_.clear();                     // the next poll sends them again
   });
 }
 
@@ -165,6 +215,15 @@ bool GatewayService::may_prove_at(const std::string& node) const {
          !names_it(judged_.slow) && !names_it(judged_.failing);
 }
 
+/// A user's request for another model may have waited for the proof's last one. The next one must
+/// not bring the old model back.
+bool GatewayService::is_still_loaded(const std::string& node, const std::string& model) {
+  constexpr core::Duration kEvictsWithin = std::chrono::milliseconds(100);
+  constexpr core::Duration kHoldsFor = std::chrono::seconds(1);
+  const core::Time since = std::max(proved_at_ + kEvictsWithin, io::Loop::now() - kHoldsFor);
+  return models_ && models_->confirms_loaded(director_.list().servers.at(node), model, since);
+}
+
 /// Sends the proof's next request, if one is due. It stays at one node while that will do.
 void GatewayService::prove() {
   if (request_ != nullptr || !adopted_ || !responds_ || host_.probes == nullptr) return;
@@ -177,7 +236,7 @@ void GatewayService::prove() {
     const ProofBook::Key key{directors::declared_version(service, service.nodes.at(node)),
                              canary->model};
     const auto request = book_.next(key, io::Loop::now());
-    if (!request) return false;
+    if (!request || (canary->on_demand && !is_still_loaded(node, canary->model))) return false;
     request_ = std::make_unique<probes::FollowUp>(
         watch, *host_.probes, *canary, request->path, request->body,
         [this, key](const Result<io::HttpAnswer>& response) { take_response(key, response); });
@@ -205,8 +264,10 @@ void GatewayService::take_response(const ProofBook::Key& key,
                     type == response->headers.end() ? "" : type->second, response->body,
                     proved_at_);
   }
+  // The proof for an evicted model may still be open.
+  const bool has_ended = !book_.next(key, proved_at_);
   update_list();
-  if (!book_.is_running()) {
+  if (has_ended) {
     const std::string proven = gateway::proven_in_words(book_.result());
     log::info("gateway.proof service=" + name() + " model=" + printable(key.model) + ": " +
               (proven.empty() ? "no stream is continued" : "streams continue for " + proven));
@@ -246,6 +307,7 @@ void GatewayService::describe(api::RequestsHeard& heard) const {
                            (book_.is_running() ? "; the proof goes on" : ""));
   }
   for (const std::string& limit : book_.limits()) heard.limits.push_back(printable(limit));
+  heard.warnings.insert(heard.warnings.end(), differences_.begin(), differences_.end());
   describe_refusals(heard);
 }
 

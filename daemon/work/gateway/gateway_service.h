@@ -1,6 +1,6 @@
 // GatewayService: what this host does for one service at Fettle's own gateway, beyond what it does
-// at any load balancer. It keeps the service's list up to date, sends the suspicions, and runs the
-// proof. Work loop only.
+// at any load balancer. It keeps the service's list up to date, sends the suspicions, vacates
+// servers at the end of a drain, and runs the proof. Work loop only.
 #pragma once
 
 #include <deque>
@@ -13,8 +13,11 @@
 #include "api/backend.h"
 #include "api/metrics.h"
 #include "core/detect/requests/suspicions.h"
+#include "daemon/work/gateway/model_watcher.h"
 #include "daemon/work/gateway/proof_book.h"
+#include "directors/gateway/drain_deadlines.h"
 #include "directors/gateway/gateway_director.h"
+#include "directors/gateway/repair_outlook.h"
 #include "gateway/protocol/refusal_reason.h"
 #include "probes/canary/follow_up.h"
 
@@ -26,6 +29,11 @@ struct GatewayHost {
   bool knows_spec = false;
   probes::ProbeContext* probes = nullptr;       // null: no proof is run
   std::map<std::string, core::Watch> canaries;  // by node: where this member sends a canary
+  struct Probed {
+    core::AccessSpec access;
+    core::Duration start_period{0};
+  };
+  std::map<std::string, Probed> probed;  // by service, if this member probes any of its nodes
 };
 
 class GatewayService {
@@ -58,7 +66,11 @@ class GatewayService {
 
  private:
   [[nodiscard]] gateway::Suspicions suspicions() const;
+  void send_orders();
   void send_suspicions();
+  void watch_models();
+  void take_models(bool names_changed);
+  bool is_still_loaded(const std::string& node, const std::string& model);
   void note_refusals();
   void describe_refusals(api::RequestsHeard& heard) const;
   void note_canary(const core::Sample& sample);
@@ -77,10 +89,17 @@ class GatewayService {
 
   directors::ControlClient client_;  // of its own, so that no suspicion waits for a long survey
   core::Suspicions judged_;
-  std::map<std::string, core::Time> down_since_;  // by node, while it may return
-  std::string sent_;                              // the line that the gateway has
-  std::string sent_to_;                           // its process
+  std::string sent_;     // the line that the gateway has
+  std::string sent_to_;  // its process
   core::Time sent_at_;
+
+  directors::RepairOutlook outlook_;
+  directors::DrainDeadlines drains_;
+  core::Duration drain_timeout_{0};
+
+  GatewayHost::Probed probed_;
+  std::optional<ModelWatcher> models_;    // only with GatewayHost::probes
+  std::vector<std::string> differences_;  // between the servers' lists
 
   gateway::RefusalCounts refusals_;
   std::map<std::string, core::Time> refused_at_;  // by reason: the newest that this process saw

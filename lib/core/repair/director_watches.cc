@@ -50,6 +50,21 @@ std::map<std::string, FollowedNode> followed_at(const State& state, const Servic
   return followed;
 }
 
+/// The gateway moves requests before a drain's deadline, which a step's `timeout` may bring
+/// forward.
+Duration drain_timeout_of(const State& state, const ServiceSpec& service) {
+  Duration timeout = service.traffic.drain_timeout;
+  if (service.traffic.kind != kGatewayKind) return timeout;
+  for (const Run& run : open_runs(state)) {
+    if (run.step >= run.steps.size()) continue;
+    const StepProgress& step = run.steps[run.step];
+    if (step.means.does != Does::AwaitIdle || !state.nodes.contains(step.node)) continue;
+    if (state.nodes.at(step.node).service == service.name)
+      timeout = std::min(timeout, step.timeout);
+  }
+  return timeout;
+}
+
 }  // namespace
 
 bool is_late(const State& state, const NodeState& node) {
@@ -86,7 +101,7 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
     watch.hang_after = service.hang_after;
     if (state.level >= kGateNoDeadEnd)
       watch.given_up_after = std::max(service.hang_after, kHangsAfterNoProgress);
-    watch.drain_timeout = service.traffic.drain_timeout;
+    watch.drain_timeout = drain_timeout_of(state, service);
     watch.diverts = diverts(state, service);
     watch.hung = hung_nodes_at(state, service, member);
     if (const Rollout* rollout = open_rollout(state, service.name); rollout != nullptr) {

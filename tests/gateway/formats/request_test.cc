@@ -21,7 +21,8 @@ TEST(Routes, OnlyInferenceIsRepeated) {
     EXPECT_EQ(route_of("PUT", path).is, Route::Is::Closed) << path;
   }
   EXPECT_EQ(route_of("GET", "/v1/models").is, Route::Is::ModelList);
-  for (const char* path : {"/api/tags", "/v1/models/org/a:7b", "/v1/models/org%2Fa", "/version"}) {
+  EXPECT_EQ(route_of("GET", "/api/tags").is, Route::Is::ModelList);
+  for (const char* path : {"/v1/models/org/a:7b", "/v1/models/org%2Fa", "/version"}) {
     EXPECT_EQ(route_of("GET", path).is, Route::Is::Other) << path;
   }
   const Route cancel = route_of("POST", "/v1/responses/resp_1/cancel");

@@ -361,7 +361,7 @@ TEST(GatewayRescue, WhatIsNoInferenceIsRepeatedOnlyIfItWasNeverSent) {
   Rig gateway({"a", "b"});
   gateway.order(SetServer{.service = "s", .server = "b", .weight = 0});
   gateway.health["a"] = Rig::Health::Refuses;
-  const Client& client = gateway.ask("", "/v1/models", "GET");
+  const Client& client = gateway.ask("", "/version", "GET");
   EXPECT_EQ(gateway.calls.back().server, "b");
   gateway.health["a"] = Rig::Health::Good;
   gateway.pass(seconds(1));

@@ -267,7 +267,6 @@ TEST(GatewayRouting, ServicesThatShareAListenerAreChosenByModel) {
             "x");
   EXPECT_EQ(gateway.ask(R"({"model":"o"})").error(), "model_not_found");
   EXPECT_EQ(gateway.ask("{}", "/tokenize").error(), "model_not_found");
-  EXPECT_EQ(gateway.ask("", "/v1/models", "GET").objects().at(0)["data"].size(), 2U);
 }
 
 TEST(GatewayRouting, OtherPathsPassOnlyIfTheyAreListed) {

@@ -3,6 +3,10 @@
 
 const assert = require('node:assert');
 const fs = require('node:fs');
+const net = require('node:net');
+const path = require('node:path');
+const readline = require('node:readline');
+const { pipeline } = require('node:stream');
 const { eventually } = require('./eventually.js');
 const { GatewaySite } = require('./gateway_site.js');
 const { memberFiles, startLightMember, untilLogged } = require('./light.js');
@@ -13,6 +17,9 @@ const { WAIT_MS } = require('./scripted_server.js');
 const { FETTLE, ask } = require('./standalone.js');
 
 class GatewayHost {
+  /** @type {RecitingEngine[]} */
+  engines = [];
+
   /**
    * Starts three engines, and writes a spec with two of them.
    * @param {import('./scene.js').Scene} scene
@@ -21,7 +28,7 @@ class GatewayHost {
   static async prepare(scene, ports = {}) {
     const host = new GatewayHost();
     const site = new GatewaySite(scene);
-    for (const name of 'abc') new RecitingEngine(await site.addServer(name, undefined, ports[name]));
+    for (const name of 'abc') host.engines.push(new RecitingEngine(await site.addServer(name, undefined, ports[name])));
     site.port = ports.listen ?? await freePort();
     Object.assign(host, { scene, site, files: await memberFiles(scene, '') });
     const keys = `allow: {gateway: ["127.0.0.1:*"]}\ngateway_socket: ${site.socket}`;
@@ -53,6 +60,19 @@ class GatewayHost {
   change(service) {
     this.write(service);
     this.scene.processes.signal('fettled', 'SIGHUP');
+  }
+
+  /** Before the start. @returns {(kind: string) => any[]} fettled's orders of a kind, so far */
+  tapOrders() {
+    const tap = path.join(this.scene.folder, 'tap.sock');
+    const orders = [];
+    const server = net.createServer((client) => {
+      readline.createInterface({ input: client }).on('error', () => {}).on('line', (line) => orders.push(JSON.parse(line)));
+      pipeline(client, net.connect(this.site.socket), client, () => {});
+    }).listen(tap);
+    this.scene.atEnd(() => server.close());
+    this.editKeys((text) => text.replace(this.site.socket, tap));
+    return (kind) => orders.filter((order) => order[kind]).map((order) => order[kind]);
   }
 
   async start() {

@@ -34,6 +34,7 @@ set(slow agents agreement alertmanager_restart compaction containers cut_off det
   soak systemd trained_models trial_nginx tutorial_containers wan warning_signs)
 list(APPEND slow gateway_engines gateway_no_harm gateway_unit trial_gateway)
 list(APPEND slow keepalived)
+list(APPEND slow gateway_real_routing)
 
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
@@ -79,3 +80,4 @@ if(TEST e2e_tutorial_containers) # two hosts, each with many steps
 endif()
 set_tests_properties(e2e_gateway_engines PROPERTIES TIMEOUT 3000) # three engines, one after another
 fettle_slow(fettle-slow-sync)
+set_tests_properties(e2e_gateway_real_routing PROPERTIES TIMEOUT 1200) # a restart takes five minutes

@@ -6,7 +6,6 @@ const fs = require('node:fs');
 const http = require('node:http');
 const net = require('node:net');
 const path = require('node:path');
-const readline = require('node:readline');
 const { pipeline } = require('node:stream');
 const { describe, it } = require('node:test');
 const { contract } = require('../../balancers/contract.js');
@@ -201,22 +200,26 @@ describe('the gateway as a load balancer', { concurrency: 4 }, () => {
   });
 
   story('suspicions are renewed, and none is sent in observe mode', async (host) => {
-    const tap = path.join(host.scene.folder, 'tap.sock');
-    const orders = [];
-    const server = net.createServer((client) => {
-      readline.createInterface({ input: client }).on('error', () => {}).on('line', (line) => orders.push(JSON.parse(line)));
-      pipeline(client, net.connect(host.site.socket), client, () => {});
-    }).listen(tap);
-    host.scene.atEnd(() => server.close());
-    const all = (kind) => orders.filter((order) => order[kind]).map((order) => order[kind]);
-    host.editKeys((text) => text.replace(host.site.socket, tap));
+    const all = host.tapOrders();
     host.write({ more: { mode: 'observe' } });
     await host.start();
     await host.untilProofEnds();
     assert.deepStrictEqual(all('suspicions'), []);
     host.change({});
-    const calm = { service: 'chat', hanging: [], dead: [], slow: [], failing: [], full: [], batching: [], recovering: true };
+    const calm = { service: 'chat', hanging: [], dead: [], slow: [], failing: [], full: [], batching: [], recovering: true,
+      repair_takes_us: 0, loaded: {} };
     await eventually(() => assert.deepStrictEqual(all('suspicions').slice(-2), [calm, calm]));
+  });
+
+  story('the gateway learns how long a repair may take, and that the operator wrote `wait`', async (host) => {
+    const all = host.tapOrders();
+    await host.start();
+    await host.untilHealthy();
+    for (const server of Object.values(host.site.servers)) server.die();
+    await eventually(() => assert.strictEqual(all('suspicions').at(-1).repair_takes_us, 15 * 60e6));
+    assert.strictEqual((await host.config()).wait_is_fixed, false);
+    host.change({ more: { traffic: { kind: 'gateway', listen: host.site.port, wait: '2m' } } });
+    await eventually(async () => assert.strictEqual((await host.config()).wait_is_fixed, true));
   });
 
   story('a fettled without a spec removes nothing', async (host) => {

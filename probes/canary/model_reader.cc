@@ -1,0 +1,74 @@
+#include "probes/canary/model_reader.h"
+
+#include <utility>
+
+#include "base/text.h"
+#include "probes/canary/ollama_status.h"
+
+namespace fettle::probes {
+
+NodeModels models_in(const ModelList& list) {
+  NodeModels models;
+  if (list.server == Server::LlamaRouter) models.loaded.emplace();
+  for (const ListedModel& model : list.models) {
+    std::set<std::string> names(model.aliases.begin(), model.aliases.end());
+    names.insert(model.id);
+    std::erase_if(names, [](const std::string& name) {
+      return name.empty() || name.size() > kModelNameBytesMax || has_control(name);
+    });
+    const bool in_memory =
+        model.state == ListedModel::State::Loaded || model.state == ListedModel::State::Loading;
+    if (models.loaded && in_memory) models.loaded->insert(names.begin(), names.end());
+    models.names.merge(names);
+  }
+  if (list.server == Server::LlamaCpp && list.models.size() == 1) {
+    const std::string& id = list.models.front().id;
+    if (lower_case(id).ends_with(".gguf")) models.file = id.substr(id.find_last_of("/\\") + 1);
+  }
+  return models;
+}
+
+ModelReader::ModelReader(const Target& target, ProbeContext& context,
+                         std::optional<NodeModels> ollama, Done done)
+    : asker_(target, context) {
+  asker_.connection().set_body_max(kResponseBytesMax);
+  asker_.connection().set_keep(false);  // an idle connection takes one of llama.cpp's threads
+  asker_.begin(
+      kTimeout, [this, done = std::move(done)](const Look& /*look*/) { done(std::move(result_)); },
+      [this, ollama = std::move(ollama)] {
+        if (ollama) return ask_loaded(*ollama);
+        asker_.ask({.path = "/v1/models"}, [this](const auto& response) { listed(response); });
+      });
+}
+
+void ModelReader::listed(const io::HttpAnswer& response) {
+  constexpr int kHasList = 200, kFirstServerError = 500;
+  const auto list = response.status == kHasList ? parse_model_list(response.body) : std::nullopt;
+  if (!list) {
+    return finish(fail(response.status < kFirstServerError ? Code::NotFound : Code::Unreachable,
+                       "status " + std::to_string(response.status)));
+  }
+  list->server == Server::Ollama ? ask_loaded(models_in(*list)) : finish(models_in(*list));
+}
+
+void ModelReader::ask_loaded(NodeModels models) {
+  models.loaded.reset();
+  asker_.ask({.path = "/api/ps"},
+             [this, listed = std::move(models)](const io::HttpAnswer& response) {
+               const auto running = parse_running_models(response.body);
+               if (!running) return finish(listed);
+               is_ollama_ = true;
+               std::set<std::string> loaded;
+               for (const RunningModel& model : *running) {
+                 if (listed.names.contains(model.name)) loaded.insert(model.name);
+               }
+               finish(NodeModels{.names = listed.names, .loaded = std::move(loaded)});
+             });
+}
+
+void ModelReader::finish(Result<NodeModels> result) {
+  result_ = std::move(result);
+  asker_.look().answer(core::Outcome::Pass, "");
+}
+
+}  // namespace fettle::probes

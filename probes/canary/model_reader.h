@@ -1,0 +1,48 @@
+// ModelReader: asks one node which models it has, and which of them are in memory. Its requests
+// load and wake nothing. Destroying it ends a request silently.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "probes/asker.h"
+#include "probes/canary/model_list.h"
+
+namespace fettle::probes {
+
+struct NodeModels {
+  std::set<std::string> names;  // of models, aliases and adapters
+  /// Nothing: it loads no models on demand.
+  std::optional<std::set<std::string>> loaded;
+  /// Of a llama.cpp with one model, which serves any name: that model's ID without its folder.
+  std::string file;
+};
+/// Ollama's list does not show what is loaded.
+NodeModels models_in(const ModelList& list);
+
+class ModelReader {
+ public:
+  static constexpr core::Duration kTimeout = std::chrono::seconds(5);
+  static constexpr std::size_t kResponseBytesMax = std::size_t{1} << 20U;
+  /// Unreachable: no response came, or a 5xx. NotFound: it shows no list.
+  using Done = std::function<void(Result<NodeModels>)>;
+
+  /// With `ollama`, only what is loaded is read anew. `done` is called once, never from within, and
+  /// must not destroy this.
+  ModelReader(const Target& target, ProbeContext& context, std::optional<NodeModels> ollama,
+              Done done);
+  [[nodiscard]] bool is_ollama() const { return is_ollama_; }
+
+ private:
+  void listed(const io::HttpAnswer& response);
+  void ask_loaded(NodeModels models);
+  void finish(Result<NodeModels> result);
+
+  Result<NodeModels> result_ = fail(Code::Unreachable, "no response");
+  bool is_ollama_ = false;
+  Asker asker_;
+};
+
+}  // namespace fettle::probes

@@ -1,0 +1,121 @@
+// The choice of a service by its nodes' models, and merged lists of models.
+#include "gateway/formats/model_lists.h"
+#include "gateway/protocol/model_differences.h"
+#include "tests/gateway/rules/rig.h"
+
+namespace fettle::gateway::models_test {
+
+using namespace rig;
+using Names = std::vector<std::string>;
+
+const std::string kListOfM = R"({"object":"list","data":[{"id":"m","max_model_len":8}]})";
+
+/// Beside `a` with the model m, the service `t` with the server `x`.
+void share_listener(Rig& gateway) {
+  gateway.config.models = {"m"};
+  gateway.config.servers.at(0).models = {"both", "m", "sql"};
+  gateway.order(Configure{gateway.config});
+  const ServerConfig x{
+      .name = "x", .host = "x", .port = 80, .models = {"both", "n", "org/o:latest"}};
+  gateway.order(
+      Configure{{.name = "t", .listen = gateway.config.listen, .models = {"n"}, .servers = {x}}});
+}
+
+TEST(GatewayModels, AnyNameThatANodeListsChoosesItsService) {
+  Rig gateway({"a"});
+  share_listener(gateway);
+  const auto goes_to = [&](const auto&... request) {
+    const Client& client = gateway.ask(request...);
+    return client.ended ? client.error() : gateway.calls.back().server;
+  };
+  EXPECT_EQ(goes_to(R"({"model":"sql"})"), "a");
+  EXPECT_EQ(goes_to(R"({"model":"org/o"})"), "x");
+  EXPECT_EQ(goes_to(R"({"model":"p"})"), "model_not_found");
+  EXPECT_EQ(goes_to("", "/v1/models/org%2Fo", "GET"), "x");
+  EXPECT_EQ(goes_to(R"({"model":"org/o"})", "/api/show"), "x");
+  EXPECT_EQ(goes_to(R"({"name":"org/o"})", "/api/show"), "x");
+  EXPECT_EQ(goes_to(R"({"model":"both"})"), "a");
+  gateway.set("a", Admin::Maint);
+  EXPECT_EQ(goes_to(R"({"model":"both"})"), "x");
+}
+
+TEST(GatewayModels, ListsAreMergedWithAllTheirFields) {
+  EXPECT_EQ(
+      merged_model_lists({R"({"data":null,"x":1})", kListOfM,
+                          R"({"models":[{"name":"n"}],"data":[{"id":"m"},{"id":"n","y":1e0}]})"}),
+      R"({"data":[{"id":"m","max_model_len":8},{"id":"n","y":1e0}],"x":1,"models":[{"name":"n"}]})");
+  const std::string loaded = R"({"data":[{"id":"m","status":{"value":"loaded"}}]})";
+  EXPECT_EQ(merged_model_lists({R"({"data":[{"id":"m","status":{"value":"unloaded"}}]})", loaded}),
+            loaded);
+  for (const char* other : {"", "[]", "<html>", R"({"data":1})", R"({"data":[{"id":"m"})"}) {
+    EXPECT_FALSE(is_model_list(other)) << other;
+  }
+}
+
+TEST(GatewayModels, AHungAFailingOrAnEndlessServerDoesNotHoldUpTheList) {
+  Rig gateway({"a", "b", "c", "d"});
+  const Client& client = gateway.ask("", "/v1/models", "GET");
+  gateway.open_at("a").at(0)->respond(500, "{}");
+  gateway.open_at("b").at(0)->respond(
+      200, plain_model_list({std::string(ModelListing::kListBytesMax, 'x')}, "b"));
+  gateway.open_at("c").at(0)->respond(200, kListOfM);
+  EXPECT_FALSE(client.ended);
+  gateway.pass(ModelListing::kOthersWithin);
+  EXPECT_EQ(client.bytes, kListOfM);
+  EXPECT_TRUE(gateway.open_at("d").empty());
+}
+
+TEST(GatewayModels, AServiceThatIsDownStaysListedAndOneThatRefusesTheKeyDoesNot) {
+  Rig gateway({"a"});
+  share_listener(gateway);
+  const auto listed = [&](std::uint16_t at_a, std::uint16_t at_x) {
+    const Client& client = gateway.ask("", "/v1/models", "GET");
+    gateway.open_at("a").at(0)->respond(at_a, at_a == 200 ? kListOfM : "{}");
+    gateway.open_at("x").at(0)->respond(at_x, "{}");
+    return std::to_string(client.status) + " " +
+           std::to_string(client.objects().at(0)["data"].size());
+  };
+  EXPECT_EQ(listed(200, 503), "200 2");
+  EXPECT_EQ(listed(404, 503), "200 2");
+  EXPECT_EQ(listed(200, 401), "200 1");
+  EXPECT_EQ(listed(401, 503), "401 0");
+}
+
+TEST(GatewayModels, WithoutAnyServerTheListWaitsAsOtherRequestsDo) {
+  Rig gateway({"a", "b"});
+  gateway.health = {{"a", Rig::Health::Refuses}, {"b", Rig::Health::Refuses}};
+  const Client& client = gateway.ask("", "/v1/models", "GET");
+  gateway.health.erase("b");
+  gateway.pass(std::chrono::seconds(1));
+  gateway.open_at("b").at(0)->respond(200, kListOfM);
+  EXPECT_EQ(client.bytes, kListOfM);
+}
+
+TEST(GatewayModels, InALargeFleetSomeServersOfEachListAreAskedUntilTheClientLeaves) {
+  Names names;
+  for (int i = 0; i < 100; ++i) names.push_back(std::to_string(i));
+  Rig gateway(names);
+  for (ServerConfig& server : gateway.config.servers) server.models = {"m"};
+  gateway.config.servers.back().models = {"m", "sql"};
+  gateway.order(Configure{gateway.config});
+  const auto open = [&] { return std::ranges::count_if(gateway.calls, &Call::is_open); };
+  const Client& client = gateway.ask("", "/v1/models", "GET");
+  EXPECT_EQ(open(), ModelListing::kAskedAlikeMax + 1);
+  EXPECT_EQ(gateway.open_at("99").size(), 1U);
+  client.intake->client_left();
+  gateway.pass(ModelListing::kFirstWithin);
+  EXPECT_EQ(open(), 0);
+  gateway.ask("", "/api/ps", "GET");
+  EXPECT_EQ(open(), ModelListing::kAskedMax);
+}
+
+TEST(GatewayModels, ServersThatLackTheSameModelsShareASentence) {
+  const Names sentences = model_differences({.servers = {{.name = "a", .models = {"m"}},
+                                                         {.name = "b", .models = {"m", "sql"}},
+                                                         {.name = "c", .models = {"m"}},
+                                                         {.name = "unknown"}}});
+  ASSERT_EQ(sentences.size(), 1U);
+  EXPECT_TRUE(sentences[0].starts_with("a, c lack models that a peer lists: sql.")) << sentences[0];
+}
+
+}  // namespace fettle::gateway::models_test
