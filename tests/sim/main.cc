@@ -34,6 +34,7 @@ struct Options {
   std::uint64_t jobs = 2;
   bool trace = false;
   bool keep_going = false;
+  bool only_healthy = false;
   noise::Order noise;
   bool sweep = false;
   std::optional<double> degraded_max;  // verdicts for each node-day
@@ -89,6 +90,7 @@ void say(int pipe, const Word& word) {
 
 [[noreturn]] void work(const Options& order, std::uint64_t from, int pipe) {
   for (std::uint64_t seed = from; seed < order.first + order.seeds; seed += order.jobs) {
+    if (order.only_healthy && !fleets::is_healthy(seed)) continue;
     Word word{.seed = seed};
     say(pipe, word);
     for (const std::size_t members : sizes(order, seed)) {
@@ -351,6 +353,7 @@ int run(int argc, char** argv) {
   app.add_flag("--trace", order.trace, "show what happens, on stderr");
   app.add_flag("--keep-going", order.keep_going, "with --mutant: run every seed");
   app.add_option("--output", order.output, "json")->check(CLI::IsMember({"json"}));
+  app.add_flag("--healthy", order.only_healthy, "fleets: skip the seeds with a fault");
   std::vector<std::string> cases;
   for (const noise::LlmCase& one : noise::llm_cases()) cases.push_back(one.name);
   app.add_option("--case", order.noise.llm_case, "traffic: only this one")
@@ -380,7 +383,11 @@ int run(int argc, char** argv) {
   if (!order.noise.llm_case.empty() && (order.profile != kTraffic || order.sweep)) {
     return app.exit(CLI::ValidationError("--case", "needs --profile traffic, without --sweep"));
   }
+  if (order.only_healthy && order.profile != kFleets) {
+    return app.exit(CLI::ValidationError("--healthy", "needs --profile fleets"));
+  }
   if (order.trace) order.jobs = 1;
+  if (order.only_healthy) order.jobs *= 2;  // every second worker gets no healthy seed
   order.noise.tracing = order.trace;
   enable_mutant(order.mutant.c_str());
   if (order.sweep) {

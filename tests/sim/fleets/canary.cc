@@ -91,6 +91,7 @@ void Canary::look(Instant timeout, Done done) {
   first_token_at_.reset();
   readings_.clear();
   set_deadline(timeout);
+  if (!node_.listens()) loaded_.reset();
   if (!node_.listens()) return after(kHop, [this] { finish(core::Outcome::Refused); });
   node_.get_health([this, look = look_](std::uint16_t status) {
     if (look != look_) return;
@@ -107,6 +108,8 @@ void Canary::choose_model(bool is_new, Instant used_before, Instant until) {
   began_ = play_.clock.now();
   model_ = node_.model().value_or(model_);
   loads_ = !node_.model();
+  loaded_.emplace();
+  if (!loads_) loaded_->emplace_back(wire::kModels.at(static_cast<std::size_t>(model_)));
   if (hints.must_prove) return ask(true);
   const core::UsersSay users = users_();
   const bool is_suspect =

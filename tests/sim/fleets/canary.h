@@ -26,6 +26,8 @@ class Canary {
   void look(Instant timeout, Done done);
   [[nodiscard]] bool waits() const { return question_ != nullptr; }
   [[nodiscard]] Instant responded_at() const { return responded_at_; }
+  /// What Ollama's `/api/ps` listed last. Nothing: it has not responded, or is another engine.
+  [[nodiscard]] const std::optional<std::vector<std::string>>& loaded() const { return loaded_; }
 
   core::CanaryHints hints;
 
@@ -60,6 +62,7 @@ class Canary {
 
   std::unique_ptr<Question> lingering_;  // at Ollama, which would abort a load if it were closed
   std::optional<int> model_before_;
+  std::optional<std::vector<std::string>> loaded_;
   bool in_doubt_ = false;
   Instant responded_at_{0};
 };

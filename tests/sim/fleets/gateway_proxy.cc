@@ -45,7 +45,8 @@ void GatewayProxy::tick() {
 }
 
 Proxy::Call GatewayProxy::take(const Request& request, gateway::ClientPort& client) {
-  return std::make_unique<GatewayCall>(services_, listen_, request, wire::body_of(request), client);
+  return std::make_unique<GatewayCall>(services_, listen_, request,
+                                       wire::body_of(play_.scenario, request), client);
 }
 
 gateway::Reply GatewayProxy::carry_out(const gateway::Order& order) {

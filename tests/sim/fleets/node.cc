@@ -252,6 +252,7 @@ void Node::return_by_itself() {
 void Node::lose_engine(std::string_view message) {
   halt();
   model_.reset();
+  prefixes_.clear();
   for (const Job& job : std::exchange(running_, {})) fail(job.link, message);
   if (!scenario_.is_ollama()) {
     for (const Job& job : std::exchange(waiting_, {})) fail(job.link, message);
@@ -268,6 +269,7 @@ void Node::exit() {
   halt();
   running_.clear();
   waiting_.clear();
+  prefixes_.clear();
   model_.reset();
   gauges_ = {};
   idle_connection_until_ = {};

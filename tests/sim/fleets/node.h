@@ -3,7 +3,6 @@
 //
 // Each step of the engine writes one token of every running response and reads a chunk of the new
 // prompts, so a prompt pauses all streams. Steps without a prompt are taken together as a round.
-// There is no prefix cache, whose savings would hide the cost of second attempts.
 #pragma once
 
 #include <deque>
@@ -16,6 +15,7 @@
 #include "core/model/value.h"
 #include "gateway/rules/ports.h"
 #include "tests/sim/fleets/play.h"
+#include "tests/sim/fleets/prefix_cache.h"
 
 namespace fettle::sim::fleets {
 
@@ -90,6 +90,7 @@ class Node {
     std::uint32_t written = 0;  // of Request::output()
     std::uint32_t sent = 0;     // of those
     std::optional<Instant> sent_at;
+    bool has_begun = false;  // so it has its place in the prefix cache
     bool tool_ran = false;
 
     [[nodiscard]] const Request& request() const { return *link->request; }
@@ -126,6 +127,7 @@ class Node {
   void load(const Request& request);
   void abort_load();
   void begin_round();
+  void begin_job(Job& job);
   void arm_round();
   void end_round();
   void advance(Job& job);
@@ -164,6 +166,7 @@ class Node {
 
   std::deque<Job> waiting_;
   std::vector<Job> running_;
+  PrefixCache prefixes_{scenario_, machine_};
   std::uint64_t round_ = 0;  // numbers rounds and loads: an older one is void
   bool in_round_ = false;
   Instant began_{0};  // the round or the load

@@ -81,16 +81,19 @@ void Node::enqueue(Job job) {
 
 /// Ollama has room for one model, and changes it when the running requests have ended.
 void Node::admit() {
-  const auto size_of = [](const Job& job) { return job.request().prompt + job.request().output(); };
-  std::uint32_t reserved = 0;
-  for (const Job& job : running_) reserved += size_of(job);
+  std::uint32_t reserved = 0, shared = 0;
+  const auto reserve = [&](const Request& request) {
+    reserved += request.prompt - std::min(shared, request.shared) + request.output();
+    shared = std::max(shared, request.shared);
+  };
+  for (const Job& job : running_) reserve(job.request());
   while (!waiting_.empty() && running_.size() < machine_.slots) {
     const Job& next = waiting_.front();
     if (scenario_.is_ollama() && model() != next.request().model) {
       if (running_.empty()) load(next.request());
       return;
     }
-    reserved += size_of(next);
+    reserve(next.request());
     if (machine_.memory > 0 && reserved > machine_.memory && !running_.empty()) return;
     running_.push_back(std::move(waiting_.front()));
     waiting_.pop_front();
@@ -107,6 +110,7 @@ void Node::load(const Request& request) {
     }
   }
   ++play_.tally.loads;
+  prefixes_.clear();
   model_ = request.model;
   loading_ = true;
   began_ = play_.clock.now();
@@ -147,6 +151,7 @@ void Node::begin_round() {
   std::uint32_t reads = 0, left = UINT32_MAX;
   std::size_t writers = 0;
   for (Job& job : running_) {
+    if (!job.has_begun && reads < machine_.chunk) begin_job(job);
     job.reading = std::min(job.unread, machine_.chunk - reads);
     reads += job.reading;
     if (job.reading > 0 && job.request().fatal) {
@@ -168,6 +173,22 @@ void Node::begin_round() {
   arm_round();
 }
 
+void Node::begin_job(Job& job) {
+  const Request& request = job.request();
+  job.has_begun = true;
+  job.held = prefixes_.acquire(request);
+  job.unread -= job.held;
+  if (!request.is_of_user()) return;
+  play_.tally.computed += scenario_.cost(job.held, 0);
+  if (!request.previous || std::exchange(play_.fates[request.id].was_read, true)) return;
+  const std::uint32_t repeated = scenario_.repeated(request);
+  play_.tally.repeated += repeated;
+  play_.tally.cached += std::min(job.held, repeated);
+  if (!play_.tracing || !play_.behind_fettle) return;
+  play_.trace(name_, request_name(request) + " finds " + std::to_string(job.held) + " of " +
+                         std::to_string(repeated) + " repeated tokens");
+}
+
 void Node::arm_round() {
   play_.clock.at(began_ + step_ * steps_, [this, round = ++round_] {
     if (round == round_) end_round();
@@ -179,19 +200,26 @@ void Node::end_round() {
   in_round_ = false;
   used_at_ = play_.clock.now();
   bool wrote = false;
-  double held = 0;
+  std::uint32_t held = 0, shared = 0;
   std::erase_if(running_, [&](Job& job) {
     advance(job);
     wrote = wrote || job.unread == 0;
     const bool leaves = job.link->events == nullptr || conclude(job);
-    if (!leaves) held += job.held;
-    return leaves;
+    if (leaves) {
+      if (job.has_begun) prefixes_.release(job.request(), job.held);
+      return true;
+    }
+    const std::uint32_t common = std::min(job.held, job.request().shared);
+    held += job.held - common;
+    shared = std::max(shared, common);
+    return false;
   });
+  prefixes_.make_room(held);
   std::erase_if(waiting_, [](const Job& job) { return job.link->events == nullptr; });
   if (wrote || !scenario_.is_vllm()) gauges_.steps += steps_;
   gauges_.running = static_cast<double>(running_.size());
   gauges_.waiting = static_cast<double>(waiting_.size());
-  gauges_.memory = held / std::max(machine_.memory, 1U);
+  gauges_.memory = static_cast<double>(held + shared) / std::max(machine_.memory, 1U);
   flush();
   for (const Responded& responded : std::exchange(after_step_, {})) responded(gateway::status::kOk);
   begin_round();
@@ -202,6 +230,7 @@ void Node::advance(Job& job) {
   const std::uint32_t written = job.unread > 0 ? 0 : std::min(steps_, job.stop() - job.written);
   job.written += written;
   job.held += job.reading + written;
+  prefixes_.has_read(job.request(), job.held);
   if (job.request().is_of_user()) play_.tally.computed += scenario_.cost(job.reading, written);
 }
 

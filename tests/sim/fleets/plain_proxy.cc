@@ -8,7 +8,8 @@ namespace {
 
 class PlainProxy final : public Proxy {
  public:
-  PlainProxy(Play& play, Nodes& nodes) : play_(play), nodes_(nodes), backends_(nodes.size()) {
+  PlainProxy(Play& play, Nodes& nodes, Balance balance)
+      : play_(play), nodes_(nodes), balance_(balance), backends_(nodes.size()) {
     for (std::size_t i = 0; i < nodes.size(); ++i) check(i);
   }
 
@@ -40,7 +41,7 @@ class PlainProxy final : public Proxy {
    private:
     void connect() {
       disconnect();
-      at_ = proxy_.choose(at_);
+      at_ = proxy_.choose(request_, at_);
       if (!at_) return refuse(gateway::status::kUnavailable);
       ++proxy_.backends_[*at_].connections;
       port_ = proxy_.nodes_[*at_]->open(&request_, true, *this);
@@ -76,16 +77,18 @@ class PlainProxy final : public Proxy {
   };
 
   /// Equal ones take turns.
-  std::optional<std::size_t> choose(std::optional<std::size_t> failed) {
+  std::optional<std::size_t> choose(const Request& request, std::optional<std::size_t> failed) {
+    const bool hashes = balance_ == Balance::Sticky && request.conversation;
+    const std::uint64_t key = Rng(play_.scenario.seed).next() + request.origin() * kNodesMax;
     const auto rank = [&](std::size_t i) {
-      return std::pair(i == failed, backends_[i].connections);
+      return std::pair(i == failed, hashes ? Rng(key + i).next() : backends_[i].connections);
     };
     std::optional<std::size_t> best;
     for (std::size_t turn = 1; turn <= backends_.size(); ++turn) {
       const std::size_t i = (chosen_ + turn) % backends_.size();
       if (backends_[i].up && (!best || rank(i) < rank(*best))) best = i;
     }
-    chosen_ = best.value_or(chosen_);
+    if (!hashes) chosen_ = best.value_or(chosen_);
     return best;
   }
 
@@ -111,14 +114,15 @@ class PlainProxy final : public Proxy {
 
   Play& play_;
   Nodes& nodes_;
+  Balance balance_;
   std::vector<Backend> backends_;
   std::size_t chosen_ = 0;
 };
 
 }  // namespace
 
-std::unique_ptr<Proxy> make_plain_proxy(Play& play, Nodes& nodes) {
-  return std::make_unique<PlainProxy>(play, nodes);
+std::unique_ptr<Proxy> make_plain_proxy(Play& play, Nodes& nodes, Balance balance) {
+  return std::make_unique<PlainProxy>(play, nodes, balance);
 }
 
 }  // namespace fettle::sim::fleets

@@ -36,6 +36,8 @@ struct Play {
   struct Fate {
     std::uint32_t tries = 0;  // by its client
     bool open = false;
+    Instant asked_at{0};    // its first try
+    bool was_read = false;  // an engine has begun with it
     std::uint32_t tool_runs = 0;
     std::array<std::uint32_t, kNodesMax> connections{};  // that are open, by node
   };
@@ -71,6 +73,7 @@ struct Play {
   bool behind_fettle = false;
   Clockwork clock;
   std::vector<Fate> fates;  // by Request::id
+  Instant served_at{0};     // the newest whole response
   Tally tally;
   Counts counts;
   std::uint64_t hash = 0;

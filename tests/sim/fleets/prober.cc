@@ -42,6 +42,14 @@ void Prober::hurry(const std::string& node, core::Duration gap, core::Question w
   arm();
 }
 
+std::map<std::string, std::vector<std::string>> Prober::loaded() const {
+  std::map<std::string, std::vector<std::string>> by_node;
+  for (const Probed& one : nodes_) {
+    if (const auto& models = one.canary->loaded()) by_node[one.node->name()] = *models;
+  }
+  return by_node;
+}
+
 void Prober::arm() {
   const core::Time due = times_.due();
   if (due >= armed_) return;

@@ -27,6 +27,8 @@ class Prober {
   void watch(const std::vector<core::Watch>& watches);
   void hurry(const std::string& node, core::Duration gap, core::Question which);
   [[nodiscard]] std::map<std::string, std::string> warnings() const { return judge_.warnings(); }
+  /// For Suspicions::loaded.
+  [[nodiscard]] std::map<std::string, std::vector<std::string>> loaded() const;
 
  private:
   using Target = core::LookTimes::Target;

@@ -17,7 +17,12 @@ class Proxy {
   virtual Call take(const Request& request, gateway::ClientPort& client) = 0;
 };
 
-/// HAProxy with `balance leastconn`, `option httpchk`, `option redispatch` and no timeouts.
-std::unique_ptr<Proxy> make_plain_proxy(Play& play, Nodes& nodes);
+enum class Balance : std::uint8_t {
+  LeastConnections,
+  Sticky  // a consistent hash of the conversation; least connections for a request without one
+};
+
+/// HAProxy with `option httpchk`, `option redispatch` and no timeouts.
+std::unique_ptr<Proxy> make_plain_proxy(Play& play, Nodes& nodes, Balance balance);
 
 }  // namespace fettle::sim::fleets

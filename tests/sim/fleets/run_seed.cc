@@ -1,4 +1,4 @@
-// The two plays of one seed.
+// The plays of one seed.
 #include "tests/sim/fleets/score.h"
 #include "tests/sim/fleets/site.h"
 #include "tests/sim/fleets/users.h"
@@ -6,7 +6,7 @@
 namespace fettle::sim::fleets {
 namespace {
 
-/// After the last request, longer than an SDK's default timeout and than `hang_after`.
+/// After the last request and response, longer than an SDK's default timeout and than `hang_after`.
 constexpr Instant kEndsWithin = minutes(12);
 /// Fettle is watched for so long after all is over, since a wrong verdict may come late.
 constexpr Instant kAftermath = seconds(15);
@@ -30,15 +30,17 @@ void run_for(Play& play, Instant length) {
 }
 
 void run_until(Play& play, const std::function<bool()>& is_over) {
-  const Instant end = play.scenario.requests.back().at + kEndsWithin;
-  while (play.clock.now() < end && !is_over()) run_for(play, seconds(5));
+  const Instant last = play.scenario.requests.back().at;
+  while (play.clock.now() < std::max(last, play.served_at) + kEndsWithin && !is_over())
+    run_for(play, seconds(5));
 }
 
-void play_behind_plain_proxy(Play& play) {
-  play.trace("", "=== behind a plain proxy; only what goes wrong");
+void play_behind_plain_proxy(Play& play, Balance balance) {
+  play.trace("", std::string("=== behind a ") + (balance == Balance::Sticky ? "sticky" : "plain") +
+                     " proxy; only what goes wrong");
   Nodes nodes = nodes_of(play);
   Promises promises(play, nodes);
-  const auto proxy = make_plain_proxy(play, nodes);
+  const auto proxy = make_plain_proxy(play, nodes, balance);
   const Users users(play, *proxy, promises);
   run_until(play, [&] { return users.are_done(); });
 }
@@ -58,7 +60,8 @@ void play_behind_fettle(Play& play) {
 void trace_tally(const Play& play) {
   play.trace("", "lost " + std::to_string(play.tally.lost) + ", computed " +
                      std::to_string(play.tally.computed) + " s for a served work of " +
-                     std::to_string(play.tally.served) + " s");
+                     std::to_string(play.tally.served) + " s, p90 of the waits " +
+                     seconds_text(from_seconds(play.tally.waits.quantile(0.9))));
 }
 
 }  // namespace
@@ -67,9 +70,14 @@ Outcome run_seed(std::uint64_t seed, bool tracing, Score& score) {
   const Scenario scenario(seed);
   Play plain(scenario, tracing);
   plain.trace("", to_string(scenario));
-  play_behind_plain_proxy(plain);
+  play_behind_plain_proxy(plain, Balance::LeastConnections);
   trace_tally(plain);
-  FETTLE_ASSERT(plain.violation.empty());
+  Play sticky(scenario, tracing);
+  if (is_healthy(seed)) {
+    play_behind_plain_proxy(sticky, Balance::Sticky);
+    trace_tally(sticky);
+  }
+  FETTLE_ASSERT(plain.violation.empty() && sticky.violation.empty());
   Play fettle(scenario, tracing);
   play_behind_fettle(fettle);
   trace_tally(fettle);
@@ -78,13 +86,15 @@ Outcome run_seed(std::uint64_t seed, bool tracing, Score& score) {
            .traffic = static_cast<std::uint8_t>(scenario.traffic),
            .fault = static_cast<std::uint8_t>(scenario.fault),
            .fettle = fettle.tally,
-           .plain = plain.tally};
-  fettle.counts[Count::Events] = fettle.clock.events() + plain.clock.events();
+           .plain = plain.tally,
+           .sticky = sticky.tally};
+  fettle.counts[Count::Events] =
+      fettle.clock.events() + plain.clock.events() + sticky.clock.events();
   fettle.counts[Count::Requests] = scenario.requests.size();
   fettle.counts[Count::NodeMinutes] =
       static_cast<std::uint64_t>(fettle.clock.now() * scenario.machines.size() / minutes(1));
   if (!fettle.violation.empty()) fettle.violation += " [" + to_string(scenario) + "]";
-  return {fettle.violation, fettle.hash ^ plain.hash, fettle.counts};
+  return {fettle.violation, fettle.hash ^ plain.hash ^ sticky.hash, fettle.counts};
 }
 
 }  // namespace fettle::sim::fleets

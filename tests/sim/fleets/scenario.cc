@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <cmath>
+#include <map>
 #include <numbers>
 #include <sstream>
 
 #include "base/bytes.h"
+#include "tests/sim/fleets/score.h"
 #include "tests/sim/noise/recorded.h"
 
 namespace fettle::sim::fleets {
@@ -28,7 +30,7 @@ class Drawing {
     draw_machines();
     draw_habits();
     draw_requests();
-    if (drawn_.seed % 2 == 1) draw_fault();
+    if (!is_healthy(drawn_.seed)) draw_fault();
   }
 
  private:
@@ -59,6 +61,8 @@ class Drawing {
     machine.slots = drawn_.is_ollama() ? one_of({1U, 1U, 4U}) : one_of({1U, 2U, 4U, 8U});
     machine.knee = 4;
     machine.chunk = drawn_.is_ollama() ? 512 : 2048;
+    // The default of `--cache-ram` is 8 GiB, and a token of an 8B model takes 128 KiB.
+    if (!drawn_.is_ollama()) machine.host_cache = one_of({0U, 65'536U, 65'536U});
     return machine;
   }
 
@@ -92,14 +96,19 @@ class Drawing {
     server_tools_ = drawn_.is_vllm() && rng_.chance(50);
     if (rng_.chance(60)) usual_client_ = draw_client();
     patience_ = one_of({20.0, 60.0, 60.0, 140.0, 300.0, 600.0});
+    if (drawn_.traffic != Traffic::Agents) return;
+    drawn_.sharing = one_of(
+        {Sharing::Nothing, Sharing::Instructions, Sharing::FirstMessage, Sharing::FirstTurn});
   }
 
   Client draw_client() {
     return one_of({Client::Waits, Client::GivesUp, Client::Sdk, Client::Sdk, Client::Agent});
   }
+  [[nodiscard]] double prompt_max() const {
+    return std::min(weakest_.reads * kAloneSecondsMax, 50'000.0);
+  }
   std::uint32_t prompt_of(double median, double sigma) {
-    const double most = std::min(weakest_.reads * kAloneSecondsMax, 40'000.0);
-    return static_cast<std::uint32_t>(std::clamp(log_normal(median, sigma), 10.0, most));
+    return static_cast<std::uint32_t>(std::clamp(log_normal(median, sigma), 10.0, prompt_max()));
   }
   std::uint32_t output_of(double median, double sigma) {
     const double most = std::min(kAloneSecondsMax / weakest_.step, 4'000.0);
@@ -111,6 +120,7 @@ class Drawing {
     request.prompt = prompt_of(rng_.chance(5) ? 8000 : 300, 1);
     request.text = output_of(150, 0.9);
     if (reasons_) request.reasoning = output_of(80, 0.7);
+    request.pause = from_seconds(log_normal(15, 0.8));
   }
 
   void make_agent(Request& request) {
@@ -127,11 +137,13 @@ class Drawing {
     }
     if (rng_.chance(40)) request.text = output_of(30, 1);
     if (request.text == 0 || rng_.chance(70)) request.call = output_of(150, 1.2);
+    request.pause = from_seconds(3 + log_normal(5, 1.5));
   }
 
   void add_picture(Request& request, double seconds_max) {
     request.picture_bytes = static_cast<std::uint32_t>(spread(30'000, 700'000));
     request.preparation = from_seconds(spread(seconds_max / 20, seconds_max));
+    request.pause = {};
     request.prompt = prompt_of(1200, 0.6);
   }
 
@@ -158,31 +170,82 @@ class Drawing {
         request = {.api = Api::Embeddings, .stream = false, .prompt = prompt_of(1000, 1.3)};
     }
     request.model = rng_.chance(rare_percent_) ? 1 : 0;
-    request.conversation = static_cast<std::uint32_t>(rng_.between(1, 40));
     request.client = usual_client_ ? *usual_client_ : draw_client();
     request.patience = from_seconds(patience_);
     return request;
   }
 
-  /// Requests a second that keep all slots full.
-  double capacity() {
-    constexpr int kSamples = 60;
+  /// Requests like the drawn ones a second that keep all slots full, if no cache is missed.
+  [[nodiscard]] double capacity() const {
     double read = 0, written = 0, rate = 0;
-    for (int i = 0; i < kSamples; ++i) {
-      const Request sample = draw_request();
-      read += sample.prompt;
-      written += sample.output();
+    for (const Request& request : drawn_.requests) {
+      read += request.prompt - std::max(drawn_.repeated(request), request.shared);
+      written += request.output();
     }
-    for (const Machine& machine : drawn_.machines) rate += kSamples / machine.cost(read, written);
-    return rate;
+    for (const Machine& machine : drawn_.machines) rate += 1 / machine.cost(read, written);
+    return rate * static_cast<double>(drawn_.requests.size());
+  }
+
+  /// The rate decides how many requests continue a conversation, and that decides their cost. So
+  /// each draft gives the rate of the next.
+  void draw_requests() {
+    constexpr int kSamples = 60, kDrafts = 3;
+    const double usual = drawn_.traffic == Traffic::Agents ? 250 : 150;
+    const double budget =
+        (rng_.chance(4) ? 800 : usual) / (drawn_.traffic == Traffic::Pictures ? 2. : 1.);
+    for (int i = 0; i < kSamples; ++i) drawn_.requests.push_back(draw_request());
+    for (int i = 0; i < kDrafts; ++i) {
+      draw_arrivals(drawn_.load * capacity(), budget);
+      form_conversations();
+    }
+  }
+
+  /// A request with a pause continues the conversation of its kind that became due last, or else
+  /// begins one.
+  void form_conversations() {
+    std::map<std::pair<bool, int>, std::multimap<Instant, std::uint32_t>> due_by_kind;
+    for (Request& request : drawn_.requests) {
+      if (request.pause == Instant{0}) continue;
+      auto& due = due_by_kind[{request.has_tools, request.model}];
+      if (const auto later = due.upper_bound(request.at); later != due.begin()) {
+        continue_conversation(drawn_.requests[due.extract(std::prev(later)).mapped()], request);
+      }
+      if (!request.conversation) begin_conversation(request);
+      if (rng_.chance(request.has_tools ? 2 : 25)) continue;  // it is the last turn
+      const double takes = (request.prompt - drawn_.repeated(request)) / weakest_.reads +
+                           request.output() * weakest_.step;
+      due.emplace(request.at + from_seconds(takes) + request.pause, request.id);
+    }
+  }
+
+  /// Agents on slow machines have shorter instructions.
+  void begin_conversation(Request& request) {
+    request.conversation = request.id;
+    if (!request.has_tools) return;
+    const auto instructions = static_cast<std::uint32_t>(std::min(weakest_.reads * 15, 15'000.0));
+    const std::uint32_t task = std::min(prompt_of(instructions / 4.0, 1.2), 2 * instructions);
+    request.prompt = instructions + (drawn_.sharing == Sharing::FirstTurn ? 0 : task);
+    if (drawn_.sharing != Sharing::Nothing) request.shared = instructions;
+  }
+
+  /// It does nothing if the context is full.
+  void continue_conversation(Request& last, Request& request) {
+    const std::uint32_t added = request.has_tools ? prompt_of(450, 1.4) : request.prompt;
+    const std::uint32_t prompt = last.prompt + last.text + last.call + added;
+    if (prompt > prompt_max()) return;
+    last.next = request.id;
+    request.previous = last.id;
+    request.conversation = last.conversation;
+    request.prompt = prompt;
+    request.shared = last.shared;
+    request.client = last.client;
   }
 
   /// A fleet that can do more than a seed may cost gets its load only for a rush.
-  void draw_requests() {
-    const double budget =
-        (rng_.chance(4) ? 800 : 150) / (drawn_.traffic == Traffic::Pictures ? 2. : 1.);
-    double rate = drawn_.load * capacity();
-    const double lasts = std::clamp(25 / rate, 150.0, 300.0);
+  void draw_arrivals(double rate, double budget) {
+    drawn_.requests.clear();
+    const double lasts = drawn_.traffic == Traffic::Agents ? std::clamp(100 / rate, 150.0, 600.0)
+                                                           : std::clamp(25 / rate, 150.0, 300.0);
     rate = std::max(rate, 6 / lasts);
     const double usual = std::min(rate, budget * 0.6 / lasts);
     const double rush_at = uniform(30, lasts - 110);
@@ -261,6 +324,8 @@ std::string to_string(const Request& request) {
   out.precision(3);
   out << (request.fatal ? "FATAL " : "") << (request.stream ? "streamed " : "unstreamed ")
       << kApis.at(static_cast<std::size_t>(request.api)) << ", prompt " << request.prompt;
+  if (request.shared > 0) out << ", shared " << request.shared;
+  if (request.previous) out << ", follows #" << *request.previous;
   if (request.reasoning > 0) out << ", reasoning " << request.reasoning;
   if (request.text > 0) out << ", text " << request.text;
   if (request.has_tools) out << ", tools, call " << request.call;
@@ -275,6 +340,8 @@ std::string to_string(const Request& request) {
 
 std::string to_string(const Scenario& scenario) {
   constexpr std::array kReturns{"by itself", "by a restart", "never"};
+  constexpr std::array kShared{"", ", same instructions", ", same first message",
+                               ", same first turn"};
   std::ostringstream out;
   out.precision(3);
   out << kEngineNames.at(static_cast<std::size_t>(scenario.engine)) << " with "
@@ -285,7 +352,7 @@ std::string to_string(const Scenario& scenario) {
   out << (scenario.proven ? "" : "; unproven")
       << (scenario.sees_processes ? "; processes seen" : "") << "; " << scenario.requests.size()
       << " requests of " << kTrafficNames.at(static_cast<std::size_t>(scenario.traffic))
-      << " at load " << scenario.load
+      << " at load " << scenario.load << kShared.at(static_cast<std::size_t>(scenario.sharing))
       << "; fault: " << kFaultNames.at(static_cast<std::size_t>(scenario.fault));
   if (scenario.fault == Fault::None) return out.str();
   if (scenario.faulty.size() > 1) out << " of all";

@@ -1,8 +1,9 @@
-// Scenario: all that a seed draws. It is plain data, so both plays get the same users and faults.
+// Scenario: all that a seed draws. It is plain data, so all plays get the same users and faults.
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -49,6 +50,14 @@ enum class Return : std::uint8_t { ByItself, ByRestart, Never };
 
 enum class Api : std::uint8_t { Chat, OllamaChat, Responses, Embeddings };
 
+/// What the agents of one fleet have in common.
+enum class Sharing : std::uint8_t {
+  Nothing,
+  Instructions,
+  FirstMessage,  // too; a second one has the task
+  FirstTurn      // they differ from the first response on
+};
+
 enum class Client : std::uint8_t {
   Waits,
   GivesUp,  // after `patience` without a token
@@ -62,12 +71,16 @@ struct Request {
   static constexpr std::uint32_t kOfCanary = UINT32_MAX;
 
   std::uint32_t id = kOfCanary;  // its place in Scenario::requests
-  Instant at{0};
+  Instant at{0};                 // or later, if the turn before it ends late
   Api api = Api::Chat;
   bool stream = true;
   int model = 0;
-  std::uint32_t conversation = 0;
+  std::optional<std::uint32_t> conversation;  // the id of its first turn
+  std::optional<std::uint32_t> previous;      // the turn whose prompt it repeats
+  std::optional<std::uint32_t> next;
+  Instant pause{0};  // from its end to the next turn, at least
   std::uint32_t prompt = 0;
+  std::uint32_t shared = 0;  // the start of the prompt that all agents have in common
   std::uint32_t reasoning = 0;
   std::uint32_t text = 0;
   std::uint32_t call = 0;
@@ -81,6 +94,8 @@ struct Request {
 
   [[nodiscard]] std::uint32_t output() const { return reasoning + text + call; }
   [[nodiscard]] bool is_of_user() const { return id != kOfCanary; }
+  /// Prompts of the same origin differ only in their length.
+  [[nodiscard]] std::uint32_t origin() const { return conversation.value_or(id); }
   /// A stream of text without tools, whose silence can show a stall.
   [[nodiscard]] bool is_plain_stream() const { return stream && !has_tools; }
 };
@@ -90,8 +105,9 @@ struct Machine {
   double step = 0;   // seconds for one token of a lone response
   double knee = 0;   // a step takes twice as long for so many responses
   std::uint32_t slots = 1;
-  std::uint32_t chunk = 0;   // tokens of prompts in one step
-  std::uint32_t memory = 0;  // tokens in the KV cache; 0: each slot has its own
+  std::uint32_t chunk = 0;       // tokens of prompts in one step
+  std::uint32_t memory = 0;      // tokens in the KV cache; 0: each slot has its own
+  std::uint32_t host_cache = 0;  // tokens of overwritten slots that llama.cpp keeps in RAM
 
   [[nodiscard]] double step_for(std::size_t writers) const {
     return step * (1 + (static_cast<double>(writers) - 1) / knee);
@@ -118,6 +134,7 @@ struct Scenario {
 
   Traffic traffic = Traffic::Chat;
   double load = 0;  // times what the fleet can do
+  Sharing sharing = Sharing::Nothing;
   std::vector<Request> requests;
 
   Fault fault = Fault::None;
@@ -133,6 +150,10 @@ struct Scenario {
   }
   [[nodiscard]] bool is_ollama() const { return engine == EngineKind::Ollama; }
   [[nodiscard]] bool has_counters() const { return is_vllm() || engine == EngineKind::Llama; }
+  /// The tokens of its prompt that the turn before it had too.
+  [[nodiscard]] std::uint32_t repeated(const Request& request) const {
+    return request.previous ? requests.at(*request.previous).prompt : 0;
+  }
   /// One measure for work, wherever it is done.
   [[nodiscard]] double cost(double read, double written) const {
     return machines.front().cost(read, written);

@@ -10,10 +10,13 @@ namespace fettle::sim::fleets {
 namespace {
 
 constexpr double kExtraWorkMax = 0.02;
+/// The p90 of the waits may exceed the better proxy's by this share, or by these seconds.
+constexpr double kExtraWaitShare = 0.1, kExtraWaitSeconds = 0.2;
+constexpr double kP90 = 0.9;
 /// In a smaller pool one seed's routing outweighs that. A run of 50 seeds judges only their sum.
 constexpr std::size_t kSeedsOfKindMin = 100, kSeedsInAllMin = 25;
 constexpr const char* kAll = "all";
-/// Waits and loads that are so much worse are listed.
+/// Mean waits and loads that are so much worse are listed.
 constexpr double kListedFrom = 1.1;
 
 template <typename... Values>
@@ -23,16 +26,37 @@ std::string printed(const char* format, Values... values) {
   return text.data();
 }
 
+/// The sum of many seeds' Tally.
+struct Tallies {
+  void add(const Tally& one) {
+    computed += one.computed;
+    served += one.served;
+    requests += one.requests;
+    lost += one.lost;
+    loads += one.loads;
+    repeated += one.repeated;
+    cached += one.cached;
+    waits.add(one.waits);
+  }
+  [[nodiscard]] double p90() const { return waits.quantile(kP90); }
+  [[nodiscard]] std::string hits() const {
+    if (repeated == 0) return "-";
+    return printed("%.0f", 100 * static_cast<double>(cached) / static_cast<double>(repeated));
+  }
+
+  double computed = 0, served = 0;
+  std::uint64_t requests = 0, lost = 0, loads = 0, repeated = 0, cached = 0;
+  Waits<std::uint32_t> waits;
+};
+
 /// Serving more than the plain proxy does is no harm, so that work is not counted.
-double extra_work(const Score& score) {
-  return score.fettle.computed - score.plain.computed -
-         std::max(score.fettle.served - score.plain.served, 0.0);
+template <typename Plays>
+double extra_work(const Plays& plays) {
+  return plays.fettle.computed - plays.plain.computed -
+         std::max(plays.fettle.served - plays.plain.served, 0.0);
 }
 double extra_losses(const Score& score) {
   return static_cast<double>(score.fettle.lost) - static_cast<double>(score.plain.lost);
-}
-double mean_wait(const Tally& tally) {
-  return tally.waited / std::max(static_cast<double>(tally.requests - tally.lost), 1.0);
 }
 
 struct Group {
@@ -42,8 +66,9 @@ struct Group {
     for (const Score& score : all) {
       if (!has(score)) continue;
       scores.push_back(score);
-      sum.fettle += score.fettle;
-      sum.plain += score.plain;
+      fettle.add(score.fettle);
+      plain.add(score.plain);
+      sticky.add(score.sticky);
     }
   }
 
@@ -51,9 +76,9 @@ struct Group {
     return scores.size() >= (name == kAll ? kSeedsInAllMin : kSeedsOfKindMin);
   }
   [[nodiscard]] double extra_share() const {
-    return extra_work(sum) / std::max(sum.plain.computed, 1.0);
+    return extra_work(*this) / std::max(plain.computed, 1.0);
   }
-  [[nodiscard]] std::string worst(double (*measure)(const Score&)) const {
+  [[nodiscard]] std::string worst(const std::function<double(const Score&)>& measure) const {
     std::vector<Score> sorted = scores;
     std::ranges::stable_sort(sorted, std::greater(), measure);
     sorted.resize(std::min<std::size_t>(sorted.size(), 4));
@@ -63,15 +88,39 @@ struct Group {
     }
     return text;
   }
+  [[nodiscard]] double better_p90() const { return std::min(plain.p90(), sticky.p90()); }
+  [[nodiscard]] bool waits_too_long() const {
+    return fettle.p90() >
+           better_p90() + std::max(kExtraWaitShare * better_p90(), kExtraWaitSeconds);
+  }
+  /// It names the seeds that add most requests beyond the better proxy's p90.
+  [[nodiscard]] std::string waits_in_words() const {
+    const auto better = sticky.p90() < plain.p90() ? &Score::sticky : &Score::plain;
+    const auto extra = [better, from = better_p90()](const Score& one) {
+      return one.fettle.waits.count_from(from) - (one.*better).waits.count_from(from);
+    };
+    return printed("%s: a first token takes %.2f s at p90, against %.2f%s", name.c_str(),
+                   fettle.p90(), better_p90(), worst(extra).c_str());
+  }
   [[nodiscard]] std::string row() const {
-    return printed("| %s | %zu | %lu | %+.1f%% | %lu | %lu | %.1f | %.1f |\n", name.c_str(),
-                   scores.size(), sum.plain.requests, 100 * extra_share(), sum.fettle.lost,
-                   sum.plain.lost, mean_wait(sum.fettle), mean_wait(sum.plain));
+    std::string text = printed("| %s | %zu | %lu | %+.1f%% |", name.c_str(), scores.size(),
+                               plain.requests, 100 * extra_share());
+    const auto add = [&](std::string (*figure)(const Tallies&)) {
+      text += " " + figure(fettle) + " / " + figure(plain);
+      text += sticky.requests > 0 ? " / " + figure(sticky) + " |" : " |";
+    };
+    add([](const Tallies& one) { return printed("%.2f", one.waits.quantile(0.5)); });
+    add([](const Tallies& one) { return printed("%.1f", one.p90()); });
+    add([](const Tallies& one) { return printed("%.1f", one.waits.mean()); });
+    add([](const Tallies& one) { return one.hits(); });
+    add([](const Tallies& one) { return std::to_string(one.loads); });
+    add([](const Tallies& one) { return std::to_string(one.lost); });
+    return text + "\n";
   }
 
   std::string name;
   std::vector<Score> scores;
-  Score sum;
+  Tallies fettle, plain, sticky;
 };
 
 /// By engine, by traffic, by fault, and in all.
@@ -95,24 +144,27 @@ std::vector<Group> groups_of(const std::vector<Score>& scores, bool faulty) {
 
 std::string table_of(const char* title, const std::vector<Group>& groups) {
   std::string table = printed(
-      "| %s | seeds | requests | extra work | lost | lost, plain | wait, s | wait, plain |\n"
-      "|---|---|---|---|---|---|---|---|\n",
+      "%s\n\n| kind | seeds | requests | extra work | wait p50, s | p90 | mean | cache hits, %% | "
+      "loads | lost |\n"
+      "|---|---|---|---|---|---|---|---|---|---|\n",
       title);
   for (const Group& group : groups) table += group.row();
   return groups.empty() ? "" : table + "\n";
 }
 
 std::string for_routing(const Group& group) {
-  const auto& [fettle, plain] = std::pair(group.sum.fettle, group.sum.plain);
+  const Tallies &fettle = group.fettle, &plain = group.plain;
   std::string list;
   if (fettle.lost > plain.lost) {
     list += printed("- %s: %lu requests are lost, against %lu%s\n", group.name.c_str(), fettle.lost,
                     plain.lost, group.worst(extra_losses).c_str());
   }
-  if (mean_wait(fettle) > kListedFrom * mean_wait(plain)) {
-    const auto extra = [](const Score& one) { return one.fettle.waited - one.plain.waited; };
-    list += printed("- %s: a first token takes %.1f s, against %.1f%s\n", group.name.c_str(),
-                    mean_wait(fettle), mean_wait(plain), group.worst(extra).c_str());
+  if (group.fettle.p90() > group.better_p90()) list += "- " + group.waits_in_words() + "\n";
+  if (fettle.waits.mean() > kListedFrom * plain.waits.mean()) {
+    const auto extra = [](const Score& one) { return one.fettle.waits.sum - one.plain.waits.sum; };
+    list +=
+        printed("- %s: a first token takes %.1f s on average, against %.1f%s\n", group.name.c_str(),
+                fettle.waits.mean(), plain.waits.mean(), group.worst(extra).c_str());
   }
   if (static_cast<double>(fettle.loads) > kListedFrom * static_cast<double>(plain.loads)) {
     list += printed("- %s: %lu models are loaded, against %lu\n", group.name.c_str(), fettle.loads,
@@ -123,36 +175,29 @@ std::string for_routing(const Group& group) {
 
 }  // namespace
 
-Tally& Tally::operator+=(const Tally& other) {
-  computed += other.computed;
-  served += other.served;
-  waited += other.waited;
-  requests += other.requests;
-  lost += other.lost;
-  loads += other.loads;
-  return *this;
-}
-
 Pooled pool(std::vector<Score> scores) {
   std::erase_if(scores, [](const Score& score) { return score.plain.requests == 0; });
   std::ranges::sort(scores, {}, &Score::seed);
   const std::vector<Group> healthy = groups_of(scores, false);
   const std::vector<Group> faulty = groups_of(scores, true);
-  Pooled pooled{.tables = table_of("healthy", healthy) + table_of("with a fault", faulty)};
+  Pooled pooled{.tables = table_of("Healthy: Fettle / least connections / sticky", healthy) +
+                          table_of("With a fault: Fettle / least connections", faulty)};
   std::string listed;
   for (const Group& group : healthy) {
     listed += for_routing(group);
-    if (!group.is_judged() || group.extra_share() <= kExtraWorkMax) continue;
+    if (!group.is_judged()) continue;
+    if (group.waits_too_long()) pooled.failures.push_back(group.waits_in_words());
+    if (group.extra_share() <= kExtraWorkMax) continue;
     pooled.failures.push_back(printed("%s: healthy servers compute %.1f%% more%s",
                                       group.name.c_str(), 100 * group.extra_share(),
-                                      group.worst(extra_work).c_str()));
+                                      group.worst(extra_work<Score>).c_str()));
   }
   for (const Group& group : faulty) {
     const bool is_by_fault = std::ranges::find(kFaultNames, group.name) != kFaultNames.end();
-    if (is_by_fault || !group.is_judged() || extra_losses(group.sum) <= 0) continue;
+    if (is_by_fault || !group.is_judged() || group.fettle.lost <= group.plain.lost) continue;
     pooled.failures.push_back(printed("%s: faults lose %lu requests, against %lu%s",
-                                      group.name.c_str(), group.sum.fettle.lost,
-                                      group.sum.plain.lost, group.worst(extra_losses).c_str()));
+                                      group.name.c_str(), group.fettle.lost, group.plain.lost,
+                                      group.worst(extra_losses).c_str()));
   }
   if (!listed.empty()) pooled.tables += "For better routing, on healthy seeds:\n" + listed + "\n";
   return pooled;

@@ -7,19 +7,20 @@
 #include <vector>
 
 #include "tests/sim/counts.h"
+#include "tests/sim/fleets/waits.h"
 
 namespace fettle::sim::fleets {
 
 /// How users fared in one play. Work is in seconds of the fleet's first machine.
 struct Tally {
-  double computed = 0;  // for users' requests
+  double computed = 0;  // for users' requests; cached tokens count, or they would hide attempts
   double served = 0;    // the work of those that got their whole response, counted once
-  double waited = 0;    // seconds from these to their first token
   std::uint64_t requests = 0;
-  std::uint64_t lost = 0;   // after all of the client's tries
-  std::uint64_t loads = 0;  // of models
-
-  Tally& operator+=(const Tally& other);
+  std::uint64_t lost = 0;      // after all of the client's tries
+  std::uint64_t loads = 0;     // of models
+  std::uint64_t repeated = 0;  // tokens of prompts that the turn before had too
+  std::uint64_t cached = 0;    // of those, at the first engine that read them
+  Waits<std::uint16_t> waits;
 };
 
 /// Plain bytes, so that a worker can hand it to its parent.
@@ -29,10 +30,13 @@ struct Score {
   std::uint8_t traffic = 0;
   std::uint8_t fault = 0;
   Tally fettle;
-  Tally plain;
+  Tally plain;   // least connections
+  Tally sticky;  // only without a fault
 };
 
-/// Plays the seed behind a plain proxy and behind Fettle.
+inline bool is_healthy(std::uint64_t seed) { return seed % 2 == 0; }
+
+/// Plays the seed behind the plain proxies and behind Fettle.
 Outcome run_seed(std::uint64_t seed, bool tracing, Score& score);
 
 struct Pooled {

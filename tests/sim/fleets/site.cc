@@ -51,6 +51,7 @@ Site::Site(Play& play, Nodes& nodes, GatewayProxy& gateway, Promises& promises)
       watcher_(play, gateway,
                {.hurry = [this](const std::string& node, core::Duration gap,
                                 core::Question which) { prober_.hurry(node, gap, which); },
+                .loaded = [this] { return prober_.loaded(); },
                 .report =
                     [this](core::DirectorView view) {
                       auto news =

@@ -104,18 +104,19 @@ class Users::Try final : public gateway::ClientPort {
   bool has_final_event_ = false, ended_ = false, aborted_ = false;
 };
 
-/// A request is lost until it is served, so also if it still waits when the play ends.
+/// A request is lost until it is served, so also if it or an earlier turn still waits at the end.
 Users::Users(Play& play, Proxy& proxy, Promises& promises)
     : play_(play), proxy_(proxy), promises_(promises) {
   play.tally.requests = play.tally.lost = play.scenario.requests.size();
   for (const Request& request : play.scenario.requests) {
-    play.clock.at(request.at, [this, &request] { send(request); });
+    if (!request.previous) play.clock.at(request.at, [this, &request] { send(request); });
   }
 }
 
 Users::~Users() {
   for (const auto& [id, one] : open_) {
     play_.trace(request_name(play_.scenario.requests[id]), "still waits: LOST");
+    count_wait_of_lost(play_.scenario.requests[id]);
     one->call.reset();
   }
 }
@@ -124,6 +125,7 @@ void Users::send(const Request& request) {
   Play::Fate& fate = play_.fates[request.id];
   const std::uint32_t number = ++fate.tries;
   fate.open = true;
+  if (number == 1) fate.asked_at = play_.clock.now();
   if (play_.tracing && play_.behind_fettle) {
     play_.trace(request_name(request), number > 1 ? "tries again" : to_string(request));
   }
@@ -149,8 +151,11 @@ void Users::conclude(const Request& request, std::uint32_t number) {
   if (end == TryEnd::Whole) {
     --play_.tally.lost;
     play_.tally.served += play_.scenario.cost(request.prompt, request.output());
-    play_.tally.waited += in_seconds(one->first_token_at() - request.at);
-    if (play_.behind_fettle) play_.note(request_name(request), "is served");
+    play_.served_at = play_.clock.now();
+    const Instant waited = one->first_token_at() - play_.fates[request.id].asked_at;
+    play_.tally.waits.add(in_seconds(waited));
+    if (play_.behind_fettle)
+      play_.note(request_name(request), "is served; it waited " + seconds_text(waited));
   } else {
     play_.note(request_name(request), one->in_words() + (again ? "" : ": LOST"));
   }
@@ -159,6 +164,17 @@ void Users::conclude(const Request& request, std::uint32_t number) {
   one->call.reset();
   if (again) return play_.clock.after(*again, [this, &request] { send(request); });
   ++done_;
+  if (end != TryEnd::Whole) count_wait_of_lost(request);
+  if (!request.next) return;
+  const Request& next = play_.scenario.requests[*request.next];
+  play_.clock.at(std::max(next.at, play_.clock.now() + request.pause),
+                 [this, &next] { send(next); });
+}
+
+/// So that losing or refusing a slow request does not improve the waits.
+void Users::count_wait_of_lost(const Request& request) {
+  const Instant waited = play_.clock.now() - play_.fates[request.id].asked_at;
+  play_.tally.waits.add(in_seconds(std::max(waited, request.patience)));
 }
 
 }  // namespace fettle::sim::fleets

@@ -50,7 +50,12 @@ void Watcher::watch(core::DirectorWatch watch, Index applied) {
   list_.options = watch_.options;
   list_.servers = watch_.servers;
   list_.watch = watch_.gateway;
-  if (const gateway::ServiceConfig config = list_.config(config_); config != config_) {
+  gateway::ServiceConfig config = list_.config(config_);
+  for (gateway::ServerConfig& server : config.servers) {
+    server.models.assign(wire::kModels.begin(), wire::kModels.end());
+    if (!play_.scenario.is_ollama()) server.models.resize(1);
+  }
+  if (config != config_) {
     config_ = config;
     FETTLE_ASSERT(gateway_.carry_out(gateway::Configure{list_.with_states(config)}).error.empty());
   }
@@ -132,12 +137,14 @@ void Watcher::divert(core::DirectorLook& look) {
   }
 }
 
-/// Each node has a unit, so none may return unseen.
+/// Each node has a unit, so none may return unseen. The member has timed an earlier start.
 void Watcher::send_suspicions() {
-  const gateway::Order order = list_.suspicions(requests_.suspicions(), false);
+  gateway::Suspicions order = list_.suspicions(requests_.suspicions(), false);
+  order.loaded = hooks_.loaded();
+  if (order.recovering) order.repair_takes = play_.scenario.start_takes;
   gateway_.carry_out(order);
   if (!play_.tracing) return;
-  std::string line = gateway::to_line(order);
+  std::string line = gateway::to_line(gateway::Order(order));
   std::erase_if(line, [](char c) { return c == '"' || c == '\n'; });
   if (std::exchange(suspected_, line) != line) play_.trace("judge", line);
 }

@@ -20,6 +20,7 @@ class Watcher {
  public:
   struct Hooks {
     std::function<void(const std::string& node, core::Duration gap, core::Question which)> hurry;
+    std::function<std::map<std::string, std::vector<std::string>>()> loaded;
     std::function<void(core::DirectorView)> report;
   };
 

@@ -40,11 +40,64 @@ std::string user_message(const Request& request, const std::string& prompt) {
          type + R"(",")" + type + R"(":{"url":"data:;base64,)" + picture + R"("}}]})";
 }
 
+std::string text_of(std::uint32_t author, std::size_t tokens) {
+  return std::to_string(author) + std::string(tokens * kBytesPerToken, 'p');
+}
+
+std::string message_of(const std::string& role, const std::string& text,
+                       const std::string& more = "") {
+  return R"({"role":")" + role + R"(","content":")" + text + '"' + more + "}";
+}
+
+/// A fatal request always has a message of its own, since its like would be fatal too.
+std::string first_messages(const Scenario& scenario, const Request& first) {
+  constexpr std::uint32_t kAnybody = UINT32_MAX, kFirstMessageTokens = 200;
+  const std::string task = "," + message_of("user", text_of(first.id, first.prompt - first.shared));
+  if (!first.has_tools) return message_of("system", "Help.") + task;
+  if (scenario.sharing == Sharing::Nothing) {
+    const std::string half = text_of(first.id, first.prompt / 2);
+    return message_of("system", half) + "," + message_of("user", half);
+  }
+  if (scenario.sharing == Sharing::Instructions) {
+    return message_of("system", text_of(kAnybody, first.shared)) + task;
+  }
+  return message_of("system", text_of(kAnybody, first.shared - kFirstMessageTokens)) + "," +
+         message_of("user", text_of(kAnybody, kFirstMessageTokens)) +
+         (first.prompt > first.shared || first.fatal ? task : "");
+}
+
+/// The response to `last`, and the tool's result or the user's reply.
+std::string added_messages(const Request& last, const Request& turn) {
+  const std::string said = last.text > 0 ? text_of(last.id, last.text) : "";
+  const std::string reply = text_of(turn.id, turn.prompt - last.prompt - last.text - last.call);
+  if (last.call == 0) return "," + message_of("assistant", said) + "," + message_of("user", reply);
+  const std::string id = R"("call_)" + std::to_string(last.id) + '"';
+  const std::string command = text_of(last.id, last.call);
+  const std::string arguments = turn.api == Api::OllamaChat
+                                    ? R"({"run":")" + command + R"("})"
+                                    : R"("{\"run\":\")" + command + R"(\"}")";
+  const std::string call = R"(,"tool_calls":[{"id":)" + id +
+                           R"(,"type":"function","function":{"name":"shell","arguments":)" +
+                           arguments + "}}]";
+  return "," + message_of("assistant", said, call) + "," +
+         message_of("tool", reply, R"(,"tool_call_id":)" + id);
+}
+
+std::string messages_until(const Scenario& scenario, const Request& request) {
+  const Request* turn = &scenario.requests.at(request.origin());
+  std::string messages = first_messages(scenario, *turn);
+  while (turn->next && turn->id != request.id) {
+    const Request& next = scenario.requests.at(*turn->next);
+    messages += added_messages(*turn, next);
+    turn = &next;
+  }
+  return messages;
+}
+
 }  // namespace
 
-std::string body_of(const Request& request) {
-  const std::size_t bytes = request.picture_bytes > 0 ? 100 : request.prompt * kBytesPerToken;
-  const std::string prompt = std::to_string(request.id) + std::string(bytes, 'p');
+std::string body_of(const Scenario& scenario, const Request& request) {
+  const std::string prompt = text_of(request.id, request.picture_bytes > 0 ? 25 : request.prompt);
   std::string body = "{" + model_member(request);
   if (request.api == Api::Embeddings) {
     if (request.picture_bytes == 0) return body + R"(,"input":")" + prompt + R"("})";
@@ -56,8 +109,9 @@ std::string body_of(const Request& request) {
            user_message(request, prompt) + "]}";
   }
   if (request.has_tools) body += R"(,"tools":[{"type":"function","function":{"name":"shell"}}])";
-  return body + R"(,"messages":[{"role":"system","content":"Help."},{"role":"user","content":")" +
-         std::to_string(request.conversation) + R"("},)" + user_message(request, prompt) + "]}";
+  body += R"(,"messages":[)";
+  if (request.conversation) return body + messages_until(scenario, request) + "]}";
+  return body + message_of("system", "Help.") + "," + user_message(request, prompt) + "]}";
 }
 
 gateway::RequestHead head_of(const Request& request, std::size_t body_bytes) {
@@ -67,7 +121,7 @@ gateway::RequestHead head_of(const Request& request, std::size_t body_bytes) {
           .target = kPaths.at(static_cast<std::size_t>(request.api)),
           .headers = {{"Content-Type", "application/json"}, {"X-Id", std::to_string(request.id)}},
           .length = body_bytes,
-          .client = "10.1.0." + std::to_string(1 + request.conversation % 10) + ":40000"};
+          .client = "10.1.0." + std::to_string(1 + request.origin() % 10) + ":40000"};
 }
 
 std::optional<std::uint32_t> id_in(const gateway::RequestHead& head) {

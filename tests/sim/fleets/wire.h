@@ -23,7 +23,8 @@ inline constexpr std::array kModels{"m", "rare"};
 /// Each error of a node has it, and none of the gateway's own.
 inline constexpr std::string_view kOfNode = R"("of_node":1)";
 
-std::string body_of(const Request& request);
+/// A turn repeats the messages of the one before it byte for byte.
+std::string body_of(const Scenario& scenario, const Request& request);
 gateway::RequestHead head_of(const Request& request, std::size_t body_bytes);
 /// Request::id; nothing for a health check.
 std::optional<std::uint32_t> id_in(const gateway::RequestHead& head);
