@@ -110,6 +110,10 @@ double Estimate::move_to(const Server& server, const Workload::Plan& plan) const
   return pauses - (plan.rounds > 0 ? 0 : std::clamp(gain, 0.0, again + pauses));
 }
 
+double Estimate::saved_at(const Server& server) const {
+  return static_cast<double>(demand_.reading.elsewhere - demand_.reading.at(server)) * reading_;
+}
+
 double Estimate::at(const Server& server) const {
   const Workload::Plan plan = plan_at(server);
   const double share = static_cast<double>(std::max(server.weight, 1U)) / weight_;

@@ -29,6 +29,8 @@ class Estimate {
 
   [[nodiscard]] Workload::Plan plan_at(const Server& server) const;
   [[nodiscard]] double at(const Server& server) const;
+  /// What the cache at that server saves it.
+  [[nodiscard]] double saved_at(const Server& server) const;
 
  private:
   [[nodiscard]] double slots_of(const Server& server) const;

@@ -38,7 +38,9 @@ bool Server::is_silent(Time now) const {
   return !has_free_slot() && now - quiet_since_ >= kSilentAfter;
 }
 
+/// Streams that stop just as a request comes show that the engine reads its prompt.
 bool Server::keeps_waiting(const Attempt& attempt) const {
+  if (streams > 0 && std::chrono::abs(worked_at_ - attempt.began) < kBlocksWithin) return false;
   return responded_at_ > attempt.began && running.size() > slots_ &&
          std::next(running.begin(), static_cast<std::ptrdiff_t>(slots_))->first <= attempt.id;
 }

@@ -58,6 +58,7 @@ class Server final : public ServerEvents {
   [[nodiscard]] bool has_shown_all_slots() const { return running_max_ > 2 * slots_; }
   /// No slot is known to be free either, so a new request may only queue.
   [[nodiscard]] bool is_silent(Time now) const;
+  [[nodiscard]] Time worked_at() const { return worked_at_; }
   /// Stalled or dead.
   [[nodiscard]] bool is_stalled() const { return is_stalled_; }
   /// It works, but its requests should go on elsewhere.
