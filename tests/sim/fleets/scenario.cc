@@ -137,7 +137,7 @@ class Drawing {
     }
     if (rng_.chance(40)) request.text = output_of(30, 1);
     if (request.text == 0 || rng_.chance(70)) request.call = output_of(150, 1.2);
-    request.pause = from_seconds(3 + log_normal(5, 1.5));
+    request.pause = from_seconds(3 + std::min(log_normal(5, 1.5), 120.0));
   }
 
   void add_picture(Request& request, double seconds_max) {
@@ -201,20 +201,28 @@ class Drawing {
   }
 
   /// A request with a pause continues the conversation of its kind that became due last, or else
-  /// begins one.
+  /// begins one. The number of agents is limited, or in a rush each would have only one turn.
   void form_conversations() {
+    constexpr std::ptrdiff_t kTurnsOfAgent = 10;
+    const auto agents_max =
+        2 + std::ranges::count_if(drawn_.requests, &Request::has_tools) / kTurnsOfAgent;
     std::map<std::pair<bool, int>, std::multimap<Instant, std::uint32_t>> due_by_kind;
     for (Request& request : drawn_.requests) {
       if (request.pause == Instant{0}) continue;
       auto& due = due_by_kind[{request.has_tools, request.model}];
-      if (const auto later = due.upper_bound(request.at); later != due.begin()) {
-        continue_conversation(drawn_.requests[due.extract(std::prev(later)).mapped()], request);
+      auto later = due.upper_bound(request.at);
+      if (later == due.begin() && request.has_tools && std::ssize(due) >= agents_max) ++later;
+      Instant begins = request.at;
+      if (later != due.begin()) {
+        const auto last = due.extract(std::prev(later));
+        begins = std::max(begins, last.key());
+        continue_conversation(drawn_.requests[last.mapped()], request);
       }
       if (!request.conversation) begin_conversation(request);
       if (rng_.chance(request.has_tools ? 2 : 25)) continue;  // it is the last turn
       const double takes = (request.prompt - drawn_.repeated(request)) / weakest_.reads +
                            request.output() * weakest_.step;
-      due.emplace(request.at + from_seconds(takes) + request.pause, request.id);
+      due.emplace(begins + from_seconds(takes) + request.pause, request.id);
     }
   }
 
