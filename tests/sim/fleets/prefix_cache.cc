@@ -7,6 +7,7 @@
 namespace fettle::sim::fleets {
 
 std::uint32_t PrefixCache::Prefix::common_with(const Request& request) const {
+  if (!request.is_of_user()) return 0;  // each canary has a new prompt
   if (origin == request.origin()) return std::min(tokens, request.prompt);
   return std::min(shared, request.shared);
 }

@@ -85,6 +85,8 @@ Outcome run_seed(std::uint64_t seed, bool tracing, Score& score) {
            .engine = static_cast<std::uint8_t>(scenario.engine),
            .traffic = static_cast<std::uint8_t>(scenario.traffic),
            .fault = static_cast<std::uint8_t>(scenario.fault),
+           .is_light = scenario.load <= 0.3,
+           .is_vllm = scenario.is_vllm(),
            .fettle = fettle.tally,
            .plain = plain.tally,
            .sticky = sticky.tally};

@@ -126,19 +126,27 @@ struct Group {
 /// By engine, by traffic, by fault, and in all.
 std::vector<Group> groups_of(const std::vector<Score>& scores, bool faulty) {
   std::vector<Group> groups;
+  const auto add_one = [&](const char* name, const std::function<bool(const Score&)>& has) {
+    Group group(name, scores,
+                [&](const Score& score) { return (score.fault != 0) == faulty && has(score); });
+    if (!group.scores.empty()) groups.push_back(std::move(group));
+  };
   const auto add = [&](const auto& names, std::uint8_t Score::* kind) {
     for (std::size_t i = 0; i < names.size(); ++i) {
-      Group group(names.at(i), scores, [&](const Score& score) {
-        return score.*kind == i && (score.fault != 0) == faulty;
-      });
-      if (!group.scores.empty()) groups.push_back(std::move(group));
+      add_one(names.at(i), [&](const Score& score) { return score.*kind == i; });
     }
   };
   add(kEngineNames, &Score::engine);
   add(kTrafficNames, &Score::traffic);
   if (faulty) add(kFaultNames, &Score::fault);
-  Group all(kAll, scores, [&](const Score& score) { return (score.fault != 0) == faulty; });
-  if (!all.scores.empty()) groups.push_back(std::move(all));
+  if (!faulty) {
+    // In the other groups, slow and overloaded fleets set the p90.
+    add_one("light load", &Score::is_light);
+    add_one("agents at vllm", [](const Score& score) {
+      return score.is_vllm && static_cast<Traffic>(score.traffic) == Traffic::Agents;
+    });
+  }
+  add_one(kAll, [](const Score&) { return true; });
   return groups;
 }
 

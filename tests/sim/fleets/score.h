@@ -29,6 +29,8 @@ struct Score {
   std::uint8_t engine = 0;
   std::uint8_t traffic = 0;
   std::uint8_t fault = 0;
+  bool is_light = false;  // its load is at most 0.3
+  bool is_vllm = false;
   Tally fettle;
   Tally plain;   // least connections
   Tally sticky;  // only without a fault
