@@ -18,6 +18,8 @@ constexpr std::uint64_t kMediaBytes = 4096;
 }  // namespace
 
 void PromptHasher::add_instructions(std::string_view text) {
+  // Anthropic's agent changes this block with each request, and vLLM drops it.
+  if (text.starts_with(R"("x-anthropic-billing-header)")) return;
   instructions_.hash += stable_hash_of_much(text);
   instructions_.bytes += text.size();
 }

@@ -20,9 +20,9 @@ constexpr double kAlikeWithin = 1.4;
 /// A server's own speed outweighs that of its pool after so many seconds of reading.
 constexpr double kOwnReadingAfter = 3;
 /// A request in a slot delays a new one by this share of what one in the queue does.
-constexpr double kNeighbourShare = 0.1;
+constexpr double kNeighbourShare = 0.2;
 /// A conversation is expected to go on for so many turns.
-constexpr double kTurnsAhead = 8;
+constexpr double kTurnsAhead = 3;
 
 double unless_alike(double ratio) {
   return ratio < kAlikeWithin && ratio > 1 / kAlikeWithin ? 1 : ratio;
@@ -44,6 +44,7 @@ Estimate::Estimate(const Servers& pool, const Demand& demand, Time now)
     if (const auto pace = server->work.pace(demand.kind, now)) {
       best_pace_ = std::min(*pace, best_pace_.value_or(*pace));
     }
+    if (!server->must_load(demand.model)) queued_ += server->work.queueing.sum;
     weight_ = std::max(weight_, server->weight);
   }
   reading_ = recent.with(reading.with(kReadingGuess, kGuessBytes), kGuessBytes);
@@ -83,6 +84,13 @@ Workload::Plan Estimate::plan_at(const Server& server) const {
           .is_prompt = demand_.is_prompt};
 }
 
+double Estimate::load_at(const Server& server) const {
+  // The other model leaves when its requests have ended, and has to be loaded again.
+  if (server.holds_a_model()) return (2 * loading_) + (server.running.empty() ? 0 : serving_);
+  // One load ends the queues of many requests, none of which would wait that long alone.
+  return loading_ / (1 + queued_);
+}
+
 double Estimate::wait_at(const Server& server, const Workload::Plan& plan) const {
   const double slowness = slowness_of(server);
   const double serving = serving_ * slowness;
@@ -92,11 +100,8 @@ double Estimate::wait_at(const Server& server, const Workload::Plan& plan) const
   const double neighbours =
       kNeighbourShare * (((running + 1) * slowness) - 1) * serving_ / static_cast<double>(slots_);
   const double late = std::min(server.work.overdue(now_), serving);
-  double wait = neighbours + std::max(plan.rounds * serving, late) + server.work.backlog(now_);
-  if (plan.loads) wait += loading_;
-  // The other model leaves when its requests have ended, and has to be loaded again.
-  if (plan.loads && server.holds_a_model()) wait += loading_ + (running > 0 ? serving : 0);
-  return wait;
+  return neighbours + std::max(plan.rounds * serving, late) + server.work.backlog(now_) +
+         (plan.loads ? load_at(server) : 0);
 }
 
 /// What a conversation's move adds to its own time. Each request there pauses while the prompt is

@@ -36,6 +36,7 @@ class Estimate {
   [[nodiscard]] double slots_of(const Server& server) const;
   [[nodiscard]] double reading_of(const Server& server) const;
   [[nodiscard]] double slowness_of(const Server& server) const;
+  [[nodiscard]] double load_at(const Server& server) const;
   [[nodiscard]] double wait_at(const Server& server, const Workload::Plan& plan) const;
   [[nodiscard]] double move_to(const Server& server, const Workload::Plan& plan) const;
 
@@ -46,6 +47,7 @@ class Estimate {
   double reading_ = 0;
   double serving_ = 0;
   double loading_ = 0;
+  double queued_ = 0;  // rounds that recent requests have waited at servers with the model
   std::optional<double> best_pace_;
   std::size_t slots_ = 1;
   std::uint32_t weight_ = 1;

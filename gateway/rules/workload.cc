@@ -78,6 +78,7 @@ void Workload::end(const Job& job, bool is_whole, Time now) {
   due_.erase(job.id);
   if (!job.first_token) return set_backlog(backlog(now) - job.plan.reads_for, now);
   if (!is_whole || job.plan.loads) return;
+  queueing.add(job.plan.rounds);
   const double took = seconds_of(now - job.began);
   const double wrote = seconds_of(now - *job.first_token);
   serving.add(job.plan.is_prompt ? std::min(took, wrote + job.plan.reads_for)

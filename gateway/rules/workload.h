@@ -69,9 +69,10 @@ class Workload {
   [[nodiscard]] std::optional<double> pace(std::uint64_t kind, Time now) const;
   [[nodiscard]] bool has_read_lately(Time now) const;
 
-  Average reading;  // for a byte of a prompt
-  Average serving;  // for which a request has a slot
-  Average loading;  // of a model
+  Average reading;   // for a byte of a prompt
+  Average serving;   // for which a request has a slot
+  Average queueing;  // Plan::rounds
+  Average loading;   // of a model
 
  private:
   struct Pace {

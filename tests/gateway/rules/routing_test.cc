@@ -36,8 +36,11 @@ std::string turn_of(int agent, int turn, const std::string& path = "/v1/chat/com
   }
   if (path.contains("chat")) {
     list.insert(list.begin(), Json{{"role", "system"}, {"content", instructions}});
+  } else if (path == "/v1/messages") {
+    body["system"] = {{{"text", "x-anthropic-billing-header: cch=" + std::to_string(turn)}},
+                      {{"text", instructions}}};
   } else {
-    body[path == "/v1/messages" ? "system" : "instructions"] = instructions;
+    body["instructions"] = instructions;
   }
   body[path == "/v1/responses" ? "input" : "messages"] = list;
   return body.dump();
@@ -79,6 +82,27 @@ TEST(GatewayRouting, AConversationWaitsUnlessReadingItAnewTakesLess) {
     gateway.ask_at(home, chat(std::string(ahead, 'x')));
     EXPECT_EQ(served_by(gateway, turn_of(0, 41)) == home, ahead == 40 * kKiB);
   }
+}
+
+TEST(GatewayRouting, AServerThatWritesSlowlyIsSparedUntilThatIsForgotten) {
+  Rig gateway({"a", "b"});
+  for (int i = 0; i < 6; ++i) {
+    gateway.ask_at(i % 2 == 0 ? "a" : "b", chat(std::to_string(i)));
+    gateway.calls.back().begin_stream();
+    for (int token = 0; token < 20; ++token) {
+      gateway.pass(i % 2 == 0 ? kTick : 3 * kTick);
+      gateway.calls.back().token(" word");
+    }
+    gateway.calls.back().end_stream();
+  }
+  const auto at_b = [&] {
+    int count = 0;
+    for (int i = 0; i < 8; ++i) count += served_by(gateway, R"({"model":"m"})") == "b" ? 1 : 0;
+    return count;
+  };
+  EXPECT_EQ(at_b(), 0);
+  gateway.pass(kSpeedKnownFor);
+  EXPECT_GE(at_b(), 4);
 }
 
 TEST(GatewayRouting, TheTableOfConversationsForgetsTheOldestAndWhatADeathHasTaken) {
@@ -139,6 +163,21 @@ TEST(GatewayModels, ALoadCountsAsWaitingTime) {
   EXPECT_TRUE(gateway.open_at("a").empty());
   for (int i = 2; i < 12; ++i) gateway.ask(chat(std::to_string(i)));
   EXPECT_FALSE(gateway.open_at("a").empty()) << "the queue takes longer than a load";
+}
+
+TEST(GatewayModels, AnEmptyPeerLoadsTheModelOnceShortQueuesAddUp) {
+  Rig gateway({"a", "b"});
+  int pairs = 0;
+  for (; gateway.open_at("b").empty() && pairs < 20; ++pairs) {
+    for (const Call* call : gateway.open_at("a")) {
+      gateway.pass(seconds(3));
+      call->respond(200, "{}");
+    }
+    gateway.order(Suspicions{.service = "s", .loaded = {{"a", {"m"}}, {"b", {}}}});
+    for (int i = 0; i < 2; ++i) gateway.ask(R"({"model":"m"})");
+  }
+  EXPECT_GT(pairs, 2);
+  EXPECT_LT(pairs, 10);
 }
 
 TEST(GatewayWaiting, UnstreamedRequestsAllReachTheLastServerWithinTwoSeconds) {
