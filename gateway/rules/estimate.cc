@@ -33,7 +33,9 @@ double unless_alike(double ratio) {
 Estimate::Estimate(const Servers& pool, const Demand& demand, Time now)
     : demand_(demand), now_(now) {
   Average reading, recent, serving, loading;
+  double guess = kReadingGuess;
   for (const auto& server : pool) {
+    guess = std::min(guess, server->work.reading_max);
     reading += server->work.reading;
     if (server->work.has_read_lately(now)) recent += server->work.reading;
     serving += server->work.serving;
@@ -45,9 +47,10 @@ Estimate::Estimate(const Servers& pool, const Demand& demand, Time now)
       best_pace_ = std::min(*pace, best_pace_.value_or(*pace));
     }
     if (!server->must_load(demand.model)) queued_ += server->work.queueing.sum;
+    has_queue_ = has_queue_ || server->judged().has_queue;
     weight_ = std::max(weight_, server->weight);
   }
-  reading_ = recent.with(reading.with(kReadingGuess, kGuessBytes), kGuessBytes);
+  reading_ = recent.with(reading.with(guess, kGuessBytes), kGuessBytes);
   serving_ = serving.with(kServingGuess, kGuessWeight);
   loading_ = loading.with(kLoadingGuess, kGuessWeight);
 }
@@ -74,7 +77,7 @@ Workload::Plan Estimate::plan_at(const Server& server) const {
   const auto bytes = static_cast<double>(demand_.reading.at(server));
   const double slots = slots_of(server);
   const double ahead = std::max(static_cast<double>(server.running.size()) + 1 - slots, 0.0);
-  const bool may_queue = !server.judged().batches || server.judged().has_queue;
+  const bool may_queue = !server.judged().batches || has_queue_;
   return {.kind = demand_.kind,
           .bytes = bytes,
           .reads_for = bytes * reading_of(server),
@@ -94,9 +97,9 @@ double Estimate::load_at(const Server& server) const {
 double Estimate::wait_at(const Server& server, const Workload::Plan& plan) const {
   const double slowness = slowness_of(server);
   const double serving = serving_ * slowness;
-  // A queue that its counters show may be of requests that have not passed the gateway.
+  // A queue that its counters show may be seconds old, so it only breaks a tie.
   const double running =
-      static_cast<double>(server.running.size()) + (server.is_full(now_) ? 1 : 0);
+      static_cast<double>(server.running.size()) + (server.is_full(now_) ? 0.5 : 0);
   const double neighbours =
       kNeighbourShare * (((running + 1) * slowness) - 1) * serving_ / static_cast<double>(slots_);
   const double late = std::min(server.work.overdue(now_), serving);

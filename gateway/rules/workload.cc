@@ -56,8 +56,10 @@ void Workload::note_first_token(Job& job, Time now) {
   const double later = sent_ - job.sent_upto;
   set_backlog(due_.contains(job.id) ? later : std::min(later, backlog(now)), now);
   due_.erase(due_.begin(), due_.upper_bound(job.id));
-  if (!plan.streams || plan.rounds > 0) return;
   const double took = seconds_of(now - job.began);
+  if (plan.bytes >= kSampleBytesMin && took > 0)
+    reading_max = std::min(reading_max, took / plan.bytes);
+  if (!plan.streams || plan.rounds > 0) return;
   if (plan.loads) return loading.add(std::max(took - plan.reads_for, took / 2));
   if (plan.bytes < kSampleBytesMin || job.ahead > plan.reads_for) return;
   reading.add(took * plan.reads_for / (plan.reads_for + job.ahead), plan.bytes);

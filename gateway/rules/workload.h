@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <limits>
 #include <map>
 #include <optional>
 
@@ -73,6 +74,8 @@ class Workload {
   Average serving;   // for which a request has a slot
   Average queueing;  // Plan::rounds
   Average loading;   // of a model
+  /// For a byte. It is all that a response shows which is no stream.
+  double reading_max = std::numeric_limits<double>::infinity();
 
  private:
   struct Pace {
