@@ -43,7 +43,8 @@ TEST(GatewayModels, ListsAreMergedWithAllTheirFields) {
   EXPECT_EQ(
       merged_model_lists({R"({"data":null,"x":1})", kListOfM,
                           R"({"models":[{"name":"n"}],"data":[{"id":"m"},{"id":"n","y":1e0}]})"}),
-      R"({"data":[{"id":"m","max_model_len":8},{"id":"n","y":1e0}],"x":1,"models":[{"name":"n"}]})");
+      R"({"data":[{"id":"m","max_model_len":8},{"id":"n","y":1e0}],"x":1,)"
+      R"("models":[{"name":"n"}]})");
   const std::string loaded = R"({"data":[{"id":"m","status":{"value":"loaded"}}]})";
   EXPECT_EQ(merged_model_lists({R"({"data":[{"id":"m","status":{"value":"unloaded"}}]})", loaded}),
             loaded);
