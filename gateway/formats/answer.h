@@ -1,5 +1,7 @@
-// Answer: one streamed response as its client sees it, over all attempts. It reads each event,
-// keeps the text, writes the request that continues it, and hides the seam. Pure.
+// Answer: one streamed response as its client sees it, over all attempts. Start reading here. Pure.
+//
+//   event -> Adapter (reads it) -> Splice (only after a rescue) -> CommitBuffer -> client
+//                                                               -> Transcript -> plan_rest()
 #pragma once
 
 #include <cstddef>
@@ -10,37 +12,22 @@
 #include <string>
 #include <string_view>
 
+#include "gateway/formats/commit_buffer.h"
 #include "gateway/formats/continuation.h"
 #include "gateway/formats/request.h"
+#include "gateway/formats/rest.h"
 
 namespace fettle::gateway {
-
-enum class Framing : std::uint8_t { ServerSentEvents, JsonLines };
-/// Nothing: a body of this type is no stream of events.
-std::optional<Framing> framing_of(std::string_view content_type);
-/// The length of the first whole event in `bytes`, with what ends it. 0: it is not whole yet.
-/// `searched`: so many bytes were here at the last call that returned 0.
-std::size_t event_length(Framing framing, std::string_view bytes, std::size_t searched = 0);
-
-enum class EventIs : std::uint8_t {
-  Idle,    // a comment, a ping, an opening event: no sign that the engine works
-  Tokens,  // text, reasoning, a tool call, a finish reason, or data of an unknown form
-  Last,    // the event that ends the stream, such as `[DONE]`
-  Error    // an error event, or the finish reason `abort` or `error`
-};
 
 /// llama.cpp's own API takes a list of prompts, and ends the answer to each alike.
 constexpr bool has_one_last_event(Api api) { return api != Api::LlamaCompletion; }
 
-/// Why no request can ask for the rest.
-enum class NoRest : std::uint8_t { NotContinuable, Unproven };
-
 class Answer {
  public:
   /// A longer text is not kept, and so not continued.
-  static constexpr std::size_t kTextBytesMax = std::size_t{2} << 20U;
+  static constexpr std::size_t kTextBytesMax = Transcript::kTextBytesMax;
 
-  Answer(Api api, Framing framing);
+  Answer(Api api, Framing framing, Holds holds = {});
   ~Answer();
   Answer(const Answer&) = delete;
   Answer& operator=(const Answer&) = delete;
@@ -50,13 +37,25 @@ class Answer {
   /// For an event of an attempt that is not the present one. Nothing changes.
   [[nodiscard]] EventIs classify(std::string_view event) const;
 
-  /// An event of the present attempt. Appends to `out` what the client gets: until switch_to(),
-  /// exactly `event`. For Error it appends nothing, and nothing changes. This is the hot path.
+  /// An event of the present attempt. Appends to `out` what the client gets now: until switch_to(),
+  /// the events byte for byte. For Error and Unfit it appends nothing. This is the hot path.
   /// Of a stream that is not whole, an unterminated rest is terminated or, if it is torn, dropped.
   EventIs take(std::string_view event, std::string& out);
 
-  /// The client has got text, reasoning or a tool call.
-  [[nodiscard]] bool has_tokens() const;
+  [[nodiscard]] Hold hold() const { return buffer_.hold(); }
+  /// The client gets the held events.
+  void release(std::string& out) { buffer_.commit(out); }
+  /// The same before an error, except for a part of a call and for a doubted run.
+  void abandon(std::string& out);
+  /// In the place of held events. It does not change rest().
+  void show_life(std::string& out);
+
+  /// A server has written text, reasoning or a tool call.
+  [[nodiscard]] bool has_tokens() const { return has_tokens_; }
+  /// Of what the client has got.
+  [[nodiscard]] const Transcript::Counts& sent() const {
+    return hold() == Hold::None ? transcript_.counts : transcript_.saved();
+  }
   /// The stream may end here: its last event has come, or its API has none.
   [[nodiscard]] bool is_whole() const;
   /// If only closing events are missing, because the finish reason has come or the budget of
@@ -67,9 +66,12 @@ class Answer {
     /// The request for the next attempt. Nothing: the client's own, so the answer begins anew.
     std::optional<std::string> body;
   };
-  /// What asks for the rest of the answer. It is valid until take() next returns Tokens.
+  /// What asks for the rest of the answer. It is valid until the client gets more tokens.
   [[nodiscard]] std::expected<Rest, NoRest> rest(std::string_view body,
                                                  const Continuation& continuation) const;
+  /// False: rest() would fail. It reads `body` once, and writes no request.
+  [[nodiscard]] bool may_have_rest(std::string_view body, const Continuation& continuation) const;
+  /// Drops the held events.
   /// The events from now on are those of an attempt that was made by rest(), with the same
   /// arguments. take() needs all of them, also the Idle ones until now and those after Last.
   void switch_to(std::string_view body, const Continuation& continuation);
@@ -80,8 +82,20 @@ class Answer {
   [[nodiscard]] std::size_t kept_bytes() const;
 
  private:
-  struct State;
-  std::unique_ptr<State> state_;
+  struct Switched;
+
+  void accept(std::string_view event, const EventParts& parts, std::string& out);
+  EventIs take_after_switch(std::string_view event, const EventParts& parts, std::string& out);
+  [[nodiscard]] Transcript committed() const;
+
+  const Adapter& adapter_;
+  Framing framing_;
+  bool has_tokens_ = false;
+  bool call_is_due_ = false;  // a call followed the client's text, and was dropped
+  std::unique_ptr<Switched> switched_;
+  CommitBuffer buffer_;
+  std::string joined_;
+  Transcript transcript_;  // with the held events
 };
 
 }  // namespace fettle::gateway

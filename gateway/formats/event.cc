@@ -3,15 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
-#include "gateway/formats/json_spans.h"
-
 namespace fettle::gateway {
-namespace {
-
-struct EventFields {
-  std::string_view name;
-  std::string_view data;
-};
 
 EventFields fields_of_event(Framing framing, std::string_view event, std::string& joined) {
   EventFields fields;
@@ -42,147 +34,6 @@ EventFields fields_of_event(Framing framing, std::string_view event, std::string
   return fields;
 }
 
-bool is_failed_finish(std::string_view reason) {
-  return reason == R"("abort")" || reason == R"("error")";
-}
-
-/// Reads the JSON of one event into its parts.
-class EventReader {
- public:
-  EventReader(Api api, EventParts& parts) : api_(api), parts_(parts), scan_(parts.data) {}
-
-  EventIs read() {
-    scan_.members([this](std::string_view key) { read_member(key); });
-    if (failed_) return EventIs::Error;
-    if (is_malformed()) return unknown();
-    if (type_ == R"("ping")" || type_ == R"("keepalive")") return EventIs::Idle;
-    if (!is_continuable(api_)) return kind_without_text();
-    if (done_) return EventIs::Last;
-    if (!known_) return unknown();
-    const bool has_output = parts_.text.size() > 2 || !parts_.reasoning.empty() || parts_.opaque;
-    if (has_output || parts_.finishes > 0) return EventIs::Tokens;
-    if (api_ == Api::OllamaChat) return EventIs::Tokens;
-    if (parts_.choice.empty()) return parts_.usage.empty() ? EventIs::Idle : EventIs::Tokens;
-    // An empty text is a token that is only part of a character.
-    return parts_.has_role || parts_.text.empty() ? EventIs::Idle : EventIs::Tokens;
-  }
-
- private:
-  [[nodiscard]] bool is_malformed() const {
-    return scan_.failed() || !parts_.data.starts_with('{');
-  }
-
-  EventIs unknown() {
-    const std::string_view data = parts_.data;
-    parts_ = {};
-    parts_.data = data;
-    parts_.malformed = is_malformed();
-    parts_.opaque = true;
-    return EventIs::Tokens;
-  }
-
-  EventIs kind_without_text() {
-    if (type_ == R"("response.failed")") return EventIs::Error;
-    parts_.opens = type_ == R"("response.created")" || type_ == R"("response.in_progress")" ||
-                   type_ == R"("response.queued")" || type_ == R"("message_start")";
-    if (parts_.opens) return EventIs::Idle;
-    parts_.opaque = true;
-    const bool ends = done_ || type_ == R"("response.completed")" ||
-                      type_ == R"("response.incomplete")" || type_ == R"("message_stop")";
-    return ends ? EventIs::Last : EventIs::Tokens;
-  }
-
-  void read_member(std::string_view key) {
-    if (key == "id") {
-      parts_.id = scan_.value();
-    } else if (key == "created" || key == "created_at") {
-      parts_.created = scan_.value();
-    } else if (key == "model") {
-      parts_.model = scan_.value();
-    } else if (key == "choices" && api_ != Api::OllamaChat) {
-      known_ = true;
-      scan_.items([this] { read_choice(); });
-    } else if (key == "message" && api_ == Api::OllamaChat) {
-      known_ = true;
-      read_delta();
-    } else if (key == "usage") {
-      if (const auto usage = scan_.value(); usage.starts_with('{')) parts_.usage = usage;
-    } else if (key == "object" || key == "type") {
-      const std::string_view value = scan_.value();
-      if (key == "type") type_ = value;
-      failed_ |= value == R"("error")";
-    } else if (key == "error") {
-      failed_ |= spans::is_set(scan_.value());
-    } else if (key == "done") {
-      done_ = (api_ == Api::OllamaChat || api_ == Api::OllamaGenerate) && scan_.value() == "true";
-    } else if (key == "stop" && api_ == Api::LlamaCompletion) {
-      done_ = scan_.value() == "true";
-    }
-  }
-
-  void read_choice() {
-    const char* const begin = scan_.position();
-    parts_.opaque |= !parts_.choice.empty();
-    scan_.members([this](std::string_view key) {
-      if (key == "delta") {
-        read_delta();
-      } else if (key == "text") {
-        read_text();
-      } else if (key == "index") {
-        const std::string_view index = scan_.value();
-        if (index == "0") return;
-        parts_.index = static_cast<std::uint8_t>(spans::integer_of(index).value_or(0));
-      } else if (key == "finish_reason") {
-        const std::string_view reason = scan_.value();
-        if (reason.size() <= 2 || reason.front() != '"') return;
-        failed_ |= is_failed_finish(reason);
-        ++parts_.finishes;
-      }
-    });
-    parts_.choice = {begin, scan_.position()};
-  }
-
-  void read_text() {
-    const std::string_view value = scan_.value();
-    if (value.starts_with('"')) {
-      parts_.text = value;
-    } else {
-      parts_.opaque |= spans::is_set(value);
-    }
-  }
-
-  void read_delta() {
-    const char* const begin = scan_.position();
-    scan_.members([this](std::string_view key) {
-      if (key == "content") return read_text();
-      const std::string_view value = scan_.value();
-      if (!spans::is_set(value)) return;
-      if (key == "role") {
-        parts_.has_role = true;
-        return;
-      }
-      for (const std::string_view known : {"reasoning_content", "reasoning", "thinking"}) {
-        if (key != known || !value.starts_with('"')) continue;
-        parts_.reasoning = value;
-        parts_.reasoning_key = known;
-        return;
-      }
-      parts_.opaque = true;
-    });
-    parts_.delta = {begin, scan_.position()};
-  }
-
-  Api api_;
-  EventParts& parts_;
-  spans::Scanner scan_;
-  std::string_view type_;
-  bool known_ = false;  // it has the form of its API
-  bool failed_ = false;
-  bool done_ = false;
-};
-
-}  // namespace
-
 std::optional<Framing> framing_of(std::string_view content_type) {
   std::string type;
   for (const char c : content_type.substr(0, content_type.find(';'))) {
@@ -210,21 +61,11 @@ std::size_t event_length(Framing framing, std::string_view bytes, std::size_t se
   return 0;
 }
 
-EventParts read_event(Api api, Framing framing, std::string_view event, std::string& joined) {
-  const EventFields fields = fields_of_event(framing, event, joined);
-  EventParts parts;
-  parts.data = fields.data;
-  if (fields.name == "error") {
-    parts.is = EventIs::Error;
-  } else if (fields.data.empty() || fields.name == "ping") {
-    parts.is = EventIs::Idle;
-  } else if (fields.data.starts_with("[DONE]")) {
-    parts.is = EventIs::Last;
-  } else {
-    const EventIs is = EventReader(api, parts).read();
-    parts.is = is;
-  }
-  return parts;
+std::string_view next_event(Framing framing, std::string_view& bytes) {
+  const std::size_t length = event_length(framing, bytes);
+  const std::string_view event = length == 0 ? bytes : bytes.substr(0, length);
+  bytes.remove_prefix(event.size());
+  return event;
 }
 
 std::string framed(Framing framing, std::string_view data) {

@@ -19,21 +19,23 @@ constexpr const char* kEchoes = "echoes";  // its answer begins with the text th
 
 // What is proven.
 constexpr const char* kText = "text";
-constexpr const char* kReasoning = "reasoning";     // text after reasoning in a field of its own
-constexpr const char* kInThink = "in_think";        // text with an open `<think>`
-constexpr const char* kAfterThink = "after_think";  // text with `</think>`
+constexpr const char* kReasoning = "reasoning";       // text after reasoning in a field of its own
+constexpr const char* kInReasoning = "in_reasoning";  // such reasoning, before any text
+constexpr const char* kInThink = "in_think";          // text with an open `<think>`
+constexpr const char* kAfterThink = "after_think";    // text with `</think>`
 constexpr const char* kTools = "tools";
+constexpr const char* kCalls = "calls";  // the model made a call in that proof
+constexpr const char* kJson = "json";    // structured output
+constexpr const char* kJsonAfterReasoning = "json_after_reasoning";
 constexpr const char* kStop = "stop";
 constexpr const char* kLogprobs = "logprobs";
 
 // Facts, each followed by its value.
-constexpr std::string_view kAlias = "alias=";    // the model's name in the engine's events
-constexpr std::string_view kBudget = "budget=";  // the default of `max_tokens`; 0: it has none
+constexpr std::string_view kAlias = "alias=";      // the model's name in the engine's events
+constexpr std::string_view kBudget = "budget=";    // the default of `max_tokens`; 0: it has none
+constexpr std::string_view kContext = "context=";  // tokens, above which it drops messages unasked
 
 /// The API's key in a Continuation.
-constexpr const char* key_of(Api api) {
-  if (api == Api::Chat) return "chat";
-  return api == Api::Completions ? "completions" : "ollama_chat";
-}
+const char* key_of(Api api);
 
 }  // namespace fettle::gateway::method

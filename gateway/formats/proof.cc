@@ -1,104 +1,64 @@
 // The proof is written as one script. After each response it runs again from its beginning, with
 // the outcomes so far, up to the first request that has none.
 //
-// A correct engine costs 4 requests until plain chat is proven, and about 20 in all.
-// The worst case is 42 for chat and 25 for completions. Each asks for at most 40
-// tokens, except the samples of a model that reasons, which may have 768.
+// A correct engine costs 4 requests until plain chat is proven, and 15 to 25 for each API. Each
+// asks for at most 40 tokens, but 256 for a tool call, and 768 for a sample of a model that
+// reasons.
 #include "gateway/formats/proof.h"
 
 #include <algorithm>
-#include <deque>
-#include <functional>
 #include <utility>
 
-#include "gateway/formats/json_spans.h"
-#include "gateway/formats/sample.h"
+#include "gateway/formats/asked_for.h"
+#include "gateway/formats/proof_log.h"
 
 namespace fettle::gateway {
 namespace {
 
 constexpr std::int64_t kSampleTokens = 40;
 constexpr std::int64_t kReasoningSampleTokens = 768;
+constexpr std::int64_t kCallTokens = 256;
+constexpr std::int64_t kFewTokens = 16;
+constexpr std::int64_t kOllamaLeastContext = 2048;
 constexpr std::size_t kAliasBytesMax = 512;
 
 // Their answers have lines, and digits, before which most tokenizers have a token of one blank.
-constexpr std::string_view kProofMessages =
-    R"("messages":[{"role":"user","content":)"
-    R"("Write a numbered list of the 7 days of the week, like \"1. Monday is day 1\"."}$])";
-constexpr std::string_view kProofPrompt =
-    R"("prompt":"Day 1 is Monday.\nDay 2 is Tuesday.\nDay 3 is")";
-constexpr std::string_view kProofTools =
-    R"(,"tools":[{"type":"function","function":{"name":"get_weather","description":)"
-    R"("The weather in a city","parameters":{"type":"object","properties":)"
-    R"({"city":{"type":"string"}},"required":["city"]}}}])";
-constexpr std::string_view kProofStop = R"(,"stop":["@@@"])";
+constexpr std::string_view kProofQuestion =
+    R"(Write a numbered list of the 7 days of the week, like "1. Monday is day 1".)";
+constexpr std::string_view kProofPrompt = "Day 1 is Monday.\nDay 2 is Tuesday.\nDay 3 is";
+
+constexpr std::string_view kProofTool =
+    R"("name":"get_weather","description":"The weather in a city")";
+constexpr std::string_view kProofToolParameters =
+    R"({"type":"object","properties":{"city":{"type":"string"}},"required":["city"]})";
+constexpr std::string_view kCallQuestion =
+    "Say in one sentence what you will do. Then call get_weather for Paris.";
+constexpr std::string_view kTextBeforeCall = "I will call get_weather for Paris now.";
+
+/// Only the grammar makes a model write this key, so the proof shows that it still applies.
+constexpr std::string_view kProofSchema =
+    R"({"type":"object","properties":{"qz_vouched_days":{"type":"string"}},)"
+    R"("required":["qz_vouched_days"],"additionalProperties":false})";
+
 constexpr std::string_view kOllamaTemplateHint =
     ". The model's TEMPLATE must leave a last assistant message open";
 /// No model begins its answer so.
 constexpr std::string_view kForeignText = "Quartz owl 73 says";
 
-std::string api_in_words(std::string_view key) {
-  return key == method::key_of(Api::OllamaChat) ? "Ollama's chat" : std::string(key);
-}
-
-std::string listed_in_words(const std::vector<std::string>& names) {
-  std::string list;
-  for (std::size_t i = 0; i < names.size(); ++i) {
-    if (i > 0) list += i + 1 == names.size() ? " and " : ", ";
-    list += names[i];
-  }
-  return list;
-}
-
-/// The outcomes of the requests so far, and the first request that has none.
-class ProofLog {
- public:
-  struct Outcome {
-    Sample sample;
-    bool matches = false;
-    bool matches_as_echo = false;
-  };
-  using Judge = std::function<void(Outcome&)>;
-
-  void rewind() { read_ = 0; }
-  /// The outcome of the script's next request. Nothing: it has not been answered.
-  const Outcome* recall() { return read_ < outcomes_.size() ? &outcomes_[read_++] : nullptr; }
-  /// Only the first call of a run counts.
-  void ask(Api api, std::string body, Judge judge = nullptr) {
-    if (request_) return;
-    const char* const path = api == Api::Chat ? "/v1/chat/completions" : "/v1/completions";
-    request_ = {.path = api == Api::OllamaChat ? "/api/chat" : path, .body = std::move(body)};
-    api_ = api;
-    judge_ = std::move(judge);
-  }
-  [[nodiscard]] const std::optional<Proof::Request>& request() const { return request_; }
-  void responded(std::uint16_t status, std::string_view content_type, std::string_view body) {
-    Outcome& outcome = outcomes_.emplace_back();
-    outcome.sample = Sample::read(api_, status, content_type, body);
-    if (judge_) judge_(outcome);
-    request_.reset();
-  }
-
- private:
-  std::deque<Outcome> outcomes_;  // their addresses stay
-  std::size_t read_ = 0;
-  std::optional<Proof::Request> request_;
-  Api api_ = Api::Chat;
-  Judge judge_;
-};
-
 /// One run of the script for one API. A request without an outcome counts as failed.
 class ApiProof {
  public:
   ApiProof(ProofLog& log, Api api, std::string_view engine, std::string_view model)
-      : log_(log), api_(api), engine_(engine), model_(model) {}
+      : log_(log), api_(api), dialect_(adapter_of(api).dialect), engine_(engine), model_(model) {}
 
   void run() {
     const Asked first = sample("", kSampleTokens);
+    // Many engines lack these two, which the table shows.
+    if (first.sample->status != 200 && (api_ == Api::Messages || api_ == Api::Responses)) return;
     const bool reasons = first.reasons();
     Asked plain = first;
     if (reasons && api_ != Api::Completions) {
-      setting_ = reasoning_switch(false);
+      setting_ = dialect_.does_not_think;
       plain = sample(setting_, kSampleTokens);
       if (plain.reasons() || !plain.sample->is_whole) {  // it cannot be turned off
         setting_.clear();
@@ -110,6 +70,7 @@ class ApiProof {
       const bool blames_template = api_ == Api::OllamaChat && plain.sample->is_whole;
       return limit("", blames_template ? why + std::string(kOllamaTemplateHint) : why);
     }
+    if (plain.reasons() && api_ != Api::Completions && !sees_reasoning(plain)) return;
     words = method_;
     words.insert(plain.sample->kind());
     const std::string& alias = plain.sample->model;
@@ -122,13 +83,15 @@ class ApiProof {
       if (plain.reasons()) {
         prove_thought(plain);
       } else {
-        prove_reasoning(reasons ? first : sample(reasoning_switch(true), kSampleTokens));
+        prove_reasoning(reasons ? first : sample(dialect_.thinks, kSampleTokens));
       }
-      prove_feature(method::kTools, kProofTools);
+      prove_tools();
+      prove_structure();
     }
-    prove_feature(method::kStop, kProofStop);
-    prove_feature(method::kLogprobs,
-                  api_ == Api::Completions ? R"(,"logprobs":1)" : R"(,"logprobs":true)");
+    if (!dialect_.stop.empty()) prove_feature(method::kStop, with_stop(question(setting_)));
+    if (!dialect_.logprobs.empty()) {
+      prove_feature(method::kLogprobs, question(setting_ + std::string(dialect_.logprobs)));
+    }
   }
 
   method::Words words;  // empty: nothing is proven
@@ -137,29 +100,33 @@ class ApiProof {
  private:
   struct Asked {
     Question question;
+    std::string members;  // beside those of every question
     const Sample* sample = nullptr;
     [[nodiscard]] bool reasons() const { return std::string_view(sample->kind()) != method::kText; }
   };
 
-  [[nodiscard]] std::string reasoning_switch(bool on) const {
-    const char* const value = on ? "true" : "false";
-    if (api_ == Api::OllamaChat) return spans::filled(R"(,"think":$)", value);
-    return spans::filled(R"(,"chat_template_kwargs":{"enable_thinking":$,"thinking":$})", value,
-                         value);
+  /// `more`: members, each after a comma.
+  [[nodiscard]] Question question(std::string_view more,
+                                  std::string_view text = kProofQuestion) const {
+    const std::string input = spans::filled(
+        dialect_.question, spans::quote(api_ == Api::Completions ? kProofPrompt : text));
+    return {spans::filled(R"({$,"stream":true,"model":$,$$})", dialect_.sampling,
+                          spans::quote(model_), input, more)};
   }
 
-  /// `more`: members, each after a comma. `messages`: the same for messages after the user's.
-  [[nodiscard]] Question question(std::string_view more, std::string_view messages = "") const {
-    const bool is_option = api_ == Api::OllamaChat && more.ends_with(kProofStop);
-    if (is_option) more.remove_suffix(kProofStop.size());
-    const std::string sampling =
-        api_ == Api::OllamaChat ? spans::filled(R"("options":{"num_predict":$,"temperature":0$})",
-                                                "$", is_option ? kProofStop : "")
-                                : R"("max_tokens":$,"temperature":0)";
-    const std::string input = api_ == Api::Completions ? std::string(kProofPrompt)
-                                                       : spans::filled(kProofMessages, messages);
-    return {spans::filled(R"({$,"stream":true,"model":$,$$})", sampling, spans::quote(model_),
-                          input, more)};
+  [[nodiscard]] Question with_stop(const Question& asked) const {
+    const std::string_view form = asked.form;
+    const std::string_view options =
+        dialect_.options.empty() ? form : spans::member(form, dialect_.options);
+    return {
+        spans::spliced(form, options, spans::with_member(options, dialect_.stop, R"(["@@@"])"))};
+  }
+
+  /// The response to a request that continues `written`.
+  const Sample* response_after(const Question& asked, const Written& written, std::int64_t tokens) {
+    const std::string body = asked.with_budget(tokens);
+    return response_to(
+        continuing(adapter_of(api_), AskedFor(dialect_, body), written, method_).value_or(body));
   }
 
   const Sample* response_to(std::string body) {
@@ -171,13 +138,14 @@ class ApiProof {
 
   Asked sample(std::string_view more, std::int64_t tokens) {
     const Question asked = question(more);
-    return {asked, response_to(asked.with_budget(tokens))};
+    return {asked, std::string(more), response_to(asked.with_budget(tokens))};
   }
 
   /// The same answer, long enough to have text after its reasoning.
   Asked past_reasoning(const Asked& asked) {
     if (cuts_of(*asked.sample, CutAt::Word).size() > 1) return asked;
-    return {asked.question, response_to(asked.question.with_budget(kReasoningSampleTokens))};
+    return {asked.question, asked.members,
+            response_to(asked.question.with_budget(kReasoningSampleTokens))};
   }
 
   /// The outcome of the first of the tries that matches. With `or_as_echo`, in either way.
@@ -217,13 +185,8 @@ class ApiProof {
   /// An engine that ignores the text and begins anew looks like one that echoes it, but only as
   /// long as the text is the model's own.
   bool echoes_foreign_text() {
-    const std::string message =
-        spans::filled(R"(,{"role":"assistant","content":"$"})", kForeignText);
-    std::string more = setting_;
-    if (method_.contains(method::kFlags)) {
-      more += R"(,"continue_final_message":true,"add_generation_prompt":false)";
-    }
-    const Sample* const response = response_to(question(more, message).with_budget(4));
+    const Sample* const response =
+        response_after(question(setting_), {.text = std::string(kForeignText)}, 4);
     return response->is_whole && response->text.starts_with(kForeignText);
   }
 
@@ -231,7 +194,7 @@ class ApiProof {
     // An engine that prefills ignores the flags, so there they must not be tried first.
     const bool flags_first = engine_ == "vllm" || engine_ == "sglang";
     for (const bool flags : {flags_first, !flags_first}) {
-      if (flags && api_ != Api::Chat) continue;
+      if (flags && !dialect_.takes_flags) continue;
       method_.clear();
       if (flags) method_.insert(method::kFlags);
       const auto* const outcome = try_cuts(asked, CutAt::Word, api_ != Api::Completions);
@@ -259,14 +222,15 @@ class ApiProof {
     return joins() ? "" : "an answer that was cut after white space went on differently";
   }
 
-  std::string why_not(const Asked& asked) {
+  std::string why_not(const Asked& asked, CutAt at = CutAt::Word) {
     const std::uint16_t refusal = std::exchange(refusal_, 0);
     if (asked.sample->status != 200) {
       return spans::filled("the server refused the test request with status $",
                            asked.sample->status);
     }
     if (!asked.sample->is_whole) return "the response to the test request was no stream of text";
-    if (cuts_of(*asked.sample, CutAt::Word).empty()) {
+    if (cuts_of(*asked.sample, at).empty()) {
+      if (at == CutAt::Token) return "the answer to the test request was no JSON";
       return "the answer to the test request had too few words to cut it";
     }
     if (refusal != 0) return spans::filled("the server refused to continue with status $", refusal);
@@ -274,8 +238,8 @@ class ApiProof {
   }
 
   void limit(std::string_view which, std::string_view why) {
-    limits.push_back(spans::filled("Streams of $$ are not continued: $.",
-                                   api_in_words(method::key_of(api_)), which, why));
+    limits.push_back(
+        spans::filled("Streams of $$ are not continued: $.", dialect_.title, which, why));
   }
 
   void prove(const char* word, std::string_view which, const Asked& asked, CutAt at) {
@@ -283,16 +247,90 @@ class ApiProof {
     if (try_cuts(asked, at) != nullptr) {
       words.insert(word);
     } else {
-      limit(which, why_not(asked));
+      limit(which, why_not(asked, at));
     }
   }
 
-  void prove_feature(const char* word, std::string_view members) {
-    const Asked asked = sample(setting_ + std::string(members), budget_);
+  void prove_feature(const char* word, const Question& with_it) {
+    const Asked asked{with_it, "", response_to(with_it.with_budget(budget_))};
     prove(word, spans::filled(" with `$`", word), asked, CutAt::Word);
   }
 
+  /// A parser of calls may fail in an answer that it has not read from its beginning.
+  void prove_tools() {
+    const std::string more =
+        setting_ + spans::filled(dialect_.tools, kProofTool, kProofToolParameters);
+    prove_feature(method::kTools, question(more));
+    if (words.erase(method::kTools) == 0) return;
+    const Question asked = question(more, kCallQuestion);
+    const Sample& uncut = *response_to(asked.with_budget(std::max(budget_, kCallTokens)));
+    if (uncut.status == 0) return;
+    if (uncut.has_call) {
+      const Written before{
+          std::string(or_else(without_trailing_blanks(uncut.text), kTextBeforeCall)),
+          uncut.reasoning, uncut.reasoning_key};
+      if (!response_after(asked, before, kCallTokens)->has_call) {
+        return limit(" with `tools`", "no call followed a text that was continued");
+      }
+      words.insert(method::kCalls);
+    }
+    words.insert(method::kTools);
+  }
+
+  void prove_structure() {
+    const std::string schema = spans::filled(dialect_.schema, kProofSchema);
+    const Asked plain = sample(setting_ + schema, budget_);
+    prove(plain.reasons() ? method::kJsonAfterReasoning : method::kJson, " with structured output",
+          plain, CutAt::Token);
+    if (!words.contains(method::kJson) || !with_reasoning_) return;
+    const Asked reasoned = sample(*with_reasoning_ + schema, kReasoningSampleTokens);
+    if (!reasoned.reasons()) return;
+    prove(method::kJsonAfterReasoning, " with structured output after reasoning", reasoned,
+          CutAt::Token);
+  }
+
+  /// An engine or a template may drop the reasoning of a message, and the model then guesses. A
+  /// model that is too weak to repeat a word shows by its count of tokens that it has read them.
+  bool sees_reasoning(const Asked& reasoned) {
+    constexpr std::int64_t kMoreWords = 64;
+    const Question asked =
+        question(reasoned.members + std::string(dialect_.usage), "What is the code word?");
+    std::string thought = "The code word is pelican. I will say just that.";
+    const auto respond = [&] {
+      Written written{"The code word is", thought, reasoned.sample->reasoning_key};
+      if (reasoned.sample->reasoning.empty()) {
+        const char* const opens = reasoned.sample->text.contains("<think>") ? "<think>\n" : "";
+        written = {.text = spans::filled("$$\n</think>\n\n$", opens, thought, written.text)};
+      }
+      return response_after(asked, written, kFewTokens);
+    };
+    const Sample& first = *respond();
+    const std::size_t echo = first.text.contains("just that") ? first.text.rfind("just that") : 0;
+    if (first.text.find("elican", echo) != std::string::npos) return true;
+    for (std::int64_t i = 0; i < kMoreWords; ++i) thought += " yes";
+    if (first.prompt_tokens > 0 &&
+        respond()->prompt_tokens >= first.prompt_tokens + (kMoreWords / 2)) {
+      return true;
+    }
+    limit(" with text after reasoning", "the model did not see the reasoning that was sent back");
+    return false;
+  }
+
+  /// Without this proof such an answer begins anew, which an echo would hide.
+  void prove_within_reasoning(const Asked& asked) {
+    constexpr std::size_t kLeastBytes = 12;
+    const std::string_view thought = asked.sample->reasoning;
+    const std::size_t length = std::min(thought.find(' ', kLeastBytes), thought.size());
+    const std::string_view next = thought.substr(length, kLeastBytes);
+    if (next.size() < kLeastBytes || thought.starts_with(next) || method_.contains(method::kEchoes))
+      return;
+    const Written half{"", std::string(thought.substr(0, length)), asked.sample->reasoning_key};
+    const Sample& rest = *response_after(asked.question, half, kFewTokens);
+    if (rest.is_whole && rest.reasoning.starts_with(next)) words.insert(method::kInReasoning);
+  }
+
   void prove_thought(const Asked& asked) {
+    if (words.contains(method::kReasoning)) prove_within_reasoning(asked);
     if (!asked.sample->reasoning.empty() || !asked.sample->text.contains("<think>")) return;
     prove(method::kInThink, " within `<think>`", asked, CutAt::Thought);
   }
@@ -300,7 +338,10 @@ class ApiProof {
   void prove_reasoning(const Asked& begun) {
     if (!begun.reasons()) return;
     const Asked asked = past_reasoning(begun);
-    prove(begun.sample->kind(), " with text after reasoning", asked, CutAt::Word);
+    const char* const word = begun.sample->kind();
+    prove(word, " with text after reasoning", asked, CutAt::Word);
+    if (words.contains(word) && !sees_reasoning(asked)) words.erase(word);
+    if (words.contains(word)) with_reasoning_ = asked.members;
     prove_thought(asked);
   }
 
@@ -325,10 +366,12 @@ class ApiProof {
 
   ProofLog& log_;
   Api api_;
+  const Dialect& dialect_;
   std::string_view engine_;
   std::string_view model_;
   method::Words method_;
-  std::string setting_;  // members that turn reasoning off
+  std::string setting_;                        // members that turn reasoning off
+  std::optional<std::string> with_reasoning_;  // those with which it is proven
   std::int64_t budget_ = kSampleTokens;
   std::uint16_t refusal_ = 0;  // the status of the last refused continuation
 };
@@ -341,14 +384,19 @@ struct Proof::State {
     limits.clear();
     // Ollama's `/v1` takes no `num_ctx`, so a request there could reload the users' model. It is a
     // translation into Ollama's own chat, except that it puts a prompt into the chat template.
-    const std::vector apis = engine == "ollama" ? std::vector{Api::OllamaChat}
-                                                : std::vector{Api::Chat, Api::Completions};
-    for (const Api api : apis) {
+    for (const Api api : kAllApis) {
+      if (!adapter_of(api).is_continuable() || (engine == "ollama") != (api == Api::OllamaChat))
+        continue;
       ApiProof proof(log, api, engine, model);
       proof.run();
       if (!proof.words.empty()) result.proven[model][method::key_of(api)] = proof.words;
-      proof.words.erase(method::kReasoning);  // `/v1` has another field for it
       if (api == Api::OllamaChat && proof.words.contains(method::kText)) {
+        // `/v1` has another field for reasoning, and cannot be told not to truncate.
+        for (const char* word :
+             {method::kReasoning, method::kInReasoning, method::kJsonAfterReasoning}) {
+          proof.words.erase(word);
+        }
+        proof.words.insert(std::string(method::kContext) + std::to_string(context));
         result.proven[model][method::key_of(Api::Chat)] = proof.words;
       }
       if (log.request()) return limits.clear();
@@ -358,14 +406,17 @@ struct Proof::State {
 
   std::string engine;
   std::string model;
+  std::int64_t context = 0;
   ProofLog log;
   Continuation result;
   std::vector<std::string> limits;
 };
 
-Proof::Proof(std::string engine, std::string model) : state_(std::make_unique<State>()) {
+Proof::Proof(std::string engine, std::string model, std::int64_t context)
+    : state_(std::make_unique<State>()) {
   state_->engine = std::move(engine);
   state_->model = std::move(model);
+  state_->context = context > 0 ? context : kOllamaLeastContext;
   state_->run();
 }
 
@@ -382,25 +433,5 @@ void Proof::responded(std::uint16_t status, std::string_view content_type, std::
 const Continuation& Proof::result() const { return state_->result; }
 
 std::vector<std::string> Proof::limits() const { return state_->limits; }
-
-std::string proven_in_words(const Continuation& continuation) {
-  std::vector<std::string> apis;
-  std::vector<std::string> features;
-  const auto add = [](std::vector<std::string>& names, const std::string& name) {
-    if (std::ranges::find(names, name) == names.end()) names.push_back(name);
-  };
-  for (const auto& [model, by_api] : continuation.proven) {
-    for (const auto& [api, words] : by_api) {
-      add(apis, api_in_words(api));
-      if (words.contains(method::kAfterThink)) add(features, method::kReasoning);
-      for (const char* word :
-           {method::kReasoning, method::kTools, method::kStop, method::kLogprobs}) {
-        if (words.contains(word)) add(features, word);
-      }
-    }
-  }
-  if (features.empty()) return listed_in_words(apis);
-  return listed_in_words(apis) + ", also with " + listed_in_words(features);
-}
 
 }  // namespace fettle::gateway

@@ -17,7 +17,8 @@ namespace fettle::gateway {
 class Proof {
  public:
   /// `engine`: the name of the service's engine profile, such as `vllm`; it may be empty.
-  Proof(std::string engine, std::string model);
+  /// `context`: the tokens for which Ollama has loaded the model; 0: that is not known.
+  Proof(std::string engine, std::string model, std::int64_t context = 0);
   ~Proof();
   Proof(const Proof&) = delete;
   Proof& operator=(const Proof&) = delete;
@@ -47,5 +48,7 @@ class Proof {
 
 /// For people: `chat and completions, also with tools`. Empty: nothing is proven.
 std::string proven_in_words(const Continuation& continuation);
+/// The same as the lines of a table: a head, and a row for each API.
+std::vector<std::string> proven_as_table(const Continuation& continuation);
 
 }  // namespace fettle::gateway

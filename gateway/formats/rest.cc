@@ -2,10 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
 
-#include "gateway/formats/json_spans.h"
-#include "gateway/formats/method.h"
+#include "gateway/formats/asked_for.h"
 
 namespace fettle::gateway {
 namespace {
@@ -16,83 +14,54 @@ constexpr std::int64_t kOpenAiDefaultBudget = 16;
 
 /// A request with one of these constrains its output from the first token on, has output that
 /// depends on where the prompt ends, or leaves state at its server.
-constexpr std::string_view kNeverContinued[] = {
-    "echo",           "suffix",           "format",
-    "grammar",        "json_schema",      "regex",
-    "ebnf",           "structural_tag",   "structured_outputs",
-    "guided_json",    "guided_regex",     "guided_choice",
-    "guided_grammar", "use_beam_search",  "prompt_logprobs",
-    "prompt_embeds",  "return_token_ids", "truncate_prompt_tokens",
-    "input_ids",      "stop_regex",       "audio"};
+constexpr std::string_view kNeverContinued[] = {"echo",
+                                                "suffix",
+                                                "grammar",
+                                                "json_schema",
+                                                "regex",
+                                                "ebnf",
+                                                "structural_tag",
+                                                "structured_outputs",
+                                                "guided_json",
+                                                "guided_regex",
+                                                "guided_choice",
+                                                "guided_grammar",
+                                                "use_beam_search",
+                                                "prompt_logprobs",
+                                                "prompt_embeds",
+                                                "return_token_ids",
+                                                "truncate_prompt_tokens",
+                                                "input_ids",
+                                                "stop_regex",
+                                                "audio"};
 /// With one of these, the weights or the template are not those of the proof.
 constexpr std::string_view kNeverProven[] = {"lora", "lora_path", "chat_template"};
-/// The first that is set counts.
-constexpr std::string_view kBudgetKeys[] = {"n_predict", "max_completion_tokens", "max_tokens",
-                                            "num_predict"};
 
-/// The members of a request that matter here, found in one pass.
-class AskedFor {
- public:
-  AskedFor(Api api, std::string_view body) : api_(api) {
-    spans::Scanner scan(body);
-    scan.members([&](std::string_view key) {
-      too_many_ |= members_.size() >= kMembersMax;
-      if (!too_many_) members_[std::string(key)] = scan.value();
-    });
-    failed_ = scan.failed();
-  }
+bool is_structured(std::string_view format) {
+  return spans::is_set(format) && spans::member(format, "type") != R"("text")";
+}
 
-  [[nodiscard]] bool is_readable() const { return !failed_ && !too_many_; }
-  [[nodiscard]] std::string_view operator[](std::string_view key) const {
-    const auto found = members_.find(key);
-    return found == members_.end() ? std::string_view() : found->second;
-  }
-  [[nodiscard]] bool has(std::string_view key) const { return spans::is_set((*this)[key]); }
-  /// Ollama has these in `options`.
-  [[nodiscard]] std::string_view option(std::string_view key) const {
-    if (api_ != Api::OllamaChat) return key == "num_predict" ? std::string_view() : (*this)[key];
-    const bool is_known = key == "num_predict" || key == "stop";
-    return is_known ? spans::member((*this)["options"], key) : std::string_view();
-  }
-  [[nodiscard]] std::optional<std::int64_t> budget() const {
-    for (const std::string_view key : kBudgetKeys) {
-      const auto tokens = spans::integer_of(option(key));
-      if (tokens) return *tokens > 0 ? tokens : std::nullopt;
-    }
-    return std::nullopt;
-  }
-  [[nodiscard]] std::int64_t choices() const {
-    const auto count = [this](std::string_view key) {
-      return spans::integer_of(option(key)).value_or(1);
-    };
-    return std::max({count("n"), count("n_cmpl"), std::int64_t{1}}) * prompts();
-  }
+/// The model reasons, and its server sends none or only a summary of that.
+bool hides_reasoning(const AskedFor& asked) {
+  const std::string_view display = spans::member(asked["thinking"], "display");
+  return asked["include_reasoning"] == "false" || display == R"("omitted")" ||
+         spans::member(asked["reasoning"], "exclude") == "true" ||
+         asked["reasoning_format"] == R"("hidden")";
+}
 
- private:
-  static constexpr std::size_t kMembersMax = 256;
-
-  [[nodiscard]] std::int64_t prompts() const {
-    std::int64_t count = 0;
-    spans::Scanner scan((*this)["prompt"]);
-    scan.items([&] { count += spans::integer_of(scan.value()) ? 0 : 1; });
-    return std::clamp<std::int64_t>(count, 1, 1024);
-  }
-
-  Api api_;
-  std::map<std::string, std::string_view, std::less<>> members_;
-  bool failed_ = false;
-  bool too_many_ = false;
-};
-
-bool can_ever_continue(const AskedFor& asked) {
+bool can_ever_continue(const AskedFor& asked, std::string_view format) {
   const auto has = [&](std::string_view key) { return asked.has(key); };
   if (!asked.is_readable() || std::ranges::any_of(kNeverContinued, has)) return false;
   if (asked.choices() > 1 || spans::integer_of(asked["best_of"]).value_or(1) > 1) return false;
-  if (has("response_format") && spans::member(asked["response_format"], "type") != R"("text")") {
-    return false;
+  if (hides_reasoning(asked) || asked["truncation"] == R"("auto")") return false;
+  if (spans::member(format, "type") == R"("structural_tag")") return false;
+  // Engines pass the keys of one API on to another, where no proof has tried them.
+  for (const char* key : {"response_format", "format"}) {
+    if (is_structured(asked[key]) && asked[key] != format) return false;
   }
   return std::ranges::none_of(std::array{"tool_choice", "function_call"}, [&](const char* key) {
-    return has(key) && asked[key] != R"("auto")" && asked[key] != R"("none")";
+    const std::string_view choice = or_else(spans::member(asked[key], "type"), asked[key]);
+    return has(key) && choice != R"("auto")" && choice != R"("none")";
   });
 }
 
@@ -101,10 +70,10 @@ std::string_view untagged(std::string_view model) {
 }
 
 /// The model is the one that the request names, or the one that the engine says has answered.
-const method::Words* proven_for(Api api, const AskedFor& asked, const Written& written,
+const method::Words* proven_for(Api api, const AskedFor& asked, const Transcript& sent,
                                 const Continuation& continuation) {
   const std::string named = spans::text_of(asked["model"]);
-  const std::string answered = spans::text_of(written.model);
+  const std::string answered = spans::text_of(sent.model);
   const method::Words* by_answer = nullptr;
   for (const auto& [model, apis] : continuation.proven) {
     const auto found = apis.find(method::key_of(api));
@@ -118,25 +87,29 @@ const method::Words* proven_for(Api api, const AskedFor& asked, const Written& w
   return by_answer;
 }
 
-bool is_proven(const method::Words& words, const AskedFor& asked, const Written& written) {
+bool is_proven(const method::Words& words, const AskedFor& asked, const Written& written,
+               bool structured) {
   const bool after_think = written.text.contains("</think>");
   const bool in_think = !after_think && written.text.contains("<think>");
   const bool reasons = !written.reasoning.empty();
   const std::pair<bool, const char*> needs[] = {
       {!reasons && !after_think && !in_think, method::kText},
       {reasons, method::kReasoning},
+      {reasons && written.text.empty(), method::kInReasoning},
+      {structured, reasons || after_think ? method::kJsonAfterReasoning : method::kJson},
       {in_think && !reasons, method::kInThink},
       {after_think && !reasons, method::kAfterThink},
       {asked.has("tools") || asked.has("functions"), method::kTools},
-      {spans::is_set(asked.option("stop")), method::kStop},
-      {asked.has("logprobs") || asked.has("n_probs"), method::kLogprobs}};
+      {spans::is_set(asked.stops()), method::kStop},
+      {asked.has("logprobs") || asked.has("n_probs") || asked["include"].contains("logprobs"),
+       method::kLogprobs}};
   return std::ranges::none_of(kNeverProven, [&](auto key) { return asked.has(key); }) &&
          std::ranges::all_of(
              needs, [&](const auto& need) { return !need.first || words.contains(need.second); });
 }
 
 std::optional<std::vector<std::string>> stops_of(const AskedFor& asked) {
-  const std::string_view value = asked.option("stop");
+  const std::string_view value = asked.stops();
   std::vector<std::string> stops;
   if (value.starts_with('"')) stops.push_back(spans::text_of(value));
   spans::Scanner scan(value);
@@ -146,10 +119,6 @@ std::optional<std::vector<std::string>> stops_of(const AskedFor& asked) {
   const auto is_long = [](const std::string& stop) { return stop.size() > kStopBytesMax; };
   if (stops.size() > kStopsMax || std::ranges::any_of(stops, is_long)) return std::nullopt;
   return stops;
-}
-
-bool begins_with_blank(std::string_view text) {
-  return without_trailing_blanks(text.substr(0, 1)).empty();
 }
 
 bool must_trim(const method::Words& words, std::string_view text,
@@ -169,72 +138,43 @@ bool is_part_of_end_mark(std::string_view text) {
   return kEndMarks.contains(text.substr(std::min(text.find_first_not_of(" \n"), text.size())));
 }
 
-/// The JSON string `value`, with `text` at its end.
-std::string lengthened(std::string_view value, std::string_view text) {
-  return std::string(value.substr(0, value.size() - 1)).append(spans::quote(text), 1);
-}
-
-std::optional<std::string> with_longer_prompt(std::string_view body, const AskedFor& asked,
-                                              std::string_view text) {
-  std::string_view prompt = asked["prompt"];
-  if (prompt.starts_with('[')) prompt = spans::last_item(prompt);
-  if (!prompt.starts_with('"')) return std::nullopt;
-  return spans::spliced(body, prompt, lengthened(prompt, text));
-}
-
-std::optional<std::string> with_unfinished_message(std::string_view body, const AskedFor& asked,
-                                                   const Written& written, std::string_view text,
-                                                   const method::Words& words) {
-  const std::string_view last = spans::last_item(asked["messages"]);
-  if (!last.starts_with('{')) return std::nullopt;
-  const bool by_flags = words.contains(method::kFlags);
-  const bool was_unfinished = spans::text_of(spans::member(last, "role")) == "assistant" &&
-                              (!by_flags || asked.has("continue_final_message"));
-  std::string request;
-  if (was_unfinished) {
-    const std::string_view content = spans::member(last, "content");
-    if (!content.starts_with('"') || !written.reasoning.empty()) return std::nullopt;
-    // An engine that trims wrote its text after the trimmed message. One that echoes sent both.
-    const std::string begun = spans::text_of(content);
-    const bool was_trimmed = words.contains(method::kTrims) && begins_with_blank(text);
-    std::string whole(was_trimmed ? without_trailing_blanks(begun) : begun);
-    if (words.contains(method::kEchoes)) {
-      if (!text.starts_with(without_trailing_blanks(begun))) return std::nullopt;
-      whole.clear();
-    }
-    request = spans::spliced(body, content, spans::quote(whole.append(text)));
-  } else {
-    if (asked["add_generation_prompt"] == "false") return std::nullopt;
-    std::string message = spans::filled(R"(,{"role":"assistant","content":$})", spans::quote(text));
-    if (!written.reasoning.empty()) {
-      message.insert(message.size() - 1, spans::filled(R"(,"$":$)", written.reasoning_key,
-                                                       spans::quote(written.reasoning)));
-    }
-    request = spans::spliced(body, last.substr(last.size()), message);
+std::optional<std::int64_t> fact_in(const method::Words& words, std::string_view fact) {
+  for (const std::string_view word : words) {
+    if (word.starts_with(fact)) return spans::integer_of(word.substr(fact.size()));
   }
-  if (!by_flags) return request;
-  request = spans::with_member(request, "continue_final_message", "true");
-  return spans::with_member(request, "add_generation_prompt", "false");
+  return std::nullopt;
+}
+
+/// A high estimate: words have over three letters to a token, and any other byte may be one.
+std::int64_t most_tokens_in(std::string_view text) {
+  const auto in_words =
+      std::ranges::count_if(text, [](char c) { return c == ' ' || (c >= 'a' && c <= 'z'); });
+  return std::ssize(text) - in_words + (in_words / 3);
+}
+
+bool may_be_truncated(const method::Words& words, const AskedFor& asked, const Written& written) {
+  constexpr std::int64_t kTemplateTokens = 256;
+  const auto context = fact_in(words, method::kContext);
+  return context && most_tokens_in(asked.body) + most_tokens_in(written.text) +
+                            most_tokens_in(written.reasoning) + kTemplateTokens >
+                        *context;
 }
 
 /// Nothing: it is not known.
 std::optional<std::int64_t> default_budget(const method::Words& words, std::int64_t spent) {
-  for (const std::string_view word : words) {
-    if (word.starts_with(method::kBudget)) {
-      return spans::integer_of(word.substr(method::kBudget.size()));
-    }
-  }
+  if (const auto budget = fact_in(words, method::kBudget)) return budget;
   return spent > kOpenAiDefaultBudget ? std::optional<std::int64_t>(0) : std::nullopt;
 }
 
-std::string with_budget_left(std::string request, Api api, const AskedFor& asked,
+std::string with_budget_left(std::string request, const Dialect& dialect, const AskedFor& asked,
                              std::int64_t spent) {
   const auto lessen = [&](std::string_view key, std::int64_t least) {
     const std::int64_t tokens = spans::integer_of(asked.option(key)).value_or(0);
     if (tokens <= 0) return;
     const std::string left = std::to_string(std::max(tokens - spent, least));
-    const std::string_view object =
-        api == Api::OllamaChat ? spans::member(request, "options") : std::string_view(request);
+    const std::string_view object = dialect.options.empty()
+                                        ? std::string_view(request)
+                                        : spans::member(request, dialect.options);
     if (!object.empty()) {
       request = spans::spliced(request, object, spans::with_member(object, key, left));
     }
@@ -242,6 +182,77 @@ std::string with_budget_left(std::string request, Api api, const AskedFor& asked
   for (const std::string_view key : kBudgetKeys) lessen(key, 1);
   lessen("min_tokens", 0);
   return request;
+}
+
+bool is_past_rescue(const Transcript::Counts& counts) {
+  return counts.opaque || counts.between_blocks || counts.ended || counts.finishes > 0;
+}
+
+bool may_begin_anew(Api api, const Written& written) {
+  return api == Api::Completions ? written.text.empty()
+                                 : without_trailing_blanks(written.text).empty();
+}
+
+/// The words of the proof that covers this answer.
+std::expected<const method::Words*, NoRest> method_for(const Adapter& adapter,
+                                                       const AskedFor& asked,
+                                                       const Transcript& sent,
+                                                       const Written& written,
+                                                       const Continuation& continuation) {
+  const std::string_view format = adapter.format_in(asked);
+  const bool structured = is_structured(format);
+  const bool has_text = !written.text.empty();
+  // No request can say that reasoning has followed the text.
+  const bool ends_in_order = !has_text || sent.blocks.back().kind == BlockKind::Text;
+  if (!can_ever_continue(asked, format) || !stops_of(asked) || written.hides_reasoning ||
+      !ends_in_order || (structured && !has_text)) {
+    return std::unexpected(NoRest::NotContinuable);
+  }
+  const method::Words* const words = proven_for(adapter.api, asked, sent, continuation);
+  if (words == nullptr || !is_proven(*words, asked, written, structured)) {
+    return std::unexpected(NoRest::Unproven);
+  }
+  const bool is_misread = has_text && words->contains(method::kFlags) &&
+                          is_part_of_end_mark(without_trailing_blanks(written.text));
+  if (is_misread || may_be_truncated(*words, asked, written)) {
+    return std::unexpected(NoRest::NotContinuable);
+  }
+  return words;
+}
+
+std::expected<RestPlan, NoRest> plan_continuation(const Adapter& adapter, std::string_view body,
+                                                  const Transcript& sent, Written written,
+                                                  const Continuation& continuation) {
+  const AskedFor asked(adapter.dialect, body);
+  const auto found = method_for(adapter, asked, sent, written, continuation);
+  if (!found) return std::unexpected(found.error());
+  const method::Words* const words = *found;
+  RestPlan plan{.stops = *stops_of(asked)};
+  if (must_trim(*words, written.text, plan.stops)) {
+    const std::size_t length = without_trailing_blanks(written.text).size();
+    plan.blanks = written.text.substr(length);
+    written.text.resize(length);
+  }
+  auto request = continuing(adapter, asked, written, *words);
+  if (!request) return std::unexpected(NoRest::NotContinuable);
+  if (words->contains(method::kEchoes)) {
+    plan.echo = written.text;
+    plan.reasoning_echo = written.reasoning;
+  }
+  // White space that is written again is counted again.
+  const std::int64_t spent =
+      sent.counts.tokens - (plan.blanks.empty() ? 0 : sent.counts.blank_tokens);
+  plan.spent = spent;
+  plan.body = with_budget_left(std::move(*request), adapter.dialect, asked, spent);
+  if (adapter.api == Api::Completions && asked["max_tokens"].empty() && !asked.budget()) {
+    const auto budget = default_budget(*words, spent);
+    if (!budget) return std::unexpected(NoRest::Unproven);
+    if (*budget > 0 && *budget >= spent) {
+      const std::int64_t left = std::max<std::int64_t>(*budget - spent, 1);
+      plan.body = spans::with_member(*plan.body, "max_tokens", std::to_string(left));
+    }
+  }
+  return plan;
 }
 
 }  // namespace
@@ -260,56 +271,40 @@ std::string_view without_trailing_blanks(std::string_view text) {
   }
 }
 
-Wishes wishes_of(Api api, std::string_view body) {
-  const AskedFor asked(api, body);
-  return {.budget = asked.budget(),
-          .choices = asked.choices(),
-          .usage = spans::member(asked["stream_options"], "include_usage") == "true"};
+bool begins_with_blank(std::string_view text) {
+  return without_trailing_blanks(text.substr(0, 1)).empty();
 }
 
-std::expected<RestPlan, NoRest> plan_rest(Api api, std::string_view body, const Written& written,
-                                          const Continuation& continuation) {
-  RestPlan plan;
-  const std::string_view trimmed = without_trailing_blanks(written.text);
-  if (trimmed.empty() && (api != Api::Completions || written.text.empty())) {
-    plan.blanks = written.text;
-    return plan;
-  }
-  const AskedFor asked(api, body);
-  auto stops = stops_of(asked);
-  if (!can_ever_continue(asked) || !stops) return std::unexpected(NoRest::NotContinuable);
-  const method::Words* const words = proven_for(api, asked, written, continuation);
-  if (words == nullptr || !is_proven(*words, asked, written)) {
-    return std::unexpected(NoRest::Unproven);
-  }
-  if (words->contains(method::kFlags) && is_part_of_end_mark(trimmed)) {
-    return std::unexpected(NoRest::NotContinuable);
-  }
-  const std::string_view text = must_trim(*words, written.text, *stops) ? trimmed : written.text;
-  auto request = api == Api::Completions
-                     ? with_longer_prompt(body, asked, text)
-                     : with_unfinished_message(body, asked, written, text, *words);
-  if (!request) return std::unexpected(NoRest::NotContinuable);
+std::optional<std::string> continuing(const Adapter& adapter, const AskedFor& asked,
+                                      const Written& written, const method::Words& words) {
+  auto request = adapter.with_answer(asked, written, words);
+  if (!request || !words.contains(method::kFlags) || !adapter.dialect.takes_flags) return request;
+  request = spans::with_member(*request, "continue_final_message", "true");
+  return spans::with_member(*request, "add_generation_prompt", "false");
+}
 
-  plan.stops = std::move(*stops);
-  plan.blanks = written.text.substr(text.size());
-  if (words->contains(method::kEchoes)) {
-    plan.echo = text;
-    plan.reasoning_echo = written.reasoning;
+bool may_plan_rest(const Adapter& adapter, std::string_view body, const Transcript& sent,
+                   const Continuation& continuation) {
+  if (is_past_rescue(sent.counts)) return false;
+  const Written written = sent.written();
+  return may_begin_anew(adapter.api, written) ||
+         method_for(adapter, AskedFor(adapter.dialect, body), sent, written, continuation)
+             .has_value();
+}
+
+std::expected<RestPlan, NoRest> plan_rest(const Adapter& adapter, std::string_view body,
+                                          const Transcript& sent,
+                                          const Continuation& continuation) {
+  if (is_past_rescue(sent.counts)) return std::unexpected(NoRest::NotContinuable);
+  Written written = sent.written();
+  if (!may_begin_anew(adapter.api, written)) {
+    return plan_continuation(adapter, body, sent, std::move(written), continuation);
   }
-  // White space that is written again is counted again.
-  const std::int64_t spent = written.tokens - (plan.blanks.empty() ? 0 : written.blank_tokens);
-  plan.spent = spent;
-  plan.body = with_budget_left(std::move(*request), api, asked, spent);
-  if (api == Api::Completions && asked["max_tokens"].empty() && !asked.budget()) {
-    const auto budget = default_budget(*words, spent);
-    if (!budget) return std::unexpected(NoRest::Unproven);
-    if (*budget > 0 && *budget >= spent) {
-      const std::int64_t left = std::max<std::int64_t>(*budget - spent, 1);
-      plan.body = spans::with_member(*plan.body, "max_tokens", std::to_string(left));
-    }
+  if (written.text.empty() && !without_trailing_blanks(written.reasoning).empty() &&
+      sent.blocks.back().kind == BlockKind::Reasoning) {
+    if (auto plan = plan_continuation(adapter, body, sent, written, continuation)) return plan;
   }
-  return plan;
+  return RestPlan{.blanks = std::move(written.text)};
 }
 
 }  // namespace fettle::gateway

@@ -8,27 +8,17 @@
 #include <string_view>
 #include <vector>
 
-#include "gateway/formats/answer.h"
+#include "gateway/formats/continuation.h"
+#include "gateway/formats/method.h"
+#include "gateway/formats/transcript.h"
 
 namespace fettle::gateway {
 
-/// What the client has got of an answer.
-struct Written {
-  std::string text;
-  std::string reasoning;
-  std::string_view reasoning_key;  // a constant
-  std::string model;               // as the events name it, in JSON
-  std::int64_t tokens = 0;         // of text and reasoning: the engine's count, or a lower bound
-  std::int64_t blank_tokens = 0;   // those at the end of the text that are only white space
-};
+class Adapter;
+class AskedFor;
 
-/// What a client's request says about the end of its answer.
-struct Wishes {
-  std::optional<std::int64_t> budget;  // of tokens
-  std::int64_t choices = 1;
-  bool usage = false;
-};
-Wishes wishes_of(Api api, std::string_view body);
+/// Why no request can ask for the rest.
+enum class NoRest : std::uint8_t { NotContinuable, Unproven };
 
 struct RestPlan {
   std::optional<std::string> body;  // nothing: the answer begins anew
@@ -39,11 +29,19 @@ struct RestPlan {
   std::string blanks;              // after the echo, and only perhaps
   std::vector<std::string> stops;  // of the request
 };
-/// `written` has only text and reasoning, of the first choice.
-std::expected<RestPlan, NoRest> plan_rest(Api api, std::string_view body, const Written& written,
-                                          const Continuation& continuation);
+/// `sent`: what the client has got for its request `body`.
+std::expected<RestPlan, NoRest> plan_rest(const Adapter& adapter, std::string_view body,
+                                          const Transcript& sent, const Continuation& continuation);
+/// False: plan_rest() would fail.
+bool may_plan_rest(const Adapter& adapter, std::string_view body, const Transcript& sent,
+                   const Continuation& continuation);
+
+/// The request that continues `written` by the method in `words`, with its budget unchanged.
+std::optional<std::string> continuing(const Adapter& adapter, const AskedFor& asked,
+                                      const Written& written, const method::Words& words);
 
 /// Without the white space at its end, by the widest definition of the engines.
 std::string_view without_trailing_blanks(std::string_view text);
+bool begins_with_blank(std::string_view text);
 
 }  // namespace fettle::gateway

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "gateway/formats/event.h"
+#include "gateway/formats/adapter.h"
 #include "gateway/formats/json_spans.h"
 #include "gateway/formats/rest.h"
 
@@ -26,6 +26,7 @@ std::string_view without_outer_blanks(std::string_view text) {
 
 bool is_cut_at(std::string_view text, std::size_t length, CutAt at) {
   const char before = text[length - 1];
+  if (at == CutAt::Token) return is_visible(before) && (text[length] & 0xC0) != 0x80;
   if (at == CutAt::Newline) return before == '\n';
   if (at == CutAt::Blank) return before == ' ' && is_visible(text[length]);
   return is_visible(before) && text[length] == ' ';
@@ -44,18 +45,19 @@ Sample Sample::read(Api api, std::uint16_t status, std::string_view content_type
   bool has_ended = false;
   std::string joined;
   while (!body.empty()) {
-    const std::size_t length = event_length(*framing, body);
-    const std::string_view event = length == 0 ? body : body.substr(0, length);
-    body.remove_prefix(event.size());
-    const EventParts parts = read_event(api, *framing, event, joined);
+    const std::string_view event = next_event(*framing, body);
+    const EventParts parts = adapter_of(api).read(*framing, event, joined);
     if (parts.is == EventIs::Error || parts.opaque || sample.events.size() == kSampleEventsMax ||
         sample.text.size() > kSampleTextBytesMax) {
       return sample;
     }
-    has_ended |= parts.is == EventIs::Last || parts.finishes > 0;
-    sample.used_budget |= spans::member(parts.choice, "finish_reason") == R"("length")";
-    sample.tokens =
-        spans::integer_of(spans::member(parts.usage, "completion_tokens")).value_or(sample.tokens);
+    has_ended |= parts.ends_answer();
+    sample.used_budget |= parts.used_budget;
+    sample.has_call |= parts.has_call;
+    const Usage usage = adapter_of(api).usage_in(parts.usage);
+    sample.tokens = std::max(sample.tokens, usage.output);
+    sample.prompt_tokens = std::max(sample.prompt_tokens, usage.prompt.value_or(0));
+    if (!parts.reasoning.empty()) sample.reasoning_key = parts.reasoning_key;
     if (sample.model.empty()) sample.model = spans::text_of(parts.model);
     spans::append_text(parts.text, sample.text);
     spans::append_text(parts.reasoning, sample.reasoning);
@@ -91,6 +93,7 @@ std::vector<std::size_t> cuts_of(const Sample& sample, CutAt at) {
   end = std::min(end, last == sample.text_ends.begin() ? 0 : *(last - 1));
 
   const std::string_view start = without_outer_blanks(text.substr(begin)).substr(0, kMatchBytesMin);
+  if (at == CutAt::Token && !start.starts_with('{')) return {};
   std::vector<std::size_t> cuts;
   std::vector<std::size_t> within_events;
   for (std::size_t length = begin + 1; length < end; ++length) {
@@ -121,7 +124,7 @@ CutTrial::CutTrial(const Sample& sample, const Question& question, std::size_t l
     std::string event = sample.events[taken];
     if (sample.text_ends[taken] > length) {  // the cut lies within this event
       std::string joined;
-      const EventParts parts = read_event(sample.api, sample.framing, event, joined);
+      const EventParts parts = adapter_of(sample.api).read(sample.framing, event, joined);
       const std::string text = spans::quote(sample.text.substr(sent, length - sent));
       event = framed(sample.framing, spans::spliced(parts.data, parts.text, text));
     }
@@ -137,7 +140,8 @@ CutTrial::CutTrial(const Sample& sample, const Question& question, std::size_t l
   method::Words& assumed = continuation_.proven[model][method::key_of(sample.api)];
   assumed = words;
   assumed.insert({method::kText, method::kReasoning, method::kInThink, method::kAfterThink,
-                  method::kTools, method::kStop, method::kLogprobs});
+                  method::kTools, method::kStop, method::kLogprobs, method::kJson,
+                  method::kJsonAfterReasoning});
 }
 
 std::optional<std::string> CutTrial::request() const {
@@ -148,7 +152,9 @@ std::optional<std::string> CutTrial::request() const {
 bool CutTrial::matches(const Sample& response) {
   if (!response.is_whole || response.framing != sample_.framing) return false;
   answer_.switch_to(body_, continuation_);
-  for (const std::string& event : response.events) answer_.take(event, got_);
+  for (const std::string& event : response.events) {
+    if (answer_.take(event, got_) == EventIs::Unfit) return false;
+  }
   const bool is_lines = sample_.framing == Framing::JsonLines;
   const Sample seen =
       Sample::read(sample_.api, 200, is_lines ? "application/x-ndjson" : "text/event-stream", got_);

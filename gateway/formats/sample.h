@@ -26,13 +26,16 @@ struct Sample {
   Api api = Api::Chat;
   Framing framing = Framing::ServerSentEvents;
   std::uint16_t status = 0;
-  bool is_whole = false;  // and it has only text and reasoning
+  bool is_whole = false;  // and it has only text, reasoning and calls
+  bool has_call = false;
   bool used_budget = false;
-  std::int64_t tokens = 0;  // by its usage; 0: it has none
+  std::int64_t tokens = 0;         // by its usage; 0: it has none
+  std::int64_t prompt_tokens = 0;  // the same
   std::vector<std::string> events;
   std::vector<std::size_t> text_ends;  // for each event
   std::string text;
   std::string reasoning;
+  std::string_view reasoning_key;  // a constant
   std::string model;
 };
 
@@ -40,6 +43,7 @@ enum class CutAt : std::uint8_t {
   Word,     // between a word and the blank after it
   Blank,    // after that blank
   Newline,  // after a line break
+  Token,    // anywhere in the beginning of JSON
   Thought   // as Word, but within `<think>`
 };
 /// At most three lengths of the text, first those where an event ends. After none of them does the

@@ -11,7 +11,7 @@ Seam::Seam(RestPlan plan, std::string_view sent)
       blanks_{std::move(plan.blanks)} {
   for (const std::string_view stop : plan.stops) {
     for (std::size_t begun = 1; begun < stop.size(); ++begun) {
-      if (sent.ends_with(stop.substr(0, begun))) stop_ends_.emplace_back(stop.substr(begun));
+      if (sent.ends_with(stop.substr(0, begun))) stops_.push_back({std::string(stop), begun});
     }
   }
 }
@@ -48,18 +48,19 @@ void Seam::Repeat::drop_loosely_from(std::string_view& fresh) {
 }
 
 bool Seam::is_open() const {
-  return echo_.is_due() || reasoning_echo_.is_due() || blanks_.is_due() || !stop_ends_.empty();
+  return echo_.is_due() || reasoning_echo_.is_due() || blanks_.is_due() || !stops_.empty();
 }
 
-std::string Seam::pass_text(std::string_view text, bool is_last) {
+std::string Seam::pass_text(std::string_view text) {
   if (!text.empty()) reasoning_echo_ = {};
   echo_.drop_loosely_from(text);
   blanks_.drop_from(text);
-  held_ += text;
-  stopped_ = std::ranges::any_of(stop_ends_, [&](auto& end) { return held_.starts_with(end); });
-  if (stopped_) return "";
-  std::erase_if(stop_ends_, [&](auto& end) { return is_last || !end.starts_with(held_); });
-  return stop_ends_.empty() ? std::exchange(held_, "") : "";
+  if (!stops_.empty()) fresh_ += text;
+  for (const BegunStop& stop : stops_) {
+    if (fresh_.starts_with(stop.rest())) stop_ = stop.whole;
+  }
+  std::erase_if(stops_, [&](const BegunStop& stop) { return !stop.rest().starts_with(fresh_); });
+  return std::string(text);
 }
 
 std::string Seam::pass_reasoning(std::string_view reasoning) {
@@ -69,7 +70,7 @@ std::string Seam::pass_reasoning(std::string_view reasoning) {
 
 std::size_t Seam::kept_bytes() const {
   std::size_t bytes = echo_.text.size() + reasoning_echo_.text.size() + blanks_.text.size();
-  for (const std::string& end : stop_ends_) bytes += end.size();
+  for (const BegunStop& stop : stops_) bytes += stop.whole.size();
   return bytes;
 }
 

@@ -17,12 +17,14 @@ class Seam {
 
   /// It may still change text or reasoning.
   [[nodiscard]] bool is_open() const;
-  /// Drops what the client has, and holds back what may become a stop sequence that began before
-  /// the seam, which the new engine cannot see. `is_last`: no more text follows.
-  std::string pass_text(std::string_view text, bool is_last);
+  /// Drops what the client has.
+  std::string pass_text(std::string_view text);
   std::string pass_reasoning(std::string_view reasoning);
-  /// Such a stop sequence is complete: the answer ends here.
-  [[nodiscard]] bool has_stopped() const { return stopped_; }
+  /// The new text may become the end of a stop sequence that began before the seam, which the new
+  /// engine cannot see.
+  [[nodiscard]] bool may_stop() const { return !stops_.empty() && !fresh_.empty(); }
+  /// Such a sequence that is complete, so the answer ends at the seam. Empty: there is none.
+  [[nodiscard]] std::string_view stop() const { return stop_; }
   [[nodiscard]] std::size_t kept_bytes() const;
 
  private:
@@ -38,12 +40,19 @@ class Seam {
     void drop_loosely_from(std::string_view& fresh);
   };
 
+  struct BegunStop {
+    std::string whole;
+    std::size_t sent = 0;
+
+    [[nodiscard]] std::string_view rest() const { return std::string_view(whole).substr(sent); }
+  };
+
   Repeat echo_;
   Repeat reasoning_echo_;
   Repeat blanks_;
-  std::vector<std::string> stop_ends_;  // each would complete a stop sequence
-  std::string held_;
-  bool stopped_ = false;
+  std::vector<BegunStop> stops_;
+  std::string fresh_;  // the text since the seam, while `stops_` has any
+  std::string stop_;
 };
 
 }  // namespace fettle::gateway

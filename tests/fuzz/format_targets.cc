@@ -46,8 +46,9 @@ nlohmann::json rebuilt_by_spans(std::string_view value) {
 /// The bits of `choice` choose the method. All features are proven.
 gateway::Continuation proven_by_bits(Api api, unsigned choice) {
   namespace method = gateway::method;
-  method::Words words = {method::kText,  method::kReasoning, method::kInThink,  method::kAfterThink,
-                         method::kTools, method::kStop,      method::kLogprobs, "budget=16"};
+  method::Words words = {
+      method::kText, method::kReasoning, method::kInThink, method::kAfterThink,  method::kTools,
+      method::kStop, method::kLogprobs,  "budget=16",      method::kInReasoning, method::kJson};
   for (const char* word : {method::kFlags, method::kTrims, method::kEchoes}) {
     if ((choice & 1U) != 0) words.insert(word);
     choice >>= 1U;
@@ -66,6 +67,7 @@ std::string_view next_page(std::string_view& input) {
 
 void take_attempt(gateway::Answer& answer, gateway::Framing framing, std::string_view stream,
                   bool is_first) {
+  std::string held;
   while (const std::size_t length = gateway::event_length(framing, stream)) {
     const std::string_view event = stream.substr(0, length);
     FETTLE_ASSERT(gateway::event_length(framing, event.substr(0, length - 1)) == 0);
@@ -73,7 +75,13 @@ void take_attempt(gateway::Answer& answer, gateway::Framing framing, std::string
     stream.remove_prefix(length);
     std::string out;
     const bool is_error = answer.take(event, out) == gateway::EventIs::Error;
-    FETTLE_ASSERT(is_error ? out.empty() : !is_first || out == event);
+    FETTLE_ASSERT(!is_error || out.empty());
+    const bool overtakes = answer.hold() == gateway::Hold::Opening && out == event;  // a comment
+    if (is_error || !is_first || overtakes) continue;
+    held += event;
+    FETTLE_ASSERT(held.starts_with(out));
+    held.erase(0, out.size());
+    FETTLE_ASSERT(held.empty() == (answer.hold() == gateway::Hold::None));
   }
   std::string out;
   answer.take(stream, out);
@@ -122,15 +130,17 @@ bool run_gateway_streams(std::string_view input) {
   const auto proven = proven_by_bits(api, static_cast<unsigned char>(input[1]));
   const bool is_lines = api == Api::OllamaChat || api == Api::OllamaGenerate;
   const auto framing = is_lines ? gateway::Framing::JsonLines : gateway::Framing::ServerSentEvents;
+  const bool holds = (input[1] & 8) == 0;
   input.remove_prefix(2);
   const std::string_view body = next_page(input);
-  gateway::Answer answer(api, framing);
+  gateway::Answer answer(api, framing, {holds, holds, holds});
   gateway::Proof proof("vllm", "m");
   bool has_continued = false;
   for (int attempt = 0; attempt < 4 && !input.empty(); ++attempt) {
     const std::string_view stream = next_page(input);
     proof.responded(200, "text/event-stream", stream);
     classify_error(stream);
+    gateway::has_text_that_ends_in_run(stream);
     take_attempt(answer, framing, stream, attempt == 0);
     if (answer.closing_events(body)) break;
     const auto rest = answer.rest(body, proven);

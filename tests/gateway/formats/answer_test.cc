@@ -190,7 +190,7 @@ TEST(AnswerRest, IsOnlyForTheProvenModel) {
 TEST(AnswerRest, NeverFollowsWhatCannotBeContinued) {
   const method::Words all = {"text", "tools", "flags"};
   for (const char* more :
-       {R"({"n":2})", R"({"echo":true})", R"({"response_format":{"type":"json_object"}})",
+       {R"({"n":2})", R"({"echo":true})", R"({"response_format":{"type":"structural_tag"}})",
         R"({"guided_regex":"a"})", R"({"tool_choice":"required"})", R"({"messages":7})"}) {
     EXPECT_EQ(CutChat({says("A")}, all, Json::parse(more)).refusal(), NoRest::NotContinuable)
         << more;

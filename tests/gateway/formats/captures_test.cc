@@ -126,7 +126,7 @@ TEST(Captures, OllamaIsWholeAfterEveryCut) {
   expect_whole_after_every_cut("ollama_v1_chat.sse", Api::Chat);
 }
 
-TEST(Captures, OtherApisPassUnchangedEndWithTheirLastEventAndNeverBeginTwice) {
+TEST(Captures, OtherApisPassUnchangedEndWithTheirLastEventAndNeedAProof) {
   for (const Capture& capture : {Capture("llamacpp_responses.sse", Api::Responses),
                                  Capture("llamacpp_messages.sse", Api::Messages),
                                  Capture("llamacpp_completion.sse", Api::LlamaCompletion),
@@ -137,7 +137,8 @@ TEST(Captures, OtherApisPassUnchangedEndWithTheirLastEventAndNeverBeginTwice) {
     for (const std::string& event : capture.events) {
       EXPECT_FALSE(answer.is_whole()) << event;
       EXPECT_EQ(answer.take(event, got) == EventIs::Last, &event == &capture.events.back());
-      EXPECT_FALSE(answer.rest("{}", {})) << event;
+      EXPECT_EQ(answer.rest("{}", {}).has_value(), answer.classify(event) == EventIs::Idle)
+          << event;
     }
     EXPECT_TRUE(answer.is_whole());
     EXPECT_EQ(got, capture.bytes);

@@ -25,6 +25,26 @@ struct HabitEngine {
   bool always_reasons = false;
   bool refuses_while_reasoning = false;
   bool reads_rest_as_reasoning = false;
+  bool drops_reasoning = false;
+  bool is_weak = false;  // it cannot repeat a word
+  bool calls = false;
+  bool loses_calls = false;
+  bool has_grammar = false;
+  bool loses_grammar = false;
+
+  [[nodiscard]] std::string recall(const Json& message) const {
+    const std::string seen = drops_reasoning ? "" : message.dump();
+    const Json usage{{"prompt_tokens", 9 + std::ranges::count(seen, ' ')}};
+    return says(seen.contains("pelican") && !is_weak ? " pelican" : " secret") +
+           (is_weak ? sse({{"choices", Json::array()}, {"usage", usage}}) : "") +
+           "data: [DONE]\n\n";
+  }
+
+  [[nodiscard]] std::vector<std::string> tokens_for(const Json& request, bool continues) const {
+    if (!has_grammar || !request.contains("response_format")) return tokens;
+    return {"{\"", continues && loses_grammar ? "qz_days" : "qz_vouched_days", "\":", " \"x",
+            "\"}"};
+  }
 
   [[nodiscard]] std::optional<std::string> respond(Json request) const {
     Json& last = request["messages"].back();
@@ -34,6 +54,8 @@ struct HabitEngine {
         always_reasons || (reasons && request["chat_template_kwargs"]["enable_thinking"] != false);
     if (refuses_tools && request.contains("tools")) return std::nullopt;
     if (continues && is_reasoning && refuses_while_reasoning) return std::nullopt;
+    const std::string question = request["messages"][0]["content"];
+    if (question.contains("code word")) return recall(last);
     std::string said = continues ? last["content"] : "";
     if (trims) said.erase(said.find_last_not_of(" \n") + 1);
 
@@ -47,12 +69,15 @@ struct HabitEngine {
     const bool is_misread = continues && is_reasoning && reads_rest_as_reasoning;
     std::size_t skipped = said.size();
     bool is_first = continues;
-    for (const std::string& token : tokens) {
+    for (const std::string& token : tokens_for(request, continues)) {
       std::string text = token.substr(std::min(skipped, token.size()));
       skipped -= token.size() - text.size();
       if (text.empty() || left-- <= 0) continue;
       if (std::exchange(is_first, false) && drops_first_blank && text[0] == ' ') text.erase(0, 1);
       stream += chunk({{is_misread ? "reasoning_content" : "content", text}});
+    }
+    if (calls && question.contains("get_weather") && !(continues && loses_calls)) {
+      stream += chunk({{"tool_calls", Json::array({1})}});
     }
     return stream + chunk(Json::object(), "length") + "data: [DONE]\n\n";
   }
@@ -64,12 +89,15 @@ struct Proved {
     while (const auto request = proof.next()) {
       if (++requests > 42 + 25) throw std::runtime_error("more requests than the bound");
       const Json body = Json::parse(request->body);
-      EXPECT_LE(body.at("max_tokens"), engine.reasons || engine.always_reasons ? 768 : 40);
-      const auto stream = body.contains("messages") ? engine.respond(body) : std::nullopt;
+      const int most = request->body.contains("Paris") ? 256 : 40;
+      EXPECT_LE(body.at(body.contains("input") ? "max_output_tokens" : "max_tokens"),
+                engine.reasons || engine.always_reasons ? 768 : most);
+      const auto stream = request->path.contains("chat") ? engine.respond(body) : std::nullopt;
       proof.responded(stream ? 200 : 400, "text/event-stream", stream.value_or("{}"));
       if (proof.result().proven.empty()) until_first = requests + 1;
     }
     Continuation result = proof.result();
+    table = proven_as_table(result);
     in_words = proven_in_words(result);
     for (const std::string& word : result.proven["m"]["chat"]) words += word + " ";
     limits = proof.limits();
@@ -80,6 +108,7 @@ struct Proved {
   std::string words;
   std::string in_words;
   std::vector<std::string> limits;
+  std::vector<std::string> table;
 };
 
 TEST(ProofOfContinuation, FindsTheMethodInFourRequests) {
@@ -128,6 +157,35 @@ TEST(ProofOfContinuation, ReasoningHasItsOwnProof) {
             "continue with status 400.");
 }
 
+TEST(ProofOfContinuation, ThePeerMustSeeTheReasoning) {
+  for (const bool is_weak : {false, true}) {
+    EXPECT_TRUE(Proved({.reasons = true, .is_weak = is_weak}, "").words.contains("reasoning"));
+    EXPECT_EQ(Proved({.reasons = true, .drops_reasoning = true, .is_weak = is_weak}, "").words,
+              "logprobs stop text tools ");
+  }
+  EXPECT_EQ(Proved({.always_reasons = true, .drops_reasoning = true}, "").words, "");
+}
+
+TEST(ProofOfContinuation, ACallMustStillCome) {
+  EXPECT_EQ(Proved({.calls = true}, "").words, "calls logprobs stop text tools ");
+  EXPECT_EQ(Proved({.calls = true, .loses_calls = true}, "").words, "logprobs stop text ");
+}
+
+TEST(ProofOfContinuation, TheGrammarMustStillApply) {
+  EXPECT_TRUE(Proved({.reasons = true, .has_grammar = true}, "").words.contains("json json_after"));
+  EXPECT_FALSE(Proved({.has_grammar = true, .loses_grammar = true}, "").words.contains("json"));
+}
+
+TEST(ProofOfContinuation, IsShownAsATable) {
+  EXPECT_EQ(Proved({.reasons = true, .calls = true}, "").table,
+            (std::vector<std::string>{
+                "a stream cut in       reasoning  text  text after reasoning  a tool call  JSON",
+                "/v1/chat/completions  restarts   yes   yes                   yes          no",
+                "/v1/completions       -          no    -                     -            no",
+                "/v1/messages          restarts   no    no                    if no text   no",
+                "/v1/responses         restarts   no    no                    if no text   no"}));
+}
+
 TEST(ProofOfContinuation, InlineReasoningIsCutWithinAndAfter) {
   HabitEngine engine;
   engine.tokens.insert(engine.tokens.begin(), {"<think>", "Let", " me", " see", "</think>"});
@@ -144,7 +202,7 @@ TEST(ProofOfContinuation, InlineReasoningIsCutWithinAndAfter) {
 TEST(ProofOfContinuation, ARefusedFeatureLeavesTheOthers) {
   const Proved proved({.refuses_tools = true}, "");
   EXPECT_EQ(proved.words, "logprobs stop text ");
-  EXPECT_EQ(proved.limits.size(), 2U);  // and completions
+  EXPECT_EQ(proved.limits.size(), 3U);  // and structured output, and completions
 }
 
 TEST(ProofOfContinuation, AsksOllamaOnlyByTheApiThatTakesItsContextSize) {
