@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "gateway/formats/adapter.h"
 #include "gateway/formats/failure.h"
 #include "probes/engine_json.h"
 
@@ -39,12 +40,16 @@ std::string text_at(const json& from, const Path& path) {
   return found != nullptr && found->is_string() ? found->get<std::string>() : "";
 }
 
-/// Where engines write their text. A model that thinks first writes that elsewhere.
+/// Of an event of chat or completions, as the gateway reads it.
+std::string streamed_text_of(gateway::Api api, std::string_view data) {
+  std::string joined;
+  const auto parts = gateway::adapter_of(api).read(gateway::Framing::JsonLines, data, joined);
+  return gateway::spans::text_of(parts.has_text() ? parts.text : parts.reasoning);
+}
+
+/// Where engines write their text otherwise. A model that thinks first writes that elsewhere.
 std::string text_of(const json& one) {
-  static const std::vector<Path> kPlaces{{"choices", "delta", "content"},
-                                         {"choices", "delta", "reasoning_content"},
-                                         {"choices", "delta", "reasoning"},
-                                         {"choices", "text"},
+  static const std::vector<Path> kPlaces{{"choices", "text"},
                                          {"choices", "message", "content"},
                                          {"choices", "message", "reasoning_content"},
                                          {"choices", "message", "reasoning"},
@@ -123,10 +128,10 @@ bool Completion::take(std::string_view bytes, core::Duration since) {
 }
 
 void Completion::line(std::string_view text, core::Duration since) {
-  constexpr std::string_view kData = "data:";
-  constexpr std::string_view kError = "error:";  // older releases of llama.cpp
-  if (text.starts_with(kError)) return failed(parse_json(text.substr(kError.size())));
-  if (text.starts_with(kData)) text.remove_prefix(kData.size());
+  std::string joined;
+  const auto fields = gateway::fields_of_event(gateway::Framing::ServerSentEvents, text, joined);
+  if (!fields.data.empty()) text = fields.data;
+  if (fields.name == "error" && !fields.data.empty()) return failed(parse_json(text));
   while (text.starts_with(' ')) text.remove_prefix(1);
   while (text.ends_with('\r') || text.ends_with(' ')) text.remove_suffix(1);
   if (text == "[DONE]") {
@@ -169,7 +174,9 @@ void Completion::piece(std::string_view text, core::Duration since) {
     }
     return wrote(words.empty() ? "data" : words, since);
   }
-  wrote(text_of(one), since);
+  const std::string streamed =
+      streamed_text_of(chosen_ ? gateway::Api::Chat : gateway::Api::OllamaChat, text);
+  wrote(streamed.empty() ? text_of(one) : streamed, since);
   const json* tokens = at(one, {"usage", "completion_tokens"});
   if (tokens != nullptr && tokens->is_number_unsigned()) {
     tokens_ = std::max(tokens_, tokens->get<std::size_t>());

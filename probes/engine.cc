@@ -87,6 +87,7 @@ class EngineProbe final : public Probe {
   void judge(core::Values found) {
     responded_ = true;
     note_prompt_sizes();
+    note_corrupted_requests(found, node_.record());
     fold_vllm_series(found);
     if (found.empty()) {
       return page_->lacks("none of the counters in the spec is there");

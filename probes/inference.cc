@@ -22,6 +22,7 @@
 #include "probes/completion.h"
 #include "probes/engine_json.h"
 #include "probes/json_place.h"
+#include "probes/vllm_state.h"
 
 namespace fettle::probes {
 namespace {
@@ -125,8 +126,7 @@ class InferenceProbe final : public Probe {
   /// It serves this model; is it the right revision? One that it does not tell is no fault.
   void check_revision() {
     // A revision that changes is a reload, after which other results are no fault.
-    const bool follows = !revision_.path.empty() && node_.agreement().enabled;
-    if (revision_.declared.empty() && !follows) return begin_search();
+    if (revision_.path.empty() || revision_.place.empty()) return begin_search();
     client_.fetch(revision_.path, [this](const io::HttpAnswer& answer) {
       const auto told =
           answer.status == 200 ? value_at(parse_json(answer.body), revision_.place) : std::nullopt;
@@ -334,6 +334,12 @@ class InferenceProbe final : public Probe {
 
   /// A chat template may hold today's date, so completions come first unless the spec says chat.
   void pass() {
+    if (alone_corrupts_requests(node_)) {
+      return client_.finish(
+          Outcome::Nonsense,
+          "its engine counts users' requests with NaN in their logits, and its peers count none",
+          readings_);
+    }
     std::vector<Question> routes{asked_};
     if (asked_.kind == RequestKind::Chat && spec_.kind == RequestKind::Unknown) {
       routes.insert(routes.begin(), asked_);

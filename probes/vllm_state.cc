@@ -10,6 +10,7 @@ namespace fettle::probes {
 namespace {
 
 constexpr const char* kOldMemory = "old kv";
+constexpr const char* kCorrupted = "corrupted";
 constexpr const char* kAwake = "awake";
 
 bool is_vllm_sleep_series(const std::string& series) {
@@ -25,13 +26,31 @@ bool reads_vllm_sleep(const core::Options& options) {
 void want_vllm_series(MetricsPage::Wanted& wanted) {
   if (std::ranges::count(wanted[core::kMemory], "vllm:kv_cache_usage_perc") > 0) {
     wanted[kOldMemory] = {"vllm:gpu_cache_usage_perc"};
+    wanted[kCorrupted] = {"vllm:corrupted_requests_total"};
   }
   if (std::ranges::any_of(wanted[core::kAsleep], is_vllm_sleep_series)) {
     wanted[kAwake] = {R"(vllm:engine_sleep_state{sleep_state="awake"})"};
   }
 }
 
+void note_corrupted_requests(const core::Values& found, NodeRecord& record) {
+  const auto count = found.find(kCorrupted);
+  if (count != found.end()) record.corrupted.read(std::get<double>(count->second), io::Loop::now());
+}
+
+bool alone_corrupts_requests(const ProbedNode& node) {
+  const core::Time now = io::Loop::now();
+  if (!node.record().corrupted.recurs(now)) return false;
+  bool has_witness = false;
+  for (const ServiceMemory::Peer& peer : node.peers()) {
+    if (peer.record->corrupted.has_grown(now)) return false;
+    has_witness |= peer.record->corrupted.is_known(now);
+  }
+  return has_witness;
+}
+
 void fold_vllm_series(core::Values& found) {
+  found.erase(kCorrupted);
   if (const auto old = found.extract(kOldMemory)) found.try_emplace(core::kMemory, old.mapped());
   const auto awake = found.extract(kAwake);
   if (awake && awake.mapped() == core::Value(0.0)) found[core::kAsleep] = 1.0;

@@ -21,6 +21,12 @@ void want_vllm_series(MetricsPage::Wanted& wanted);
 /// Turns what was found of them into the readings `kv` and `asleep`.
 void fold_vllm_series(core::Values& found);
 
+/// Before fold_vllm_series().
+void note_corrupted_requests(const core::Values& found, NodeRecord& record);
+/// Its counter keeps growing, and those of its peers stand. So neither the model nor a request is
+/// the cause.
+bool alone_corrupts_requests(const ProbedNode& node);
+
 /// Asks /is_sleeping and /is_paused. A server has them only if it can be put to rest over HTTP, so
 /// one that lacks a path is seldom asked for it again.
 class VllmSleep {

@@ -31,6 +31,7 @@ struct Answer::Switched {
   Seam seam;
   Ending at_stop;
   std::unique_ptr<Splice> splice;
+  bool text_is_due = false;  // it continues a text, and has added none yet
 };
 
 Answer::Answer(Api api, Framing framing, Holds holds)
@@ -95,7 +96,13 @@ EventIs Answer::take_after_switch(std::string_view event, const EventParts& part
   std::string joined;
   for (std::string_view left = *events; !left.empty();) {
     const std::string_view one = next_event(framing_, left);
-    accept(one, adapter_.read(framing_, one, joined), out);
+    const EventParts fresh = adapter_.read(framing_, one, joined);
+    // vLLM reads the rest as reasoning if the model may reason and has not done so.
+    if (switched_->text_is_due && !without_trailing_blanks(spans::text_of(fresh.reasoning)).empty()) {
+      return EventIs::Unfit;
+    }
+    if (fresh.has_text()) switched_->text_is_due = false;
+    accept(one, fresh, out);
   }
   return parts.is;
 }
@@ -160,7 +167,7 @@ void Answer::switch_to(std::string_view body, const Continuation& continuation) 
   transcript_.next_attempt(!continues);
   switched_ = std::make_unique<Switched>(
       Seam(std::move(*plan), text),
-      ending_for(AskedFor(adapter_.dialect, body), transcript_, Ending::Why::Stop), nullptr);
+      ending_for(AskedFor(adapter_.dialect, body), transcript_, Ending::Why::Stop), nullptr, continues && !text.empty());
   switched_->splice = adapter_.splice({framing_, transcript_, switched_->seam, spent, continues});
   if (!switched_->splice) switched_.reset();
 }

@@ -29,6 +29,7 @@ EventFields fields_of_event(Framing framing, std::string_view event, std::string
       fields.name = after(6);
     } else if (line.starts_with("error:") || line.starts_with(R"({"error")")) {
       fields.name = "error";  // older llama.cpp; Ollama, whose errors have no `data:`
+      if (line.starts_with('e')) fields.data = after(6);
     }
   }
   return fields;

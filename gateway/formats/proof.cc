@@ -390,18 +390,23 @@ struct Proof::State {
       ApiProof proof(log, api, engine, model);
       proof.run();
       if (!proof.words.empty()) result.proven[model][method::key_of(api)] = proof.words;
-      if (api == Api::OllamaChat && proof.words.contains(method::kText)) {
-        // `/v1` has another field for reasoning, and cannot be told not to truncate.
-        for (const char* word :
-             {method::kReasoning, method::kInReasoning, method::kJsonAfterReasoning}) {
-          proof.words.erase(word);
-        }
-        proof.words.insert(std::string(method::kContext) + std::to_string(context));
-        result.proven[model][method::key_of(Api::Chat)] = proof.words;
-      }
+      if (api == Api::OllamaChat && proof.words.contains(method::kText)) extend_to_v1(proof.words);
       if (log.request()) return limits.clear();
       limits.insert(limits.end(), proof.limits.begin(), proof.limits.end());
     }
+  }
+
+  /// Ollama's `/v1` has other fields for reasoning, and cannot be told not to truncate.
+  void extend_to_v1(method::Words words) {
+    for (const char* word :
+         {method::kReasoning, method::kInReasoning, method::kJsonAfterReasoning}) {
+      words.erase(word);
+    }
+    words.insert(std::string(method::kContext) + std::to_string(context));
+    result.proven[model][method::key_of(Api::Chat)] = words;
+    for (const char* word : {method::kJson, method::kLogprobs}) words.erase(word);
+    for (const Api api : {Api::Messages, Api::Responses})
+      result.proven[model][method::key_of(api)] = words;
   }
 
   std::string engine;

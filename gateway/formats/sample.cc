@@ -94,6 +94,8 @@ std::vector<std::size_t> cuts_of(const Sample& sample, CutAt at) {
 
   const std::string_view start = without_outer_blanks(text.substr(begin)).substr(0, kMatchBytesMin);
   if (at == CutAt::Token && !start.starts_with('{')) return {};
+  // Later in the proof's key, a model may go on without the grammar.
+  if (at == CutAt::Token) end = std::min(end, text.find('_', begin));
   std::vector<std::size_t> cuts;
   std::vector<std::size_t> within_events;
   for (std::size_t length = begin + 1; length < end; ++length) {

@@ -43,7 +43,7 @@ enum class CutAt : std::uint8_t {
   Word,     // between a word and the blank after it
   Blank,    // after that blank
   Newline,  // after a line break
-  Token,    // anywhere in the beginning of JSON
+  Token,    // in JSON, before its first `_`
   Thought   // as Word, but within `<think>`
 };
 /// At most three lengths of the text, first those where an event ends. After none of them does the

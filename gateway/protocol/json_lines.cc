@@ -46,7 +46,7 @@ void each(Is<ServerConfig> auto& v, auto&& f) {
 void each(Is<ServiceConfig> auto& v, auto&& f) {
   f("name", v.name), f("listen", v.listen), f("models", v.models);
   f("health_path", v.health_path), f("paths", v.paths), f("wait_us", v.wait);
-  f("body_max", v.body_max), f("last_node", v.last_node);
+  f("body_max", v.body_max), f("last_node", v.last_node), f("hold_back", v.hold_back);
   f("proven", v.continuation.proven), f("proof_ended", v.proof_ended), f("servers", v.servers);
   f("wait_is_fixed", v.wait_is_fixed);
 }

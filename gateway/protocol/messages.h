@@ -57,11 +57,11 @@ struct ServerConfig {
 inline constexpr char kServedMark = '\t';
 
 inline bool is_same_version(std::string_view one, std::string_view other) {
-  // With string_view::find(), GCC 12 wrongly warns of an overread.
-  const auto declared = [](std::string_view version) {
-    return std::string_view(version.begin(), std::ranges::find(version, kServedMark));
-  };
-  return one == other || one == declared(other) || other == declared(one);
+  if (one.size() > other.size()) one.swap(other);
+  if (!other.starts_with(one)) return false;
+  if (one.size() == other.size() || other[one.size()] == kServedMark) return true;
+  // A blank stands before the revision, which may not have been read.
+  return other[one.size()] == ' ' && std::ranges::count(one, kServedMark) > 0;
 }
 
 struct ServiceConfig {
@@ -81,6 +81,7 @@ struct ServiceConfig {
   bool proof_ended = false;  // so `continuation` will not grow; only for `fettle up` to show
   std::vector<ServerConfig> servers;
   bool wait_is_fixed = false;  // the operator wrote `wait`, so no repair extends it
+  bool hold_back = true;       // tool calls until they are whole, and runs of equal tokens
   friend bool operator==(const ServiceConfig&, const ServiceConfig&) = default;
 };
 

@@ -197,6 +197,13 @@ void ClientConnection::end() {
   });
 }
 
+/// A reset could overtake the last bytes.
+void ClientConnection::cut() {
+  present_.responded = true;
+  begin_timing();
+  shut();
+}
+
 void ClientConnection::next_request() {
   if (closed_ || reads_ != Reads::Later || !present_.responded || is_behind()) return;
   intake_.reset();

@@ -61,6 +61,7 @@ class ClientConnection final : public ClientPort,
   void body(std::string_view bytes) override;
   void end() override;
   void abort() override;
+  void cut() override;
   [[nodiscard]] bool is_behind() const override { return stream_.backlog() > kBacklogBytes; }
   void hold_upload(bool held) override;
 

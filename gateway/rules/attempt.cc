@@ -107,7 +107,7 @@ void Attempt::close(AttemptEnd how) {
 }
 
 std::size_t Attempt::kept_bytes() const {
-  return partial_.size() + opening.size() + held.size() + (rest ? rest->size() : 0);
+  return partial_.size() + waiting.size() + held.size() + (rest ? rest->size() : 0);
 }
 
 RunningAttempt Attempt::running(Time now) const {

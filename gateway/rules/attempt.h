@@ -67,7 +67,7 @@ class Attempt final : public ServerEvents {
 
   ResponseHead response;           // status 0: none yet
   std::optional<Framing> framing;  // of a response that is a stream of events
-  std::string opening;             // its events before the first token, while the client gets none
+  std::string waiting;             // its response so far, until it is chosen for the client
   Time moved_at;                   // its newest token, or its start
   std::optional<Time> held_since;
   std::string held;

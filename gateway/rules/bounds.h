@@ -85,10 +85,8 @@ inline constexpr core::Duration kBlocksWithin = std::chrono::seconds(2);
 inline constexpr core::Duration kBlockerWaitsFor = std::chrono::seconds(10);
 /// If it has a picture or a video, all work that would begin anew waits for so long.
 inline constexpr core::Duration kPreparingMayTake = std::chrono::seconds(30);
-/// For so long, no stream there begins anew in any case, which would repeat its reasoning.
-inline constexpr core::Duration kReasoningWaitsFor = std::chrono::seconds(30);
-/// At any other stall it waits for so long, since a long step of a healthy engine can look like
-/// one.
+/// At any other stall, a stream that would repeat its reasoning waits for so long, since a long
+/// step of a healthy engine can look like one.
 inline constexpr core::Duration kLongStepMayTake = std::chrono::seconds(6);
 /// A server is checked when all its requests have been silent for this long, and then as often.
 inline constexpr core::Duration kCheckedAfter = std::chrono::seconds(1);
@@ -105,6 +103,21 @@ inline constexpr std::size_t kSuspectsKeptMax = 10'000;
 inline constexpr std::size_t kWaitingMax = 1'000;  // new requests of a service without a server
 /// A stream that waits for a server gets a comment this often, so that no proxy closes it.
 inline constexpr core::Duration kCommentEvery = std::chrono::seconds(10);
+
+/// A begun stream that cannot move is ended after this silence at a stalled server.
+inline constexpr core::Duration kStalledAtMost = std::chrono::seconds(30);
+
+// Held events.
+inline constexpr core::Duration kHeldAtMost = std::chrono::seconds(60);
+/// While events are held, the client gets one that says nothing this often.
+inline constexpr core::Duration kSignOfLifeEvery = std::chrono::seconds(2);
+inline constexpr core::Duration kOpensWithin = std::chrono::milliseconds(500);
+/// A token without a letter or digit waits so long for the next one, and a run of them longer.
+inline constexpr core::Duration kSymbolHeldFor = std::chrono::milliseconds(200);
+inline constexpr core::Duration kRunGapMax = std::chrono::seconds(2);
+inline constexpr core::Duration kOpinionStartsWithin = std::chrono::seconds(5);
+/// A peer refutes a run with so many other tokens.
+inline constexpr std::int64_t kOpinionTokens = 16;
 
 /// After SIGTERM.
 inline constexpr core::Duration kFinishWithin = std::chrono::seconds(30);

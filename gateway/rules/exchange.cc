@@ -61,7 +61,7 @@ Exchange::Exchange(Service& service, std::uint64_t arrival, Request request, Cli
       began_(service.outside().now()),
       uploading_(!request_.whole),
       sent_at_(began_),
-      commented_at_(began_) {}
+      wrote_at_(began_) {}
 
 void Exchange::begin() {
   if (request_.route.is == Route::Is::Inference) {
@@ -308,6 +308,7 @@ void Exchange::queue(State as) {
 void Exchange::retire(Attempt& attempt, AttemptEnd how) {
   attempt.close(how);
   if (present_ == &attempt) present_ = nullptr;
+  if (doubt_ && doubt_->first == &attempt) doubt_.reset();
   if (std::ranges::find(tried_, attempt.server) == tried_.end()) tried_.push_back(attempt.server);
   const auto found = std::ranges::find(attempts_, &attempt, &std::unique_ptr<Attempt>::get);
   service_.discard(std::move(*found));
@@ -334,19 +335,17 @@ void Exchange::tick(Time now) {
       now - attempts_.back()->began >= kPausedAtMost) {
     give_up(*attempts_.back(), Cause::Yields);
   }
-  if (!attempts_.empty()) watch_silence(now);
+  if (!is_done()) review_hold(now);
+  if (!attempts_.empty() && !doubt_ && state_ != State::Closing) watch_silence(now);
   if (!is_done()) count_kept();
   if (is_done()) return;
   const bool waits = in_trouble_ && present_ == nullptr && framing_ == Framing::ServerSentEvents;
-  if (waits && now - std::max(sent_at_, commented_at_) >= kCommentEvery) {
-    commented_at_ = now;
-    send(": waiting for a server\n\n");
-  }
+  if (waits && now - wrote_at_ >= kCommentEvery) send(": waiting for a server\n\n");
 }
 
 bool Exchange::is_calm() const {
-  return state_ == State::Running && !in_trouble_ && attempts_.size() == 1 &&
-         attempts_.front()->is_live();
+  return state_ == State::Running && !in_trouble_ && attempts_.size() == 1 && !holds_tokens() &&
+         !owes_sign_of_life_ && !doubt_ && attempts_.front()->is_live();
 }
 
 void Exchange::count_kept() {
@@ -361,7 +360,8 @@ void Exchange::list_attempts(std::vector<RunningAttempt>& into, Time now) const 
     if (!attempt->is_live()) continue;
     into.push_back(attempt->running(now));
     const bool upload_is_slow = uploading_ && attempt->sent && !attempt->port->is_behind();
-    into.back().client_paced = client_behind_ || attempt->paused || upload_is_slow;
+    const bool has_ended = doubt_ && doubt_->first == attempt.get() && doubt_->first_has_ended;
+    into.back().client_paced = has_ended || client_behind_ || attempt->paused || upload_is_slow;
   }
 }
 

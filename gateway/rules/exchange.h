@@ -3,7 +3,7 @@
 //   Waiting <-> Running -> Closing -> Done     exchange.cc           where an attempt starts
 //                 ^  |                         exchange_failure.cc   when one is given up
 //                 |  v                         exchange_response.cc  what the client gets
-//               Stranded
+//               Stranded                       exchange_hold.cc      what it does not get yet
 //
 // Of two open attempts, the first with a token wins. Service decides when a queued one may start.
 #pragma once
@@ -108,6 +108,17 @@ class Exchange final : public Pinned {
     Error  // the server lives and is not suspected, so the error is its answer
   };
 
+  /// An attempt has written a run of equal tokens, which a peer is to confirm or refute.
+  struct Doubt {
+    Attempt* first = nullptr;
+    Time since;
+    bool was_rescued = false;
+    bool first_has_ended = false;
+    bool asked = false;
+    std::int64_t tokens_due = 0;  // from the peer, as is the next
+    TokenRun run;
+  };
+
   // exchange.cc
   [[nodiscard]] bool is_repeatable() const;
   [[nodiscard]] bool may_be_sent_twice() const;
@@ -139,11 +150,31 @@ class Exchange final : public Pinned {
   void count_silence(Attempt& attempt);
   void clear_faults(Attempt& attempt);
   void watch_silence(Time now);
+  [[nodiscard]] bool only_unlike_peers() const;
+  [[nodiscard]] bool waits_in_vain(Time now) const;
   [[nodiscard]] bool would_harm(Time now) const;
   void leave_queue_at(Attempt& attempt, Time now);
 
+  // exchange_hold.cc
+  [[nodiscard]] Holds holds() const;
+  [[nodiscard]] bool holds_tokens() const { return answer_ && answer_->hold() > Hold::Opening; }
+  void note_hold(Attempt& attempt, bool is_first);
+  void owe_sign_of_life(const Attempt& attempt);
+  void review_hold(Time now);
+  [[nodiscard]] bool must_release(Time now);
+  void release();
+  void begin_doubt(Attempt& attempt);
+  void review_doubt(Time now);
+  bool refutes_run(Attempt& peer, std::string_view event);
+  bool doubts_body(Attempt& attempt, std::string_view bytes);
+  void end_doubt();
+  void pass_run();
+  void reject_run(const Attempt& peer);
+
   // exchange_response.cc
-  [[nodiscard]] bool holds_opening() const;
+  bool wins_with(Attempt& attempt, std::string_view event);
+  void forget_rest();
+  void abandon_held();
   void update_reading();
   void send_head(Attempt& attempt);
   bool take_over(Attempt& attempt);
@@ -193,8 +224,14 @@ class Exchange final : public Pinned {
   bool progressed_ = false;
   bool client_behind_ = false;
   bool id_noted_ = false;
-  Time sent_at_;  // the newest token, or the start
-  Time commented_at_;
+  Time sent_at_;   // the newest token, or the start
+  Time wrote_at_;  // anything
+
+  // What it has not got yet.
+  Time hold_began_;
+  bool hold_has_use_ = false;  // a rescue is known to be possible
+  bool owes_sign_of_life_ = false;
+  std::unique_ptr<Doubt> doubt_;
 
   std::optional<RescueReport> rescue_;  // since its first trouble
   bool in_trouble_ = false;             // no token has come since the newest

@@ -217,23 +217,57 @@ void Exchange::watch_silence(Time now) {
   }
   for (const auto& attempt : attempts_) count_fault(*attempt, attempt->server->fault());
   if (state_ == State::Running && !is_slow && close_stream()) return;
-  const bool may_copy = !why_not_move() && !service_.pool.most_stall() && !would_harm(now);
+  const auto why = why_not_move();
+  if (!is_slow && (why || only_unlike_peers()) && waits_in_vain(now)) {
+    note_failure(first);
+    first.close(AttemptEnd::Overtaken);
+    return fail(why.value_or(Lost::NotContinuable));
+  }
+  const bool may_copy = !why && !service_.pool.most_stall() && !would_harm(now);
   if (may_copy) return queue(State::Stranded);
   state_ = State::Running;
+}
+
+/// It needs a continuation, and each peer has another version. After why_not_move().
+bool Exchange::only_unlike_peers() const {
+  const Servers& servers = service_.pool.servers;
+  return may_rest_anew_ == false && servers.size() > 1 &&
+         std::ranges::none_of(servers, [this](const auto& server) {
+           return server != attempts_.front()->server &&
+                  is_same_version(server->config.version, version_);
+         });
+}
+
+/// For a request that cannot move, and whose attempts all stall: its client does better to repeat
+/// it. A server that compiles or loads is not stalled.
+bool Exchange::waits_in_vain(Time now) const {
+  const auto is_dead = [](const auto& attempt) { return attempt->server->judged().dead; };
+  if (FETTLE_MUTANT(gateway_stall_holds_client)) return false;
+  if (std::ranges::all_of(attempts_, is_dead)) return true;
+  const auto is_up = [this](const auto& server) {
+    return server->is_usable() && !server->is_stalled() && !server->lacks(model());
+  };
+  const auto has_waited = [now](const auto& attempt) {
+    const auto fault = attempt->server->fault();
+    return fault && now - std::max(fault->found, attempt->moved_at) >= kStalledAtMost;
+  };
+  return answer_ && has_tokens() && !request_.facts.stateful &&
+         std::ranges::all_of(attempts_, has_waited) &&
+         std::ranges::any_of(service_.pool.servers, is_up);
 }
 
 /// Its server may be healthy, and a second attempt would block a peer, or repeat work or reasoning.
 /// After why_not_move().
 bool Exchange::would_harm(Time now) const {
-  const bool repeats =
-      has_tokens() && may_rest_anew_ == true && !FETTLE_MUTANT(gateway_reasoning_repeats);
+  const bool repeats = may_rest_anew_ == true && answer_->sent().has_tokens &&
+                       !FETTLE_MUTANT(gateway_reasoning_repeats);
   return std::ranges::any_of(attempts_, [&](const auto& attempt) {
     const Server& server = *attempt->server;
     if (server.vacates) return false;
-    const Duration waits = server.may_be_blocked() ? kReasoningWaitsFor : kLongStepMayTake;
     const bool may_live = server.is_reachable() && !server.judged().dead;
-    const bool may_go_on = !server.is_stalled() || (may_live && now - attempt->moved_at < waits);
-    const bool doubles = !has_tokens() && server.may_prepare_beside(*attempt);
+    const bool may_go_on =
+        !server.is_stalled() || (may_live && now - attempt->moved_at < kLongStepMayTake);
+    const bool doubles = (!has_tokens() || repeats) && server.may_prepare_beside(*attempt);
     return server.may_be_blocked_by(*attempt) || doubles || (repeats && may_go_on);
   });
 }

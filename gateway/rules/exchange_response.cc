@@ -39,14 +39,6 @@ void Exchange::responded(Attempt& attempt) {
   }
   if (!attempt.framing || head_sent_ || attempts_.front().get() != &attempt) return;
   send_head(attempt);
-  if (holds_opening()) present_ = nullptr;
-}
-
-/// The opening events of these APIs name the server's own ids, and come while the request still
-/// waits in its queue. So they are held until the first token, or the request could not move.
-bool Exchange::holds_opening() const {
-  const Api api = request_.route.api;
-  return (api == Api::Responses || api == Api::Messages) && is_repeatable();
 }
 
 void Exchange::send_head(Attempt& attempt) {
@@ -55,7 +47,7 @@ void Exchange::send_head(Attempt& attempt) {
   version_ = attempt.version;
   framing_ = attempt.framing;
   if (framing_) {
-    answer_.emplace(request_.route.api, *framing_);
+    answer_.emplace(request_.route.api, *framing_, holds());
     attempt.response.length.reset();  // a rescue changes it
   }
   client_->head(attempt.response);
@@ -79,13 +71,11 @@ bool Exchange::take_over(Attempt& attempt) {
   }
   close_rivals(attempt);
   if (attempt.continues && rescue_) rescue_->result = Saved::Continued;
-  const std::string opening = std::exchange(attempt.opening, {});
-  for (std::string_view left = opening; !left.empty();) {
-    const std::size_t length = event_length(*framing_, left);
-    event(attempt, left.substr(0, length == 0 ? left.size() : length));
-    left.remove_prefix(length == 0 ? left.size() : length);
+  const std::string waiting = std::exchange(attempt.waiting, {});
+  for (std::string_view left = waiting; !left.empty() && attempt.is_live();) {
+    event(attempt, next_event(*framing_, left));
   }
-  return true;
+  return attempt.is_live();
 }
 
 void Exchange::close_rivals(Attempt& winner) {
@@ -115,45 +105,75 @@ void Exchange::progressed(Attempt& attempt, std::size_t bytes) {
 void Exchange::plain_body(Attempt& attempt, std::string_view bytes) {
   // A stream has begun meanwhile.
   if (present_ != &attempt && head_sent_) return give_up(attempt, Cause::Unfit);
+  if (present_ != &attempt && doubts_body(attempt, bytes)) return;
   if (present_ != &attempt) take_over(attempt);
   progressed(attempt, bytes.size());
   note_stored_id(attempt, bytes);
   send(bytes);
 }
 
-void Exchange::event(Attempt& attempt, std::string_view event) {
-  if (present_ != &attempt) {
-    const EventIs is = answer_ ? answer_->classify(event)
-                               : Answer(request_.route.api, *attempt.framing).classify(event);
-    if (is == EventIs::Error) return hold_error(attempt, event);
-    if (is == EventIs::Idle && event.starts_with(':') && !event.contains("\ndata:")) {
-      return send(head_sent_ ? event : "");
-    }
-    if (is == EventIs::Idle && attempt.opening.size() + event.size() <= kHeldBytesMax) {
-      attempt.opening += event;
-      return;
-    }
-    if (!take_over(attempt)) return;
+/// For an attempt that is not the present one. True: now it is, and its event is still to be taken.
+bool Exchange::wins_with(Attempt& attempt, std::string_view event) {
+  const EventIs is = answer_ ? answer_->classify(event)
+                             : Answer(request_.route.api, *attempt.framing).classify(event);
+  if (is == EventIs::Error) {
+    hold_error(attempt, event);
+  } else if (is == EventIs::Idle && event.starts_with(':') && !event.contains("\ndata:")) {
+    send(head_sent_ ? event : "");
+  } else if (doubt_) {
+    return refutes_run(attempt, event) && take_over(attempt);
+  } else if (is == EventIs::Idle && attempt.waiting.size() + event.size() <= kHeldBytesMax) {
+    attempt.waiting += event;
+    owe_sign_of_life(attempt);
+  } else {
+    return take_over(attempt);
   }
+  return false;
+}
+
+void Exchange::event(Attempt& attempt, std::string_view event) {
+  if (present_ != &attempt && !wins_with(attempt, event)) return;
   std::string& out = service_.scratch();
+  const bool held_before = holds_tokens();
   const EventIs is = answer_->take(event, out);
   if (state_ == State::Closing && (is != EventIs::Tokens || answer_->is_whole())) {
     attempt.moved_at = service_.outside().now();
     return send(is == EventIs::Error ? event : out);
   }
   if (is == EventIs::Error) return hold_error(attempt, event);
-  if (is != EventIs::Idle) {
-    may_rest_anew_.reset();
-    no_rest_.reset();
-    closing_asked_ = false;
+  if (is == EventIs::Unfit) return give_up(attempt, Cause::Unfit);
+  if (doubt_ && answer_->hold() == Hold::Doubt) {
+    if (is != EventIs::Idle) attempt.progressed(event.size());
+    return;
+  }
+  if (doubt_) end_doubt();
+  // Any event may be the one that overfills the buffer.
+  if (is != EventIs::Idle || (held_before && !out.empty())) {
+    forget_rest();
     progressed(attempt, event.size());
   }
-  if (is == EventIs::Last) {
+  if (holds_tokens()) {
+    note_hold(attempt, !held_before || !out.empty());
+  } else if (is == EventIs::Last) {
     state_ = State::Closing;
     service_.watch(*this);
   }
-  note_stored_id(attempt, event);
+  if (out.empty()) return owe_sign_of_life(attempt);
+  note_stored_id(attempt, out);
   send(out);
+}
+
+void Exchange::forget_rest() {
+  may_rest_anew_.reset();
+  no_rest_.reset();
+  closing_asked_ = false;
+}
+
+/// Before an error.
+void Exchange::abandon_held() {
+  std::string out;
+  if (answer_) answer_->abandon(out);
+  if (!out.empty()) client_->body(out);
 }
 
 void Exchange::note_stored_id(const Attempt& attempt, std::string_view bytes) {
@@ -167,6 +187,8 @@ void Exchange::note_stored_id(const Attempt& attempt, std::string_view bytes) {
 void Exchange::send(std::string_view bytes) {
   if (bytes.empty()) return;
   client_->body(bytes);
+  wrote_at_ = service_.outside().now();
+  owes_sign_of_life_ = false;
   if (!client_->is_behind() || present_ == nullptr || !present_->port) return;
   client_behind_ = true;
   update_reading();
@@ -184,7 +206,7 @@ void Exchange::update_reading() {
   if (present_ == nullptr || !present_->port) return;
   const Server& server = *present_->server;
   const bool was_paused = present_->paused;
-  present_->paused = attempts_.size() > 1 && attempts_.front().get() == present_ &&
+  present_->paused = attempts_.size() > 1 && !doubt_ && attempts_.front().get() == present_ &&
                      present_->has_moved() && server.sheds_requests();
   if (was_paused && !present_->paused) present_->moved_at = service_.outside().now();
   if (client_behind_ || was_paused != present_->paused) {
@@ -193,6 +215,10 @@ void Exchange::update_reading() {
 }
 
 void Exchange::ended(Attempt& attempt) {
+  if (doubt_ && doubt_->first == &attempt) {
+    doubt_->first_has_ended = true;
+    return;
+  }
   if (!attempt.framing) {
     if (present_ != &attempt) plain_body(attempt, "");
     if (present_ == &attempt) complete(attempt);
@@ -240,12 +266,16 @@ void Exchange::pass_error(Attempt& attempt) {
   const bool fits = attempt.framing ? !head_sent_ || framing_ : !head_sent_ && attempt.held_whole;
   if (!raises || !fits) return fail(Lost::ServerError);
   if (!head_sent_) send_head(attempt);
-  if (holds_opening()) client_->body(attempt.opening);
+  const bool drops_tokens = answer_ && answer_->hold() == Hold::Call;
+  abandon_held();
+  if (answer_ && !answer_->sent().is_open && !attempt.waiting.empty())
+    client_->body(attempt.waiting);
   // Of a stream that has not ended, the error is the last event that the client gets.
   const std::string_view held = attempt.held;
-  const std::size_t length = attempt.held_whole ? 0 : event_length(*attempt.framing, held);
+  const bool is_as_sent = attempt.held_whole && !drops_tokens;
+  const std::size_t length = is_as_sent ? 0 : event_length(*attempt.framing, held);
   client_->body(length == 0 ? held : held.substr(0, length));
-  client_->end();
+  is_as_sent ? client_->end() : client_->cut();
   finish(Lost::ServerError);
 }
 
@@ -256,8 +286,10 @@ void Exchange::fail(Lost why) {
   if (!head_sent_) {
     refuse(*client_, request_.route.api, refusal);
   } else if (answer_ && request_.route.api != Api::Other) {
+    abandon_held();
     client_->body(answer_->error_event(refusal.code, refusal.message));
-    client_->end();
+    // After a clean end, some SDKs go on with what they have.
+    client_->cut();
   } else {
     client_->abort();
   }
@@ -267,7 +299,7 @@ void Exchange::fail(Lost why) {
 void Exchange::client_left() {
   if (is_done()) return;
   if (state_ == State::Closing) return finish(std::nullopt, AttemptEnd::Whole);
-  const bool in_vain = in_trouble_ || is_queued() || attempts_.size() > 1;
+  const bool in_vain = in_trouble_ || is_queued() || (attempts_.size() > 1 && !doubt_);
   if (in_vain && !attempts_.empty()) note_failure(*attempts_.front());
   for (const auto& attempt : attempts_) count_silence(*attempt);
   // A request that hangs two servers may stay open at both until its client gives up.

@@ -26,7 +26,7 @@ class Pinned {
   Pinned& operator=(Pinned&&) = delete;
 };
 
-/// The way to the client of one request. Nothing follows end() or abort().
+/// The way to the client of one request. Nothing follows end(), abort() or cut().
 class ClientPort : public Pinned {
  public:
   virtual void head(const ResponseHead& head) = 0;
@@ -34,6 +34,8 @@ class ClientPort : public Pinned {
   virtual void end() = 0;
   /// Breaks the connection, so that the client cannot take the response for whole.
   virtual void abort() = 0;
+  /// The same, after the client has got all that was written.
+  virtual void cut() = 0;
   /// Too much waits to be written. Intake::client_caught_up() follows.
   [[nodiscard]] virtual bool is_behind() const = 0;
   virtual void hold_upload(bool held) = 0;

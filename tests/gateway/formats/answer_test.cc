@@ -228,6 +228,12 @@ TEST(AnswerSeam, ThePeerGetsTheReasoningBeforeTheText) {
   EXPECT_EQ(chat.rest()["max_tokens"], 7);
 }
 
+TEST(AnswerSeam, APeerThatWritesTheRestAsReasoningIsUnfit) {
+  CutChat chat({says("A")}, {"text"});
+  chat.peer_says({});
+  EXPECT_EQ(chat.answer.take(thinks(" b"), chat.got), EventIs::Unfit);
+}
+
 TEST(AnswerSeam, TrimmedWhiteSpaceIsNotSentTwice) {
   const auto joined = [](const char* blanks, const std::vector<std::string>& rest) {
     CutChat chat({says("A"), says(blanks)}, {"text", "trims"}, {{"max_tokens", 9}});

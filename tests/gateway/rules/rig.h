@@ -74,6 +74,7 @@ class Client final : public ClientPort {
   }
   void end() override { EXPECT_FALSE(std::exchange(ended, true)); }
   void abort() override { end(), aborted = true; }
+  void cut() override { abort(); }
   [[nodiscard]] bool is_behind() const override { return behind; }
   void hold_upload(bool held) override { upload_held = held; }
 

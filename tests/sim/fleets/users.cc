@@ -40,6 +40,7 @@ class Users::Try final : public gateway::ClientPort {
     aborted_ = true;
     end();
   }
+  void cut() override { abort(); }
   [[nodiscard]] bool is_behind() const override { return false; }
   void hold_upload(bool /*held*/) override {}
 

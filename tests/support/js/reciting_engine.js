@@ -43,6 +43,7 @@ class RecitingEngine {
   }
 
   #complete(call) {
+    if (/^\/v1\/(messages|responses)/.test(call.request.url)) return void call.respond(404);
     const { messages, prompt, stream, max_tokens: budget, continue_final_message: continues } = call.json;
     const last = prompt ?? messages.at(-1).content;
     if (stream) call.open();
