@@ -89,6 +89,9 @@ FETTLE_KIND(gateway, .name = "gateway", .doc = "Fettle's own gateway, `fettle-ga
                          .doc = "in bytes; a larger request gets no second attempt"},
                         {.name = "last_node", .type = OptionType::Boolean, .default_text = "true",
                          .doc = "a request that may have crashed a node may move to the last one"},
+                        {.name = "hold_back", .type = OptionType::Boolean,
+                         .doc = "hold tool calls and runs of equal symbols, for a rescue; "
+                                "default: true"},
                         {.name = "service_name", .type = OptionType::ServerName,
                          .doc = "the service's name at the gateway; default: its own"}},
             .allow = "gateway", .title = "Fettle's gateway",

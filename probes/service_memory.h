@@ -15,6 +15,7 @@
 #include "core/detect/cpu_fallback.h"
 #include "core/model/request_kind.h"
 #include "core/model/time.h"
+#include "probes/corrupted_requests.h"
 
 namespace fettle::probes {
 
@@ -68,6 +69,7 @@ struct NodeRecord {
   std::uint32_t interruptions = 0;
   /// By its metrics, the engine has served a longer prompt than this. Nothing: they do not tell.
   std::optional<std::int64_t> prompt_tokens;
+  CorruptedRequests corrupted;
 };
 
 class ServiceMemory {

@@ -207,6 +207,13 @@ class Session {
            " cannot go on once they have begun: its engine failed the test. `fettle doctor` says "
            "why.");
     }
+    const auto table = gateway::proven_as_table(service.continuation, service.hold_back);
+    if (service.proof_ended && std::exchange(tables_[service.name], table) != table &&
+        !table.empty()) {
+      std::string text = "What goes on for " + printable(service.name) + ":";
+      for (const std::string& row : table) text += "\n  " + printable(row);
+      note(text);
+    }
     return false;
   }
 
@@ -275,7 +282,8 @@ class Session {
   std::vector<Server> up_;  // in the order in which they came up
   std::string spec_;
   std::vector<std::string> services_;
-  std::set<std::string> proven_;  // services whose proof has a result
+  std::map<std::string, std::vector<std::string>> tables_;  // by service, as printed last
+  std::set<std::string> proven_;                            // services whose proof has a result
   std::map<std::string, std::vector<std::string>> differences_;  // of models, by service
   std::size_t polls_ = 0;
   Phase phase_ = Phase::NoServerYet;

@@ -18,6 +18,7 @@ gateway::ServiceConfig config_of_options(const core::Options& options) {
   config.body_max = static_cast<std::uint64_t>(
       core::integer_option(options, "body_max", static_cast<std::int64_t>(config.body_max)));
   if (options.contains("last_node")) config.last_node = core::flag_option(options, "last_node");
+  if (options.contains("hold_back")) config.hold_back = core::flag_option(options, "hold_back");
   return config;
 }
 

@@ -49,6 +49,6 @@ class Proof {
 /// For people: `chat and completions, also with tools`. Empty: nothing is proven.
 std::string proven_in_words(const Continuation& continuation);
 /// The same as the lines of a table: a head, and a row for each API.
-std::vector<std::string> proven_as_table(const Continuation& continuation);
+std::vector<std::string> proven_as_table(const Continuation& continuation, bool holds_calls = true);
 
 }  // namespace fettle::gateway

@@ -28,11 +28,12 @@ using SummaryRow = std::array<std::string_view, 6>;
 constexpr SummaryRow kSummaryHead{"a stream cut in",      "reasoning",   "text",
                                   "text after reasoning", "a tool call", "JSON"};
 
-SummaryRow summary_row(const Dialect& dialect, const method::Words& words) {
+SummaryRow summary_row(const Dialect& dialect, const method::Words& words, bool holds_calls) {
   const auto has = [&](const char* word) { return words.contains(word); };
   const auto cell = [](bool is_proven) { return is_proven ? "yes" : "no"; };
   if (dialect.tools.empty()) return {dialect.path, "-", cell(has(method::kText)), "-", "-", "no"};
-  const char* const call = has(method::kCalls) ? "yes" : "untested";
+  const char* call = has(method::kCalls) ? "yes" : "untested";
+  if (!has(method::kTools)) call = "if no text";
   const char* const json = has(method::kJson) || has(method::kJsonAfterReasoning) ? "yes" : "no";
   const bool after_reasoning = has(method::kReasoning) || has(method::kAfterThink);
   const bool is_partly = after_reasoning && has(method::kJson) && !has(method::kJsonAfterReasoning);
@@ -41,7 +42,7 @@ SummaryRow summary_row(const Dialect& dialect, const method::Words& words) {
           has(method::kInReasoning) || has(method::kInThink) ? "yes" : in_reasoning,
           cell(has(method::kText)),
           cell(after_reasoning),
-          has(method::kTools) ? call : "if no text",
+          holds_calls ? call : "no",
           is_partly ? "if no reasoning" : json};
 }
 
@@ -59,7 +60,7 @@ std::string summary_line(const SummaryRow& row) {
 
 }  // namespace
 
-std::vector<std::string> proven_as_table(const Continuation& continuation) {
+std::vector<std::string> proven_as_table(const Continuation& continuation, bool holds_calls) {
   std::vector<std::string> lines;
   for (const auto& [model, by_api] : continuation.proven) {
     if (lines.empty()) lines.push_back(summary_line(kSummaryHead));
@@ -68,8 +69,8 @@ std::vector<std::string> proven_as_table(const Continuation& continuation) {
       const Dialect& dialect = adapter_of(api).dialect;
       const auto words = by_api.find(dialect.key);
       if (words == by_api.end() && !dialect.path.starts_with("/v1/")) continue;
-      lines.push_back(summary_line(
-          summary_row(dialect, words == by_api.end() ? method::Words() : words->second)));
+      lines.push_back(summary_line(summary_row(
+          dialect, words == by_api.end() ? method::Words() : words->second, holds_calls)));
     }
   }
   return lines;

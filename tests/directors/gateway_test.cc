@@ -33,10 +33,12 @@ TEST(GatewayList, HasTheSpecsAddressesModelAndTls) {
   list.watch.tls = {.ca = "/ca", .server_name = "llm", .client_cert = "/c", .client_key = "/k"};
   list.options["wait"] = core::Duration(std::chrono::seconds(7));
   list.options["last_node"] = false;
+  list.options["hold_back"] = false;
   const gateway::ServiceConfig config = list.config({});
   EXPECT_EQ(config.models, std::vector<std::string>{"m"});
   EXPECT_EQ(config.wait, std::chrono::seconds(7));
   EXPECT_FALSE(config.last_node);
+  EXPECT_FALSE(config.hold_back);
   const gateway::ServerConfig& b = config.servers.at(1);
   EXPECT_EQ(std::tuple(b.name, b.host, b.port), std::tuple("srv-b", "gpu2", 82));
   EXPECT_EQ(b.tls, (gateway::TlsConfig{"/ca", "/c", "/k", "llm"}));

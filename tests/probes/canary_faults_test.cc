@@ -151,6 +151,32 @@ TEST_F(CanaryFaults, AnEmbeddingOfANewLengthIsNonsenseUntilThePeersHaveItToo) {
   EXPECT_TRUE(ends(one, Outcome::Pass));
 }
 
+TEST_F(CanaryFaults, CorruptedRequestsAreNonsenseIfTheyRecurAtOneNodeAlone) {
+  Node& one = node("llamacpp", "chat");
+  Node& other = node("llamacpp", "chat");
+  const auto counts = [&](Node& at, std::initializer_list<int> values) {
+    const core::ProbeSpec spec{.kind = "engine",
+                               .options = {{"kv", Lines{"vllm:kv_cache_usage_perc"}}}};
+    const Target target{.node = at.name, .address = {"127.0.0.1", at.port()}, .service = "chat"};
+    const auto reader = make(spec, target, context_).value();
+    for (const int value : values) {
+      at.on("GET /metrics", {200, "vllm:kv_cache_usage_perc 0\nvllm:corrupted_requests_total " +
+                                      std::to_string(value) + "\n"});
+      heard_once<Look>(loop_, [&](auto done) { reader->look(std::chrono::seconds(2), done); });
+    }
+  };
+  counts(other, {7});
+  counts(one, {5, 9, 10});
+  EXPECT_TRUE(ends(one, Outcome::Pass));
+  counts(one, {11});
+  EXPECT_TRUE(ends(one, Outcome::Nonsense, "NaN"));
+  counts(one, {0});
+  EXPECT_TRUE(ends(one, Outcome::Pass)) << "it has restarted";
+  counts(one, {1, 2, 3});
+  counts(other, {8});
+  EXPECT_TRUE(ends(one, Outcome::Pass));
+}
+
 TEST_F(CanaryFaults, AnEmptyListIsAMissingModelWhereThereShouldBeOne) {
   Node& empty = node("ollama", "empty");
   EXPECT_TRUE(ends(empty, Outcome::CannotProbe, "it lists no model"));

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "daemon/common/log.h"
+#include "gateway/formats/json_spans.h"
 #include "gateway/protocol/json_lines.h"
 #include "gateway/protocol/model_differences.h"
 
@@ -138,6 +139,8 @@ void GatewayService::note_canary(const core::Sample& sample) {
   if (const auto revision = sample.readings.find("revision"); revision != sample.readings.end()) {
     served += " " + core::to_string(revision->second);
   }
+  // Its peers would continue a stream with other weights.
+  if (sample.agreement.differs) served.insert(0, "differs:");
   served = beginning(std::move(served), probes::kDetailBytesMax);
   if (std::exchange(director_.list().served[sample.node], served) != served) update_list();
 }
@@ -235,7 +238,9 @@ void GatewayService::prove() {
     if (!canary) return false;
     const ProofBook::Key key{directors::declared_version(service, service.nodes.at(node)),
                              canary->model};
-    const auto request = book_.next(key, io::Loop::now());
+    const auto context =
+        gateway::spans::integer_of(gateway::spans::member(canary->load_options, "num_ctx"));
+    const auto request = book_.next(key, io::Loop::now(), context.value_or(0));
     if (!request || (canary->on_demand && !is_still_loaded(node, canary->model))) return false;
     request_ = std::make_unique<probes::FollowUp>(
         watch, *host_.probes, *canary, request->path, request->body,
@@ -298,13 +303,18 @@ void GatewayService::describe(api::RequestsHeard& heard) const {
                              ". To upgrade it without cutting a stream: systemctl "
                              "reload fettle-gateway");
   }
-  const std::string proven =
-      gateway::proven_in_words(director_.saved().value_or(gateway::ServiceConfig{}).continuation);
+  const gateway::ServiceConfig saved = director_.saved().value_or(gateway::ServiceConfig{});
+  const std::string proven = gateway::proven_in_words(saved.continuation);
   if (proven.empty()) {
     heard.limits.push_back("the gateway continues no cut stream: " + why_unproven());
   } else {
     heard.passed.push_back("the gateway continues cut streams. It is proven for " + proven +
                            (book_.is_running() ? "; the proof goes on" : ""));
+  }
+  if (saved.proof_ended) {
+    for (const std::string& line : gateway::proven_as_table(saved.continuation, saved.hold_back)) {
+      heard.limits.push_back(printable(line));
+    }
   }
   for (const std::string& limit : book_.limits()) heard.limits.push_back(printable(limit));
   heard.warnings.insert(heard.warnings.end(), differences_.begin(), differences_.end());

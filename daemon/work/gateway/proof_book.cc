@@ -30,7 +30,8 @@ void ProofBook::use(const std::string& engine, const std::set<std::string>& list
   if (serving_.empty()) serving_ = listed;
 }
 
-std::optional<gateway::Proof::Request> ProofBook::next(const Key& key, core::Time now) {
+std::optional<gateway::Proof::Request> ProofBook::next(const Key& key, core::Time now,
+                                                       std::int64_t context) {
   const auto is_sibling = [&](const auto& one) { return one.first.version == key.version; };
   if (!entries_.contains(key) &&
       static_cast<std::size_t>(std::ranges::count_if(entries_, is_sibling)) >= kModelsMax) {
@@ -39,7 +40,7 @@ std::optional<gateway::Proof::Request> ProofBook::next(const Key& key, core::Tim
   Entry& entry = entries_[key];
   if (entry.running == nullptr) {
     if (now < entry.due) return std::nullopt;
-    entry.running = std::make_unique<gateway::Proof>(engine_, key.model);
+    entry.running = std::make_unique<gateway::Proof>(engine_, key.model, context);
     entry.failures = 0;
     entry.had_error = false;
     ++entry.rounds;

@@ -37,8 +37,9 @@ class ProofBook {
   void use(const std::string& engine, const std::set<std::string>& listed,
            const std::set<std::string>& serving);
 
-  /// Nothing: no request is due for this version and model.
-  std::optional<gateway::Proof::Request> next(const Key& key, core::Time now);
+  /// Nothing: no request is due for this version and model. `context`: as for gateway::Proof.
+  std::optional<gateway::Proof::Request> next(const Key& key, core::Time now,
+                                              std::int64_t context = 0);
   /// A 5xx counts only if the request gets one twice: an engine may refuse a feature that way.
   void responded(const Key& key, std::uint16_t status, const std::string& content_type,
                  const std::string& body, core::Time now);

@@ -240,7 +240,7 @@ TEST(GatewayStall, ReasoningIsNotRepeatedWhileAnotherRequestMayOnlyBlockTheWebSe
     gateway.ask_at("a", chat("think"));
     gateway.calls.back().begin_stream();
     gateway.calls.back().write(token_event("a", {{"reasoning_content", "Hm"}}));
-    if (has_blocker) gateway.ask_at("a", chat("video"));
+    gateway.ask_at("a", has_blocker ? with(chat("video"), {{"images", {"x"}}}) : chat("text"));
     gateway.health["a"] = Rig::Health::Silent;
     const auto sent = [&] {
       return std::ranges::count_if(gateway.calls,
@@ -248,7 +248,9 @@ TEST(GatewayStall, ReasoningIsNotRepeatedWhileAnotherRequestMayOnlyBlockTheWebSe
     };
     gateway.pass(kLongStepMayTake - seconds(1));
     EXPECT_EQ(sent(), 1);
-    gateway.pass(kReasoningWaitsFor - kLongStepMayTake);
+    gateway.pass(seconds(2));
+    EXPECT_EQ(sent(), has_blocker ? 1 : 2);
+    gateway.pass(kPreparingMayTake - kLongStepMayTake - seconds(2));
     EXPECT_EQ(sent(), has_blocker ? 1 : 2);
     gateway.pass(seconds(2));
     EXPECT_EQ(sent(), 2);

@@ -101,6 +101,7 @@ class Exchange {
     const { error } = this.status === 200 ? (this.events.at(-1) ?? {}) : this.json;
     assert.strictEqual(error?.code, code, `${this.status} ${this.text}`);
     assert.ok(error.message, this.text);
+    assert.strictEqual(this.end, this.status === 200 ? 'broken' : 'whole');
     assert.ok(!this.text.includes(DONE), this.text);
   }
 }

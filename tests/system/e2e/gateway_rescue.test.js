@@ -256,7 +256,7 @@ describe('a stream with tokens', { concurrency: 4 }, () => {
     tools: [{ tools: TOOLS }, 'unproven'],
     stop: [{ stop: ['END'] }, 'unproven'],
     logprobs: [{ logprobs: true }, 'unproven'],
-    'structured output': [{ response_format: { type: 'json_object' } }, 'not_continuable'],
+    'structured output': [{ response_format: { type: 'json_object' } }, 'unproven'],
     'n > 1': [{ n: 2 }, 'not_continuable'],
     echo: [{ echo: true }, 'not_continuable'],
   };
@@ -276,7 +276,32 @@ describe('a stream with tokens', { concurrency: 4 }, () => {
     await client.isError('unproven');
   });
 
-  story('fails visibly in a tool call', {}, async (site) => {
+  story('gets a tool call once, from the peer', {}, async (site) => {
+    const part = (id, text) => ({ delta: { tool_calls: [{ index: 0, id, function: { name: 'f', arguments: text } }] } });
+    const [client, first] = await site.stream([], { tools: TOOLS });
+    first.role().chunk(part('lost', '{')).cut();
+    (await site.next()).role().chunk(part('kept', '{}')).finish('tool_calls');
+    await client.isAnswer('');
+    assert.deepStrictEqual(client.events.flatMap((one) => one.choices[0].delta.tool_calls ?? []), part('kept', '{}').delta.tool_calls);
+  });
+
+  story("gets a peer's text in the place of nonsense", {}, async (site) => {
+    const [client, first] = await site.stream(['one']);
+    first.say(...'!'.repeat(100)).finish('length');
+    (await site.next()).role().say(' two').finish();
+    await client.isAnswer('one two');
+    await site.counts({ saved: { continued: 1 } });
+  });
+
+  story('gets 500 dots that the peer would write too', {}, async (site) => {
+    const [client, first] = await site.stream(['one']);
+    first.say(...'.'.repeat(500)).finish();
+    await (await site.next()).role().say(...'.'.repeat(40)).untilClosed();
+    await client.isAnswer(`one${'.'.repeat(500)}`);
+    await site.counts({});
+  });
+
+  story('fails visibly in a tool call that is not held', { keys: { hold_back: false } }, async (site) => {
     const [client, call] = await site.stream([], { tools: TOOLS });
     call.role().chunk({ delta: { tool_calls: [{ index: 0, id: 'c', function: { name: 'f', arguments: '{' } }] } }).cut();
     await client.isError('not_continuable');
