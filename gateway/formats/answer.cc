@@ -98,7 +98,8 @@ EventIs Answer::take_after_switch(std::string_view event, const EventParts& part
     const std::string_view one = next_event(framing_, left);
     const EventParts fresh = adapter_.read(framing_, one, joined);
     // vLLM reads the rest as reasoning if the model may reason and has not done so.
-    if (switched_->text_is_due && !without_trailing_blanks(spans::text_of(fresh.reasoning)).empty()) {
+    if (switched_->text_is_due &&
+        !without_trailing_blanks(spans::text_of(fresh.reasoning)).empty()) {
       return EventIs::Unfit;
     }
     if (fresh.has_text()) switched_->text_is_due = false;
@@ -116,7 +117,7 @@ void Answer::show_life(std::string& out) {
   if (hold() == Hold::Opening) return buffer_.commit(out);
   // SDKs take the type of the whole response from its first event.
   if (sent().is_open || framing_ == Framing::JsonLines) {
-    out += adapter_.sign_of_life(framing_, transcript_);
+    out += adapter_.sign_of_life(framing_, committed());
   } else {
     out += ": working\n\n";
   }
@@ -167,7 +168,8 @@ void Answer::switch_to(std::string_view body, const Continuation& continuation) 
   transcript_.next_attempt(!continues);
   switched_ = std::make_unique<Switched>(
       Seam(std::move(*plan), text),
-      ending_for(AskedFor(adapter_.dialect, body), transcript_, Ending::Why::Stop), nullptr, continues && !text.empty());
+      ending_for(AskedFor(adapter_.dialect, body), transcript_, Ending::Why::Stop), nullptr,
+      continues && !text.empty());
   switched_->splice = adapter_.splice({framing_, transcript_, switched_->seam, spent, continues});
   if (!switched_->splice) switched_.reset();
 }

@@ -38,7 +38,7 @@ class Answer {
   [[nodiscard]] EventIs classify(std::string_view event) const;
 
   /// An event of the present attempt. Appends to `out` what the client gets now: until switch_to(),
-  /// the events byte for byte. For Error and Unfit it appends nothing. This is the hot path.
+  /// the events byte for byte. For Error it appends nothing. This is the hot path.
   /// Of a stream that is not whole, an unterminated rest is terminated or, if it is torn, dropped.
   EventIs take(std::string_view event, std::string& out);
 

@@ -117,17 +117,22 @@ std::string whole_items(std::span<const Block> blocks) {
   return items;
 }
 
-void end_item(const Block& block, NamedEvents& events) {
+/// `step`: `delta` or `done`.
+std::string text_event(const Block& block, std::string_view step, std::string_view member) {
   const bool is_text = block.kind == BlockKind::Text;
   const char* const reasoning = block.is_summary ? "reasoning_summary" : "reasoning";
-  events.add(with_place_of(
-      block,
-      spans::filled(R"({"type":"response.$_text.done","text":$$})", is_text ? "output" : reasoning,
-                    spans::quote(block.text), is_text ? R"(,"logprobs":[])" : "")));
+  return with_place_of(
+      block, spans::filled(R"({"type":"response.$_text.$",$$})", is_text ? "output" : reasoning,
+                           step, member, is_text ? R"(,"logprobs":[])" : ""));
+}
+
+void end_item(const Block& block, NamedEvents& events) {
+  events.add(text_event(block, "done", R"("text":)" + spans::quote(block.text)));
   if (!block.part.empty()) {
     events.add(with_place_of(
-        block, spans::filled(R"({"type":"response.$_part.done","part":$})",
-                             block.is_summary ? reasoning : "content", whole_part(block))));
+        block,
+        spans::filled(R"({"type":"response.$_part.done","part":$})",
+                      block.is_summary ? "reasoning_summary" : "content", whole_part(block))));
   }
   const std::string done =
       spans::filled(R"({"type":"response.output_item.done","item":$})", whole_item(block));
@@ -242,10 +247,21 @@ class ResponsesAdapter final : public Adapter {
     return events.bytes;
   }
 
-  /// It has no sequence number, since the held events have the next ones.
-  std::string sign_of_life(Framing framing, const Transcript& /*transcript*/) const override {
+  /// Typed SDKs fail at an event that they do not know, or that lacks its sequence number. The held
+  /// events have the next numbers, so it repeats the last one.
+  std::string sign_of_life(Framing framing, const Transcript& transcript) const override {
+    std::string data = spans::filled(R"({"type":"response.in_progress","response":$})",
+                                     or_else(transcript.opening, "{}"));
+    if (!transcript.blocks.empty()) {
+      const Block& block = transcript.blocks.back();
+      if (transcript.counts.opaque || transcript.counts.between_blocks) return "";
+      data = text_event(block, "delta", R"("delta":"")");
+    }
+    if (const auto sequence = transcript.counts.sequence) {
+      data = spans::with_member(data, "sequence_number", std::to_string(*sequence));
+    }
     NamedEvents events(framing, {});
-    events.add(R"({"type":"keepalive"})");
+    events.add(data);
     return events.bytes;
   }
 

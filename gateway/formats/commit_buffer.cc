@@ -15,7 +15,8 @@ bool hold_goes_on(Hold before, Hold next, bool has_token) {
 Hold CommitBuffer::hold_for_token(const EventParts& parts) {
   if (!holds_.runs) return Hold::None;
   run_.add(parts);
-  if (run_.length() >= TokenRun::kDoubtedAt) return Hold::Doubt;
+  if (run_.length() >= (parts.ends_answer() ? TokenRun::kDoubtedAtEnd : TokenRun::kDoubtedAt))
+    return Hold::Doubt;
   if (run_.length() == 0 || parts.ends_answer()) return Hold::None;
   return run_.length() == 1 ? Hold::Symbol : Hold::Run;
 }
@@ -29,6 +30,9 @@ Hold CommitBuffer::hold_for(const EventParts& parts, bool may_stop) {
   if (may_stop && !parts.ends_answer()) return Hold::Stop;
   if (parts.has_token()) return hold_for_token(parts);
   if (hold_ == Hold::Doubt) return hold_;
+  const bool ends_text = parts.ends_answer() || parts.step > BlockStep::Delta;
+  if (ends_text && hold_ == Hold::Run && run_.length() >= TokenRun::kDoubtedAtEnd)
+    return Hold::Doubt;
   if (parts.ends_answer()) return Hold::None;
   if (parts.step == BlockStep::None || parts.step == BlockStep::Delta) {
     return hold_ == Hold::Opening ? Hold::None : hold_;

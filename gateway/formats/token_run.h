@@ -15,6 +15,8 @@ class TokenRun {
  public:
   /// A run of this length gets a second opinion.
   static constexpr std::size_t kDoubtedAt = 32;
+  /// So does one of this length with which the text ends.
+  static constexpr std::size_t kDoubtedAtEnd = 4;
 
   /// For an event with a token.
   void add(const EventParts& parts) {
@@ -56,7 +58,7 @@ class TokenRun {
   std::size_t length_ = 0;
 };
 
-/// The same for a response that is no stream, in which each character counts as a token.
+/// The same for a response that is no stream, which does not show its tokens.
 bool has_text_that_ends_in_run(std::string_view response);
 
 }  // namespace fettle::gateway

@@ -116,6 +116,9 @@ inline constexpr core::Duration kOpensWithin = std::chrono::milliseconds(500);
 inline constexpr core::Duration kSymbolHeldFor = std::chrono::milliseconds(200);
 inline constexpr core::Duration kRunGapMax = std::chrono::seconds(2);
 inline constexpr core::Duration kOpinionStartsWithin = std::chrono::seconds(5);
+/// So many runs at once, among so many requests of a server, are hardly chance.
+inline constexpr std::size_t kSuspiciousRuns = 3;
+inline constexpr std::size_t kSearchedForRuns = 32;
 /// A peer refutes a run with so many other tokens.
 inline constexpr std::int64_t kOpinionTokens = 16;
 

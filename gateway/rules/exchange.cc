@@ -133,6 +133,7 @@ Need Exchange::need() const {
   };
   need.harmless = std::ranges::any_of(attempts_, may_live) && !FETTLE_MUTANT(gateway_copy_evicts);
   need.free_slot = need.harmless && (yields_ > 0 || std::ranges::any_of(attempts_, is_only_slow));
+  if (doubt_ && doubt_->is_strong) need.free_slot = false;
   for (const auto& fault : faults_) {
     if (fault->is == Fault::Is::Refuted || std::ranges::count(need.only, fault->server) > 0)
       continue;

@@ -114,6 +114,7 @@ class Exchange final : public Pinned {
     Time since;
     bool was_rescued = false;
     bool first_has_ended = false;
+    bool is_strong = false;  // see may_write_nonsense(). It then waits for a busy peer too
     bool asked = false;
     std::int64_t tokens_due = 0;  // from the peer, as is the next
     TokenRun run;
@@ -163,6 +164,7 @@ class Exchange final : public Pinned {
   void review_hold(Time now);
   [[nodiscard]] bool must_release(Time now);
   void release();
+  static bool may_write_nonsense(const Server& server);
   void begin_doubt(Attempt& attempt);
   void review_doubt(Time now);
   bool refutes_run(Attempt& peer, std::string_view event);

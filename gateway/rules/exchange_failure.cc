@@ -264,9 +264,10 @@ bool Exchange::would_harm(Time now) const {
   return std::ranges::any_of(attempts_, [&](const auto& attempt) {
     const Server& server = *attempt->server;
     if (server.vacates) return false;
+    // A server that buffers a call is silent about it while it works.
+    const Duration silence = now - std::max(attempt->moved_at, server.worked_at());
     const bool may_live = server.is_reachable() && !server.judged().dead;
-    const bool may_go_on =
-        !server.is_stalled() || (may_live && now - attempt->moved_at < kLongStepMayTake);
+    const bool may_go_on = !server.is_stalled() || (may_live && silence < kLongStepMayTake);
     const bool doubles = (!has_tokens() || repeats) && server.may_prepare_beside(*attempt);
     return server.may_be_blocked_by(*attempt) || doubles || (repeats && may_go_on);
   });
@@ -281,6 +282,8 @@ void Exchange::leave_queue_at(Attempt& attempt, Time now) {
   if (!only_queues || !tried_.empty() || why_not_move() || FETTLE_MUTANT(gateway_queued_stays)) {
     return;
   }
+  const double cache_saves = Estimate(service_.pool.servers, demand_, now).saved_at(server);
+  if (seconds_of(now - attempt.began) < cache_saves) return;
   Need elsewhere = need();
   elsewhere.is = Need::Is::New;
   elsewhere.harmless = elsewhere.free_slot = true;

@@ -60,7 +60,8 @@ bool Exchange::must_release(Time now) {
   const Duration silence = now - present_->moved_at;
   if (answer_->hold() == Hold::Symbol) {
     // Engines often pause after a first token, and a run that begins there has most to lose.
-    return silence + (answer_->sent().has_tokens ? kTick : Duration{0}) >= kSymbolHeldFor;
+    if (silence + (answer_->sent().has_tokens ? kTick : Duration{0}) < kSymbolHeldFor) return false;
+    return silence >= kRunGapMax || !may_write_nonsense(*present_->server);
   }
   if (answer_->hold() == Hold::Run && silence >= kRunGapMax) return true;
   if (now - hold_began_ >= kHeldAtMost) return !present_->server->is_stalled();
@@ -78,6 +79,18 @@ void Exchange::release() {
   send(out);
 }
 
+/// fettled suspects it, or several of its oldest requests have a run at once.
+bool Exchange::may_write_nonsense(const Server& server) {
+  std::size_t seen = 0;
+  std::size_t runs = 0;
+  for (const auto& [id, attempt] : server.running) {
+    if (++seen > kSearchedForRuns) break;
+    const auto& doubt = attempt->exchange().doubt_;
+    if (doubt && doubt->first == attempt) ++runs;
+  }
+  return runs >= kSuspiciousRuns || server.judged().failing;
+}
+
 void Exchange::begin_doubt(Attempt& attempt) {
   doubt_ = std::make_unique<Doubt>(
       Doubt{.first = &attempt, .since = attempt.moved_at, .was_rescued = rescue_.has_value()});
@@ -86,19 +99,21 @@ void Exchange::begin_doubt(Attempt& attempt) {
 
 void Exchange::review_doubt(Time now) {
   const Duration waited = now - doubt_->since;
+  doubt_->is_strong = doubt_->is_strong || may_write_nonsense(*doubt_->first->server);
+  const bool may_give_up = !doubt_->is_strong || waited >= kHeldAtMost;
   if (doubt_->asked) {
     // A peer that begins anew needs as long as the first server did.
     const Duration again =
         attempts_.back()->continues ? Duration{0} : doubt_->since - doubt_->first->began;
     const Duration limit =
         answer_ ? std::min(kPausedAtMost + again, kHeldAtMost) : kPausedAtMost + again;
-    if (attempts_.size() == 1 || waited >= limit) pass_run();
+    if (attempts_.size() == 1 || (waited >= limit && may_give_up)) pass_run();
     return;
   }
   if (why_not_move()) return pass_run();
   const Choice choice = choose();
   if (!choice.server) {
-    if (!choice.paced || waited >= kOpinionStartsWithin) pass_run();
+    if (!choice.paced || (waited >= kOpinionStartsWithin && may_give_up)) pass_run();
     return;
   }
   doubt_->asked = true;
@@ -113,8 +128,7 @@ bool Exchange::refutes_run(Attempt& peer, std::string_view event) {
   if (parts.has_token()) doubt_->run.add(parts);
   if (parts.has_token() || parts.has_call) --doubt_->tokens_due;
   const std::size_t length = parts.has_call ? 0 : doubt_->run.length();
-  // The budget of a continuation is an estimate, and may end the same run a little sooner.
-  const std::size_t same_run = parts.used_budget ? TokenRun::kDoubtedAt / 2 : TokenRun::kDoubtedAt;
+  const std::size_t same_run = parts.ends_answer() ? 2 : TokenRun::kDoubtedAt;
   if (length >= same_run || peer.waiting.size() + event.size() > CommitBuffer::kBytesMax) {
     pass_run();
     return false;

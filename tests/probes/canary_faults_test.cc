@@ -152,8 +152,8 @@ TEST_F(CanaryFaults, AnEmbeddingOfANewLengthIsNonsenseUntilThePeersHaveItToo) {
 }
 
 TEST_F(CanaryFaults, CorruptedRequestsAreNonsenseIfTheyRecurAtOneNodeAlone) {
-  Node& one = node("llamacpp", "chat");
-  Node& other = node("llamacpp", "chat");
+  Node& one = node("vllm", "ready");
+  Node& other = node("vllm", "ready");
   const auto counts = [&](Node& at, std::initializer_list<int> values) {
     const core::ProbeSpec spec{.kind = "engine",
                                .options = {{"kv", Lines{"vllm:kv_cache_usage_perc"}}}};

@@ -120,7 +120,8 @@ struct Script {
   /// So a cut here is like the one before it.
   [[nodiscard]] bool is_amid_tokens(std::size_t cut) const {
     const auto has = [&](std::string View::* part) {
-      return !(views[cut - 2].*part).empty() && !(views[cut - 1].*part).empty() && !(views[cut].*part).empty();
+      return !(views[cut - 2].*part).empty() && !(views[cut - 1].*part).empty() &&
+             !(views[cut].*part).empty();
     };
     return cut >= 2 && (has(&View::reasoning) || has(&View::text) || has(&View::calls));
   }
@@ -195,11 +196,25 @@ TEST(AgentTurn, PassesByteForByteWithoutAFault) {
     EXPECT_EQ(CutTurn(script, script.events.size()).got, script.bytes);
 }
 
+TEST(AgentTurn, ASignOfLifeChangesNothing) {
+  for (const Script& script : scripts()) {
+    const std::size_t cut = script.first_with(&View::calls) + 1;
+    CutTurn turn(script, cut);
+    std::string sign;
+    turn.answer.show_life(sign);
+    EXPECT_TRUE(data_of(sign).is_object());
+    turn.got += sign;
+    for (std::size_t i = cut; i < script.events.size(); ++i)
+      turn.answer.take(script.events[i], turn.got);
+    turn.expect_whole();
+  }
+}
+
 TEST(AgentTurn, IsWholeAfterEachKindOfCut) {
   for (const Script& script : scripts()) {
     ASSERT_LT(script.first_with(&View::calls), script.events.size());
     for (std::size_t cut = 0; cut < script.events.size() && !HasFailure(); ++cut) {
- if (script.is_amid_tokens(cut)) continue;
+      if (script.is_amid_tokens(cut)) continue;
       SCOPED_TRACE(script.events[cut]);
       CutTurn turn(script, cut);
       turn.rescue(script.of_peer);

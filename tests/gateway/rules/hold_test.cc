@@ -175,7 +175,7 @@ TEST(GatewayNonsense, APeersAnswerReplacesARunAlsoIfThatHasEnded) {
   for (const bool has_ended : {false, true}) {
     Rig gateway;
     const Client& client = begun(gateway);
-    repeat(gateway.calls.back(), "!", 40);
+    repeat(gateway.calls.back(), "!", has_ended ? 5 : 40);
     if (has_ended) gateway.calls.back().end_stream();
     gateway.pass(kTick);
     const Call& peer = gateway.calls.at(1);
@@ -205,6 +205,19 @@ TEST(GatewayNonsense, AHealthyRunArrivesWholeAndAccusesNobody) {
     EXPECT_EQ(client.text(), " one" + std::string(100, '.'));
     EXPECT_TRUE(client.is_whole() && gateway.rescues.empty() && gateway.open_at("b").empty());
     EXPECT_EQ(accusations(gateway), 0);
+  }
+}
+
+TEST(GatewayNonsense, OnlySeveralRunsAtOnceWaitForABusyPeer) {
+  for (const std::size_t runs : {kSuspiciousRuns - 1, kSuspiciousRuns}) {
+    Rig gateway({"a", "b"});
+    gateway.ask_at("b", chat("busy"));
+    for (std::size_t i = 0; i < runs; ++i) begun(gateway, std::to_string(i));
+    for (const Call* call : gateway.open_at("a")) repeat(*call, "!", 40);
+    gateway.pass(kPausedAtMost + seconds(1));
+    EXPECT_EQ(gateway.clients.back().text().contains('!'), runs < kSuspiciousRuns);
+    gateway.pass(kHeldAtMost);
+    EXPECT_EQ(gateway.clients.back().text(), " one" + std::string(40, '!'));
   }
 }
 

@@ -34,6 +34,7 @@ inline std::string request_name(const Request& request) {
 
 struct Play {
   struct Fate {
+    bool got_call = false;    // or a part of one that took too long to hold
     std::uint32_t tries = 0;  // by its client
     bool open = false;
     Instant asked_at{0};    // its first try

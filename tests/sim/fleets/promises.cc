@@ -15,12 +15,13 @@ constexpr int kFailedMin = 3;
 
 }  // namespace
 
-/// A plain chat outlives the death or hang of one node, if it has a peer with room.
+/// A chat outlives the death or hang of one node, if it has a peer with room.
 bool Promises::must_be_saved(const Request& request) const {
   const Scenario& scenario = play_.scenario;
   const bool ends_node = scenario.fault != Fault::Slow && scenario.fault != Fault::Errors;
   return ends_node && scenario.faulty.size() == 1 && nodes_.size() > 1 && scenario.proven &&
-         scenario.waiting_max == 0 && !request.has_tools;
+         scenario.waiting_max == 0 && request.api != Api::Responses &&
+         !play_.fates[request.id].got_call;
 }
 
 void Promises::try_ended(const Request& request, TryEnd end, const std::string& error) {
@@ -35,7 +36,7 @@ void Promises::try_ended(const Request& request, TryEnd end, const std::string& 
   } else if (play_.scenario.fault == Fault::None && end == TryEnd::ProxyError) {
     play_.violate("no harm: the gateway fails a request of a healthy fleet: " + which);
   } else if (must_be_saved(request)) {
-    play_.violate("rescue: a request without tools is lost beside a healthy peer: " + which);
+    play_.violate("rescue: a request is lost beside a healthy peer: " + which);
   }
 }
 
