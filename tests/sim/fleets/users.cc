@@ -23,7 +23,8 @@ class Users::Try final : public gateway::ClientPort {
   }
   void body(std::string_view bytes) override {
     FETTLE_ASSERT(status_ != 0 && !ended_);
-    heard(false);
+    // A sign of life stands for the tokens of a call that is held.
+    heard(bytes.contains(R"("delta":{},"logprobs":null,"finish_reason":null)"));
     while (const auto tokens = wire::next_tokens(bytes)) take(*tokens);
     has_final_event_ = has_final_event_ || wire::has_final_event(request_, bytes);
     const std::size_t error = bytes.find(R"("error":)");

@@ -151,7 +151,7 @@ function answers() {
   });
 
   story('an answer that cannot be saved makes the SDK raise, and is counted as lost', 'ab', async (service) => {
-    const [answer, node] = await service.held({ response_format: { type: 'json_object' } });
+    const [answer, node] = await service.held({ guided_regex: '.*' });
     service.site.servers[node].die();
     const error = await answer.done;
     assert.ok(error instanceof OpenAI.APIError, error);
