@@ -18,6 +18,7 @@ const API_KEY = `sk-${randomBytes(24).toString('hex')}`;
  * @property {number} began seconds since the start of the traffic, as is `ended`
  * @property {number} ended
  * @property {string} failure empty if the response was whole, right and in time
+ * @property {string} [text] if it was wrong
  * @property {number | null} firstToken seconds that a stream waited for it; null if none came
  * @property {number} pause a stream's longest wait for a token that came, the first one too, in seconds
  */
@@ -87,7 +88,7 @@ function send(port, request, clock, patience = PATIENCE) {
     const call = http.request({ ...where, method: 'POST', path: '/v1/chat/completions', headers });
     const end = (/** @type {string} */ failure) => {
       clearInterval(timer);
-      resolve({ ...outcome, ended: clock(), failure });
+      resolve({ ...outcome, ended: clock(), failure, ...(failure === 'wrong text' && { text: reading.text }) });
       call.destroy();
     };
     const timer = setInterval(() => {

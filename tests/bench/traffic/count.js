@@ -103,9 +103,9 @@ function pool(runs) {
 
 /** What happened, in order. @param {Recording} recording */
 function timelineOf({ startedAt, fault, outcomes, changes, verdicts, alerts }) {
-  const bad = outcomes.filter((one) => one.failure).map(({ began, ended, failure, node, request }) => {
+  const bad = outcomes.filter((one) => one.failure).map(({ began, ended, failure, node, request, text }) => {
     const { id, stream, prompt, output, unfit } = request;
-    return { at: began, ended: round(ended, 2), failure, node, id, stream, prompt, output, unfit };
+    return { at: began, ended: round(ended, 2), failure, node, id, stream, prompt, output, unfit, text };
   });
   const start = { at: 0, started_at: startedAt };
   return [start, ...(fault ? [{ ...fault, fault: true }] : []), ...bad, ...(changes ?? []), ...verdicts, ...alerts]

@@ -94,8 +94,9 @@ function readerOf(seen) {
     const event = JSON.parse(data);
     const { type, item, response, output_index: index } = event;
     expect(!event.error && type !== 'error' && type !== 'response.failed', 'error event');
-    if (type === 'keepalive' && event.sequence_number === undefined) return;
-    expect(event.sequence_number === (sequence += 1), 'wrong sequence number');
+    // The gateway's sign of life has no content and repeats the last number, so that the server's events keep theirs.
+    const isSignOfLife = event.sequence_number === sequence && (event.delta === '' || type === 'response.in_progress');
+    expect(isSignOfLife || event.sequence_number === (sequence += 1), 'wrong sequence number');
     expect((sequence === 0) === (type === 'response.created'), 'wrong start');
     if (response) expect((responseId ||= response.id) === response.id, 'two ids');
     if (type === 'response.output_item.added') {
