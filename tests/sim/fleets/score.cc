@@ -16,6 +16,7 @@ constexpr double kP90 = 0.9;
 /// In a smaller pool one seed's routing outweighs that. A run of 50 seeds judges only their sum.
 constexpr std::size_t kSeedsOfKindMin = 100, kSeedsInAllMin = 25;
 constexpr const char* kAll = "all";
+constexpr const char* kLight = "light load";
 /// Mean waits and loads that are so much worse are listed.
 constexpr double kListedFrom = 1.1;
 
@@ -37,8 +38,10 @@ struct Tallies {
     repeated += one.repeated;
     cached += one.cached;
     waits.add(one.waits);
+    later_waits.add(one.later_waits);
   }
   [[nodiscard]] double p90() const { return waits.quantile(kP90); }
+  [[nodiscard]] double later_p90() const { return later_waits.quantile(kP90); }
   [[nodiscard]] std::string hits() const {
     if (repeated == 0) return "-";
     return printed("%.0f", 100 * static_cast<double>(cached) / static_cast<double>(repeated));
@@ -46,7 +49,7 @@ struct Tallies {
 
   double computed = 0, served = 0;
   std::uint64_t requests = 0, lost = 0, loads = 0, repeated = 0, cached = 0;
-  Waits<std::uint32_t> waits;
+  Waits<std::uint32_t> waits, later_waits;
 };
 
 /// Serving more than the plain proxy does is no harm, so that work is not counted.
@@ -57,6 +60,10 @@ double extra_work(const Plays& plays) {
 }
 double extra_losses(const Score& score) {
   return static_cast<double>(score.fettle.lost) - static_cast<double>(score.plain.lost);
+}
+
+bool is_too_long(double wait, double of_proxy) {
+  return wait > of_proxy + std::max(kExtraWaitShare * of_proxy, kExtraWaitSeconds);
 }
 
 struct Group {
@@ -89,10 +96,6 @@ struct Group {
     return text;
   }
   [[nodiscard]] double better_p90() const { return std::min(plain.p90(), sticky.p90()); }
-  [[nodiscard]] bool waits_too_long() const {
-    return fettle.p90() >
-           better_p90() + std::max(kExtraWaitShare * better_p90(), kExtraWaitSeconds);
-  }
   /// It names the seeds that add most requests beyond the better proxy's p90.
   [[nodiscard]] std::string waits_in_words() const {
     const auto better = sticky.p90() < plain.p90() ? &Score::sticky : &Score::plain;
@@ -112,6 +115,9 @@ struct Group {
     add([](const Tallies& one) { return printed("%.2f", one.waits.quantile(0.5)); });
     add([](const Tallies& one) { return printed("%.1f", one.p90()); });
     add([](const Tallies& one) { return printed("%.1f", one.waits.mean()); });
+    add([](const Tallies& one) {
+      return one.repeated == 0 ? "-" : printed("%.1f", one.later_p90());
+    });
     add([](const Tallies& one) { return one.hits(); });
     add([](const Tallies& one) { return std::to_string(one.loads); });
     add([](const Tallies& one) { return std::to_string(one.lost); });
@@ -141,7 +147,7 @@ std::vector<Group> groups_of(const std::vector<Score>& scores, bool faulty) {
   if (faulty) add(kFaultNames, &Score::fault);
   if (!faulty) {
     // In the other groups, slow and overloaded fleets set the p90.
-    add_one("light load", &Score::is_light);
+    add_one(kLight, &Score::is_light);
     add_one("agents at vllm", [](const Score& score) {
       return score.is_vllm && static_cast<Traffic>(score.traffic) == Traffic::Agents;
     });
@@ -152,9 +158,11 @@ std::vector<Group> groups_of(const std::vector<Score>& scores, bool faulty) {
 
 std::string table_of(const char* title, const std::vector<Group>& groups) {
   std::string table = printed(
-      "%s\n\n| kind | seeds | requests | extra work | wait p50, s | p90 | mean | cache hits, %% | "
+      "%s\n\n| kind | seeds | requests | extra work | wait p50, s | p90 | mean | p90 of later "
+      "turns | "
+      "cache hits, %% | "
       "loads | lost |\n"
-      "|---|---|---|---|---|---|---|---|---|---|\n",
+      "|---|---|---|---|---|---|---|---|---|---|---|\n",
       title);
   for (const Group& group : groups) table += group.row();
   return groups.empty() ? "" : table + "\n";
@@ -194,7 +202,14 @@ Pooled pool(std::vector<Score> scores) {
   for (const Group& group : healthy) {
     listed += for_routing(group);
     if (!group.is_judged()) continue;
-    if (group.waits_too_long()) pooled.failures.push_back(group.waits_in_words());
+    if (is_too_long(group.fettle.p90(), group.better_p90())) {
+      pooled.failures.push_back(group.waits_in_words());
+    }
+    const double later = std::min(group.plain.later_p90(), group.sticky.later_p90());
+    if (group.name == kLight && is_too_long(group.fettle.later_p90(), later)) {
+      pooled.failures.push_back(printed("%s: a later turn waits %.2f s at p90, against %.2f",
+                                        kLight, group.fettle.later_p90(), later));
+    }
     if (group.extra_share() <= kExtraWorkMax) continue;
     pooled.failures.push_back(printed("%s: healthy servers compute %.1f%% more%s",
                                       group.name.c_str(), 100 * group.extra_share(),

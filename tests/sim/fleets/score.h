@@ -21,6 +21,7 @@ struct Tally {
   std::uint64_t repeated = 0;  // tokens of prompts that the turn before had too
   std::uint64_t cached = 0;    // of those, at the first engine that read them
   Waits<std::uint16_t> waits;
+  Waits<std::uint16_t> later_waits;  // of those, the turns that continue a conversation
 };
 
 /// Plain bytes, so that a worker can hand it to its parent.

@@ -156,7 +156,7 @@ void Users::conclude(const Request& request, std::uint32_t number) {
     play_.tally.served += play_.scenario.cost(request.prompt, request.output());
     play_.served_at = play_.clock.now();
     const Instant waited = one->first_token_at() - play_.fates[request.id].asked_at;
-    play_.tally.waits.add(in_seconds(waited));
+    count_wait(request, waited);
     if (play_.behind_fettle)
       play_.note(request_name(request), "is served; it waited " + seconds_text(waited));
   } else {
@@ -174,10 +174,15 @@ void Users::conclude(const Request& request, std::uint32_t number) {
                  [this, &next] { send(next); });
 }
 
+void Users::count_wait(const Request& request, Instant waited) {
+  play_.tally.waits.add(in_seconds(waited));
+  if (request.previous) play_.tally.later_waits.add(in_seconds(waited));
+}
+
 /// So that losing or refusing a slow request does not improve the waits.
 void Users::count_wait_of_lost(const Request& request) {
   const Instant waited = play_.clock.now() - play_.fates[request.id].asked_at;
-  play_.tally.waits.add(in_seconds(std::max(waited, request.patience)));
+  count_wait(request, std::max(waited, request.patience));
 }
 
 }  // namespace fettle::sim::fleets

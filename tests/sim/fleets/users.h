@@ -24,6 +24,7 @@ class Users {
   void send(const Request& request);
   void watch_patience(const Request& request, std::uint32_t number);
   void conclude(const Request& request, std::uint32_t number);
+  void count_wait(const Request& request, Instant waited);
   void count_wait_of_lost(const Request& request);
 
   Play& play_;

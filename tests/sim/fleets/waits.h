@@ -1,4 +1,4 @@
-// Waits: a histogram of the seconds until a first token, from 20 ms to 40 minutes in steps of 4%.
+// Waits: a histogram of the seconds until a first token, from 20 ms to 35 minutes in steps of 8%.
 #pragma once
 
 #include <algorithm>
@@ -12,8 +12,8 @@ namespace fettle::sim::fleets {
 /// One seed's `Counter` is narrow, so that its score fits into one write to a pipe.
 template <typename Counter>
 struct Waits {
-  static constexpr std::size_t kBuckets = 300;
-  static constexpr double kLeast = 0.02, kStep = 1.04;
+  static constexpr std::size_t kBuckets = 150;
+  static constexpr double kLeast = 0.02, kStep = 1.08;
 
   static std::size_t bucket_of(double wait) {
     const double steps = std::log(std::max(wait / kLeast, 1.0)) / std::log(kStep);
