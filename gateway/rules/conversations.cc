@@ -29,8 +29,9 @@ Conversations::Entry* Conversations::find(const Prefix& prefix, Time now) {
 Reading Conversations::recognise(const Prompt& prompt, Time now) {
   Reading reading{.at_home = prompt.bytes, .elsewhere = prompt.bytes};
   const auto reply = std::ranges::find(prompt.prefixes, Prefix::Of::Dialogue, &Prefix::of);
+  reading.has_reply = reply != prompt.prefixes.end();
   const std::uint64_t opening =
-      reply == prompt.prefixes.end() ? prompt.bytes : reply->bytes + kCommonRepliesBytes;
+      reading.has_reply ? reply->bytes + kCommonRepliesBytes : prompt.bytes;
   bool has_match = false;
   for (std::size_t index = prompt.prefixes.size(); index-- > 0;) {
     const Prefix& prefix = prompt.prefixes[index];
@@ -48,6 +49,8 @@ Reading Conversations::recognise(const Prompt& prompt, Time now) {
     reading.at_home -= prefix.bytes;
   }
   reading.at_home = std::min(reading.at_home, reading.elsewhere);
+  // Equal short questions are no conversation.
+  if (!reading.has_reply && reading.elsewhere - reading.at_home < kKiB) reading.home.reset();
   return reading;
 }
 

@@ -20,6 +20,7 @@ struct Reading {
   CacheRef home;  // of its conversation
   std::uint64_t at_home = 0;
   std::uint64_t elsewhere = 0;
+  bool has_reply = false;  // of the model, so more turns are likely
 
   [[nodiscard]] bool is_home(const Server& server) const { return home.lock() == server.cache; }
   [[nodiscard]] std::uint64_t at(const Server& server) const {

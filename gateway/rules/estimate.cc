@@ -23,6 +23,8 @@ constexpr double kOwnReadingAfter = 3;
 constexpr double kNeighbourShare = 0.2;
 /// A conversation is expected to go on for so many turns.
 constexpr double kTurnsAhead = 3;
+/// A smaller gain is within the error of the estimate, and moves no conversation.
+constexpr double kMoveMargin = 1;
 
 double unless_alike(double ratio) {
   return ratio < kAlikeWithin && ratio > 1 / kAlikeWithin ? 1 : ratio;
@@ -107,15 +109,20 @@ double Estimate::wait_at(const Server& server, const Workload::Plan& plan) const
          (plan.loads ? load_at(server) : 0);
 }
 
-/// What a conversation's move adds to its own time. Each request there pauses while the prompt is
-/// read anew. A faster server makes up for that in later turns.
+/// What the choice costs beyond this request's own wait. While a prompt is read anew, the requests
+/// there pause, and so does the next to come. Later turns run at the speed of the new server.
 double Estimate::move_to(const Server& server, const Workload::Plan& plan) const {
-  if (home_ == nullptr || home_ == &server) return 0;
+  if (home_ == &server) return 0;
+  const double slowness = slowness_of(server);
+  // Where slots limit the others, a slow server's slot is still better than their queues.
+  const double turns = server.judged().batches ? kTurnsAhead * serving_ : 0;
+  if (home_ == nullptr) return demand_.reading.has_reply ? turns * (1 - (1 / slowness)) : 0;
   const double again =
       static_cast<double>(demand_.reading.elsewhere - demand_.reading.at_home) * reading_of(server);
-  const double pauses = again * static_cast<double>(server.running.size());
-  const double gain = kTurnsAhead * serving_ * (1 - (slowness_of(server) / slowness_of(*home_)));
-  return pauses - (plan.rounds > 0 ? 0 : std::clamp(gain, 0.0, again + pauses));
+  const double pauses = kMoveMargin + (again * (static_cast<double>(server.running.size()) + 1));
+  const double at_home = slowness_of(*home_);
+  const double gain = turns * (at_home - slowness) / std::max(at_home, slowness);
+  return pauses - std::min(gain, plan.rounds > 0 ? 0 : again + pauses);
 }
 
 double Estimate::saved_at(const Server& server) const {

@@ -15,7 +15,7 @@ constexpr double kUnseenReadingMax = 5;
 constexpr double kSampleBytesMin = 256;
 /// A stream's pace is that of its first second and 16 events. Its last events may repeat its text.
 constexpr std::uint32_t kPaceEvents = 16;
-constexpr std::size_t kPacesMin = 3;
+constexpr std::size_t kPacesMin = 2;
 constexpr std::size_t kPacesMax = 24;
 
 Duration duration_of(double seconds) {
@@ -72,6 +72,7 @@ void Workload::progressed(Job& job, std::size_t bytes, Time now) {
   job.event_bytes += static_cast<double>(bytes);
   if (++job.events < kPaceEvents || now - *job.first_token < std::chrono::seconds(1)) return;
   job.pace_is_noted = true;
+  if (!paces_.empty() && now - paces_.back().at >= kSpeedKnownFor) paces_.clear();
   if (paces_.size() == kPacesMax) paces_.pop_front();
   paces_.push_back({job.plan.kind, seconds_of(now - *job.first_token) / job.event_bytes, now});
 }
@@ -89,9 +90,10 @@ void Workload::end(const Job& job, bool is_whole, Time now) {
 
 /// One of the better samples, since each prompt that an engine reads pauses its streams.
 std::optional<double> Workload::pace(std::uint64_t kind, Time now) const {
+  if (paces_.empty() || now - paces_.back().at >= kSpeedKnownFor) return std::nullopt;
   std::vector<double> samples;
   for (const Pace& one : paces_) {
-    if (one.kind == kind && now - one.at < kSpeedKnownFor) samples.push_back(one.per_byte);
+    if (one.kind == kind) samples.push_back(one.per_byte);
   }
   if (samples.size() < kPacesMin) return std::nullopt;
   const auto quartile = samples.begin() + (std::ssize(samples) / 4);
