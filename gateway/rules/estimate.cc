@@ -21,8 +21,6 @@ constexpr double kAlikeWithin = 1.4;
 constexpr double kOwnReadingAfter = 3;
 /// A request in a slot delays a new one by this share of what one in the queue does.
 constexpr double kNeighbourShare = 0.2;
-/// A conversation is expected to go on for so many turns.
-constexpr double kTurnsAhead = 3;
 /// A smaller gain is within the error of the estimate, and moves no conversation.
 constexpr double kMoveMargin = 1;
 
@@ -83,6 +81,7 @@ Workload::Plan Estimate::plan_at(const Server& server) const {
   return {.kind = demand_.kind,
           .bytes = bytes,
           .reads_for = bytes * reading_of(server),
+          .cache_saves = saved_at(server),
           .rounds = may_queue ? ahead / slots : 0,
           .loads = server.must_load(demand_.model),
           .streams = demand_.streams,
@@ -110,19 +109,26 @@ double Estimate::wait_at(const Server& server, const Workload::Plan& plan) const
 }
 
 /// What the choice costs beyond this request's own wait. While a prompt is read anew, the requests
-/// there pause, and so does the next to come. Later turns run at the speed of the new server.
+/// there pause, and so does the next to come. The turn is written at the speed of the new server.
 double Estimate::move_to(const Server& server, const Workload::Plan& plan) const {
   if (home_ == &server) return 0;
   const double slowness = slowness_of(server);
   // Where slots limit the others, a slow server's slot is still better than their queues.
-  const double turns = server.judged().batches ? kTurnsAhead * serving_ : 0;
-  if (home_ == nullptr) return demand_.reading.has_reply ? turns * (1 - (1 / slowness)) : 0;
+  const double turn = server.judged().batches ? serving_ : 0;
+  if (home_ == nullptr) return demand_.reading.has_reply ? turn * (1 - (1 / slowness)) : 0;
   const double again =
       static_cast<double>(demand_.reading.elsewhere - demand_.reading.at_home) * reading_of(server);
   const double pauses = kMoveMargin + (again * (static_cast<double>(server.running.size()) + 1));
   const double at_home = slowness_of(*home_);
-  const double gain = turns * (at_home - slowness) / std::max(at_home, slowness);
+  const double gain = turn * (at_home - slowness) / std::max(at_home, slowness);
   return pauses - std::min(gain, plan.rounds > 0 ? 0 : again + pauses);
+}
+
+/// Where the cache is too small, each conversation makes one more prompt to be read anew.
+double Estimate::eviction_at(const Server& server) const {
+  if (!demand_.reading.has_reply) return 0;
+  const double again = static_cast<double>(demand_.reading.elsewhere) * reading_;
+  return server.work.evictions(now_) * again * (static_cast<double>(server.running.size()) + 1);
 }
 
 double Estimate::saved_at(const Server& server) const {
@@ -132,7 +138,8 @@ double Estimate::saved_at(const Server& server) const {
 double Estimate::at(const Server& server) const {
   const Workload::Plan plan = plan_at(server);
   const double share = static_cast<double>(std::max(server.weight, 1U)) / weight_;
-  return (wait_at(server, plan) / share) + plan.reads_for + move_to(server, plan);
+  return (wait_at(server, plan) / share) + plan.reads_for + move_to(server, plan) +
+         eviction_at(server);
 }
 
 }  // namespace fettle::gateway

@@ -38,6 +38,7 @@ class Estimate {
   [[nodiscard]] double slowness_of(const Server& server) const;
   [[nodiscard]] double load_at(const Server& server) const;
   [[nodiscard]] double wait_at(const Server& server, const Workload::Plan& plan) const;
+  [[nodiscard]] double eviction_at(const Server& server) const;
   [[nodiscard]] double move_to(const Server& server, const Workload::Plan& plan) const;
 
   const Demand& demand_;

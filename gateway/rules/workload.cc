@@ -61,6 +61,14 @@ void Workload::note_first_token(Job& job, Time now) {
     reading_max = std::min(reading_max, took / plan.bytes);
   if (!plan.streams || plan.rounds > 0) return;
   if (plan.loads) return loading.add(std::max(took - plan.reads_for, took / 2));
+  if (plan.cache_saves > std::max({job.ahead, plan.reads_for, 1.0})) {
+    const bool was_evicted = took > job.ahead + plan.reads_for + (plan.cache_saves / 2);
+    evictions_.add(was_evicted ? 1 : 0);
+    if (was_evicted) {
+      evicted_at_ = now;
+      return;
+    }
+  }
   if (plan.bytes < kSampleBytesMin || job.ahead > plan.reads_for) return;
   reading.add(took * plan.reads_for / (plan.reads_for + job.ahead), plan.bytes);
   read_at_ = now;
@@ -99,6 +107,10 @@ std::optional<double> Workload::pace(std::uint64_t kind, Time now) const {
   const auto quartile = samples.begin() + (std::ssize(samples) / 4);
   std::ranges::nth_element(samples, quartile);
   return *quartile;
+}
+
+double Workload::evictions(Time now) const {
+  return now - evicted_at_ < kSpeedKnownFor ? evictions_.with(0, 1) : 0;
 }
 
 bool Workload::has_read_lately(Time now) const { return now - read_at_ < kSpeedKnownFor; }

@@ -40,6 +40,7 @@ class Workload {
     std::uint64_t kind = 0;  // a hash of its API and model: only equal kinds write alike
     double bytes = 0;        // that are not cached
     double reads_for = 0;
+    double cache_saves = 0;
     double rounds = 0;  // for which it waits for a slot, in lengths of a usual request
     bool loads = false;
     bool streams = false;
@@ -68,6 +69,8 @@ class Workload {
   [[nodiscard]] double overdue(Time now) const;
   /// For a byte of a stream of that kind. Nothing: it has written too few lately.
   [[nodiscard]] std::optional<double> pace(std::uint64_t kind, Time now) const;
+  /// The share of recent turns whose first token came as late as without a cache.
+  [[nodiscard]] double evictions(Time now) const;
   [[nodiscard]] bool has_read_lately(Time now) const;
 
   Average reading;   // for a byte of a prompt
@@ -92,6 +95,8 @@ class Workload {
   Time read_at_;                       // the newest sample of `reading`
   std::map<std::uint64_t, Time> due_;  // by job: its first token, while no later job has had one
   std::deque<Pace> paces_;
+  Average evictions_;
+  Time evicted_at_;
 };
 
 }  // namespace fettle::gateway

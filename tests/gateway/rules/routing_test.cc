@@ -105,6 +105,22 @@ TEST(GatewayRouting, AServerThatWritesSlowlyIsSparedUntilThatIsForgotten) {
   EXPECT_GE(at_b(), 4);
 }
 
+TEST(GatewayRouting, ConversationsAvoidAServerWhoseCacheHasLostOne) {
+  for (const bool was_evicted : {false, true}) {
+    Rig gateway({"a", "b"});
+    const std::string home = served_by(gateway, turn_of(0, 40));
+    gateway.ask(turn_of(0, 41));
+    gateway.pass(was_evicted ? seconds(9) : 2 * kTick);
+    finish(gateway.calls.back());
+    std::set<std::string> used;
+    for (int agent = 1; agent < 10; ++agent) {
+      const std::string server = served_by(gateway, turn_of(agent, 20));
+      if (agent > 3) used.insert(server);  // their opening is known to be common by then
+    }
+    EXPECT_EQ(used.contains(home), !was_evicted);
+  }
+}
+
 TEST(GatewayRouting, TheTableOfConversationsForgetsTheOldestAndWhatADeathHasTaken) {
   Rig gateway;
   Server server({.name = "a"}, gateway, [] {});

@@ -50,11 +50,11 @@ void Watcher::watch(core::DirectorWatch watch, Index applied) {
   list_.options = watch_.options;
   list_.servers = watch_.servers;
   list_.watch = watch_.gateway;
-  gateway::ServiceConfig config = list_.config(config_);
-  for (gateway::ServerConfig& server : config.servers) {
-    server.models.assign(wire::kModels.begin(), wire::kModels.end());
-    if (!play_.scenario.is_ollama()) server.models.resize(1);
+  for (const auto& [node, server] : list_.servers) {
+    list_.models[server].assign(wire::kModels.begin(), wire::kModels.end());
+    if (!play_.scenario.is_ollama()) list_.models[server].resize(1);
   }
+  const gateway::ServiceConfig config = list_.config(config_);
   if (config != config_) {
     config_ = config;
     FETTLE_ASSERT(gateway_.carry_out(gateway::Configure{list_.with_states(config)}).error.empty());
@@ -139,8 +139,8 @@ void Watcher::divert(core::DirectorLook& look) {
 
 /// Each node has a unit, so none may return unseen. The member has timed an earlier start.
 void Watcher::send_suspicions() {
+  list_.loaded = hooks_.loaded();
   gateway::Suspicions order = list_.suspicions(requests_.suspicions(), false);
-  order.loaded = hooks_.loaded();
   if (order.recovering) order.repair_takes = play_.scenario.start_takes;
   gateway_.carry_out(order);
   if (!play_.tracing) return;
