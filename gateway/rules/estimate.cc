@@ -48,6 +48,7 @@ Estimate::Estimate(const Servers& pool, const Demand& demand, Time now)
     }
     if (!server->must_load(demand.model)) queued_ += server->work.queueing.sum;
     has_queue_ = has_queue_ || server->judged().has_queue;
+    evicts_ = evicts_ || server->work.evictions(now) > 0;
     weight_ = std::max(weight_, server->weight);
   }
   reading_ = recent.with(reading.with(guess, kGuessBytes), kGuessBytes);
@@ -113,8 +114,8 @@ double Estimate::wait_at(const Server& server, const Workload::Plan& plan) const
 double Estimate::move_to(const Server& server, const Workload::Plan& plan) const {
   if (home_ == &server) return 0;
   const double slowness = slowness_of(server);
-  // Where slots limit the others, a slow server's slot is still better than their queues.
-  const double turn = server.judged().batches ? serving_ : 0;
+  // Where slots or caches limit the others, a slow server's are needed too.
+  const double turn = server.judged().batches && !evicts_ ? serving_ : 0;
   if (home_ == nullptr) return demand_.reading.has_reply ? turn * (1 - (1 / slowness)) : 0;
   const double again =
       static_cast<double>(demand_.reading.elsewhere - demand_.reading.at_home) * reading_of(server);

@@ -51,6 +51,7 @@ class Estimate {
   double queued_ = 0;  // rounds that recent requests have waited at servers with the model
   std::optional<double> best_pace_;
   std::size_t slots_ = 1;
+  bool evicts_ = false;
   bool has_queue_ = false;
   std::uint32_t weight_ = 1;
 };
