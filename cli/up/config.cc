@@ -46,20 +46,6 @@ bool belongs_to(const Service& service, const Server& server) {
   return !common_model(all).empty();
 }
 
-/// vLLM refuses a model that it lacks, and the gateway then tries a peer. llama.cpp and SGLang
-/// would respond with their own model.
-Status check_models_are_known(const Service& service) {
-  const auto hidden = std::ranges::find_if(service.servers, [](const Server& server) {
-    const setup::Identity& is = server.identity;
-    return is.needs_key && is.listed_ids.empty() && is.engine != "vllm";
-  });
-  if (service.servers.size() == 1 || hidden == service.servers.end()) return {};
-  return fail(Code::Invalid, hidden->url() + " shows its model only with its API key (" +
-                                 hidden->identity.refusal +
-                                 "), so a request could get the answer of another model. Give the "
-                                 "key by FETTLE_API_KEY or --api-key-file.");
-}
-
 Status agree_on_identity(Service& service) {
   const Server& first = service.servers.front();
   std::vector<setup::Node> nodes;
@@ -135,7 +121,6 @@ Result<std::vector<Service>> services_of(const std::vector<Server>& servers) {
   }
   std::vector<std::string> unnamed;
   for (Service& service : services) {
-    FETTLE_CHECK(check_models_are_known(service));
     FETTLE_CHECK(agree_on_identity(service));
     if (service.identity.model.empty()) unnamed.push_back(service.servers.front().url());
   }

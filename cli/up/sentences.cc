@@ -108,6 +108,14 @@ std::vector<std::string> about_peers(const Server& server, const std::vector<Ser
     lines.push_back(server.name + " and " + services.front().servers.front().name +
                     " do not list the same model, so neither takes over the other's requests.");
   }
+  // vLLM refuses a model that it lacks, and the gateway then tries a peer.
+  const setup::Identity& is = server.identity;
+  if (own->servers.size() > 1 && is.needs_key && is.listed_ids.empty() && is.engine != "vllm") {
+    lines.push_back(server.name + " hides its model, and is taken for a peer of " +
+                    own->servers.front().name +
+                    ". If their models differ, a request may get the wrong one's answer. Set "
+                    "FETTLE_API_KEY or pass --api-key-file.");
+  }
   const auto twin = std::ranges::find(own->servers, server.numeric, &Server::numeric);
   if (twin->name != server.name) {
     lines.push_back(server.name + " and " + twin->name + " are both at " +

@@ -114,18 +114,18 @@ TEST(UpServices, ServersWithOneModelUnderSeveralNamesAreOneIfAFirstNameIsCommon)
             2U);
 }
 
-TEST(UpServices, ServersThatHideTheirModelArePeersOnlyIfTheyRefuseOtherModels) {
+TEST(UpServices, ServersThatHideTheirModelGetAWarningUnlessTheyRefuseOtherModels) {
   const auto hidden = [](const std::string& url, const std::string& engine) {
     Server server = read_urls({url}).value().at(0);
     server.identity =
         setup::identify({{"/v1/models", {401, ""}}, {"/metrics", {200, engine + ":x 1"}}});
     return server;
   };
-  EXPECT_TRUE(services_of({hidden("a:1", "vllm"), hidden("b:1", "vllm")}));
-  EXPECT_TRUE(services_of({hidden("a:1", "llamacpp"), serving("b:1", {"m"})}));
-  const auto mixed = services_of({hidden("a:1", "llamacpp"), hidden("b:1", "llamacpp")});
-  ASSERT_FALSE(mixed);
-  EXPECT_TRUE(mixed.error().what.contains("FETTLE_API_KEY"));
+  for (const std::string engine : {"vllm", "llamacpp"}) {
+    const Server second = hidden("b:1", engine);
+    const auto lines = about_peers(second, services_of({hidden("a:1", engine), second}).value());
+    EXPECT_EQ(joined(lines, "|").contains("FETTLE_API_KEY"), engine != "vllm");
+  }
 }
 
 TEST(UpServices, AnUnknownEngineGetsACanaryOnlyForItsOneModel) {

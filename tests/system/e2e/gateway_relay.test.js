@@ -131,8 +131,8 @@ describe('a healthy request', { concurrency: 4 }, () => {
     assert.deepStrictEqual([client.status, client.end, client.text], [200, 'whole', '{"data":[]}']);
   });
 
-  story('gets a 4xx, and no peer is asked', {}, async (site) => {
-    for (const status of [400, 401, 404, 422]) {
+  story('gets a 4xx other than 404, and no peer is asked', {}, async (site) => {
+    for (const status of [400, 401, 403, 422]) {
       const [client, call] = await site.stream();
       call.respond(status, { error: 'yours' });
       await client.ended();
