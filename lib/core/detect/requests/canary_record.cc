@@ -39,13 +39,15 @@ CanaryRecord::Says says_of(const Sample& sample, Outcome counted, bool has_passe
 void CanaryRecord::take(const Sample& sample, Outcome counted) {
   Result& result = results_[sample.probe];
   Says says = says_of(sample, counted, result.has_passed);
+  // A canary that was not sent, as after a runner's death, is no second witness.
+  const bool only_remembers = says == Says::Nothing && result.says == Says::Wrong;
   if (says == Says::Passes || says == Says::Wrong || FETTLE_MUTANT(judge_nonsense_is_forgotten)) {
     looks_wrong_ = false;
   } else if (result.says == Says::Wrong) {
     says = Says::Wrong;
   }
   result = {.says = says,
-            .began = sample.at,
+            .began = only_remembers ? result.began : sample.at,
             .ended = sample.at + sample.latency,
             .since = says == result.says ? result.since : sample.at,
             .has_passed = result.has_passed || says == Says::Passes,
