@@ -210,7 +210,7 @@ class Session {
     const auto table = gateway::proven_as_table(service.continuation, service.hold_back);
     if (service.proof_ended && std::exchange(tables_[service.name], table) != table &&
         !table.empty()) {
-      std::string text = "What goes on for " + printable(service.name) + ":";
+      std::string text = "Streams of " + printable(service.name) + " that are continued:";
       for (const std::string& row : table) text += "\n  " + printable(row);
       note(text);
     }

@@ -84,7 +84,7 @@ EventIs Answer::take_after_switch(std::string_view event, const EventParts& part
     return parts.is;
   }
   const auto events = switched_->splice->rewrite(parts);
-  if (!events) return EventIs::Unfit;
+  if (!events || switched_->seam.has_begun_anew()) return EventIs::Unfit;
   if (const std::string_view stop = switched_->seam.stop(); !stop.empty()) {
     if (hold() == Hold::Stop) buffer_.drop(transcript_);
     buffer_.commit(out);

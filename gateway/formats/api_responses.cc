@@ -195,13 +195,16 @@ class ResponsesAdapter final : public Adapter {
 
   /// vLLM continues a last item by its status.
   std::optional<std::string> with_answer(const AskedFor& asked, const Written& written,
-                                         const method::Words& /*words*/) const override {
+                                         const method::Words& words) const override {
     std::string items;
     if (!written.reasoning.empty()) {
       items = spans::filled(R"(,{"type":"reasoning","id":"rs_0","summary":[],$)"
                             R"("content":[{"type":"reasoning_text","text":$}]})",
                             written.text.empty() ? R"("status":"incomplete",)" : "",
                             spans::quote(written.reasoning));
+    }
+    if (!items.empty() && words.contains(method::kSealed)) {
+      items.insert(items.size() - 1, R"(,"encrypted_content":)" + spans::quote(written.reasoning));
     }
     if (!written.text.empty()) {
       items += spans::filled(

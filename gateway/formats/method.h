@@ -16,6 +16,7 @@ using Words = std::set<std::string>;
 constexpr const char* kFlags = "flags";    // it needs `continue_final_message`
 constexpr const char* kTrims = "trims";    // the text is sent without its trailing white space
 constexpr const char* kEchoes = "echoes";  // its answer begins with the text that it was sent
+constexpr const char* kSealed = "sealed";  // it reads reasoning from `encrypted_content`
 
 // What is proven.
 constexpr const char* kText = "text";

@@ -94,6 +94,14 @@ class ApiProof {
     }
   }
 
+  /// For an API that its engine translates into one with the words `known`: the translation keeps
+  /// the reasoning.
+  bool passes_reasoning_on(const method::Words& known) {
+    method_ = known;
+    const Sample like{.reasoning = "some", .reasoning_key = "reasoning"};
+    return sees_reasoning({.sample = &like});
+  }
+
   method::Words words;  // empty: nothing is proven
   std::vector<std::string> limits;
 
@@ -394,6 +402,25 @@ struct Proof::State {
       if (log.request()) return limits.clear();
       limits.insert(limits.end(), proof.limits.begin(), proof.limits.end());
     }
+    if (engine == "ollama" && !result.proven.empty()) prove_reasoning_at_v1();
+  }
+
+  void prove_reasoning_at_v1() {
+    auto& by_api = result.proven.at(model);
+    const method::Words& native = by_api.at(method::key_of(Api::OllamaChat));
+    if (!native.contains(method::kReasoning) || !native.contains(method::kText)) return;
+    for (const Api api : {Api::Chat, Api::Messages, Api::Responses}) {
+      method::Words& words = by_api.at(method::key_of(api));
+      if (api == Api::Responses) words.insert(method::kSealed);
+      ApiProof proof(log, api, engine, model);
+      if (proof.passes_reasoning_on(words)) words.insert(method::kReasoning);
+      if (log.request()) {
+        limits.emplace_back(
+            "Text after reasoning at Ollama's /v1 is proven once a user has sent a request there.");
+        return;
+      }
+      limits.insert(limits.end(), proof.limits.begin(), proof.limits.end());
+    }
   }
 
   /// Ollama's `/v1` has other fields for reasoning, and cannot be told not to truncate.
@@ -427,7 +454,12 @@ Proof::Proof(std::string engine, std::string model, std::int64_t context)
 
 Proof::~Proof() = default;
 
-std::optional<Proof::Request> Proof::next() const { return state_->log.request(); }
+std::optional<Proof::Request> Proof::next() const {
+  auto request = state_->log.request();
+  if (request)
+    request->needs_v1_users = state_->engine == "ollama" && request->path.starts_with("/v1/");
+  return request;
+}
 
 void Proof::responded(std::uint16_t status, std::string_view content_type, std::string_view body) {
   if (!state_->log.request()) return;

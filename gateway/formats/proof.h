@@ -29,6 +29,9 @@ class Proof {
   struct Request {
     std::string path;
     std::string body;
+    /// Ollama reloads its model for this request, unless users have loaded it by `/v1` too. Such
+    /// requests come last, and the result holds without them.
+    bool needs_v1_users = false;
   };
   /// Nothing: the proof has ended. The same again until responded().
   [[nodiscard]] std::optional<Request> next() const;

@@ -9,6 +9,12 @@ Seam::Seam(RestPlan plan, std::string_view sent)
     : echo_{std::move(plan.echo)},
       reasoning_echo_{std::move(plan.reasoning_echo)},
       blanks_{std::move(plan.blanks)} {
+  // A text that repeats itself may rightly go on as it began.
+  constexpr std::size_t kBeginningBytes = 32;
+  if (plan.body && sent.size() >= kBeginningBytes &&
+      sent.rfind(sent.substr(0, kBeginningBytes / 2)) == 0) {
+    beginning_ = sent.substr(0, kBeginningBytes);
+  }
   for (const std::string_view stop : plan.stops) {
     for (std::size_t begun = 1; begun < stop.size(); ++begun) {
       if (sent.ends_with(stop.substr(0, begun))) stops_.push_back({std::string(stop), begun});
@@ -48,13 +54,18 @@ void Seam::Repeat::drop_loosely_from(std::string_view& fresh) {
 }
 
 bool Seam::is_open() const {
-  return echo_.is_due() || reasoning_echo_.is_due() || blanks_.is_due() || !stops_.empty();
+  return echo_.is_due() || reasoning_echo_.is_due() || blanks_.is_due() || !stops_.empty() ||
+         !beginning_.empty();
 }
 
 std::string Seam::pass_text(std::string_view text) {
   if (!text.empty()) reasoning_echo_ = {};
   echo_.drop_loosely_from(text);
   blanks_.drop_from(text);
+  if (!beginning_.empty()) {
+    has_begun_anew_ = text.starts_with(beginning_);
+    beginning_.erase(0, beginning_.starts_with(text) ? text.size() : beginning_.size());
+  }
   if (!stops_.empty()) fresh_ += text;
   for (const BegunStop& stop : stops_) {
     if (fresh_.starts_with(stop.rest())) stop_ = stop.whole;

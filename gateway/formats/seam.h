@@ -25,6 +25,8 @@ class Seam {
   [[nodiscard]] bool may_stop() const { return !stops_.empty() && !fresh_.empty(); }
   /// Such a sequence that is complete, so the answer ends at the seam. Empty: there is none.
   [[nodiscard]] std::string_view stop() const { return stop_; }
+  /// The new text begins as the client's did. This peer is not set up like the one of the proof.
+  [[nodiscard]] bool has_begun_anew() const { return has_begun_anew_; }
   [[nodiscard]] std::size_t kept_bytes() const;
 
  private:
@@ -53,6 +55,8 @@ class Seam {
   std::vector<BegunStop> stops_;
   std::string fresh_;  // the text since the seam, while `stops_` has any
   std::string stop_;
+  std::string beginning_;  // of the client's text, as far as the new text has not repeated it
+  bool has_begun_anew_ = false;
 };
 
 }  // namespace fettle::gateway

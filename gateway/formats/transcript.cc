@@ -171,7 +171,10 @@ Written Transcript::written() const {
     if (block.kind == BlockKind::Text) written.text += block.text;
     if (block.kind != BlockKind::Reasoning || i < abandoned_) continue;
     written.reasoning += block.text;
-    written.hides_reasoning |= block.is_summary || block.text.empty();
+    // Ollama calls the whole reasoning a summary, and repeats it unencrypted in this member.
+    const bool is_whole = !block.is_summary || spans::text_of(spans::member(
+                                                   block.end, "encrypted_content")) == block.text;
+    written.hides_reasoning |= !is_whole || block.text.empty();
   }
   return written;
 }

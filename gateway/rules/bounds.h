@@ -119,6 +119,9 @@ inline constexpr core::Duration kOpinionStartsWithin = std::chrono::seconds(5);
 /// So many runs at once, among so many requests of a server, are hardly chance.
 inline constexpr std::size_t kSuspiciousRuns = 3;
 inline constexpr std::size_t kSearchedForRuns = 32;
+/// For a response that is no stream, a peer that has taken over other requests has so many times as
+/// long.
+inline constexpr int kPeerMayBeSlower = 3;
 /// A peer refutes a run with so many other tokens.
 inline constexpr std::int64_t kOpinionTokens = 16;
 

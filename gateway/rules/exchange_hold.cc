@@ -64,7 +64,8 @@ bool Exchange::must_release(Time now) {
     return silence >= kRunGapMax || !may_write_nonsense(*present_->server);
   }
   if (answer_->hold() == Hold::Run && silence >= kRunGapMax) return true;
-  if (now - hold_began_ >= kHeldAtMost) return !present_->server->is_stalled();
+  // Only while events come: half a call of a server that hangs is of no use to the client.
+  if (present_->moved_at - hold_began_ >= kHeldAtMost) return true;
   hold_has_use_ =
       hold_has_use_ || (runs() < kAttemptsMax &&
                         answer_->may_have_rest(request_.body, service_.config()->continuation));
@@ -105,8 +106,8 @@ void Exchange::review_doubt(Time now) {
     // A peer that begins anew needs as long as the first server did.
     const Duration again =
         attempts_.back()->continues ? Duration{0} : doubt_->since - doubt_->first->began;
-    const Duration limit =
-        answer_ ? std::min(kPausedAtMost + again, kHeldAtMost) : kPausedAtMost + again;
+    const Duration limit = answer_ ? std::min(kPausedAtMost + again, kHeldAtMost)
+                                   : kPausedAtMost + (kPeerMayBeSlower * again);
     if (attempts_.size() == 1 || (waited >= limit && may_give_up)) pass_run();
     return;
   }

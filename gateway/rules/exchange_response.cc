@@ -266,13 +266,16 @@ void Exchange::pass_error(Attempt& attempt) {
   const bool fits = attempt.framing ? !head_sent_ || framing_ : !head_sent_ && attempt.held_whole;
   if (!raises || !fits) return fail(Lost::ServerError);
   if (!head_sent_) send_head(attempt);
-  const bool drops_tokens = answer_ && answer_->hold() == Hold::Call;
+  // What follows the error fits only if the client has all that this server wrote before it.
+  const bool drops_tokens =
+      answer_ && (answer_->hold() == Hold::Call || answer_->hold() == Hold::Doubt);
+  const bool is_spliced = answer_ && answer_->has_tokens() && ran_ > 0;
   abandon_held();
   if (answer_ && !answer_->sent().is_open && !attempt.waiting.empty())
     client_->body(attempt.waiting);
   // Of a stream that has not ended, the error is the last event that the client gets.
   const std::string_view held = attempt.held;
-  const bool is_as_sent = attempt.held_whole && !drops_tokens;
+  const bool is_as_sent = attempt.held_whole && !drops_tokens && !is_spliced;
   const std::size_t length = is_as_sent ? 0 : event_length(*attempt.framing, held);
   client_->body(length == 0 ? held : held.substr(0, length));
   is_as_sent ? client_->end() : client_->cut();

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/text.h"
 #include "daemon/common/log.h"
 #include "gateway/formats/json_spans.h"
 #include "gateway/protocol/json_lines.h"
 #include "gateway/protocol/model_differences.h"
+#include "gateway/protocol/model_name.h"
 
 namespace fettle::daemon {
 
@@ -207,6 +209,26 @@ void GatewayService::send_suspicions() {
   });
 }
 
+void GatewayService::attempt_ended(const gateway::AttemptReport& attempt) {
+  if (!attempt.inference) return;
+  if (attempt.end == gateway::AttemptEnd::Whole && attempt.origin.path.starts_with("/v1/")) {
+    v1_request_ = {attempt.server, attempt.model, io::Loop::now()};
+  } else if (v1_request_ && v1_request_->server == attempt.server) {
+    v1_request_.reset();
+  }
+}
+
+/// So an Ollama has loaded the model as a request at `/v1` needs it.
+bool GatewayService::has_v1_users(const std::string& node, const std::string& model) const {
+  constexpr core::Duration kRecent = std::chrono::minutes(2);
+  const auto& servers = director_.list().servers;
+  if (!v1_request_ || io::Loop::now() - v1_request_->ended > kRecent || !servers.contains(node))
+    return false;
+  return servers.at(node) == v1_request_->server &&
+         (v1_request_->model == stable_hash(model) ||
+          v1_request_->model == stable_hash(gateway::without_default_tag(model)));
+}
+
 bool GatewayService::may_prove_at(const std::string& node) const {
   const directors::ServiceList& list = director_.list();
   const auto known = list.watch.nodes.find(node);
@@ -240,7 +262,8 @@ void GatewayService::prove() {
                              canary->model};
     const auto context =
         gateway::spans::integer_of(gateway::spans::member(canary->load_options, "num_ctx"));
-    const auto request = book_.next(key, io::Loop::now(), context.value_or(0));
+    const auto request =
+        book_.next(key, io::Loop::now(), context.value_or(0), has_v1_users(node, canary->model));
     if (!request || (canary->on_demand && !is_still_loaded(node, canary->model))) return false;
     request_ = std::make_unique<probes::FollowUp>(
         watch, *host_.probes, *canary, request->path, request->body,
@@ -270,7 +293,7 @@ void GatewayService::take_response(const ProofBook::Key& key,
                     proved_at_);
   }
   // The proof for an evicted model may still be open.
-  const bool has_ended = !book_.next(key, proved_at_);
+  const bool has_ended = !book_.next(key, proved_at_, 0, has_v1_users(proving_at_, key.model));
   update_list();
   if (has_ended) {
     const std::string proven = gateway::proven_in_words(book_.result());

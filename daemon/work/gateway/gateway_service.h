@@ -56,6 +56,7 @@ class GatewayService {
   void polled(bool responded, const core::Suspicions& judged);
   /// A probe of this host has ended at one of its nodes.
   void probed(const core::Sample& sample);
+  void attempt_ended(const gateway::AttemptReport& attempt);
 
   [[nodiscard]] const std::string& name() const { return director_.name(); }
   [[nodiscard]] bool responds() const { return responds_; }
@@ -77,6 +78,7 @@ class GatewayService {
   void update_list();
   void prove();
   void take_response(const ProofBook::Key& key, const Result<io::HttpAnswer>& response);
+  [[nodiscard]] bool has_v1_users(const std::string& node, const std::string& model) const;
   [[nodiscard]] bool may_prove_at(const std::string& node) const;
   [[nodiscard]] std::string why_unproven() const;
 
@@ -103,6 +105,13 @@ class GatewayService {
 
   gateway::RefusalCounts refusals_;
   std::map<std::string, core::Time> refused_at_;  // by reason: the newest that this process saw
+
+  struct V1Request {
+    std::string server;
+    std::uint64_t model = 0;
+    core::Time ended;
+  };
+  std::optional<V1Request> v1_request_;  // the newest, unless its server has had another kind since
 
   ProofBook book_;
   bool adopted_ = false;            // the gateway's proof was read back

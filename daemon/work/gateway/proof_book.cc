@@ -31,7 +31,7 @@ void ProofBook::use(const std::string& engine, const std::set<std::string>& list
 }
 
 std::optional<gateway::Proof::Request> ProofBook::next(const Key& key, core::Time now,
-                                                       std::int64_t context) {
+                                                       std::int64_t context, bool has_v1_users) {
   const auto is_sibling = [&](const auto& one) { return one.first.version == key.version; };
   if (!entries_.contains(key) &&
       static_cast<std::size_t>(std::ranges::count_if(entries_, is_sibling)) >= kModelsMax) {
@@ -42,10 +42,11 @@ std::optional<gateway::Proof::Request> ProofBook::next(const Key& key, core::Tim
     if (now < entry.due) return std::nullopt;
     entry.running = std::make_unique<gateway::Proof>(engine_, key.model, context);
     entry.failures = 0;
+    entry.waits_for_v1 = false;
     entry.had_error = false;
     ++entry.rounds;
   }
-  return entry.running->next();
+  return entry.waits_for_v1 && !has_v1_users ? std::nullopt : entry.running->next();
 }
 
 void ProofBook::responded(const Key& key, std::uint16_t status, const std::string& content_type,
@@ -57,13 +58,16 @@ void ProofBook::responded(const Key& key, std::uint16_t status, const std::strin
   entry.had_error = status >= kFirstServerError && !entry.had_error;
   if (entry.had_error) return;
   entry.running->responded(status, content_type, body);
-  const bool goes_on = entry.running->next().has_value();
+  const auto next = entry.running->next();
+  if (entry.waits_for_v1 && next) return;
+  entry.waits_for_v1 = next && next->needs_v1_users;
+  const bool goes_on = next && !entry.waits_for_v1;
   if (!entry.adopted || !goes_on) entry.result = entry.running->result();
   if (goes_on) return;
   entry.limits = entry.running->limits();
   entry.due = entry.result.proven.empty() ? now + entry.retry_after() : core::kNever;
   entry.adopted = false;
-  entry.running.reset();
+  if (!next) entry.running.reset();
 }
 
 void ProofBook::failed(const Key& key, const std::string& why, core::Time now) {
@@ -98,8 +102,9 @@ gateway::Continuation ProofBook::result() const {
 }
 
 bool ProofBook::is_running() const {
-  return std::ranges::any_of(entries_,
-                             [](const auto& one) { return one.second.running != nullptr; });
+  return std::ranges::any_of(entries_, [](const auto& one) {
+    return one.second.running != nullptr && !one.second.waits_for_v1;
+  });
 }
 
 std::vector<std::string> ProofBook::limits() const {

@@ -39,7 +39,7 @@ class ProofBook {
 
   /// Nothing: no request is due for this version and model. `context`: as for gateway::Proof.
   std::optional<gateway::Proof::Request> next(const Key& key, core::Time now,
-                                              std::int64_t context = 0);
+                                              std::int64_t context = 0, bool has_v1_users = false);
   /// A 5xx counts only if the request gets one twice: an engine may refuse a feature that way.
   void responded(const Key& key, std::uint16_t status, const std::string& content_type,
                  const std::string& body, core::Time now);
@@ -57,6 +57,7 @@ class ProofBook {
   struct Entry {
     std::unique_ptr<gateway::Proof> running;
     gateway::Continuation result;
+    bool waits_for_v1 = false;  // all else of `running` has ended
     bool adopted = false;
     int failures = 0;
     bool had_error = false;  // the request of next() has got a 5xx

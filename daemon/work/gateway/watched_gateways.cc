@@ -71,6 +71,7 @@ bool DirectorWatcher::heard_report(const std::string& log, std::string_view line
     if (!reads_it(entry) || watched.gateway->name() != name) continue;
     if (const auto* attempt = std::get_if<gateway::AttemptReport>(&*report)) {
       take_request(service, watched, directors::ended_request_of(*attempt, salt_));
+      watched.gateway->attempt_ended(*attempt);
       std::string mark = core::doctors_mark(attempt->origin.agent);
       if (!mark.empty()) watched.mark = std::move(mark);
       continue;

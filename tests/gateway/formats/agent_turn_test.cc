@@ -247,11 +247,18 @@ TEST(AgentTurn, LlamaCppsEndsOfBlocksThatItNeverStartedAreDropped) {
   }
 }
 
-TEST(AgentTurn, ASummaryOfReasoningBeginsAnewAndIsNeverContinued) {
-  const Script script(Api::Responses, "ollama_responses_text.sse");
+TEST(AgentTurn, ASummaryOfReasoningBeginsAnewAndIsContinuedOnlyIfItIsAllOfIt) {
+  Script script(Api::Responses, "ollama_responses_text.sse");
   CutTurn in_summary(script, 8, {"reasoning", "in_reasoning", "tools"});
   in_summary.rescue(script.of_peer);
   in_summary.expect_whole();
+  CutTurn whole(script, script.first_with(&View::text) + 2, {"reasoning", "tools", "sealed"});
+  EXPECT_TRUE(whole.answer.rest(whole.body, whole.proven).value().body->contains("encrypted_"));
+  whole.rescue(script.of_peer);
+  whole.expect_whole();
+  for (std::string& event : script.events) {
+    if (event.contains("encrypted_")) event.erase(event.find("encrypted_"), 2);
+  }
   const CutTurn in_text(script, script.first_with(&View::text) + 2);
   EXPECT_EQ(in_text.answer.rest(in_text.body, in_text.proven).error(), NoRest::NotContinuable);
 }

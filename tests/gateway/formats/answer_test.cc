@@ -234,6 +234,15 @@ TEST(AnswerSeam, APeerThatWritesTheRestAsReasoningIsUnfit) {
   EXPECT_EQ(chat.answer.take(thinks(" b"), chat.got), EventIs::Unfit);
 }
 
+TEST(AnswerSeam, APeerThatBeginsAnewIsUnfitUnlessTheTextRepeatsItself) {
+  const std::string line = "The keeper climbs his narrow stairs.";
+  for (const std::string& sent : {line, line + line}) {
+    CutChat chat({says(sent)}, {"text"});
+    chat.peer_says({line.substr(0, 10)});
+    EXPECT_EQ(chat.answer.take(says(line.substr(10)), chat.got) == EventIs::Unfit, sent == line);
+  }
+}
+
 TEST(AnswerSeam, TrimmedWhiteSpaceIsNotSentTwice) {
   const auto joined = [](const char* blanks, const std::vector<std::string>& rest) {
     CutChat chat({says("A"), says(blanks)}, {"text", "trims"}, {{"max_tokens", 9}});

@@ -216,6 +216,31 @@ TEST(ProofOfContinuation, AsksOllamaOnlyByTheApiThatTakesItsContextSize) {
   EXPECT_TRUE(proof.result().proven.empty());
 }
 
+TEST(ProofOfContinuation, AsksOllamasV1LastAndOnlyForThePlantedWord) {
+  const HabitEngine engine{.reasons = true};
+  Proof proof("ollama", "m", 4096);
+  while (!proof.next().value().needs_v1_users) {
+    ASSERT_EQ(proof.next()->path, "/api/chat");
+    Json request = Json::parse(proof.next()->body);
+    request["max_tokens"] = request["options"]["num_predict"];
+    request["chat_template_kwargs"]["enable_thinking"] = request["think"];
+    std::string lines;
+    for (const std::string& event :
+         events_in(Framing::ServerSentEvents, *engine.respond(request))) {
+      if (!event.contains('{')) continue;
+      lines += Json{{"message", Json::parse(event.substr(6))["choices"][0]["delta"]}}.dump() + "\n";
+    }
+    proof.responded(200, "application/x-ndjson", lines + "{\"done\":true}\n");
+  }
+  const auto words = [&](const char* api) { return proof.result().proven.at("m").at(api); };
+  EXPECT_EQ(words("chat"), (method::Words{"context=4096", "logprobs", "stop", "text", "tools"}));
+  proof.responded(200, "text/event-stream", says(" pelican"));
+  for (int i = 0; i < 2; ++i) proof.responded(404, "text/plain", "");
+  EXPECT_FALSE(proof.next());
+  EXPECT_TRUE(words("chat").contains("reasoning"));
+  EXPECT_FALSE(words("messages").contains("reasoning"));
+}
+
 TEST(ProofOfContinuation, MeasuresTheDefaultBudgetOfCompletions) {
   Proof proof("vllm", "$m");
   while (const auto request = proof.next()) {

@@ -69,7 +69,10 @@ TEST(GatewayHold, ALongCallGivesSignsOfLifeAndThenPassesUnprotected) {
     gateway.pass(kSignOfLifeEvery);
     ASSERT_TRUE(client.bytes.substr(before).starts_with(R"(data: {")"));
   }
+  gateway.pass(seconds(5));
+  EXPECT_FALSE(client.bytes.contains("part")) << "its server may hang";
   call_part(gateway.calls.back(), "more");
+  gateway.pass(kTick);
   EXPECT_TRUE(client.bytes.contains("part") && client.bytes.contains("more"));
   kill(gateway, "a");
   EXPECT_EQ(client.error(), "not_continuable");

@@ -7,7 +7,10 @@ namespace fettle::gateway::random_faults_test {
 
 using namespace rig;
 
-constexpr std::string_view kWholeText = " 1 2 3 4 5 6";
+constexpr std::string_view kWholeText = " 1 , 3 4 . . . .";
+
+/// The others end with a run, which gets a second opinion.
+bool ends_with_call(std::string_view question) { return question[question.find('.') - 1] % 2 == 0; }
 
 class World {
  public:
@@ -18,7 +21,7 @@ class World {
     if (!calm) disturb(server);
     for (const Call* call : gateway.open_at(server)) {
       const bool works = call->is_open() && call->connected && !hung_.contains(server);
-      if (works && rng_.chance(70)) work(*call);
+      if (works && rng_.chance(70)) race(*call);
     }
     gateway.settle();
     gateway.pass(kTick);
@@ -35,6 +38,7 @@ class World {
   Rig gateway;
   std::set<const Client*> left;
   std::set<const Call*> turned_down;
+  std::set<const Call*> outrun;  // second attempts that lost to a token of the first
 
  private:
   void disturb(const std::string& server) {
@@ -58,6 +62,17 @@ class World {
     client.intake->client_left();
   }
 
+  void race(const Call& call) {
+    std::vector<const Call*> newer;
+    for (auto other = gateway.calls.rbegin(); &*other != &call; ++other) {
+      if (other->is_open() && !turned_down.contains(&*other)) newer.push_back(&*other);
+    }
+    work(call);
+    for (const Call* other : newer) {
+      if (!other->is_open()) outrun.insert(other);
+    }
+  }
+
   void work(const Call& call) {
     const auto [at, is_new] = written_.try_emplace(&call, call.prefix().size());
     if (is_new && rng_.chance(3)) return call.respond(500, kError);
@@ -68,7 +83,11 @@ class World {
     if (is_new) return call.begin_stream();
     if (rng_.chance(1)) return call.write("data: " + std::string(kError) + "\n\n");
     if (rng_.chance(1)) return call.events->end();
-    if (at->second == kWholeText.size()) return call.end_stream();
+    if (at->second >= kWholeText.size()) {
+      const std::size_t part = at->second++ - kWholeText.size();
+      if (part == 2 || !ends_with_call(call.body)) return call.end_stream();
+      return call.write(token_event(call.server, {{"tool_calls", {part == 0 ? "<" : ">"}}}));
+    }
     call.token(std::string(kWholeText.substr(std::exchange(at->second, at->second + 2), 2)));
   }
 
@@ -84,9 +103,17 @@ void check_client(const World& world, std::size_t index) {
   const auto reached = std::ranges::count_if(world.gateway.calls, [&](const Call& call) {
     return call.body.contains(question) && !world.turned_down.contains(&call);
   });
+  const auto outrun = std::ranges::count_if(
+      world.outrun, [&](const Call* call) { return call->body.contains(question); });
   // The repeat after a closed idle connection is no attempt of its own.
-  EXPECT_LE(reached, kAttemptsMax + kYieldsMax + (world.gateway.reuses ? 1 : 0));
+  EXPECT_LE(reached - outrun, kAttemptsMax + kYieldsMax + (world.gateway.reuses ? 1 : 0));
   EXPECT_TRUE(kWholeText.starts_with(client.text())) << client.bytes;
+  const auto calls = std::ranges::count(client.bytes, '<');
+  EXPECT_LE(calls, 1);
+  if (client.is_whole()) {
+    EXPECT_EQ(calls, ends_with_call(question) ? 1 : 0);
+    EXPECT_EQ(std::ranges::count(client.bytes, '>'), calls);
+  }
   if (world.left.contains(&client)) return;
   EXPECT_TRUE(client.ended);
   EXPECT_TRUE(client.text() == kWholeText ? client.is_whole() || !client.error().empty()
