@@ -139,6 +139,13 @@ Need Exchange::need() const {
       continue;
     need.only.push_back(fault->server);
   }
+  // A server at which a suspect still queues may be its next victim.
+  for (const auto& attempt : attempts_) {
+    const std::string& name = attempt->server->config.name;
+    const bool is_at_risk =
+        need.is == Need::Is::Suspect && attempt->is_live() && !attempt->has_moved();
+    if (is_at_risk && std::ranges::count(need.only, name) == 0) need.only.push_back(name);
+  }
   if (need.only.size() < kDeathsMax || FETTLE_MUTANT(gateway_third_server)) need.only.clear();
   if (may_rest_anew_ == false) need.version = version_;
   for (const auto& attempt : attempts_) need.excluded.push_back(attempt->server.get());

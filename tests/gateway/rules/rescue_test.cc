@@ -189,6 +189,15 @@ TEST(GatewayRescue, AFatalRequestEndsTwoServersAndIsThenRefusedForAWhile) {
   EXPECT_EQ(gateway.ask(chat("fatal", false)).status, 0);
 }
 
+TEST(GatewayRescue, ASuspectThatQueuesAtASlowServerGetsNoCopyAtAThird) {
+  Rig gateway;
+  gateway.ask_at("a", chat("fatal"));
+  gateway.kill("a");
+  gateway.order(Suspicions{.service = "s", .slow = {gateway.calls.at(1).server}});
+  gateway.pass(seconds(2));
+  EXPECT_EQ(gateway.calls.size(), 2U);
+}
+
 TEST(GatewayRescue, TheDeathsOfARequestThatIsNotKeptAddUpOverItsClientsRepeats) {
   Rig gateway;
   gateway.config.body_max = 1;
