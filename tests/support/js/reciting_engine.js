@@ -37,7 +37,7 @@ class RecitingEngine {
     }
     if (call.request.url !== '/metrics') return call.respond(404);
     const running = this.server.running.filter((one) => one.request.method === 'POST').length;
-    const values = { iteration_tokens_total_count: this.iterations, num_requests_running: running, num_requests_waiting: 0 };
+    const values = { iteration_tokens_total_count: this.iterations, num_requests_running: running, num_requests_waiting: 0, kv_cache_usage_perc: 0 };
     const lines = Object.entries(values).map(([name, value]) => `vllm:${name}{model_name="${MODEL}"} ${value}\n`);
     return call.respond(200, lines.join(''), { 'content-type': 'text/plain; version=0.0.4' });
   }
