@@ -13,9 +13,9 @@ declare -A version=([llamacpp]=9222 [ollama]=0.24.0) # as in docs/guide/engines.
 
 usage() {
   cat >&2 <<'TEXT'
-usage: ./dev engines [--only llamacpp|ollama|vllm|trained|sdk] [--from-path] [--if-possible] [--record]
+usage: ./dev engines [--only llamacpp|ollama|vllm|trained|sdk|agents] [--from-path] [--if-possible] [--record]
   --only NAME     this engine alone; trained: the trained models for llama.cpp and Ollama;
-                  sdk: OpenAI's Python SDK
+                  sdk: OpenAI's Python SDK; agents: coding agents and SDKs for Node.js
   --from-path     use llama-server and ollama from PATH, even where conda-forge is available
   --if-possible   exit with 0 also if an engine is not available
   --record        record the captures in tests/probes/engines/ from the real programs
@@ -75,8 +75,8 @@ only_path=no optional=no record=no
 while [ $# -gt 0 ]; do
   case $1 in
     --only)
-      [[ ${2:-} =~ ^(llamacpp|ollama|vllm|trained|sdk)$ ]] || {
-        say "'${2:-}' cannot be installed (expected llamacpp, ollama, vllm, trained or sdk)"
+      [[ ${2:-} =~ ^(llamacpp|ollama|vllm|trained|sdk|agents)$ ]] || {
+        say "'${2:-}' cannot be installed (expected llamacpp, ollama, vllm, trained, sdk or agents)"
         exit 2
       }
       names=("$2")
@@ -92,7 +92,7 @@ while [ $# -gt 0 ]; do
 done
 if [ "${#names[@]}" = 0 ]; then
   names=(llamacpp ollama)
-  [ "$only_path" = yes ] || names+=(vllm trained sdk)
+  [ "$only_path" = yes ] || names+=(vllm trained sdk agents)
 elif [[ $only_path == yes && ${names[0]} == vllm ]]; then
   say "--from-path does not apply to vllm: the plug-in that runs it on a CPU fits only one version"
   exit 2
@@ -106,6 +106,8 @@ for name in "${names[@]}"; do
     FETTLE_ENGINES_DIR=$folder "$here/trained/models.sh" || missing=yes
   elif [ "$name" = sdk ]; then
     "$here/gateway/install.sh" "$folder" || missing=yes
+  elif [ "$name" = agents ]; then
+    "$here/agents/install.sh" "$folder" || missing=yes
   elif get "$name"; then
     available+=("$name")
     say "$name is $(realpath "$folder/bin/${program[$name]}")"

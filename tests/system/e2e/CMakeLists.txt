@@ -72,6 +72,15 @@ quick_part(playbook_tests "^a test that fails says")
 quick_part(restart "^an operator's restart")
 quick_part(warning_signs "^the probe system|^a full disk")
 
+# These need a newer Node.js and a network of their own.
+block()
+  set(FETTLE_NODE ${CMAKE_SOURCE_DIR}/tests/engines/agents/run.sh)
+  foreach(name agents cuts)
+    fettle_node_test(e2e_turns_${name} ${CMAKE_SOURCE_DIR}/tests/engines/agents/${name}.test.js TIMEOUT 3000)
+    fettle_slow(e2e_turns_${name})
+  endforeach()
+endblock()
+
 # Members are killed in a playbook that waits for the node and gives its traffic back.
 fettle_node_test(e2e_killed_moments_repair killed_moments.test.js ENVIRONMENT STEPS=out,one,well,two,back MOMENTS=20)
 fettle_slow(e2e_killed_moments_repair)
