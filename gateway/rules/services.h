@@ -42,9 +42,7 @@ class Services final : public Pinned {
   [[nodiscard]] Time now() const { return outside_.now(); }
 
   /// `retry` is called at each tick, the oldest first, for as long as its owner keeps it.
-  void each_tick(const std::shared_ptr<std::function<void()>>& retry) {
-    waiting_.push_back(retry);
-  }
+  void each_tick(const std::shared_ptr<std::function<void()>>& retry) { waiting_.push_back(retry); }
   /// A request of that service has come.
   void note_request(const Service& service);
   /// Most refusals come before the service is known. So each counts for the service that got the
