@@ -322,7 +322,10 @@ bool Node::is_stalled() const {
   // `longest_prefill`.
   const bool counters_stand = scenario_.is_vllm() || (scenario_.has_counters() &&
                                                       play_.clock.now() > struck_at_ + minutes(5));
-  return stands() && (counters_stand || std::ranges::any_of(running_, shows));
+  // Until then, a prompt of several chunks explains why its streams pause.
+  const auto is_long = [this](const Job& job) { return job.unread > machine_.chunk; };
+  const bool may_read = scenario_.has_counters() && std::ranges::any_of(running_, is_long);
+  return stands() && (counters_stand || (!may_read && std::ranges::any_of(running_, shows)));
 }
 
 std::string Node::state() const {
