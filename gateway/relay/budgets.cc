@@ -134,10 +134,11 @@ void Budgets::follow_limits(std::size_t cgroup_limit) {
 }
 
 void Budgets::tick() {
-  if (memory->peak - memory->used > kReturnedAbove && memory->used < memory->peak / 2) {
-    memory->peak = memory->used;
-    malloc_trim(0);
-  }
+  const bool has_shrunk =
+      memory->peak - memory->used > kReturnedAbove && memory->used < memory->peak / 2;
+  if (has_shrunk) memory->peak = memory->used;
+  // A request leaves the budget when it ends, and is freed a little later.
+  if (std::exchange(has_shrunk_, has_shrunk)) malloc_trim(0);
   if (++seconds_ % kFollowEverySeconds != 0 || std::exchange(reading_, true)) return;
   const auto limit = std::make_shared<std::size_t>();
   background_.run([limit] { *limit = cgroup_memory_limit(kOwnProc); },

@@ -42,6 +42,7 @@ class Budgets final : public Pinned {
   std::size_t memory_wanted_;
   Base base_;
   std::size_t seconds_ = 0;
+  bool has_shrunk_ = false;  // at the last tick
   bool reading_ = false;
   std::string logged_;
 };
