@@ -317,6 +317,16 @@ TEST(NewProcess, ThatFailsTooIsFoundAgain) {
   EXPECT_EQ(fleet.nodes[0].view.convicted, Conviction::Errors);
 }
 
+TEST(CanaryRecord, OneThatWasNotSentKeepsAWrongAnswerButIsNoNewWitness) {
+  CanaryRecord record;
+  Sample sample;
+  record.take(sample, Outcome::BadBody);
+  const Time first = std::exchange(sample.at, sample.at + seconds(1));
+  record.take(sample, Outcome::Nothing);
+  EXPECT_EQ(record.worst(sample.at).value().says, CanaryRecord::Says::Wrong);
+  EXPECT_EQ(record.worst(sample.at).value().began, first);
+}
+
 TEST(Signs, ACanaryThatHasNoUsualTimeDoesNotKeepANodeDiverted) {
   CircuitBreaker breaker;
   const Time opened{1'000'000'000};
