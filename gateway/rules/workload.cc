@@ -9,8 +9,10 @@ namespace fettle::gateway {
 namespace {
 
 /// A response that is no stream does not show when its prompt is read, so nothing would correct a
-/// wrong estimate. It counts for at most this long.
-constexpr double kUnseenReadingMax = 5;
+/// wrong estimate. It counts for at most this long, and less if only far smaller prompts were
+/// timed.
+constexpr double kGuessedReadingMax = 5;
+constexpr double kUnseenReadingMax = 15;
 /// The first token of a shorter prompt shows little but the engine's fixed delay.
 constexpr double kSampleBytesMin = 256;
 /// A stream's pace is that of its first second and 16 events. Its last events may repeat its text.
@@ -42,7 +44,11 @@ double Workload::overdue(Time now) const {
 
 Workload::Job Workload::begin(const Plan& plan, Time now) {
   Job job{.plan = plan, .id = ++jobs_begun_, .began = now, .ahead = backlog(now)};
-  if (!plan.streams) job.plan.reads_for = std::min(plan.reads_for, kUnseenReadingMax);
+  const bool is_guess = reading.weight < plan.bytes / 4;
+  if (!plan.streams) {
+    job.plan.reads_for =
+        std::min(plan.reads_for, is_guess ? kGuessedReadingMax : kUnseenReadingMax);
+  }
   job.sent_upto = sent_ += job.plan.reads_for;
   set_backlog(job.ahead + job.plan.reads_for, now);
   if (plan.is_prompt && !plan.loads) due_.emplace(job.id, reads_until_);
