@@ -56,6 +56,7 @@ void GatewayService::polled(bool responded, const core::Suspicions& judged) {
   const std::string& process = director_.last_reply().process;
   if (std::exchange(sent_to_, process) != process) sent_.clear();
   note_refusals();
+  yield_slot();
   if (responded) drains_.polled(director_.last_reply(), io::Loop::now());
   watch_models();
   send_orders();
@@ -249,9 +250,31 @@ bool GatewayService::is_still_loaded(const std::string& node, const std::string&
   return models_ && models_->confirms_loaded(director_.list().servers.at(node), model, since);
 }
 
+/// A long request of the proof gives a node's only slot to a user who waits, and is sent again
+/// later. It does so only a few times, or a busy service would never be proven.
+void GatewayService::yield_slot() {
+  constexpr core::Duration kKeepsSlotFor = std::chrono::seconds(5);
+  constexpr core::Duration kResumesAfter = std::chrono::seconds(30);
+  constexpr int kYieldsMax = 3;
+  const core::Time now = io::Loop::now();
+  if (now - has_only_slot_since_.value_or(now) < kKeepsSlotFor || yields_ == kYieldsMax) return;
+  const auto& status = director_.last_reply().status;
+  const auto server = director_.list().servers.find(proving_at_);
+  if (!status || server == director_.list().servers.end()) return;
+  const auto has_user = [&](const gateway::ServerStatus& one) {
+    return one.name == server->second && one.running > 0;
+  };
+  if (std::ranges::none_of(status->servers, has_user)) return;
+  request_.reset();
+  has_only_slot_since_.reset();
+  ++yields_;
+  resumes_at_ = now + kResumesAfter;
+}
+
 /// Sends the proof's next request, if one is due. It stays at one node while that will do.
 void GatewayService::prove() {
   if (request_ != nullptr || !adopted_ || !responds_ || host_.probes == nullptr) return;
+  if (io::Loop::now() < resumes_at_) return;
   const core::GatewayWatch& service = director_.list().watch;
   const auto send_to = [&](const std::string& node) {
     if (!may_prove_at(node)) return false;
@@ -265,6 +288,7 @@ void GatewayService::prove() {
     const auto request =
         book_.next(key, io::Loop::now(), context.value_or(0), has_v1_users(node, canary->model));
     if (!request || (canary->on_demand && !is_still_loaded(node, canary->model))) return false;
+    if (canary->one_slot) has_only_slot_since_ = io::Loop::now();
     request_ = std::make_unique<probes::FollowUp>(
         watch, *host_.probes, *canary, request->path, request->body,
         [this, key](const Result<io::HttpAnswer>& response) { take_response(key, response); });
@@ -282,6 +306,8 @@ void GatewayService::take_response(const ProofBook::Key& key,
                                    const Result<io::HttpAnswer>& response) {
   constexpr int kTooMany = 429, kFirstServerError = 500, kUnavailable = 503;
   proved_at_ = io::Loop::now();
+  has_only_slot_since_.reset();
+  yields_ = 0;
   const int status = response ? response->status : 0;
   erred_ = status >= kFirstServerError ? std::optional(key) : std::nullopt;
   if (!response) {

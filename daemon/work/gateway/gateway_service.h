@@ -77,6 +77,7 @@ class GatewayService {
   void note_canary(const core::Sample& sample);
   void update_list();
   void prove();
+  void yield_slot();
   void take_response(const ProofBook::Key& key, const Result<io::HttpAnswer>& response);
   [[nodiscard]] bool has_v1_users(const std::string& node, const std::string& model) const;
   [[nodiscard]] bool may_prove_at(const std::string& node) const;
@@ -116,11 +117,14 @@ class GatewayService {
   ProofBook book_;
   bool adopted_ = false;            // the gateway's proof was read back
   std::deque<std::string> passed_;  // some nodes whose canary has passed, the newest first
-  std::unique_ptr<probes::FollowUp> request_;  // of the proof
-  std::string proving_at_;                     // the node of the newest one
-  core::Time proved_at_;                       // when that ended
-  std::optional<ProofBook::Key> erred_;        // of the newest one, if it got a 5xx
-  io::Timer pause_;                            // between two of them
+  std::unique_ptr<probes::FollowUp> request_;      // of the proof
+  std::string proving_at_;                         // the node of the newest one
+  core::Time proved_at_;                           // when that ended
+  std::optional<ProofBook::Key> erred_;            // of the newest one, if it got a 5xx
+  std::optional<core::Time> has_only_slot_since_;  // the running one
+  int yields_ = 0;                                 // since one last ended
+  core::Time resumes_at_;                          // after the newest of those
+  io::Timer pause_;                                // between two of them
 };
 
 }  // namespace fettle::daemon
