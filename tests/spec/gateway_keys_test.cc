@@ -36,7 +36,8 @@ TEST(GatewayKeys, TheServiceGivesItsNameAndHostIsShortForHosts) {
   const core::TrafficSpec traffic = traffic_of("listen: 8080, host: gpu1");
   EXPECT_EQ(traffic.hosts, Words{"gpu1"});
   EXPECT_EQ(traffic.within, "chat");
-  EXPECT_EQ(traffic.options, traffic_of("listen: 8080, hosts: [gpu1], wait: 2m").options);
+  EXPECT_EQ(traffic.options, traffic_of("listen: 8080, hosts: [gpu1], last_node: true").options);
+  EXPECT_FALSE(traffic.options.contains("wait")) << "a written one is never extended";
 }
 
 TEST(GatewayKeys, ServicesShareAListenerByTheirModelsOrOnOtherHosts) {
