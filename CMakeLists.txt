@@ -23,6 +23,8 @@ target_include_directories(fettle_options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_
 target_compile_options(fettle_options INTERFACE
   -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wold-style-cast
   -Wnon-virtual-dtor -Woverloaded-virtual -Wno-missing-field-initializers -Werror=unused-result)
+# Assertions name their file from the root, so that a compiler cache serves every clone.
+target_compile_options(fettle_options INTERFACE -fmacro-prefix-map=${CMAKE_SOURCE_DIR}=.)
 # So that a compiler cache can serve what goes by precompiled headers.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(fettle_options INTERFACE $<$<COMPILE_LANGUAGE:CXX>:SHELL:-Xclang -fno-pch-timestamp>
