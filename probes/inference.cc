@@ -85,7 +85,7 @@ class InferenceProbe final : public Probe {
         stall_(context.loop),
         turn_(context.loop),
         client_(target, context),
-        chooser_(spec, target.model.id, root_, client_, node_),
+        chooser_(spec, target.model, root_, client_, node_),
         check_(spec, client_, node_) {
     const std::string stream = option_or(spec, "request.stream", "both");
     ways_ = stream == "both" ? std::vector{true, false} : std::vector{stream == "true"};

@@ -6,11 +6,13 @@
 #include <cmath>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/text.h"
 #include "core/detect/engine_reading.h"
 #include "core/detect/idle_processes.h"
 #include "core/detect/preparation.h"
 #include "core/model/container_name.h"
+#include "io/loop/files.h"
 #include "io/loop/one_answer.h"
 #include "io/net/held_knock.h"
 #include "io/net/knock.h"
@@ -197,10 +199,21 @@ class ProcessProbe final : public Probe {
     return sign;
   }
 
+  /// It stays the same when this member restarts.
+  [[nodiscard]] std::uint64_t life() const {
+    static const std::string boot_id =
+        io::read_file("/proc/sys/kernel/random/boot_id", 64).value_or("");
+    if (processes_->parts().empty()) return boot_id.empty() ? 0 : stable_hash(boot_id);
+    const auto is_known = [](const auto& part) { return !part->state().usage.pids.empty(); };
+    if (!start_ || !std::ranges::all_of(processes_->parts(), is_known)) return 0;
+    return stable_hash(boot_id + std::to_string(start_->boot.ns));
+  }
+
   [[nodiscard]] Look current() const {
     if (!processes_) return {Outcome::Nothing, "this member does not read its host"};
     Look look = of_processes();
     look.host.stop = stop_sign();
+    look.host.life = life();
     return look;
   }
 

@@ -61,6 +61,7 @@ bool ServiceList::withholds(const std::string& server) const {
 gateway::ServiceConfig ServiceList::config(const gateway::ServiceConfig& saved) const {
   gateway::ServiceConfig config = config_of_options(options);
   if (!watch.model.id.empty()) config.models = {watch.model.id};
+  if (!watch.model.previous.empty()) config.models.push_back(watch.model.previous);
   config.health_path = watch.health_path;
   config.continuation = continuation.value_or(saved.continuation);
   config.proof_ended = continuation ? proof_ended : saved.proof_ended;

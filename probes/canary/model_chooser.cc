@@ -32,15 +32,16 @@ bool serves_kind(const ListedModel& model, core::RequestKind kind) {
 
 }  // namespace
 
-ModelChooser::ModelChooser(const core::ProbeSpec& spec, const std::string& declared, ApiRoot root,
+ModelChooser::ModelChooser(const core::ProbeSpec& spec, const core::ModelSpec& model, ApiRoot root,
                            CanaryClient& client, const ProbedNode& node)
-    : declared_(declared),
+    : model_(model),
+      declared_(model.id),
       root_(std::move(root)),
       path_given_(!core::text_option(spec.options, "request.path").empty()),
       told_to_sleep_(core::flag_option(spec.options, "sleeps")),
       client_(client),
       node_(node),
-      ollama_(spec, declared, root_.prefix, client, node) {
+      ollama_(spec, model.id, root_.prefix, client, node) {
   if (told_to_sleep_) node_.record().sleeps = true;
 }
 
@@ -71,6 +72,7 @@ void ModelChooser::listed(const io::HttpAnswer& answer) {
   if (list->models.empty()) return none_listed();
   server_ = list->server;
   had_models_ = true;
+  follow_rename(*list);
   if (const auto detail = missing_model(*list)) {
     node_.record().served.clear();
     return client_.finish(core::Outcome::WrongModel, *detail, {{"model", list->base().id}});
@@ -87,6 +89,13 @@ void ModelChooser::listed(const io::HttpAnswer& answer) {
   if (server_ == Server::LlamaRouter) return at_router(*list);
   if (server_ == Server::LlamaCpp) return at_llamacpp(name_in(*list), context);
   chosen_({.model = name_in(*list), .context = context});
+}
+
+void ModelChooser::follow_rename(const ModelList& list) {
+  if (model_.previous.empty()) return;
+  const bool is_old = list.find(model_.id) == nullptr && list.find(model_.previous) != nullptr;
+  declared_ = is_old ? model_.previous : model_.id;
+  ollama_.declare(declared_);
 }
 
 std::string ModelChooser::name_in(const ModelList& list) const {

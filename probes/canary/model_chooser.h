@@ -13,8 +13,8 @@ namespace fettle::probes {
 
 class ModelChooser {
  public:
-  /// `client` and `node` outlive it. `declared`: the service's model; empty: any.
-  ModelChooser(const core::ProbeSpec& spec, const std::string& declared, ApiRoot root,
+  /// `client` and `node` outlive it. `model`: the service's; without an `id` any will do.
+  ModelChooser(const core::ProbeSpec& spec, const core::ModelSpec& model, ApiRoot root,
                CanaryClient& client, const ProbedNode& node);
 
   /// Calls `chosen`, or ends the probe. Of several models, one that serves `kind` is preferred.
@@ -24,6 +24,7 @@ class ModelChooser {
  private:
   void listed(const io::HttpAnswer& answer);
   void none_listed();
+  void follow_rename(const ModelList& list);
   std::optional<std::string> missing_model(const ModelList& list);
   std::string name_in(const ModelList& list) const;
   void at_llamacpp(const std::string& model, std::int64_t context);
@@ -32,7 +33,8 @@ class ModelChooser {
   void at_ollama(ModelList list);
   bool may_keep_awake();
 
-  std::string declared_;
+  core::ModelSpec model_;
+  std::string declared_;  // its `id`, or `previous` while the node lists only that
   ApiRoot root_;
   bool path_given_;
   bool told_to_sleep_;

@@ -29,6 +29,8 @@ class OllamaChooser {
 
   /// Calls `chosen`, or ends the probe. `running` is the response to `/api/ps`.
   void choose(ModelList on_disk, const io::HttpAnswer& running, Chosen chosen);
+  /// The service's model has this name at the node now.
+  void declare(const std::string& model) { declared_ = model; }
   /// Takes the `load_duration` of the first response. True: the canary made Ollama reload, so its
   /// users set a load option that Ollama does not tell.
   bool caused_reload(core::Duration load_duration);

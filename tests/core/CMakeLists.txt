@@ -13,7 +13,7 @@ set(stories
   repair/at_hand repair/diversions repair/drift repair/entangled repair/exec_run_story
   repair/memory repair/menders repair/observe_mode repair/orders repair/parts repair/planned
   repair/repair repair/restart repair/rollback repair/rules repair/rungs repair/runs
-  repair/ends repair/spec_files repair/standby repair/next/next_act)
+  repair/ends repair/spec_files repair/standby repair/two_hosts repair/next/next_act)
 list(TRANSFORM stories APPEND _test.cc)
 
 file(GLOB judge_tests RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS detect/requests/*_test.cc)

@@ -213,6 +213,20 @@ TEST_F(CanaryFaults, AnotherModelThanThePeersIsAFaultOnlyIfUsersAreNotServed) {
   EXPECT_TRUE(ends(updated, Outcome::WrongModel)) << "also once it is out of traffic";
 }
 
+TEST_F(CanaryFaults, DuringARenameANodeMayServeEitherNameAndNoThird) {
+  declared_ = "newer";
+  previous_ = "older";
+  Node& one = node("vllm", "ready");
+  for (const char* name : {"older", "newer", "older"}) {
+    one.on("GET /v1/models", only_model(name));
+    EXPECT_TRUE(ends(one, Outcome::Pass)) << name;
+  }
+  one.on("GET /v1/models", only_model("other"));
+  EXPECT_TRUE(ends(one, Outcome::WrongModel));
+  previous_ = "tiny";
+  EXPECT_TRUE(ends(node("ollama", "ready"), Outcome::Pass));
+}
+
 TEST_F(CanaryFaults, AnyResponseAtAnyStepGivesOneOutcome) {
   std::string huge = R"({"data":[{"embedding":[1)";
   while (huge.size() < std::size_t{2} << 20U) huge += ",0.123456789";

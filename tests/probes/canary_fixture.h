@@ -45,7 +45,7 @@ class CanaryTest : public ::testing::Test {
     const core::ProbeSpec spec{.name = kind, .kind = kind, .options = options_};
     const Target target{.node = one.name,
                         .address = {"127.0.0.1", one.port()},
-                        .model = {declared_},
+                        .model = {.id = declared_, .previous = previous_},
                         .service = "chat",
                         .start_period = std::chrono::minutes(1)};
     one.probe = make(spec, target, context_).value();
@@ -74,7 +74,7 @@ class CanaryTest : public ::testing::Test {
   }
 
   core::Options options_;
-  std::string declared_;
+  std::string declared_, previous_;
   core::CanaryHints hints_;
   std::map<std::string, core::UsersSay> users_;
   io::Loop loop_;

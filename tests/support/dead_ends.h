@@ -7,8 +7,12 @@
 #include <string>
 
 #include "core/engine/engine.h"
+#include "core/health/hangs.h"
 #include "core/health/quiet.h"
+#include "core/health/standing.h"
+#include "core/health/votes.h"
 #include "core/paging/page_needs.h"
+#include "core/repair/limits.h"
 #include "core/repair/next/next_act.h"
 
 namespace fettle::core {
@@ -27,11 +31,28 @@ class DeadEnds {
                                      ? why_untold(state, name)
                                      : why_not_due(engine, name, act);
       if (!broken.empty()) return name + broken + ": " + act.text;
+      if (const std::string stuck = why_stuck(state, name); !stuck.empty()) return name + stuck;
     }
     return "";
   }
 
  private:
+  /// A rule waits for a member or a request that cannot come.
+  static std::string why_stuck(const State& state, const std::string& name) {
+    const NodeState& node = state.nodes.at(name);
+    const ServiceSpec& service = *find_service(state.spec, node.service);
+    if (state.level < kGateWhatIsLeft) return "";
+    const Question health{FaultClass::Reachability, From::Each};
+    if (!node.observers.empty() && quorum_of(state, service, node, health) > node.observers.size())
+      return " has too few observers for any verdict";
+    const bool hangs = node.verdict == Verdict::Down && node.proven &&
+                       is_hung(state, service, name) && !witness_of(state, name).answers;
+    if (!hangs) return "";
+    const auto holds = why_not_restart(state, name);
+    const auto limit = std::ranges::find(holds, Rule::MaxIsolated, &Hold::rule);
+    return limit == holds.end() ? "" : " hangs, and is kept as capacity: " + limit->reason;
+  }
+
   static std::string why_not_due(const Engine& engine, const std::string& name,
                                  const NextAct& act) {
     const State& state = engine.state();

@@ -185,11 +185,14 @@ bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& samp
 bool Judge::note_host(ProbeState& probe, const Sample& sample, Outcome outcome) {
   const bool decides =
       is_bad(probe.grade) ? outcome == probe.outcome : outcome != Outcome::CannotProbe;
-  const bool other_sign = std::exchange(probe.host.stop, sample.host.stop) != sample.host.stop;
+  const bool other_life = std::exchange(probe.host.life, sample.host.life) != sample.host.life;
+  const bool other_sign =
+      std::exchange(probe.host.stop, sample.host.stop) != sample.host.stop || other_life;
   if (!decides || sample.host == probe.host) return other_sign;
-  HostReport report = is_bad(probe.grade)
-                          ? sample.host
-                          : HostReport{.gpus = sample.host.gpus, .stop = sample.host.stop};
+  HostReport report = is_bad(probe.grade) ? sample.host
+                                          : HostReport{.gpus = sample.host.gpus,
+                                                       .stop = sample.host.stop,
+                                                       .life = sample.host.life};
   report = bounded(std::move(report));
   return std::exchange(probe.host, report) != report || other_sign;
 }
@@ -363,6 +366,7 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
     if (probe.doubts) opinion.age = std::max(opinion.age, now - probe.doubts_began);
     if (!probe.host.gpus.empty()) opinion.host.gpus = probe.host.gpus;
     opinion.host.stop = std::max(opinion.host.stop, probe.host.stop);
+    opinion.host.life = std::max(opinion.host.life, probe.host.life);
     if (probe.agreement.differs || opinion.agreement == AgreementReport{}) {
       opinion.agreement = probe.agreement;
     }

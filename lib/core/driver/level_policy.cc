@@ -47,6 +47,11 @@ Status check_gateway_level(const State& state, const ServiceSpec& service) {
   return needs_level(state, "`kind: gateway` of " + service.name, kGateGateway);
 }
 
+Status check_rename_level(const State& state, const ServiceSpec& service) {
+  if (state.level >= kGateQuietChanges || service.model.previous.empty()) return {};
+  return needs_level(state, "`model.previous` of " + service.name, kGateQuietChanges);
+}
+
 Status check_discovery_level(const State& state, const ServiceSpec& service) {
   if (state.level >= kGateDiscovery) return {};
   if (service.discover != DiscoverSpec{}) {
@@ -127,6 +132,7 @@ Status check_level(const State& state, const Spec& spec) {
       }
     }
     FETTLE_CHECK(check_gateway_level(state, service));
+    FETTLE_CHECK(check_rename_level(state, service));
     FETTLE_CHECK(check_discovery_level(state, service));
     if (state.level < kGateEndRequests && !service.traffic.end_hung_requests) {
       return refusal("end_hung_requests", service.name, kGateEndRequests);

@@ -116,6 +116,8 @@ void add_nodes(Applying& ap) {
     FETTLE_ASSERT(std::ranges::is_partitioned(service.nodes, std::not_fn(is_leaving)));
     for (const NodeSpec& spec : service.nodes) {
       NodeState& node = ap.state.nodes[spec.name];
+      const bool is_listed_anew = node.watch_revision == 0 || node.service != service.name;
+      if (is_listed_anew && writes_list(ap.state, service)) node.traffic_index = ap.index;
       if (node.service.empty()) {
         node.since = node.admin_since = ap.state.wall;
         node.verdict_at = ap.state.now;

@@ -49,6 +49,7 @@ std::size_t take(Applying& ap, const std::string& node) {
   const std::uint64_t runs = ap.state.next_run;
   if (update_agreement(ap, node)) update_verdict(ap, node);
   if (was_found_stopped(ap.state, node) && take_late_stop(ap, node)) update_verdict(ap, node);
+  open_after_restart(ap, node, false);
   continue_maintenance(ap, node);
   weigh(ap, node);
   update_blind(ap, node);

@@ -35,7 +35,7 @@ class FieldCheck {
 
  private:
   template <typename T>
-    requires std::is_integral_v<T> || std::is_enum_v<T>
+    requires std::is_arithmetic_v<T> || std::is_enum_v<T>
   void check(T) {}
   void check(const std::string& text) {
     if (text.size() > text_max_) {

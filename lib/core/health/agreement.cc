@@ -242,8 +242,11 @@ std::string advice_on_model(const State& state, const std::string& name) {
   if (service == nullptr || (service->model.id.empty() && service->model.revision.empty())) {
     return "let " + name + " serve the model that users ask for";
   }
+  const bool may_be_rename = state.level >= kGateQuietChanges && service->model.revision.empty() &&
+                             service->model.previous.empty();
   return "let " + name + " serve the model that the spec names, or edit `model.id`" +
-         (service->model.revision.empty() ? "" : " or `model.revision`") + " there";
+         (service->model.revision.empty() ? "" : " or `model.revision`") + " there" +
+         (may_be_rename ? "; a rename needs `model.previous`" : "");
 }
 
 ClientAnswer accept(Applying& ap, const command::Accept& command) {

@@ -24,4 +24,8 @@ bool has_director(const State& state, const ServiceSpec& service, const std::str
   return std::ranges::find(hosts, host) != hosts.end();
 }
 
+bool writes_list(const State& state, const ServiceSpec& service) {
+  return state.level >= kGateQuietChanges && service.traffic.kind == kGatewayKind;
+}
+
 }  // namespace fettle::core

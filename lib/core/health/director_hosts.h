@@ -16,4 +16,8 @@ std::vector<std::string> director_hosts(const State& state, const ServiceSpec& s
 /// The host is one of the service's director hosts.
 bool has_director(const State& state, const ServiceSpec& service, const std::string& host);
 
+/// Its load balancer is the gateway, which gets its list from the spec before its next poll. So an
+/// older view says nothing of a new or changed node.
+bool writes_list(const State& state, const ServiceSpec& service);
+
 }  // namespace fettle::core

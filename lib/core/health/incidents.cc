@@ -206,6 +206,19 @@ void open(Applying& ap, const std::string& name, NodeState& node, Verdict before
                   times(incident.falls));
 }
 
+/// `fettle restart` has it out of traffic and goes on, so a bad verdict is expected.
+bool is_in_planned_restart(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  if (state.level < kGateQuietChanges || !kept_out_by_person(node)) return false;
+  const auto found =
+      state.runs.find(node.out_by.value != 0 ? node.out_by : planned_work_at(state, name));
+  if (found == state.runs.end()) return false;
+  const Run& run = found->second;
+  const auto is_rollout = [](const StepProgress& step) { return step.means.changes_version; };
+  return run.planned && !is_over(run.state) && run.awaits == Awaits::Nothing &&
+         std::ranges::none_of(run.steps, is_rollout);
+}
+
 /// How long the node must serve until its next fault is another incident.
 Duration calm_of(const State& state, const Incident& incident, const NodeState& node) {
   const ServiceSpec* service = find_service(state.spec, node.service);
@@ -313,7 +326,8 @@ void verdict_changed(Applying& ap, const std::string& name, Verdict before) {
     node.halted = false;
   }
   if (!node.incident) {
-    if (is_bad(node.verdict)) open(ap, name, node, before);
+    if (is_bad(node.verdict) && !is_in_planned_restart(ap.state, name))
+      open(ap, name, node, before);
     return;
   }
   Incident& incident = ap.state.incidents.at(*node.incident);
@@ -338,6 +352,15 @@ void fault_changed(Applying& ap, const std::string& name) {
     incident.told = {};
   }
   note(ap, incident.id, "verdict.changed", node.reason);
+}
+
+void open_after_restart(Applying& ap, const std::string& name, bool run_ends) {
+  if (ap.state.level < kGateQuietChanges || !ap.state.nodes.contains(name)) return;
+  NodeState& node = ap.state.nodes.at(name);
+  if (node.incident || !is_bad(node.verdict) || is_planned_stop(node)) return;
+  if (!run_ends && is_in_planned_restart(ap.state, name)) return;
+  open(ap, name, node, Verdict::Unknown);
+  ap.state.incidents.at(*node.incident).since = node.verdict_at;
 }
 
 void open_late_return(Applying& ap, const std::string& name) {

@@ -20,6 +20,10 @@ void verdict_changed(Applying& ap, const std::string& node, Verdict before);
 /// The verdict stays bad, and the node's host has named its cause (NodeState::fault).
 void fault_changed(Applying& ap, const std::string& name);
 
+/// A node that `fettle restart` has taken out is down without an incident. It gets one if it is
+/// still down when that run pauses or lets it go. `run_ends`: the run is just about to end.
+void open_after_restart(Applying& ap, const std::string& name, bool run_ends);
+
 /// The node is healthy after a planned stop, and Fettle has not put it back into traffic in time.
 void open_late_return(Applying& ap, const std::string& name);
 

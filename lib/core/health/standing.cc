@@ -1,6 +1,7 @@
 #include "core/health/standing.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "core/health/director_hosts.h"
@@ -59,8 +60,22 @@ Witness witness_of(const State& state, const std::string& node) {
     witness.answers = witness.answers || server.evidence == Evidence::Answers;
     witness.fails = witness.fails || server.evidence == Evidence::Fails;
     witness.waits = witness.waits || server.evidence == Evidence::Waits;
+    witness.avoids = witness.avoids || server.convicted != Conviction::None ||
+                     server.suspected == DivertCause::Failures ||
+                     server.suspected == DivertCause::Waiting;
   });
   return witness;
+}
+
+bool is_host_gone(const State& state, const ServiceSpec& service, const std::string& host) {
+  if (state.level < kGateWhatIsLeft || !state.lost.contains(host)) return false;
+  bool has_node = false;
+  for (const NodeSpec& spec : service.nodes) {
+    if (spec.host != host) continue;
+    if (!serves_nobody(standing_of(state.nodes.at(spec.name)))) return false;
+    has_node = true;
+  }
+  return has_node;
 }
 
 Pending pending_at(const State& state, const std::string& node) {
@@ -72,7 +87,11 @@ Pending pending_at(const State& state, const std::string& node) {
   });
   // Requests go on through a director whose host is lost, or that cannot be asked.
   const ServiceSpec* service = find_service(state.spec, state.nodes.at(node).service);
-  if (service == nullptr || views < director_hosts(state, *service).size()) {
+  const auto may_send = [&](const std::string& host) {
+    return !is_host_gone(state, *service, host);
+  };
+  if (service == nullptr ||
+      std::cmp_less(views, std::ranges::count_if(director_hosts(state, *service), may_send))) {
     if (!FETTLE_MUTANT(core_unseen_requests_are_none)) said.insert(Pending::Unknown);
   }
   if (FETTLE_MUTANT(core_one_host_proves_hang) && said.contains(Pending::Hung))

@@ -27,10 +27,17 @@ struct Witness {
   bool answers = false;
   bool fails = false;
   bool waits = false;
+  /// Requests have failed or stood still there, so a load balancer keeps new ones away. Then no
+  /// more can fail, and those that the gateway has saved never did.
+  bool avoids = false;
   /// Requests show that the node is gone, and none shows that it is not.
   bool against(Standing standing) const;
 };
 Witness witness_of(const State& state, const std::string& node);
+
+/// The member is lost, and so is each node of the service on its host, of which there is at least
+/// one. The host is then off or cut off, and its load balancer sends nothing.
+bool is_host_gone(const State& state, const ServiceSpec& service, const std::string& host);
 
 /// Whether a restart would cut a request at any director of the node's service.
 Pending pending_at(const State& state, const std::string& node);

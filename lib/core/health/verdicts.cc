@@ -35,11 +35,19 @@ std::string who_says(const NodeState& node, const Question& question, std::size_
   return some + (on_site ? " witnesses" : " observers");
 }
 
+/// Only its own host reaches it, and that is lost.
+bool is_unobserved(const State& state, const NodeState& node) {
+  return state.level >= kGateWhatIsLeft && node.observers.empty() && !state.lost.empty();
+}
+
 /// `connection refused at 10.0.0.11:8000 (2 of 3 observers)`.
 std::string reason_of(const Applying& ap, const std::string& name, const NodeState& node,
                       const Answer& worst) {
   if (worst.verdict == Verdict::Healthy) return "";
-  if (worst.verdict == Verdict::Unknown) return kNoViewYet;
+  if (worst.verdict == Verdict::Unknown) {
+    return is_unobserved(ap.state, node) ? "its host is lost, and no other member reaches it"
+                                         : kNoViewYet;
+  }
   const NodeSpec* spec = ap.node_spec(name);
   std::string text(in_plain_words(worst.cause));
   if (is_convicted(node) && node.convicted == Conviction::Stalled) {
@@ -226,7 +234,8 @@ Whole weigh_all(const State& state, const ServiceSpec& service, const std::strin
     whole.by_quorum = by_quorum;
   }
   whole.passed = whole.passed && !failed;
-  if (whole.worst.verdict == Verdict::Healthy && (unknown || !known)) {
+  if (whole.worst.verdict == Verdict::Healthy &&
+      (unknown || !known || is_unobserved(state, node))) {
     whole.worst = {Verdict::Unknown};
   }
   return whole;

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "core/health/assignment.h"
+#include "core/health/liveness.h"
 
 namespace fettle::core {
 namespace {
@@ -54,7 +55,9 @@ std::vector<std::string> voters_on(const NodeState& node, const Question& questi
 std::size_t quorum_of(const State& state, const ServiceSpec& service, const NodeState& node,
                       const Question& question) {
   if (FETTLE_MUTANT(core_quorum_of_one) || question.from == From::Host) return 1;
-  const bool lone = is_on_site(question.from) || state.members.size() == 1 ||
+  const bool only_live = state.level >= kGateWhatIsLeft && !FETTLE_MUTANT(core_lost_member_votes);
+  const bool lone = is_on_site(question.from) ||
+                    (only_live ? live_count(state) : state.members.size()) == 1 ||
                     service.observers == 1 || service.nodes.at(node.place).follows_container;
   const std::size_t majority = voters_on(node, question).size() / 2 + 1;
   return lone ? majority : std::max<std::size_t>(majority, 2);

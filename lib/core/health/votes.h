@@ -23,7 +23,7 @@ HeldAnswer answer_to(const NodeState& node, const Question& question);
 std::vector<std::string> voters_on(const NodeState& node, const Question& question);
 
 /// How many of them make a quorum: floor(n/2)+1 of all n, silent ones included. Of observers never
-/// below 2, unless the group has one member or the service asks for one observer. Of the
+/// below 2, unless the group has one live member or the service asks for one observer. Of the
 /// node's own hosts one is enough.
 std::size_t quorum_of(const State& state, const ServiceSpec& service, const NodeState& node,
                       const Question& question);

@@ -58,6 +58,7 @@ struct DirectorView {
   Saves saved;
   std::map<std::string, Saves> saved_at;  // by node: in its troubles
   bool down = false;                      // with `problem`: the load balancer does not run
+  WallSpan downtime{};  // of the gateway: the newest time in which it did not serve
   friend bool operator==(const DirectorView&, const DirectorView&) = default;
 };
 

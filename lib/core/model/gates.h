@@ -79,5 +79,15 @@ inline constexpr std::uint32_t kGateGateway = 3;
 inline constexpr std::uint32_t kGateNoHarm = 4;
 /// The group decides by typed causes, and no longer by the words of a member's report.
 inline constexpr std::uint32_t kGateTypedCauses = 4;
+/// Limits protect only capacity that exists, and a lost member has no vote (repair/limits.h).
+inline constexpr std::uint32_t kGateWhatIsLeft = 4;
+/// A change of the spec, a planned restart and a model's new name open no incident.
+inline constexpr std::uint32_t kGateQuietChanges = 4;
+/// The gateway's own downtime counts against availability (health/gateway_downtime.h).
+inline constexpr std::uint32_t kGateGatewayDowntime = 4;
+/// Opinions and suspicions carry the figures behind them (model/evidence/measurement.h).
+inline constexpr std::uint32_t kGateMeasurements = 4;
+/// An agent with a gateway is told what it needs without a leader (group/wire.h).
+inline constexpr std::uint32_t kGateLeaderless = 4;
 
 }  // namespace fettle::core

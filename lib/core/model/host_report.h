@@ -55,6 +55,8 @@ struct HostReport {
   Remedy remedy = Remedy::None;
   std::vector<NodeGpu> gpus;       // also while there is no fault
   StopSign stop = StopSign::None;  // the same
+  /// The same. It differs after each boot of the host and each start of the node; 0: not known.
+  std::uint64_t life = 0;
   friend bool operator==(const HostReport&, const HostReport&) = default;
 };
 
@@ -70,6 +72,7 @@ void fields(Archive& ar, HostReport& v) {
   prose(ar, v.text);
   ar(v.remedy, v.gpus);
   since(ar, kGatePlannedStops, v.stop);
+  since(ar, kGateWhatIsLeft, v.life);
 }
 
 }  // namespace fettle::core

@@ -139,8 +139,9 @@ struct AccessSpec {
   friend bool operator==(const AccessSpec&, const AccessSpec&) = default;
 };
 struct ModelSpec {
-  std::string id;        // as the nodes are to name it; empty: any will do
-  std::string revision;  // that they are to tell; empty: any
+  std::string id;          // as the nodes are to name it; empty: any will do
+  std::string revision;    // that they are to tell; empty: any
+  std::string previous{};  // a former `id` that nodes may still have; empty: none
   friend bool operator==(const ModelSpec&, const ModelSpec&) = default;
 };
 
@@ -366,6 +367,7 @@ void fields(Archive& ar, AccessSpec& v) {
 template <typename Archive>
 void fields(Archive& ar, ModelSpec& v) {
   ar(v.id, v.revision);
+  since(ar, kGateQuietChanges, v.previous);
 }
 template <typename Archive>
 void fields(Archive& ar, SloSpec& v) {

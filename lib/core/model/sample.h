@@ -4,10 +4,12 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "core/model/evidence/measurement.h"
 #include "core/model/findings.h"
 #include "core/model/fingerprint.h"
 #include "core/model/host_report.h"
@@ -61,6 +63,7 @@ struct Sample {
   AgreementReport agreement{};
   ProbeCause cause{};
   bool unconnected = false;  // a Timeout before there was a connection, as at a host that is gone
+  std::optional<Measurement> measurement{};  // behind a failure, if the probe has its own
 };
 
 /// One observer's answer to one question about one node.
@@ -79,6 +82,7 @@ struct ClassOpinion {
   Findings findings{};
   HostReport host{};
   AgreementReport agreement{};
+  std::optional<Measurement> measurement{};  // that led to a bad grade
   friend bool operator==(const ClassOpinion&, const ClassOpinion&) = default;
 };
 
@@ -182,6 +186,7 @@ void fields(Archive& ar, ClassOpinion& v) {
   since(ar, kGateFindings, v.findings);
   since(ar, kGateHostReports, v.host);
   since(ar, kGateAgreement, v.agreement);
+  since(ar, kGateMeasurements, v.measurement);
 }
 template <typename Archive>
 void fields(Archive& ar, Opinion& v) {

@@ -4,11 +4,13 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/bytes.h"
 #include "core/model/diversion.h"
+#include "core/model/evidence/measurement.h"
 #include "core/model/gates.h"
 #include "core/model/words.h"
 
@@ -56,6 +58,7 @@ struct ServerView {
   Conviction convicted = Conviction::None;
   bool diverted = false;  // this host has set its weight to 0; `sends` leaves that out
   bool serving = false;   // it has served this load balancer's users lately, and is not suspected
+  std::optional<Measurement> measurement{};  // that began the suspicion
   friend bool operator==(const ServerView&, const ServerView&) = default;
 };
 
@@ -65,6 +68,7 @@ void fields(Archive& ar, ServerView& v) {
      v.evidence);
   since(ar, kGateProofOfHang, v.pending);
   since(ar, kGateDivert, v.suspected, v.convicted, v.diverted, v.serving);
+  since(ar, kGateMeasurements, v.measurement);
 }
 
 }  // namespace fettle::core

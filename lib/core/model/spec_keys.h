@@ -151,6 +151,8 @@ void describe(Visitor& v, ModelSpec& model) {
   v.key({.name = "revision",
          .doc = "the model revision that nodes must report; any other is a fault"},
         model.revision);
+  v.key({.name = "previous", .doc = "during a rename: the former `id`, which is no fault"},
+        model.previous);
 }
 
 template <typename Visitor>

@@ -6,11 +6,20 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "base/bytes.h"
 #include "base/ids.h"
+#include "core/model/gates.h"
 #include "core/model/time.h"
 
 namespace fettle::core {
+
+/// From `from` until before `to`.
+struct WallSpan {
+  WallTime from, to;
+  friend bool operator==(const WallSpan&, const WallSpan&) = default;
+};
 
 struct Tally {
   std::uint64_t requests = 0;  // that ended
@@ -24,6 +33,7 @@ struct Tally {
   std::uint64_t mended_ms = 0;
   std::uint64_t acknowledged = 0;  // of them by a person, and how long after they were seen
   std::uint64_t acknowledged_ms = 0;
+  std::uint64_t gateway_down_ms = 0;  // of `down_ms`: no gateway ran, so no request was counted
   friend bool operator==(const Tally&, const Tally&) = default;
 
   Tally& operator+=(const Tally& more);
@@ -47,12 +57,20 @@ struct History {
   std::map<std::string, Asked> asked;  // as each director's host told last
   std::optional<Time> down_since;      // nobody of the service answers
   Time up_since;                       // the end of the last such time
+  // kGateGatewayDowntime:
+  bool gateway_down = false;      // the cause of `down_since` is that no gateway runs
+  std::vector<WallSpan> counted;  // the newest downtimes, in their order; none overlap
 };
 
+template <typename Archive>
+void fields(Archive& ar, WallSpan& v) {
+  ar(v.from, v.to);
+}
 template <typename Archive>
 void fields(Archive& ar, Tally& v) {
   ar(v.requests, v.lost, v.down_ms, v.outages, v.faults, v.detected_ms, v.mended_ms, v.acknowledged,
      v.acknowledged_ms);
+  since(ar, kGateGatewayDowntime, v.gateway_down_ms);
 }
 template <typename Archive>
 void fields(Archive& ar, Asked& v) {
@@ -61,6 +79,7 @@ void fields(Archive& ar, Asked& v) {
 template <typename Archive>
 void fields(Archive& ar, History& v) {
   ar(v.since, v.days, v.hours, v.moments, v.asked, v.down_since, v.up_since);
+  since(ar, kGateGatewayDowntime, v.gateway_down, v.counted);
 }
 
 }  // namespace fettle::core

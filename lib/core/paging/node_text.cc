@@ -13,6 +13,7 @@
 #include "core/health/serving.h"
 #include "core/health/votes.h"
 #include "core/model/container_name.h"
+#include "core/repair/limits.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/next_act.h"
 #include "core/repair/observe_mode.h"
@@ -213,8 +214,10 @@ std::string outlook(const State& state, const Incident& incident, const NextAct&
                        is_bad(state.nodes.at(incident.node).verdict) &&
                        !waits_for_calm(state, incident);
   if (!repairs) return "";
-  return alone ? "Nothing to do now: you get another alert if the repair fails."
-               : "You get another alert if the repair fails.";
+  const bool is_held =
+      next.what == NextAct::What::Wait && !why_not_restart(state, incident.node).empty();
+  return alone && !is_held ? "Nothing to do now: you get another alert if the repair fails."
+                           : "You get another alert if the repair fails.";
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "core/health/hangs.h"
 #include "core/health/panic.h"
 #include "core/health/standing.h"
 #include "core/health/verdicts.h"
@@ -124,6 +125,30 @@ bool is_mistrusted(const State& state, const std::string& name, const NodeState&
          !FETTLE_MUTANT(core_spec_believed_unseen);
 }
 
+/// It is down and still responds, but with nothing that users can take.
+bool serves_no_user(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  if (state.level < kGateNoDeadEnd || node.verdict != Verdict::Down) return false;
+  const bool fails = node.cause == Outcome::BadStatus || node.cause == Outcome::BadBody;
+  return node.cause == Outcome::Nonsense || (fails && !witness_of(state, name).answers);
+}
+
+/// It is down, no request is answered there, and its hang or its end is proven. That needs no
+/// failed request, which a load balancer that avoids the node would never bring.
+bool is_no_capacity(const State& state, const ServiceSpec& service, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  if (state.level < kGateWhatIsLeft || node.verdict != Verdict::Down || !node.proven) return false;
+  if (FETTLE_MUTANT(core_proven_hang_is_capacity) || witness_of(state, name).answers) return false;
+  return node.cause == Outcome::Exited || is_hung(state, service, name);
+}
+
+/// Users' requests show what the probes have found.
+bool is_avoided(const State& state, const std::string& name) {
+  const Witness witness = witness_of(state, name);
+  return state.level >= kGateWhatIsLeft && state.nodes.at(name).verdict == Verdict::Down &&
+         !witness.answers && (witness.avoids || witness.fails);
+}
+
 /// Of a node that may still answer: its answers are capacity.
 void guard_capacity(const State& state, const ServiceSpec& service, const std::string& name,
                     const Census::Others& others, std::vector<Hold>& holds) {
@@ -142,7 +167,8 @@ void guard_capacity(const State& state, const ServiceSpec& service, const std::s
     holds.push_back({Rule::NoDirector, "no " + balancer_word(state) + " of " + service.name +
                                            " can be asked, so nobody knows who gets traffic"});
   }
-  if (!has_room_out(service, state.nodes.at(name), others)) {
+  const bool fails_all = serves_no_user(state, name) && is_avoided(state, name);
+  if (!fails_all && !has_room_out(service, state.nodes.at(name), others)) {
     holds.push_back(too_many_out(service, others));
   }
   if (state.nodes.at(name).verdict == Verdict::Healthy && others.healthy < service.min_healthy) {
@@ -196,7 +222,8 @@ void guard_mistakes(const State& state, const ServiceSpec& service, const std::s
   // An engine that has lost its GPU may leave its requests waiting.
   const bool seen =
       witness_of(state, name).against(node.cause == Outcome::GpuLost ? Standing::Silent : standing);
-  const bool proof = seen && !FETTLE_MUTANT(core_proof_overlooked);
+  const bool proof =
+      (seen || (node.proven && is_avoided(state, name))) && !FETTLE_MUTANT(core_proof_overlooked);
   const bool silent = standing == Standing::Silent;
   if (!node.proven && !proof && !FETTLE_MUTANT(core_spec_believed_unseen)) {
     holds.push_back(never_answered(state, name));
@@ -212,7 +239,7 @@ void guard_mistakes(const State& state, const ServiceSpec& service, const std::s
          "most nodes of " + service.name + " are late: the verdicts on the others come first",
          node.verdict_at + kVerdictsWithin});
   }
-  if (has_room_out(service, node, others)) return;
+  if (has_room_out(service, node, others) || is_no_capacity(state, service, name)) return;
   if (!proof) {
     Hold hold = too_many_out(service, others);
     hold.reason += "; " + name + " follows as soon as a request fails there";
@@ -226,14 +253,6 @@ void guard_mistakes(const State& state, const ServiceSpec& service, const std::s
   }
 }
 
-/// It is down and still responds, but with nothing that users can take.
-bool serves_no_user(const State& state, const std::string& name) {
-  const NodeState& node = state.nodes.at(name);
-  if (state.level < kGateNoDeadEnd || node.verdict != Verdict::Down) return false;
-  const bool fails = node.cause == Outcome::BadStatus || node.cause == Outcome::BadBody;
-  return node.cause == Outcome::Nonsense || (fails && !witness_of(state, name).answers);
-}
-
 std::vector<Hold> why_not(const State& state, const std::string& name, const TakeCensus& taken,
                           bool decided_counts, const std::set<std::string>& together = {}) {
   const NodeState& node = state.nodes.at(name);
@@ -245,13 +264,21 @@ std::vector<Hold> why_not(const State& state, const std::string& name, const Tak
   std::optional<Census> own;
   const Census& census = taken ? taken(*service) : own.emplace(state, *service, together);
   const bool left_waiting = is_stalled(node) && witness_of(state, name).against(Standing::Silent);
-  if ((serves_nobody(standing_of(node)) || left_waiting) &&
+  if ((serves_nobody(standing_of(node)) || left_waiting || is_no_capacity(state, *service, name)) &&
       !FETTLE_MUTANT(core_dead_counted_as_capacity)) {
     guard_mistakes(state, *service, name, census, holds);
   } else {
     guard_capacity(state, *service, name, census.without(name), holds);
   }
   return holds;
+}
+
+/// Then even the last node is repaired where it is.
+bool has_nothing_to_lose(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  const ServiceSpec* service = find_service(state.spec, node.service);
+  return serves_nobody(standing_of(node)) || serves_no_user(state, name) ||
+         (service != nullptr && is_no_capacity(state, *service, name));
 }
 
 }  // namespace
@@ -295,12 +322,19 @@ std::vector<Hold> why_not_lower(const State& state, const Run& run) {
   const bool alone = FETTLE_MUTANT(core_whole_host_one_by_one);
   const std::set<std::string> together = alone ? std::set<std::string>{} : touched;
   for (const std::string& name : touched) {
-    const auto node = state.nodes.find(name);
-    if (node == state.nodes.end()) continue;
-    const bool lost = serves_nobody(standing_of(node->second)) || serves_no_user(state, name);
+    if (!state.nodes.contains(name)) continue;
+    const bool lost = has_nothing_to_lose(state, name);
     for (Hold& hold : why_not(state, name, nullptr, run.steps[run.step].attempt == 0, together)) {
       if (!lost || hold.rule != Rule::LastNode) holds.push_back(std::move(hold));
     }
+  }
+  return holds;
+}
+
+std::vector<Hold> why_not_restart(const State& state, const std::string& name) {
+  std::vector<Hold> holds = why_not(state, name, nullptr, true);
+  if (has_nothing_to_lose(state, name)) {
+    std::erase_if(holds, [](const Hold& hold) { return hold.rule == Rule::LastNode; });
   }
   return holds;
 }

@@ -1,7 +1,7 @@
 // Limits: what no playbook, and no person without force, may pass. They protect capacity: a node
-// that serves nobody leaves traffic beyond them, where real requests show it too. They count
-// decided effects, also unfinished or in doubt, in the entry that decides. docs/dev/rules.md
-// explains each; a Hold names the rule. Pure.
+// that serves nobody leaves traffic beyond them, where real requests show it too, or its hang or
+// its exit is proven. They count decided effects, also unfinished or in doubt, in the entry that
+// decides. docs/dev/rules.md explains each; a Hold names the rule. Pure.
 #pragma once
 
 #include <functional>
@@ -45,6 +45,9 @@ std::vector<Hold> why_not_order_isolation(const State& state, const std::string&
 /// Why the run's step, which lowers what its node serves, must wait: for that node and for every
 /// other that it touches. One that serves nobody has nothing to lose.
 std::vector<Hold> why_not_lower(const State& state, const Run& run);
+
+/// The same for a restart of the node that has not come to that step yet.
+std::vector<Hold> why_not_restart(const State& state, const std::string& node);
 
 /// The nodes that the run's step touches: its own, and those of that host to which it does the
 /// same.

@@ -7,6 +7,8 @@
 #include "core/health/at_directors.h"
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
+#include "core/health/standing.h"
+#include "core/health/votes.h"
 #include "core/repair/limits.h"
 #include "core/repair/own_playbooks.h"
 #include "core/repair/run_history.h"
@@ -43,6 +45,19 @@ void end(Applying& ap, const std::string& name, const std::string& why) {
   hand_to_fettle(ap, name, why);
 }
 
+/// Probes miss a reboot that takes their own member down too. The node's host knows of it.
+void follow_life(Applying& ap, NodeState& node) {
+  if (ap.state.level < kGateWhatIsLeft) return;
+  const NodeSpec& spec = ap.service(node.service)->nodes.at(node.place);
+  const ClassOpinion* said = said_by(node, spec.host, kProcess);
+  if (said == nullptr || said->host.life == 0) return;
+  PlannedWork& work = *node.work;
+  const std::uint64_t before = std::exchange(work.life, said->host.life);
+  if (before == 0 || before == work.life) return;
+  work.well_since = Time{};
+  if (!std::exchange(work.was_down, true)) tell_canaries(ap);
+}
+
 /// The node is out of traffic. Runs that would repair it or put it back are stopped; a planned
 /// restart goes on, and leaves it out. A return that is under way ends first: if it succeeds, the
 /// node is taken out anew.
@@ -56,6 +71,7 @@ void keep_for_work(Applying& ap, const std::string& name) {
   }
   if (!is_returning(ap.state, name)) {
     node.work->left = true;
+    follow_life(ap, node);
     tell_canaries(ap);
     take_out_everywhere(node);
     set_admin(ap, name, Admin::Maintenance, Owner::Person, node.work->reason);
@@ -125,6 +141,7 @@ void continue_maintenance(Applying& ap, const std::string& name) {
   }
   if (node.admin == Admin::InService) return drop_work(ap, node);  // a person put it back
   if (node.verdict == Verdict::Down && !std::exchange(work.was_down, true)) tell_canaries(ap);
+  follow_life(ap, node);
   const bool sleeps = is_bad(node.verdict) && node.cause == Outcome::Asleep;
   if (sleeps && ap.state.level >= kGateSafeChecks && !std::exchange(work.slept, true)) {
     tell_canaries(ap);
@@ -156,8 +173,9 @@ std::optional<std::string> lost_director(const State& state, const std::string& 
   const ServiceSpec* service = find_service(state.spec, state.nodes.at(node).service);
   if (service == nullptr) return std::nullopt;
   const auto hosts = director_hosts(state, *service);
-  const auto lost =
-      std::ranges::find_if(hosts, [&](const std::string& host) { return !is_live(state, host); });
+  const auto lost = std::ranges::find_if(hosts, [&](const std::string& host) {
+    return !is_live(state, host) && !is_host_gone(state, *service, host);
+  });
   return lost == hosts.end() ? std::nullopt : std::optional(*lost);
 }
 

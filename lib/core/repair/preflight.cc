@@ -85,7 +85,7 @@ std::string unnamed_agent(const State& state, const ServiceSpec& service,
 /// The load balancer need not show the node: its list is the source, or the node is newer.
 bool is_not_due(const State& state, const ServiceSpec& service, const NodeSpec& node,
                 const DirectorView& view) {
-  if (service.discover.from != NodeSource::Compose)
+  if (service.discover.from != NodeSource::Compose && !writes_list(state, service))
     return service.discover.from != NodeSource::Spec;
   return view.seen < state.nodes.at(node.name).traffic_index;
 }
@@ -95,6 +95,14 @@ std::string problem_of(const State& state, const ServiceSpec& service) {
   const std::vector<std::string> hosts = director_hosts(state, service);
   const std::string unnamed = unnamed_agent(state, service, hosts);
   if (!unnamed.empty()) return hosts.empty() ? could_not(names_of(service), unnamed) : unnamed;
+  // A voter that has just founded or recovered the group has not said yet what it allows.
+  const auto is_unheard = [&](const auto& member) {
+    return member.second.incarnation.empty() && is_live(state, member.first);
+  };
+  if (hosts.empty() && state.level >= kGateQuietChanges &&
+      std::ranges::any_of(state.members, is_unheard)) {
+    return "";
+  }
   if (hosts.empty()) {
     const std::string& socket = service.traffic.place;
     const std::string others = allowed_sockets(state, service.traffic.allow);

@@ -46,6 +46,9 @@ void tell(Applying& ap, const Run& run, std::string kind, std::string value, std
 }
 
 void finish_run(Applying& ap, Run& run, RunState state, std::string reason) {
+  for (const StepProgress& step : run.steps) {
+    if (run.planned) open_after_restart(ap, step.node, true);
+  }
   run.state = state;
   run.finished_at = ap.state.wall;
   run.finished = ap.state.now;

@@ -53,6 +53,7 @@ void fields(Archive& ar, DirectorView& v) {
   since(ar, kGateDiscovery, v.others);
   since(ar, kGateGateway, v.saved, v.saved_at);
   since(ar, kGateTypedCauses, v.down);
+  since(ar, kGateGatewayDowntime, v.downtime);
 }
 template <typename Archive>
 void fields(Archive& ar, PlannedWork& v) {
@@ -61,6 +62,7 @@ void fields(Archive& ar, PlannedWork& v) {
   prose(ar, v.kept_out);
   ar(v.left, v.was_down, v.well_since);
   since(ar, kGateSafeChecks, v.slept);
+  since(ar, kGateWhatIsLeft, v.life);
 }
 template <typename Archive>
 void fields(Archive& ar, CanaryStand& v) {
@@ -243,6 +245,7 @@ void fields(Archive& ar, State& v) {
 template <typename Archive>
 void fields(Archive& ar, Event& v) {
   ar(v.index, v.n, v.at, v.kind, v.service, v.node, v.incident, v.run, v.step, v.value, v.reason);
+  since(ar, kGateMeasurements, v.measurement);
 }
 
 template <typename Archive>

@@ -68,6 +68,7 @@ struct PlannedWork {
   bool was_down = false;     // since then
   Time well_since;           // healthy since; zero: it is not
   bool slept = false;        // its engine has reported sleep since it left
+  std::uint64_t life = 0;    // of the node, as its hosts reported it last (HostReport::life)
 };
 
 /// An operator's stop, restart or deploy of a node (health/planned_stops.h).

@@ -360,6 +360,7 @@ struct Event {
   std::string step;
   std::string value;  // the new verdict, state, ...
   std::string reason;
+  std::optional<Measurement> measurement{};
 };
 
 }  // namespace fettle::core

@@ -89,7 +89,8 @@ TEST_F(FromCompose, ALostHostLeavesItsNodesAsTheyWere) {
   story.loses("m1");
   story.live(minutes(10));
   EXPECT_TRUE(story.node("llm-a-1").observers.empty());
-  EXPECT_EQ(story.node("llm-a-1").verdict, Verdict::Healthy);
+  EXPECT_EQ(story.node("llm-a-1").verdict,
+            EngineStory::level < kGateWhatIsLeft ? Verdict::Healthy : Verdict::Unknown);
   story.regains("m1");
   EXPECT_EQ(story.node("llm-a-1").observers, Names{"m1"});
 }

@@ -90,8 +90,9 @@ TEST(Liveness, AQuorumIsNeverOneUnlessTheGroupOrTheServiceAsksForOne) {
   story.loses("m3");
   EXPECT_EQ(story.node("a").observers, std::vector<std::string>{"m1"});
   story.says("m1", "a", Verdict::Down, Outcome::Refused);
-  EXPECT_EQ(story.node("a").verdict, Verdict::Healthy) << "a lone verdict is none";
-  EXPECT_TRUE(story.performed.empty());
+  const bool lost_vote = EngineStory::level < kGateWhatIsLeft;  // later the group is one member
+  EXPECT_EQ(story.node("a").verdict, lost_vote ? Verdict::Healthy : Verdict::Down);
+  EXPECT_EQ(story.performed.empty(), lost_vote);
 
   Spec lone = story_spec({"a", "b"});
   lone.services[0].observers = 1;

@@ -85,6 +85,8 @@ TEST(Busy, AServerStaysBusyWhileNoQuorumHasAViewOfIt) {
   ASSERT_TRUE(story.node("a").busy);
   story.loses("m2");
   story.loses("m3");
+  // The last live member would be a quorum. One that is back has no view yet.
+  if (EngineStory::level >= kGateWhatIsLeft) story.regains("m3");
   story.shows("m1", {{"a", ServerView{.evidence = Evidence::None}}});
   EXPECT_EQ(story.node("a").verdict, Verdict::Degraded) << "absence makes nothing worse";
   EXPECT_EQ(story.acted_on(kIsolate), Names{});

@@ -86,6 +86,7 @@ class PlainProxy final : public Proxy {
     std::optional<std::size_t> best;
     for (std::size_t turn = 1; turn <= backends_.size(); ++turn) {
       const std::size_t i = (chosen_ + turn) % backends_.size();
+      if (i == play_.scenario.drained) continue;
       if (backends_[i].up && (!best || rank(i) < rank(*best))) best = i;
     }
     if (!hashes) chosen_ = best.value_or(chosen_);

@@ -307,6 +307,9 @@ class Drawing {
     for (std::size_t i = 0; i < drawn_.machines.size(); ++i) {
       if (all || i == one) drawn_.faulty.push_back(i);
     }
+    drawn_.lost_member = rng_.chance(30);
+    const std::size_t count = drawn_.machines.size();
+    if (!all && count > 2 && rng_.chance(50)) drawn_.drained = (one + 1) % count;
   }
 
   Scenario& drawn_;
@@ -366,6 +369,8 @@ std::string to_string(const Scenario& scenario) {
   if (scenario.faulty.size() > 1) out << " of all";
   out << " at " << in_seconds(scenario.fault_at) << " s, back "
       << kReturns.at(static_cast<std::size_t>(scenario.returns));
+  if (scenario.lost_member) out << "; a member is lost";
+  if (scenario.drained) out << "; node " << *scenario.drained << " is drained";
   return out.str();
 }
 

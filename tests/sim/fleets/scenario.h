@@ -142,8 +142,10 @@ struct Scenario {
   std::vector<std::size_t> faulty;  // none for a fatal request
   Return returns = Return::ByItself;
   Instant returns_after{0};
-  double severity = 0;  // times as slow, or the share of errors
-  bool spins = false;   // a hung engine keeps its processor busy
+  double severity = 0;                 // times as slow, or the share of errors
+  bool spins = false;                  // a hung engine keeps its processor busy
+  bool lost_member = false;            // the group has a second member, which is lost
+  std::optional<std::size_t> drained;  // an operator keeps this sound node out of traffic
 
   [[nodiscard]] bool is_vllm() const {
     return engine == EngineKind::Vllm || engine == EngineKind::Blocking;

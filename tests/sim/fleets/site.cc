@@ -65,12 +65,26 @@ Site::Site(Play& play, Nodes& nodes, GatewayProxy& gateway, Promises& promises)
   apply(core::command::Found{"fleets", {facts}});
   apply(core::command::RaiseLevel{core::kEngineLevel});
   apply(core::command::ApplySpec{.spec = spec_of(play.scenario), .by = "fleets"});
+  if (play.scenario.lost_member) {
+    const core::MemberFacts agent{.name = "m2",
+                                  .incarnation = "i-m2",
+                                  .level = core::kEngineLevel,
+                                  .role = core::MemberRole::Agent};
+    apply(core::command::UpdateMembers{.facts = {agent}});
+    apply(core::command::UpdateMembers{.lost = {{agent.name, "its host is off"}}});
+  }
+  if (const auto drained = play.scenario.drained) {
+    play.clock.after(seconds(5), [this, node = node_name(*drained)] {
+      apply(core::command::Isolate{.node = node, .by = "fleets", .force = true});
+    });
+  }
   each_second();
 }
 
 bool Site::is_settled() const {
   return std::ranges::all_of(nodes_, [this](const auto& node) {
     const core::NodeState& known = engine_.state().nodes.at(node->name());
+    if (kept_out_by_person(known)) return true;
     if (node->is_sound()) return known.admin == core::Admin::InService && !is_bad(known.verdict);
     return next_act(engine_.state(), node->name()).what == core::NextAct::What::Operator;
   });

@@ -10,6 +10,7 @@
 #include "core/health/observed.h"
 #include "core/health/planned_stops.h"
 #include "core/health/standing.h"
+#include "core/repair/limits.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/restart_policy.h"
 #include "core/repair/node_version.h"
@@ -67,6 +68,24 @@ Time deadline_of(const State& state, const Run& run) {
   return std::max(is_timed ? step->deadline : state.now + step->timeout, state.now);
 }
 
+/// The built-in restart collects evidence first, and meets the limits only then.
+std::optional<NextAct> of_held_restart(const State& state, const Run& run) {
+  const auto restart = std::ranges::find_if(
+      run.steps, [](const StepProgress& step) { return step.means.does == Does::Restart; });
+  if (restart == run.steps.end()) return std::nullopt;
+  const bool waits = restart->state == StepState::Waiting;
+  const bool is_ahead = restart->state == StepState::Pending;
+  const bool limits_apply = (waits || is_ahead) && restart->attempt == 0;
+  const auto holds = limits_apply ? why_not_restart(state, run.node) : std::vector<Hold>{};
+  if (holds.empty() && !waits) return std::nullopt;
+  const Time at = deadline_of(state, run) + (is_ahead ? restart->timeout : Duration{0});
+  return NextAct{
+      What::Wait, at,
+      "Its restart waits: " + clause(holds.empty() ? restart->reason : holds.front().reason) +
+          ". Fettle gives up at " + time_of(state, at) + ".",
+      holds.empty() ? "" : key_of(holds.front().rule)};
+}
+
 NextAct of_run(const State& state, const Run& run) {
   const std::string number = std::to_string(run.id.value);
   const std::string playbook = "The playbook `" + run.playbook + "`";
@@ -83,9 +102,7 @@ NextAct of_run(const State& state, const Run& run) {
     return {What::Repair, at, "Fettle has restarted it, and waits for it until " + time + ".",
             "start_period"};
   }
-  if (step != nullptr && step->state == StepState::Waiting)
-    return {What::Repair, at,
-            "Its restart waits, at most until " + time + ": " + clause(step->reason) + "."};
+  if (auto held = of_held_restart(state, run)) return *std::move(held);
   return {What::Repair, at, "Fettle is restarting it now."};
 }
 
@@ -154,6 +171,12 @@ NextAct of_stall(const State& state, const ServiceSpec& service, const std::stri
   }
   if (at < state.now) at = state.now + patience.length;  // a response has moved meanwhile
   const auto why_not = why_no_own_restart(state, name);
+  const auto frozen = why_not ? std::nullopt : freeze_hold(state, service.name);
+  if (frozen && frozen->until > at) {
+    return {What::Wait, frozen->until,
+            "Fettle is frozen, so it restarts it no sooner than " + time_of(state, frozen->until) +
+                ". To end that now: `fettle unfreeze`."};
+  }
   const std::string time = time_of(state, at);
   std::string text =
       why_not || service.observes

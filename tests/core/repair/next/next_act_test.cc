@@ -22,13 +22,15 @@ constexpr Question kHealth{FaultClass::Reachability, From::Each};
 class Site : public ToldStory {
  public:
   explicit Site(const Names& nodes = {"a", "b", "c"},
-                const std::function<void(ServiceSpec&)>& change = nullptr)
-      : ToldStory(spec_of(nodes, change)) {
+                const std::function<void(ServiceSpec&)>& change = nullptr,
+                const Names& members = {"m1", "m2", "m3"})
+      : ToldStory(spec_of(nodes, change), members) {
     MemberFacts facts = engine.state().members.at("m2");
     facts.allow["units"] = {"*.service"};
     meets(facts);
     for (const std::string& name : nodes) {
-      says("m1", name,
+      const auto& hosts = engine.state().spec.services.front().traffic.hosts;
+      says(hosts.empty() ? "m1" : hosts.front(), name,
            {.question = kUsers, .grade = Verdict::Unknown, .outcome = Outcome::Nothing});
       serves(name);
     }
@@ -63,7 +65,7 @@ class Site : public ToldStory {
   void reports(const std::string& name, ServerView view) {
     if (engine.state().spec.services.front().traffic.kind.empty()) return;
     view.idle = view.pending == Pending::None && node(name).admin != Admin::InService;
-    shows("m1", {{name, view}});
+    shows(engine.state().spec.services.front().traffic.hosts.front(), {{name, view}});
     live(Duration{0});
   }
   [[nodiscard]] std::size_t restarts() const { return units_of(*this, kRestartUnit).size(); }
@@ -306,6 +308,7 @@ struct Setting {
   std::function<void(ServiceSpec&)> change;
   std::function<void(Site&)> before;
   bool restarts;
+  Names members{"m1", "m2", "m3"};
 };
 
 std::vector<Setting> settings() {
@@ -333,7 +336,7 @@ std::vector<Setting> settings() {
 
 /// No restart helps here, so each fault must end in an alert.
 void expect_no_dead_end(const Fault& fault, const Setting& setting) {
-  Site site(setting.nodes, setting.change);
+  Site site(setting.nodes, setting.change, setting.members);
   DeadEnds dead_ends;
   if (setting.before) setting.before(site);
   fault.begins(site);
@@ -358,6 +361,69 @@ TEST(NoDeadEnd, EveryFaultInEverySettingHasANextActOrAnAlert) {
       SCOPED_TRACE(std::string(fault.name) + "; " + setting.name);
       expect_no_dead_end(fault, setting);
     }
+  }
+}
+
+void drain(Site& site, const std::string& name = "c") {
+  ASSERT_TRUE(site.tell(command::Isolate{.node = name, .by = "test"}).ok);
+  site.live(seconds(1));
+}
+
+TEST(NoDeadEnd, NorWithAMemberLostOrANodeDrained) {
+  const Names three{"a", "b", "c"};
+  const auto steered_by_m2 = [](ServiceSpec& one) { one.traffic.hosts = {"m2"}; };
+  const auto drains = [](Site& site) { drain(site); };
+  const auto loses = [](Site& site) { site.loses("m1"); };
+  const std::vector<Setting> settings{
+      {"a node is drained", three, nullptr, drains, false},
+      {"its only peer is drained", {"a", "c"}, nullptr, drains, true},
+      {"one of two members is lost", three, steered_by_m2, loses, true, {"m1", "m2"}}};
+  for (const Fault& fault : faults()) {
+    for (const Setting& setting : settings) {
+      SCOPED_TRACE(std::string(fault.name) + "; " + setting.name);
+      expect_no_dead_end(fault, setting);
+    }
+  }
+}
+
+TEST(NoCapacity, AProvenHangIsRestartedBesideADrainedNodeAndBesideAnotherHang) {
+  Site site({"a", "b", "c", "d", "e"});
+  drain(site);
+  for (const char* name : {"a", "b"}) {
+    site.stalls(name);
+    site.freezes(name);
+    EXPECT_EQ(site.node(name).admin, Admin::Isolated);
+  }
+  EXPECT_EQ(units_of(site, kRestartUnit), (Names{"a.service", "b.service"}));
+}
+
+TEST(NoCapacity, ALoadBalancerThatAvoidsANodeIsEvidenceUnlessARequestIsAnswered) {
+  for (const Outcome outcome : {Outcome::Timeout, Outcome::BadStatus}) {
+    Site site;
+    drain(site);
+    site.dies("a", outcome);
+    const DivertCause cause =
+        outcome == Outcome::Timeout ? DivertCause::Waiting : DivertCause::Failures;
+    site.reports("a", {.evidence = Evidence::Answers, .suspected = cause});
+    EXPECT_EQ(site.node("a").admin, Admin::InService);
+    site.reports("a", {.pending = Pending::None, .suspected = cause});
+    site.live(kSilentEvery);
+    EXPECT_EQ(site.node("a").admin, Admin::Isolated);
+  }
+}
+
+TEST(NoCapacity, AnAlertPromisesNoRestartThatTheLimitsHoldBack) {
+  for (const TaskState evidence : {TaskState::Open, TaskState::Done}) {
+    Site site;
+    site.acts[kEvidence] = evidence;
+    drain(site);
+    site.dies("a");
+    site.live(seconds(10));
+    EXPECT_EQ(site.restarts(), 0U);
+    ASSERT_EQ(site.heard.size(), 1U);
+    EXPECT_TRUE(says(site.heard[0], "Its restart waits: c is out of traffic")) << site.heard[0];
+    EXPECT_FALSE(says(site.heard[0], "Nothing to do")) << site.heard[0];
+    EXPECT_EQ(site.next().key, "max_isolated");
   }
 }
 
