@@ -80,7 +80,8 @@ AgentConfig agent_config(const MemberFiles& files, const std::string& incarnatio
                      .cluster = file.cluster,
                      .voters = {},
                      .generation = generation,
-                     .seed = seed};
+                     .seed = seed,
+                     .data_dir = file.data_dir};
   for (const spec::MemberAddress& one : file.members) {
     config.voters.push_back({one.name, one.address});
   }

@@ -37,6 +37,8 @@ Agent::Agent(io::Loop& loop, io::Loop& work, AgentConfig config,
                              core::Time asked) { agent_.on_time(io::Loop::now(), said, asked); }}),
       agent_(config_.facts, config_.cluster, config_.generation, edges()),
       sweeper_(loop),
+      saved_(loop, config_.data_dir),
+      recaller_(loop),
       next_id_(config_.seed) {}
 
 Agent::~Agent() = default;
@@ -44,6 +46,9 @@ Agent::~Agent() = default;
 void Agent::start() {
   uplinks_.set_voters(config_.voters);
   sweeper_.start_repeating(kSweepEvery, [this] { sweep(); });
+  recaller_.start(kRecallsAfter, [this] {
+    if (auto watches = saved_.take()) agent_.recall(std::move(*watches));
+  });
 }
 
 void Agent::to_work(std::function<void()> message) {
@@ -68,7 +73,19 @@ group::AgentEdges Agent::edges() {
       .cancel =
           [this](const wire::Cancel& order) {
             to_work([this, order] { events_.cancel(order.key, order.fence, order.reason); });
-          }};
+          },
+      .told = [this](const wire::Watches& watches) { take_watches(watches); }};
+}
+
+void Agent::take_watches(const wire::Watches& watches) {
+  saved_.keep(watches);
+  AgentFallback fallback{.cluster = config_.cluster,
+                         .voters = uplinks_.voters(),
+                         .index = watches.index,
+                         .has_gateway = has_gateway(watches),
+                         .told = watches.fallback};
+  uplinks_.set_eager(fallback.has_gateway);
+  to_work([this, fallback = std::move(fallback)] { events_.fallback(fallback); });
 }
 
 void Agent::take_voters(std::vector<wire::Voter> all) {
@@ -210,6 +227,7 @@ void Agent::give_up(Pending pending) {
 void Agent::sweep() {
   const core::Time now = io::Loop::now();
   agent_.tick(now);
+  saved_.flush();
   std::vector<Pending> overdue;
   for (auto at = pending_.begin(); at != pending_.end();) {
     if (at->second.deadline > now) {

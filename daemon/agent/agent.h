@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "daemon/agent/last_read.h"
+#include "daemon/agent/saved_watches.h"
 #include "daemon/agent/uplinks.h"
 #include "daemon/common/group_side.h"
 #include "group/agent.h"
@@ -27,6 +28,7 @@ struct AgentConfig {
   std::uint64_t seed = 1;
   /// On the work loop: the group has named other voters than before.
   std::function<void(std::vector<wire::Voter>)> keep_voters = [](const auto&) {};
+  std::string data_dir{};  // for SavedWatches
 };
 
 class Agent final : public GroupSide {
@@ -35,6 +37,8 @@ class Agent final : public GroupSide {
   static constexpr core::Duration kAnswerTimeout = std::chrono::seconds(6);
   /// What waits for a voter's answer, or for a voter, at once.
   static constexpr std::size_t kPendingMax = 4096;
+  /// If no voter has told it anything so long after its start, it goes by its saved watches.
+  static constexpr core::Duration kRecallsAfter = std::chrono::seconds(4);
 
   Agent(io::Loop& loop, io::Loop& work, AgentConfig config, std::shared_ptr<io::TlsContext> tls,
         GroupEvents events);
@@ -87,6 +91,7 @@ class Agent final : public GroupSide {
 
   group::AgentEdges edges();
   void take_voters(std::vector<wire::Voter> all);
+  void take_watches(const wire::Watches& watches);
   void on_down(const std::string& voter);
   void tell_facts();
   void on_frame(const std::string& voter, wire::Frame frame);
@@ -112,6 +117,8 @@ class Agent final : public GroupSide {
   Uplinks uplinks_;
   group::Agent agent_;
   io::Timer sweeper_;
+  SavedWatches saved_;
+  io::Timer recaller_;
   std::uint64_t next_id_;
   std::map<std::uint64_t, Pending> pending_;
   LastRead last_read_;

@@ -26,7 +26,7 @@ bool is_unanswered(const Error& error) {
 
 void Agent::catch_up(std::function<void(bool)> done) {
   const auto answer = [this, done](const Result<wire::StateRead>& read) {
-    to_work([done, caught_up = read.has_value()] { done(caught_up); });
+    to_work([done, caught_up = read.has_value() && !agent_.recalls()] { done(caught_up); });
   };
   post_or_refuse(
       loop_, work_, [this, answer] { ask_state({.part = Part::Nothing}, answer); },

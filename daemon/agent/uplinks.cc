@@ -93,6 +93,12 @@ bool Uplinks::send(const std::string& voter, const wire::Frame& frame) {
   return true;
 }
 
+std::vector<std::string> Uplinks::voters() const {
+  std::vector<std::string> names;
+  for (const wire::Voter& voter : voters_) names.push_back(voter.name);
+  return names;
+}
+
 std::vector<std::string> Uplinks::voters_up() const {
   std::vector<std::string> names;
   for (const wire::Voter& voter : voters_) {
@@ -234,7 +240,7 @@ void Uplinks::lost(Link& link, const std::string& why) {
   log::debug("link.failed peer=" + voter + ": " + why);
   const core::Duration half = link.pause / 2;
   link.timer.start(half + by_chance(half), [this, &link] { open(link); });
-  link.pause = std::min<core::Duration>(kPauseMax, link.pause * 2);
+  link.pause = std::min(pause_max_, link.pause * 2);
 }
 
 }  // namespace fettle::daemon

@@ -47,6 +47,8 @@ class Uplinks {
   /// After failures in a row: a pause that doubles, of which half is by chance.
   static constexpr core::Duration kPauseMin = std::chrono::milliseconds(500);
   static constexpr core::Duration kPauseMax = std::chrono::seconds(15);
+  /// Less than a voter that returns waits before it calls an agent lost (core::Contact).
+  static constexpr core::Duration kEagerPauseMax = std::chrono::seconds(2);
   /// A voter may make a handshake wait for Stream::kHeldMax.
   static constexpr core::Duration kOpenTimeout = std::chrono::seconds(20);
   static constexpr core::Duration kPingEvery = std::chrono::seconds(2);
@@ -61,6 +63,9 @@ class Uplinks {
   /// Who the voters are, from now on; links to others are given up. The first call starts it.
   void set_voters(std::vector<wire::Voter> voters);
 
+  /// For the few agents with a gateway: their pauses stay short.
+  void set_eager(bool eager) { pause_max_ = eager ? kEagerPauseMax : kPauseMax; }
+
   /// Another voter is tried in its place.
   void give_up(const std::string& voter, const std::string& why);
 
@@ -72,6 +77,7 @@ class Uplinks {
   bool up(const std::string& voter) const;
   /// UplinkEvents::on_time follows from each voter with a link that is up.
   void ask_time();
+  std::vector<std::string> voters() const;
   /// The voters with a link that is up; the one preferred first.
   std::vector<std::string> voters_up() const;
   std::optional<double> rtt_ms(const std::string& voter) const;
@@ -114,6 +120,7 @@ class Uplinks {
   std::vector<wire::Voter> voters_;             // in the order of preference
   std::map<std::string, core::Time> failures_;  // by voter: the last one since it was up
   std::array<std::unique_ptr<Link>, kLinks> links_;
+  core::Duration pause_max_ = kPauseMax;
   std::uint64_t handshakes_ = 0;
   bool started_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -23,6 +23,15 @@
 
 namespace fettle::daemon {
 
+/// What an agent knows for the time without a leader.
+struct AgentFallback {
+  std::string cluster;
+  std::vector<std::string> voters;
+  Index index;  // of its watches
+  bool has_gateway = false;
+  wire::Fallback told;
+};
+
 /// What the group's side tells the work loop; each is called on the work loop, in order.
 struct GroupEvents {
   /// Reads a spec's files, off the loop.
@@ -42,6 +51,8 @@ struct GroupEvents {
   std::function<void(std::vector<alerts::Restore>)> restore_alerts;
   /// An agent is told no tokens: a token is never shown to a host that runs only engines.
   std::function<void(core::Rights)> rights = [](const core::Rights&) {};
+  /// Only on an agent, before `watches`.
+  std::function<void(AgentFallback)> fallback = [](const AgentFallback&) {};
 };
 
 /// What this member's files say now, once they were read again.

@@ -22,6 +22,7 @@
 #include "daemon/work/diverter.h"
 #include "daemon/work/gateway/gateway_service.h"
 #include "daemon/work/gateway/service_pruner.h"
+#include "daemon/work/leaderless/own_view.h"
 #include "daemon/work/outage_watch.h"
 #include "daemon/work/request_logs.h"
 #include "directors/director.h"
@@ -70,6 +71,9 @@ class DirectorWatcher {
   void watch_probes(const std::vector<core::Watch>& watches);
   /// This member has the group's newest state. Until then it changes no list of the gateway.
   void caught_up();
+  /// While there is no leader: what the gateways show, and how they are steered.
+  OwnView::Sights gateway_sights() const;
+  void steer_by(const OwnView& view);
   /// A canary of this host has found something that looks like nonsense.
   void doubted(const std::string& node);
   /// After the loop has stopped. See Director::leave().

@@ -44,6 +44,7 @@ class Observer {
   probes::ProbeContext& probe_context() { return scheduler_.context(); }
   /// Of nodes and services that are slow, as entries of MemberFacts::lacks.
   std::map<std::string, std::string> warnings() const { return judge_.warnings(); }
+  std::vector<core::Opinion> opinions() const { return judge_.table(io::Loop::now()); }
   /// For a new leader.
   void tell_all();
   const core::LookCounts& counts() const { return scheduler_.counts(); }

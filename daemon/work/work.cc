@@ -57,18 +57,15 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
                  [this](std::map<std::string, core::DirectorView> views) {
                    group_->report_directors(std::move(views));
                  }),
-      at_hand_(
-          loop, parser, sender_,
-          [this](std::function<void(const core::NeededThings&)> done) {
-            group_->read({.wants = api::Question::Wants::Needs}, false,
-                         [done = std::move(done)](const Result<api::Rendered>& read) {
-                           if (const auto needs = api::needs_in(read)) done(*needs);
-                         });
-          },
-          [this](AtHand::Lacks lacks) {
-            lacks_ = std::move(lacks);
-            tell_lacks();
-          }),
+      leaderless_(loop, sender_,
+                  {config_.self, config_.starts, std::bind_front(&Observer::opinions, &observer_),
+                   std::bind_front(&DirectorWatcher::gateway_sights, &directors_),
+                   std::bind_front(&DirectorWatcher::steer_by, &directors_)}),
+      at_hand_(loop, parser, sender_, std::bind_front(&Work::ask_for_needs, this),
+               [this](AtHand::Lacks lacks) {
+                 lacks_ = std::move(lacks);
+                 tell_lacks();
+               }),
       containers_(loop, config_.self,
                   [this](ContainerCheck::Problems problems) {
                     if (std::exchange(container_problems_, problems) != problems) tell_lacks();
@@ -161,7 +158,8 @@ GroupEvents Work::events() {
       .rights =
           [this](core::Rights rights) {
             if (server_ != nullptr) server_->use(std::move(rights));
-          }};
+          },
+      .fallback = std::bind_front(&Work::take_fallback, this)};
 }
 
 Status Work::start(GroupSide& group, const api::ServerConfig& api) {
@@ -226,17 +224,38 @@ void Work::ask_for_directors(GroupSide::DirectorWatches done) {
   group_->directors(
       [this, done = std::move(done)](Index applied, std::vector<core::DirectorWatch> watches) {
         replicas_.watch(watches);
+        leaderless_.revise(watches);
         done(applied, std::move(watches));
       });
 }
 
-/// An agent's receivers are the voters' matter.
+void Work::take_fallback(AgentFallback fallback) {
+  const auto& before = leaderless_.fallback();
+  const bool same = before && encode(before->told.receivers) == encode(fallback.told.receivers);
+  leaderless_.use(std::move(fallback));
+  if (!same) look_at_hand();
+}
+
+/// An agent checks only the receivers that it alerts by itself.
+void Work::ask_for_needs(std::function<void(const core::NeededThings&)> done) {
+  if (const auto& fallback = leaderless_.fallback()) {
+    return done({.receivers = fallback->told.receivers, .programs = {}});
+  }
+  group_->read({.wants = api::Question::Wants::Needs}, false,
+               [done = std::move(done)](const Result<api::Rendered>& read) {
+                 if (const auto needs = api::needs_in(read)) done(*needs);
+               });
+}
+
 void Work::look_at_hand() {
-  if (config_.votes) at_hand_.look(config_.allow, config_.secrets);
+  if (config_.votes || leaderless_.fallback()) at_hand_.look(config_.allow, config_.secrets);
 }
 
 void Work::tell_lacks() {
   AtHand::Lacks lacks = lacks_;
+  for (auto& [thing, why] : lacks) {
+    if (!config_.votes) why.insert(0, config_.self + " could not alert if the voter were lost: ");
+  }
   lacks.insert(container_problems_.begin(), container_problems_.end());
   lacks.insert(outages_.reports().begin(), outages_.reports().end());
   lacks.insert(slow_.begin(), slow_.end());
@@ -255,6 +274,7 @@ void Work::close() {
   counting_.stop();
   judging_.stop();
   telling_time_.stop();
+  leaderless_.stop();
   server_.reset();
   diverter_.end_all();
   directors_.leave();
@@ -265,6 +285,7 @@ void Work::leader_changed(const std::string& leader, std::uint64_t generation, T
   if (leader != config_.self) sender_.cancel_restores();
   led_ = !leader.empty();
   diverter_.set_led(led_);
+  leaderless_.set_led(led_);
   ready_ = ready_ && led_;
   if (!led_) return readying_.stop();
   observer_.tell_all();
@@ -316,33 +337,44 @@ void Work::transfer(std::string to, std::function<void(Result<std::string>)> don
 
 void Work::test_receiver(std::string receiver, std::string who,
                          std::function<void(Result<std::string>)> done) {
+  if (const auto& fallback = leaderless_.fallback()) {
+    const auto& receivers = fallback->told.receivers;
+    const auto own = std::ranges::find(receivers, receiver, &core::ReceiverSpec::name);
+    if (own != receivers.end()) return send_test(fallback->cluster, *own, who, std::move(done));
+  }
   auto send = [this, receiver = std::move(receiver), who = std::move(who),
                done = std::move(done)](const Result<api::Rendered>& read) {
     const auto applied = api::spec_in(read);
     if (!applied) return done(std::unexpected(applied.error()));
-    const core::State state{.cluster = applied->cluster};
     const auto& receivers = applied->spec.receivers;
     const auto spec = std::ranges::find(receivers, receiver, &core::ReceiverSpec::name);
     if (spec == receivers.end()) {
       return done(fail(Code::NotFound, "the spec has no receiver named " + receiver));
     }
-    const core::Time began = io::Loop::now();
-    const core::WallTime at = io::Loop::wall_now();
-    core::Alert alert{.receiver = receiver, .severity = core::Severity::Info};
-    alert.key = state.cluster + "/test-" + config_.self + "-" + std::to_string(at.ms) + "/firing/1";
-    alert.text = "A test by " + who + ": Fettle on " + config_.self +
-                 " reaches you here. Nothing is wrong. To do: nothing.";
-    sender_.send(
-        *spec, delivery_of(state, alert), [receiver, began, done](const alerts::Receipt& receipt) {
-          const auto took =
-              std::to_string((io::Loop::now() - began) / std::chrono::milliseconds(1)) + " ms";
-          if (receipt.result == core::DeliveryResult::Delivered) {
-            return done(receiver + " took the test message after " + took);
-          }
-          done(fail(Code::Io, receiver + " did not take it: " + receipt.reason));
-        });
+    send_test(applied->cluster, *spec, who, done);
   };
   group_->read({.wants = api::Question::Wants::Spec}, false, std::move(send));
+}
+
+void Work::send_test(const std::string& cluster, const core::ReceiverSpec& receiver,
+                     const std::string& who, std::function<void(Result<std::string>)> done) {
+  const core::State state{.cluster = cluster};
+  const core::Time began = io::Loop::now();
+  const core::WallTime at = io::Loop::wall_now();
+  core::Alert alert{.receiver = receiver.name, .severity = core::Severity::Info};
+  alert.key = cluster + "/test-" + config_.self + "-" + std::to_string(at.ms) + "/firing/1";
+  alert.text = "A test by " + who + ": Fettle on " + config_.self +
+               " reaches you here. Nothing is wrong. To do: nothing.";
+  sender_.send(
+      receiver, delivery_of(state, alert),
+      [name = receiver.name, began, done = std::move(done)](const alerts::Receipt& receipt) {
+        const auto took =
+            std::to_string((io::Loop::now() - began) / std::chrono::milliseconds(1)) + " ms";
+        if (receipt.result == core::DeliveryResult::Delivered) {
+          return done(name + " took the test message after " + took);
+        }
+        done(fail(Code::Io, name + " did not take it: " + receipt.reason));
+      });
 }
 
 void Work::snapshot_file(std::function<void(Result<std::string>)> done) {

@@ -16,6 +16,7 @@
 #include "daemon/work/data_disk.h"
 #include "daemon/work/director_watcher.h"
 #include "daemon/work/held_file.h"
+#include "daemon/work/leaderless/leaderless.h"
 #include "daemon/work/observer.h"
 #include "daemon/work/performer.h"
 #include "daemon/work/replica_reporter.h"
@@ -94,7 +95,11 @@ class Work final : public api::Backend {
   void leader_changed(const std::string& leader, std::uint64_t generation, Term term);
   void get_ready();
   void ask_for_directors(GroupSide::DirectorWatches done);
+  void take_fallback(AgentFallback fallback);
+  void ask_for_needs(std::function<void(const core::NeededThings&)> done);
   void look_at_hand();
+  void send_test(const std::string& cluster, const core::ReceiverSpec& receiver,
+                 const std::string& who, std::function<void(Result<std::string>)> done);
   void tell_lacks();
 
   io::Loop& loop_;
@@ -114,6 +119,7 @@ class Work final : public api::Backend {
   OutageWatch outages_;
   Observer observer_;
   DirectorWatcher directors_;
+  Leaderless leaderless_;
   AtHand at_hand_;
   AtHand::Lacks lacks_;  // as at_hand_ found them
   AtHand::Lacks slow_;   // as observer_ warns of them

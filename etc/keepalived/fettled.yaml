@@ -1,12 +1,13 @@
-# /etc/fettle/fettled.yaml on lb1. On lb2 and gpu1, change `name` and the two files in `tls`.
-# `fettle init tls --cluster llm-prod --member lb1,lb2,gpu1 --out DIR` makes the certificates.
-name: lb1
+# /etc/fettle/fettled.yaml on gpu1, the voter. On gpu2, change `name` and the two files in `tls`, set
+# `role: agent`, and remove `listen` and `spec`.
+# `fettle init tls --cluster llm-prod --member gpu1 --agent gpu2 --out DIR` makes the certificates.
+name: gpu1
+listen: {cluster: 10.0.0.11:7701}
 cluster:
   name: llm-prod
+  role: voter
   members:
-    - {name: lb1, address: 10.0.0.21:7701}
-    - {name: lb2, address: 10.0.0.22:7701}
-    - {name: gpu1, address: 10.0.0.11:7701}   # no gateway: it keeps the majority when lb1 or lb2 is lost
-tls: {ca: /etc/fettle/tls/ca.pem, cert: /etc/fettle/tls/lb1.pem, key: /etc/fettle/tls/lb1.key}
+    - {name: gpu1, address: 10.0.0.11:7701}
+tls: {ca: /etc/fettle/tls/ca.pem, cert: /etc/fettle/tls/gpu1.pem, key: /etc/fettle/tls/gpu1.key}
 spec: [/etc/fettle/conf.d/*.yaml]
-allow: {gateway: [0.0.0.0:8080]}              # gpu1 needs no such line
+allow: {gateway: [0.0.0.0:8080]}

@@ -60,12 +60,13 @@ void each(Is<Suspicions> auto& v, auto&& f) {
   f("service", v.service), f("hanging", v.stalled), f("dead", v.dead), f("slow", v.slow);
   f("failing", v.failing), f("full", v.full), f("batching", v.batching);
   f("recovering", v.recovering), f("repair_takes_us", v.repair_takes), f("loaded", v.loaded);
+  f("avoided", v.avoided), f("spare", v.spare);
 }
 void each(Is<EndAttempts> auto& v, auto&& f) { f("service", v.service), f("server", v.server); }
 void each(Is<Survey> auto& v, auto&& f) {
   f("service", v.service), f("requests", v.requests), f("config", v.config);
 }
-void each(Is<Follow> auto& v, auto&& f) { f("older", v.older); }
+void each(Is<Follow> auto& v, auto&& f) { f("older", v.older), f("pid", v.pid); }
 void each(Is<ServerStatus> auto& v, auto&& f) {
   f("name", v.name), f("admin", v.admin), f("weight", v.weight);
   f("check_fails", v.check_fails), f("running", v.running), f("ended", v.ended);

@@ -124,6 +124,9 @@ struct Suspicions {
   std::optional<Duration> repair_takes;
   /// By server, for those that load models on demand: the ones in memory, or on their way there.
   std::map<std::string, std::vector<std::string>> loaded;
+  // While there is no leader to change the traffic:
+  std::vector<std::string> avoided;  // they fail their probes, and come last
+  std::vector<std::string> spare;    // they are out of traffic, and serve if no other one can
 };
 
 /// Closes the attempts at a server. Their requests move, or wait for a server, or fail.
@@ -144,6 +147,7 @@ struct Follow {
   /// Of an older process after an upgrade. It gets the list and then each order in the place of the
   /// reports, and sends its own reports.
   bool older = false;
+  std::uint64_t pid = 0;  // of the older process; 0: it is not known
 };
 
 using Order = std::variant<Configure, KeepOnly, SetServer, Suspicions, EndAttempts, Survey, Follow>;

@@ -100,7 +100,7 @@ void Control::follow(Connection& connection, const Follow& order) {
   connection.is_older = order.older;
   connection.follows = !order.older;
   if (!order.older) return;
-  for (const Order& one : list_()) connection.stream.write(to_line(one));
+  for (const Order& one : list_(order)) connection.stream.write(to_line(one));
 }
 
 void Control::pass_on(const Order& order) {

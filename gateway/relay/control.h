@@ -21,9 +21,10 @@ class Control final : public Pinned {
   /// Calls `respond` with a line, at once or later, and whole or in parts.
   using Handle = std::function<void(Result<Order> order, Respond respond)>;
 
-  /// `list`: the orders that bring an older process up to date.
-  Control(io::Loop& loop, DescriptorBudget& descriptors, Handle handle,
-          std::function<std::vector<Order>()> list)
+  /// An older process has connected. Returns the orders that bring it up to date.
+  using List = std::function<std::vector<Order>(const Follow& older)>;
+
+  Control(io::Loop& loop, DescriptorBudget& descriptors, Handle handle, List list)
       : loop_(loop),
         descriptors_(descriptors),
         handle_(std::move(handle)),
@@ -48,7 +49,7 @@ class Control final : public Pinned {
   io::Loop& loop_;
   DescriptorBudget& descriptors_;
   Handle handle_;
-  std::function<std::vector<Order>()> list_;
+  List list_;
   io::Descriptor lock_;
   std::unique_ptr<io::Listener> listener_;
   std::list<std::shared_ptr<Connection>> connections_;

@@ -31,7 +31,7 @@ Front::Front(io::Loop& loop, Services& services, Output& output, DescriptorBudge
 void Front::follow_services() {
   if (side_.last_idle) return;
   const std::set<std::string> wanted = side_.services.listeners();
-  std::erase_if(listeners_, [&](const auto& entry) { return !wanted.contains(entry.first); });
+  close_unwanted(wanted);
   for (const std::string& listen : wanted) {
     const auto known = listeners_.find(listen);
     if (known != listeners_.end() && known->second) continue;
@@ -44,6 +44,16 @@ void Front::follow_services() {
   side_.descriptors.listeners = listeners_.size();
 }
 
+void Front::close_unwanted(const std::set<std::string>& wanted) {
+  for (const auto& [listen, socket] : inherited_) {
+    if (!wanted.contains(listen)) close_port(socket.get());
+  }
+  for (const auto& [listen, listener] : listeners_) {
+    if (listener && !wanted.contains(listen)) close_port((*listener)->tcp_descriptor());
+  }
+  std::erase_if(listeners_, [&](const auto& entry) { return !wanted.contains(entry.first); });
+}
+
 Result<std::unique_ptr<io::Listener>> Front::open(const std::string& listen) {
   auto listener = std::make_unique<io::Listener>(side_.loop, kAcceptBacklog);
   const auto on_accept = [this, listen](uv_stream_t* raw, bool /*unix*/) { accept(listen, raw); };
@@ -52,6 +62,7 @@ Result<std::unique_ptr<io::Listener>> Front::open(const std::string& listen) {
   } else {
     FETTLE_CHECK(listener->listen_tcp(*parse_listen(listen), on_accept));
   }
+  store_socket(listen, listener->tcp_descriptor());
   return listener;
 }
 

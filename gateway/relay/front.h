@@ -8,13 +8,10 @@
 #include <unordered_map>
 
 #include "gateway/relay/client_connection.h"
-#include "io/loop/descriptor.h"
+#include "gateway/relay/socket_store.h"
 #include "io/net/listener.h"
 
 namespace fettle::gateway {
-
-/// Listening sockets on their way through an upgrade, by their `listen`.
-using OpenSockets = std::map<std::string, io::Descriptor>;
 
 /// Nothing: it is no numeric address with a port.
 std::optional<io::SockAddress> parse_listen(const std::string& listen);
@@ -37,6 +34,7 @@ class Front final : public Pinned {
   [[nodiscard]] bool has_clients() const { return !clients_.empty(); }
 
  private:
+  void close_unwanted(const std::set<std::string>& wanted);
   Result<std::unique_ptr<io::Listener>> open(const std::string& listen);
   void accept(const std::string& listen, uv_stream_t* listener);
   [[nodiscard]] std::optional<RefusalReason> why_no_room() const;

@@ -1,5 +1,6 @@
 #include "gateway/relay/process.h"
 
+#include <algorithm>
 #include <csignal>
 #include <utility>
 
@@ -38,7 +39,10 @@ Process::Process(ProcessOptions options, Handover handover)
           [this](Result<Order> order, const Control::Respond& respond) {
             handle(std::move(order), respond);
           },
-          [this] { return services_.saved(); }),
+          [this](const Follow& older) {
+            adopt(older.pid);
+            return services_.saved();
+          }),
       newer_(loop_, options_.socket, kOrderBytesMax,
              [this](std::string_view line) {
                if (const Result<Order> order = parse_order(line)) carry_out(*order);
@@ -53,7 +57,7 @@ Process::Process(ProcessOptions options, Handover handover)
       front_(loop_, services_, output_, budgets_.descriptors, std::move(handover.sockets)),
       older_(std::move(handover.older)),
       ticks_(loop_),
-      signals_(loop_, {SIGHUP, SIGTERM, SIGINT, SIGQUIT},
+      signals_(loop_, {SIGHUP, SIGUSR2, SIGTERM, SIGINT, SIGQUIT},
                [this](int number) { signalled(number); }) {}
 
 Status Process::run() {
@@ -69,6 +73,10 @@ Status Process::run() {
   while (true) {
     hold_signals(false);
     loop_.run();
+    if (phase_ == Phase::Restarting) {
+      restart();
+      continue;
+    }
     if (phase_ != Phase::Upgrading) break;
     if (const Status done = upgrade(); !done) log_line("no upgrade: " + done.error().what);
   }
@@ -90,7 +98,7 @@ Reply Process::carry_out(const Order& order) {
 void Process::handle(Result<Order> order, const Control::Respond& respond) {
   Reply reply = order ? carry_out(*order) : Reply{.error = order.error().what};
   reap(older_);
-  if (reply.error.empty() && !reply.status && !older_.empty()) control_.pass_on(*order);
+  if (reply.error.empty() && !reply.status) control_.pass_on(*order);
   reply.process = id_;
   reply.version = options_.version;
   reply.older_runs = !older_.empty();
@@ -120,7 +128,12 @@ void Process::list_attempts(const std::shared_ptr<Listing>& listing) {
 
 void Process::signalled(int number) {
   if (number == SIGHUP) return try_upgrade();
-  // A child may get the signal twice: from its parent, and from systemd.
+  if (number == SIGUSR2) {
+    if (is_child_ || phase_ == Phase::Stopping) return;
+    phase_ = Phase::Restarting;
+    return loop_.stop();
+  }
+  // A child may get the signal twice: from its parent, and from a supervisor.
   const bool again = phase_ == Phase::Stopping && !is_child_;
   const bool at_once = again || number == SIGQUIT;
   for (const pid_t pid : older_) kill(pid, at_once ? SIGQUIT : SIGTERM);
@@ -132,7 +145,7 @@ void Process::stop(Duration within) {
     io::notify_manager("STOPPING=1");
     log_line("stopping when its requests have ended, in 30 s at the latest");
   }
-  front_.stop_listening(Duration{0});
+  for (const auto& [listen, socket] : front_.stop_listening(Duration{0})) close_port(socket.get());
   stops_at_ = std::min(stops_at_, io::Loop::now() + within);
 }
 
@@ -166,17 +179,41 @@ Status Process::upgrade() {
     FETTLE_CHECK(control_.listen(options_.socket));
     return forked;
   }
+  become_older();
+  return {};
+}
+
+/// systemd waits for this process before it starts the next one, so the requests go on in a child.
+void Process::restart() {
+  background_.join();
+  if (const Status saved = list_.save_now(); !saved) log_line(saved.error().what);
+  control_.close();
+  front_.stop_listening(kIdleAfterUpgrade);
+  const Status forked = fork_and_exit();
+  if (forked) return become_older();
+  log_line(forked.error().what);
+  stop(kFinishWithin);
+}
+
+void Process::become_older() {
   renew_in_child(loop_);
   phase_ = Phase::Older;
   is_child_ = true;
   older_.clear();
-  return {};
+}
+
+/// After a restart or a crash, an older process is no child of this one. A stop must reach it too.
+void Process::adopt(std::uint64_t pid) {
+  const auto older = static_cast<pid_t>(pid);
+  if (older <= 1 || older == getpid() || std::ranges::count(older_, older) > 0) return;
+  older_.push_back(older);
+  if (phase_ == Phase::Stopping) kill(older, SIGTERM);
 }
 
 void Process::tick() {
   const Time now = io::Loop::now();
   const bool ends = phase_ == Phase::Older || phase_ == Phase::Stopping;
-  if (is_child_) newer_.open(to_line(Follow{.older = true}));
+  if (is_child_) newer_.open(to_line(Follow{true, static_cast<std::uint64_t>(getpid())}));
   services_.tick();
   if (now >= stops_at_) services_.fail_all(Lost::Shutdown);
   if (now >= next_second_ || phase_ == Phase::Stopping) {

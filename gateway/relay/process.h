@@ -34,9 +34,10 @@ class Process final : public Pinned {
  private:
   enum class Phase : std::uint8_t {
     Serving,
-    Trying,     // the new program, before an upgrade
-    Upgrading,  // the loop has stopped for it
-    Older,      // the child after an upgrade
+    Trying,      // the new program, before an upgrade
+    Upgrading,   // the loop has stopped for it
+    Restarting,  // the same for a restart
+    Older,       // the child after either
     Stopping
   };
 
@@ -48,6 +49,9 @@ class Process final : public Pinned {
   void signalled(int number);
   void try_upgrade();
   Status upgrade();
+  void restart();
+  void become_older();
+  void adopt(std::uint64_t pid);
   void stop(Duration within);
   void tick();
 

@@ -54,7 +54,7 @@ std::vector<char*> arguments_of(std::vector<std::string>& command) {
 }  // namespace
 
 Handover take_handover() {
-  Handover handover;
+  Handover handover{.sockets = take_stored_sockets()};
   std::istringstream sockets = take_variable(kSocketsVariable);
   int descriptor = -1;
   for (std::string listen; sockets >> descriptor >> listen;) {
@@ -103,6 +103,13 @@ Status fork_and_execute(const std::vector<std::string>& command, Handover& hando
   return child == 0 ? Status() : io::system_error("fork");
 }
 
+Status fork_and_exit() {
+  hold_signals(true);
+  const pid_t child = fork();
+  if (child > 0) std::_Exit(EXIT_SUCCESS);
+  return child == 0 ? Status() : io::system_error("fork");
+}
+
 void renew_in_child(io::Loop& loop) {
   uv_loop_t* raw = loop.raw();
   FETTLE_ASSERT(uv_loop_fork(raw) == 0);
@@ -118,14 +125,14 @@ void renew_in_child(io::Loop& loop) {
 void hold_signals(bool held) {
   sigset_t signals;
   sigemptyset(&signals);
-  for (const int number : {SIGHUP, SIGTERM, SIGINT, SIGQUIT}) sigaddset(&signals, number);
+  for (const int number : {SIGHUP, SIGUSR2, SIGTERM, SIGINT, SIGQUIT}) sigaddset(&signals, number);
   pthread_sigmask(held ? SIG_BLOCK : SIG_UNBLOCK, &signals, nullptr);
 }
 
-void reap(std::vector<pid_t>& children) {
-  std::erase_if(children, [](pid_t pid) {
+void reap(std::vector<pid_t>& older) {
+  std::erase_if(older, [](pid_t pid) {
     int ended = 0;
-    if (pid > 0 && waitpid(pid, &ended, WNOHANG) == 0) return false;
+    if (pid > 0 && waitpid(pid, &ended, WNOHANG) <= 0 && kill(pid, 0) == 0) return false;
     if (ended != 0) log_line("a process from before an upgrade has died, with its requests");
     return true;
   });

@@ -21,6 +21,7 @@ bool suits(const Server& server, const Need& need, Time now) {
   if (need.second && (server.weight == 0 || server.is_stalled() || server.judged().slow)) {
     return false;
   }
+  if (need.second && server.judged().avoided) return false;
   if (need.harmless && server.would_evict_for(need.demand.model, now)) return false;
   // An engine that batches reports a queue whenever it reads prompts, and its turn paces that.
   const bool is_full = server.judged().batches ? now < server.full_until : server.is_full(now);
@@ -47,7 +48,8 @@ Servers Pool::best_for(const Need& need, Time now) const {
   });
   const auto rank = [&](const Server& server) {
     return std::tuple(is_listed && server.lacks(need.demand.model),
-                      avoids_stalls && server.is_stalled(), server.weight == 0,
+                      avoids_stalls && server.is_stalled(), server.judged().avoided,
+                      server.admin != Admin::Ready, server.weight == 0,
                       is_among(need.tried, server), server.is_doubted(), now < server.full_until);
   };
   Servers best;
@@ -109,6 +111,15 @@ bool Pool::has_room(const Need& need, Time now) const {
 
 bool Pool::has_usable() const { return std::ranges::any_of(servers, &Server::is_usable); }
 
+void Pool::doubt_lost_hosts() {
+  for (const auto& lost : servers) {
+    if (!lost->take_loss()) continue;
+    for (const auto& server : servers) {
+      if (server->is_reachable() && server->config.host == lost->config.host) server->doubt();
+    }
+  }
+}
+
 bool Pool::has_version(const std::string& version) const {
   return std::ranges::any_of(servers, [&](const auto& server) {
     return is_same_version(server->config.version, version);
@@ -118,7 +129,7 @@ bool Pool::has_version(const std::string& version) const {
 bool Pool::most_stall() const {
   std::ptrdiff_t majority = 0;
   for (const auto& server : servers) {
-    if (server->admin != Admin::Ready) continue;
+    if (!server->is_in_traffic()) continue;
     majority += server->is_stalled() && server->is_reachable() ? 1 : -1;
   }
   return majority > 0 && !FETTLE_MUTANT(gateway_copies_while_most_stall);

@@ -47,6 +47,9 @@ class Pool {
   /// A server that suits, and is not full.
   [[nodiscard]] bool has_room(const Need& need, Time now) const;
   [[nodiscard]] bool has_usable() const;
+  /// Doubts the servers on the host of one that has just become unreachable. Else a request would
+  /// wait for a connection to each of them in turn.
+  void doubt_lost_hosts();
   [[nodiscard]] bool has_version(const std::string& version) const;
   /// Then the cause is likely common, and a second attempt would only add load.
   [[nodiscard]] bool most_stall() const;

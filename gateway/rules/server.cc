@@ -153,7 +153,7 @@ void Server::cannot_connect(const Break& why) {
   want_check();
   const bool is_refused = why.cause == Break::Cause::Refused;
   if (!is_refused && streams > 0) return;
-  health_ = is_refused ? Health::Ended : Health::Unreachable;
+  set_health(is_refused ? Health::Ended : Health::Unreachable);
   check_fails_ = why.text;
   review(outside_.now());
 }
@@ -203,8 +203,13 @@ void Server::broken(const Break& why) {
   end_check(why.cause == Break::Cause::Unreachable ? Health::Unreachable : Health::Ended, why.text);
 }
 
-void Server::end_check(Health health, std::string failure) {
+void Server::set_health(Health health) {
+  if (health == Health::Unreachable && is_reachable()) just_lost_ = true;
   health_ = health;
+}
+
+void Server::end_check(Health health, std::string failure) {
+  set_health(health);
   check_fails_ = std::move(failure);
   checks_ended_ = checks_begun_;
   check_.reset();

@@ -38,6 +38,8 @@ class Server final : public ServerEvents {
     bool has_queue = false;
     bool batches = false;
     std::optional<std::vector<std::string>> loaded;  // nothing: it is not known to load on demand
+    bool avoided = false;
+    bool spare = false;
   };
   /// Stands for the prefix cache of one process.
   struct Cache {};
@@ -46,7 +48,8 @@ class Server final : public ServerEvents {
   Server(ServerConfig first, Outside& outside, std::function<void()> checked);
 
   /// New requests may go there.
-  [[nodiscard]] bool is_usable() const { return admin == Admin::Ready && is_reachable(); }
+  [[nodiscard]] bool is_usable() const { return is_in_traffic() && is_reachable(); }
+  [[nodiscard]] bool is_in_traffic() const { return admin == Admin::Ready || judged_.spare; }
   [[nodiscard]] bool is_reachable() const {
     return !config.host.empty() && (health_ == Health::Responds || health_ == Health::Blocks);
   }
@@ -96,6 +99,8 @@ class Server final : public ServerEvents {
   /// The same after a broken connection.
   std::uint64_t doubt() { return doubt_ = want_check(); }
   void cannot_connect(const Break& why);
+  /// True once after it has become unreachable: its whole host may be gone.
+  bool take_loss() { return std::exchange(just_lost_, false); }
   /// For a death that no check shows.
   std::shared_ptr<const Fault> died();
   /// An attempt is closed without a token. The next work of this process refutes that.
@@ -150,6 +155,7 @@ class Server final : public ServerEvents {
   void end() override {}
   void broken(const Break& why) override;
   [[nodiscard]] bool needs_check(Time now) const;
+  void set_health(Health health);
   void end_check(Health health, std::string failure = "");
   [[nodiscard]] std::vector<std::string> in_memory() const;
   void find_blocker();
@@ -172,6 +178,7 @@ class Server final : public ServerEvents {
   std::uint64_t check_wanted_ = 0;
   std::uint64_t doubt_ = 0;
   Health health_ = Health::Responds;
+  bool just_lost_ = false;
   std::string check_fails_;
   Time responded_at_;                   // to a check
   std::uint64_t blocker_ = 0;           // see may_be_blocked_by()

@@ -54,6 +54,8 @@ void Service::suspect(const Suspicions& suspicions) {
   const auto failing = set_of(suspicions.failing);
   const auto full = set_of(suspicions.full);
   const auto batching = set_of(suspicions.batching);
+  const auto avoided = set_of(suspicions.avoided);
+  const auto spare = set_of(suspicions.spare);
   for (const Servers* servers : {&pool.servers, &former_}) {
     for (const auto& server : *servers) {
       const std::string& name = server->config.name;
@@ -65,7 +67,9 @@ void Service::suspect(const Suspicions& suspicions) {
                      .has_queue = full.contains(name),
                      .batches = batching.contains(name),
                      .loaded = loaded == suspicions.loaded.end() ? std::nullopt
-                                                                 : std::optional(loaded->second)});
+                                                                 : std::optional(loaded->second),
+                     .avoided = avoided.contains(name),
+                     .spare = spare.contains(name)});
     }
   }
   recovering_ = suspicions.recovering;
@@ -142,6 +146,7 @@ void Service::settle() {
   } else if (!no_server_since_) {
     no_server_since_ = now;
   }
+  pool.doubt_lost_hosts();
   if (std::exchange(checked_, false)) tick_exchanges(now);
   serve_queue();
   for (const Servers* servers : {&pool.servers, &former_}) {

@@ -64,6 +64,18 @@ void Agent::choose_voter() {
 void Agent::take_watches(wire::Watches watches) {
   if (watches.index < watches_at_) return;
   watches_at_ = watches.index;
+  source_ = Source::Voter;
+  use_watches(std::move(watches));
+}
+
+void Agent::recall(wire::Watches watches) {
+  if (source_ != Source::None) return;
+  source_ = Source::Recalled;
+  use_watches(std::move(watches));
+}
+
+void Agent::use_watches(wire::Watches watches) {
+  edges_.told(watches);
   directors_ = std::move(watches.directors);
   edges_.watch(std::move(watches.nodes));
 }

@@ -27,6 +27,8 @@ struct AgentEdges {
   std::function<void(std::vector<core::Watch>)> watch;
   std::function<void(core::OrdersIn::Order, core::HostClock)> perform;
   std::function<void(wire::Cancel)> cancel;
+  /// Before `watch`, with all that a voter has told.
+  std::function<void(const wire::Watches&)> told = [](const wire::Watches&) {};
 };
 
 class Agent {
@@ -53,6 +55,11 @@ class Agent {
   /// About once a second.
   void tick(core::Time now);
 
+  /// What a voter told before this start. It is used only if none has told anything since.
+  void recall(wire::Watches watches);
+  /// It goes by such old watches.
+  bool recalls() const { return source_ == Source::Recalled; }
+
   void report(std::vector<core::Opinion> opinions);
   void report_directors(std::map<std::string, core::DirectorView> views);
   void report_replicas(std::map<std::string, core::Replicas> replicas);
@@ -67,6 +74,9 @@ class Agent {
   const std::vector<core::DirectorWatch>& directors() const { return directors_; }
 
  private:
+  enum class Source : std::uint8_t { None, Recalled, Voter };
+
+  void use_watches(wire::Watches watches);
   bool is_absurd(const wire::Led& led) const;
   void take_led(const std::string& voter, wire::Led led);
   void take_watches(wire::Watches watches);
@@ -85,6 +95,7 @@ class Agent {
   wire::Applied applied_;
   core::HostClock clock_;
   core::OrdersIn orders_in_;
+  Source source_ = Source::None;  // of the watches
   Index watches_at_;
   std::vector<core::DirectorWatch> directors_;  // as of then
   std::map<core::TaskKey, core::TaskResult> unsent_answers_;

@@ -1,6 +1,7 @@
 // AgentRights: what a voter does for an agent's link. Agents run on the machines that are broken
-// into first, so by default one may report, answer, and read what people look at. Its clients write
-// only if the voters' files name it (`cluster: {agents_may_write: [lb1]}`), and the log says from
+// into first, so by default one may report, answer, and read what people look at. Its clients may
+// take the nodes of its own host out of traffic and back, within the limits. They write anything
+// else only if the voters' files name it (`cluster: {agents_may_write: [lb1]}`). The log says from
 // where. Pure.
 #pragma once
 
@@ -18,7 +19,8 @@ class AgentRights {
   explicit AgentRights(std::set<std::string> writers) : writers_(std::move(writers)) {}
 
   /// An error says why the voter does not do what the frame asks for.
-  Status may_ask(const std::string& agent, const wire::Frame& frame) const;
+  Status may_ask(const core::State& state, const std::string& agent,
+                 const wire::Frame& frame) const;
   /// Such an agent may also read secrets (api::Reading).
   bool may_write(const std::string& agent) const { return writers_.contains(agent); }
 

@@ -5,6 +5,7 @@
 // (core/driver/reach.h).
 #include "core/cluster/member_keys.h"
 #include "core/driver/reach.h"
+#include "group/fallback.h"
 #include "group/voter.h"
 
 namespace fettle::group {
@@ -39,7 +40,7 @@ void Voter::agent_down(const std::string& agent) {
 
 /// What an agent says on its own link to this voter.
 void Voter::agent_frame(const std::string& agent, wire::Frame frame) {
-  if (const Status may = config_.agent_rights.may_ask(agent, frame); !may) {
+  if (const Status may = config_.agent_rights.may_ask(engine_.state(), agent, frame); !may) {
     host_.log(Level::Debug, "agent.refused agent=" + agent + ": " + may.error().what);
     return refuse_agent(agent, frame, may.error());
   }
@@ -198,7 +199,8 @@ void Voter::tell_agents_watches() {
   for (const std::string& agent : changed) {
     links_->send_to_agent(agent, wire::Watches{.index = applied_,
                                                .nodes = std::move(watches[agent]),
-                                               .directors = engine_.director_watches(agent)});
+                                               .directors = engine_.director_watches(agent),
+                                               .fallback = fallback_of(engine_.state(), agent)});
   }
 }
 

@@ -12,12 +12,20 @@ bool Distress::look(core::Time now, bool in_trouble, Index last) {
     well_at_ = now;
     // The receiver that took the page hears of its end.
     if (told) message_ = {.due = now, .refused = message_.refused};
-  } else if (!told && now - well_at_ >= kAfter) {
-    number_ = last_ == last ? number_ + 1 : 1;
+  } else if (!told && now - well_at_ >= after_) {
+    number_ = last_ == last ? std::max(number_ + 1, first_) : first_;
+    alarm_ = 1;
     last_ = last;
     message_ = {core::AlertStatus::Firing, now};
   }
   return message_.due <= now;
+}
+
+void Distress::worsen(core::Time now) {
+  if (message_.status != core::AlertStatus::Firing) return;
+  ++number_;
+  ++alarm_;
+  message_ = {.status = core::AlertStatus::Firing, .due = now, .refused = message_.refused};
 }
 
 Sending Distress::take(const core::Spec& spec, std::string trouble, std::string over) {
@@ -28,7 +36,8 @@ Sending Distress::take(const core::Spec& spec, std::string trouble, std::string 
   alert = {.key = key(),
            .status = message_.status,
            .severity = firing ? core::Severity::Critical : core::Severity::Info,
-           .text = std::move(firing ? trouble : over)};
+           .text = std::move(firing ? trouble : over),
+           .alarm = alarm_};
   const auto names = core::receivers_of_pages(spec);
   const auto first = std::ranges::find(names, spec.route.receiver);
   if (first == names.end()) return sending;

@@ -9,6 +9,7 @@
 #include "core/health/director_hosts.h"
 #include "core/repair/director_watches.h"
 #include "core/state/codec.h"
+#include "group/fallback.h"
 
 namespace fettle::group {
 namespace {
@@ -65,7 +66,8 @@ Digests director_digests(const core::State& state, const ToldWatches::Agents& ag
   for (const core::ServiceSpec& service : state.spec.services) {
     for (const std::string& host : hosts_with_director_watch(state, service)) {
       if (!agents.contains(host) || digests.contains(host)) continue;
-      digests[host] = stable_hash(encode(core::director_watches(state, host)));
+      digests[host] = stable_hash(encode(core::director_watches(state, host)) +
+                                  encode(fallback_of(state, host)));
     }
   }
   return digests;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 
@@ -144,11 +145,18 @@ struct Applied {
   Index index;
   core::Time now;  // engine time there
 };
+/// What an agent with a gateway needs while it has no leader. It is empty for any other.
+struct Fallback {
+  /// In the order in which they are tried. Empty if another voter would be left to alert.
+  std::vector<core::ReceiverSpec> receivers;
+  std::set<std::string> spare;  // nodes that are out of traffic, and may serve if no other can
+};
 /// To an agent: all that it is to look at, as of the entry at `index`.
 struct Watches {
   Index index;
   std::vector<core::Watch> nodes;
   std::vector<core::DirectorWatch> directors;
+  Fallback fallback{};
 };
 using AgentLinks = core::AgentLinks;
 /// A frame from or to `agent`, passed on between the leader and a voter that has a link to it. The
@@ -264,8 +272,13 @@ void fields(Archive& ar, Applied& v) {
   ar(v.index, v.now);
 }
 template <typename Archive>
+void fields(Archive& ar, Fallback& v) {
+  ar(v.receivers, v.spare);
+}
+template <typename Archive>
 void fields(Archive& ar, Watches& v) {
   ar(v.index, v.nodes, v.directors);
+  since(ar, core::kGateNoHarm, v.fallback);
 }
 template <typename Archive>
 void fields(Archive& ar, Relay& v) {

@@ -179,6 +179,10 @@ gateway::Suspicions GatewayService::suspicions() const {
   const core::Time now = io::Loop::now();
   auto order = director_.list().suspicions(judged_, saved && outlook_.may_return(*saved, now));
   order.repair_takes = outlook_.takes(now);
+  for (const auto& [node, server] : director_.list().servers) {
+    if (host_.avoided.contains(node)) order.avoided.push_back(server);
+    if (host_.spare.contains(node)) order.spare.push_back(server);
+  }
   return order;
 }
 

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "api/backend.h"
@@ -34,6 +35,7 @@ struct GatewayHost {
     core::Duration start_period{0};
   };
   std::map<std::string, Probed> probed;  // by service, if this member probes any of its nodes
+  std::set<std::string> avoided, spare;  // nodes, as OwnView has them
 };
 
 class GatewayService {

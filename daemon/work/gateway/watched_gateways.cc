@@ -1,6 +1,7 @@
 // The part of DirectorWatcher that only Fettle's own gateway needs.
 #include <algorithm>
 
+#include "core/health/outage_reports.h"
 #include "core/model/doctors_mark.h"
 #include "daemon/work/director_watcher.h"
 #include "directors/gateway/status_reader.h"
@@ -10,6 +11,33 @@ namespace fettle::daemon {
 
 void DirectorWatcher::caught_up() {
   gateway_host_.knows_spec = true;
+  for (auto& [service, watched] : watched_) {
+    if (watched.gateway != nullptr) hasten(watched);
+  }
+}
+
+OwnView::Sights DirectorWatcher::gateway_sights() const {
+  OwnView::Sights sights;
+  for (const auto& [service, watched] : watched_) {
+    if (watched.gateway == nullptr) continue;
+    GatewaySight& sight = sights[service];
+    sight.responds = watched.gateway->responds();
+    for (const auto& [node, server] : watched.watch.servers) {
+      if (std::ranges::binary_search(watched.requests.suspicions().stalled, server))
+        sight.stalled.insert(node);
+      if (watched.requests.say(node, io::Loop::now()).running > 0) sight.busy.insert(node);
+    }
+    if (outages_ == nullptr) continue;
+    const auto outage = outages_->reports().find(core::outage_key(service));
+    if (outage != outages_->reports().end()) sight.outage = outage->second;
+  }
+  return sights;
+}
+
+void DirectorWatcher::steer_by(const OwnView& view) {
+  if (gateway_host_.avoided == view.avoided() && gateway_host_.spare == view.spare()) return;
+  gateway_host_.avoided = view.avoided();
+  gateway_host_.spare = view.spare();
   for (auto& [service, watched] : watched_) {
     if (watched.gateway != nullptr) hasten(watched);
   }

@@ -110,7 +110,7 @@ class Client final : public ClientPort {
 
 class Rig final : public Outside {
  public:
-  enum class Health : std::uint8_t { Good, Failing, Refuses, Silent, Shortage };
+  enum class Health : std::uint8_t { Good, Failing, Refuses, Silent, Shortage, Gone };
 
   explicit Rig(const std::vector<std::string>& servers = {"a", "b", "c"}) {
     config.continuation.proven["m"]["chat"] = {"text"};
@@ -219,7 +219,7 @@ class Rig final : public Outside {
   };
 
   void connect(Call& call, bool is_check) {
-    if (!call.is_open()) return;
+    if (!call.is_open() || health[call.server] == Health::Gone) return;
     if (health[call.server] == Health::Refuses)
       return call.events->broken({Break::Cause::Refused, "refused"});
     if (health[call.server] == Health::Shortage) {

@@ -33,14 +33,14 @@ set(slow agents agreement alertmanager_restart compaction containers cut_off det
   other_balancers package page playbook_tests process real_engines receiver_faults restart rollout setup_podman
   soak systemd trained_models trial_nginx tutorial_containers wan warning_signs)
 list(APPEND slow gateway_engines gateway_no_harm gateway_unit trial_gateway)
-list(APPEND slow keepalived)
+list(APPEND slow keepalived two_boxes)
 list(APPEND slow gateway_real_routing)
 
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
   # A sanitizer keeps freed memory, which is what the soak measures, its runtime does not start in the
   # service's sandbox, and it must come before anything preloaded.
-  if(FETTLE_SANITIZE AND name MATCHES "^(containers|gateway_unit|heal|nginx_host|one_slot|process|proxy|restart|rollout|setup_podman|soak|systemd|package|limping|sandbox|upgrade|tutorial.*)$")
+  if(FETTLE_SANITIZE AND name MATCHES "^(containers|gateway_unit|heal|nginx_host|one_slot|process|proxy|restart|rollout|setup_podman|soak|systemd|package|limping|sandbox|two_boxes|upgrade|tutorial.*)$")
     continue()
   endif()
   set(alone "")
@@ -70,6 +70,7 @@ quick_part(files "^a reload applies the files")
 quick_part(page "^a viewer signs in")
 quick_part(playbook_tests "^a test that fails says")
 quick_part(restart "^an operator's restart")
+quick_part(two_boxes "^an agent's operator")
 quick_part(warning_signs "^the probe system|^a full disk")
 
 # These need a newer Node.js and a network of their own.

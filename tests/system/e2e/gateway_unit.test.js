@@ -1,11 +1,12 @@
 // fettle-gateway.service under a real systemd, from the package: `fettle setup --gateway` starts it, its
-// sandbox holds, and neither a reload nor an upgrade cuts a stream.
+// sandbox holds, no reload, restart or upgrade cuts a stream, and its port stays open through a crash.
 'use strict';
 
 const assert = require('node:assert');
 const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
+const { setTimeout: sleep } = require('node:timers/promises');
 const { textOf } = require('../../support/js/chat_stream.js');
 const { eventually } = require('../../support/js/eventually.js');
 const { TEXT, HELD_AT } = require('../../support/js/reciting_server.js');
@@ -66,6 +67,21 @@ test('the unit of the gateway', { timeout: 600000, skip: skipWithoutRoot(__filen
       assert.strictEqual(await host.run('readlink', `/proc/${pid}/exe`), '/usr/sbin/fettle-gateway\n');
     }
 
+    /** While `cause` runs, no connection is refused. A request that the crash itself cuts is not counted. */
+    async function withOpenPort(cause) {
+      const knocks = host.spawn('sh', '-c', `rm -f /run/enough; until [ -e /run/enough ]; do
+        curl -s -o /dev/null --noproxy '*' 127.0.0.1:80/health; echo $?; done`);
+      let codes = '';
+      knocks.stdout.on('data', (part) => (codes += part));
+      const ended = new Promise((resolve) => knocks.once('close', resolve));
+      await eventually(() => assert.match(codes, /^0$/m));
+      await cause().then(healthy).finally(() => host.run('touch', '/run/enough'));
+      await ended;
+      assert.doesNotMatch(codes, /^7$/m);
+    }
+
+    const untilProcesses = (count) => eventually(async () => assert.strictEqual((await processes()).length, count));
+
     await t.test('the package leaves it off; its exposure is low, and each exception has a reason', async () => {
       assert.deepStrictEqual([await shown('ActiveState'), await shown('UnitFileState')], ['inactive', 'disabled']);
       const file = await shown('FragmentPath');
@@ -115,23 +131,62 @@ test('the unit of the gateway', { timeout: 600000, skip: skipWithoutRoot(__filen
 
     await t.test('an upgrade of the package reloads it', () => upgradedBy('dpkg', '-i', '/srv/fettle.deb'));
 
-    await t.test('without fettled it serves, also after it was killed', async () => {
-      await underStream(() => host.run('systemctl', 'stop', 'fettled'));
-      await host.run('systemctl', 'kill', '--signal=KILL', UNIT);
-      await eventually(async () => assert.strictEqual(await shown('NRestarts'), '1'));
+    await t.test('a restart after an upgrade, as by needrestart, cuts no stream and keeps the port open', async () => {
+      await untilProcesses(1);
+      const pid = await shown('MainPID');
+      await underStream(() => withOpenPort(async () => {
+        await host.run('dpkg', '-i', '/srv/fettle.deb');
+        await untilProcesses(2);
+        await host.run('systemctl', 'restart', UNIT);
+      }));
+      assert.notStrictEqual(await shown('MainPID'), pid);
+      await underStream(() => withOpenPort(() => host.run('systemctl', 'restart', UNIT)));
+      await untilProcesses(1);
+    });
+
+    await t.test('a new address takes the place of the old one, also in what systemd holds', async () => {
+      const spec = (await host.run('sh', '-c', 'ls /etc/fettle/conf.d/*')).trim().split('\n');
+      const move = async (from, to) => {
+        await host.run('sed', '-i', `s/"${from}"/"${to}"/`, '/etc/fettle/fettled.yaml', ...spec);
+        await host.run('systemctl', 'reload', 'fettled');
+        await eventually(async () => assert.match(await host.run('ss', '-Hltn', 'sport', '=', '80'), new RegExp(`^LISTEN.* ${to} .*\\n$`)));
+        await eventually(async () => assert.strictEqual(await shown('NFileDescriptorStore'), '1'));
+      };
+      await move('127.0.0.1:80', '0.0.0.0:80');
+      await move('0.0.0.0:80', '127.0.0.1:80');
       await healthy();
     });
 
-    await t.test('a stop lets a stream finish, also at the process from before a reload', async () => {
+    await t.test('without fettled it serves; a crash closes no port, and spares the streams of an older process', async () => {
       await underStream(async () => {
+        await host.run('systemctl', 'stop', 'fettled');
         await host.run('systemctl', 'reload', UNIT);
-        await eventually(async () => assert.strictEqual((await processes()).length, 2));
-        await healthy();
-        await host.run('systemctl', 'stop', '--no-block', UNIT);
-        await eventually(() => assert.rejects(host.run('curl', '-s', '127.0.0.1:80/health'), /exit 7/));
+        await untilProcesses(2);
+        await withOpenPort(async () => {
+          await host.run('systemctl', 'kill', '--kill-whom=main', '--signal=KILL', UNIT);
+          await eventually(async () => assert.strictEqual(await shown('NRestarts'), '1'));
+        });
       });
-      await eventually(async () => assert.strictEqual(await shown('ActiveState'), 'inactive'));
     });
+
+    for (const verb of ['reload', 'restart']) {
+      await t.test(`a stop closes the port, and waits for a stream at the process from before a ${verb}`, async () => {
+        await host.run('systemctl', 'start', UNIT);
+        await untilProcesses(1);
+        await underStream(async () => {
+          await host.run('systemctl', verb, UNIT);
+          await untilProcesses(2);
+          await healthy();
+          await eventually(async () => assert.match(await host.run('ss', '-Hx'), /control.sock/)); // the older one's
+          await host.run('systemctl', 'stop', '--no-block', UNIT);
+          await eventually(() => assert.rejects(host.run('curl', '-s', '127.0.0.1:80/health'), /exit 7/));
+          await sleep(1000); // a process with nothing to wait for has ended by then
+          assert.strictEqual(await shown('ActiveState'), 'deactivating');
+        });
+        await eventually(async () => assert.strictEqual(await shown('ActiveState'), 'inactive'));
+        assert.doesNotMatch(await host.run('sh', '-c', 'cat /proc/[0-9]*/comm'), /fettle-gateway/);
+      });
+    }
 
     await t.test('a purge stops it, and leaves neither its list nor its link', async () => {
       await host.run('systemctl', 'start', UNIT);

@@ -21,9 +21,8 @@ const NETNS = path.join(ROOT, 'tests/support/netns.sh');
 const ENGINE = path.join(ROOT, 'tests/support/js/inside/reciting_node.js');
 
 const VIRTUAL = '10.0.0.100';
-const HOSTS = { lb1: '10.0.0.21', lb2: '10.0.0.22', gpu1: '10.0.0.11', gpu2: '10.0.0.12', client: '10.0.0.50' };
-const DOORS = ['lb1', 'lb2'];
-const VOTERS = [...DOORS, 'gpu1'];
+const HOSTS = { gpu1: '10.0.0.11', gpu2: '10.0.0.12', client: '10.0.0.50' };
+const DOORS = ['gpu1', 'gpu2'];
 const NODES = { 'chat-a': 'gpu1', 'chat-b': 'gpu2' };
 const WHOLE = textOf(TOKENS.length);
 const REQUESTS = 20;
@@ -52,20 +51,20 @@ class Site {
     this.questions = 0;
   }
 
-  /** Returns when lb1 holds the address, and lb2 stands by. */
+  /** Returns when gpu1 holds the address, and gpu2 stands by. */
   async start() {
     await this.#connectHosts();
     await this.#installExample();
     for (const [node, host] of Object.entries(NODES)) this.launch(host, node, process.execPath, ENGINE, node, HOSTS[host], '8000');
     for (const host of DOORS) this.startGateway(host);
-    for (const host of VOTERS) this.startFettled(host);
+    for (const host of DOORS) this.startFettled(host);
     await eventually(async () => assert.ok(allHealthy(JSON.parse(await this.fettle('status', '--output', 'json')))));
     for (const host of DOORS) {
       await this.run(host, KEEPALIVED, '--config-test');
       this.launch(host, `keepalived-${host}`, KEEPALIVED, '--dont-fork', '--log-console', '--no-syslog');
-      await this.untilHolder('lb1');
+      await this.untilHolder('gpu1');
     }
-    await this.untilState('lb2', 'BACKUP');
+    await this.untilState('gpu2', 'BACKUP');
   }
 
   async #connectHosts() {
@@ -82,13 +81,13 @@ class Site {
   async #installExample() {
     const { scene } = this;
     const tls = path.join(scene.folder, 'tls');
-    await runToEnd(FETTLE, ['init', 'tls', '--cluster', 'llm-prod', '--member', VOTERS.join(','), '--out', tls]);
-    for (const host of VOTERS) {
-      const own = example('fettled.yaml').replace(/^(name|tls):.*/gm, (line) => line.replaceAll('lb1', host));
-      scene.write(`${host}/etc/fettle/fettled.yaml`, DOORS.includes(host) ? own : own.replace(/^allow:.*/m, ''));
-      scene.write(`${host}/etc/fettle/conf.d/chat.yaml`, example('chat.yaml'));
-      fs.cpSync(tls, path.join(scene.folder, host, 'etc/fettle/tls'), { recursive: true });
-    }
+    await runToEnd(FETTLE, ['init', 'tls', '--cluster', 'llm-prod', '--member', 'gpu1', '--agent', 'gpu2', '--out', tls]);
+    scene.write('gpu1/etc/fettle/fettled.yaml', example('fettled.yaml'));
+    scene.write('gpu1/etc/fettle/conf.d/chat.yaml', example('chat.yaml'));
+    scene.write('gpu2/etc/fettle/fettled.yaml', example('fettled.yaml')
+      .replace(/^(name|tls):.*/gm, (line) => line.replaceAll('gpu1', 'gpu2'))
+      .replace('role: voter', 'role: agent').replace(/^(listen|spec):.*/gm, ''));
+    for (const host of DOORS) fs.cpSync(tls, path.join(scene.folder, host, 'etc/fettle/tls'), { recursive: true });
     for (const host of DOORS) scene.write(`${host}/etc/keepalived/keepalived.conf`, example('keepalived.conf'));
   }
 
@@ -236,78 +235,78 @@ async function assertLost(stream) {
 /** Each begins where the one before has ended. @type {Record<string, (site: Site) => Promise<void>>} */
 const STEPS = {
   async 'both gateways serve both nodes, and one holds the address'(site) {
-    for (const address of [VIRTUAL, HOSTS.lb2]) await site.untilServing(['chat-a', 'chat-b'], address);
+    for (const address of [VIRTUAL, HOSTS.gpu2]) await site.untilServing(['chat-a', 'chat-b'], address);
   },
 
   async 'the gateway is killed: its stream is lost, the other host serves, and the isolated node stays out'(site) {
     await site.fettle('isolate', 'chat-a');
     const stream = await site.heldStream();
-    await site.kill('gateway-lb1');
+    await site.kill('gateway-gpu1');
     await assertLost(stream);
-    await site.untilHolder('lb2');
+    await site.untilHolder('gpu2');
     await site.untilHealth(200);
     assert.deepStrictEqual(await site.servingNodes(), ['chat-b']);
   },
 
   async 'the gateway returns with the node still out, and the address stays'(site) {
-    site.startGateway('lb1');
-    await site.untilState('lb1', 'BACKUP');
-    await site.untilAdvertised('lb1');
-    assert.deepStrictEqual(await site.holders(), ['lb2']);
-    assert.deepStrictEqual(await site.servingNodes(HOSTS.lb1), ['chat-b']);
+    site.startGateway('gpu1');
+    await site.untilState('gpu1', 'BACKUP');
+    await site.untilAdvertised('gpu1');
+    assert.deepStrictEqual(await site.holders(), ['gpu2']);
+    assert.deepStrictEqual(await site.servingNodes(HOSTS.gpu1), ['chat-b']);
   },
 
   async 'the loss of fettled moves no address'(site) {
-    await site.assertNoMove('lb1', async () => {
-      await site.kill('fettled-lb2');
-      await site.untilPriority('lb2', 50);
+    await site.assertNoMove('gpu1', async () => {
+      await site.kill('fettled-gpu2');
+      await site.untilPriority('gpu2', 50);
     });
     assert.deepStrictEqual(await site.servingNodes(), ['chat-b']);
-    site.startFettled('lb2');
-    await site.untilPriority('lb2', 100);
+    site.startFettled('gpu2');
+    await site.untilPriority('gpu2', 100);
+    await site.fettle('restore', 'chat-a');
+    for (const host of DOORS) await site.untilServing(['chat-a', 'chat-b'], HOSTS[host]);
   },
 
-  async 'the host is cut off: its stream is lost, the other host serves, and the isolated node stays out'(site) {
+  async "the agent's host is cut off: its stream is lost, and the voter's serves"(site) {
     const stream = await site.heldStream();
-    await site.link('cut', 'lb2');
-    await site.untilHolder('lb1', 'lb2'); // lb2 cannot know
+    await site.link('cut', 'gpu2');
+    await site.untilHolder('gpu1', 'gpu2'); // gpu2 cannot know
     await site.untilHealth(200);
-    assert.deepStrictEqual(await site.servingNodes(), ['chat-b']);
+    assert.deepStrictEqual(await site.servingNodes(), ['chat-a']);
     await assertLost(stream);
   },
 
-  async 'the two remaining voters still change the traffic'(site) {
-    // An order that comes before this waits for lb2's response, until its step times out.
-    await eventually(async () => {
-      const { incidents } = JSON.parse(await site.fettle('incidents', '--output', 'json'));
-      assert.ok(incidents.some((one) => one.reason.includes('member lb2 is lost') && !one.resolved_at));
-    });
-    await site.fettle('restore', 'chat-a');
-    await site.untilServing(['chat-a', 'chat-b']);
-    await eventually(() => site.fettle('isolate', 'chat-b')); // refused until chat-a is known to serve
-    assert.deepStrictEqual(await site.servingNodes(), ['chat-a']);
-  },
-
-  // At equal priorities lb2 would win, because it has the higher address.
-  async 'the host returns, yields the address without harm to a stream, and learns of the change'(site) {
-    await site.untilPriority('lb2', 50);
-    await site.untilPriority('lb1', 100);
+  // At equal priorities gpu2 would win, because it has the higher address.
+  async 'that host returns, and yields the address without harm to a stream'(site) {
+    await site.untilPriority('gpu2', 50);
     const stream = await site.heldStream();
-    await site.link('heal', 'lb2');
-    await site.untilHolder('lb1');
+    await site.link('heal', 'gpu2');
+    await site.untilHolder('gpu1');
     site.scene.processes.signal('chat-a', 'SIGUSR2');
     await stream.ended;
     assertWhole(stream);
-    await site.untilServing(['chat-a'], HOSTS.lb2);
+    for (const host of DOORS) await site.untilServing(['chat-a', 'chat-b'], HOSTS[host]);
+  },
+
+  async "the voter's host is cut off: the agent's serves without a leader, until the voter takes the address back"(site) {
+    await site.link('cut', 'gpu1');
+    await site.untilHolder('gpu1', 'gpu2');
+    await site.untilPriority('gpu2', 50);
+    await site.untilHealth(200);
+    assert.deepStrictEqual(await site.servingNodes(), ['chat-b']);
+    await site.link('heal', 'gpu1');
+    await site.untilHolder('gpu1');
+    await site.untilHealth(200);
   },
 
   async 'the address stays while no node is left'(site) {
-    await site.assertNoMove('lb2', async () => {
+    await site.assertNoMove('gpu2', async () => {
       for (const node of Object.keys(NODES)) await site.kill(node);
       site.chat('Anybody there?');
       await site.untilHealth(503);
     });
-    assert.deepStrictEqual(await site.holders(), ['lb1']);
+    assert.deepStrictEqual(await site.holders(), ['gpu1']);
   },
 };
 

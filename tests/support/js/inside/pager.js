@@ -1,11 +1,11 @@
 // A receiver of pages as a service: each message is a line of the file.
-// Usage: node pager.js PORT FILE
+// Usage: node pager.js PORT FILE [ADDRESS]
 'use strict';
 
 const fs = require('node:fs');
 const http = require('node:http');
 
-const [port, file] = process.argv.slice(2);
+const [port, file, address = '127.0.0.1'] = process.argv.slice(2);
 
 http
   .createServer((request, response) => {
@@ -16,4 +16,4 @@ http
       response.end();
     });
   })
-  .listen(Number(port), '127.0.0.1');
+  .listen(Number(port), address);

@@ -1,0 +1,64 @@
+// OwnView: what one host makes of the nodes behind its gateway while it has no leader. The group's
+// last verdicts only get older then, so its own probes and requests take their place. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/model/sample.h"
+
+namespace fettle::daemon {
+
+/// What this host's gateway shows of one service.
+struct GatewaySight {
+  bool responds = true;
+  std::set<std::string> stalled;  // nodes, as core::Suspicions has them
+  std::set<std::string> busy;     // nodes at which requests run
+  std::string outage;             // as core::OutageJudge words it; empty: there is none
+};
+
+class OwnView {
+ public:
+  /// By service.
+  using Sights = std::map<std::string, GatewaySight>;
+  /// A sentence for each fault, by what is at fault.
+  using Faults = std::map<std::string, std::string>;
+
+  OwnView() = default;
+  /// `watches` and `spare` are the group's last word; `opinions` are this host's own.
+  OwnView(const std::vector<core::DirectorWatch>& watches, const std::set<std::string>& spare,
+          const std::vector<core::Opinion>& opinions, const Sights& sights);
+
+  /// Replaces the group's verdicts. It keeps those on nodes that this host does not probe.
+  void revise(core::DirectorWatch& watch) const;
+
+  /// Nodes that fail their probes here.
+  [[nodiscard]] const std::set<std::string>& avoided() const { return avoided_; }
+  /// Nodes that are out of traffic, pass their probes here, and may serve if no other one can.
+  [[nodiscard]] const std::set<std::string>& spare() const { return spare_; }
+  [[nodiscard]] const Faults& faults() const { return faults_; }
+  /// A sentence for each service: how many of its nodes can serve.
+  [[nodiscard]] const std::vector<std::string>& capacity() const { return capacity_; }
+
+ private:
+  struct Node {
+    core::Verdict verdict = core::Verdict::Unknown;
+    core::Outcome cause = core::Outcome::Pass;
+  };
+
+  static Node node_by(const core::Opinion& opinion, bool may_be_working);
+  void add_service(const core::DirectorWatch& watch, const std::set<std::string>& spare,
+                   const std::map<std::string, const core::Opinion*>& opinions,
+                   const GatewaySight& sight);
+
+  std::map<std::string, Node> nodes_;  // that this host probes
+  std::set<std::string> avoided_;
+  std::set<std::string> spare_;
+  Faults faults_;
+  std::vector<std::string> capacity_;
+};
+
+}  // namespace fettle::daemon

@@ -1,0 +1,25 @@
+// systemd's file descriptor store holds a copy of each listening socket. So a port stays open
+// through a crash or a restart, and its connections wait for the next process. A socket unit would
+// need the addresses in advance, but they come from the spec. Without systemd nothing is stored.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "io/loop/descriptor.h"
+
+namespace fettle::gateway {
+
+/// Listening sockets on their way from one process to the next, by their `listen`.
+using OpenSockets = std::map<std::string, io::Descriptor>;
+
+/// Those that the previous process of this service has stored.
+OpenSockets take_stored_sockets();
+
+/// systemd ignores a socket that it has already.
+void store_socket(const std::string& listen, int socket);
+
+/// Closes the port at once, although systemd has a copy of the socket. systemd then drops that.
+void close_port(int socket);
+
+}  // namespace fettle::gateway

@@ -1,0 +1,146 @@
+// An agent with a gateway and no leader: its own view of the nodes, and its alerts.
+#include <gtest/gtest.h>
+
+#include "daemon/work/leaderless/own_alerts.h"
+
+namespace fettle::daemon::leaderless_test {
+
+using core::Outcome;
+using core::Verdict;
+using std::chrono::seconds;
+using Names = std::set<std::string>;
+
+class WithoutALeader : public testing::Test {
+ protected:
+  WithoutALeader() {
+    for (const char* node : {"a", "b", "c"}) {
+      watch.gateway.nodes[node].healthy = true;
+      probes(node, Verdict::Healthy);
+    }
+    fallback.told.receivers = {{.name = "oncall"}, {.name = "second"}};
+  }
+
+  void probes(const std::string& node, Verdict grade, Outcome outcome = Outcome::Pass) {
+    std::erase_if(opinions, [&](const core::Opinion& one) { return one.node == node; });
+    opinions.push_back(
+        {.node = node,
+         .classes = {{.grade = Verdict::Healthy}, {.grade = grade, .outcome = outcome}}});
+  }
+  [[nodiscard]] OwnView view() const {
+    return {{watch}, fallback.told.spare, opinions, {{"chat", sight}}};
+  }
+  /// The messages of that time.
+  std::vector<core::Alert> pass(int length, bool led = false) {
+    std::vector<core::Alert> sent;
+    for (int i = 0; i < length; ++i) {
+      now = now + seconds(1);
+      const auto sending = alerts.due(now, led, fallback, view());
+      if (!sending) continue;
+      sent.push_back(sending->alert);
+      const bool taken = sending->receiver.name != deaf;
+      alerts.finished(now,
+                      {sending->alert.key, "", sending->attempt,
+                       taken ? core::DeliveryResult::Delivered : core::DeliveryResult::NotSent});
+    }
+    return sent;
+  }
+
+  core::DirectorWatch watch{.service = "chat", .kind = core::kGatewayKind};
+  std::vector<core::Opinion> opinions;
+  GatewaySight sight;
+  AgentFallback fallback{.cluster = "site", .voters = {"gpu1"}, .index = Index{7}};
+  core::Time now;
+  OwnAlerts alerts{"site", "gpu2", 1, now};
+  std::string deaf;
+};
+
+TEST_F(WithoutALeader, AnOldVerdictGivesWayToThisHostsProbes) {
+  watch.bad = {{"a", Outcome::NoProgress}, {"c", Outcome::Refused}};
+  watch.gateway.nodes["a"] = {.out = true, .hangs = true};
+  fallback.told.spare = {"a"};
+  probes("b", Verdict::Down, Outcome::Refused);
+  std::erase_if(opinions, [](const core::Opinion& one) { return one.node == "c"; });
+  const OwnView own = view();
+  EXPECT_EQ(own.spare(), Names{"a"});
+  EXPECT_EQ(own.avoided(), Names{"b"});
+  own.revise(watch);
+  EXPECT_EQ(watch.bad, (decltype(watch.bad){{"b", Outcome::Refused}, {"c", Outcome::Refused}}));
+  EXPECT_FALSE(watch.gateway.nodes["a"].hangs);
+  EXPECT_TRUE(watch.gateway.nodes["b"].may_return);
+  EXPECT_TRUE(watch.gateway.recovering);
+}
+
+TEST_F(WithoutALeader, ANodeThatStillFailsOrThatAnOperatorKeepsOutIsNoSpare) {
+  watch.gateway.nodes["a"].out = watch.gateway.nodes["b"].out = true;
+  fallback.told.spare = {"a"};
+  probes("a", Verdict::Down, Outcome::Timeout);
+  probes("c", Verdict::Down, Outcome::Timeout);
+  const OwnView own = view();
+  EXPECT_EQ(own.spare(), Names{});
+  EXPECT_EQ(own.capacity().at(0),
+            "Its gateway goes on with 0 of 3 nodes of chat; kept out of traffic: b.");
+  own.revise(watch);
+  EXPECT_FALSE(watch.gateway.recovering);
+}
+
+TEST_F(WithoutALeader, AProbeThatWaitsBehindALongResponseIsNoFault) {
+  probes("a", Verdict::Down, Outcome::Timeout);
+  sight.busy = {"a"};
+  EXPECT_TRUE(view().faults().empty());
+  EXPECT_EQ(view().avoided(), Names{});
+  sight.stalled = {"a"};
+  EXPECT_EQ(view().faults().size(), 1U);
+  EXPECT_EQ(view().avoided(), Names{"a"});
+}
+
+TEST_F(WithoutALeader, AShortAbsenceAlertsNobody) {
+  EXPECT_TRUE(pass(29).empty());
+  EXPECT_TRUE(pass(1, true).empty());
+  EXPECT_TRUE(pass(29).empty());
+}
+
+TEST_F(WithoutALeader, OneAlertSaysThatNothingIsRestartedAndEachNewFaultAddsOne) {
+  probes("a", Verdict::Down, Outcome::Timeout);
+  const auto first = pass(600);
+  ASSERT_EQ(first.size(), 1U);
+  EXPECT_EQ(first[0].text,
+            "gpu2 has reached no leader for 30s. Without one, Fettle restarts NOTHING on gpu2. Its "
+            "gateway goes on with 2 of 3 nodes of chat. a does not serve: no answer in time. To "
+            "do: start gpu1 and its fettled, or repair the network. Until then, restart faulty "
+            "nodes by hand (cluster.no_leader)");
+  EXPECT_EQ(first[0].key, "site/no_leader-gpu2-7/firing/1000000");
+
+  sight.stalled = {"b"};
+  EXPECT_TRUE(pass(5).empty());
+  sight.stalled = {};
+  EXPECT_TRUE(pass(60).empty()) << "it was a pause";
+  sight.stalled = {"b"};
+  const auto second = pass(60);
+  ASSERT_EQ(second.size(), 1U);
+  EXPECT_TRUE(
+      second[0].text.starts_with("b does not serve: takes requests and answers none. gpu2"));
+  EXPECT_EQ(second[0].key, "site/no_leader-gpu2-7/firing/1000001");
+  sight.stalled = {};
+  pass(60);
+  sight.stalled = {"b"};
+  EXPECT_TRUE(pass(60).empty()) << "it flaps";
+
+  const auto last = pass(60, true);
+  ASSERT_EQ(last.size(), 1U);
+  EXPECT_EQ(last[0].key, "site/no_leader-gpu2-7/resolved/1000001");
+  EXPECT_EQ(last[0].alarm, 2U);
+}
+
+TEST_F(WithoutALeader, AnOutageAndADeadGatewayAreAlertedAtTheReceiverThatTakesThem) {
+  deaf = "oncall";
+  ASSERT_EQ(pass(60).back().receiver, "second");
+  sight = {.responds = false, .outage = "most requests fail"};
+  const auto sent = pass(60);
+  ASSERT_EQ(sent.size(), 1U);
+  EXPECT_EQ(sent[0].receiver, "second");
+  EXPECT_TRUE(
+      sent[0].text.starts_with("The gateway does not respond. chat is DOWN: most requests fail."));
+  EXPECT_FALSE(sent[0].text.contains("goes on"));
+}
+
+}  // namespace fettle::daemon::leaderless_test
