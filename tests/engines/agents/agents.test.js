@@ -7,7 +7,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
 const { setTimeout: pause } = require('node:timers/promises');
-const { Scene } = require('../../support/js/scene.js');
+const { BIN, Scene } = require('../../support/js/scene.js');
 const { unavailable } = require('../servers.js');
 const { CLIENTS } = require('./clients.js');
 const { fettleUp, startEngine, startRelay } = require('./fleet.js');
@@ -30,6 +30,10 @@ const FAULTS = {
   },
   freeze(engine) {
     process.kill(engine.pid, 'SIGSTOP');
+    return new Promise(() => {});
+  },
+  async hang(engine) { // only the computation: the web server still responds
+    await engine.hang(BIN);
     return new Promise(() => {});
   },
 };

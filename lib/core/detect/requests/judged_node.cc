@@ -208,6 +208,8 @@ void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time 
   }
   if (found_.in_traffic || breaker_.state() == CircuitBreaker::State::Failed)
     call_probes(calls, now);
+  if (const auto gap = calls.find({name_, kProgress}); gap != calls.end())
+    silence_.expect_counters(now + gap->second);
 }
 
 void JudgedNode::suspect(Suspicions& all, const std::string& server, Time now) const {

@@ -134,7 +134,10 @@ bool Progress::follow_tokens(Running& request, const RequestLook& seen, Time at)
   request.due = seen.client_paced ? TokensDue::Never : seen.due;
   request.model = FETTLE_MUTANT(judge_any_model_refutes) ? 0 : seen.model;
   const bool grew = seen.answered > std::exchange(request.bytes, seen.answered);
-  if (grew && !request.has_tokens && seen.due == TokensDue::FromStart) {
+  // With tools it may come late, which only errs towards patience. Agents send no other requests.
+  const bool shows_speed =
+      seen.due == TokensDue::FromStart || (seen.due == TokensDue::Never && counters_.memory);
+  if (grew && !request.has_tokens && shows_speed) {
     prompts_.first_token(request.request_bytes, unread_bytes_, request.began,
                          request.began + seen.first_token);
   }

@@ -50,6 +50,8 @@ void SilenceTest::probed(const Sample& sample, Outcome counted, const Progress& 
   prepares_ = reading_in<bool>(sample.readings, kPreparing).value_or(prepares_);
   if (sample.canary && counted == Outcome::Nothing) rested_at_ = at;
   if (sample.from != From::Turn || sample.canary) return;
+  readable_ = EngineCounters::of(sample).heartbeat.has_value();
+  counters_due_ = kNever;
   counters_at_ = counted == Outcome::NoProgress ? std::min(counters_at_, at) : kNever;
   // The other ranks go on, so the node has no pause.
   rank_stands_ = sample.ranks.size() > 1 && node.watched(counters_at_, at) >= node.step_time(at);
@@ -92,6 +94,8 @@ bool SilenceTest::shows_stall(const Progress& node, double step, bool sized, boo
   const double unseen = canary ? node.prompt_time(PromptTime::kChunkBytes / 4) : 0;
   const bool beside_work = waits.next_token < work_.progress;
   if (lasts(waits.next_token, beside_work ? patience : step + (counts ? second : 0))) return true;
+  // An engine that holds a tool call back still serves its counters between two steps.
+  if (sized && waits.begun && lasts(std::max(counters_due_, work_.progress), patience)) return true;
   const bool loads = seconds_in(now - rested_at_) <= kPatienceSeconds + second;
   if (loads && !FETTLE_MUTANT(judge_load_is_a_stall)) return false;
   return lasts(waits.first_token, std::max({patience, unseen, 2 * work_.longest.at(now)}));

@@ -50,6 +50,10 @@ class SilenceTest {
   void probed(const Sample& sample, Outcome counted, const Progress& node);
   /// The verdict's cause is, or is not, that the node makes no progress.
   void judged(bool stands, Time at) { verdict_at_ = stands ? std::min(verdict_at_, at) : kNever; }
+  /// A reading of the engine's counters was called for, and will have begun by then.
+  void expect_counters(Time by) {
+    counters_due_ = readable_ ? std::min(counters_due_, by) : kNever;
+  }
   /// `responses`: of the node and its peers so far. `canary`: one will give the engine work.
   SilenceFinding find(const Progress& node, const Peers<SilenceTest>& peers, double responses,
                       const BalancerSetting& setting, bool canary, Time now);
@@ -69,6 +73,8 @@ class SilenceTest {
   double limit_ = HUGE_VAL;
   bool stalled_ = false;
   Time verdict_at_ = kNever, counters_at_ = kNever;  // since when they say NoProgress
+  bool readable_ = false;                            // its counters were there at the newest probe
+  Time counters_due_ = kNever;                       // the next reading has waited since then
   bool rank_stands_ = false;
   Time rested_at_;         // its canary found no model loaded
   bool prepares_ = false;  // it compiles, or loads a model

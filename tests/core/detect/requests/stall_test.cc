@@ -194,6 +194,44 @@ TEST(Stall, StreamsThatStopWhileTheCountersCannotBeRead) {
   EXPECT_LE(fleet.until_named(minutes(1)), seconds(3));
 }
 
+TEST(Stall, AStreamWithToolsThatStopsWhileTheCountersBlock) {
+  Fleet fleet = idle(true);
+  fleet.begin(0, {.due = TokensDue::Never, .tokens = 3000, .shown = 80});
+  EXPECT_TRUE(stays_clear(fleet, seconds(20)));
+  fleet.nodes[0].hangs = fleet.nodes[0].blocks = true;
+  EXPECT_LE(fleet.until_named(minutes(1)), seconds(8));
+}
+
+TEST(NoStall, ACallThatIsHeldBackWhileTheCountersAreRefused) {
+  Fleet fleet = idle(true);
+  fleet.nodes[0].one_slot = true;
+  fleet.begin(0, {.due = TokensDue::Never, .tokens = 3000, .shown = 80});
+  fleet.run(seconds(5));
+  fleet.nodes[0].blocks = true;
+  says(fleet, From::Turn, Outcome::Nothing, {});
+  EXPECT_TRUE(stays_clear(fleet, minutes(1)));
+}
+
+TEST(NoStall, APromptThatBlocksTheCountersBesideAStreamWithTools) {
+  Fleet fleet = idle(true, kCpu);
+  fleet.begin(0, {.bytes = 100, .due = TokensDue::Never, .tokens = 3000});
+  fleet.run(seconds(5));
+  fleet.begin(0, {.bytes = 20'000, .due = TokensDue::Never});
+  fleet.nodes[0].blocks = true;
+  EXPECT_TRUE(stays_clear(fleet, seconds(50)));
+}
+
+TEST(Stall, AgentsAloneShowHowFastPromptsAreRead) {
+  constexpr Ask kTurn{.bytes = 300'000, .due = TokensDue::Never};
+  Fleet fleet = idle(true);
+  fleet.begin(0, kTurn);
+  fleet.run(seconds(5));
+  fleet.begin(0, kTurn);
+  fleet.run(milliseconds(100));
+  fleet.nodes[0].hangs = true;
+  EXPECT_LE(fleet.until_named(minutes(1)), seconds(6));
+}
+
 TEST(Stall, AVerdictByOtherObserversCountsAfterThePromptsTime) {
   Fleet fleet({.canary = false, .counters = false, .gap = kNever});
   fleet.nodes[0].hangs = true;
