@@ -40,14 +40,7 @@ std::string text_at(const json& from, const Path& path) {
   return found != nullptr && found->is_string() ? found->get<std::string>() : "";
 }
 
-/// Of an event of chat or completions, as the gateway reads it.
-std::string streamed_text_of(gateway::Api api, std::string_view data) {
-  std::string joined;
-  const auto parts = gateway::adapter_of(api).read(gateway::Framing::JsonLines, data, joined);
-  return gateway::spans::text_of(parts.has_text() ? parts.text : parts.reasoning);
-}
-
-/// Where engines write their text otherwise. A model that thinks first writes that elsewhere.
+/// Of whole responses, and of the APIs whose text the gateway does not read.
 std::string text_of(const json& one) {
   static const std::vector<Path> kPlaces{{"choices", "text"},
                                          {"choices", "message", "content"},
@@ -134,20 +127,24 @@ void Completion::line(std::string_view text, core::Duration since) {
   if (fields.name == "error" && !fields.data.empty()) return failed(parse_json(text));
   while (text.starts_with(' ')) text.remove_prefix(1);
   while (text.ends_with('\r') || text.ends_with(' ')) text.remove_suffix(1);
-  if (text == "[DONE]") {
-    finished_ = true;
-  } else {
-    piece(text, since);
-  }
+  piece(text, since);
 }
 
 void Completion::piece(std::string_view text, core::Duration since) {
   const json one = parse_json(text);
+  const bool has_choices = at(one, {"choices"}) != nullptr;
+  std::string joined;
+  const gateway::EventParts parts =
+      gateway::adapter_of(has_choices ? gateway::Api::Chat : gateway::Api::OllamaChat)
+          .read(gateway::Framing::JsonLines, text, joined);
+  if (parts.is == gateway::EventIs::Error) {
+    const json* error = at(one, {"error"});
+    if (error != nullptr || !has_choices) return failed(error != nullptr ? *error : one);
+    aborted_ = true;
+  }
+  finished_ = finished_ || parts.ends_answer();
   const bool listed = one.is_array() && !one.empty() && one.front().is_object();  // TGI's
   if (!one.is_object() && !listed) return;
-  const json* error = at(one, {"error"});
-  if (text_at(one, {"object"}) == "error") error = &one;
-  if (error != nullptr && *error != false && *error != "") return failed(*error);
   if (const json* took = at(one, {"load_duration"}); took != nullptr && took->is_number_integer()) {
     load_duration_ = std::chrono::nanoseconds(took->get<std::int64_t>());
   }
@@ -158,10 +155,7 @@ void Completion::piece(std::string_view text, core::Duration since) {
   for (const char* name : {"model", "model_name"}) {
     if (std::string model = text_at(one, {name}); !model.empty()) model_ = std::move(model);
   }
-  const json* done = at(one, {"done"});
-  if (std::string why = text_at(one, {"choices", "finish_reason"}); !why.empty()) finish_ = why;
-  finished_ = finished_ || !finish_.empty() || (done != nullptr && *done == true);
-  chosen_ = chosen_ || at(one, {"choices"}) != nullptr;
+  chosen_ = chosen_ || has_choices;
   // Ollama's /v1/completions leaves out what a model thinks.
   raw_ = raw_ || (text_at(one, {"object"}) == "text_completion" &&
                   text_at(one, {"system_fingerprint"}) != "fp_ollama");
@@ -175,7 +169,7 @@ void Completion::piece(std::string_view text, core::Duration since) {
     return wrote(words.empty() ? "data" : words, since);
   }
   const std::string streamed =
-      streamed_text_of(chosen_ ? gateway::Api::Chat : gateway::Api::OllamaChat, text);
+      gateway::spans::text_of(parts.has_text() ? parts.text : parts.reasoning);
   wrote(streamed.empty() ? text_of(one) : streamed, since);
   const json* tokens = at(one, {"usage", "completion_tokens"});
   if (tokens != nullptr && tokens->is_number_unsigned()) {
@@ -225,9 +219,7 @@ Completion::Result Completion::judge(int status, const std::string& question) {
     return {Outcome::BadBody, "the answer is no completion: is `request.path` right?", true};
   }
   if (!finished_ && (chosen_ || tokens_ == 0)) return {Outcome::BadBody, "its answer broke off"};
-  if (finish_ == "abort" || finish_ == "error") {
-    return {Outcome::BadBody, "the engine aborted its answer"};
-  }
+  if (aborted_) return {Outcome::BadBody, "the engine aborted its answer"};
   return judge_text(question);
 }
 

@@ -1,6 +1,7 @@
 // Completion: what a model writes, read as it comes. One reader for the forms of OpenAI, Ollama,
-// TGI, llama.cpp, Triton and KServe: an event stream, lines of JSON, or one JSON text. Pure and
-// bounded; its peer may send anything.
+// TGI, llama.cpp, Triton and KServe: an event stream, lines of JSON, or one JSON text. The
+// gateway's adapters find each event's error, end and text. Pure and bounded; its peer may send
+// anything.
 #pragma once
 
 #include <cstddef>
@@ -77,7 +78,7 @@ class Completion {
   std::optional<core::Duration> load_duration_;
   core::Duration last_token_{0};
   core::Duration gap_{0};   // the longest between two
-  std::string finish_;      // why it ended
+  bool aborted_ = false;    // by its finish reason
   bool raw_ = false;        // it is plain text: each token is seen
   bool chosen_ = false;     // it has `choices`, which say when they end
   bool labels_ = false;     // a classifier's, which may be alike
