@@ -49,6 +49,16 @@ std::string event_of(std::size_t stream, std::string_view delta, std::string_vie
   return event.append(R"(,"token_ids":null}]})").append("\n\n");
 }
 
+/// The gateway holds such a token until the next one. The streams have theirs at different times.
+bool is_symbol(std::size_t stream, std::size_t token) {
+  constexpr std::size_t kEvery = 6;
+  return token > 0 && (stream + token) % kEvery == 0;
+}
+
+std::string content_of(std::size_t stream, std::size_t token) {
+  return R"("content":")" + (is_symbol(stream, token) ? "," : " w" + std::to_string(token)) + '"';
+}
+
 std::string quantiles_of(std::vector<Ns> times) {
   require(!times.empty(), "nothing was measured");
   std::ranges::sort(times);
@@ -123,7 +133,7 @@ class Load {
     measuring_ = false;
     std::cout << "end\n" << std::flush;
     return R"("ns":)" + std::to_string(now() - from) + R"(,"busy_ns":)" + std::to_string(busy_) +
-           R"(,"events":)" + std::to_string(latencies_.size()) + R"(,"coalesced":)" +
+           R"(,"events":)" + std::to_string(events_) + R"(,"coalesced":)" +
            std::to_string(coalesced_) + R"(,"event_ns":)" + quantiles_of(latencies_);
   }
 
@@ -174,7 +184,7 @@ class Load {
     Stream& stream = streams_[index];
     std::string bytes;
     if (stream.sent == 0) bytes = chunk_of(event_of(index, R"("role":"assistant","content":"")"));
-    const std::string delta = R"("content":" w)" + std::to_string(stream.sent++) + '"';
+    const std::string delta = content_of(index, stream.sent++);
     bytes += chunk_of(event_of(index, delta, last ? R"("stop")" : "null"));
     if (last) bytes += chunk_of("data: [DONE]\n\n") + chunk_of("");
     stream.under_way.push_back(now());
@@ -256,13 +266,13 @@ class Load {
     if (!response.head.empty() && !response.head.starts_with("HTTP/1.1 200")) {
       require(false, "the proxy refused a request: " + response.head + response.body);
     }
-    const std::size_t before = stream.received;
+    const std::size_t before = latencies_.size();
     for (std::size_t end = response.body.find("\n\n"); end != kNone;
          end = response.body.find("\n\n")) {
       on_event(client.stream, std::string_view(response.body).substr(0, end), got.at);
       response.body.erase(0, end + 2);
     }
-    if (measuring_ && stream.received > before) coalesced_ += stream.received - before - 1;
+    if (latencies_.size() > before) coalesced_ += latencies_.size() - before - 1;
     if (!response.whole) return;
     require(stream.done && stream.server < 0 && stream.under_way.empty(), "a stream lacks events");
     response = {};
@@ -275,13 +285,14 @@ class Load {
     stream.done = event == "data: [DONE]";
     if (stream.done || event.contains(R"("role":"assistant")")) return;
     if (number_after(event, "chatcmpl-") != index || stream.under_way.empty() ||
-        number_after(event, R"("content":" w)") != stream.received) {
+        !event.contains(content_of(index, stream.received))) {
       require(false, "an event is not the next of its stream: " + std::string(event));
     }
-    ++stream.received;
+    const bool may_wait = is_symbol(index, stream.received++);
     stream.latency = arrived - stream.under_way.front();
     stream.under_way.pop_front();
-    if (measuring_) latencies_.push_back(stream.latency);
+    if (measuring_) ++events_;
+    if (measuring_ && !may_wait) latencies_.push_back(stream.latency);
   }
 
   Socket& at(int fd) { return sockets_.at(static_cast<std::size_t>(fd)); }
@@ -313,8 +324,9 @@ class Load {
   bool ending_ = false;
   bool measuring_ = false;
   Ns busy_ = 0;
-  std::size_t coalesced_ = 0;  // tokens that were read together with an earlier one
-  std::vector<Ns> latencies_;
+  std::size_t events_ = 0;
+  std::size_t coalesced_ = 0;  // words that were read together with an earlier one
+  std::vector<Ns> latencies_;  // of words
 };
 
 }  // namespace
