@@ -63,6 +63,7 @@ gateway::ServiceConfig ServiceList::config(const gateway::ServiceConfig& saved) 
   if (!watch.model.id.empty()) config.models = {watch.model.id};
   if (!watch.model.previous.empty()) config.models.push_back(watch.model.previous);
   config.health_path = watch.health_path;
+  config.engine = watch.engine;
   config.continuation = continuation.value_or(saved.continuation);
   config.proof_ended = continuation ? proof_ended : saved.proof_ended;
   std::map<std::string, const gateway::ServerConfig*> known;

@@ -31,10 +31,15 @@ struct Route {
   };
   Is is = Is::Closed;
   Api api = Api::Other;
-  std::string stored_id;  // the stored response that the path names
+  std::string stored_id;    // the stored response that the path names
+  std::string_view engine;  // the only profile at which it passes by default; empty: at all
 };
 /// `path`: without its query, as it was sent. Only an exact spelling passes.
 Route route_of(std::string_view method, std::string_view path);
+/// For a request at which an engine of that profile may not check its API key: a path at which it
+/// does. Empty for all others. `target`: the path and the query.
+std::string_view key_check_for(std::string_view engine, std::string_view method,
+                               std::string_view target);
 
 struct RequestFacts {
   std::string model;      // empty: it names none

@@ -1,4 +1,5 @@
-// The paths that pass by default. None of them changes or reveals the state of a server.
+// The paths that pass by default: inference, and what clients ask before it. No control of a server
+// is among them.
 #include <algorithm>
 #include <optional>
 
@@ -13,6 +14,7 @@ struct KnownPath {
   std::string_view pattern;
   Route::Is is = Route::Is::Inference;
   Api api = Api::Other;
+  std::string_view engine = "";  // as in Route
 };
 
 constexpr auto kInferencePath = Route::Is::Inference;
@@ -113,7 +115,34 @@ constexpr KnownPath kKnownPaths[] = {
     {"POST", "/inference"},
     {"POST", "/sdapi/v1/txt2img"},
     {"POST", "/sdapi/v1/img2img"},
+    // What each profile adds
+    {"POST", "/v1/chat/completions/batch", kInferencePath, Api::Other, "vllm"},
+    {"POST", "/v1/decisions", kInferencePath, Api::Other, "vllm"},
+    {"POST", "/inference/v1/generate", kInferencePath, Api::Other, "vllm"},
+    {"POST", "/cohere/v2/chat", kInferencePath, Api::Other, "vllm"},
+    {"POST", "/generative_scoring", kInferencePath, Api::Other, "vllm"},
+    {"POST", "/audio/transcriptions", kInferencePath, Api::Other, "llamacpp"},
+    {"POST", "/audio/speech", kInferencePath, Api::Other, "llamacpp"},
+    {"POST", "/tts", kInferencePath, Api::Other, "llamacpp"},
+    {"POST", "/v1/chat/completions/input_tokens", kOtherPath, Api::Other, "llamacpp"},
+    {"GET", "/props", kOtherPath, Api::Other, "llamacpp"},
+    {"GET", "/v1/health", kOtherPath, Api::Other, "llamacpp"},
+    // LM Studio has no profile of its own. Its /api/v1/chat stores the answer, and may run tools.
+    {"POST", "/api/v0/chat/completions", kInferencePath, Api::Chat, "generic"},
+    {"POST", "/api/v0/completions", kInferencePath, Api::Completions, "generic"},
+    {"POST", "/api/v0/embeddings", kInferencePath, Api::Other, "generic"},
+    {"POST", "/api/v1/chat", kOtherPath, Api::Other, "generic"},
+    {"GET", "/api/v0/models", Route::Is::ModelList, Api::Other, "generic"},
+    {"GET", "/api/v0/models/+", kOtherPath, Api::Other, "generic"},
+    {"GET", "/api/v1/models", kOtherPath, Api::Other, "generic"},
 };
+
+/// vLLM checks its key only below `/v1`, `/v2`, `/inference` and `/cohere`.
+constexpr std::string_view kOpenAtVllm[] = {"/invocations", "/generative_scoring", "/score",
+                                            "/rerank",      "/classify",           "/pooling",
+                                            "/tokenize",    "/detokenize"};
+/// Any other profile may be that of a vLLM.
+constexpr std::string_view kOtherEngines[] = {"llamacpp", "ollama", "sglang", "tgi", "triton"};
 
 /// No server or proxy can read it as another path: no dot segment, escape, `;` or backslash.
 bool is_plain_segment(std::string_view segment) {
@@ -166,10 +195,28 @@ Route route_of(std::string_view method, std::string_view path) {
     const auto stored_id = match_path(known.pattern, path);
     if (!stored_id) continue;
     if (known.is == Route::Is::Closed) break;
-    if (only_asks) return {.is = Route::Is::Other, .api = Api::Other, .stored_id = ""};
-    return {.is = known.is, .api = known.api, .stored_id = std::string(*stored_id)};
+    if (only_asks)
+      return {.is = Route::Is::Other, .api = Api::Other, .stored_id = "", .engine = known.engine};
+    return {.is = known.is,
+            .api = known.api,
+            .stored_id = std::string(*stored_id),
+            .engine = known.engine};
   }
   return {};
+}
+
+std::string_view key_check_for(std::string_view engine, std::string_view method,
+                               std::string_view target) {
+  const std::string_view path = target.substr(0, target.find('?'));
+  if (engine == "llamacpp") {
+    // Its list of models needs no key, and a router reloads for `?reload=1`.
+    const std::string_view query = target.substr(path.size());
+    const bool may_reload = query.contains("reload") || query.contains('%');
+    return may_reload && path.ends_with("/models") && method != "OPTIONS" ? "/props" : "";
+  }
+  const bool is_open = method == "POST" && std::ranges::count(kOpenAtVllm, path) > 0 &&
+                       std::ranges::count(kOtherEngines, engine) == 0;
+  return is_open ? "/v1/models" : "";
 }
 
 }  // namespace fettle::gateway

@@ -48,7 +48,7 @@ void each(Is<ServiceConfig> auto& v, auto&& f) {
   f("health_path", v.health_path), f("paths", v.paths), f("wait_us", v.wait);
   f("body_max", v.body_max), f("last_node", v.last_node), f("hold_back", v.hold_back);
   f("proven", v.continuation.proven), f("proof_ended", v.proof_ended), f("servers", v.servers);
-  f("wait_is_fixed", v.wait_is_fixed);
+  f("wait_is_fixed", v.wait_is_fixed), f("engine", v.engine);
 }
 void each(Is<Configure> auto& v, auto&& f) { each(v.service, f); }
 void each(Is<KeepOnly> auto& v, auto&& f) { f("services", v.services); }

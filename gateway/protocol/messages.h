@@ -82,6 +82,7 @@ struct ServiceConfig {
   std::vector<ServerConfig> servers;
   bool wait_is_fixed = false;  // the operator wrote `wait`, so no repair extends it
   bool hold_back = true;       // tool calls until they are whole, and runs of equal tokens
+  std::string engine;          // the name of its profile, which adds paths
   friend bool operator==(const ServiceConfig&, const ServiceConfig&) = default;
 };
 

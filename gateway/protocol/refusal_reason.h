@@ -21,7 +21,8 @@ enum class RefusalReason : std::uint8_t {
   TooLarge,
   TooSlow,
   PathNotAllowed,
-  ModelNotFound
+  ModelNotFound,
+  KeyRefused
 };
 
 struct RefusalKind {
@@ -31,7 +32,7 @@ struct RefusalKind {
 };
 
 /// In the order of RefusalReason.
-inline constexpr std::array<RefusalKind, 9> kRefusalKinds{{
+inline constexpr std::array<RefusalKind, 10> kRefusalKinds{{
     {"too_many_connections", true,
      "it had too many connections (503). Raise its limit on open files, or add a gateway"},
     {"connection_reset", true,
@@ -45,6 +46,7 @@ inline constexpr std::array<RefusalKind, 9> kRefusalKinds{{
     {"path_not_allowed", false,
      "the path is closed (403). `traffic.paths` or `fettle up --path` opens one"},
     {"model_not_found", false, "no service has the `model` that was named (404)"},
+    {"key_refused", false, "it lacked the API key, at a path that the engine leaves open (401)"},
 }};
 
 inline const RefusalKind& kind_of(RefusalReason reason) {

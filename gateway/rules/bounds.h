@@ -41,6 +41,7 @@ inline constexpr std::size_t kEventBytesMax = 8 * kMiB;
 inline constexpr std::size_t kHeldBytesMax = 64 * kKiB;  // of an error, or of opening events
 inline constexpr std::size_t kGatheredBytesMax = kMiB;   // of a response that is no stream
 inline constexpr std::size_t kStoredIdsMax = 100'000;
+inline constexpr std::size_t kAcceptedKeysMax = 1024;
 
 // Servers.
 inline constexpr std::size_t kServicesMax = 1'000;

@@ -249,6 +249,11 @@ void Exchange::start(const Choice& choice) {
     attempt.pace(is == Need::Is::Suspect && choice.last);
     service_.watch(*this);
   }
+  // With this header llama.cpp writes on after a connection is closed, so no copy could yield.
+  if (is_copy) {
+    std::erase_if(request_.head.headers,
+                  [](const Header& one) { return is_word(one.name, "x-conversation-id"); });
+  }
   // The server may close an idle connection just as it is used, which only a repeat makes up for.
   attempt.port = outside.open(choice.server->config, request_.head,
                               request_.whole ? attempt.request_bytes : request_.head.length,

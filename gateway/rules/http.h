@@ -52,7 +52,8 @@ struct ResponseHead {
 };
 
 namespace status {
-inline constexpr std::uint16_t kOk = 200, kBadRequest = 400, kForbidden = 403, kNotFound = 404;
+inline constexpr std::uint16_t kOk = 200, kBadRequest = 400, kNoKey = 401;
+inline constexpr std::uint16_t kForbidden = 403, kNotFound = 404;
 inline constexpr std::uint16_t kTimeout = 408, kTooLarge = 413, kUnprocessable = 422;
 inline constexpr std::uint16_t kTooMany = 429, kHeadTooLarge = 431, kServerError = 500;
 inline constexpr std::uint16_t kNotImplemented = 501, kBadGateway = 502, kUnavailable = 503;

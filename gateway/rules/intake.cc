@@ -69,7 +69,9 @@ Intake::Intake(Services& services, const std::string& listener, RequestHead head
 }
 
 bool Intake::passes_at(const Service& service) const {
-  return request_->route.is != Route::Is::Closed ||
+  const Route& route = request_->route;
+  const bool fits_engine = route.engine.empty() || route.engine == service.config()->engine;
+  return (route.is != Route::Is::Closed && fits_engine) ||
          std::ranges::any_of(service.config()->paths, [this](const std::string& pattern) {
            return matches(pattern, request_->head.path());
          });
@@ -105,7 +107,7 @@ void Intake::body(std::string_view bytes) {
   std::string& body = request_->body;
   body += bytes;
   request_->kept.set(body.capacity());
-  if (body.size() <= kAlwaysKeptBytes) return;
+  if (body.size() <= kAlwaysKeptBytes || waits_for_key_) return;
   // Of a body that is too large anyway, the beginning may name the model.
   const bool has_beginning = body.size() > std::min<std::uint64_t>(body_max_, kMiB);
   if (has_beginning && request_->head.length.value_or(body.size()) > body_max_) {
@@ -195,11 +197,15 @@ void Intake::read_facts() {
 /// False: the request is for one server.
 bool Intake::merge_lists() {
   if (request_->route.is != Route::Is::ModelList) return false;
-  const std::vector<Service*> services = services_.at(listener_);
+  std::vector<Service*> services = services_.at(listener_);
+  std::erase_if(services, [this](const Service* one) { return !passes_at(*one); });
   // `fettle doctor --through` waits for the report of an attempt.
   const bool is_doctor =
       value_of(request_->head.headers, "user-agent").contains(core::kDoctorsMark);
   if (is_doctor || !request_->body.empty() || !ModelListing::is_needed(services)) return false;
+  for (Service* service : services) {
+    if (checks_key(*service, [this] { complete(); })) return true;
+  }
   listing_ = std::make_unique<ModelListing>(services_, services, request_->head, client_,
                                             [this] { hand_over(true); });
   return true;
@@ -207,10 +213,31 @@ bool Intake::merge_lists() {
 
 void Intake::complete() {
   if (exchange_) return exchange_->upload("", true);
-  if (!request_ || merge_lists()) return;
+  is_complete_ = true;
+  if (!request_ || waits_for_key_ || merge_lists()) return;
   read_facts();
   hand_over(keeps_);
-  if (exchange_ && !keeps_) exchange_->upload("", true);
+}
+
+/// True: the request waits for a check of its key, and `then` follows if that is accepted.
+bool Intake::checks_key(Service& service, std::function<void()> then) {
+  const RequestHead& head = request_->head;
+  const std::string_view guarded =
+      key_check_for(service.config()->engine, head.method, head.target);
+  if (guarded.empty() || KeyCheck::is_accepted(service, head, guarded)) return false;
+  const auto done = [this, then = std::move(then), holds = !is_complete_](KeyCheck::Result result) {
+    waits_for_key_ = false;
+    if (holds) client_.hold_upload(false);
+    if (result == KeyCheck::Result::Accepted) return then();
+    if (result == KeyCheck::Result::NoServer) return refuse_with(refusal_for(Lost::NoServer));
+    services_.count_refusal(listener_, RefusalReason::KeyRefused);
+    request_.reset();
+    key_checks_.back()->relay_refusal(client_);
+  };
+  waits_for_key_ = true;
+  if (!is_complete_) client_.hold_upload(true);
+  key_checks_.push_back(std::make_unique<KeyCheck>(services_, service, head, guarded, done));
+  return true;
 }
 
 Service* Intake::choose(const std::vector<Service*>& services) const {
@@ -244,11 +271,13 @@ void Intake::hand_over(bool whole) {
                         "them."},
                        RefusalReason::ModelNotFound);
   }
+  if (checks_key(*service, [this, whole] { hand_over(whole); })) return;
   request_->body.shrink_to_fit();
   request_->kept.set(request_->body.size());
   services_.note_request(*service);
   exchange_ = service->take(*std::move(request_), client_);
   request_.reset();
+  if (!whole && is_complete_) exchange_->upload("", true);
 }
 
 void Intake::refuse_with(const Refusal& refusal, RefusalReason why) {
@@ -271,6 +300,7 @@ void Intake::client_caught_up() {
 void Intake::client_left() {
   retry_.reset();
   if (listing_) listing_->cancel();
+  if (waits_for_key_) key_checks_.back()->cancel();
   request_.reset();
   if (exchange_) exchange_->client_left();
 }

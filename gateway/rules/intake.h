@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "gateway/rules/key_check.h"
 #include "gateway/rules/model_listing.h"
 #include "gateway/rules/refusal.h"
 #include "gateway/rules/services.h"
@@ -37,6 +38,7 @@ class Intake final : public Pinned {
   [[nodiscard]] Service* choose(const std::vector<Service*>& services) const;
   void read_facts();
   bool merge_lists();
+  bool checks_key(Service& service, std::function<void()> then);
   void make_room();
   [[nodiscard]] std::size_t capacity_wanted() const;
   bool reserve(std::size_t capacity, std::size_t total_max);
@@ -55,6 +57,9 @@ class Intake final : public Pinned {
   bool has_reserved_ = false;
   bool keeps_ = true;                             // else the body is only read to find its service
   std::shared_ptr<std::function<void()>> retry_;  // while it waits for memory
+  bool is_complete_ = false;
+  std::vector<std::unique_ptr<KeyCheck>> key_checks_;
+  bool waits_for_key_ = false;
   std::unique_ptr<ModelListing> listing_;
   std::shared_ptr<Exchange> exchange_;
 };

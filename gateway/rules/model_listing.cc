@@ -9,40 +9,9 @@
 
 namespace fettle::gateway {
 
-ModelListing::Query::Query(ModelListing& listing, std::string its_service,
-                           const ServerConfig& server)
-    : service(std::move(its_service)),
-      listing_(listing),
-      server_{.name = server.name, .host = server.host, .port = server.port, .tls = server.tls} {}
-
-void ModelListing::Query::open(bool fresh) {
-  port = listing_.outside_.open(server_, listing_.head_, 0, fresh, *this);
-  is_reused_ = port->is_connected();
-  if (is_reused_) connected();
-}
-
 bool ModelListing::Query::refuses_key() const {
-  constexpr std::uint16_t kNoKey = 401;
-  return is_whole && (response.status == kNoKey || response.status == status::kForbidden);
-}
-
-void ModelListing::Query::body(std::string_view bytes) {
-  text += bytes;
-  listing_.kept_.set(listing_.bytes_ += bytes.size());
-  if (text.size() > kListBytesMax || listing_.bytes_ > kAllBytesMax || listing_.kept_.must_end()) {
-    listing_.ended(*this);
-  }
-}
-
-void ModelListing::Query::end() {
-  is_whole = true;
-  is_list = response.status == status::kOk && is_model_list(text);
-  listing_.ended(*this);
-}
-
-void ModelListing::Query::broken(const Break& /*why*/) {
-  if (is_reused_ && response.status == 0) return open(true);  // it was closed for being idle
-  listing_.ended(*this);
+  const std::uint16_t got = get->response.status;
+  return get->is_whole && (got == status::kNoKey || got == status::kForbidden);
 }
 
 bool ModelListing::is_needed(const std::vector<Service*>& listed) {
@@ -58,6 +27,8 @@ ModelListing::ModelListing(Services& services, const std::vector<Service*>& list
       in_vain_(std::move(in_vain)),
       kept_(services.kept()),
       until_(outside_.now() + kFirstWithin),
+      owner_{.may_keep = std::bind_front(&ModelListing::may_keep, this),
+             .ended = std::bind_front(&ModelListing::ended, this)},
       tick_(std::make_shared<std::function<void()>>([this] { review(); })) {
   // Only whole lists in plain text can be merged.
   std::erase_if(head_.headers, [](const Header& one) {
@@ -70,7 +41,7 @@ ModelListing::ModelListing(Services& services, const std::vector<Service*>& list
     declared_[config.name] = plain_model_list(config.models, config.name);
   }
   choose_servers(listed);
-  for (const auto& query : queries_) query->open(false);
+  for (const Query& query : queries_) query.get->open();
   services.each_tick(tick_);
   review();
 }
@@ -94,17 +65,24 @@ void ModelListing::choose_servers(const std::vector<Service*>& listed) {
   for (const auto& [turn, one] : by_turn) {
     if (queries_.size() == kAskedMax) break;
     queries_.push_back(
-        std::make_unique<Query>(*this, one.first->config()->name, one.second->config));
+        {one.first->config()->name,
+         std::make_unique<ServerQuery>(outside_, one.second->config, head_, owner_)});
   }
 }
 
 void ModelListing::cancel() {
   tick_.reset();
-  for (const auto& query : queries_) query->port.reset();
+  for (const Query& query : queries_) query.get->close();
 }
 
-void ModelListing::ended(Query& query) {
-  query.port.reset();
+bool ModelListing::may_keep(const ServerQuery& get, std::size_t more) {
+  kept_.set(bytes_ += more);
+  return get.text.size() <= kListBytesMax && bytes_ <= kAllBytesMax && !kept_.must_end();
+}
+
+void ModelListing::ended(const ServerQuery& get) {
+  Query& query = *std::ranges::find(queries_, &get, [](const Query& one) { return one.get.get(); });
+  query.is_list = get.is_whole && get.response.status == status::kOk && is_model_list(get.text);
   if (query.is_list || query.refuses_key()) {
     until_ = std::min(until_, outside_.now() + kOthersWithin);
   }
@@ -112,7 +90,7 @@ void ModelListing::ended(Query& query) {
 }
 
 void ModelListing::review() {
-  const auto runs = [](const auto& query) { return query->port != nullptr; };
+  const auto runs = [](const Query& query) { return query.get->runs(); };
   if (outside_.now() < until_ && std::ranges::any_of(queries_, runs)) return;
   cancel();
   conclude();
@@ -120,30 +98,22 @@ void ModelListing::review() {
 
 void ModelListing::conclude() {
   const auto worth = [](const Query& query) {
-    return std::tuple(query.is_list, query.refuses_key(), -query.response.status);
+    return std::tuple(query.is_list, query.refuses_key(), -query.get->response.status);
   };
   const Query* best = nullptr;
   std::vector<std::string_view> lists;
-  for (const auto& query : queries_) {
-    if (!query->is_whole) continue;
-    if (best == nullptr || worth(*query) > worth(*best)) best = query.get();
-    if (query->is_list) lists.emplace_back(query->text);
-    if (query->is_list || query->refuses_key()) declared_.erase(query->service);
+  for (const Query& query : queries_) {
+    if (!query.get->is_whole) continue;
+    if (best == nullptr || worth(query) > worth(*best)) best = &query;
+    if (query.is_list) lists.emplace_back(query.get->text);
+    if (query.is_list || query.refuses_key()) declared_.erase(query.service);
   }
   for (const auto& [service, list] : declared_) lists.emplace_back(list);
-  if (best != nullptr && best->is_list) return send(best->response, merged_model_lists(lists));
+  if (best != nullptr && best->is_list) return best->get->relay(client_, merged_model_lists(lists));
   if (best != nullptr && (best->refuses_key() || lists.empty())) {
-    return send(best->response, best->text);
+    return best->get->relay(client_, best->get->text);
   }
   lists.empty() ? in_vain_() : respond(client_, status::kOk, merged_model_lists(lists));
-}
-
-void ModelListing::send(ResponseHead head, std::string_view body) {
-  std::erase_if(head.headers, [](const Header& one) { return is_word(one.name, "etag"); });
-  head.length = body.size();
-  client_.head(head);
-  client_.body(body);
-  client_.end();
 }
 
 }  // namespace fettle::gateway

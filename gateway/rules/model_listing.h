@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "gateway/rules/server_query.h"
 #include "gateway/rules/services.h"
 
 namespace fettle::gateway {
@@ -34,37 +35,19 @@ class ModelListing final : public Pinned {
   void cancel();
 
  private:
-  class Query final : public ServerEvents {
-   public:
-    Query(ModelListing& listing, std::string its_service, const ServerConfig& server);
-    void open(bool fresh);
+  struct Query {
     [[nodiscard]] bool refuses_key() const;
 
     std::string service;
-    std::unique_ptr<ServerPort> port;  // until it has ended
-    ResponseHead response;
-    std::string text;
-    bool is_whole = false;
+    std::unique_ptr<ServerQuery> get;
     bool is_list = false;
-
-   private:
-    void connected() override { port->send("", true); }
-    void caught_up() override {}
-    void head(ResponseHead head) override { response = std::move(head); }
-    void body(std::string_view bytes) override;
-    void end() override;
-    void broken(const Break& why) override;
-
-    ModelListing& listing_;
-    ServerConfig server_;
-    bool is_reused_ = false;
   };
 
   void choose_servers(const std::vector<Service*>& listed);
-  void ended(Query& query);
+  bool may_keep(const ServerQuery& get, std::size_t more);
+  void ended(const ServerQuery& get);
   void review();
   void conclude();
-  void send(ResponseHead head, std::string_view body);
 
   Outside& outside_;
   RequestHead head_;
@@ -73,7 +56,8 @@ class ModelListing final : public Pinned {
   Kept kept_;
   std::size_t bytes_ = 0;  // of all responses
   Time until_;
-  std::vector<std::unique_ptr<Query>> queries_;
+  ServerQuery::Owner owner_;
+  std::vector<Query> queries_;
   std::map<std::string, std::string> declared_;  // by service: its list if no server has one
   std::shared_ptr<std::function<void()>> tick_;  // until it has ended
 };

@@ -54,7 +54,8 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
 
   Pool pool;
   Suspects suspects;
-  Recent<std::string, std::string> stored{kStoredIdsMax};  // by a response's id: its server
+  Recent<std::string, std::string> stored{kStoredIdsMax};     // by a response's id: its server
+  Recent<std::string, Time> accepted_keys{kAcceptedKeysMax};  // by hash; see key_check.h
 
  private:
   void settle();

@@ -36,7 +36,6 @@ TEST(Routes, NoSpellingReachesTheControlsOfAServer) {
                            "/api/pull",
                            "/metrics",
                            "/slots",
-                           "/props",
                            "/models/load",
                            "/v1/load_lora_adapter",
                            "/v2/repository/models/a/unload",

@@ -1,0 +1,153 @@
+// Which paths pass, and that none gets round an engine's API key.
+#include "tests/gateway/rules/rig.h"
+
+namespace fettle::gateway::paths_test {
+
+using rig::Call, rig::Client, rig::Rig;
+using std::chrono::seconds;
+
+const Headers kKey{{"Authorization", "Bearer right"}};
+
+void use_engine(Rig& gateway, const char* engine) {
+  gateway.config.engine = engine;
+  gateway.order(Configure{gateway.config});
+}
+
+std::size_t calls_of(const Rig& gateway, const std::string& target) {
+  return std::size_t(std::ranges::count(gateway.calls, target, &Call::target));
+}
+
+void respond_to_checks(Rig& gateway, std::uint16_t status) {
+  for (std::size_t i = 0, all = gateway.calls.size(); i < all; ++i) {
+    const Call& call = gateway.calls[i];
+    const bool is_check = call.target == "/v1/models" || call.target == "/props";
+    if (is_check && call.is_open()) call.respond(status, "said");
+  }
+  gateway.settle();
+}
+
+TEST(Paths, AProfileAddsItsOwn) {
+  Rig gateway;
+  use_engine(gateway, "vllm");
+  EXPECT_EQ(gateway.ask("", "/props", "GET").error(), "path_not_allowed");
+  const Client& batch = gateway.ask("{}", "/v1/chat/completions/batch");
+  gateway.kill(gateway.calls.back().server);
+  gateway.pass(seconds(1));
+  gateway.calls.back().respond(200, "whole");
+  EXPECT_EQ(batch.bytes, "whole");
+
+  use_engine(gateway, "llamacpp");
+  EXPECT_EQ(gateway.ask("{}", "/v1/chat/completions/batch").error(), "path_not_allowed");
+  EXPECT_EQ(gateway.ask("{}", "/props").error(), "path_not_allowed") << "a POST changes them";
+  gateway.ask("", "/props", "GET");
+  EXPECT_EQ(calls_of(gateway, "/props"), 1U);
+}
+
+TEST(KeyCheck, AClientWithoutTheKeyGetsTheEnginesRefusal) {
+  for (const char* engine : {"vllm", "generic", ""}) {
+    for (const char* path : {"/invocations", "/score", "/pooling?x=1", "/tokenize"}) {
+      Rig gateway;
+      use_engine(gateway, engine);
+      const Client& client = gateway.ask("{}", path);
+      respond_to_checks(gateway, 401);
+      EXPECT_EQ(client.status, 401);
+      EXPECT_EQ(client.bytes, "said");
+      EXPECT_EQ(calls_of(gateway, path), 0U);
+      EXPECT_EQ(gateway.survey().refused.at("key_refused"), 1U);
+    }
+  }
+}
+
+TEST(KeyCheck, AKeyIsCheckedOnceInAWhileAndOpensNothingForOthers) {
+  Rig gateway({"a"});
+  gateway.ask("{}", "/invocations", "POST", kKey);
+  respond_to_checks(gateway, 200);
+  gateway.ask("{}", "/rerank", "POST", kKey);
+  EXPECT_EQ(calls_of(gateway, "/invocations") + calls_of(gateway, "/rerank"), 2U);
+  EXPECT_EQ(calls_of(gateway, "/v1/models"), 1U);
+
+  const Client& other = gateway.ask("{}", "/rerank", "POST", {{"Authorization", "Bearer wrong"}});
+  respond_to_checks(gateway, 401);
+  EXPECT_EQ(other.status, 401);
+
+  gateway.pass(KeyCheck::kAcceptedFor);
+  const Client& revoked = gateway.ask("{}", "/rerank", "POST", kKey);
+  respond_to_checks(gateway, 401);
+  EXPECT_EQ(revoked.status, 401);
+  EXPECT_EQ(calls_of(gateway, "/rerank"), 1U);
+}
+
+TEST(KeyCheck, AServerThatHasNoListOfModelsIsNotInTheWay) {
+  Rig gateway;
+  gateway.ask("{}", "/rerank");
+  respond_to_checks(gateway, 404);
+  EXPECT_EQ(calls_of(gateway, "/rerank"), 1U);
+}
+
+TEST(KeyCheck, OneServerThatKnowsTheKeyIsEnough) {
+  Rig gateway({"a", "b"});
+  gateway.ask("{}", "/score", "POST", kKey);
+  gateway.open_at("a").front()->respond(401, "");
+  respond_to_checks(gateway, 200);
+  EXPECT_EQ(calls_of(gateway, "/score"), 1U);
+}
+
+TEST(KeyCheck, AnUnknownKeyWaitsForAServerAndAKnownOneDoesNot) {
+  Rig gateway({"a"});
+  gateway.ask("{}", "/score", "POST", kKey);
+  respond_to_checks(gateway, 200);
+  gateway.pass(KeyCheck::kAcceptedFor);
+  gateway.ask("{}", "/rerank", "POST", kKey);
+  const Client& unknown = gateway.ask("{}", "/invocations");
+  gateway.pass(seconds(2));
+  EXPECT_EQ(calls_of(gateway, "/rerank"), 1U);
+  respond_to_checks(gateway, 503);
+  gateway.pass(gateway.config.wait);
+  EXPECT_EQ(unknown.error(), "no_server");
+  EXPECT_EQ(calls_of(gateway, "/invocations"), 0U);
+}
+
+TEST(KeyCheck, ItOutlastsARestartOfTheOnlyServer) {
+  Rig gateway({"a"});
+  gateway.kill("a");
+  gateway.ask("{}", "/score", "POST", kKey);
+  gateway.pass(seconds(20));
+  gateway.health["a"] = Rig::Health::Good;
+  gateway.pass(seconds(2));
+  respond_to_checks(gateway, 200);
+  EXPECT_EQ(calls_of(gateway, "/score"), 1U);
+}
+
+TEST(KeyCheck, ABodyThatIsTooLargeToKeepArrivesWhole) {
+  Rig gateway({"a"});
+  gateway.config.body_max = 1000;
+  gateway.order(Configure{gateway.config});
+  const std::string body = rig::chat(std::string(4 * kBacklogBytes, 'x'));
+  const Client& client = gateway.ask(body, "/score", "POST", kKey);
+  EXPECT_TRUE(client.upload_held);
+  respond_to_checks(gateway, 200);
+  EXPECT_EQ(gateway.calls.back().body, body);
+  EXPECT_FALSE(client.upload_held);
+}
+
+TEST(KeyCheck, AClientThatLeavesEndsIt) {
+  Rig gateway({"a"});
+  gateway.ask("{}", "/score").intake->client_left();
+  gateway.pass(seconds(3));
+  EXPECT_TRUE(gateway.open_at("a").empty());
+}
+
+TEST(KeyCheck, AReloadOfLlamaCppsRouterNeedsTheKey) {
+  Rig gateway;
+  use_engine(gateway, "llamacpp");
+  const Client& client = gateway.ask("", "/models?reload=1", "GET");
+  respond_to_checks(gateway, 401);
+  EXPECT_EQ(client.status, 401);
+  gateway.ask("", "/models?reload=1", "GET", kKey);
+  respond_to_checks(gateway, 200);
+  EXPECT_EQ(calls_of(gateway, "/models?reload=1"), 3U);
+  gateway.ask("{}", "/tokenize");
+  EXPECT_EQ(calls_of(gateway, "/tokenize"), 1U) << "it guards that path itself";
+}
+
+}  // namespace fettle::gateway::paths_test
