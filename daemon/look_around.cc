@@ -122,6 +122,7 @@ class Looks {
     }
     return all;
   }
+  bool is_absent(const std::string& thing) const { return containers_.is_absent(thing); }
 
  private:
   void take(std::map<std::string, core::DirectorView> views) {
@@ -155,15 +156,16 @@ class Looks {
 
 }  // namespace
 
-std::vector<std::string> look_around(const MemberFiles& files) {
+Findings look_around(const MemberFiles& files) {
   if (files.member.is_agent() || !files.spec) return {};
   Rehearsal rehearsal(files);
   const Looks looks(rehearsal, files);
   rehearsal.wait();
-  std::vector<std::string> found = looks.unheard();
+  Findings found{.failures = looks.unheard(), .warnings = {}};
   for (const auto& [about, id] : rehearsal.state().troubles) {
     if (about.trouble == core::Trouble::Discovery) continue;  // the rehearsal has one member
-    found.push_back(rehearsal.state().incidents.at(id).reason);
+    auto& sentences = looks.is_absent(about.thing) ? found.warnings : found.failures;
+    sentences.push_back(rehearsal.state().incidents.at(id).reason);
   }
   return found;
 }

@@ -10,7 +10,13 @@
 
 namespace fettle::daemon {
 
-/// A sentence for each thing that would fail now. Waits for answers, a few seconds at most.
-std::vector<std::string> look_around(const MemberFiles& files);
+/// A sentence for each thing.
+struct Findings {
+  std::vector<std::string> failures;  // it would fail now
+  std::vector<std::string> warnings;  // a container that may still come
+};
+
+/// Waits for answers, a few seconds at most.
+Findings look_around(const MemberFiles& files);
 
 }  // namespace fettle::daemon

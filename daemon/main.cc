@@ -12,6 +12,7 @@
 #include "daemon/member.h"
 #include "daemon/recovery.h"
 #include "io/loop/service.h"
+#include "io/net/whereabouts.h"
 #include "manual/describe.h"
 #include "probes/host/nvml_reader.h"
 
@@ -34,17 +35,28 @@ int say(const Error& error) {
   return input ? kExitBadInput : kExitFailed;
 }
 
+void print(const std::vector<fettle::spec::Diagnostic>& diagnostics) {
+  for (const auto& one : diagnostics) std::fprintf(stderr, "%s\n", to_string(one).c_str());
+}
+
 int check(const fettle::daemon::MemberFiles& files) {
   for (const std::string& line : files.spec_errors) std::fprintf(stderr, "%s\n", line.c_str());
-  if (!files.spec_errors.empty()) {
+  print(files.unresolved.errors);
+  if (!files.spec_errors.empty() || !files.unresolved.errors.empty()) {
     std::fprintf(stderr, "the member file is good, but the spec is not\n");
     return kExitBadSpec;
   }
   for (const std::string& note : files.notes) std::fprintf(stderr, "%s\n", note.c_str());
+  print(files.unresolved.warnings);
+  if (files.spec) {
+    print(fettle::spec::check_host_names(*files.spec,
+                                         {fettle::io::look_up_names, fettle::io::is_here}));
+  }
   if (files.member.spec_files.empty() && !files.member.is_agent()) {
     std::fprintf(stderr, "it names no spec files (`spec: [FILES]`), so none was checked\n");
   }
-  const std::vector<std::string> found = fettle::daemon::look_around(files);
+  const auto [found, warnings] = fettle::daemon::look_around(files);
+  for (const std::string& one : warnings) std::fprintf(stderr, "warning: %s\n", one.c_str());
   for (const std::string& one : found) std::fprintf(stderr, "%s\n", one.c_str());
   if (!found.empty()) {
     std::printf("the files are valid, but %zu thing%s would fail now\n", found.size(),
@@ -64,6 +76,7 @@ int recover(const fettle::daemon::MemberFiles& files, const fettle::daemon::Reco
 
 int run(fettle::daemon::MemberFiles files) {
   for (const std::string& note : files.notes) daemon_log::warn(note);
+  for (const auto& one : files.unresolved.errors) daemon_log::warn("spec: " + to_string(one));
   const std::string name = files.member.name;
   auto member = fettle::daemon::Member::start(std::move(files));
   if (!member) {

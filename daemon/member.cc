@@ -35,7 +35,12 @@ Status make_folder(const std::filesystem::path& folder) {
 /// Why the spec files are not in force, for people. In a group they need not be: `apply` decides.
 std::string problem_of(const MemberFiles& files) {
   const std::vector<std::string>& errors = files.spec_errors;
-  if (errors.empty() || !files.member.files_are_spec()) return "";
+  if (!files.member.files_are_spec()) return "";
+  if (errors.empty()) {
+    if (files.unresolved.errors.empty()) return "";
+    return "a part of the spec cannot work: " + to_string(files.unresolved.errors.front()) +
+           "; correct it, then run `systemctl reload fettled`";
+  }
   const std::string others =
       errors.size() == 1 ? "" : " (and " + std::to_string(errors.size() - 1) + " more)";
   return "the spec files of " + files.member.name +
@@ -439,6 +444,7 @@ void Member::tell_edited(const Texts& now, const std::string& wrong) {
 /// What cannot change while the daemon runs stays as it was at the start.
 void Member::use(const MemberFiles& files, alerts::Secrets secrets, bool apply) {
   for (const std::string& wrong : files.spec_errors) log::error("spec: " + wrong);
+  for (const auto& one : files.unresolved.errors) log::warn("spec: " + to_string(one));
   log::set_level(files.member.log_level);
   texts_ = files.texts;
   newest_ = files.member;

@@ -85,8 +85,8 @@ FETTLE_KIND(gateway, .name = "gateway", .doc = "Fettle's own gateway, `fettle-ga
                          .doc = "how long a request waits while no node can take it; "
                                 "default: 2m, and up to 15m while a repair may come"},
                         {.name = "body_max", .type = OptionType::Integer,
-                         .default_text = "8388608", .min = 1, .max = 134'217'728,
-                         .doc = "in bytes; a larger request gets no second attempt"},
+                         .default_text = "8MiB", .min = 1, .max = 134'217'728,
+                         .doc = "in bytes, or with a unit; a larger request gets no second attempt"},
                         {.name = "last_node", .type = OptionType::Boolean, .default_text = "true",
                          .doc = "a request that may have crashed a node may move to the last one"},
                         {.name = "hold_back", .type = OptionType::Boolean,

@@ -133,7 +133,7 @@ _fettle() {
     ['fettle test']='--timeline'
     ['fettle token create']='--role --for'
     ['fettle unfreeze']='--service'
-    ['fettle up']='--listen --api-key-file --tls-ca --path --ui-port --gateway-memory --verbose'
+    ['fettle up']='--listen --api-key-file --tls-ca --path --ui-port --ui-listen --gateway-memory --verbose'
     ['fettle validate']='-f --file --syntax'
   )
   local -A values=(
@@ -231,6 +231,7 @@ _fettle() {
     ['fettle up --tls-ca']='@files'
     ['fettle up --path']='@none'
     ['fettle up --ui-port']='@none'
+    ['fettle up --ui-listen']='@none'
     ['fettle up --gateway-memory']='@none'
     ['fettle validate -f']='@files'
     ['fettle validate --file']='@files'

@@ -106,7 +106,7 @@ Status Client::read_token() {
   if (token.empty()) {
     const auto text = io::read_file(daemon_.token_file, kTokenBytesMax);
     if (!text) return fail(Code::Invalid, "--token-file: " + text.error().what);
-    token = text->substr(0, text->find_last_not_of(" \r\n") + 1);
+    token = spec::read_key(*text);
   }
   const std::size_t whole =
       io::make_token(io::pin_of_token(token).empty() ? "" : io::sha256_hex("")).size();

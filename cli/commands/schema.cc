@@ -90,6 +90,9 @@ ordered_json of_one(const OptionSpec& key) {
     case OptionType::Integer:
       schema = {{"type", "integer"}};
       if (bounded) schema.update({{"minimum", key.min}, {"maximum", key.max}});
+      if (!spec::is_size(key)) return schema;
+      schema.update({{"type", ordered_json::array({"integer", "string"})},
+                     {"pattern", "^[0-9.]+ *[A-Za-z]*$"}});
       return schema;
     case OptionType::Factor:
       return {{"type", "number"},
@@ -102,6 +105,7 @@ ordered_json of_one(const OptionSpec& key) {
                             {ordered_json{{"type", "boolean"}}, spellings({"true", "false"})})}};
     case OptionType::Span:
       return of_duration();
+    case OptionType::Address:
     case OptionType::Listen:
       return {{"type", ordered_json::array({"string", "integer"})}};
     case OptionType::Argv:

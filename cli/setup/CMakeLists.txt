@@ -6,7 +6,7 @@ fettle_library(proposal
   LINKS fettle_core fettle_spec nlohmann_json::nlohmann_json)
 fettle_library(setup
   SOURCES ask.cc config_files.cc find_balancers.cc find_containers.cc litellm_config.cc look.cc
-    host_access.cc nginx_config.cc report.cc running_haproxy.cc setup.cc tls_client.cc
+    host_access.cc named_servers.cc nginx_config.cc report.cc running_haproxy.cc setup.cc tls_client.cc
     traefik_config.cc write.cc
     edit/connect.cc edit/nginx_host.cc edit/nginx_locations.cc edit/nginx_logs.cc
   LINKS fettle_proposal fettle_cli)

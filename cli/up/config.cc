@@ -134,13 +134,18 @@ Result<std::vector<Service>> services_of(const std::vector<Server>& servers) {
 
 std::string member_text(const Settings& settings) {
   const Paths& paths = settings.paths;
-  return file_text({{"name", "fettle-up"},
-                    {"data_dir", paths.data()},
-                    {"secrets", paths.secrets()},
-                    {"spec", ordered_json::array({paths.spec()})},
-                    {"listen", {{"api", to_string(settings.web_ui)}, {"socket", paths.socket()}}},
-                    {"gateway_socket", paths.gateway_socket()},
-                    {"allow", {{"gateway", ordered_json::array({to_string(settings.listen)})}}}});
+  ordered_json document(
+      {{"name", kMemberName},
+       {"data_dir", paths.data()},
+       {"secrets", paths.secrets()},
+       {"spec", ordered_json::array({paths.spec()})},
+       {"listen", {{"api", to_string(settings.web_ui)}, {"socket", paths.socket()}}},
+       {"gateway_socket", paths.gateway_socket()},
+       {"allow", {{"gateway", ordered_json::array({to_string(settings.listen)})}}}});
+  if (settings.web_ui_has_tls()) {
+    document["tls"] = {{"ca", paths.ca()}, {"cert", paths.certificate()}, {"key", paths.key()}};
+  }
+  return file_text(document);
 }
 
 Result<std::string> spec_text(const std::vector<Service>& services, const Settings& settings) {

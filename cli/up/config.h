@@ -7,8 +7,11 @@
 
 #include "cli/up/paths.h"
 #include "cli/up/servers.h"
+#include "core/model/ip_range.h"
 
 namespace fettle::cli::up {
+
+inline constexpr const char* kMemberName = "fettle-up";
 
 struct Settings {
   Paths paths;
@@ -18,6 +21,9 @@ struct Settings {
   std::string api_key;                  // empty: none
   std::string tls_ca;                   // an absolute path; empty: the system's
   std::uint64_t gateway_memory = 0;     // bytes; 0: the gateway chooses
+
+  /// fettled demands that beyond loopback, and a token with it.
+  [[nodiscard]] bool web_ui_has_tls() const { return !core::is_loopback(web_ui.host); }
 };
 
 struct Service {

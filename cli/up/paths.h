@@ -20,6 +20,9 @@ struct Paths {
   [[nodiscard]] std::string socket() const { return run() + "/fettled.sock"; }
   [[nodiscard]] std::string gateway_socket() const { return run() + "/gateway.sock"; }
   [[nodiscard]] std::string gateway_state() const { return run() + "/gateway.json"; }
+  [[nodiscard]] std::string ca() const { return run() + "/ca.pem"; }
+  [[nodiscard]] std::string certificate() const { return run() + "/member.pem"; }
+  [[nodiscard]] std::string key() const { return run() + "/member.key"; }
 };
 
 }  // namespace fettle::cli::up

@@ -75,7 +75,25 @@ const char* clause_of(gateway::Lost why) {
   return "";
 }
 
+/// Nobody can connect to a wildcard from another host, and browsers refuse it.
+std::string where_to_connect(const char* scheme, core::Address at, const char* path) {
+  if (!spec::is_wildcard(at.host)) return scheme + to_string(at) + path;
+  at.host = at.host.contains(':') ? "::1" : "127.0.0.1";
+  return scheme + to_string(at) + path + ", or at any other address of this host";
+}
+
 }  // namespace
+
+std::vector<std::string> about_addresses(const Settings& settings) {
+  const bool tls = settings.web_ui_has_tls();
+  std::vector<std::string> lines{
+      "Send requests to  " + where_to_connect("http://", settings.listen, "/v1"),
+      "Web UI            " + where_to_connect(tls ? "https://" : "http://", settings.web_ui, "/")};
+  if (!tls) return lines;
+  lines.emplace_back("  for its token   fettle token create browser --role operator");
+  lines.push_back("  its CA is       " + printable(settings.paths.ca()));
+  return lines;
+}
 
 std::vector<std::string> about_server(const Server& server, bool has_key) {
   const setup::Identity& is = server.identity;

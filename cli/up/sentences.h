@@ -17,6 +17,9 @@ namespace fettle::cli::up {
 inline constexpr const char* kLimits =
     "`fettle up` restarts no server and sends no alert. For that, run: sudo fettle setup --gateway";
 
+/// Where clients and browsers find it.
+std::vector<std::string> about_addresses(const Settings& settings);
+
 /// `gpu1 serves Qwen3-32B (vllm, http://gpu1:8000)`, and what the server lacks.
 std::vector<std::string> about_server(const Server& server, bool has_key);
 

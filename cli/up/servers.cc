@@ -5,42 +5,9 @@
 
 #include "base/text.h"
 #include "cli/setup/services.h"
-#include "spec/forms.h"
 
 namespace fettle::cli::up {
 namespace {
-
-/// A login in a URL is a secret.
-std::string without_login(const std::string& url) {
-  const std::size_t at = url.rfind('@');
-  return printable(at == std::string::npos ? url : "..." + url.substr(at));
-}
-
-/// What to write in the place of a URL that was refused.
-std::string url_advice(const std::string& url, spec::Scheme scheme) {
-  constexpr std::string_view kSchemeEnd = "://";
-  if (url.contains(',')) return "Separate the URLs with spaces.";
-  if (core::parse_address("localhost:" + url) && !url.contains(':')) {
-    return "For a server on this host, write http://127.0.0.1:" + url;
-  }
-  if (const std::size_t end = url.find(kSchemeEnd); end != std::string::npos) {
-    const std::string start = url.substr(0, url.find('/', end + kSchemeEnd.size()));
-    if (spec::read_address(start, scheme)) return "Write " + printable(start);
-  }
-  return "Expected http://HOST:PORT or https://HOST:PORT.";
-}
-
-Result<Server> read_url(const std::string& url) {
-  const std::string lower = spec::with_lower_case_scheme(url);
-  const bool https = lower.starts_with("https://");
-  const spec::Scheme scheme = https ? spec::Scheme::Https : spec::Scheme::Http;
-  const auto address = spec::read_address(lower, scheme);
-  if (address) return Server{.address = *address, .https = https};
-  const std::string& cause = address.error().what;
-  return fail(Code::Invalid, "'" + without_login(url) + "' is not a server's URL" +
-                                 (cause.empty() ? "" : ": " + cause) + ". " +
-                                 url_advice(lower, scheme));
-}
 
 Status check_tls(const Server& server) {
   const auto& tls = server.identity.tls;
@@ -81,20 +48,12 @@ Result<std::string> why_no_response(const Server& server) {
 
 }  // namespace
 
-Result<std::vector<Server>> read_urls(const std::vector<std::string>& urls) {
-  if (urls.size() > kUrlsMax) {
-    return fail(Code::Invalid, "`fettle up` takes at most " + std::to_string(kUrlsMax) + " URLs.");
-  }
+std::vector<Server> named_servers(const std::vector<spec::ServerUrl>& urls) {
   std::vector<Server> servers;
   std::multiset<std::string> hosts;
-  for (const std::string& url : urls) {
-    FETTLE_TRY(Server server, read_url(url));
-    if (std::ranges::count(servers, server.address, &Server::address) > 0) {
-      return fail(Code::Invalid,
-                  to_string(server.address) + " is named twice. Name each server once.");
-    }
-    hosts.insert(server.address.host);
-    servers.push_back(std::move(server));
+  for (const spec::ServerUrl& url : urls) {
+    hosts.insert(url.address.host);
+    servers.push_back({.address = url.address, .https = url.https});
   }
   std::set<std::string> names;
   for (Server& server : servers) {

@@ -1,4 +1,4 @@
-// Servers: reads the addresses of `fettle up`, and decides from a server's responses whether it can
+// Servers: names the servers of `fettle up`, and decides from a server's responses whether it can
 // get requests. Pure.
 #pragma once
 
@@ -9,10 +9,9 @@
 #include "base/result.h"
 #include "cli/setup/engines.h"
 #include "core/model/model.h"
+#include "spec/addresses.h"
 
 namespace fettle::cli::up {
-
-inline constexpr std::size_t kUrlsMax = 256;
 
 struct Server {
   std::string name;  // of its node: the host, with the port if another server has that host too
@@ -21,13 +20,10 @@ struct Server {
   setup::Identity identity;
   core::Address numeric;  // where it responded; port 0: its name has no address
 
-  [[nodiscard]] std::string url() const {
-    return (https ? "https://" : "http://") + to_string(address);
-  }
+  [[nodiscard]] std::string url() const { return spec::ServerUrl{address, https}.url(); }
 };
 
-/// Invalid: names the URL that is wrong.
-Result<std::vector<Server>> read_urls(const std::vector<std::string>& urls);
+std::vector<Server> named_servers(const std::vector<spec::ServerUrl>& urls);
 
 /// By `server.identity`. Empty: it can get requests. Else the text says why it is not up yet.
 /// Invalid: waiting would not help.

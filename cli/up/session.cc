@@ -234,8 +234,7 @@ class Session {
     }
     phase_ = Phase::Serving;
     deadline_.stop();
-    print("\nSend requests to  http://" + to_string(settings_.listen) + "/v1\n" +
-          "Web UI            http://" + to_string(settings_.web_ui) + "/\n" +
+    print("\n" + joined(about_addresses(settings_), "\n") + "\n" +
           "In another shell  fettle status, fettle incidents, fettle doctor\n" + kLimits +
           "\nCtrl-C stops.\n");
   }

@@ -1,6 +1,5 @@
 #include "cli/up/up.h"
 
-#include <netdb.h>
 #include <sys/resource.h>
 #include <sys/un.h>
 
@@ -9,13 +8,15 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "cli/setup/gateway.h"
+#include "base/text.h"
+#include "cli/setup/named_servers.h"
 #include "cli/setup/tls_client.h"
 #include "cli/up/folder.h"
 #include "cli/up/session.h"
-#include "core/model/ip_range.h"
 #include "io/loop/files.h"
 #include "io/net/address.h"
+#include "io/net/certificates.h"
+#include "spec/forms.h"
 
 namespace fettle::cli::up {
 namespace {
@@ -31,7 +32,7 @@ Result<std::string> read_api_key(const std::string& file) {
     if (!text) return fail(Code::Invalid, "--api-key-file: " + text.error().what);
     key = *text;
   }
-  key.erase(key.find_last_not_of(" \r\n") + 1);
+  key = spec::read_key(std::move(key));
   const std::string source = file.empty() ? kKeyVariable : "--api-key-file " + printable(file);
   if (has_control(key) || key.size() > kKeyBytesMax || (key.empty() && !file.empty())) {
     return fail(Code::Invalid, source + " must hold one line: the servers' API key.");
@@ -95,9 +96,18 @@ Status claim_port(PortClaims& claims, const core::Address& at, const std::string
       "Cannot listen on " + to_string(at) + ": " + why + ". Choose another with " + option + ".");
 }
 
-Result<core::Address> choose_web_ui(PortClaims& claims, std::uint16_t wanted,
+Result<core::Address> choose_web_ui(PortClaims& claims, const Options& options,
                                     const core::Address& listen) {
   constexpr int kPortsTried = 80;
+  if (!options.ui_listen.empty()) {
+    FETTLE_TRY(const core::Address named,
+               spec::read_listen_option("--ui-listen", options.ui_listen, kFirstUiPort));
+    if (named.port == listen.port)
+      return fail(Code::Invalid, "--ui-listen has the port of --listen.");
+    FETTLE_CHECK(claim_port(claims, named, "--ui-listen"));
+    return named;
+  }
+  const std::uint16_t wanted = options.ui_port;
   core::Address at{"127.0.0.1", wanted == 0 ? kFirstUiPort : wanted};
   for (int i = 0; wanted == 0 && i < kPortsTried; ++i, ++at.port) {
     if (at.port != listen.port && claims.claim(at) == 0) return at;
@@ -105,37 +115,6 @@ Result<core::Address> choose_web_ui(PortClaims& claims, std::uint16_t wanted,
   if (at.port == listen.port) return fail(Code::Invalid, "--ui-port is the port of --listen.");
   FETTLE_CHECK(claim_port(claims, at, "--ui-port"));
   return at;
-}
-
-std::vector<std::string> numeric_addresses(const std::string& host) {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* first = nullptr;
-  if (getaddrinfo(host.c_str(), nullptr, &hints, &first) != 0) return {};
-  std::vector<std::string> all;
-  for (const addrinfo* one = first; one != nullptr; one = one->ai_next) {
-    std::array<char, NI_MAXHOST> text{};
-    if (getnameinfo(one->ai_addr, one->ai_addrlen, text.data(), text.size(), nullptr, 0,
-                    NI_NUMERICHOST) == 0) {
-      all.emplace_back(text.data());
-    }
-  }
-  freeaddrinfo(first);
-  return all;
-}
-
-Status check_no_loop(const Server& server, const core::Address& listen) {
-  if (server.address.port != listen.port) return {};
-  const auto reaches_listener = [&](const std::string& ip) {
-    if (setup::is_wildcard(listen.host)) return io::is_own(ip);
-    return core::is_in_range(ip, listen.host) ||
-           (setup::is_wildcard(ip) && core::is_loopback(listen.host));
-  };
-  if (std::ranges::none_of(numeric_addresses(server.address.host), reaches_listener)) return {};
-  return fail(
-      Code::Invalid,
-      server.url() + " is where the gateway itself would listen (" + to_string(listen) +
-          "). The URLs name your inference servers. Give --listen another port, for your clients.");
 }
 
 /// Only beside this program, as a build and an installation have them: one from PATH could be of
@@ -163,9 +142,24 @@ std::vector<std::string> environment_for_children() {
   return all;
 }
 
+constexpr mode_t kMode = 0600;
+
+/// The CA's key is never written, so no other certificate can be made.
+Status write_certificates(const Settings& settings) {
+  const std::string cluster = spec::MemberFile{}.cluster;
+  const std::string& host = settings.web_ui.host;
+  FETTLE_TRY(const auto ca, io::make_ca(cluster));
+  FETTLE_TRY(const auto own,
+             io::make_member_certificate(ca, cluster, kMemberName, core::MemberRole::Voter,
+                                         spec::is_wildcard(host) ? "127.0.0.1" : host));
+  FETTLE_CHECK(io::write_file_atomic(settings.paths.ca(), ca.cert_pem, kMode));
+  FETTLE_CHECK(io::write_file_atomic(settings.paths.certificate(), own.cert_pem, kMode));
+  return io::write_file_atomic(settings.paths.key(), own.key_pem, kMode);
+}
+
 Status write_first_files(const Settings& settings) {
-  constexpr mode_t kMode = 0600;
   const Paths& paths = settings.paths;
+  if (settings.web_ui_has_tls()) FETTLE_CHECK(write_certificates(settings));
   FETTLE_CHECK(io::write_file_atomic(paths.member(), member_text(settings), kMode));
   if (settings.api_key.empty()) return {};
   return io::write_file_atomic(paths.secrets() + "/" + kKeySecret, settings.api_key, kMode);
@@ -179,20 +173,20 @@ Status serve(const Common& common, const Options& options) {
   Settings settings{.paths = paths_of_user(),
                     .more_paths = options.paths,
                     .gateway_memory = options.gateway_memory};
-  FETTLE_TRY(settings.listen, setup::read_listen_address("--listen", options.listen));
-  FETTLE_TRY(std::vector<Server> servers, read_urls(options.urls));
+  FETTLE_TRY(settings.listen, spec::read_listen_option("--listen", options.listen));
+  FETTLE_TRY(auto urls, spec::read_server_urls(options.urls));
   FETTLE_TRY(settings.api_key, read_api_key(options.api_key_file));
   FETTLE_TRY(settings.tls_ca, absolute_ca(options.tls_ca));
-  for (const Server& server : servers) FETTLE_CHECK(check_no_loop(server, settings.listen));
+  FETTLE_TRY(urls, setup::resolve_servers(urls, settings.listen));
   Programs programs{.environment = environment_for_children(), .print_logs = options.verbose};
   FETTLE_TRY(programs.fettled, find_program("fettled"));
   FETTLE_TRY(programs.gateway, find_program("fettle-gateway"));
   FETTLE_TRY(const auto folder, Folder::take(settings.paths));
   PortClaims claims;
   FETTLE_CHECK(claim_port(claims, settings.listen, "--listen"));
-  FETTLE_TRY(settings.web_ui, choose_web_ui(claims, options.ui_port, settings.listen));
+  FETTLE_TRY(settings.web_ui, choose_web_ui(claims, options, settings.listen));
   FETTLE_CHECK(write_first_files(settings));
-  return run_session(settings, programs, std::move(servers));
+  return run_session(settings, programs, named_servers(urls));
 }
 
 }  // namespace

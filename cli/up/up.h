@@ -18,6 +18,7 @@ struct Options {
   std::vector<std::string> paths;
   std::string api_key_file;
   std::string tls_ca;
+  std::string ui_listen;             // empty: on loopback, at `ui_port`
   std::uint16_t ui_port = 0;         // 0: the first free one from kFirstUiPort
   std::uint64_t gateway_memory = 0;  // bytes; 0: the gateway chooses
   bool verbose = false;

@@ -60,8 +60,8 @@ inline CLI::Validator one_of(const std::vector<std::string>& words) {
 /// For transform(): HOST:PORT for an address that is written as a URL.
 inline CLI::Validator address_or_url(spec::Scheme scheme) {
   const auto rewrite = [scheme](std::string& text) -> std::string {
-    if (!text.contains('/')) return "";
     const auto address = spec::read_address(text, scheme);
+    if (!address && !text.contains('/')) return "";
     if (!address) {
       const std::string& cause = address.error().what;
       return "not a valid address" + (cause.empty() ? "" : ": " + cause) + ". Give HOST:PORT";

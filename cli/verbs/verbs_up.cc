@@ -8,6 +8,17 @@
 #include "cli/verbs/verbs.h"
 
 namespace fettle::cli {
+namespace {
+
+/// For transform(): the number of bytes.
+std::string rewrite_size(std::string& text) {
+  const auto bytes = spec::read_size(text);
+  if (!bytes) return "not a size such as 512MiB";
+  text = std::to_string(*bytes);
+  return "";
+}
+
+}  // namespace
 
 void add_up(CLI::App& app, Chosen& chosen) {
   const auto options = std::make_shared<up::Options>();  // shared by the parser and the act
@@ -32,10 +43,15 @@ void add_up(CLI::App& app, Chosen& chosen) {
                    "the web UI's port on 127.0.0.1; default: the first free one from " +
                        std::to_string(up::kFirstUiPort))
       ->type_name("PORT");
+  verb->add_option("--ui-listen", options->ui_listen,
+                   "the web UI's address, as in a container; beyond loopback it has TLS, and asks "
+                   "for a token")
+      ->type_name("ADDR")
+      ->excludes("--ui-port");
   verb->add_option(
           "--gateway-memory", options->gateway_memory,
           "the gateway's memory budget, such as 512MiB; default: by its limits, up to 2GiB")
-      ->transform(CLI::AsSizeValue(true).description(""))
+      ->transform(CLI::Validator(rewrite_size, ""))
       ->check(CLI::Range(up::kMemoryBudgetMin, up::kMemoryBudgetMax).description(""))
       ->type_name("SIZE");
   verb->add_flag("--verbose", options->verbose, "also print the logs of both programs");

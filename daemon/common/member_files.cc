@@ -10,6 +10,7 @@
 #include "daemon/common/log.h"
 #include "io/loop/files.h"
 #include "io/loop/service.h"
+#include "io/net/whereabouts.h"
 #include "spec/document.h"
 #include "spec/parse.h"
 #include "spec/text.h"
@@ -103,8 +104,8 @@ alerts::Secrets load_secrets(const spec::MemberFile& member) {
         log::warn("secrets: " + text.error().what);
         continue;
       }
-      while (text->ends_with('\n') || text->ends_with('\r')) text->pop_back();
-      all->emplace(name, std::move(*text));
+      const std::string url = spec::read_key(*text);
+      all->emplace(name, spec::is_url(url) ? url : spec::read_secret(*std::move(text)));
     }
   }
   return [all, folder = member.secrets,
@@ -184,6 +185,8 @@ Result<MemberFiles> read_member_files(const std::string& path) {
   }
   read_spec(files);
   if (!files.spec) return files;
+  files.unresolved =
+      spec::check_surroundings(*files.spec, member, {io::look_up_names, io::is_here});
   for (const core::ServiceSpec& service : files.spec->services) {
     if (!service.traffic.kind.empty()) continue;
     files.notes.push_back(service.name +

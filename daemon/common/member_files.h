@@ -10,6 +10,7 @@
 #include "alerts/receiver.h"
 #include "io/net/certificates.h"
 #include "spec/member_file.h"
+#include "spec/surroundings.h"
 
 namespace fettle::daemon {
 
@@ -37,6 +38,8 @@ struct MemberFiles {
   spec::MemberFile member;
   std::optional<core::Spec> spec;  // of its spec files; absent: it names none, or they are wrong
   std::vector<std::string> spec_errors;
+  /// What the spec names in vain on this host (spec/surroundings.h). The spec is applied anyway.
+  spec::Unresolved unresolved;
   Texts texts;
   std::vector<std::string> notes;  // what a person should know, no error
   Certificates certificates;

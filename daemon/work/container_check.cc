@@ -36,6 +36,7 @@ void ContainerCheck::begin_round() {
   timer_.stop();
   requests_.clear();
   problems_.clear();
+  absent_.clear();
   for (const Part& part : parts_) {
     const auto [word, name] = core::allow_entry("units", part.unit);
     if (!core::allows(allow_, word, name)) continue;  // the engine reports that
@@ -50,6 +51,7 @@ void ContainerCheck::take(const Part& part, const Result<io::Container>& found) 
   const std::string key = core::container_key(member_, part.unit);
   const std::string on = " (on " + member_ + ")";
   if (!found) {
+    if (found.error().code == Code::NotFound) absent_.insert(key);
     problems_.emplace(
         key, "could not restart " + part.node + " if it died now: " + found.error().what + on);
   } else if (const std::string why =

@@ -6,6 +6,7 @@
 #include <functional>
 #include <list>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,8 @@ class ContainerCheck {
   void configure(core::AllowList allow, std::string socket);
   /// The nodes that this member probes. Those on its own host have their parts.
   void watch(const std::vector<core::Watch>& watches);
+  /// True if the problem with this key is only that no such container exists.
+  bool is_absent(const std::string& key) const { return absent_.contains(key); }
 
  private:
   struct Part {
@@ -52,6 +55,7 @@ class ContainerCheck {
   std::list<io::ContainerApi> requests_;  // of the newest round
   std::size_t open_ = 0;
   Problems problems_;
+  std::set<std::string> absent_;
   io::Timer timer_;
 };
 

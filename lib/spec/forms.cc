@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
+#include <cmath>
 #include <utility>
 
 #include "base/duration.h"
 #include "base/text.h"
-#include "core/model/ip_range.h"
+#include "spec/causes.h"
+#include "spec/text.h"
 
 namespace fettle::spec {
 namespace {
@@ -37,17 +40,22 @@ std::string folded(std::string_view word) {
   return letters;
 }
 
-Status check_scheme(const std::string& given, Scheme scheme) {
-  if (given != "http" && given != "https") {
-    return fail(Code::Invalid, "its scheme is neither http nor https");
-  }
-  if (given == "https" && scheme == Scheme::Http) {
-    return fail(Code::Invalid, "it says https, but TLS is off here");
-  }
-  if (given == "http" && scheme == Scheme::Https) {
-    return fail(Code::Invalid, "it says http, but TLS is on here");
-  }
-  return {};
+std::string_view without_blanks(std::string_view text, std::string_view blanks = " \t") {
+  text.remove_prefix(std::min(text.find_first_not_of(blanks), text.size()));
+  return text.substr(0, text.find_last_not_of(blanks) + 1);
+}
+
+/// In bytes; 0: it is no unit.
+std::int64_t size_of_unit(std::string unit) {
+  constexpr std::string_view kPrefixes = "kmgt";
+  if (unit.empty() || unit == "b" || unit == "byte" || unit == "bytes") return 1;
+  if (unit.ends_with('b')) unit.pop_back();
+  const bool binary = unit.ends_with('i');
+  const std::size_t power = kPrefixes.find(unit.front());
+  if (power == std::string_view::npos || unit.size() != (binary ? 2U : 1U)) return 0;
+  std::int64_t bytes = 1;
+  for (std::size_t i = 0; i <= power; ++i) bytes *= binary ? 1024 : 1000;
+  return bytes;
 }
 
 /// The position of the quote that closes the literal which opens at `open`, or the end of `text`.
@@ -88,42 +96,72 @@ std::optional<std::string> match_word(std::string_view text,
   return found;
 }
 
-Result<core::Address> read_address(std::string_view text, Scheme scheme) {
-  constexpr std::string_view kSchemeEnd = "://";
-  const std::size_t scheme_end = text.find(kSchemeEnd);
-  const bool is_url = scheme_end != std::string_view::npos;
-  if (is_url) {
-    FETTLE_CHECK(check_scheme(lower_case(std::string(text.substr(0, scheme_end))), scheme));
-    text.remove_prefix(scheme_end + kSchemeEnd.size());
+std::vector<std::string> read_list(std::string_view text, std::string_view separators) {
+  std::vector<std::string> items;
+  while (!text.empty()) {
+    const std::size_t end = std::min(text.find_first_of(separators), text.size());
+    const std::string_view item = without_blanks(text.substr(0, end));
+    if (!item.empty()) items.emplace_back(item);
+    text.remove_prefix(std::min(end + 1, text.size()));
   }
-  const std::string host(text.substr(0, text.find_first_of("/?#")));
-  if (host.contains('@')) return fail(Code::Invalid, "it contains a login");
-  auto address = core::parse_address(host);
-  if (!address && is_url && scheme != Scheme::Either) {
-    address = core::parse_address(host + (scheme == Scheme::Https ? ":443" : ":80"));
-  }
-  if (!address) return fail(Code::Invalid, "");
-  std::string_view path = text.substr(host.size());
-  if (path.ends_with('/')) path.remove_suffix(1);
-  if (!path.empty() && path != "/v1") {
-    return fail(Code::Invalid, "it has a path other than /v1, which Fettle would not use");
-  }
-  return *std::move(address);
+  return items;
 }
 
-Result<core::Address> read_listener(std::string_view text) {
-  const bool bare = !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
-  FETTLE_TRY(core::Address address,
-             read_address((bare ? "127.0.0.1:" : "") + std::string(text), Scheme::Http));
-  if (address.host == "localhost") address.host = "127.0.0.1";
-  if (!core::is_ip_range(address.host)) return fail(Code::Invalid, "its host is no IP address");
-  return address;
+std::vector<std::string> read_paths(std::string_view text) {
+  constexpr std::string_view kSeparators = ",; ";
+  std::vector<std::string> paths;
+  while (!text.empty()) {
+    std::size_t end = 1;
+    while (end < text.size() && !(text[end] == '/' && kSeparators.contains(text[end - 1]))) ++end;
+    const std::string_view path = without_blanks(text.substr(0, end), kSeparators);
+    if (!path.empty()) paths.emplace_back(path);
+    text.remove_prefix(end);
+  }
+  return paths;
 }
 
-std::string with_lower_case_scheme(std::string url) {
-  const std::size_t end = url.find("://");
-  if (end != std::string::npos) url.replace(0, end, lower_case(url.substr(0, end)));
-  return url;
+std::optional<std::int64_t> read_size(std::string_view text) {
+  constexpr double kExactUpTo = 9e15;
+  double number = 0;
+  const char* const end = text.data() + text.size();
+  const auto [unit, error] = std::from_chars(text.data(), end, number, std::chars_format::fixed);
+  if (error != std::errc() || text.starts_with('-')) return std::nullopt;
+  const std::int64_t each = size_of_unit(lower_case(std::string(without_blanks({unit, end}))));
+  const double bytes = number * static_cast<double>(each);
+  const bool part_of_a_byte = each == 1 && text.contains('.');
+  if (each == 0 || part_of_a_byte || !(bytes <= kExactUpTo)) return std::nullopt;
+  return std::llround(bytes);
+}
+
+bool is_size(const core::OptionSpec& key) {
+  return key.type == core::OptionType::Integer && key.default_text.ends_with('B');
+}
+
+std::string read_secret(std::string bytes) {
+  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+  // Only with a mark: a secret may be random bytes, which could pass for UTF-16.
+  if (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff")) {
+    bytes = as_utf8(std::move(bytes));
+  }
+  if (bytes.starts_with(kByteOrderMark)) bytes.erase(0, kByteOrderMark.size());
+  bytes.erase(bytes.find_last_not_of("\r\n") + 1);
+  return bytes;
+}
+
+std::string read_key(std::string bytes) {
+  constexpr std::string_view kBearer = "bearer ";
+  const std::string secret = read_secret(std::move(bytes));
+  std::string_view key = without_blanks(secret, " \t\r\n");
+  const std::string_view variable = key.substr(0, key.find('='));
+  if (variable.size() < key.size() && is_variable_name(variable) &&
+      (variable.ends_with("_KEY") || variable.ends_with("_TOKEN"))) {
+    key.remove_prefix(variable.size() + 1);
+  }
+  if (key.size() >= 2 && key.front() == key.back() && (key.front() == '"' || key.front() == '\'')) {
+    key = key.substr(1, key.size() - 2);
+  }
+  if (lower_case(std::string(key)).starts_with(kBearer)) key.remove_prefix(kBearer.size());
+  return std::string(without_blanks(key));
 }
 
 std::string canonical_times(std::string_view text) {

@@ -10,7 +10,9 @@
 #include <vector>
 
 #include "base/result.h"
+#include "core/model/kind.h"
 #include "core/model/model.h"
+#include "spec/addresses.h"
 
 namespace fettle::spec {
 
@@ -23,20 +25,22 @@ std::vector<std::string> spellings_of(std::string_view word);
 /// if there is none, or several.
 std::optional<std::string> match_word(std::string_view text, const std::vector<std::string>& words);
 
-/// The scheme that an address may have when it is written as a URL.
-enum class Scheme : std::uint8_t {
-  Http,
-  Https,
-  Either,  // of a member, which always uses TLS; the URL must name the port
-};
-/// `host:port`, perhaps with a scheme before it and `/` or `/v1` after it. A URL that says more
-/// than that is an error, whose text is the cause; the text is empty if it is no address at all.
-Result<core::Address> read_address(std::string_view text, Scheme scheme);
-/// Where to listen: the same with a numeric host, or `localhost`, or a bare port on loopback.
-Result<core::Address> read_listener(std::string_view text);
+/// The items of `a, b`, without the blanks around them and without empty ones.
+std::vector<std::string> read_list(std::string_view text, std::string_view separators = ",");
+/// The same of `/a, /b`. A path may hold a comma or a blank, so only a `/` begins the next one.
+std::vector<std::string> read_paths(std::string_view text);
 
-/// `HTTP://Host/Path` as `http://Host/Path`.
-std::string with_lower_case_scheme(std::string url);
+/// Bytes: `8388608`, `8 MiB`, `1.5Gi`, `512m`. A unit with `i` counts in 1024s, others in 1000s.
+std::optional<std::int64_t> read_size(std::string_view text);
+/// True for a key that counts bytes. Its declaration shows that by a unit in its default.
+bool is_size(const core::OptionSpec& key);
+
+/// The content of a secret's file, without what an editor or a shell adds: a byte order mark,
+/// UTF-16, and line ends at its end. Blanks stay, since a password may have them.
+std::string read_secret(std::string bytes);
+/// The same of an API key, a token or a URL. These also lose blanks and quotes around them, and
+/// `Bearer ` or a variable such as `API_KEY=` before them.
+std::string read_key(std::string bytes);
 
 /// `Daily 9:00` as `daily 09:00`, and `2:00 - 4:00` as `02:00-04:00`.
 std::string canonical_times(std::string_view text);

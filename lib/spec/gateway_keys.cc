@@ -20,6 +20,10 @@ void take_gateway_host(Reader& reader, core::TrafficSpec& traffic) {
 
 void check_gateway_paths(Reader& reader, const core::TrafficSpec& traffic) {
   for (const std::string& path : core::list_option(traffic.options, "paths")) {
+    if (path.contains(',')) {
+      reader.report().warn(reader.take("paths")->place, reader.path_of("paths"),
+                           "'" + shown(path) + "' is one path; begin each path with /");
+    }
     const std::size_t star = path.find('*');
     const bool inner_star = star != std::string::npos && star + 1 < path.size();
     if (!inner_star && path.find_first_of("?#") == std::string::npos) continue;
@@ -40,8 +44,7 @@ bool listeners_collide(const std::string& one, const std::string& other) {
   const auto b = parse_address(other);
   if (!a || !b || a->port != b->port || a->host.contains(':') != b->host.contains(':'))
     return false;
-  const auto is_any = [](const std::string& host) { return host == "0.0.0.0" || host == "::"; };
-  return is_any(a->host) != is_any(b->host);
+  return is_wildcard(a->host) != is_wildcard(b->host);
 }
 
 void check_gateway_neighbour(Reader& reader, const core::ServiceSpec& service,

@@ -1,5 +1,7 @@
 #include "spec/keys.h"
 
+#include "spec/list_items.h"
+
 namespace fettle::spec {
 namespace {
 
@@ -31,15 +33,17 @@ void note_use(Section& section, OptionType type, const Value& text, const std::s
 void note_uses(Section& section, Reader& reader, const core::OptionSpec& spec, const Known& known) {
   const Value* value = reader.take(spec.name);
   const std::string path = reader.path_of(spec.name);
+  if (spec.list && spec.type != OptionType::Argv) {
+    for (const ListItem& item : items_of(spec, *value)) {
+      note_use(section, spec.type, item.value, reader.path_of(item.name), known);
+    }
+    return;
+  }
   if (value->kind == Value::Kind::Scalar) note_use(section, spec.type, *value, path, known);
   for (const Value::Entry& entry : value->map) {
     note_use(section, spec.type, entry.value, path + "." + entry.key, known);
   }
-  for (std::size_t i = 0; i < value->list.size(); ++i) {
-    const std::string at =
-        spec.type == OptionType::Argv ? path : path + "[" + std::to_string(i) + "]";
-    note_use(section, spec.type, value->list[i], at, known);
-  }
+  for (const Value& word : value->list) note_use(section, spec.type, word, path, known);
 }
 
 const char* unit_key(Reader& reader) {

@@ -1,7 +1,6 @@
 #include "spec/member_file.h"
 
 #include <algorithm>
-#include <array>
 #include <map>
 #include <set>
 #include <string_view>
@@ -9,6 +8,8 @@
 #include "core/model/allow.h"
 #include "core/model/container_name.h"
 #include "core/model/ip_range.h"
+#include "core/model/ports.h"
+#include "spec/key_places.h"
 #include "spec/old_forms.h"
 #include "spec/parse.h"
 #include "spec/text.h"
@@ -38,15 +39,19 @@ void parse_spec_files(Reader& reader, MemberFile& member) {
   for (std::size_t i = 0; i < patterns.size(); ++i) {
     const Value& spec = *reader.take("spec");
     const bool list = spec.kind == Value::Kind::List;
-    member.spec_files.push_back(
-        {patterns[i], place_of(reader, list ? spec.list[i] : spec,
-                               list ? "spec[" + std::to_string(i) + "]" : "spec")});
+    const std::string place = place_of(reader, list ? spec.list[i] : spec,
+                                       list ? "spec[" + std::to_string(i) + "]" : "spec");
+    std::vector<std::string> each = read_paths(patterns[i]);
+    if (each.size() < 2) each = {patterns[i]};
+    for (std::string& pattern : each) member.spec_files.push_back({std::move(pattern), place});
   }
 }
 
 std::optional<core::Address> take_address(Reader& reader, const std::string& key,
+                                          std::uint16_t usual_port,
                                           Scheme scheme = Scheme::Either) {
   reader.set_scheme(scheme);
+  reader.set_usual_port(usual_port);
   const auto text = reader.key({.name = key, .type = core::OptionType::Address});
   return text ? parse_address(std::get<std::string>(*text)) : std::nullopt;
 }
@@ -59,29 +64,46 @@ Scheme scheme_of_api(Reader& listen) {
   return core::is_loopback(address->host) ? Scheme::Http : Scheme::Https;
 }
 
-/// `0.0.0.0` or `::`, however it is written: it says where to listen, and nothing to others.
-bool is_every_address(const std::string& host) {
-  return host.find_first_not_of("0.:") == std::string::npos;
+std::optional<core::Address> take_listener(Reader& reader, const std::string& key,
+                                           std::uint16_t usual_port, Scheme scheme) {
+  const Value* value = reader.take(key);
+  if (value == nullptr) return std::nullopt;
+  if (auto plain = read_listener(value->text, usual_port); plain && !value->text.contains('/')) {
+    return *std::move(plain);
+  }
+  return take_address(reader, key, usual_port, scheme);
+}
+
+/// fettled binds its ports before it could look a name up.
+void check_numeric(Reader& reader, const std::string& key, const core::Address& address) {
+  if (is_numeric(address.host) || address.host == "localhost") return;
+  reader.wrong(*reader.take(key), key, "'" + to_string(address) + "' has a name for its host",
+               "an IP address of this host, and a port");
 }
 
 /// After `tls` and `cluster`: a founder's own address stands there.
 void parse_listen(Report& report, const Value& value, MemberFile& member) {
   Reader reader(report, value, "listen");
-  member.listen_cluster = take_address(reader, "cluster");
+  member.listen_cluster = take_listener(reader, "cluster", core::kClusterPort, Scheme::Either);
+  if (member.listen_cluster && !member.tls_ca.empty() && !member.is_agent()) {
+    check_numeric(reader, "cluster", *member.listen_cluster);
+  }
   const bool founder =
       std::ranges::find(member.members, member.name, &MemberAddress::name) != member.members.end();
   const bool told = !member.is_agent() && !founder && member.listen_cluster.has_value();
-  if (told && is_every_address(member.listen_cluster->host)) {
+  if (told && is_wildcard(member.listen_cluster->host)) {
     reader.wrong(*reader.take("cluster"), "cluster",
                  "'" + to_string(*member.listen_cluster) + "' is every address of this host",
                  "an address of this host, which others can reach");
   }
-  if (const auto api = take_address(reader, "api", scheme_of_api(reader))) {
+  if (const auto api = take_listener(reader, "api", core::kApiPort, scheme_of_api(reader))) {
     member.listen_api = *api;
     member.api_beyond_loopback = !core::is_loopback(api->host);
     if (member.api_beyond_loopback && member.tls_ca.empty()) {
       reader.wrong(*reader.take("api"), "api", "an api address beyond loopback needs `tls`",
                    "127.0.0.1:PORT, or the files of `fettle init tls`");
+    } else {
+      check_numeric(reader, "api", *api);
     }
   }
   member.listen_socket = reader.text_or("socket", member.listen_socket);
@@ -124,9 +146,9 @@ void parse_cluster(Report& report, const Value& value, MemberFile& member) {
     Reader one(report, item, path);
     MemberAddress peer;
     peer.name = one.need_text("name", "a member's name");
-    if (const auto address = take_address(one, "address")) {
+    if (const auto address = take_address(one, "address", core::kClusterPort)) {
       peer.address = *address;
-      if (is_every_address(address->host)) {
+      if (is_wildcard(address->host)) {
         one.wrong(*one.take("address"), "address",
                   "'" + to_string(*address) + "' is every address of a host",
                   "an address of that host, which others can reach");
@@ -213,6 +235,7 @@ std::vector<std::string> listener_patterns(Reader& reader, const std::string& wo
   std::vector<std::string> patterns = reader.texts_that(
       word, is_listener_pattern, "IP:PORT, or a port on loopback; * and ? stand for what varies");
   for (std::string& pattern : patterns) {
+    if (pattern.contains('*')) continue;  // here `*:8080` is any address with that port
     if (const auto address = read_listener(pattern)) pattern = to_string(*address);
   }
   return patterns;
@@ -305,19 +328,21 @@ void check_group(Report& report, const Value& root, MemberFile& member) {
                nearest(member.name, names));
     return;
   }
-  if (founder && member.alone()) return;
-  if (!member.listen_cluster) member.listen_cluster = self->address;
-  if (member.tls_ca.empty())
-    report.add(root.place, "tls", "'tls' is missing",
-               "ca, cert and key: a group talks over mutual TLS only");
+  if (founder && member.alone() && member.tls_ca.empty()) return;
+  if (member.tls_ca.empty()) {
+    return report.add(root.place, "tls", "'tls' is missing",
+                      "ca, cert and key: a group talks over mutual TLS only");
+  }
+  if (member.listen_cluster) return;
+  member.listen_cluster = self->address;
+  const std::string& host = self->address.host;
+  if (host.empty() || is_numeric(host) || host == "localhost") return;
+  report.add(
+      root.place, "listen.cluster",
+      "it is needed, because this member's address '" + to_string(self->address) +
+          "' has a name for its host",
+      "an IP address of this host and that port, or 0.0.0.0:" + std::to_string(self->address.port));
 }
-
-constexpr std::array<std::string_view, 13> kMemberKeys{
-    "name", kNodeName, "zone",    "data_dir",         "log",           "listen", "cluster", "tls",
-    "spec", "allow",   "secrets", "container_socket", "gateway_socket"};
-constexpr std::array<std::string_view, 11> kSpecKeys{
-    "version", "engines",  "services", "playbooks",   "receivers", "route",
-    "deadman", "rollouts", "drills",   "maintenance", "tests"};
 
 /// The keys of all documents of the file, as one map.
 Value read_merged(const core::SourceFile& file, std::vector<Diagnostic>& diagnostics) {
@@ -384,6 +409,9 @@ ParsedMember parse_member(const core::SourceFile& file, const std::string& host_
     parse_gateway_socket(reader, member);
     member.secrets = reader.text_or("secrets", member.secrets);
     check_group(report, root, member);
+    if (member.listen_cluster && member.listen_cluster->host == "localhost") {
+      member.listen_cluster->host = "127.0.0.1";
+    }
   }
   sort_by_place({file.name}, parsed.diagnostics);
   if (parsed.diagnostics.empty()) parsed.member = std::move(member);

@@ -10,6 +10,7 @@
 #include "core/model/container_name.h"
 #include "core/model/metric.h"
 #include "spec/causes.h"
+#include "spec/list_items.h"
 #include "spec/reader.h"
 #include "spec/text.h"
 
@@ -127,7 +128,7 @@ std::string bounds(const OptionSpec& spec) {
            : spec.type == OptionType::Share  ? std::to_string(bound) + "%"
                                              : std::to_string(bound);
   };
-  return shown(spec.min) + " to " + shown(spec.max);
+  return shown(spec.min) + " to " + shown(spec.max) + (is_size(spec) ? " bytes" : "");
 }
 
 std::optional<std::int64_t> whole_number(std::string_view text) {
@@ -198,15 +199,11 @@ std::optional<Option> Reader::option(const OptionSpec& spec, const Value& value)
     return std::nullopt;
   }
   std::vector<std::string> texts;
-  const auto add = [&](const Value& item, const std::string& name) {
-    const auto taken = one(spec, item, name);
-    if (!taken) return;
+  for (const ListItem& item : items_of(spec, value)) {
+    const auto taken = one(spec, item.value, item.name);
+    if (!taken) continue;
     const auto* canonical = std::get_if<std::string>(&*taken);
-    texts.push_back(canonical == nullptr ? item.text : *canonical);
-  };
-  if (alone) add(value, spec.name);
-  for (std::size_t i = 0; i < value.list.size(); ++i) {
-    add(value.list[i], spec.name + "[" + std::to_string(i) + "]");
+    texts.push_back(canonical == nullptr ? item.value.text : *canonical);
   }
   return texts;
 }
@@ -270,12 +267,14 @@ std::optional<Option> Reader::one(const OptionSpec& spec, const Value& value,
     return value.text;
   }
   const bool secret = spec.type == OptionType::Secret;
-  wrong(value, name, (secret ? "the value" : value.describe()) + " does not fit", shape.expected);
+  const bool any_text = spec.type == OptionType::Text && !scalar;
+  wrong(value, name, (secret ? "the value" : value.describe()) + " does not fit",
+        any_text ? "a text" : shape.expected);
   return std::nullopt;
 }
 
 std::optional<Option> Reader::address(const Value& value, const std::string& name) {
-  const auto found = read_address(value.text, scheme_);
+  const auto found = read_address(value.text, scheme_, usual_port_);
   if (found) return to_string(*found);
   const std::string& cause = found.error().what;
   std::string expected = "host:port, the port from 1 to 65535";
@@ -325,6 +324,7 @@ std::optional<Option> Reader::number(const OptionSpec& spec, const Value& value,
   } else if (value.kind == Value::Kind::Scalar) {
     number = spec.type == OptionType::Factor  ? thousandths(value.text)
              : spec.type == OptionType::Share ? percent(value.text)
+             : is_size(spec)                  ? read_size(value.text)
                                               : whole_number(value.text);
   }
   const bool bounded = spec.min != spec.max;
@@ -336,6 +336,7 @@ std::optional<Option> Reader::number(const OptionSpec& spec, const Value& value,
   const char* what = span                              ? "a duration"
                      : spec.type == OptionType::Factor ? "a factor"
                      : spec.type == OptionType::Share  ? "a share such as 20%"
+                     : is_size(spec)                   ? "a size such as 8MiB"
                                                        : "a whole number";
   const std::string misfit =
       number || (digits && !span)

@@ -4,10 +4,13 @@
 
 #include "base/text.h"
 #include "spec/causes.h"
+#include "spec/key_places.h"
 #include "spec/text.h"
 
 namespace fettle::spec {
 namespace {
+
+constexpr const char* kNoValue = "it has no value";
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
 bool is_visible(char c) { return c > ' ' && c <= '~'; }
@@ -51,20 +54,25 @@ Reader::Reader(Report& report, const Value& value, std::string path, const std::
       value_(long_form_.map.empty() ? value : long_form_),
       path_(std::move(path)) {
   if (value_.kind != Value::Kind::Map) {
-    report_.add(value.place, path_, value.describe() + " was given" + cause_in(value.text),
-                "a map");
+    const bool empty = value.kind == Value::Kind::Null && !path_.empty();
+    report_.add(value.place, path_,
+                empty ? kNoValue : value.describe() + " was given" + cause_in(value.text), "a map");
   }
 }
 
 Reader::~Reader() {
   if (whole_) return;
+  std::erase_if(known_, [this](const std::string& key) { return std::ranges::count(later_, key); });
   for (const Value::Entry& entry : value_.map) {
     if (taken_.contains(entry.key)) continue;
     if (report_.full()) return;
     const std::string key = shown(entry.key);
     const bool holds_anchor = path_.empty() && entry.value.anchored;
-    report_.add(entry.place, path_of(key), "unknown key '" + key + "'", "one of " + joined(known_),
-                holds_anchor ? "x-" + key : nearest(entry.key, known_));
+    const std::string meant = holds_anchor ? "x-" + key : nearest(entry.key, known_);
+    const std::string home = holds_anchor ? "" : where_key_belongs(entry.key, path_);
+    report_.add(entry.place, path_of(key),
+                "unknown key '" + key + "'" + (home.empty() ? "" : " here; it belongs " + home),
+                home.empty() || !meant.empty() ? "one of " + joined(known_) : "", meant);
   }
 }
 
@@ -106,7 +114,9 @@ const Value* Reader::need(const std::string& key, const std::string& expected) {
 
 void Reader::wrong(const Value& value, const std::string& key, const std::string& message,
                    const std::string& expected, const std::string& did_you_mean) {
-  report_.add(value.place, path_of(key), message + cause_in(value.text), expected, did_you_mean);
+  const bool empty = value.kind == Value::Kind::Null && message.starts_with(value.describe());
+  report_.add(value.place, path_of(key), empty ? kNoValue : message + cause_in(value.text),
+              expected, did_you_mean);
 }
 
 void Reader::warn_if_doubtful(const Value& value, const std::string& key) {
@@ -167,14 +177,18 @@ std::vector<std::string> Reader::texts_that(const std::string& key, bool (*fits)
                                             const std::string& expected) {
   const std::vector<std::string> list = texts(key);
   const Value* found = take(key);
+  std::vector<std::string> all;
   for (std::size_t i = 0; i < list.size(); ++i) {
-    if (fits(list[i])) continue;
+    std::vector<std::string> pieces = read_list(list[i]);
+    if (pieces.size() < 2 || !std::ranges::all_of(pieces, fits)) pieces = {list[i]};
+    all.insert(all.end(), pieces.begin(), pieces.end());
+    if (fits(pieces.front())) continue;
     const bool alone = found->kind == Value::Kind::Scalar;
     const Value& one = alone ? *found : found->list[i];
     wrong(one, key + (alone ? "" : "[" + std::to_string(i) + "]"), one.describe() + " does not fit",
           expected);
   }
-  return list;
+  return all;
 }
 
 std::string Reader::word_or(const std::string& name, std::string otherwise,
@@ -199,6 +213,7 @@ void Reader::later(const std::vector<std::string>& keys) {
   for (const std::string& key : keys) {
     const auto entry = std::ranges::find(value_.map, key, &Value::Entry::key);
     take(key);
+    later_.push_back(key);
     if (entry != value_.map.end()) report_.later(entry->place, path_of(key));
   }
 }

@@ -57,7 +57,7 @@ class Reader {
                              core::Duration max);
   /// A list of texts, or one text.
   std::vector<std::string> texts(const std::string& key);
-  /// The same, each one checked; of those that do not fit `expected` says what would.
+  /// The same, also with commas, each one checked; `expected` says what would fit.
   std::vector<std::string> texts_that(const std::string& key, bool (*fits)(std::string_view),
                                       const std::string& expected);
   /// One of the words.
@@ -78,6 +78,8 @@ class Reader {
   void take_extensions();
   /// The scheme of the addresses that are read from now on; at first it is http.
   void set_scheme(Scheme scheme) { scheme_ = scheme; }
+  /// The port of the addresses without one that are read from now on; at first they need one.
+  void set_usual_port(std::uint16_t port) { usual_port_ = port; }
 
   std::string path_of(const std::string& key) const;
   void wrong(const Value& value, const std::string& key, const std::string& message,
@@ -106,10 +108,12 @@ class Reader {
   const Value& value_;
   std::string path_;
   std::vector<std::string> known_;
+  std::vector<std::string> later_;
   std::set<std::string> taken_;
   bool whole_ = false;
   bool has_url_secret_ = false;  // among the options of its kind
   Scheme scheme_ = Scheme::Http;
+  std::uint16_t usual_port_ = 0;
 };
 
 /// The key that a text stands for where the map `name` is expected: `model: NAME` is

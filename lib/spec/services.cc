@@ -72,6 +72,8 @@ void parse_node(Section& section, core::ServiceSpec& service, Addresses& taken, 
                 const std::string& path) {
   Reader reader(section.report, item, path);
   if (!service.access.tls.ca.empty()) reader.set_scheme(Scheme::Https);
+  const auto* usual = std::ranges::find(kUsualPorts, service.engine, &UsualPort::engine);
+  if (usual != kUsualPorts.end()) reader.set_usual_port(usual->port);
   core::NodeSpec node;
   node.name = take_name(section, reader, section.names.nodes);
   take_keys(section, reader, node);
@@ -165,6 +167,10 @@ void check_model(Section& section, Reader& reader, const core::ServiceSpec& serv
     section.report.add(reader.take("model")->place, reader.path_of("model.revision"),
                        "no probe reads the revision that the nodes serve",
                        "a probe of kind inference with `revision: {path: …, json: …}`");
+  }
+  if (reader.has("model.previous") && !reader.has("model.id")) {
+    section.report.add(reader.take("model")->place, reader.path_of("model"), "'id' is missing",
+                       "the model's new name, beside `previous`");
   }
   const auto probe = std::ranges::find_if(service.probes, names_model);
   if (probe == service.probes.end() || !service.model.id.empty()) return;

@@ -13,11 +13,15 @@ using setup::Words;
 const Settings kSettings{
     .paths = {"/tmp/a b"}, .listen = {"127.0.0.1", 8080}, .web_ui = {"127.0.0.1", 7710}};
 
+std::vector<Server> read_urls(const Words& arguments) {
+  return named_servers(spec::read_server_urls(arguments).value());
+}
+
 /// `owner` names the engine.
 Server serving(const std::string& url, const Words& models, const std::string& owner = "vllm") {
   nlohmann::json list{{"object", "list"}};
   for (const std::string& id : models) list["data"].push_back({{"id", id}, {"owned_by", owner}});
-  Server server = read_urls({url}).value().at(0);
+  Server server = read_urls({url}).at(0);
   server.identity = setup::identify({{"/v1/models", {200, list.dump()}}});
   server.numeric = server.address;
   return server;
@@ -33,30 +37,22 @@ TEST(UpUrls, AreReadAsClientsWriteThem) {
   const auto servers =
       read_urls({"http://gpu1:8000/v1/", "HTTPS://gpu2", "gpu3:1/", "gpu3:2", "http://[::1]:3"});
   Words seen;
-  for (const Server& server : servers.value()) seen.push_back(server.name + " " + server.url());
+  for (const Server& server : servers) seen.push_back(server.name + " " + server.url());
   EXPECT_EQ(seen, (Words{"gpu1 http://gpu1:8000", "gpu2 https://gpu2:443", "gpu3-1 http://gpu3:1",
                          "gpu3-2 http://gpu3:2", "ip6---1 http://[::1]:3"}));
 }
 
-TEST(UpUrls, ABadOneIsNamedWithoutItsLogin) {
-  for (const char* url : {"", "gpu1", "ftp://gpu1:21", "http://gpu1:99999", "http://gpu1/chat"}) {
-    EXPECT_TRUE(read_urls({url}).error().what.starts_with(std::string("'") + url + "' is not"));
-  }
-  EXPECT_FALSE(read_urls({"http://me:secret@gpu1:1"}).error().what.contains("secret"));
-  EXPECT_EQ(read_urls({"gpu1:1", "http://gpu1:1/v1"}).error().what,
-            "gpu1:1 is named twice. Name each server once.");
-}
-
-TEST(UpUrls, ACommonMistakeGetsItsCorrection) {
-  const auto error = [](const char* url) { return read_urls({url}).error().what; };
-  EXPECT_TRUE(error("http://gpu1:1/v1/chat/completions").ends_with("Write http://gpu1:1"));
-  EXPECT_TRUE(error("8000").ends_with("write http://127.0.0.1:8000"));
-  EXPECT_TRUE(error("http://gpu1:1,http://gpu2:1").ends_with("Separate the URLs with spaces."));
-  EXPECT_TRUE(error("ftp://gpu1:1/a").ends_with("or https://HOST:PORT."));
+TEST(UpAddresses, AWildcardIsNeverPrintedAsAUrl) {
+  Settings settings = kSettings;
+  settings.listen = {"0.0.0.0", 8080};
+  settings.web_ui = {"::", 7710};
+  const Words lines = about_addresses(settings);
+  EXPECT_TRUE(lines.at(0).contains("http://127.0.0.1:8080/v1, or at any other address"));
+  EXPECT_TRUE(lines.at(1).contains("https://[::1]:7710/, or at any other address"));
 }
 
 TEST(UpServers, AreAwaitedWhileSilentOrLoading) {
-  Server server = read_urls({"gpu1:1"})->at(0);
+  Server server = read_urls({"gpu1:1"}).at(0);
   EXPECT_EQ(why_not_up(server), "its name has no address");
   server.numeric = {"10.0.0.1", 1};
   EXPECT_EQ(why_not_up(server), "it does not respond");
@@ -69,7 +65,7 @@ TEST(UpServers, AreAwaitedWhileSilentOrLoading) {
 }
 
 TEST(UpServers, AreRefusedIfWaitingWouldNotHelp) {
-  Server server = read_urls({"gpu1:1"})->at(0);
+  Server server = read_urls({"gpu1:1"}).at(0);
   server.numeric = {"10.0.0.1", 1};
   server.identity = setup::identify({{"/v1/models", {404, ""}}});
   EXPECT_TRUE(why_not_up(server).error().what.contains("not as an inference server"));
@@ -116,7 +112,7 @@ TEST(UpServices, ServersWithOneModelUnderSeveralNamesAreOneIfAFirstNameIsCommon)
 
 TEST(UpServices, ServersThatHideTheirModelGetAWarningUnlessTheyRefuseOtherModels) {
   const auto hidden = [](const std::string& url, const std::string& engine) {
-    Server server = read_urls({url}).value().at(0);
+    Server server = read_urls({url}).at(0);
     server.identity =
         setup::identify({{"/v1/models", {401, ""}}, {"/metrics", {200, engine + ":x 1"}}});
     return server;

@@ -154,7 +154,7 @@ TEST(Forms, Addresses) {
 TEST(Forms, AnAddressThatSaysMoreIsRefused) {
   expect_errors("gpu1:80", {{"https://gpu1:80", "TLS is off here (expected `tls: {ca: FILE}`"},
                             {"http://gpu1:80/chat/v1", "a path other than /v1"},
-                            {"http://gpu1:80/v1?key=1", "a path other than /v1"},
+                            {"http://gpu1:80/v1?key=1", "it has a query"},
                             {"http://me:pw@gpu1:80", "'http://gpu1:80/…' is not a valid address"},
                             {"grpc://gpu1:80", "11:18: services[0].nodes[0].address: "}});
 }

@@ -8,6 +8,7 @@
 #include "api/views/agreement_views.h"
 #include "api/views/host_views.h"
 #include "api/views/probe_findings.h"
+#include "api/views/spec_findings.h"
 #include "api/views/unknown_servers.h"
 #include "api/views/views.h"
 #include "base/text.h"
@@ -52,6 +53,9 @@ class Doctor {
     for (const core::ServiceSpec& service : state_.spec.services) {
       about_ = service.name;
       outage(service.name);
+      for (const SpecFinding& one : spec_findings(state_, service, self_)) {
+        add_problem(one.fails, one.text);
+      }
       if (service.nodes.empty()) {
         add(false, "it has no node: none was discovered so far");
         continue;
@@ -165,7 +169,7 @@ class Doctor {
   void reach(const core::ServiceSpec& service) {
     const bool could =
         !state_.troubles.contains({.trouble = core::Trouble::Steer, .service = service.name});
-    if (!could) return;
+    if (!could || !has_traffic_host(state_, service)) return;
     const bool local =
         service.traffic.options.contains("file") || service.traffic.kind == core::kGatewayKind;
     if (heard_.contains(service.name) || !local) {

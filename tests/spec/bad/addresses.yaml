@@ -2,7 +2,7 @@
 # expect: 15:28: services[0].nodes[0].address: '10.0.0.11' is not a valid address
 # expect: 16:28: services[0].nodes[1].address: '10.0.0.11:0' is not a valid address
 # expect: 17:28: services[0].nodes[2].address: '10.0.0.11:65536' is not a valid address
-# expect: 18:28: services[0].nodes[3].address: ':8000' is not a valid address
+# expect: 18:28: services[0].nodes[3].address: ':http' is not a valid address
 # expect: 19:28: services[0].nodes[4].address: 'fe80::1:8000' is not a valid address
 # expect: 20:28: services[0].nodes[5].address: 'ftp://10.0.0.11:8000' is not a valid address: its scheme
 # expect: 21:28: services[0].nodes[6].address: 'ho st:8000' is not a valid address
@@ -15,7 +15,7 @@ services:
       - {name: a, address: 10.0.0.11}
       - {name: b, address: "10.0.0.11:0"}
       - {name: c, address: "10.0.0.11:65536"}
-      - {name: d, address: ":8000"}
+      - {name: d, address: ":http"}
       - {name: e, address: "fe80::1:8000"}
       - {name: f, address: "ftp://10.0.0.11:8000"}
       - {name: g, address: "ho st:8000"}

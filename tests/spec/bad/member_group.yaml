@@ -3,7 +3,7 @@
 # expect: 10:9: cluster.name: 'llm prod' is not a valid name
 # expect: 11:9: cluster.role: 'vote' 
 # expect: 15:7: cluster.members[2].name: a second member 'gpu2'
-# expect: 15:29: cluster.members[2].address: '10.0.0.13' is not a valid address
+# expect: 15:29: cluster.members[2].address: '10.0.0.13:0' is not a valid address
 # expect: 16:7: cluster.members[3]: 'address' is missing
 name: gpu1
 cluster:
@@ -12,5 +12,5 @@ cluster:
   members:
     - {name: gpu11, address: 10.0.0.11:7701}
     - {name: gpu2, address: 10.0.0.12:7701}
-    - {name: gpu2, address: 10.0.0.13}
+    - {name: gpu2, address: 10.0.0.13:0}
     - {name: gpu3}

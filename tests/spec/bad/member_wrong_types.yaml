@@ -5,7 +5,7 @@
 # expect: 11:37: cluster.heartbeat: 'fast' is not a valid duration
 # expect: 12:7: spec: a map was given
 # expect: 13:8: allow: 'all' was given
-# expect: 14:1: log: nothing was given
+# expect: 14:1: log: it has no value
 name: [gpu1]
 listen: 127.0.0.1:7700
 cluster: {members: gpu1, heartbeat: fast}

@@ -241,7 +241,7 @@ describe(`containers of a real ${Runtime.name}`, { concurrency: 3 }, () => {
   const misspelled = (tree) => replaceIn(tree, SPEC, CONTAINERS.key(A), 'container: model-801');
   onHost('a wrong name is reported before a fault', { prepare: misspelled }, async (host) => {
     const told = /exit 1\n.*could not restart chat-a if it died now: there is no container model-801/s;
-    await assert.rejects(host.run('fettled', '--check'), told);
+    assert.match(await host.run('sh', '-c', 'fettled --check 2>&1'), /warning: .*there is no container model-801/);
     await eventually(() => assert.rejects(host.run('fettle', 'doctor'), told));
     await host.runtime.run('rename', containerOf(A), 'model-801');
     await eventually(() => host.run('fettle', 'status', '--check'), HEALED_MS);

@@ -228,12 +228,41 @@ story('its ports are taken while it waits for its first server', async (user) =>
   }
 });
 
+story('lists, a key file from Windows, and a web UI beyond loopback', async (user) => {
+  const servers = [await user.server({ key: 'sk-1' }), await user.server({ key: 'sk-1' })];
+  const [port, uiPort] = [await freePort(), await freePort()];
+  const key = user.scene.write('key', Buffer.from('\ufeffsk-1\r\n', 'utf16le'));
+  const up = user.start(['up', '--listen', String(port), '--ui-listen', `:${uiPort}`, '--api-key-file', key,
+    '--gateway-memory', '0.5 GiB', `${servers[0].url}/v1/chat/completions,${servers[1].port}`]);
+  await up.says(/Answers of reciter now go on/);
+  const [, ca] = await up.says(/its CA is +(.*)/);
+  const get = (where, ...more) => runToEnd('curl', ['-s', '--noproxy', '*', '--cacert', ca, '-w', ' %{http_code}', ...more,
+    `https://127.0.0.1:${uiPort}${where}`]);
+  assert.match(await get('/'), /<title>[^]* 200$/);
+  assert.match(await get('/v1/status'), / 401$/);
+  const [token] = /fettle_\w+/.exec(await user.fettle(0, ['token', 'create', 'browser', '--role', 'operator']));
+  await eventually(async () => assert.match(await get('/v1/status', '-H', `Authorization: Bearer ${token}`), /"healthy":2/));
+});
+
+test('a host without a port is looked for at the usual ports', { ...LIMIT, skip: AS_USER.length === 0 && 'needs root' }, () =>
+  Scene.play(async (scene) => {
+    const script = `ip link set lo up; export FETTLE_UP_DIR=$3
+      "$1" up 0.0.0.0 2>&1
+      "$0" "$2" 11434 & until curl -s --noproxy '*' -o /dev/null 127.0.0.1:11434/v1/models; do sleep 0.1; done
+      "$1" up 0.0.0.0 | { grep -m 1 serves; kill $$; }`;
+    const output = await runToEnd('unshare', ['--net', '--pid', '--fork', '--kill-child', '--mount-proc', 'sh', '-c',
+      `trap 'exit 0' TERM; (${script}) & wait`, process.execPath, path.join(BIN, 'fettle'),
+      require.resolve('../../support/js/reciting_server.js'), path.join(scene.folder, 'up')], WAIT_MS);
+    assert.match(output, /The port of '127.0.0.1' is missing, and no inference server responds at 8000, /);
+    assert.match(output, /serves reciter .*http:\/\/127.0.0.1:11434/);
+  }));
+
 story('bad input gets a clear error', async (user) => {
   const { url, port } = await user.server();
   const [free, uiPort] = [String(await freePort()), String(await freePort())];
   for (const [code, args, wanted] of [
     [2, [], /url is required/],
-    [2, [`${url}/v1/chat`], /is not a server's URL: it has a path/],
+    [2, [`${url}/engines/v1`], /is not a server's URL: .* cannot reach a server under a prefix/],
     [2, ['--listen', 'gpu1', url], /--listen 'gpu1' is not valid/],
     [2, ['--listen', free, `http://localhost:${free}`], /where the gateway itself would listen/],
     [2, ['--listen', free, '--ui-port', uiPort, `https://127.0.0.1:${port}`], /speaks plain HTTP, write http:/],
