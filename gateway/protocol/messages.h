@@ -127,7 +127,7 @@ struct Suspicions {
   std::map<std::string, std::vector<std::string>> loaded;
   // While there is no leader to change the traffic:
   std::vector<std::string> avoided;  // they fail their probes, and come last
-  std::vector<std::string> spare;    // they are out of traffic, and serve if no other one can
+  std::vector<std::string> spare;    // if out of traffic, they serve while no other one can
 };
 
 /// Closes the attempts at a server. Their requests move, or wait for a server, or fail.

@@ -278,7 +278,7 @@ void fields(Archive& ar, Fallback& v) {
 template <typename Archive>
 void fields(Archive& ar, Watches& v) {
   ar(v.index, v.nodes, v.directors);
-  since(ar, core::kGateNoHarm, v.fallback);
+  since(ar, core::kGateLeaderless, v.fallback);
 }
 template <typename Archive>
 void fields(Archive& ar, Relay& v) {

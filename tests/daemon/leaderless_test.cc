@@ -83,6 +83,10 @@ TEST_F(WithoutALeader, ANodeThatStillFailsOrThatAnOperatorKeepsOutIsNoSpare) {
   EXPECT_FALSE(watch.gateway.recovering);
 }
 
+TEST_F(WithoutALeader, ANodeWhoseReturnThisGatewayHasMissedMayServe) {
+  EXPECT_EQ(view().spare(), (Names{"a", "b", "c"}));
+}
+
 TEST_F(WithoutALeader, AProbeThatWaitsBehindALongResponseIsNoFault) {
   probes("a", Verdict::Down, Outcome::Timeout);
   sight.busy = {"a"};

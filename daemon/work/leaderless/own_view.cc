@@ -43,8 +43,10 @@ void OwnView::add_service(const core::DirectorWatch& watch, const std::set<std::
     }
     const bool down = node.verdict == core::Verdict::Down;
     if (down) avoided_.insert(name);
-    if (spare.contains(name) && node.verdict == core::Verdict::Healthy) spare_.insert(name);
-    if (told.out && !spare.contains(name)) {
+    // The order that gave a node its traffic back may not have reached this host.
+    const bool may_serve = !told.out || spare.contains(name);
+    if (may_serve && node.verdict == core::Verdict::Healthy) spare_.insert(name);
+    if (!may_serve) {
       kept_out.push_back(name);
     } else if (down || stalled) {
       const auto why = core::in_plain_words(down ? node.cause : core::Outcome::NoProgress);

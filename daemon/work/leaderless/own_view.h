@@ -37,7 +37,7 @@ class OwnView {
 
   /// Nodes that fail their probes here.
   [[nodiscard]] const std::set<std::string>& avoided() const { return avoided_; }
-  /// Nodes that are out of traffic, pass their probes here, and may serve if no other one can.
+  /// Nodes that pass their probes here. One that is out of traffic may serve if no other one can.
   [[nodiscard]] const std::set<std::string>& spare() const { return spare_; }
   [[nodiscard]] const Faults& faults() const { return faults_; }
   /// A sentence for each service: how many of its nodes can serve.

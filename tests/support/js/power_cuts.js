@@ -64,10 +64,8 @@ class Box {
     const { host } = this;
     const mac = (await host.run('cat', '/sys/class/net/eth0/address')).trim();
     await survivor.host.run('ip', 'neighbour', 'replace', host.address, 'lladdr', mac, 'dev', 'eth0', 'nud', 'permanent');
-    // They stand still before they are stopped, so that none ends in order.
-    const signal = (name) => `for unit in "$@"; do systemctl kill --signal=${name} "$unit" 2>/dev/null; done`;
-    const script = `ip address del ${host.address}/24 dev eth0; date +%s%3N; ${signal('STOP')}
-      systemctl stop --no-block "$@"; ${signal('KILL')}; systemctl stop "$@"`;
+    const script = `ip address del ${host.address}/24 dev eth0; date +%s%3N
+      systemctl kill --signal=KILL "$@" 2>/dev/null; systemctl stop "$@"`;
     return Number(await host.run('sh', '-c', script, 'off', ...this.units, ...this.scopes));
   }
 
@@ -214,8 +212,10 @@ class TwoBoxes {
       this.within(t, 'the slowest new request had a token', load.longestWaitMs(at, Date.now()), FIRST_TOKEN_WITHIN_MS);
 
       const [node] = this.nodesOn(agent);
+      const hangsAt = Date.now();
       await agent.hang(node);
-      await untilAlert('firing', new RegExp(`^${node.name} does not serve.*restarts NOTHING`));
+      const news = await untilAlert('firing', new RegExp(`^${node.name} does not serve.*restarts NOTHING`));
+      t.diagnostic(`the alert of the hang came after ${Date.parse(news.sent_at) - hangsAt} ms: ${news.text}`);
       await load.untilServed();
       assert.ok(!await agent.answers(node), 'it was restarted without a leader');
 

@@ -56,6 +56,9 @@ class Site {
     await this.#connectHosts();
     await this.#installExample();
     for (const [node, host] of Object.entries(NODES)) this.launch(host, node, process.execPath, ENGINE, node, HOSTS[host], '8000');
+    for (const host of Object.values(NODES)) {
+      await eventually(() => this.run(host, 'curl', '--silent', '--fail', '--noproxy', '*', `http://${HOSTS[host]}:8000/health`));
+    }
     for (const host of DOORS) this.startGateway(host);
     for (const host of DOORS) this.startFettled(host);
     await eventually(async () => assert.ok(allHealthy(JSON.parse(await this.fettle('status', '--output', 'json')))));
@@ -290,6 +293,7 @@ const STEPS = {
   },
 
   async "the voter's host is cut off: the agent's serves without a leader, until the voter takes the address back"(site) {
+    await site.untilPriority('gpu2', 100);
     await site.link('cut', 'gpu1');
     await site.untilHolder('gpu1', 'gpu2');
     await site.untilPriority('gpu2', 50);
