@@ -207,7 +207,7 @@ describe('the gateway as a load balancer', { concurrency: 4 }, () => {
     assert.deepStrictEqual(all('suspicions'), []);
     host.change({});
     const calm = { service: 'chat', hanging: [], dead: [], slow: [], failing: [], full: [], batching: ['a', 'b'], recovering: true,
-      repair_takes_us: 0, loaded: {} };
+      repair_takes_us: 0, loaded: {}, avoided: [], spare: [] };
     await eventually(() => assert.deepStrictEqual(all('suspicions').slice(-2), [calm, calm]));
   });
 
