@@ -41,10 +41,7 @@ KeyCheck::KeyCheck(Services& services, Service& service, const RequestHead& head
                             std::size_t /*more*/) { return query.text.size() <= kAlwaysKeptBytes; },
              .ended = [this](ServerQuery& query) { ended(query); }},
       began_(services.now()),
-      was_accepted_(service.accepted_keys.find(key_) != nullptr),
       tick_(std::make_shared<std::function<void()>>([this] { review(); })) {
-  // So only one of a client's requests waits for the next check.
-  if (was_accepted_) service.accepted_keys.put(key_, began_);
   ask();
   services.each_tick(tick_);
 }
@@ -87,7 +84,6 @@ void KeyCheck::review() {
     if (now - refused_at_ >= kOthersWithin) conclude(Result::Refused);
     return;
   }
-  if (was_accepted_ && now - began_ >= kOthersWithin) return conclude(Result::Accepted);
   if (now >= service_->waits_until(began_)) return conclude(Result::NoServer);
   if (now - asked_at_ >= kOthersWithin) ask();
 }
@@ -100,7 +96,6 @@ void KeyCheck::cancel() {
 void KeyCheck::conclude(Result result) {
   cancel();
   if (result == Result::Accepted) service_->accepted_keys.put(key_, service_->outside().now());
-  if (result == Result::Refused) service_->accepted_keys.erase(key_);
   done_(result);
 }
 

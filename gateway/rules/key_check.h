@@ -17,7 +17,7 @@ class KeyCheck final : public Pinned {
  public:
   /// A key that a server has accepted is not checked again for so long. So is the lack of a key.
   static constexpr Duration kAcceptedFor = std::chrono::seconds(10);
-  /// How long other servers may take after a refusal, and all of them for a key that was accepted.
+  /// How long other servers may take after a refusal, and how soon a failed one is asked again.
   static constexpr Duration kOthersWithin = std::chrono::seconds(1);
   static constexpr std::size_t kAskedMax = 4;
 
@@ -44,7 +44,6 @@ class KeyCheck final : public Pinned {
   std::function<void(Result)> done_;
   ServerQuery::Owner owner_;
   Time began_;
-  bool was_accepted_;
   Time asked_at_;
   std::map<std::string, std::unique_ptr<ServerQuery>> queries_;  // by server
   const ServerQuery* refusal_ = nullptr;

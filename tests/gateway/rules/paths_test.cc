@@ -92,18 +92,17 @@ TEST(KeyCheck, OneServerThatKnowsTheKeyIsEnough) {
   EXPECT_EQ(calls_of(gateway, "/score"), 1U);
 }
 
-TEST(KeyCheck, AnUnknownKeyWaitsForAServerAndAKnownOneDoesNot) {
+TEST(KeyCheck, AKeyThatWasAcceptedLongAgoOpensNothingWhileNoServerResponds) {
   Rig gateway({"a"});
   gateway.ask("{}", "/score", "POST", kKey);
   respond_to_checks(gateway, 200);
   gateway.pass(KeyCheck::kAcceptedFor);
-  gateway.ask("{}", "/rerank", "POST", kKey);
-  const Client& unknown = gateway.ask("{}", "/invocations");
+  gateway.ask("{}", "/invocations", "POST", kKey).intake->client_left();
+  const Client& client = gateway.ask("{}", "/invocations", "POST", kKey);
   gateway.pass(seconds(2));
-  EXPECT_EQ(calls_of(gateway, "/rerank"), 1U);
   respond_to_checks(gateway, 503);
   gateway.pass(gateway.config.wait);
-  EXPECT_EQ(unknown.error(), "no_server");
+  EXPECT_EQ(client.error(), "no_server");
   EXPECT_EQ(calls_of(gateway, "/invocations"), 0U);
 }
 
