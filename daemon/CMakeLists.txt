@@ -2,7 +2,7 @@ file(GLOB_RECURSE daemon_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*
 list(REMOVE_ITEM daemon_sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
 fettle_library(daemon
   SOURCES ${daemon_sources}
-  LINKS fettle_group fettle_spec fettle_io fettle_store fettle_directors fettle_probes
+  LINKS fettle_group fettle_spec_edit fettle_io fettle_store fettle_directors fettle_probes
         fettle_actions fettle_alerts fettle_api fettle_migration)
 target_compile_definitions(fettle_daemon PUBLIC FETTLE_VERSION="${PROJECT_VERSION}")
 # Debian's shared spdlog and fmt do not run on RHEL 9, so this one file compiles both in.

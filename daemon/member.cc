@@ -271,6 +271,7 @@ Result<std::unique_ptr<Member>> Member::start(MemberFiles files) {
       raw->look_for(digest, std::move(then));
     };
   }
+  config.add_host = std::bind_front(&Member::add_host, member.get());
   member->work_ = std::make_unique<Work>(member->work_loop_, *member->disk_, *member->parser_,
                                          *member->host_store_, std::move(config));
   FETTLE_CHECK(member->open_group(files));
@@ -282,6 +283,14 @@ Result<std::unique_ptr<Member>> Member::start(MemberFiles files) {
     raw->group_loop_.run();
   });
   return member;
+}
+
+void Member::add_host(api::HostRequest request, HostAdder::Done done) {
+  if (host_adder_ == nullptr) {
+    host_adder_ = std::make_unique<HostAdder>(work_loop_, *parser_, *work_, newest_,
+                                              std::bind_front(&Member::look_for, this));
+  }
+  host_adder_->add(std::move(request), std::move(done));
 }
 
 /// Once an entry is applied, the group is on disk. A mark that stayed would found a second group

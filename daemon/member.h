@@ -10,6 +10,7 @@
 #include "daemon/agent/agent.h"
 #include "daemon/common/member_files.h"
 #include "daemon/common/watchdog.h"
+#include "daemon/host_adder.h"
 #include "daemon/voter/group.h"
 #include "daemon/work/work.h"
 
@@ -46,6 +47,7 @@ class Member {
   Status open_group(MemberFiles& files);
   Status open_voter(MemberFiles& files, std::uint64_t seed);
   void keep_voters(const std::vector<wire::Voter>& voters);
+  void add_host(api::HostRequest request, HostAdder::Done done);
   void use_up_founding_mark();
   void read_again(std::function<void(Result<MemberFiles>, alerts::Secrets)> take);
   void look_for(std::uint64_t digest, std::function<void()> then);
@@ -79,6 +81,7 @@ class Member {
   std::unique_ptr<io::Worker> disk_;
   std::unique_ptr<io::Worker> parser_;
   std::unique_ptr<Work> work_;
+  std::unique_ptr<HostAdder> host_adder_;
   std::unique_ptr<GroupSide> group_;
   std::unique_ptr<Watchdog> watchdog_;
   std::thread group_thread_;

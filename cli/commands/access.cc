@@ -6,6 +6,7 @@
 #include "core/model/model.h"
 #include "io/loop/files.h"
 #include "io/net/certificates.h"
+#include "spec/addresses.h"
 
 namespace fettle::cli {
 namespace {
@@ -17,17 +18,20 @@ Result<ordered_json> ask_for_token(const Common& common, const char* path,
 }
 
 /// A new member would probe its own host there, and its votes would take a healthy node out.
-Status check_others_reach_nodes(const Common& common) {
+Status check_others_reach_nodes(const Common& common, const std::string& invited) {
   FETTLE_TRY(const ordered_json answer, Client(common).get("/v1/nodes"));
   std::vector<std::string> hidden;
   for (const ordered_json& node : answer.at("nodes")) {
     const auto at = core::parse_address(cell(node.at("address")));
-    if (at && core::is_loopback(at->host)) hidden.push_back(cell(node.at("name")));
+    if (at && (core::is_loopback(at->host) || spec::is_wildcard(at->host)))
+      hidden.push_back(cell(node.at("name")));
   }
   if (hidden.empty()) return {};
   return fail(Code::Conflict, "another host cannot reach the loopback address of " + few(hidden) +
                                   ", and would vote that they are down. First change the addresses "
-                                  "in the spec and in the load balancer");
+                                  "in the spec and in the load balancer. Without a load balancer "
+                                  "or with the gateway, this does it: fettle setup --invite " +
+                                  printable(invited));
 }
 
 Result<ordered_json> ask_to_revoke(const Common& common, const CertOptions& options) {
@@ -65,12 +69,13 @@ int token_revoke(const Common& common, const TokenOptions& options) {
 }
 
 int member_invite(const Common& common, const TokenOptions& options) {
-  if (const Status good = check_others_reach_nodes(common); !good) return say(good.error());
+  if (const Status good = check_others_reach_nodes(common, options.name); !good)
+    return say(good.error());
   const auto answer = ask_for_token(common, "/v1/invitations", options);
   if (!answer || common.format != Format::Table) return tell(common, answer);
   std::fprintf(stderr,
-               "%s. First copy the files of /etc/fettle/secrets that it needs: a voter "
-               "cannot page without those of the receivers. Then run this there, as root:\n",
+               "%s. Fettle sends no secrets: first copy /etc/fettle/secrets there, or that host "
+               "cannot alert. Then run this there, as root:\n",
                cell(answer->at("message")).c_str());
   std::printf("fettle join %s --token %s\n", cell(answer->at("server")).c_str(),
               cell(answer->at("token")).c_str());

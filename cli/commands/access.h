@@ -37,6 +37,11 @@ int join_group(const Common& common, const JoinOptions& options);
 int cert_renew(const Common& common, const CertOptions& options);
 int cert_revoke(const Common& common, const CertOptions& options);
 
+/// Finds what can be found before the invitation is used up.
+Status check_can_join(const Common& common, const JoinOptions& options);
+/// Gets a certificate, and writes it and the host configuration. Returns the voter's response.
+Result<ordered_json> enroll(const Common& common, const JoinOptions& options);
+
 void print_tokens(const ordered_json& answer);
 void print_certificates(const ordered_json& answer);
 void print_audit(const ordered_json& answer);

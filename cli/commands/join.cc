@@ -46,7 +46,52 @@ std::string file_of_joined(const ordered_json& welcome, const JoinOptions& optio
          "\n" + choices_of(options);
 }
 
-/// Finds what can be found before the invitation is used up.
+Result<std::string> kept_or_new_key(const std::string& folder) {
+  std::error_code failed;
+  std::filesystem::create_directories(folder, failed);
+  if (failed) return fail(Code::Io, folder + ": " + failed.message());
+  const std::string path = folder + "/member.key";
+  if (auto kept = io::read_file(path, io::kPemBytesMax)) return kept;
+  FETTLE_TRY(std::string key, io::make_key());
+  FETTLE_CHECK(io::write_file_atomic(path, key, 0600));
+  return key;
+}
+
+Result<ordered_json> join_and_start(const Common& common, const JoinOptions& options) {
+  FETTLE_TRY(const ordered_json welcome, enroll(common, options));
+  if (!options.no_start) {
+    std::fprintf(stderr,
+                 "waiting for the group. If this lasts: is port %d of each voter open? "
+                 "See: journalctl -u fettled\n",
+                 core::kClusterPort);
+    FETTLE_CHECK(start_service(common));
+  }
+  std::string text = cell(welcome.at("name")) +
+                     (options.no_start ? " will join " : " has joined ") +
+                     cell(welcome.at("cluster")) + " as " + cell(welcome.at("role")) + ".";
+  if (options.no_start) text += " To do: systemctl enable --now fettled.";
+  if (welcome.at("role") == "voter" && welcome.at("voters").size() == 1)
+    text += " Add a third voter soon: with two voters, the group stops if one fails.";
+  if (options.units.empty() && options.containers.empty() && options.sockets.empty())
+    text +=
+        " It probes nodes, and its opinions count. Fettle changes nothing on this host until "
+        "`allow` in " +
+        options.config + " permits it. To add its servers, run this command again with --yes.";
+  if (welcome.at("role") == "voter") {
+    text +=
+        "\nSecrets are not copied for you. If your receivers have secrets, copy "
+        "/etc/fettle/secrets from another voter to this host, or this voter cannot page. Then: "
+        "systemctl reload fettled.";
+  }
+  text += " To see whether it lacks a secret: fettle doctor";
+  return ordered_json{{"message", text},
+                      {"name", welcome.at("name")},
+                      {"role", welcome.at("role")},
+                      {"config", options.config}};
+}
+
+}  // namespace
+
 Status check_can_join(const Common& common, const JoinOptions& options) {
   if (common.token.empty() && common.token_file.empty()) {
     return fail(Code::Invalid, "--token is missing. `fettle member invite NAME --role ROLE` on " +
@@ -75,18 +120,7 @@ Status check_can_join(const Common& common, const JoinOptions& options) {
   return {};
 }
 
-Result<std::string> kept_or_new_key(const std::string& folder) {
-  std::error_code failed;
-  std::filesystem::create_directories(folder, failed);
-  if (failed) return fail(Code::Io, folder + ": " + failed.message());
-  const std::string path = folder + "/member.key";
-  if (auto kept = io::read_file(path, io::kPemBytesMax)) return kept;
-  FETTLE_TRY(std::string key, io::make_key());
-  FETTLE_CHECK(io::write_file_atomic(path, key, 0600));
-  return key;
-}
-
-Result<ordered_json> join_and_start(const Common& common, const JoinOptions& options) {
+Result<ordered_json> enroll(const Common& common, const JoinOptions& options) {
   FETTLE_CHECK(check_can_join(common, options));
   std::error_code failed;
   const std::string tls = std::filesystem::absolute(options.config, failed).parent_path() / "tls";
@@ -96,44 +130,14 @@ Result<ordered_json> join_and_start(const Common& common, const JoinOptions& opt
   voter.server = "https://" + with_port(options.host, core::kApiPort);
   const std::string address =
       options.address.empty() ? "" : with_port(options.address, core::kClusterPort);
-  FETTLE_TRY(const ordered_json welcome,
+  FETTLE_TRY(ordered_json welcome,
              Client(voter).post("/v1/join", {{"public_key", half}, {"address", address}}));
   FETTLE_CHECK(io::write_file_atomic(tls + "/ca.pem", welcome.value("ca", ""), 0644));
   FETTLE_CHECK(io::write_file_atomic(tls + "/member.pem", welcome.value("certificate", ""), 0644));
   FETTLE_CHECK(io::write_file_atomic(options.config, file_of_joined(welcome, options, tls), 0644));
   std::fprintf(stderr, "wrote %s, and a certificate in %s\n", options.config.c_str(), tls.c_str());
-  if (!options.no_start) {
-    std::fprintf(stderr,
-                 "waiting for the group. If this lasts: is port %d of each voter open? "
-                 "See: journalctl -u fettled\n",
-                 core::kClusterPort);
-    FETTLE_CHECK(start_service(common));
-  }
-  std::string text = cell(welcome.at("name")) +
-                     (options.no_start ? " will join " : " has joined ") +
-                     cell(welcome.at("cluster")) + " as " + cell(welcome.at("role")) + ".";
-  if (options.no_start) text += " To do: systemctl enable --now fettled.";
-  if (welcome.at("role") == "voter" && welcome.at("voters").size() == 1)
-    text += " Add a third voter soon: with two voters, the group stops if one fails.";
-  if (options.units.empty() && options.containers.empty() && options.sockets.empty())
-    text +=
-        " It probes nodes, and its opinions count. Fettle changes nothing on this host until "
-        "`allow` in " +
-        options.config + " permits it.";
-  if (welcome.at("role") == "voter") {
-    text +=
-        "\nSecrets are not copied for you. If your receivers have secrets, copy "
-        "/etc/fettle/secrets from another voter to this host, or this voter cannot page. Then: "
-        "systemctl reload fettled.";
-  }
-  text += " To see whether it lacks a secret: fettle doctor";
-  return ordered_json{{"message", text},
-                      {"name", welcome.at("name")},
-                      {"role", welcome.at("role")},
-                      {"config", options.config}};
+  return welcome;
 }
-
-}  // namespace
 
 int join_group(const Common& common, const JoinOptions& options) {
   return tell(common, join_and_start(common, options));

@@ -9,6 +9,7 @@
 #include "cli/setup/engines.h"
 #include "cli/setup/haproxy.h"
 #include "cli/setup/host_access.h"
+#include "cli/setup/listeners.h"
 #include "core/model/ports.h"
 
 namespace fettle::cli::setup {
@@ -17,6 +18,7 @@ inline constexpr const char* kMemberPath = "/etc/fettle/fettled.yaml";
 inline constexpr const char* kSpecPattern = "/etc/fettle/conf.d/*.yaml";
 inline constexpr const char* kSpecPath = "/etc/fettle/conf.d/services.yaml";
 inline constexpr const char* kSecretPath = "/etc/fettle/secrets/oncall_url";
+inline constexpr const char* kKeyPath = "/etc/fettle/secrets/api_key";
 inline constexpr const char* kTlsFolder = "/etc/fettle/tls/";
 inline constexpr const char* kOriginalsFolder = "/etc/fettle/originals";
 inline constexpr const char* kDropInPath = "/etc/systemd/system/fettled.service.d/setup.conf";
@@ -45,6 +47,20 @@ struct Options {
   bool edit = false;
   std::optional<std::string> gateway;  // empty: at any free port on loopback
   bool observe = false;
+
+  std::string invite;  // the name of a second host
+  bool no_gateway = false;
+  Words paths;
+  std::string api_key;        // of `nodes`
+  std::string tls_ca;         // of `tls_nodes`
+  Words tls_nodes;            // those of `nodes` that were named by https
+  bool only_nodes = false;    // they were named by URL
+  bool one_listener = false;  // for all services, as `fettle up` has it
+  /// False: a script with only the flags of 0.3.0, which gets the proposal of that release.
+  bool guided = false;
+
+  /// The option that named `gateway`, for messages.
+  std::string listen_flag() const { return one_listener ? "--listen" : "--gateway"; }
 };
 
 /// A server that was asked what it is.
@@ -77,6 +93,7 @@ struct Found {
   bool other_balancer = false;      // one runs that setup cannot read, such as Caddy
   std::set<std::uint16_t> ports;    // on which this host listens, but for Fettle's gateway
   Containers containers;
+  std::vector<Listener> listeners;
   std::string container_socket;  // for the member file; empty: the default finds the same
 };
 

@@ -10,7 +10,8 @@ namespace {
 
 /// For a client on this host.
 std::string reached_at(const core::Address& listen) {
-  return to_string(is_wildcard(listen.host) ? core::Address{"127.0.0.1", listen.port} : listen);
+  return to_string(spec::is_wildcard(listen.host) ? core::Address{"127.0.0.1", listen.port}
+                                                  : listen);
 }
 
 Change change_at_haproxy(const Service& service) {
@@ -39,18 +40,46 @@ Change change_at_pool(const Service& service, const Balancer& balancer, const Po
   return change;
 }
 
-void add_changes(const Service& service, Plan& plan) {
+void note_weights(const std::string& name, const std::vector<Server>& servers, Plan& plan) {
+  std::set<std::string> weights;
+  for (const Server& one : servers) {
+    weights.insert(one.options.weight.empty() ? "1" : one.options.weight);
+  }
+  const bool limited =
+      std::ranges::any_of(servers, [](const Server& one) { return one.options.limited; });
+  if (weights.size() < 2 && !limited) return;
+  plan.notes.push_back("The servers' weights and connection limits in " + name +
+                       " are dropped. The gateway sends a request where it starts soonest.");
+}
+
+void note_weights(const Found& found, const Service& service, Plan& plan) {
+  for (const Proxy& backend : found.haproxy.proxies) {
+    if (has(service.backends, backend.name)) note_weights(backend.name, backend.servers, plan);
+  }
+  const Pool* pool = pool_of(plan.balancers, service.name).second;
+  if (pool != nullptr) note_weights(pool->name, pool->servers, plan);
+}
+
+/// The gateway tells the services of one listener apart by their models.
+bool can_share_listener(const std::vector<Service>& services) {
+  std::set<std::string> models;
+  return std::ranges::all_of(services, [&](const Service& service) {
+    return models.insert(service.identity.several_models ? "" : service.identity.model).second;
+  });
+}
+
+void add_changes(const Service& service, const std::string& own_host, Plan& plan) {
   const auto [balancer, pool] = pool_of(plan.balancers, service.name);
   std::vector<Change>& changes = plan.gateway_changes;
   if (!service.backends.empty()) return changes.push_back(change_at_haproxy(service));
   if (pool == nullptr) {
-    return changes.push_back({"Send the clients of " + service.name + " to http://" +
-                              to_string(*service.listen) + "/v1"});
+    return changes.push_back(
+        {"Send the clients of " + service.name + " to " + client_url(*service.listen, own_host)});
   }
   changes.push_back(change_at_pool(service, *balancer, *pool));
   if (balancer->container.empty()) return;
   const std::string& host = service.listen->host;
-  if (!core::is_loopback(host) && !is_wildcard(host)) return;
+  if (!core::is_loopback(host) && !spec::is_wildcard(host)) return;
   changes.push_back({balancer->title +
                      " runs in a container. Unless that has the host's network, " +
                      "it does not reach 127.0.0.1. Pass --gateway IP:PORT with the host's " +
@@ -59,15 +88,6 @@ void add_changes(const Service& service, Plan& plan) {
 
 }  // namespace
 
-Result<core::Address> read_listen_address(const std::string& option, const std::string& text) {
-  if (auto address = spec::read_listener(text)) return address;
-  return fail(Code::Invalid, option + " '" + ascii(text) +
-                                 "' is not valid. Expected IP:PORT, or a port on loopback. For "
-                                 "all addresses of this host: 0.0.0.0:PORT.");
-}
-
-bool is_wildcard(const std::string& ip) { return ip.find_first_not_of("0.:") == std::string::npos; }
-
 std::optional<std::string> gateway_in_use(const spec::MemberFile& member) {
   const auto allows = [&](const char* word) {
     return member.allow.contains(word) && !member.allow.at(word).empty();
@@ -75,26 +95,54 @@ std::optional<std::string> gateway_in_use(const spec::MemberFile& member) {
   const std::array others{"haproxy", "nginx", "traefik", "litellm", "file"};
   if (!allows(core::kGatewayKind) || std::ranges::any_of(others, allows)) return std::nullopt;
   const std::string& first = member.allow.at(core::kGatewayKind).front();
-  return read_listen_address("", first) ? first : "";  // it may be a pattern
+  return !first.contains('*') && spec::read_listener(first) ? first : "";  // it may be a pattern
 }
 
-Status use_gateway(const Found& found, const std::string& wanted, Plan& plan) {
+std::string client_url(core::Address listen, const std::string& own_host) {
+  if (spec::is_wildcard(listen.host)) listen.host = own_host;
+  return "http://" + to_string(listen) + "/v1";
+}
+
+bool lacks_balancer(const Found& found, const Plan& plan) {
+  const auto is_balanced = [&](const Service& service) {
+    const auto is_passed_to = [&](const Node& node) {
+      return std::ranges::any_of(found.balancers, [&](const Balancer& balancer) {
+        return balancer.direct.contains(node.address);
+      });
+    };
+    return !service.backends.empty() || pool_of(plan.balancers, service.name).second != nullptr ||
+           std::ranges::any_of(service.nodes, is_passed_to);
+  };
+  const bool unread = found.other_balancer || std::ranges::any_of(found.balancers, [](auto& one) {
+                        return one.config.empty();
+                      });
+  return !plan.services.empty() && !unread && std::ranges::none_of(plan.services, is_balanced);
+}
+
+Status use_gateway(const Found& found, const Options& options, Plan& plan) {
+  const std::string& wanted = *options.gateway;
   std::set<std::uint16_t> used = found.ports;
   used.insert({core::kApiPort, core::kClusterPort});
-  core::Address at{"127.0.0.1", spare_port(used)};
+  const bool for_network = options.guided && !options.cluster.empty();
+  core::Address at{for_network ? "0.0.0.0" : "127.0.0.1", spare_port(used)};
   if (!wanted.empty()) {
-    FETTLE_TRY(at, read_listen_address("--gateway", wanted));
+    FETTLE_TRY(at, spec::read_listen_option(options.listen_flag(), wanted));
   }
   if (used.contains(at.port)) {
     plan.obstacle = "The gateway's port " + std::to_string(at.port) +
-                    " is in use. Choose another with --gateway ADDR.";
+                    " is in use. Choose another with --listen ADDR, or stop what listens there.";
     used.erase(at.port);
+  }
+  const bool shared = options.one_listener && can_share_listener(plan.services);
+  if (spec::is_wildcard(at.host) && !plan.services.empty()) {
+    plan.notes.emplace_back("The gateway listens on all addresses, and has no login of its own.");
   }
   for (Service& service : plan.services) {
     while (at.port < UINT16_MAX && used.contains(at.port)) ++at.port;
-    used.insert(at.port);
+    if (!shared) used.insert(at.port);
     service.listen = at;
-    add_changes(service, plan);
+    note_weights(found, service, plan);
+    add_changes(service, options.address.empty() ? found.host_name : options.address, plan);
     service.backends.clear();
     service.socket.clear();
     for (Node& node : service.nodes) {

@@ -93,6 +93,8 @@ ServerOptions with_options(ServerOptions options, const Words& words, std::size_
     if (word == "backup") options.backup = on;
     if (word == "shutdown-sessions") options.cuts_sessions = on;
     const std::string value = word_at(words, i + 1);
+    if (word == "weight") options.weight = value;
+    if (word == "maxconn") options.limited = value != "0";
     if (word == "observe") options.observes = value != "none";
     if (word == "on-error") options.marks_down = value == "mark-down";
     if (word == "ca-file") options.ca_file = is_literal_path(value) ? value : "";

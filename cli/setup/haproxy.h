@@ -19,6 +19,8 @@ struct ServerOptions {
   bool marks_down = false;     // on-error mark-down
   std::string ca_file;         // empty: none, or no absolute path
   std::string server_name;     // of `verifyhost` or `sni str(…)`
+  std::string weight;          // empty: the default
+  bool limited = false;        // it has a limit of connections
 };
 
 struct Server {

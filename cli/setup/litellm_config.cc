@@ -37,7 +37,10 @@ void take_deployments(const std::string& file, const spec::Value& root, Deployme
   for (const spec::Value& deployment : value_at(root, {"model_list"}).list) {
     const spec::Value& base = value_at(deployment, {"litellm_params", "api_base"});
     if (base.text.empty()) continue;
-    const Server server = server_at_url(base.text);
+    Server server = server_at_url(base.text);
+    server.options.weight = value_at(deployment, {"litellm_params", "weight"}).text;
+    server.options.limited =
+        !value_at(deployment, {"litellm_params", "max_parallel_requests"}).text.empty();
     if (!server.address || is_hosted(server)) {
       notes.push_back(place_in(file, base) + ": this deployment is left out: " +
                       (server.address ? "setup takes HTTPS at port 443 for a hosted API."

@@ -19,6 +19,8 @@
 #include "io/loop/descriptor.h"
 #include "io/loop/files.h"
 #include "io/loop/service.h"
+#include "io/net/whereabouts.h"
+#include "spec/addresses.h"
 #include "spec/document.h"
 
 namespace fettle::cli::setup {
@@ -131,21 +133,6 @@ bool is_own_unit(const Listener& listener) {
   return main && owns_unit(listener, pid, joined(arguments_of("/proc/" + pid), " "));
 }
 
-/// Not by bind(), as io::is_own() does: with ip_nonlocal_bind, which is common beside HAProxy, that
-/// takes every address. The kernel sends to an address of this host from that very address.
-bool is_here(const core::Address& numeric) {
-  if (core::is_loopback(numeric.host)) return true;
-  const auto to = io::parse_numeric(numeric.host, numeric.port);
-  if (!to) return false;
-  const io::Descriptor probe(socket(to->storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-  io::SockAddress from;
-  socklen_t size = sizeof from.storage;
-  if (connect(probe.get(), to->raw(), size) != 0) return false;
-  if (getsockname(probe.get(), reinterpret_cast<sockaddr*>(&from.storage), &size) != 0)
-    return false;
-  return core::parse_address(io::to_string(from)).value_or(core::Address{}).host == numeric.host;
-}
-
 void take_listener(const Listener& listener, Asked& asked) {
   asked.local = true;
   identify_by_command(listener.command, asked.identity);
@@ -181,12 +168,15 @@ struct Visited {
 };
 
 void visit(const Servers& servers, const std::vector<Listener>& listeners, Visited& visited,
-           Found& found) {
+           Found& found, const std::string& api_key = "") {
   const Containers& containers = found.containers;
-  for (const auto& [address, reached] : ask_servers(servers)) {
+  for (auto& [address, reached] : ask_servers(servers, api_key)) {
+    if (spec::is_wildcard(reached.numeric.host) && reached.numeric.port != 0) {
+      reached.numeric.host = reached.numeric.host.contains(':') ? "::1" : "127.0.0.1";
+    }
     Asked& asked = found.servers[address];
     asked.identity = reached.identity;
-    const bool here = is_here(reached.numeric);
+    const bool here = io::is_here(reached.numeric.host);
     const Listener* listener = here ? listener_at(listeners, reached.numeric) : nullptr;
     const Container* container = container_at(containers, reached.numeric, here);
     if (container == nullptr && listener != nullptr && !listener->container.empty()) {
@@ -252,14 +242,16 @@ Status look_at_servers(const Options& options, const std::vector<Listener>& list
   add_pool_servers(options, found, servers);
   for (const std::string& node : options.nodes) {
     const auto address = core::parse_address(node);
-    if (address && servers.try_emplace(*address).second) found.loose.push_back(*address);
+    const ServerOptions access{.tls = has(options.tls_nodes, node), .ca_file = options.tls_ca};
+    if (address && servers.try_emplace(*address, access).second) found.loose.push_back(*address);
   }
   if (servers.size() >= kAskedMax) {
     return fail(Code::Invalid, "Setup takes fewer than " + std::to_string(kAskedMax) +
                                    " servers. Choose some backends with --backend NAME.");
   }
   Visited visited;
-  visit(servers, listeners, visited, found);
+  visit(servers, listeners, visited, found, options.api_key);
+  if (options.only_nodes) return {};
   visit(addresses_of_silent_names(found), listeners, visited, found);
   if (!options.backends.empty()) return {};
   servers.clear();
@@ -327,21 +319,27 @@ Result<Found> look(const Options& options) {
   Words paths = io::glob(kSpecPattern);
   paths.insert(paths.end(), {kMemberPath, kDropInPath});
   if (!options.receiver.empty()) paths.emplace_back(kSecretPath);
+  if (!options.api_key.empty()) paths.emplace_back(kKeyPath);
   for (const std::string& path : paths) {
     FETTLE_TRY(const auto text, read_if_there(path));
     if (text) found.files[path] = *text;
   }
-  if (only_founds_group(found, options)) return found;
+  const bool is_set_up = only_founds_group(found, options);
+  if (is_set_up && !options.guided) return found;
   if (geteuid() != 0) found.notes.emplace_back("Only root sees all units and sockets. Use sudo.");
-  FETTLE_CHECK(look_at_haproxy(options, found));
+  if (!is_set_up && !options.only_nodes) FETTLE_CHECK(look_at_haproxy(options, found));
   const ProcessTable processes = read_processes();
   find_containers(options, processes, found);
-  const std::vector<Listener> listeners = find_listeners(found.containers, processes);
-  for (const Listener& listener : listeners) {
+  found.listeners = find_listeners(found.containers, processes);
+  if (is_set_up) return found;
+  for (const Listener& listener : found.listeners) {
     if (listener.unit != kGatewayUnit) found.ports.insert(listener.address.port);
   }
-  FETTLE_CHECK(find_balancers(options, processes, found));
-  FETTLE_CHECK(look_at_servers(options, listeners, found));
+  for (const Container& container : found.containers) {  // a firewall rule may be all there is
+    for (const PublishedPort& port : container.ports) found.ports.insert(port.host.port);
+  }
+  if (!options.only_nodes) FETTLE_CHECK(find_balancers(options, processes, found));
+  FETTLE_CHECK(look_at_servers(options, found.listeners, found));
   found.gpus = find_gpus();
   found.access = check_host_access();
   return found;

@@ -1,11 +1,16 @@
 #include "cli/setup/named_servers.h"
 
 #include <algorithm>
+#include <cstdlib>
+#include <filesystem>
 #include <set>
 
 #include "base/text.h"
 #include "cli/setup/ask.h"
+#include "io/loop/files.h"
+#include "io/net/tls.h"
 #include "io/net/whereabouts.h"
+#include "spec/forms.h"
 #include "spec/surroundings.h"
 
 namespace fettle::cli::setup {
@@ -96,6 +101,32 @@ Status check_surroundings(const core::Spec& spec, const spec::MemberFile& member
   std::string text = "The spec cannot work on this host.";
   for (const spec::Diagnostic& one : found.errors) text += "\n" + to_string(one);
   return fail(Code::Invalid, text);
+}
+
+Result<std::string> read_api_key(const std::string& file) {
+  constexpr std::size_t kKeyBytesMax = 8192;
+  const char* variable = std::getenv(kKeyVariable);
+  std::string key = variable == nullptr ? "" : variable;
+  if (!file.empty()) {
+    const auto text = io::read_file(file, kKeyBytesMax);
+    if (!text) return fail(Code::Invalid, "--api-key-file: " + text.error().what);
+    key = *text;
+  }
+  key = spec::read_key(std::move(key));
+  const std::string source = file.empty() ? kKeyVariable : "--api-key-file " + printable(file);
+  if (has_control(key) || key.size() > kKeyBytesMax || (key.empty() && !file.empty())) {
+    return fail(Code::Invalid, source + " must hold one line: the servers' API key.");
+  }
+  return key;
+}
+
+Result<std::string> absolute_ca(const std::string& file) {
+  if (file.empty()) return "";
+  std::error_code failed;
+  std::string path = std::filesystem::absolute(file, failed).lexically_normal();
+  const auto loaded = io::TlsContext::load_client({.ca = path});
+  if (!loaded) return fail(Code::Invalid, "--tls-ca: " + loaded.error().what);
+  return path;
 }
 
 }  // namespace fettle::cli::setup

@@ -22,4 +22,12 @@ Result<std::vector<spec::ServerUrl>> resolve_servers(const std::vector<spec::Ser
 /// only a warning.
 Status check_surroundings(const core::Spec& spec, const spec::MemberFile& member, Words& notes);
 
+inline constexpr const char* kKeyVariable = "FETTLE_API_KEY";
+
+/// From the file of --api-key-file, or without one from that variable. Empty: there is none.
+Result<std::string> read_api_key(const std::string& file);
+
+/// The file of --tls-ca, if it can be loaded. Empty stays empty.
+Result<std::string> absolute_ca(const std::string& file);
+
 }  // namespace fettle::cli::setup

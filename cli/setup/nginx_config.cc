@@ -36,6 +36,10 @@ bool has_argument(const Directive& directive, std::string_view text) {
 
 Server upstream_server(const Directive& line) {
   Server server{.name = line.first(), .options = {.backup = has_argument(line, "backup")}};
+  for (const nginx::Word& word : line.arguments) {
+    if (word.text.starts_with("weight=")) server.options.weight = split(word.text, "=").back();
+    if (word.text.starts_with("max_conns=")) server.options.limited = word.text != "max_conns=0";
+  }
   if (server.name.starts_with("unix:")) return server;
   server.address = core::parse_address(server.name);
   if (!server.address) server.address = core::parse_address(server.name + ":80");
@@ -49,6 +53,7 @@ std::vector<Server> own_servers(directors::Listing listing) {
   for (const directors::Listed& one : listing.servers) {
     if (!one.replica_of.empty() || servers.size() >= kServersMax) continue;
     servers.push_back({one.address, core::parse_address(one.address), {.backup = one.backup}});
+    servers.back().options.weight = std::to_string(one.weight);
   }
   return servers;
 }

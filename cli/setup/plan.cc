@@ -1,12 +1,13 @@
 #include "cli/setup/plan.h"
 
 #include "base/text.h"
+#include "cli/setup/cluster.h"
 #include "cli/setup/first_balancer.h"
 #include "cli/setup/gateway.h"
 #include "cli/setup/pools.h"
 #include "cli/setup/yaml.h"
 #include "core/model/container_name.h"
-#include "core/model/ip_range.h"
+#include "spec/addresses.h"
 #include "spec/document.h"
 #include "spec/parse.h"
 #include "spec/text.h"
@@ -56,12 +57,15 @@ Result<Plan> extend(const Found& found, const Options& options, const spec::Memb
   }
   const bool new_receiver =
       !options.receiver.empty() && file_at(found, kSecretPath, options.receiver + "\n").changes();
-  if (options.gateway) plan.notes.emplace_back("--gateway needs --replace on this host.");
+  if (options.gateway && !gateway_in_use(old)) {
+    plan.notes.emplace_back("--gateway needs --replace on this host.");
+  }
   if (options.observe) plan.notes.emplace_back("--observe needs --replace on this host.");
   if (new_receiver || !options.backends.empty() || !options.nodes.empty()) {
     plan.notes.emplace_back(
         "The spec stays as it is. --receiver, --backend and --node need --replace on this host.");
   }
+  if (options.guided) open_nodes_in_files(found, options.address, plan);
   plan.files.push_back(file_at(found, kMemberPath, text));
   return plan;
 }
@@ -181,19 +185,42 @@ Status take_services(const Found& found, const Options& options, Plan& plan) {
         "--haproxy-config FILE, --nginx-config FILE, --traefik-config FILE, "
         "--litellm-config FILE, --backend NAME or --node HOST:PORT.");
   }
-  if (options.gateway) return use_gateway(found, *options.gateway, plan);
+  if (options.gateway) return use_gateway(found, options, plan);
   if (!found.haproxy_files.empty()) plan.advice = advise(found.haproxy, backends, found.socket);
   offer_gateway(plan);
   offer_balancer(found, plan);
   return {};
 }
 
-Result<Plan> propose(const Found& found, Options options, const OldMember& old) {
-  if (old && options.gateway.value_or("").empty()) {
+/// Sets `options.gateway` if the proposal has the gateway.
+Result<Plan> plan_services(const Found& found, Options& options, const OldMember& old) {
+  if (old && !options.no_gateway && options.gateway.value_or("").empty()) {
     if (auto in_use = gateway_in_use(*old)) options.gateway = std::move(in_use);
   }
-  Plan plan{.founds_group = !options.cluster.empty(), .container_socket = found.container_socket};
+  const Plan empty{.founds_group = !options.cluster.empty(),
+                   .container_socket = found.container_socket};
+  Plan plan = empty;
   FETTLE_CHECK(take_services(found, options, plan));
+  const bool is_open = options.guided && !options.gateway && !options.no_gateway;
+  if (is_open && (!old || options.replace) && lacks_balancer(found, plan)) {
+    options.gateway = "";
+    plan = empty;
+    FETTLE_CHECK(take_services(found, options, plan));
+    plan.notes.push_back(
+        "No load balancer was found, so this proposal has Fettle's gateway. --no-gateway leaves it "
+        "out." +
+        std::string(options.invite.empty() ? " With --yes, pass --gateway to get it." : ""));
+  }
+  if (options.guided && plan.founds_group) open_nodes(found, options.address, plan);
+  for (const auto& [address, asked] : found.servers) {
+    if (!options.only_nodes || asked.identity.answers) continue;
+    plan.obstacle = to_string(address) + " does not respond. Start it, or leave its URL out.";
+  }
+  return plan;
+}
+
+Result<Plan> propose(const Found& found, Options options, const OldMember& old) {
+  FETTLE_TRY(Plan plan, plan_services(found, options, old));
   plan.observes = options.observe && !plan.services.empty();
   if (plan.observes) {
     plan.notes.emplace_back(
@@ -215,31 +242,15 @@ Result<Plan> propose(const Found& found, Options options, const OldMember& old) 
   if (!options.receiver.empty()) {
     plan.files.push_back(file_at(found, kSecretPath, options.receiver + "\n", true));
   }
+  if (!options.api_key.empty()) {
+    plan.files.push_back(file_at(found, kKeyPath, options.api_key + "\n", true));
+  }
   const std::string spec = spec_yaml(name, plan, options);
   plan.files.push_back(file_at(found, kSpecPath, spec));
   plan.files.push_back(file_at(found, kMemberPath, member));
   check_spec(found, spec, plan);
   check_overwriting(options, old, plan);
   return plan;
-}
-
-/// Every member of a group probes the nodes, and would reach its own host at such an address.
-void note_loopback(const Found& found, Plan& plan) {
-  std::vector<core::SourceFile> sources;
-  for (const auto& [path, text] : found.files) {
-    if (path.contains("/conf.d/")) sources.push_back({path, text});
-  }
-  const auto spec = plan.spec ? plan.spec : spec::parse(sources, spec::Strictness::Apply).spec;
-  if (!spec) return;
-  Words nodes;
-  for (const core::ServiceSpec& service : spec->services) {
-    for (const core::NodeSpec& node : service.nodes) {
-      if (core::is_loopback(node.address.host)) nodes.push_back(node.name);
-    }
-  }
-  if (nodes.empty()) return;
-  plan.notes.push_back("Other members cannot reach the loopback address of " + few(nodes) +
-                       ". Change it in the spec and the load balancer before another host joins.");
 }
 
 /// A URL is all that setup asks for, so a kind that requires more is left out.
@@ -276,10 +287,13 @@ Status check_options(const Options& options) {
   if (!options.cluster.empty() && !core::is_name(options.cluster)) {
     return wrong("--cluster", options.cluster, kName);
   }
+  if (!options.invite.empty() && !core::is_name(options.invite)) {
+    return wrong("--invite", options.invite, kName);
+  }
   if (options.cluster.empty() != options.address.empty()) {
     return fail(Code::Invalid, "A group needs both --cluster NAME and --address IP.");
   }
-  if (!options.address.empty() && options.address.find_first_not_of("0.:") == std::string::npos) {
+  if (!options.address.empty() && spec::is_wildcard(options.address)) {
     return wrong("--address", options.address, "an address that other hosts can reach.");
   }
   const bool tells = !options.receiver.empty() || !options.receiver_kind.empty();
@@ -300,8 +314,11 @@ Status check_options(const Options& options) {
   for (const std::string& node : options.nodes) {
     if (!core::parse_address(node)) return wrong("--node", node, "HOST:PORT.");
   }
+  if (options.no_gateway && options.gateway) {
+    return fail(Code::Invalid, "--no-gateway does not go with --gateway, --listen or URLs.");
+  }
   if (options.gateway.value_or("").empty()) return {};
-  FETTLE_CHECK(read_listen_address("--gateway", *options.gateway));
+  FETTLE_CHECK(spec::read_listen_option(options.listen_flag(), *options.gateway));
   return {};
 }
 
@@ -321,11 +338,14 @@ Result<Plan> make_plan(const Found& found, const Options& options) {
   }
   auto plan = old && only_founds_group(found, options) ? extend(found, options, *old)
                                                        : propose(found, options, old);
-  if (!plan || !plan->founds_group) return plan;
+  if (!plan || (!plan->founds_group && options.invite.empty())) return plan;
+  if (plan->member.name == options.invite) {
+    return fail(Code::Invalid, "--invite " + options.invite + " is this host. Name the other one.");
+  }
   if (plan->member.name == "ca") {
     return fail(Code::Invalid, "'ca' is the name of the CA's files. Choose another with --name.");
   }
-  note_loopback(found, *plan);
+  check_nodes_are_open(found, options, *plan);
   return plan;
 }
 

@@ -31,7 +31,8 @@ struct Plan {
   Words gateway_addresses() const {
     Words all;
     for (const Service& service : services) {
-      if (service.listen) all.push_back(to_string(*service.listen));
+      if (!service.listen || has(all, to_string(*service.listen))) continue;
+      all.push_back(to_string(*service.listen));
     }
     return all;
   }

@@ -3,17 +3,12 @@
 #include <cstdio>
 
 #include "base/text.h"
+#include "cli/setup/steps.h"
 
 namespace fettle::cli::setup {
 namespace {
 
 void heading(const std::string& text) { std::printf("\n%s\n", bold(text).c_str()); }
-
-/// Not wrapped: a line of configuration in an item must stay whole for copying.
-void print_items(const std::string& title, const Words& items) {
-  if (!items.empty()) heading(title);
-  for (const std::string& item : items) std::printf("  - %s\n", printable(item).c_str());
-}
 
 void print_changes(const std::string& title, const std::vector<Change>& changes) {
   if (!changes.empty()) heading(title);
@@ -163,7 +158,10 @@ void print_found(const Found& found, const Plan& plan) {
   const auto line = [](const char* label, const std::string& text) {
     std::printf("%-14s%s\n", label, text.empty() ? "none found" : printable(text).c_str());
   };
-  if (found.balancers.empty() || !found.haproxy_files.empty() || !found.socket.empty()) {
+  const bool gateway = !plan.gateway_addresses().empty();
+  if (gateway) line("Gateway", joined(plan.gateway_addresses()));
+  if ((found.balancers.empty() && !gateway) || !found.haproxy_files.empty() ||
+      !found.socket.empty()) {
     line("HAProxy", few(found.haproxy_files));
     line("Admin socket", found.socket);
   }
@@ -205,7 +203,7 @@ void print_plan(const Plan& plan, const std::vector<Death>& deaths) {
   std::printf("\n");
 }
 
-void print_next_steps(const Plan& plan) {
+void print_next_steps(const Plan& plan, bool invites) {
   std::printf("fettled is running. Next:\n");
   for (const Balancer& balancer : plan.balancers) {
     if (balancer.changes.empty() || plan.connection) continue;
@@ -223,7 +221,11 @@ void print_next_steps(const Plan& plan) {
     std::printf("  fettle drill start %s    # kills one server\n", service.drill().c_str());
     std::printf("  fettle drill start %s    # freezes one\n", service.hang_drill().c_str());
   }
-  if (plan.founds_group) std::printf("  fettle member invite NAME --role voter    # or agent\n");
+  if (plan.founds_group && !invites) {
+    std::printf("  fettle member invite NAME --role agent    # or voter, from three hosts on\n");
+  } else if (!invites) {
+    std::printf("  fettle setup --invite NAME    # prints the command for another GPU host\n");
+  }
   const bool tls = plan.member.api_beyond_loopback;
   std::printf("The page: %s://%s/%s\n", tls ? "https" : "http",
               to_string(plan.member.listen_api).c_str(),

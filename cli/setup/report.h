@@ -8,7 +8,7 @@ namespace fettle::cli::setup {
 
 void print_found(const Found& found, const Plan& plan);
 void print_plan(const Plan& plan, const std::vector<Death>& deaths);
-void print_next_steps(const Plan& plan);
+void print_next_steps(const Plan& plan, bool invites);
 
 ordered_json document_of(const Found& found, const Plan& plan, const std::vector<Death>& deaths);
 

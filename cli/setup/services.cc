@@ -182,7 +182,9 @@ void add_loose(const Found& found, const Options& options, std::vector<Service>&
       continue;
     }
     const Identity& is = node.asked.identity;
-    groups[{is.engine, is.model, is.tls.has_value()}].push_back(node);
+    const bool by_file = options.only_nodes && is_file_path(is.model);  // as `fettle up` does
+    const std::string model = by_file ? is.model.substr(is.model.rfind('/') + 1) : is.model;
+    groups[{is.engine, model, is.tls.has_value()}].push_back(node);
   }
   for (const auto& [kind, nodes] : groups) {
     const auto& [engine, model, tls] = kind;
@@ -249,7 +251,9 @@ void choose_drill(Service& service, const std::multiset<std::string>& units) {
 
 void add_access_notes(const Service& service, Words& notes) {
   const Identity& is = service.identity;
-  if (is.needs_key) {
+  if (is.needs_key && service.has_key) {
+    notes.push_back(service.name + ": The servers refuse the API key. Correct " + kKeyPath + ".");
+  } else if (is.needs_key) {
     notes.push_back(service.name + ": " + key_advice(service.name, is) + " Then uncomment `" +
                     auth_line(service.name) + "` in " + kSpecPath +
                     ", and run `systemctl reload fettled`.");
@@ -369,6 +373,8 @@ std::vector<Service> choose_services(const Found& found, const Options& options,
   for (Service& service : services) {
     service.identity = common_identity(service.nodes);
     service.at_gateway = options.gateway.has_value();
+    service.paths = options.paths;
+    service.has_key = !options.api_key.empty();
     choose_drill(service, units);
     add_notes(service, notes);
   }

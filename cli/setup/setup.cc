@@ -1,16 +1,22 @@
 #include "cli/setup/setup.h"
 
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <netdb.h>
 #include <unistd.h>
 
 #include <csignal>
 #include <cstdio>
-#include <thread>
 
 #include "cli/commands/service.h"
+#include "cli/setup/cluster.h"
 #include "cli/setup/gateway.h"
 #include "cli/setup/look.h"
+#include "cli/setup/named_servers.h"
 #include "cli/setup/report.h"
+#include "cli/setup/steps.h"
 #include "cli/setup/write.h"
+#include "io/loop/service.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -24,9 +30,9 @@ Status check_call(const Common& common, const Options& options) {
     return fail(Code::Invalid, "--address '" + ascii(options.address) +
                                    "' is not an IP address of this host. See: ip -brief address");
   }
-  if (const auto at = read_listen_address("--gateway", options.gateway.value_or(""));
+  if (const auto at = spec::read_listen_option(options.listen_flag(), options.gateway.value_or(""));
       at && !io::is_own(at->host)) {
-    return fail(Code::Invalid, "--gateway: " + at->host +
+    return fail(Code::Invalid, options.listen_flag() + ": " + at->host +
                                    " is not an IP address of this host. See: ip -brief address");
   }
   if (!options.dry_run && geteuid() != 0) {
@@ -35,71 +41,103 @@ Status check_call(const Common& common, const Options& options) {
   return {};
 }
 
-Status confirm(const Common& common, const Plan& plan) {
-  if (common.format != Format::Table || isatty(STDIN_FILENO) != 1) {
-    return fail(Code::Invalid, std::string("Nothing was written. Pass --yes") +
-                                   (plan.connection ? " --edit" : "") +
-                                   " to accept without a question.");
-  }
-  std::fprintf(stderr, "%s and start fettled? [y/N] ",
-               plan.connection ? "Make these changes" : "Write these files");
-  std::array<char, 256> line{};
-  const bool read = std::fgets(line.data(), line.size(), stdin) != nullptr;
-  const std::string answer = joined(split(lower_case(line.data()), " \r\n"));
-  if (read && has({"y", "yes"}, answer)) return {};
-  return fail(Code::Cancelled, "Nothing was written.");
-}
-
-/// Waits for a verdict on each node that answered setup, so the user's next command finds one.
-void await_verdicts(Client& client, const Plan& plan) {
-  constexpr core::Duration kVerdictsWithin = std::chrono::seconds(30);
-  constexpr auto kAskEvery = std::chrono::milliseconds(100);
-  const core::Time latest = io::Loop::now() + kVerdictsWithin;
-  for (const Service& service : plan.services) {
-    for (const Node& node : service.nodes) {
-      while (node.asked.identity.answers && io::Loop::now() < latest) {
-        const auto seen = client.get("/v1/nodes/" + url_part(node.name));
-        if (seen && !has({"unknown", "starting"}, seen->value("verdict", "unknown"))) break;
-        std::this_thread::sleep_for(kAskEvery);
-      }
+std::vector<Interface> find_interfaces() {
+  std::vector<Interface> interfaces;
+  ifaddrs* first = nullptr;
+  if (getifaddrs(&first) != 0) return interfaces;
+  for (const ifaddrs* one = first; one != nullptr; one = one->ifa_next) {
+    const bool usable = one->ifa_addr != nullptr && one->ifa_addr->sa_family == AF_INET &&
+                        (one->ifa_flags & IFF_UP) != 0;
+    std::array<char, NI_MAXHOST> ip{};
+    if (usable && getnameinfo(one->ifa_addr, sizeof(sockaddr_in), ip.data(), ip.size(), nullptr, 0,
+                              NI_NUMERICHOST) == 0) {
+      interfaces.push_back({one->ifa_name, ip.data()});
     }
   }
+  freeifaddrs(first);
+  return interfaces;
 }
 
-/// A gateway that runs is never restarted, which would cut its requests.
-Status start_gateway() {
-  if (access("/run/systemd/system", F_OK) != 0) {
-    return fail(Code::Io,
-                "systemd does not run on this host. Start both programs yourself: fettle-gateway, "
-                "and fettled --config /etc/fettle/fettled.yaml");
-  }
-  FETTLE_CHECK(run_system_program({"systemctl", "enable", "--now", kGatewayUnit}));
+/// --invite implies --cluster and --address. A member of a cluster keeps its own.
+Status complete_invitation(Options& options) {
+  if (options.invite.empty()) return {};
+  FETTLE_TRY(const auto text, read_if_there(kMemberPath));
+  const spec::MemberFile own = spec::parse_member({kMemberPath, text.value_or("")}, io::host_name())
+                                   .member.value_or(spec::MemberFile{});
+  if (own.is_agent()) return fail(Code::Conflict, own.name + " is an agent. Run this on a voter.");
+  if (options.cluster.empty()) options.cluster = own.cluster;
+  if (options.address.empty() && own.listen_cluster) options.address = own.listen_cluster->host;
+  if (!options.address.empty()) return {};
+  FETTLE_TRY(options.address, choose_own_address(find_interfaces(), read_proc("/proc/net/route")));
   return {};
+}
+
+/// The command for the invited host.
+Result<std::string> invite(const Options& options, const Plan& plan) {
+  FETTLE_TRY(const ordered_json answer,
+             Client({.socket = plan.member.listen_socket})
+                 .post("/v1/invitations", {{"name", options.invite}, {"role", "agent"}}));
+  return "fettle join " + cell(answer.at("server")) + " --token " + cell(answer.at("token")) +
+         (options.yes ? " --yes" : "");
+}
+
+void print_invitation(const Options& options, const std::string& command) {
+  std::printf("\nWithin an hour, install the package on %s, and run this there as root:\n  %s\n",
+              options.invite.c_str(), command.c_str());
+  std::printf(
+      "Fettle sends no secrets. So that %s can alert while this host is down, add `--receiver "
+      "URL`\n"
+      "to that command, or first copy /etc/fettle/secrets there.\n",
+      options.invite.c_str());
 }
 
 Status carry_out(Common common, const Options& options, const Plan& plan, Words& written) {
   if (!plan.obstacle.empty()) return fail(Code::Conflict, "Nothing was written. " + plan.obstacle);
   common.socket = plan.member.listen_socket;
   Client client({.socket = common.socket});
-  const bool gateway = !plan.gateway_addresses().empty();
+  const bool proposed = !plan.gateway_addresses().empty();
+  // An interrupted run may have written the files, and not started it.
+  const bool gateway = proposed || (!options.invite.empty() && gateway_in_use(plan.member));
   const bool changes =
       plan.connection || std::ranges::any_of(plan.files, &File::changes) ||
       (gateway && !run_system_program({"systemctl", "--quiet", "is-active", kGatewayUnit}));
   if (!changes && client.get_text("/readyz")) return {};
-  if (!options.yes) FETTLE_CHECK(confirm(common, plan));
+  if (!options.yes) {
+    const std::string what = plan.connection ? "Make these changes" : "Write these files";
+    const std::string flags = plan.connection                ? "--yes --edit"
+                              : proposed && !options.gateway ? "--yes --gateway"
+                                                             : "--yes";
+    FETTLE_CHECK(ask_operator(common, what + " and start fettled?", flags));
+  }
   FETTLE_CHECK(write_plan(plan, options, written));
   if (gateway) FETTLE_CHECK(start_gateway());
   FETTLE_CHECK(start_service(common));
-  await_verdicts(client, plan);
+  Words answering;
+  for (const Service& service : plan.services) {
+    for (const Node& node : service.nodes) {
+      if (node.asked.identity.answers) answering.push_back(node.name);
+    }
+  }
+  await_verdicts(client, answering);
   return {};
 }
 
-Status set_up(const Common& common, const Options& options) {
+Status set_up(const Common& common, Options options, const NamedServers& named) {
+  FETTLE_CHECK(complete_invitation(options));
   FETTLE_CHECK(check_call(common, options));
+  if (!named.urls.empty()) {
+    FETTLE_TRY(options.api_key, read_api_key(named.api_key_file));
+    FETTLE_TRY(options.tls_ca, absolute_ca(named.tls_ca));
+    FETTLE_CHECK(take_urls(named.urls, options));
+  }
   FETTLE_TRY(const Found found, look(options));
   FETTLE_TRY(Plan plan, make_plan(found, options));
   if (plan.founds_group) FETTLE_CHECK(add_certificates(plan));
   check_data(plan);
+  if (plan.spec && plan.obstacle.empty()) {
+    const Status fits = check_surroundings(*plan.spec, plan.member, plan.notes);
+    if (!fits) plan.obstacle = fits.error().what;
+  }
   const std::vector<Death> deaths = play_deaths(plan);
   if (common.format == Format::Table) {
     if (!only_founds_group(found, options)) print_found(found, plan);
@@ -109,26 +147,35 @@ Status set_up(const Common& common, const Options& options) {
   Words written;
   Status done = options.dry_run ? Status{} : carry_out(common, options, plan, written);
   const bool ready = done && !options.dry_run;
+  std::string join;
+  if (ready && !options.invite.empty()) {
+    const auto command = invite(options, plan);
+    join = command.value_or("");
+    if (!command) done = std::unexpected(command.error());
+  }
   if (common.format != Format::Table) {
     ordered_json document = document_of(found, plan, deaths);
     document["written"] = written;
     document["ready"] = ready;
+    document["join"] = join;
     print_document(common.format, document);
     return done;
   }
   for (const std::string& path : written) std::printf("wrote %s\n", path.c_str());
   if (options.dry_run) std::printf("Dry run: nothing was written. %s\n", plan.obstacle.c_str());
-  if (ready) print_next_steps(plan);
+  if (ready) print_next_steps(plan, !options.invite.empty());
+  if (!join.empty()) print_invitation(options, join);
   return done;
 }
 
 }  // namespace
 
-int run(const Common& common, const Options& options) {
+int run(const Common& common, const Options& options, const NamedServers& named) {
   std::signal(SIGPIPE, SIG_IGN);  // a server may hang up during a question
   Options meant = options;        // an operator who is asked sees the edits first
   meant.edit = options.edit || (!options.yes && common.format == Format::Table);
-  const Status done = set_up(common, meant);
+  meant.guided = options.guided || (!options.yes && common.format == Format::Table);
+  const Status done = set_up(common, meant, named);
   std::fflush(stdout);
   return done ? 0 : say(done.error());
 }

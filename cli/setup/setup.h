@@ -7,7 +7,14 @@
 
 namespace fettle::cli::setup {
 
+/// The options that setup shares with `fettle up`, as the operator typed them.
+struct NamedServers {
+  Words urls;
+  std::string api_key_file;
+  std::string tls_ca;
+};
+
 /// Returns the exit code.
-int run(const Common& common, const Options& options);
+int run(const Common& common, const Options& options, const NamedServers& named);
 
 }  // namespace fettle::cli::setup

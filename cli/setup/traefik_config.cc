@@ -205,6 +205,7 @@ Result<std::vector<Pool>> services_in(const std::string& file) {
     for (const spec::Value& one : value_at(service.value, {"loadBalancer", "servers"}).list) {
       if (pool.servers.size() >= kServersMax) break;
       pool.servers.push_back(server_at_url(value_at(one, {"url"}).text));
+      pool.servers.back().options.weight = value_at(one, {"weight"}).text;
     }
     pool.http = std::ranges::none_of(pool.servers, is_hosted);
     if (pool.servers.empty()) continue;

@@ -25,19 +25,6 @@ std::string ascii(std::string text) {
   return text;
 }
 
-std::string scalar(const std::string& text) {
-  const bool begins_well = !text.empty() && (is_letter(text[0]) || text[0] == '/');
-  const bool plain = std::ranges::all_of(
-      text, [](char c) { return is_alphanumeric(c) || std::string_view("/._-@").contains(c); });
-  if (begins_well && plain && !has({"null", "true", "false"}, lower_case(text))) return text;
-  std::string quoted = "\"";
-  for (const char c : printable(text)) {
-    if (c == '"' || c == '\\') quoted += '\\';
-    quoted += c;
-  }
-  return quoted + "\"";
-}
-
 std::string name_from(std::string_view text) {
   constexpr std::size_t kStemBytesMax = 48;
   std::string name;

@@ -6,6 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include "spec/edit/yaml_edit.h"
+
 namespace fettle::cli::setup {
 
 using Words = std::vector<std::string>;
@@ -20,8 +22,7 @@ inline bool has(const Words& words, std::string_view word) {
 /// Replaces each byte that is not printable ASCII with `?`.
 std::string ascii(std::string text);
 
-/// `text` as one YAML scalar, in quotes if it needs them.
-std::string scalar(const std::string& text);
+using spec::edit::scalar;
 
 /// A valid name that is close to `text`, and short enough for a suffix.
 std::string name_from(std::string_view text);

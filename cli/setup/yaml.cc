@@ -96,6 +96,10 @@ std::string engine_yaml(const Service& service) {
                    "probes: [{name: live, kind: http, path: /v1/models}]");
   }
   if (is.tls) text += choice(4, tls_advice(service.name, *is.tls), tls_line(service.name, *is.tls));
+  if (service.has_key) {
+    return text + choice(4, std::string("The probes send the key in ") + kKeyPath + ".",
+                         "auth: {type: bearer, secret: api_key}");
+  }
   if (!is.needs_key) return text;
   return text + choice(4, key_advice(service.name, is) + " Then uncomment the next line.",
                        "# " + auth_line(service.name));
@@ -104,7 +108,8 @@ std::string engine_yaml(const Service& service) {
 std::string traffic_yaml(const Service& service) {
   if (service.listen) {
     return choice(4, "Fettle's gateway takes this service's requests here.",
-                  "traffic: {kind: gateway, listen: " + scalar(to_string(*service.listen)) + "}");
+                  "traffic: {kind: gateway, listen: " + scalar(to_string(*service.listen)) +
+                      (service.paths.empty() ? "" : ", paths: " + list_of(service.paths)) + "}");
   }
   if (service.socket.empty()) {
     return choice(4, service.backends.empty() ? "No `traffic`: no backend has these servers."

@@ -21,6 +21,8 @@ struct Settings {
   std::string api_key;                  // empty: none
   std::string tls_ca;                   // an absolute path; empty: the system's
   std::uint64_t gateway_memory = 0;     // bytes; 0: the gateway chooses
+  std::string api_key_file;             // an absolute path; empty: the key is from the environment
+  std::vector<spec::ServerUrl> urls;
 
   /// fettled demands that beyond loopback, and a token with it.
   [[nodiscard]] bool web_ui_has_tls() const { return !core::is_loopback(web_ui.host); }

@@ -75,6 +75,17 @@ const char* clause_of(gateway::Lost why) {
   return "";
 }
 
+std::string shell_word(const std::string& text) {
+  const bool plain = std::ranges::all_of(text, [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
+           std::string_view("0123456789/:._-").contains(c);
+  });
+  if (plain) return text;
+  std::string quoted = "'";
+  for (const char c : printable(text)) quoted += c == '\'' ? "'\\''" : std::string(1, c);
+  return quoted + "'";
+}
+
 /// Nobody can connect to a wildcard from another host, and browsers refuse it.
 std::string where_to_connect(const char* scheme, core::Address at, const char* path) {
   if (!spec::is_wildcard(at.host)) return scheme + to_string(at) + path;
@@ -83,6 +94,20 @@ std::string where_to_connect(const char* scheme, core::Address at, const char* p
 }
 
 }  // namespace
+
+std::string setup_command(const Settings& settings) {
+  const bool from_variable = !settings.api_key.empty() && settings.api_key_file.empty();
+  std::string command = from_variable ? "sudo --preserve-env=FETTLE_API_KEY" : "sudo";
+  command += " fettle setup --listen " + shell_word(to_string(settings.listen));
+  const auto add = [&](const std::string& option, const std::string& value) {
+    if (!value.empty()) command += option + " " + shell_word(value);
+  };
+  add(" --api-key-file", settings.api_key_file);
+  add(" --tls-ca", settings.tls_ca);
+  for (const std::string& path : settings.more_paths) add(" --path", path);
+  for (const spec::ServerUrl& server : settings.urls) add("", server.url());
+  return command;
+}
 
 std::vector<std::string> about_addresses(const Settings& settings) {
   const bool tls = settings.web_ui_has_tls();

@@ -15,7 +15,10 @@ namespace fettle::cli::up {
 
 /// What it cannot do. It is printed once, and `fettle doctor` has it too.
 inline constexpr const char* kLimits =
-    "`fettle up` restarts no server and sends no alert. For that, run: sudo fettle setup --gateway";
+    "`fettle up` restarts no server and sends no alert. For that, use `fettle setup`.";
+
+/// The command that sets the same servers and listener up for good, quoted for a shell.
+std::string setup_command(const Settings& settings);
 
 /// Where clients and browsers find it.
 std::vector<std::string> about_addresses(const Settings& settings);

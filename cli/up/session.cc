@@ -236,7 +236,8 @@ class Session {
     deadline_.stop();
     print("\n" + joined(about_addresses(settings_), "\n") + "\n" +
           "In another shell  fettle status, fettle incidents, fettle doctor\n" + kLimits +
-          "\nCtrl-C stops.\n");
+          "\nTo keep this set-up, stop it, install the package, and add `--receiver URL` to:\n  " +
+          setup_command(settings_) + "\nCtrl-C stops.\n");
   }
 
   bool take_report(std::string_view line) {

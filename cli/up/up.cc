@@ -10,44 +10,16 @@
 
 #include "base/text.h"
 #include "cli/setup/named_servers.h"
-#include "cli/setup/tls_client.h"
 #include "cli/up/folder.h"
 #include "cli/up/session.h"
 #include "io/loop/files.h"
 #include "io/net/address.h"
 #include "io/net/certificates.h"
-#include "spec/forms.h"
 
 namespace fettle::cli::up {
 namespace {
 
-constexpr const char* kKeyVariable = "FETTLE_API_KEY";
-
-Result<std::string> read_api_key(const std::string& file) {
-  constexpr std::size_t kKeyBytesMax = 8192;
-  const char* variable = std::getenv(kKeyVariable);
-  std::string key = variable == nullptr ? "" : variable;
-  if (!file.empty()) {
-    const auto text = io::read_file(file, kKeyBytesMax);
-    if (!text) return fail(Code::Invalid, "--api-key-file: " + text.error().what);
-    key = *text;
-  }
-  key = spec::read_key(std::move(key));
-  const std::string source = file.empty() ? kKeyVariable : "--api-key-file " + printable(file);
-  if (has_control(key) || key.size() > kKeyBytesMax || (key.empty() && !file.empty())) {
-    return fail(Code::Invalid, source + " must hold one line: the servers' API key.");
-  }
-  return key;
-}
-
-Result<std::string> absolute_ca(const std::string& file) {
-  if (file.empty()) return "";
-  std::error_code failed;
-  std::string path = std::filesystem::absolute(file, failed).lexically_normal();
-  const auto loaded = io::TlsContext::load_client({.ca = path});
-  if (!loaded) return fail(Code::Invalid, "--tls-ca: " + loaded.error().what);
-  return path;
-}
+using setup::kKeyVariable;
 
 /// The errno of a bind there, or 0.
 int try_to_bind(const core::Address& at) {
@@ -175,9 +147,14 @@ Status serve(const Common& common, const Options& options) {
                     .gateway_memory = options.gateway_memory};
   FETTLE_TRY(settings.listen, spec::read_listen_option("--listen", options.listen));
   FETTLE_TRY(auto urls, spec::read_server_urls(options.urls));
-  FETTLE_TRY(settings.api_key, read_api_key(options.api_key_file));
-  FETTLE_TRY(settings.tls_ca, absolute_ca(options.tls_ca));
+  FETTLE_TRY(settings.api_key, setup::read_api_key(options.api_key_file));
+  FETTLE_TRY(settings.tls_ca, setup::absolute_ca(options.tls_ca));
   FETTLE_TRY(urls, setup::resolve_servers(urls, settings.listen));
+  std::error_code ignored;
+  if (!options.api_key_file.empty()) {
+    settings.api_key_file = std::filesystem::absolute(options.api_key_file, ignored);
+  }
+  settings.urls = urls;
   Programs programs{.environment = environment_for_children(), .print_logs = options.verbose};
   FETTLE_TRY(programs.fettled, find_program("fettled"));
   FETTLE_TRY(programs.gateway, find_program("fettle-gateway"));

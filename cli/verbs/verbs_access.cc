@@ -1,4 +1,7 @@
 // The verbs for tokens, certificates, joining and the audit.
+#include <memory>
+
+#include "cli/setup/join_host.h"
 #include "cli/verbs/verbs.h"
 
 namespace fettle::cli {
@@ -63,16 +66,30 @@ void add_joining(CLI::App& app, Chosen& chosen) {
       ->required();
   invite->add_option("--for", chosen.token.length, "the invitation's lifetime; default 1h");
 
+  const auto own = std::make_shared<setup::HostOptions>();  // shared by the parser and the act
   auto* join =
-      add_verb(&app, chosen, "join", "join a group: set up certificate, configuration and service",
-               [&] { return join_group(chosen.common, chosen.join); });
+      add_verb(&app, chosen, "join", "join a group, and add this host's servers to its spec",
+               [&chosen, own] { return setup::join_host(chosen.common, chosen.join, *own); });
   join->add_option("host", chosen.join.host, "the voter that invited this host: HOST or HOST:PORT")
       ->transform(address_or_url(spec::Scheme::Either))
       ->required();
+  join->add_option("url", own->urls, "only these servers of this host; default: all that it finds");
+  join->add_flag("-y,--yes", own->yes, "add the servers without asking");
+  join->add_flag("--dry-run", own->dry_run, "show the proposal and change nothing");
+  join->add_option("--receiver", own->receiver,
+                   "the URL for alerts, as the first host has it; default: $FETTLE_RECEIVER")
+      ->type_name("URL")
+      ->transform(spec::with_lower_case_scheme);
+  join->add_flag("--no-gateway", own->no_gateway, "run no gateway on this host");
+  join->add_option("--service", own->service, "the service for a server that fits several")
+      ->type_name("NAME");
+  join->add_option("--container-socket", own->container_socket, "the socket of Docker or Podman")
+      ->type_name("PATH");
   join->add_option("--token", chosen.common.token,
                    "from `fettle member invite`; or use --token-file");
-  join->add_option("--address", chosen.join.address,
-                   "this voter's IP or IP:PORT; default: the IP that HOST sees, port 7701")
+  join->add_option(
+          "--address", chosen.join.address,
+          "this host's IP, or a voter's IP:PORT; default: the IP that HOST sees, port 7701")
       ->transform(address_or_url(spec::Scheme::Either));
   join->add_option("--zone", chosen.join.zone, "its failure domain");
   join->add_option("--allow-unit", chosen.join.units, "Fettle may restart this unit here");

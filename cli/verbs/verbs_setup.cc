@@ -8,6 +8,34 @@
 
 namespace fettle::cli {
 
+namespace {
+
+/// The options that 0.3.0 did not have. Each of them asks for the guided proposal.
+std::vector<const CLI::Option*> add_guided_options(CLI::App& verb, setup::Options& options,
+                                                   setup::NamedServers& named,
+                                                   std::string& listen) {
+  CLI::Option* urls = verb.add_option("url", named.urls,
+                                      "only these servers, behind the gateway, as in `fettle up`");
+  const auto add = [&verb](const char* name, const char* type, auto& into, const char* help) {
+    return verb.add_option(name, into, help)->type_name(type);
+  };
+  return {urls,
+          add("--listen", "ADDR", listen, "use the gateway, with this one address for all services")
+              ->excludes("--gateway"),
+          verb.add_flag("--no-gateway", options.no_gateway, "do not propose the gateway"),
+          add("--invite", "NAME", options.invite,
+              "found a group if needed, and print the command for this other host"),
+          add("--api-key-file", "FILE", named.api_key_file,
+              "with URLs: a file with the servers' API key; default: $FETTLE_API_KEY")
+              ->needs(urls),
+          add("--tls-ca", "FILE", named.tls_ca, "with URLs: the CA of https servers")->needs(urls),
+          add("--path", "PATH", options.paths, "with URLs: another path that the gateway passes")
+              ->allow_extra_args(false)
+              ->needs(urls)};
+}
+
+}  // namespace
+
 void add_setup(CLI::App& app, Chosen& chosen) {
   const auto options = std::make_shared<setup::Options>();  // shared by the parser and the act
   auto* verb = app.add_subcommand(
@@ -32,7 +60,8 @@ void add_setup(CLI::App& app, Chosen& chosen) {
       ->transform(spelled_as(kinds));
   add("--name", "NAME", options->name, "this member's name; default: the host name");
   add("--cluster", "NAME", options->cluster, "make this host the first voter of a new group");
-  add("--address", "IP", options->address, "with --cluster: where other hosts reach this one");
+  add("--address", "IP", options->address,
+      "with --cluster or --invite: where other hosts reach this one");
   add("--haproxy-config", "FILE", options->haproxy_configs,
       "HAProxy's files or folders; default: those that it runs with");
   add("--haproxy-socket", "SOCKET", options->haproxy_socket,
@@ -54,12 +83,16 @@ void add_setup(CLI::App& app, Chosen& chosen) {
       add("--gateway", "ADDR", *listen,
           "send the traffic through Fettle's gateway; ADDR is optional: IP:PORT, or PORT")
           ->expected(0, 1);
-  verb->callback([&chosen, options, gateway, listen] {
-    if (gateway->count() > 0) options->gateway = *listen;
+  const auto named = std::make_shared<setup::NamedServers>();
+  const auto guided = add_guided_options(*verb, *options, *named, *listen);
+  verb->callback([&chosen, options, verb, gateway, listen, named, guided] {
+    options->guided = std::ranges::any_of(guided, [](auto* one) { return one->count() > 0; });
+    options->one_listener = verb->count("--listen") > 0 || !named->urls.empty();
+    if (gateway->count() > 0 || options->one_listener) options->gateway = *listen;
     constexpr std::string_view kScheme = "unix://";  // as in DOCKER_HOST
     std::string& socket = options->container_socket;
     if (socket.starts_with(kScheme)) socket.erase(0, kScheme.size());
-    chosen.act = [&chosen, options] { return setup::run(chosen.common, *options); };
+    chosen.act = [&chosen, options, named] { return setup::run(chosen.common, *options, *named); };
   });
 }
 

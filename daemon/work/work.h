@@ -40,6 +40,7 @@ struct WorkConfig {
   /// Called before a person's spec is committed, with the digest of its files; `then` goes on.
   /// Empty: this member's own files are not the spec.
   std::function<void(std::uint64_t digest, std::function<void()> then)> before_apply;
+  std::function<void(api::HostRequest, std::function<void(Result<std::string>)>)> add_host{};
 };
 
 class Work final : public api::Backend {
@@ -69,6 +70,9 @@ class Work final : public api::Backend {
              std::function<void(api::ParseOutcome)> done) override;
   void change_members(api::MemberChange change,
                       std::function<void(Result<std::string>)> done) override;
+  void add_host(api::HostRequest request, std::function<void(Result<std::string>)> done) override {
+    config_.add_host(std::move(request), std::move(done));
+  }
   void transfer(std::string to, std::function<void(Result<std::string>)> done) override;
   void test_receiver(std::string receiver, std::string who,
                      std::function<void(Result<std::string>)> done) override;

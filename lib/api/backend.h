@@ -113,6 +113,14 @@ struct Rendered {
 };
 using ReadDone = std::function<void(Result<Rendered>)>;
 
+/// A joining host's servers, for the spec.
+struct HostRequest {
+  std::string member;
+  std::string offer;  // the JSON of POST /v1/join/nodes
+  bool dry_run = false;
+  core::Caller caller;
+};
+
 class Backend {
  public:
   virtual ~Backend() = default;
@@ -131,6 +139,8 @@ class Backend {
   /// Commits the change; its answer is a sentence. Asked again it says that it is so already.
   virtual void change_members(MemberChange change,
                               std::function<void(Result<std::string>)> done) = 0;
+  /// Adds them to this voter's spec files, and applies those. Answers with the route's JSON.
+  virtual void add_host(HostRequest request, std::function<void(Result<std::string>)> done) = 0;
   /// Hands the leadership to the member `to`, or to whoever is furthest if it is empty.
   virtual void transfer(std::string to, std::function<void(Result<std::string>)> done) = 0;
   /// Sends the receiver a message that says it is a test by `who`, from this host; answers how long

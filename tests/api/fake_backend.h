@@ -79,6 +79,11 @@ class FakeBackend : public Backend {
     changes.push_back(std::move(change));
     later([done = std::move(done)] { done("changed"); });
   }
+  std::vector<HostRequest> added_hosts;
+  void add_host(HostRequest request, std::function<void(Result<std::string>)> done) override {
+    added_hosts.push_back(std::move(request));
+    later([done = std::move(done)] { done("{}"); });
+  }
   void transfer(std::string to, std::function<void(Result<std::string>)> done) override {
     transfers.push_back(std::move(to));
     later([done = std::move(done)] { done("handed over"); });

@@ -60,6 +60,7 @@ TEST(Gate, EachRoleMayWhatTheDocumentationSays) {
   for (const char* path : {"/v1/snapshot", "/v1/tokens", "/v1/of-a-later-version"})
     EXPECT_EQ(who_may("GET", path), "ada ") << path;
   EXPECT_EQ(who_may("POST", "/v1/join"), "gpu9 ada ");
+  EXPECT_EQ(who_may("POST", "/v1/join/nodes"), "gpu9 ada ");
 }
 
 TEST(Gate, TheGroupOfTheSocketOperatesAndOnlyRootAppliesASpec) {

@@ -5,6 +5,7 @@
 #include "cli/setup/gateway.h"
 #include "cli/setup/listeners.h"
 #include "site.h"
+#include "spec/addresses.h"
 
 namespace fettle::cli::setup::setup_gateway_test {
 
@@ -31,6 +32,34 @@ TEST(SetupGateway, IsOnlyOfferedWithoutTheFlag) {
   const Plan behind = make_plan(site(), {.yes = true}).value();
   EXPECT_TRUE(behind.gateway_offer.contains("the one upstream"));
   EXPECT_EQ(behind.spec->services.at(0).traffic.kind, "haproxy");
+}
+
+TEST(SetupGateway, IsProposedWhereNoLoadBalancerIsFound) {
+  const Plan plan = make_plan(host_with({"chat"}), {.guided = true}).value();
+  EXPECT_EQ(plan.gateway_addresses(), Words{"127.0.0.1:8081"});
+  EXPECT_EQ(plan.files.size(), 2U);
+  EXPECT_EQ(make_plan(site(), {.guided = true})->gateway_addresses(), Words{});
+  EXPECT_EQ(make_plan(host_with({"chat"}), {.no_gateway = true, .guided = true})->files.at(0).path,
+            kHaproxyPath);
+}
+
+TEST(SetupGateway, ListenIsSharedAndClientsGetAnAddressThatWorks) {
+  const Plan plan =
+      make_plan(host_with({"chat", "code"}), {.gateway = ":9000", .one_listener = true}).value();
+  ASSERT_EQ(plan.obstacle, "");
+  EXPECT_EQ(plan.gateway_addresses(), Words{"0.0.0.0:9000"});
+  EXPECT_EQ(plan.gateway_changes.at(1).text, "Send the clients of code to http://gpu1:9000/v1");
+}
+
+TEST(SetupGateway, SaysThatItDropsWeightsAndLimits) {
+  const auto is_noted = [](const std::string& options) {
+    const std::string backend = "backend be\n mode http\n default-server weight 100\n";
+    const Found found = site(backend + " server a 10.0.0.1:1\n server b 10.0.0.1:2 " + options);
+    return joined(make_plan(found, {.gateway = ""})->notes).contains("in be are dropped");
+  };
+  EXPECT_FALSE(is_noted("check"));
+  EXPECT_TRUE(is_noted("weight 10"));
+  EXPECT_TRUE(is_noted("maxconn 4"));
 }
 
 TEST(SetupGateway, GivesEachServiceAFreePortAndADrill) {
@@ -65,11 +94,11 @@ TEST(SetupGateway, SaysNothingOfAHaproxyThatHasNoneOfItsServers) {
 }
 
 TEST(SetupGateway, RefusesABadAddressAndAPortInUse) {
-  for (const char* wrong : {"gpu1:80", "0", "70000", "10.0.0.1", "10.0.0.0/8:80", "http://x"}) {
+  for (const char* wrong : {"gpu1:80", "0", "70000", "10.0.0.0/8:80", "http://x"}) {
     EXPECT_FALSE(check_options({.gateway = wrong})) << wrong;
   }
-  EXPECT_EQ(to_string(read_listen_address("", "localhost:81").value()), "127.0.0.1:81");
-  EXPECT_EQ(to_string(read_listen_address("", "[::]:81").value()), "[::]:81");
+  EXPECT_EQ(to_string(spec::read_listen_option("", "localhost:81").value()), "127.0.0.1:81");
+  EXPECT_EQ(to_string(spec::read_listen_option("", "[::]:81").value()), "[::]:81");
   EXPECT_TRUE(make_plan(host_with({"chat"}), {.gateway = "8080"})->obstacle.contains("in use"));
 }
 

@@ -51,6 +51,21 @@ TEST(UpAddresses, AWildcardIsNeverPrintedAsAUrl) {
   EXPECT_TRUE(lines.at(1).contains("https://[::1]:7710/, or at any other address"));
 }
 
+TEST(UpSentences, TheSetupCommandHasEveryOptionAndNoKey) {
+  Settings settings = kSettings;
+  settings.listen = {"::", 80};
+  settings.urls = spec::read_server_urls({"gpu1:1,https://gpu2"}).value();
+  settings.more_paths = {"/it's*"};
+  settings.tls_ca = "/ca.pem";
+  settings.api_key = "secret";
+  EXPECT_EQ(setup_command(settings),
+            R"(sudo --preserve-env=FETTLE_API_KEY fettle setup --listen '[::]:80' --tls-ca /ca.pem )"
+            R"(--path '/it'\''s*' http://gpu1:1 https://gpu2:443)");
+  settings.api_key_file = "/my key";
+  EXPECT_TRUE(setup_command(settings).starts_with(
+      "sudo fettle setup --listen '[::]:80' --api-key-file '/my key' --tls-ca"));
+}
+
 TEST(UpServers, AreAwaitedWhileSilentOrLoading) {
   Server server = read_urls({"gpu1:1"}).at(0);
   EXPECT_EQ(why_not_up(server), "its name has no address");

@@ -118,6 +118,34 @@ Status let_join(const Request& request, Backend& backend, const Done& done) {
   return {};
 }
 
+/// An invitation may look at the proposal. To change the spec, its holder also shows the
+/// certificate that it got for this invitation. An admin's token takes the place of one that has
+/// expired.
+Status add_joining_nodes(const Request& request, Backend& backend, const Done& done) {
+  FETTLE_TRY(const json body,
+             body_of(request, {"servers", "service", "gateway", "ports_in_use", "dry_run"}));
+  FETTLE_TRY(const bool dry_run, flag_in(body, "dry_run"));
+  const bool invited = request.visitor.invited_as.has_value();
+  const auto holder = io::holder_of(request.shown.certificate);
+  const std::string member = invited || !holder ? request.visitor.name : holder->member;
+  if (!(invited && dry_run) && (!holder || holder->member != member)) {
+    return fail(Code::Refused, "this needs the certificate of the member whose nodes are added");
+  }
+  const HostRequest asked{member, body.dump(), dry_run, caller_of(request)};
+  const auto add = [asked, &backend, done, request] {
+    backend.add_host(asked, [done, request](Result<std::string> reply) {
+      done(reply ? Response{.body = *std::move(reply)} : write_error(reply.error(), request));
+    });
+  };
+  if (invited && !dry_run) {
+    write_then(request, backend,
+               core::command::Join{request.shown.token, request.shown.certificate.key}, done, add);
+  } else {
+    add();
+  }
+  return {};
+}
+
 Status renew_certificate(const Request& request, Backend& backend, const Done& done) {
   const io::PeerNames shown = request.shown.certificate;
   const auto holder = io::holder_of(shown);
@@ -155,6 +183,7 @@ Status begin_access(const Request& request, Backend& backend, const Done& done) 
   if (asked == "POST /v1/tokens" || asked == "POST /v1/invitations")
     return give_token(request, backend, done);
   if (asked == "POST /v1/join") return let_join(request, backend, done);
+  if (asked == "POST /v1/join/nodes") return add_joining_nodes(request, backend, done);
   if (asked == "POST /v1/certificates/renew") return renew_certificate(request, backend, done);
   if (asked == "POST /v1/certificates/revoke") return revoke_certificates(request, backend, done);
   if (request.method != "DELETE" || !request.path.starts_with(kOneToken))
@@ -168,7 +197,7 @@ Status begin_access(const Request& request, Backend& backend, const Done& done) 
 
 bool is_access(std::string_view path) {
   return path.starts_with("/v1/tokens") || path.starts_with("/v1/certificates/") ||
-         path == "/v1/invitations" || path == "/v1/join";
+         path == "/v1/invitations" || path == "/v1/join" || path == "/v1/join/nodes";
 }
 
 void write_access(const Request& request, Backend& backend, Done done) {

@@ -57,9 +57,10 @@ std::optional<Denial> deny(const Credentials& shown, const Visitor& visitor,
   // One stolen agent could hold every stream.
   if (is_member && path == "/v1/events") return Denial{403, "forbidden", "events need a token"};
   if (visitor.role >= needed) return std::nullopt;
-  if (method == "POST" && path == "/v1/join" && visitor.invited_as) return std::nullopt;
+  const bool joins = path == "/v1/join" || path == "/v1/join/nodes";
+  if (method == "POST" && joins && visitor.invited_as) return std::nullopt;
   if (method == "POST" && path == "/v1/certificates/renew" && is_member) return std::nullopt;
-  if (path == "/v1/join") {
+  if (joins) {
     return Denial{
         401, "unauthorized",
         "the token is not a valid invitation, or has expired. Run `fettle member invite` again"};

@@ -9,17 +9,23 @@ const { ROOT } = require('./scene.js');
 const QUESTION = '[y/N] ';
 const COMMAND_SECONDS = '420'; // a page's command may wait for ever
 
-/** The page's code blocks, as [{language, text}]. */
-const blocksOf = (page) =>
-  [...fs.readFileSync(path.join(ROOT, page), 'utf8').matchAll(/^```(\w*)\n(.*?)^```$/gms)]
-    .map(([, language, text]) => ({ language, text }));
+/** The code blocks of the page, or of its section with this heading, as [{language, text}]. */
+function blocksOf(page, heading = '') {
+  const whole = fs.readFileSync(path.join(ROOT, page), 'utf8');
+  const part = heading ? whole.split(/^## /m).find((section) => section.startsWith(`${heading}\n`)) : whole;
+  return [...part.matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(([, language, text]) => ({ language, text }));
+}
 
-/** Each command of a `console` block, with the lines shown as its output and the answer typed. */
+/**
+ * Each command of a `console` block, with the lines shown as its output and the answer typed. `host`
+ * is the name before the prompt, as in `gpu1$ `.
+ */
 const commandsIn = (block) =>
-  block.split(/^\$ /m).slice(1).map((text) => {
-    const [command, ...shown] = text.trimEnd().split('\n');
+  block.split(/^(?=\w*\$ )/m).map((text) => {
+    const [first, ...shown] = text.trimEnd().split('\n');
+    const [, host, command] = /^(\w*)\$ (.*)/.exec(first);
     const answer = shown.find((line) => line.includes(QUESTION))?.split(QUESTION)[1];
-    return { command, shown: shown.filter(Boolean), answer };
+    return { host, command, shown: shown.filter(Boolean), answer };
   });
 
 /** The lines must come in this order. `…` stands for any text, and blanks may differ. */
@@ -48,11 +54,12 @@ function type(host, command, answer = 'n') {
   });
 }
 
-/** Types one of `commandsIn`. It must succeed, and print what the page shows. */
+/** Types one of `commandsIn`. It must succeed, and print what the page shows. Returns the output. */
 async function follow(host, { command, shown, answer }) {
   const { code, output } = await type(host, command, answer);
   assert.strictEqual(code, 0, `${command}\n${output}`);
   assertShows(output, shown);
+  return output;
 }
 
 module.exports = { blocksOf, commandsIn, follow, type };

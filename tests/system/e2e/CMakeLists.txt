@@ -25,13 +25,14 @@ set(serial
   soak             # detection times under load
   trial            # no request is lost under load
   trial_nginx      # likewise
+  tutorial         # new requests succeed within 5 s of a power cut
   wan)             # round trips to within 15 ms
 
 # ./dev test has no time for these. Every other file runs in it.
 set(slow agents agreement alertmanager_restart compaction containers cut_off detect director_faults
   divert_group drift files gateway_timeouts late_reply leases limping litellm_plugin long_response nginx_host no_leader one_slot
   other_balancers package page playbook_tests process real_engines receiver_faults restart rollout setup_podman
-  soak systemd trained_models trial_nginx tutorial_containers wan warning_signs)
+  soak systemd trained_models trial_nginx tutorial tutorial_containers wan warning_signs)
 list(APPEND slow gateway_engines gateway_no_harm gateway_unit trial_gateway)
 list(APPEND slow keepalived two_boxes)
 list(APPEND slow gateway_real_routing)
@@ -40,7 +41,7 @@ foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
   # A sanitizer keeps freed memory, which is what the soak measures, its runtime does not start in the
   # service's sandbox, and it must come before anything preloaded.
-  if(FETTLE_SANITIZE AND name MATCHES "^(containers|gateway_unit|heal|nginx_host|one_slot|process|proxy|restart|rollout|setup_podman|soak|systemd|package|limping|sandbox|two_boxes|upgrade|tutorial.*)$")
+  if(FETTLE_SANITIZE AND name MATCHES "^(containers|gateway_unit|heal|nginx_host|one_slot|process|proxy|restart|rollout|second_host|setup_haproxy|setup_podman|soak|systemd|package|limping|sandbox|two_boxes|upgrade|tutorial.*)$")
     continue()
   endif()
   set(alone "")
@@ -86,7 +87,7 @@ endblock()
 fettle_node_test(e2e_killed_moments_repair killed_moments.test.js ENVIRONMENT STEPS=out,one,well,two,back MOMENTS=20)
 fettle_slow(e2e_killed_moments_repair)
 if(TEST e2e_tutorial_containers) # two hosts, each with many steps
-  set_tests_properties(e2e_tutorial_containers PROPERTIES TIMEOUT 3000)
+  set_tests_properties(e2e_tutorial e2e_tutorial_containers PROPERTIES TIMEOUT 3000)
 endif()
 set_tests_properties(e2e_gateway_engines PROPERTIES TIMEOUT 3000) # three engines, one after another
 fettle_slow(fettle-slow-sync)

@@ -1,0 +1,278 @@
+#include "spec/edit/joining_host.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "core/model/ip_range.h"
+#include "core/model/ports.h"
+#include "core/model/spec/gateway_watch.h"
+#include "spec/addresses.h"
+#include "spec/parse.h"
+
+namespace fettle::spec::edit {
+namespace {
+
+constexpr std::uint16_t kFirstGatewayPort = 8080;
+
+bool has_gateway(const core::ServiceSpec& service) {
+  return service.traffic.kind == core::kGatewayKind;
+}
+
+core::Address listener_of(const core::ServiceSpec& service) {
+  return core::parse_address(service.traffic.place).value_or(core::Address{});
+}
+
+bool is_local_only(const std::string& host) { return core::is_loopback(host) || is_wildcard(host); }
+
+bool can_stand_in(const OfferedServer& server, const core::ServiceSpec& service) {
+  const bool engine =
+      server.engine.empty() || service.engine == "generic" || server.engine == service.engine;
+  const bool model =
+      server.model.empty() || service.model.id.empty() || server.model == service.model.id;
+  return engine && model && server.tls == !service.access.tls.ca.empty();
+}
+
+/// A valid name that is close to `wish`, and that `is_taken` does not refuse.
+template <typename IsTaken>
+std::string free_name(const std::string& wish, const IsTaken& is_taken) {
+  constexpr std::size_t kStemBytesMax = 56;
+  std::string stem;
+  for (const char c : wish.substr(0, kStemBytesMax)) {
+    if (core::is_name(stem + c)) {
+      stem += c;
+    } else if (!stem.empty()) {
+      stem += '-';
+    }
+  }
+  if (stem.empty()) stem = "unnamed";
+  std::string name = stem;
+  for (int i = 2; is_taken(name); ++i) name = stem + "-" + std::to_string(i);
+  return name;
+}
+
+class Admitter {
+ public:
+  Admitter(Files files, const HostOffer& offer, const std::vector<std::string>& voters)
+      : offer_(offer), voters_(voters), result_{.files = std::move(files)} {}
+
+  Result<Admission> run() && {
+    FETTLE_CHECK(read_spec());
+    for (const OfferedServer& server : offer_.servers) {
+      FETTLE_CHECK(place(server));
+      FETTLE_CHECK(read_spec());
+    }
+    for (const core::ServiceSpec& service : services()) FETTLE_CHECK(share_gateway(service));
+    FETTLE_CHECK(read_spec());
+    return std::move(result_);
+  }
+
+ private:
+  const std::vector<core::ServiceSpec>& services() const { return result_.spec.services; }
+
+  Status read_spec() {
+    Parsed parsed = parse(result_.files, Strictness::Apply);
+    if (!parsed.spec) {
+      return fail(Code::Invalid,
+                  "the spec would not be valid: " + to_string(parsed.diagnostics.front()));
+    }
+    result_.spec = std::move(*parsed.spec);
+    return {};
+  }
+
+  Status leave_out(const OfferedServer& server, const std::string& why) {
+    result_.notes.push_back(to_string(server.address) + " is left out: " + why);
+    return {};
+  }
+
+  Status place(const OfferedServer& server) {
+    for (const core::ServiceSpec& service : services()) {
+      const auto known = std::ranges::find(service.nodes, server.address, &core::NodeSpec::address);
+      if (known != service.nodes.end()) return complete(service, *known, server);
+    }
+    std::vector<const core::ServiceSpec*> fitting;
+    for (const core::ServiceSpec& service : services()) {
+      if (can_stand_in(server, service)) fitting.push_back(&service);
+    }
+    const auto narrow = [&](const auto& preferred) {
+      if (std::ranges::any_of(fitting, preferred)) std::erase_if(fitting, std::not_fn(preferred));
+    };
+    narrow([&](const core::ServiceSpec* one) { return one->name == offer_.service; });
+    narrow([&](const core::ServiceSpec* one) {
+      return !server.model.empty() && one->model.id == server.model;
+    });
+    if (fitting.empty()) return add_service(server);
+    if (fitting.size() == 1) return add_node(*fitting.front(), server);
+    std::vector<std::string> names;
+    names.reserve(fitting.size());
+    for (const core::ServiceSpec* one : fitting) names.push_back(one->name);
+    return leave_out(server, "it fits " + few(names) + ". Choose with --service NAME.");
+  }
+
+  /// The spec has the server already, as a remote one or from an earlier run.
+  Status complete(const core::ServiceSpec& service, const core::NodeSpec& node,
+                  const OfferedServer& server) {
+    if (!node.parts.empty() || (!node.host.empty() && node.host != offer_.member)) {
+      return leave_out(server, "the spec has it as " + node.name + ", on another host.");
+    }
+    const Path path{"services", service.name, "nodes", node.name};
+    if (node.host.empty()) FETTLE_CHECK(set_key(result_.files, path, "host", host()));
+    if (const auto [key, value] = runner_of(server); node.unit.empty() && !value.empty()) {
+      FETTLE_CHECK(set_key(result_.files, path, key, scalar(value)));
+    }
+    result_.nodes.push_back({service.name, node.name, server});
+    return {};
+  }
+
+  Status add_node(const core::ServiceSpec& service, const OfferedServer& server) {
+    if (service.discover.from == core::NodeSource::Compose) {
+      return leave_out(server, service.name +
+                                   " discovers its nodes on one host. Publish their ports, and "
+                                   "list them under `nodes` in the spec.");
+    }
+    if (!service.traffic.kind.empty() && !has_gateway(service)) {
+      return leave_out(server, "the requests of " + service.name + " pass through " +
+                                   service.traffic.title +
+                                   ". Add the server there, and its address to the spec.");
+    }
+    return append(result_.files, {"services", service.name}, "nodes",
+                  new_node(service.name, server));
+  }
+
+  Status add_service(const OfferedServer& server) {
+    if (server.tls) return leave_out(server, "no service fits it, and a new one needs `tls`.");
+    const std::string engine = server.engine.empty() ? "generic" : server.engine;
+    const std::string& model = server.model;
+    const std::string wish = model.empty() ? engine : model.substr(model.rfind('/') + 1);
+    const std::string name = free_name(lower_case(wish), [&](const std::string& one) {
+      return one == "fettle" || std::ranges::count(services(), one, &core::ServiceSpec::name) > 0;
+    });
+    std::string yaml = "{name: " + scalar(name) + ", engine: " + scalar(engine);
+    if (!model.empty()) yaml += ", model: {id: " + scalar(model) + "}";
+    if (const auto listen = spare_listener()) {
+      yaml += ", traffic: {kind: gateway, listen: " + scalar(to_string(*listen)) + ", hosts: [" +
+              host() + "]}";
+    }
+    result_.notes.push_back(to_string(server.address) + " becomes the new service " + name +
+                            ", because no other has its engine and model.");
+    yaml += ", nodes: [" + new_node(name, server) + "]}";
+    const bool listed = !services().empty();
+    Files& files = result_.files;
+    const auto has_services = [](const auto& one) { return has_key({one}, {}, "services"); };
+    const auto file = listed ? std::ranges::find_if(files, has_services) : files.begin();
+    Files one{file == files.end() ? files.front() : *file};
+    FETTLE_CHECK(append(one, {}, "services", yaml));
+    *std::ranges::find(files, one[0].name, &core::SourceFile::name) = std::move(one[0]);
+    return {};
+  }
+
+  /// A port of its own, since a shared one would refuse model names that pass today. It is open to
+  /// the network only if another listener is.
+  std::optional<core::Address> spare_listener() const {
+    std::set<std::uint16_t> used = offer_.ports_in_use;
+    used.insert({core::kApiPort, core::kClusterPort});
+    core::Address at{"127.0.0.1", kFirstGatewayPort};
+    for (const core::ServiceSpec& service : services()) {
+      if (!has_gateway(service)) continue;
+      const core::Address other = listener_of(service);
+      used.insert(other.port);
+      if (is_wildcard(other.host)) at.host = other.host;
+    }
+    while (at.port < UINT16_MAX && used.contains(at.port)) ++at.port;
+    const bool wanted = services().empty() || std::ranges::any_of(services(), has_gateway);
+    return offer_.gateway && wanted ? std::optional(at) : std::nullopt;
+  }
+
+  std::string new_node(const std::string& service, const OfferedServer& server) {
+    const std::string wish = offer_.member + "-" + std::to_string(server.address.port);
+    const std::string name = free_name(wish, [&](const std::string& one) {
+      return std::ranges::any_of(services(), [&](const core::ServiceSpec& other) {
+        return std::ranges::count(other.nodes, one, &core::NodeSpec::name) > 0;
+      });
+    });
+    result_.nodes.push_back({service, name, server});
+    const auto [key, value] = runner_of(server);
+    return "{name: " + scalar(name) + ", address: " + scalar(to_string(server.address)) +
+           ", host: " + host() + (value.empty() ? "" : ", " + key + ": " + scalar(value)) + "}";
+  }
+
+  /// Empty: nothing speaks against it.
+  std::string objection_to_gateway(const core::ServiceSpec& service) const {
+    const core::Address listen = listener_of(service);
+    if (!is_local_only(listen.host)) {
+      return "only one host has the address " + listen.host +
+             ". Set `listen` to 0.0.0.0:" + std::to_string(listen.port) +
+             ", also in `allow.gateway`.";
+    }
+    if (offer_.ports_in_use.contains(listen.port)) {
+      return "port " + std::to_string(listen.port) + " is in use there.";
+    }
+    const auto is_hidden = [](const core::NodeSpec& node) {
+      return node.follows_container || is_local_only(node.address.host);
+    };
+    if (service.discover.from != core::NodeSource::Spec ||
+        std::ranges::any_of(service.nodes, is_hidden)) {
+      return "it could not reach all nodes. Publish their ports, and give each an `address`.";
+    }
+    if ((service.traffic.hosts.empty() && voters_.size() != 1) ||
+        has_key(result_.files, {"services", service.name, "traffic"}, "host")) {
+      return "first list the members that have one in `traffic.hosts`.";
+    }
+    return "";
+  }
+
+  Status share_gateway(const core::ServiceSpec& service) {
+    if (!has_gateway(service)) return {};
+    const std::vector<std::string>& hosts = service.traffic.hosts;
+    if (std::ranges::count(hosts, offer_.member) == 0) {
+      if (!offer_.gateway) return {};
+      if (const std::string why = objection_to_gateway(service); !why.empty()) {
+        result_.notes.push_back(offer_.member + " gets no gateway for " + service.name + ": " +
+                                why);
+        return {};
+      }
+      const Path path{"services", service.name, "traffic"};
+      if (hosts.empty()) FETTLE_CHECK(append(result_.files, path, "hosts", scalar(voters_[0])));
+      FETTLE_CHECK(append(result_.files, path, "hosts", host()));
+    }
+    result_.listeners.insert(service.traffic.place);
+    return {};
+  }
+
+  std::string host() const { return scalar(offer_.member); }
+
+  static std::pair<std::string, std::string> runner_of(const OfferedServer& server) {
+    if (server.container.empty()) return {"unit", server.unit};
+    return {"container", server.container};
+  }
+
+  const HostOffer& offer_;
+  const std::vector<std::string>& voters_;
+  Admission result_;
+};
+
+}  // namespace
+
+Result<Admission> admit_host(Files files, const HostOffer& offer,
+                             const std::vector<std::string>& voters) {
+  if (files.empty()) return fail(Code::Conflict, "there is no spec file");
+  if (offer.servers.size() > kOfferedServersMax) {
+    return fail(Code::Invalid,
+                "a host adds at most " + std::to_string(kOfferedServersMax) + " servers at a time");
+  }
+  for (const OfferedServer& server : offer.servers) {
+    if (!is_wildcard(server.address.host) && !core::is_loopback(server.address.host) &&
+        !core::is_hosts_own(server.address.host)) {
+      continue;
+    }
+    return fail(Code::Invalid, "other hosts cannot reach " + to_string(server.address));
+  }
+  FETTLE_TRY(Admission admission, Admitter(std::move(files), offer, voters).run());
+  const auto& services = admission.spec.services;
+  if (!offer.service.empty() &&
+      std::ranges::count(services, offer.service, &core::ServiceSpec::name) == 0) {
+    return fail(Code::NotFound, "the spec has no service named " + printable(offer.service));
+  }
+  return admission;
+}
+
+}  // namespace fettle::spec::edit
