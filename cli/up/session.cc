@@ -201,7 +201,8 @@ class Session {
     note_differences(service);
     const std::string proven = gateway::proven_in_words(service.continuation);
     if (!proven.empty() && proven_.insert(service.name).second) {
-      note("Answers of " + printable(service.name) + " now go on if their server dies.");
+      note("Answers of " + printable(service.name) + " now go on if their server dies." +
+           (service.proof_ended ? "" : " Reasoning and tool calls are still being tested."));
     } else if (proven.empty() && service.proof_ended && proven_.insert(service.name).second) {
       note("Answers of " + printable(service.name) +
            " cannot go on once they have begun: its engine failed the test. `fettle doctor` says "
