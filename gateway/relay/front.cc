@@ -46,10 +46,10 @@ void Front::follow_services() {
 
 void Front::close_unwanted(const std::set<std::string>& wanted) {
   for (const auto& [listen, socket] : inherited_) {
-    if (!wanted.contains(listen)) close_port(socket.get());
+    if (!wanted.contains(listen)) io::close_port(socket.get());
   }
   for (const auto& [listen, listener] : listeners_) {
-    if (listener && !wanted.contains(listen)) close_port((*listener)->tcp_descriptor());
+    if (listener && !wanted.contains(listen)) io::close_port((*listener)->tcp_descriptor());
   }
   std::erase_if(listeners_, [&](const auto& entry) { return !wanted.contains(entry.first); });
 }
@@ -62,7 +62,7 @@ Result<std::unique_ptr<io::Listener>> Front::open(const std::string& listen) {
   } else {
     FETTLE_CHECK(listener->listen_tcp(*parse_listen(listen), on_accept));
   }
-  store_socket(listen, listener->tcp_descriptor());
+  io::store_socket(listen, listener->tcp_descriptor());
   return listener;
 }
 

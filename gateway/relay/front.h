@@ -8,10 +8,12 @@
 #include <unordered_map>
 
 #include "gateway/relay/client_connection.h"
-#include "gateway/relay/socket_store.h"
 #include "io/net/listener.h"
+#include "io/net/socket_store.h"
 
 namespace fettle::gateway {
+
+using io::OpenSockets;
 
 /// Nothing: it is no numeric address with a port.
 std::optional<io::SockAddress> parse_listen(const std::string& listen);

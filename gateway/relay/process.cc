@@ -145,7 +145,8 @@ void Process::stop(Duration within) {
     io::notify_manager("STOPPING=1");
     log_line("stopping when its requests have ended, in 30 s at the latest");
   }
-  for (const auto& [listen, socket] : front_.stop_listening(Duration{0})) close_port(socket.get());
+  for (const auto& [listen, socket] : front_.stop_listening(Duration{0}))
+    io::close_port(socket.get());
   stops_at_ = std::min(stops_at_, io::Loop::now() + within);
 }
 

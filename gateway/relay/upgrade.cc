@@ -54,7 +54,7 @@ std::vector<char*> arguments_of(std::vector<std::string>& command) {
 }  // namespace
 
 Handover take_handover() {
-  Handover handover{.sockets = take_stored_sockets()};
+  Handover handover{.sockets = io::take_stored_sockets()};
   std::istringstream sockets = take_variable(kSocketsVariable);
   int descriptor = -1;
   for (std::string listen; sockets >> descriptor >> listen;) {

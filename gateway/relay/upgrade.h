@@ -3,7 +3,7 @@
 // no client is refused. What is handed over stands in two environment variables.
 //
 // A restart by systemd is the same, except that the parent exits. systemd then starts the next
-// process, and gives it the sockets (socket_store.h).
+// process, and gives it the sockets (io/net/socket_store.h).
 #pragma once
 
 #include <sys/types.h>

@@ -8,10 +8,10 @@
 
 #include "io/loop/descriptor.h"
 
-namespace fettle::gateway {
+namespace fettle::io {
 
-/// Listening sockets on their way from one process to the next, by their `listen`.
-using OpenSockets = std::map<std::string, io::Descriptor>;
+/// Listening sockets on their way from one process to the next, by their `host:port`.
+using OpenSockets = std::map<std::string, Descriptor>;
 
 /// Those that the previous process of this service has stored.
 OpenSockets take_stored_sockets();
@@ -22,4 +22,4 @@ void store_socket(const std::string& listen, int socket);
 /// Closes the port at once, although systemd has a copy of the socket. systemd then drops that.
 void close_port(int socket);
 
-}  // namespace fettle::gateway
+}  // namespace fettle::io

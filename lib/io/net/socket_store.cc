@@ -1,4 +1,4 @@
-#include "gateway/relay/socket_store.h"
+#include "io/net/socket_store.h"
 
 #include <sys/socket.h>
 #include <systemd/sd-daemon.h>
@@ -8,7 +8,7 @@
 #include <ranges>
 #include <string_view>
 
-namespace fettle::gateway {
+namespace fettle::io {
 namespace {
 
 /// systemd separates the names by colons, so the name of a socket has this in their place.
@@ -26,7 +26,7 @@ OpenSockets take_stored_sockets() {
     if (socket >= end) break;
     std::string listen(name.begin(), name.end());
     std::ranges::replace(listen, kColonInName, ':');
-    if (listen.contains(':')) sockets.emplace(listen, io::Descriptor(socket));
+    if (listen.contains(':')) sockets.emplace(listen, Descriptor(socket));
     ++socket;
   }
   return sockets;
@@ -40,4 +40,4 @@ void store_socket(const std::string& listen, int socket) {
 
 void close_port(int socket) { shutdown(socket, SHUT_RDWR); }
 
-}  // namespace fettle::gateway
+}  // namespace fettle::io
