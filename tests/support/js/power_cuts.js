@@ -12,8 +12,8 @@ const readline = require('node:readline');
 const { eventually } = require('./eventually.js');
 const { runToEnd } = require('./processes.js');
 
-/** An answer takes 1.5 s, so streams run at each node when the power goes. */
-const PACE = { stall_stream_ms: 30 };
+/** The 16 tokens of cheap_model.js take 1.8 s, so streams run at each node when the power goes. */
+const PACE = { stall_stream_ms: 120 };
 const ENGINE_OPTIONS = ['--host', '0.0.0.0', '--faults', '--fault', JSON.stringify(PACE)];
 const FIRST_TOKEN_WITHIN_MS = 5000;
 const ALERT_WITHIN_MS = 90000;
