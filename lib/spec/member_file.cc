@@ -344,6 +344,29 @@ void check_group(Report& report, const Value& root, MemberFile& member) {
       "an IP address of this host and that port, or 0.0.0.0:" + std::to_string(self->address.port));
 }
 
+/// A vote has the name, and is stored in a slot of fixed size.
+std::string take_own_name(Reader& reader, const std::string& host_name) {
+  constexpr std::size_t kNameBytesMax = 253;  // that of a host in DNS
+  std::string name = reader.text_or("name", host_name);
+  if (name.size() > kNameBytesMax && reader.has("name")) {
+    reader.wrong(*reader.take("name"), "name", "it is too long", "at most 253 bytes");
+  }
+  return name;
+}
+
+void check_ports(Report& report, const Value& root, const MemberFile& member) {
+  if (member.tls_ca.empty() || !member.listen_cluster) return;
+  const core::Address& cluster = *member.listen_cluster;
+  const core::Address& api = member.listen_api;
+  const bool meet = cluster.host == api.host || is_wildcard(cluster.host) || is_wildcard(api.host);
+  if (!meet || cluster.port != api.port || cluster.host.contains(':') != api.host.contains(':')) {
+    return;
+  }
+  report.add(root.place, "listen",
+             "the API and the other members both have port " + std::to_string(api.port),
+             "another port in `listen.api`, or in this member's address");
+}
+
 /// The keys of all documents of the file, as one map.
 Value read_merged(const core::SourceFile& file, std::vector<Diagnostic>& diagnostics) {
   AliasBudget budget;
@@ -389,7 +412,7 @@ ParsedMember parse_member(const core::SourceFile& file, const std::string& host_
   {
     Reader reader(report, root, "");
     reader.take_extensions();
-    member.name = reader.text_or("name", host_name);
+    member.name = take_own_name(reader, host_name);
     member.zone = reader.text_or("zone", "");
     member.data_dir = reader.text_or("data_dir", member.data_dir);
     if (const Value* log = reader.take("log"); log != nullptr) {
@@ -412,6 +435,7 @@ ParsedMember parse_member(const core::SourceFile& file, const std::string& host_
     if (member.listen_cluster && member.listen_cluster->host == "localhost") {
       member.listen_cluster->host = "127.0.0.1";
     }
+    check_ports(report, root, member);
   }
   sort_by_place({file.name}, parsed.diagnostics);
   if (parsed.diagnostics.empty()) parsed.member = std::move(member);

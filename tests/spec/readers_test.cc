@@ -115,6 +115,8 @@ TEST(Addresses, ALoneVoterWithTlsListensAtItsOwn) {
 TEST(Addresses, WhatCouldNotStartIsRefused) {
   for (const auto& [text, error] :
        Pairs{{"listen: {api: 'gpu1:7700'}", "2:15: listen.api: 'gpu1:7700' has a name for its"},
+             {"name: " + std::string(5000, 'x'), "2:7: name: it is too long"},
+             {"listen: {cluster: ':7700'}", "the API and the other members both have port 7700"},
              {"listen: {cluster: 'gpu1:7701'}", "listen.cluster: 'gpu1:7701' has a name for its"},
              {"cluster: {members: [{name: gpu1, address: 'gpu1:7701'}]}",
               "listen.cluster: it is needed"}}) {
