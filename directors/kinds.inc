@@ -86,7 +86,7 @@ FETTLE_KIND(gateway, .name = "gateway", .doc = "Fettle's own gateway, `fettle-ga
                                 "default: 2m, and up to 15m while a repair may come"},
                         {.name = "body_max", .type = OptionType::Integer,
                          .default_text = "8MiB", .min = 1, .max = 134'217'728,
-                         .doc = "in bytes, or with a unit; a larger request gets no second attempt"},
+                         .doc = "bytes, or a size; a larger request gets no second attempt"},
                         {.name = "last_node", .type = OptionType::Boolean, .default_text = "true",
                          .doc = "a request that may have crashed a node may move to the last one"},
                         {.name = "hold_back", .type = OptionType::Boolean,

@@ -10,6 +10,7 @@
 
 #include "cli/commands/service.h"
 #include "cli/setup/cluster.h"
+#include "cli/setup/compose/compose_setup.h"
 #include "cli/setup/gateway.h"
 #include "cli/setup/look.h"
 #include "cli/setup/named_servers.h"
@@ -21,7 +22,7 @@
 namespace fettle::cli::setup {
 namespace {
 
-Status check_call(const Common& common, const Options& options) {
+Status check_call(const Common& common, const Options& options, bool needs_root) {
   FETTLE_CHECK(check_options(options));
   if (!common.server.empty()) {
     return fail(Code::Invalid, "Setup works on this host only. Leave --server out.");
@@ -35,7 +36,7 @@ Status check_call(const Common& common, const Options& options) {
     return fail(Code::Invalid, options.listen_flag() + ": " + at->host +
                                    " is not an IP address of this host. See: ip -brief address");
   }
-  if (!options.dry_run && geteuid() != 0) {
+  if (needs_root && geteuid() != 0) {
     return fail(Code::Invalid, "Setup needs root. Use sudo, or look first with --dry-run.");
   }
   return {};
@@ -122,14 +123,16 @@ Status carry_out(Common common, const Options& options, const Plan& plan, Words&
   return {};
 }
 
-Status set_up(const Common& common, Options options, const NamedServers& named) {
+Status set_up(const Common& common, Options options, const NamedServers& named,
+              const ComposeTarget& compose) {
   FETTLE_CHECK(complete_invitation(options));
-  FETTLE_CHECK(check_call(common, options));
+  FETTLE_CHECK(check_call(common, options, !options.dry_run && compose.folder.empty()));
   if (!named.urls.empty()) {
     FETTLE_TRY(options.api_key, read_api_key(named.api_key_file));
     FETTLE_TRY(options.tls_ca, absolute_ca(named.tls_ca));
     FETTLE_CHECK(take_urls(named.urls, options));
   }
+  if (!compose.folder.empty()) return set_up_compose(common, options, compose);
   FETTLE_TRY(const Found found, look(options));
   FETTLE_TRY(Plan plan, make_plan(found, options));
   if (plan.founds_group) FETTLE_CHECK(add_certificates(plan));
@@ -170,12 +173,13 @@ Status set_up(const Common& common, Options options, const NamedServers& named) 
 
 }  // namespace
 
-int run(const Common& common, const Options& options, const NamedServers& named) {
+int run(const Common& common, const Options& options, const NamedServers& named,
+        const ComposeTarget& compose) {
   std::signal(SIGPIPE, SIG_IGN);  // a server may hang up during a question
   Options meant = options;        // an operator who is asked sees the edits first
   meant.edit = options.edit || (!options.yes && common.format == Format::Table);
   meant.guided = options.guided || (!options.yes && common.format == Format::Table);
-  const Status done = set_up(common, meant, named);
+  const Status done = set_up(common, meant, named, compose);
   std::fflush(stdout);
   return done ? 0 : say(done.error());
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "cli/commands/commands.h"
+#include "cli/setup/compose/compose_plan.h"
 #include "cli/setup/found.h"
 
 namespace fettle::cli::setup {
@@ -14,7 +15,8 @@ struct NamedServers {
   std::string tls_ca;
 };
 
-/// Returns the exit code.
-int run(const Common& common, const Options& options, const NamedServers& named);
+/// Returns the exit code. With a folder in `compose`, it only writes a Compose project there.
+int run(const Common& common, const Options& options, const NamedServers& named,
+        const ComposeTarget& compose);
 
 }  // namespace fettle::cli::setup

@@ -85,14 +85,22 @@ void add_setup(CLI::App& app, Chosen& chosen) {
           ->expected(0, 1);
   const auto named = std::make_shared<setup::NamedServers>();
   const auto guided = add_guided_options(*verb, *options, *named, *listen);
-  verb->callback([&chosen, options, verb, gateway, listen, named, guided] {
+  const auto compose = std::make_shared<setup::ComposeTarget>();
+  compose->version = FETTLE_VERSION;
+  add("--compose", "DIR", compose->folder,
+      "only write a Compose project with fettled and the gateway into this folder")
+      ->check([](const std::string& folder) { return folder.empty() ? "it needs a folder" : ""; })
+      ->excludes("--cluster", "--address", "--invite", "--no-gateway");
+  verb->callback([&chosen, options, verb, gateway, listen, named, guided, compose] {
     options->guided = std::ranges::any_of(guided, [](auto* one) { return one->count() > 0; });
     options->one_listener = verb->count("--listen") > 0 || !named->urls.empty();
     if (gateway->count() > 0 || options->one_listener) options->gateway = *listen;
     constexpr std::string_view kScheme = "unix://";  // as in DOCKER_HOST
     std::string& socket = options->container_socket;
     if (socket.starts_with(kScheme)) socket.erase(0, kScheme.size());
-    chosen.act = [&chosen, options, named] { return setup::run(chosen.common, *options, *named); };
+    chosen.act = [&chosen, options, named, compose] {
+      return setup::run(chosen.common, *options, *named, *compose);
+    };
   });
 }
 

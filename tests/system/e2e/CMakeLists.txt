@@ -35,13 +35,13 @@ set(slow agents agreement alertmanager_restart compaction containers cut_off det
   soak systemd trained_models trial_nginx tutorial tutorial_containers wan warning_signs)
 list(APPEND slow gateway_engines gateway_no_harm gateway_unit trial_gateway)
 list(APPEND slow keepalived two_boxes)
-list(APPEND slow gateway_real_routing)
+list(APPEND slow gateway_real_routing setup_compose)
 
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
   # A sanitizer keeps freed memory, which is what the soak measures, its runtime does not start in the
   # service's sandbox, and it must come before anything preloaded.
-  if(FETTLE_SANITIZE AND name MATCHES "^(containers|gateway_unit|heal|nginx_host|one_slot|process|proxy|restart|rollout|second_host|setup_haproxy|setup_podman|soak|systemd|package|limping|sandbox|two_boxes|upgrade|tutorial.*)$")
+  if(FETTLE_SANITIZE AND name MATCHES "^(containers|gateway_unit|heal|nginx_host|one_slot|process|proxy|restart|rollout|second_host|setup_haproxy|setup_compose|setup_podman|soak|systemd|package|limping|sandbox|two_boxes|upgrade|tutorial.*)$")
     continue()
   endif()
   set(alone "")

@@ -1,5 +1,5 @@
 // The image, and etc/compose as Docker Compose starts it, under Podman in a test host. No registry is
-// asked: the trial's model server stands in for vLLM, and Debian's HAProxy for its image. Needs root.
+// asked: the trial's model server stands in for vLLM. Needs root.
 'use strict';
 
 const assert = require('node:assert');
@@ -24,11 +24,7 @@ const engine = (name) => `  ${name}:
 `;
 
 const STAND_INS = `services:
-${engine('engine-a')}${engine('engine-b')}  haproxy:
-    image: ${IMAGE}
-    entrypoint: [/usr/sbin/haproxy, -W, -db, -f, /haproxy.cfg]
-    volumes: !override [/usr:/usr:ro, ./haproxy.cfg:/haproxy.cfg:ro, haproxy:/var/lib/haproxy]
-`;
+${engine('engine-a')}${engine('engine-b')}`;
 
 async function furnish(tree) {
   Podman.furnish(tree);
@@ -38,50 +34,48 @@ async function furnish(tree) {
   copy(packageFile('-image.tar'), tree, 'srv/image.tar');
   copy(path.join(ROOT, 'build/compose/bin/docker-compose'), tree, 'srv/docker-compose');
   copy(path.join(ROOT, 'tests/support/js/inside/pager.js'), tree, 'srv/pager.js');
-  copy(path.join(ROOT, 'etc/compose'), tree, 'srv/chat');
-  put(tree, 'srv/chat/compose.override.yaml', STAND_INS);
-  put(tree, 'srv/chat/oncall_url', 'http://127.0.0.1:9099/hook\n', 0o600);
+  copy(path.join(ROOT, 'etc/compose'), tree, 'srv/llm');
+  put(tree, 'srv/llm/compose.override.yaml', STAND_INS);
+  put(tree, 'srv/llm/fettle/config/secrets/oncall_url', 'http://127.0.0.1:9099/hook\n', 0o600);
+  const spec = path.join(tree, 'srv/llm/fettle/config/conf.d/services.yaml');
+  fs.writeFileSync(spec, fs.readFileSync(spec, 'utf8').replace('{id: chat}', '{id: guesslang}'));
 }
 
 test('the Compose example isolates, restarts and restores an engine that hangs', { timeout: 900000 }, () =>
   Scene.play(async (scene) => {
     const host = await SystemdHost.boot(scene, furnish);
     const podman = await Podman.start(host);
-    const compose = (...words) => host.run('env', '-C', '/srv/chat', `DOCKER_HOST=unix://${SOCKET}`,
-      `CONTAINER_SOCKET=${SOCKET}`, '/srv/docker-compose', ...words);
+    const composeIn = (folder, ...words) => host.run('env', '-C', folder, `DOCKER_HOST=unix://${SOCKET}`, '/srv/docker-compose', ...words);
+    const compose = (...words) => composeIn('/srv/llm/fettle', ...words);
     const get = (url) => host.run('curl', '-sf', '--noproxy', '*', '--max-time', '5', url);
     const ask = async (...words) =>
-      JSON.parse(await compose('exec', '-T', 'fettle', 'fettle', '--output', 'json', ...words));
+      JSON.parse(await compose('exec', '-T', 'fettled', 'fettle', '--output', 'json', ...words));
     const bothHealthy = async () =>
       assert.strictEqual(JSON.parse(await get('http://127.0.0.1:7700/v1/status')).services[0].healthy, 2);
-    const stateAtHaproxy = async () => {
-      const volume = await podman.run('volume', 'inspect', '--format', '{{.Mountpoint}}', 'chat_haproxy');
-      const stat = await host.run(process.execPath, '-e', `const socket = require('net').connect(process.argv[1]);
-        socket.pipe(process.stdout); socket.write('show stat\\n');`, `${volume.trim()}/admin.sock`);
-      return /^be_chat,engine-a,(?:[^,]*,){15}([^,]*)/m.exec(stat)[1];
-    };
 
     await host.run('systemd-run', process.execPath, '/srv/pager.js', '9099', '/run/pages');
     await podman.run('load', '--input', '/srv/image.tar');
+    await host.run('ln', '-sf', SOCKET, '/run/docker.sock'); // as the package podman-docker does
+    await composeIn('/srv/llm', 'up', '--detach');
     await compose('up', '--detach');
     await eventually(bothHealthy);
-    assert.match(await get('http://127.0.0.1:8080/v1/models'), /guesslang/);
+    assert.match(await eventually(() => get('http://127.0.0.1:8080/v1/models')), /guesslang/);
     assert.match(await get('http://127.0.0.1:7700/'), /<title>.*Fettle/i);
-    assert.strictEqual((await ask('nodes', 'engine-a')).container, 'chat/engine-a');
+    assert.strictEqual((await ask('nodes', 'engine-a')).container, 'llm/engine-a');
 
-    const frozen = await podman.pidOf('chat-engine-a-1');
+    const frozen = await podman.pidOf('llm-engine-a-1');
     await host.run('kill', '-STOP', String(frozen));
-    await eventually(async () => assert.strictEqual(await stateAtHaproxy(), 'MAINT'), REPAIR_MS);
-    await eventually(async () => assert.strictEqual(await stateAtHaproxy(), 'UP'), REPAIR_MS);
+    await eventually(async () => assert.strictEqual((await ask('nodes', 'engine-a')).gets_traffic, false), REPAIR_MS);
+    await eventually(async () => assert.strictEqual((await ask('nodes', 'engine-a')).gets_traffic, true), REPAIR_MS);
     await eventually(bothHealthy);
-    assert.notStrictEqual(await podman.pidOf('chat-engine-a-1'), frozen);
-    assert.deepStrictEqual([await podman.starts('chat-engine-a-1'), await podman.starts('chat-engine-b-1')], [2, 1]);
+    assert.notStrictEqual(await podman.pidOf('llm-engine-a-1'), frozen);
+    assert.deepStrictEqual([await podman.starts('llm-engine-a-1'), await podman.starts('llm-engine-b-1')], [2, 1]);
 
-    await compose('exec', '-T', 'fettle', 'fettle', 'alert', 'test', 'oncall');
+    await compose('exec', '-T', 'fettled', 'fettle', 'alert', 'test', 'oncall');
     assert.match(await host.run('cat', '/run/pages'), /test/i);
 
-    await compose('stop', 'fettle');
-    assert.strictEqual((await podman.inspect('chat-fettle-1')).State.ExitCode, 0);
-    await compose('up', '--detach', '--force-recreate', '--no-deps', 'fettle');
+    await compose('stop', 'fettled');
+    assert.strictEqual((await podman.inspect('fettle-fettled-1')).State.ExitCode, 0);
+    await compose('up', '--detach', '--force-recreate', '--no-deps', 'fettled');
     await eventually(async () => assert.match(JSON.stringify(await ask('runs')), /engine-a/, 'the history is kept'));
   }));
