@@ -51,7 +51,7 @@ class HostJoin {
     FETTLE_TRY(reply_, ask_voter(true));
     for (const ordered_json& note : reply_.at("notes")) notes_.push_back(cell(note));
     FETTLE_CHECK(check_receiver());
-    note_missing_secrets();
+    FETTLE_CHECK(check_secrets());
     if (reply_.at("nodes").empty() && !hidden_.empty()) {
       return fail(Code::Conflict, "Nothing was changed, because " + voter() +
                                       " could not reach this host's servers. " +
@@ -274,7 +274,8 @@ class HostJoin {
                 "`url_secret`, so this host needs no URL.");
   }
 
-  void note_missing_secrets() {
+  /// Without the engines' keys, this host would be an observer that cannot probe.
+  Status check_secrets() {
     const auto missing = [&](const char* key) {
       Words names = reply_.at(key).get<Words>();
       std::erase_if(names, [&](const std::string& name) {
@@ -284,18 +285,20 @@ class HostJoin {
       });
       return names;
     };
-    const std::string copy = " from " + secrets_folder() + " on " + voter() +
-                             " to this host, and run `systemctl reload fettled`.";
+    const std::string copy = " from " + secrets_folder() + " on " + voter() + " to this host";
     if (const Words names = missing("engine_secrets"); !names.empty()) {
-      notes_.push_back("Fettle sends no secrets, and this host's probes need them. Copy " +
-                       joined(names) + copy);
+      return fail(Code::Conflict,
+                  "Nothing was changed. This host's probes need the servers' keys, and Fettle "
+                  "sends no secrets. Copy " +
+                      joined(names) + copy + ", and run this command again.");
     }
     if (const Words names = missing("receiver_secrets"); !names.empty()) {
       const bool is_url = names == Words{reply_.value("receiver_secret", "")};
       notes_.push_back("Fettle sends no secrets, so this host cannot alert while " + voter() +
                        " is down. " + (is_url ? "Pass --receiver URL, or copy " : "Copy ") +
-                       joined(names) + copy);
+                       joined(names) + copy + ", and run `systemctl reload fettled`.");
     }
+    return {};
   }
 
   Status write_receiver() const {

@@ -59,8 +59,8 @@ TEST(UpSentences, TheSetupCommandHasEveryOptionAndNoKey) {
   settings.tls_ca = "/ca.pem";
   settings.api_key = "secret";
   EXPECT_EQ(setup_command(settings),
-            R"(sudo --preserve-env=FETTLE_API_KEY fettle setup --listen '[::]:80' --tls-ca /ca.pem )"
-            R"(--path '/it'\''s*' http://gpu1:1 https://gpu2:443)");
+            R"(sudo --preserve-env=FETTLE_API_KEY fettle setup --listen '[::]:80' )"
+            R"(--tls-ca /ca.pem --path '/it'\''s*' http://gpu1:1 https://gpu2:443)");
   settings.api_key_file = "/my key";
   EXPECT_TRUE(setup_command(settings).starts_with(
       "sudo fettle setup --listen '[::]:80' --api-key-file '/my key' --tls-ca"));

@@ -61,9 +61,12 @@ std::optional<Denial> deny(const Credentials& shown, const Visitor& visitor,
   if (method == "POST" && joins && visitor.invited_as) return std::nullopt;
   if (method == "POST" && path == "/v1/certificates/renew" && is_member) return std::nullopt;
   if (joins) {
-    return Denial{
-        401, "unauthorized",
-        "the token is not a valid invitation, or has expired. Run `fettle member invite` again"};
+    const std::string text =
+        "the token is not a valid invitation, or has expired. Run `fettle member invite` again";
+    const char* member =
+        ". A host that has joined passes a token from: fettle token create NAME "
+        "--role admin --for 10m";
+    return Denial{401, "unauthorized", path == "/v1/join" ? text : text + member};
   }
   if (shown.token.empty() && !shown.certificate.key.empty() && !is_member) {
     return Denial{401, "unauthorized", "this certificate is revoked, or is not a member's"};

@@ -3,45 +3,16 @@
 // a second time adds nothing. Pure.
 #pragma once
 
-#include <cstdint>
-#include <set>
-
+#include "core/model/spec/host_offer.h"
 #include "spec/edit/yaml_edit.h"
 
 namespace fettle::spec::edit {
 
 inline constexpr std::size_t kOfferedServersMax = 64;
 
-struct OfferedServer {
-  core::Address address;  // at which other hosts reach it
-  std::string engine;     // empty: not known
-  std::string model;      // empty: not known, or several
-  std::string unit;
-  std::string container;
-  bool tls = false;
-};
-
-struct HostOffer {
-  std::string member;
-  std::vector<OfferedServer> servers;
-  std::string service;  // for a server that fits several
-  bool gateway = false;
-  std::set<std::uint16_t> ports_in_use;  // on that host, other than by its gateway
-};
-
-struct PlacedNode {
-  std::string service;
-  std::string name;
-  OfferedServer server;
-};
-
-struct Admission {
-  Files files;      // all, edited or not
-  core::Spec spec;  // of these
-  std::vector<PlacedNode> nodes;
-  std::set<std::string> listeners;  // of the host's gateway
-  std::vector<std::string> notes;   // what is left out and why, as sentences
-};
+using core::Admission;
+using core::HostOffer;
+using core::OfferedServer;
 
 /// `voters`: the names of all but the joining one. Invalid: the offer or the files are.
 /// Conflict: a file cannot be edited.

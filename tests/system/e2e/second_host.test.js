@@ -61,7 +61,12 @@ async function refusesLoopback({ gpu2, join }) {
 async function finishesAfterFailure({ gpu1, gpu2, join }) {
   await gpu1.sh(`cp ${SPEC} /srv/spec && echo '# half an edit' >>${SPEC}`);
   await assert.rejects(gpu2.sh(join), /exit 4.*files on gpu1 are not the spec in force/s);
-  await gpu1.sh(`cp /srv/spec ${SPEC}`);
+  await gpu1.sh(`cp /srv/spec /etc/spec && ln -sf /etc/spec ${SPEC}`);
+  await assert.rejects(gpu2.sh(join), /exit 4.*fettled on gpu1 may not write to \/etc,/s);
+  await gpu1.sh(`rm ${SPEC} && sed 's/^    engine: vllm/&\\n    auth: {type: bearer, secret: key}/' /srv/spec >${SPEC} &&
+    echo k >/etc/fettle/secrets/key && fettle apply -f ${SPEC}`);
+  await assert.rejects(gpu2.sh(join), /exit 4.*Nothing was changed.*Copy key from/s);
+  await gpu2.sh('test ! -e /etc/fettle/tls && mkdir -p /etc/fettle/secrets && echo k >/etc/fettle/secrets/key');
 
   await gpu2.sh('systemctl mask --runtime fettle-gateway');
   await assert.rejects(gpu2.sh(`${join} ${RECEIVER}`), /masked/);
@@ -77,7 +82,7 @@ async function finishesAfterFailure({ gpu1, gpu2, join }) {
 async function addsLaterServer({ gpu1, gpu2, join }) {
   await startUnit(gpu2, 8102);
   await gpu1.sh('fettle token revoke gpu2');
-  await assert.rejects(gpu2.sh(join), /not a valid invitation/);
+  await assert.rejects(gpu2.sh(join), /not a valid invitation.*--role admin/);
   const token = (await gpu1.sh('fettle token create once --role admin --for 10m')).trim();
   assert.match(await gpu2.sh(join.replace(/fettle_\S+/, token)), /with 2 of its servers/);
 }

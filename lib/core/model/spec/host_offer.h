@@ -1,0 +1,44 @@
+// What a joining host offers for the spec, and what a voter makes of it. Neither is replicated.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/model/model.h"
+
+namespace fettle::core {
+
+struct OfferedServer {
+  Address address;     // at which other hosts reach it
+  std::string engine;  // empty: not known
+  std::string model;   // empty: not known, or several
+  std::string unit;
+  std::string container;
+  bool tls = false;
+};
+
+struct HostOffer {
+  std::string member;
+  std::vector<OfferedServer> servers;
+  std::string service;  // for a server that fits several
+  bool gateway = false;
+  std::set<std::uint16_t> ports_in_use;  // on that host, other than by its gateway
+};
+
+struct PlacedNode {
+  std::string service;
+  std::string name;
+  OfferedServer server;
+};
+
+struct Admission {
+  std::vector<SourceFile> files;  // all, edited or not
+  Spec spec;                      // of these
+  std::vector<PlacedNode> nodes;
+  std::set<std::string> listeners;  // of the host's gateway
+  std::vector<std::string> notes;   // what is left out and why, as sentences
+};
+
+}  // namespace fettle::core
