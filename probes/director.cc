@@ -16,6 +16,7 @@ namespace {
 Look seen(const core::UsersSay& users) {
   Look look{users.outcome, shortened(users.why, kDetailBytesMax)};
   if (users.waited > core::Duration{0}) look.readings[core::kWaited] = users.waited;
+  look.measurement = users.measurement;
   return look;
 }
 

@@ -41,7 +41,8 @@ struct Look {
   core::HostReport host{};
   core::AgreementReport agreement{};
   core::ProbeCause cause{};
-  bool unconnected = false;  // core::Sample::unconnected
+  bool unconnected = false;                        // core::Sample::unconnected
+  std::optional<core::Measurement> measurement{};  // with a key of this probe
 };
 
 class Probe {

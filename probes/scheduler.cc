@@ -136,7 +136,8 @@ void Scheduler::finished(const Target& target, core::Time began, Look look) {
                                                 .host = std::move(look.host),
                                                 .agreement = std::move(look.agreement),
                                                 .cause = look.cause,
-                                                .unconnected = look.unconnected});
+                                                .unconnected = look.unconnected,
+                                                .measurement = std::move(look.measurement)});
   if (is_interruption(judgement.seen, target.spec.from)) {
     context_.memory->interrupt(services_[target.id], target.node);
   }

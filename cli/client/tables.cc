@@ -395,6 +395,7 @@ void print_event(const ordered_json& event) {
     if (event.contains(key)) text += std::string(" ") + key + "=" + coloured(cell(event[key]));
   }
   if (event.contains("reason")) text += ": " + cell(event["reason"]);
+  if (event.contains("evidence")) text += "; " + cell(event["evidence"].value("text", ""));
   line(text);
   std::fflush(stdout);
 }

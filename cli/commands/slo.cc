@@ -48,6 +48,15 @@ void print_slo(const ordered_json& answer) {
                about(faults["mtta_ms"]), about(faults["mttr_ms"])});
   }
   services.print();
+  for (const ordered_json& one : answer["services"]) {
+    const ordered_json down = one["by_time"].value("gateway_down_ms", ordered_json(0));
+    if (down == 0) continue;
+    std::string note = cell(one["service"]) + " had no gateway for " + about(down) + ".";
+    const ordered_json refused = one["by_requests"].value("refused_estimate", ordered_json(0));
+    if (refused != 0)
+      note += " At its average rate that refused " + cell(refused) + " more requests.";
+    std::printf("%s\n", note.c_str());
+  }
   std::printf("\n");
   nodes.print();
 }

@@ -89,6 +89,7 @@ void event(const core::Event& event) {
   add("value", event.value);
   add("index", std::to_string(event.index.value));
   if (!event.reason.empty()) line += ": " + event.reason;
+  if (event.measurement) line += "; " + to_string(*event.measurement);
   info(line);
 }
 

@@ -243,6 +243,7 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
   }
   if (watched.gateway != nullptr) {
     watched.gateway->polled(survey.has_value(), watched.requests.suspicions());
+    view.downtime = gateway_downtime(survey);
   }
   if (core::OutageJudge* outage = outage_judge(service); outage != nullptr) {
     static const core::DirectorLook kFailed;

@@ -22,6 +22,7 @@
 #include "daemon/work/diverter.h"
 #include "daemon/work/gateway/gateway_service.h"
 #include "daemon/work/gateway/service_pruner.h"
+#include "daemon/work/gateway/uptime_file.h"
 #include "daemon/work/leaderless/own_view.h"
 #include "daemon/work/outage_watch.h"
 #include "daemon/work/request_logs.h"
@@ -67,6 +68,10 @@ class DirectorWatcher {
   void follow(const ContainerAddresses& addresses) { addresses_ = &addresses; }
   /// Runs the gateway's proofs beside the probes of `context`, which outlives it.
   void prove_with(probes::ProbeContext& context) { gateway_host_.probes = &context; }
+  /// Reports the gateway's downtimes. It blocks: call it before the loop runs.
+  void keep_uptime_in(const std::string& data_dir) {
+    uptime_.emplace(context_.loop, context_.files, data_dir);
+  }
   /// The nodes that this member probes.
   void watch_probes(const std::vector<core::Watch>& watches);
   /// This member has the group's newest state. Until then it changes no list of the gateway.
@@ -133,6 +138,7 @@ class DirectorWatcher {
   // In gateway/watched_gateways.cc:
   void watch_gateways();
   void watch_gateway(const std::string& service, Watched& watched);
+  core::WallSpan gateway_downtime(const Result<directors::Survey>& survey);
   bool heard_report(const std::string& log, std::string_view line);
 
   directors::DirectorContext context_;
@@ -147,6 +153,7 @@ class DirectorWatcher {
   io::Timer timer_;
   GatewayHost gateway_host_;
   ServicePruner pruner_;
+  std::optional<UptimeFile> uptime_;
   bool has_spec_ = false;
   std::uint64_t salt_;                      // for the clients and paths in the gateway's reports
   bool asking_ = false;                     // for the watches

@@ -86,6 +86,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
        .was_reset = [this](const auto& uuids) { host_.shared<probes::Gpus>()->resume(uuids); }});
   directors_.on_look(std::bind_front(&HeldFile::looked, &held_));
   directors_.inform(outages_);
+  directors_.keep_uptime_in(config_.data_dir);
   directors_.follow(addresses_);
   directors_.prove_with(observer_.probe_context());
   performer_.use_gateway_socket(config_.gateway_socket);

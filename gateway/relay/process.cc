@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "gateway/protocol/json_lines.h"
+#include "gateway/protocol/process_id.h"
 #include "gateway/relay/log.h"
 
 namespace fettle::gateway {
@@ -31,7 +32,7 @@ struct Process::Listing {
 
 Process::Process(ProcessOptions options, Handover handover)
     : options_(std::move(options)),
-      id_(std::to_string(getpid()) + "@" + std::to_string(io::Loop::wall_now().ms)),
+      id_(process_id(getpid(), io::Loop::wall_now().ms, !handover.sockets.empty())),
       background_(loop_),
       budgets_(background_, options_.memory),
       control_(

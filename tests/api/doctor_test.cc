@@ -52,6 +52,23 @@ TEST_F(Doctor, AServiceWithoutACanaryIsToldWhatThatMeans) {
   EXPECT_EQ(finds("only users would notice a hang")["well"], "it does not say that");
 }
 
+TEST_F(Doctor, WarnsIfNobodyWouldHearOfTheDeathOfAGatewaysHost) {
+  const char* warning = "nobody would be alerted if gpu1 died";
+  state.level = core::kEngineLevel;
+  state.spec.route.receiver = "oncall";
+  state.members = {{"gpu1", {.name = "gpu1"}},
+                   {"gpu2", {.name = "gpu2", .role = core::MemberRole::Agent}}};
+  core::TrafficSpec& traffic = state.spec.services[0].traffic;
+  traffic.kind = core::kGatewayKind;
+  traffic.hosts = {"gpu1"};
+  EXPECT_EQ(finds(warning)["warning"], true);
+  state.spec.deadman.receiver = "monitor";
+  EXPECT_EQ(finds(warning)["well"], "it does not say that");
+  state.spec.deadman.receiver.clear();
+  traffic.hosts = {"gpu1", "gpu2"};
+  EXPECT_EQ(finds(warning)["well"], "it does not say that");
+}
+
 TEST_F(Doctor, AProbeThatCannotLookIsNamed) {
   EXPECT_EQ(finds("all its probes can run")["well"], true);
   core::ClassOpinion blind{.question = state.spec.services[0].probes[0].question(), .blind = true};

@@ -5,9 +5,9 @@ set(stories
   driver/duties driver/hearing driver/news
   engine/contract engine/engine engine/members engine/recovery engine/revisions engine/settle
   engine/discovery engine/spec_changes engine/usable engine/waking
-  health/agreement health/canary health/hangs health/host_reports health/liveness
-  health/outage_reports health/planned_stops health/quiet health/safe_checks
-  health/silence health/witness
+  health/agreement health/canary health/gateway_downtime health/hangs health/host_reports
+  health/liveness health/measurements health/outage_reports health/planned_stops
+  health/quiet health/safe_checks health/silence health/witness
   paging/follow_up paging/outbox paging/pages paging/pages_later paging/route
   planned/drill planned/rollout planned/rollout_trouble planned/strategies
   repair/at_hand repair/diversions repair/drift repair/entangled repair/exec_run_story

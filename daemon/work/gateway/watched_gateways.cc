@@ -6,6 +6,7 @@
 #include "daemon/work/director_watcher.h"
 #include "directors/gateway/status_reader.h"
 #include "gateway/protocol/json_lines.h"
+#include "gateway/protocol/process_id.h"
 
 namespace fettle::daemon {
 
@@ -82,6 +83,18 @@ void DirectorWatcher::watch_gateways() {
   }
   has_spec_ = has_spec_ || !names.empty();
   if (gateway_host_.knows_spec && has_spec_ && !context_.only_reads) pruner_.keep_only(names);
+  if (gateway_host_.knows_spec && has_spec_ && names.empty() && uptime_) uptime_->forget();
+}
+
+core::WallSpan DirectorWatcher::gateway_downtime(const Result<directors::Survey>& survey) {
+  if (!uptime_) return {};
+  if (survey) {
+    uptime_->responded(core::WallTime{gateway::ports_opened_ms(survey->process)});
+  } else if (survey.error().cause == ErrorCause::NotRunning ||
+             survey.error().code == Code::Timeout) {
+    uptime_->failed();
+  }
+  return uptime_->downtime();
 }
 
 /// False: the line is no report of the gateway.

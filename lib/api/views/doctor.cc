@@ -43,6 +43,30 @@ void correct_steering(ordered_json& check, const RequestsHeard& balancer) {
   }
 }
 
+/// A voter with a gateway whose death no member would report; empty: there is none. Of three voters
+/// two go on. An agent with a gateway alerts by itself when its only voter is gone.
+std::string unwatched_gateway_host(const core::State& state) {
+  const auto has_role = [&](const std::string& name, core::MemberRole role) {
+    const auto member = state.members.find(name);
+    return member != state.members.end() && member->second.role == role;
+  };
+  const auto voters = std::ranges::count_if(state.members, [&](const auto& member) {
+    return member.second.role == core::MemberRole::Voter && !state.learners.contains(member.first);
+  });
+  if (voters >= 3 || !state.spec.deadman.receiver.empty()) return "";
+  std::string found;
+  for (const core::ServiceSpec& service : state.spec.services) {
+    if (service.traffic.kind != core::kGatewayKind) continue;
+    for (const std::string& host : core::director_hosts(state, service)) {
+      const bool alerts = voters == 1 && state.level >= core::kGateLeaderless &&
+                          has_role(host, core::MemberRole::Agent) && !state.lost.contains(host);
+      if (alerts) return "";
+      if (found.empty() && has_role(host, core::MemberRole::Voter)) found = host;
+    }
+  }
+  return found;
+}
+
 class Doctor {
  public:
   Doctor(const Snapshot& snapshot, const std::map<std::string, RequestsHeard>& heard,
@@ -162,6 +186,9 @@ class Doctor {
           "health path. Name its `engine`, or add a probe of kind inference");
     } else if (service.model.id.empty()) {
       add(std::nullopt, "without `model: {id: NAME}` another model there is no fault");
+    } else if (!service.model.previous.empty()) {
+      add(std::nullopt, "its nodes may still serve " + service.model.previous +
+                            ". Remove `model.previous` once the rename is done");
     }
   }
 
@@ -214,6 +241,12 @@ class Doctor {
                              ". To try it: fettle alert test " + state_.spec.route.receiver
                        : "nobody is alerted of faults: the spec has no `route`");
     if (!routed) checks_.back()["cause"] = "no_route";
+    if (const std::string host = routed ? unwatched_gateway_host(state_) : ""; !host.empty()) {
+      add_problem(false, "nobody would be alerted if " + host +
+                             " died, although users depend on its gateway. Add a `deadman` to "
+                             "the spec, or a gateway on a second host");
+      checks_.back()["cause"] = "no_deadman";
+    }
     for (const auto& [about, id] : state_.troubles) {
       const bool excused = about.trouble == core::Trouble::Blind && !failing_.contains(about.node);
       add_problem(!excused, state_.incidents.at(id).reason);

@@ -430,6 +430,14 @@ ordered_json event_view(const core::Event& event) {
   add("step", event.step);
   add("value", event.value);
   add("reason", event.reason);
+  if (const auto& figures = event.measurement) {
+    view["evidence"] = {{"of", to_string(figures->of)},
+                        {"measured", figures->measured},
+                        {"usual", figures->usual ? ordered_json(*figures->usual) : ordered_json()},
+                        {"limit", figures->limit},
+                        {"key", figures->key.empty() ? ordered_json() : ordered_json(figures->key)},
+                        {"text", to_string(*figures)}};
+  }
   return view;
 }
 

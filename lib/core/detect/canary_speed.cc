@@ -54,9 +54,15 @@ bool CanarySpeed::crawls(const Sample& sample) {
     times = took /
             most_peers_reach(peers, [](const Node& peer) { return peer.fastest; }).value_or(took);
   }
-  node.crawls =
-      theirs && sample.latency >= kCrawlsFrom && times >= (node.crawls ? kSlowAt : kCrawlsAt);
+  node.judged = {Measurement::Of::Slowdown, times, 1, node.crawls ? kSlowAt : kCrawlsAt};
+  node.crawls = theirs && sample.latency >= kCrawlsFrom && times >= node.judged.limit;
   return node.crawls;
+}
+
+std::optional<Measurement> CanarySpeed::measurement(const std::string& node) const {
+  const auto found = nodes_.find(node);
+  if (found == nodes_.end() || !found->second.crawls) return std::nullopt;
+  return found->second.judged;
 }
 
 /// The time for a token leaves out the wait in a queue. A canary without tokens has only its whole

@@ -35,6 +35,8 @@ class CanarySpeed {
   }
   /// A canary that passed, or timed out while the engine worked. True: it crawls.
   bool crawls(const Sample& sample);
+  /// Of the newest canary, if the node crawls.
+  [[nodiscard]] std::optional<Measurement> measurement(const std::string& node) const;
   /// By node, or under the empty name for all of them. The words stay the same while it lasts.
   [[nodiscard]] std::map<std::string, std::string> warnings(const std::string& service) const;
 
@@ -46,6 +48,7 @@ class CanarySpeed {
     std::optional<double> load;
     double slowdown = 1;  // of its newest canary, against its time at its lowest load
     bool crawls = false;
+    Measurement judged;  // by which it does or not
     std::uint32_t passed = 0;
     double fastest = 0;             // seconds
     std::uint32_t slow_tokens = 0;  // rises with each slow canary, and falls with each other one

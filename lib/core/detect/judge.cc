@@ -1,7 +1,9 @@
 #include "core/detect/judge.h"
 
 #include <algorithm>
+#include <cmath>
 #include <limits>
+#include <tuple>
 #include <utility>
 
 #include "base/check.h"
@@ -94,8 +96,12 @@ Judgement Judge::observe(const Sample& sample, Duration loop_lag) {
       (loop_lag > kLoopLagMax || doubts_itself(found->first, node, *probe, sample));
   const Outcome outcome = doubtful ? Outcome::CannotProbe : seen;
   const bool may_be_full = loaded && signals_.works(sample.node, ended(sample));
+  const auto before = std::tuple(probe->grade, probe->outcome, probe->findings.frozen);
   const bool counted = count(*probe, sample, seen, outcome, may_be_full);
   const bool found_more = note_findings(node, *probe, sample, outcome, loaded);
+  if (before != std::tuple(probe->grade, probe->outcome, probe->findings.frozen)) {
+    measure(node, *probe, sample);
+  }
   const bool reported_more = note_host(*probe, sample, outcome);
   const bool compared = note_agreement(node, *probe, sample);
   const bool suspects_check = note_unanswered(node, *probe, sample, outcome);
@@ -179,6 +185,27 @@ bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& samp
   now.after_canary = dead && !node.canary_passed && node.canary_at &&
                      probe.streak_began - *node.canary_at <= kDiesWithin;
   return std::exchange(probe.findings, now) != now;
+}
+
+/// Only when the opinion changes anyway, so that the figures cost no report of their own.
+void Judge::measure(const NodeState& node, ProbeState& probe, const Sample& sample) const {
+  using Of = Measurement::Of;
+  const ProbeSpec& spec = probe.spec;
+  std::optional<Measurement>& found = probe.measurement = std::nullopt;
+  if (!is_bad(probe.grade)) return;
+  found = sample.measurement;
+  if (!found) found = signals_.measurement(node.service, sample.node, probe.outcome, spec.options);
+  // A timer may end a little early. A much shorter timeout is one of the connection.
+  const bool used_up = sample.latency + std::chrono::milliseconds(5) >= spec.timeout;
+  if (!found && probe.outcome == Outcome::Timeout && used_up) {
+    found = {Of::Latency, seconds_in(sample.latency), probe.usual_seconds, seconds_in(spec.timeout),
+             "timeout"};
+  }
+  if (!found && !is_on_site(spec.from)) {
+    found = {Of::FailedProbes, double(probe.failures), std::nullopt, double(spec.fall), "fall"};
+  }
+  if (found) found = bounded(*found);
+  if (found && !found->key.empty()) found->key = "probes." + spec.name + "." + found->key;
 }
 
 /// True: the report has changed. That of a failure stands as long as the grade does.
@@ -309,6 +336,9 @@ bool Judge::count_pass(ProbeState& probe, const Sample& sample) {
   const bool first = !probe.ever_passed;
   probe.ever_passed = true;
   probe.passed = sample.at;
+  constexpr double kWeight = 0.2;
+  const double seconds = seconds_in(sample.latency);
+  probe.usual_seconds = std::lerp(probe.usual_seconds.value_or(seconds), seconds, kWeight);
   if (probe.grade == Verdict::Healthy || probe.passes < probe.spec.rise) return first;
   probe.grade = Verdict::Healthy;
   probe.outcome = Outcome::Pass;
@@ -384,6 +414,7 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
                                              : Findings{.queued = probe.findings.queued,
                                                         .preparing = probe.findings.preparing,
                                                         .accepted = probe.findings.accepted};
+      opinion.measurement = probe.measurement;
       opinion.host.text = probe.host.text;
       opinion.host.remedy = probe.host.remedy;
       began = probe.grade_began;

@@ -120,6 +120,8 @@ class Judge {
     Findings findings{};          // of its newest failure
     HostReport host{};            // of its newest sample; the fault of its newest failure
     AgreementReport agreement{};
+    std::optional<double> usual_seconds{};     // of its passes, the newest weighing most
+    std::optional<Measurement> measurement{};  // of the sample that led to `grade` and `outcome`
   };
   struct NodeState {
     std::string service;
@@ -149,6 +151,7 @@ class Judge {
   static void follow_process(NodeState& node, ProbeState& probe, Outcome outcome);
   bool note_findings(NodeState& node, ProbeState& probe, const Sample& sample, Outcome outcome,
                      bool loaded);
+  void measure(const NodeState& node, ProbeState& probe, const Sample& sample) const;
   static bool note_host(ProbeState& probe, const Sample& sample, Outcome outcome);
   static bool note_agreement(NodeState& node, ProbeState& probe, const Sample& sample);
   static bool note_unanswered(NodeState& node, const ProbeState& probe, const Sample& sample,

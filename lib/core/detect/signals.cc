@@ -170,6 +170,23 @@ Findings Signals::frozen(const std::string& node, const Options& options) const 
           .rank_frozen = a_rank_stands(engine, prefill)};
 }
 
+std::optional<Measurement> Signals::measurement(const std::string& service, const std::string& node,
+                                                Outcome outcome, const Options& options) const {
+  if (outcome == Outcome::Crawls && speeds_.contains(service)) {
+    return speeds_.at(service).measurement(node);
+  }
+  const auto found = engines_.find(node);
+  if (outcome != Outcome::NoProgress || found == engines_.end()) return std::nullopt;
+  const Engine& engine = found->second;
+  if (!engine.still_since || engine.looked - *engine.still_since < kStill) return std::nullopt;
+  const bool hangs = frozen(node, options).frozen;
+  const Duration prefill = longest_prefill_in(options).value_or(kHangsAfterNoProgress);
+  return Measurement{.of = Measurement::Of::Pause,
+                     .measured = seconds_in(engine.looked - *engine.still_since),
+                     .limit = seconds_in(hangs ? prefill : kStill),
+                     .key = hangs ? "longest_prefill" : ""};
+}
+
 bool Signals::works(const std::string& node, Time at) const {
   const auto engine = engines_.find(node);
   return engine != engines_.end() && engine->second.moved &&

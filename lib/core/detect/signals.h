@@ -56,6 +56,9 @@ class Signals {
                   Outcome seen);
   /// What the newest counters of the node prove, for a probe with these options.
   Findings frozen(const std::string& node, const Options& options) const;
+  /// The figures behind Crawls or NoProgress. The key is one of the probe that has these options.
+  std::optional<Measurement> measurement(const std::string& service, const std::string& node,
+                                         Outcome outcome, const Options& options) const;
   /// Its heartbeat has moved within kWorksFor.
   bool works(const std::string& node, Time at) const;
   /// See CanarySpeed::warnings(); by slow_key().

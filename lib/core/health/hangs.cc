@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "core/health/assignment.h"
 #include "core/health/host_reports.h"
 #include "core/health/observed.h"
 #include "core/health/serving.h"
@@ -274,6 +275,17 @@ bool fails_users_in_traffic(const State& state, const std::string& name) {
                       pending_at(state, name) == Pending::Running;
   return stands || node.convicted == Conviction::Stalled ||
          witness_of(state, name).against(Standing::Silent);
+}
+
+Duration users_waited(const State& state, const NodeState& node) {
+  Duration longest{0};
+  if (state.level < kGateNoDeadEnd || !is_slowness(node.cause)) return longest;
+  for (const std::string& member : lookers_from(node, kUsers.from)) {
+    const ClassOpinion* said = said_by(node, member, kUsers);
+    if (said == nullptr || !said->calls) continue;
+    longest = std::max(longest, said->age + (state.now - node.opinions.at(member).at));
+  }
+  return longest;
 }
 
 }  // namespace fettle::core

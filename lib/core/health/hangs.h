@@ -73,4 +73,7 @@ bool may_only_pause(const State& state, const ServiceSpec& service, const NodeSt
 /// Users' requests stand still or fail there, and it still gets new ones.
 bool fails_users_in_traffic(const State& state, const std::string& name);
 
+/// For how long users' requests have stood still at a node that stalls. That is no vote.
+Duration users_waited(const State& state, const NodeState& node);
+
 }  // namespace fettle::core

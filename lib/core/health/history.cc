@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "core/health/director_hosts.h"
+#include "core/health/gateway_downtime.h"
 #include "core/health/incidents.h"
 #include "core/health/outage_reports.h"
 #include "core/health/verdicts.h"
@@ -40,17 +42,44 @@ void add(History& history, WallTime at, const Tally& more) {
 }
 
 /// Nobody of the service answered from `from` to `to`.
-void add_down(History& history, WallTime from, WallTime to) {
+void add_down(History& history, WallTime from, WallTime to, bool of_gateway) {
   for (const Stretches& stretches : kScales) {
     auto& tallies = history.*stretches.tallies;
     const std::int64_t kept = std::int64_t(stretches.kept) * stretches.ms;
     for (std::int64_t at = std::max(from.ms, to.ms - kept); at < to.ms;) {
       const std::int64_t end = std::min(to.ms, (at / stretches.ms + 1) * stretches.ms);
-      tallies[at / stretches.ms].down_ms += std::uint64_t(end - at);
+      const auto ms = std::uint64_t(end - at);
+      tallies[at / stretches.ms] += {.down_ms = ms, .gateway_down_ms = of_gateway ? ms : 0};
       at = end;
     }
     trim(tallies, stretches, to);
   }
+}
+
+constexpr std::size_t kCountedKept = 16;
+
+/// Adds the span to `spans`, which stay in order and do not overlap.
+void unite(std::vector<WallSpan>& spans, WallSpan span) {
+  std::erase_if(spans, [&](const WallSpan& one) {
+    if (one.to < span.from || span.to < one.from) return false;
+    span = {std::min(span.from, one.from), std::max(span.to, one.to)};
+    return true;
+  });
+  spans.insert(std::ranges::upper_bound(spans, span.from, {}, &WallSpan::from), span);
+  if (spans.size() > kCountedKept) spans.erase(spans.begin());
+}
+
+/// The downtime that goes on, as it would be counted if it ended now.
+WallSpan open_span(const State& state, const History& history) {
+  return {WallTime{state.wall.ms - to_ms(state.now - *history.down_since)}, state.wall};
+}
+
+void end_downtime(const State& state, History& history) {
+  const WallSpan span = open_span(state, history);
+  add_down(history, span.from, span.to, std::exchange(history.gateway_down, false));
+  if (state.level >= kGateGatewayDowntime) unite(history.counted, span);
+  history.down_since.reset();
+  history.up_since = state.now;
 }
 
 /// How long ago the node stopped to serve, which was seen only later.
@@ -97,6 +126,7 @@ Tally& Tally::operator+=(const Tally& more) {
   mended_ms += more.mended_ms;
   acknowledged += more.acknowledged;
   acknowledged_ms += more.acknowledged_ms;
+  gateway_down_ms += more.gateway_down_ms;
   return *this;
 }
 
@@ -111,6 +141,7 @@ Tally& Tally::operator-=(const Tally& less) {
   take(mended_ms, less.mended_ms);
   take(acknowledged, less.acknowledged);
   take(acknowledged_ms, less.acknowledged_ms);
+  take(gateway_down_ms, less.gateway_down_ms);
   return *this;
 }
 
@@ -145,17 +176,50 @@ Duration unserved_for(const State& state, const std::string& service) {
 void note_serving(Applying& ap, const std::string& service) {
   History& history = history_of(ap.state, service);
   const Incident* outage = open_outage(ap.state, service);
-  const bool down = outage != nullptr && outage->verdict == Verdict::Down;
-  if (down == history.down_since.has_value()) return;
-  if (down) {
-    history.down_since = std::max(ap.state.now - unserved_for(ap.state, service), history.up_since);
-    const std::int64_t ago = to_ms(ap.state.now - *history.down_since);
-    return add(history, WallTime{ap.state.wall.ms - ago}, {.outages = 1});
+  const std::optional<Time> no_gateway = gateways_down_since(ap.state, *ap.service(service));
+  const bool down = no_gateway || (outage != nullptr && outage->verdict == Verdict::Down);
+  const bool was_down = history.down_since.has_value();
+  if (down == was_down && no_gateway.has_value() == history.gateway_down) return;
+  if (was_down) end_downtime(ap.state, history);
+  if (!down) return;
+  history.gateway_down = no_gateway.has_value();
+  history.down_since = std::max(
+      no_gateway ? *no_gateway : ap.state.now - unserved_for(ap.state, service), history.up_since);
+  if (!was_down) add(history, open_span(ap.state, history).from, {.outages = 1});
+}
+
+void note_gateway_downtime(Applying& ap, const ServiceSpec& service, const std::string& host) {
+  const std::optional<WallSpan> common = common_downtime(ap.state, service, host);
+  if (!common) return;
+  const State& state = ap.state;
+  History& history = history_of(ap.state, service.name);
+  // What is older than the kept spans may have been counted.
+  const WallTime known =
+      history.counted.size() < kCountedKept ? history.since : history.counted.front().from;
+  const WallSpan span{std::max(common->from, known), std::min(common->to, state.wall)};
+  if (span.to <= span.from) return;
+  std::vector<WallSpan> counted = history.counted;
+  if (history.down_since) unite(counted, open_span(state, history));
+  WallTime at = span.from;
+  bool is_new = true;
+  for (const WallSpan& one : counted) {
+    if (one.to < span.from || span.to < one.from) continue;
+    is_new = false;
+    if (at < one.from) add_down(history, at, one.from, true);
+    at = std::max(at, one.to);
   }
-  const std::int64_t lasted = to_ms(ap.state.now - *history.down_since);
-  add_down(history, WallTime{ap.state.wall.ms - lasted}, ap.state.wall);
-  history.down_since.reset();
-  history.up_since = ap.state.now;
+  if (at < span.to) add_down(history, at, span.to, true);
+  unite(history.counted, span);
+  const Time ended = state.now - std::chrono::milliseconds(state.wall.ms - span.to.ms);
+  history.up_since = std::max(history.up_since, ended);
+  if (!is_new) return;
+  add(history, span.from, {.outages = 1});
+  const std::int64_t ms = span.to.ms - span.from.ms;
+  ap.happened({.kind = "gateway.was_down",
+               .service = service.name,
+               .value = std::to_string(ms),
+               .reason = "no gateway of " + service.name + " served from " + to_string(span.from) +
+                         " to " + to_string(span.to)});
 }
 
 void note_mended(State& state, const Incident& incident) {

@@ -30,6 +30,8 @@ void take_asked(Applying& ap, const std::string& host, const std::string& servic
 Duration unserved_for(const State& state, const std::string& service);
 /// Keeps since when nobody of the service answers, or for how long nobody did.
 void note_serving(Applying& ap, const std::string& service);
+/// The gateway on `host` has reported a past downtime. Counts what was not counted of it.
+void note_gateway_downtime(Applying& ap, const ServiceSpec& service, const std::string& host);
 /// The fault of a node is over.
 void note_mended(State& state, const Incident& incident);
 /// It only seemed to be over.

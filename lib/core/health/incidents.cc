@@ -7,8 +7,10 @@
 #include "core/health/agreement.h"
 #include "core/health/assignment.h"
 #include "core/health/at_directors.h"
+#include "core/health/hangs.h"
 #include "core/health/history.h"
 #include "core/health/host_reports.h"
+#include "core/health/measurements.h"
 #include "core/health/observed.h"
 #include "core/health/outage_reports.h"
 #include "core/health/panic.h"
@@ -99,18 +101,6 @@ void count_fall(const State& state, Incident& incident, const NodeState& node, V
   if (!killed) ++incident.crashes;
 }
 
-/// For how long users' requests have stood still at a node that stalls. That is no vote.
-Duration users_waited(const State& state, const NodeState& node) {
-  Duration longest{0};
-  if (state.level < kGateNoDeadEnd || !is_slowness(node.cause)) return longest;
-  for (const std::string& member : lookers_from(node, kUsers.from)) {
-    const ClassOpinion* said = said_by(node, member, kUsers);
-    if (said == nullptr || !said->calls) continue;
-    longest = std::max(longest, said->age + (state.now - node.opinions.at(member).at));
-  }
-  return longest;
-}
-
 /// It is detected now; it began as long ago as an observer sees it.
 void date(const State& state, Incident& incident, const NodeState& node) {
   const WallTime now = state.wall;
@@ -157,13 +147,16 @@ void reopen(const Applying& ap, Incident& incident) {
 }
 
 void tell_opened(Applying& ap, const Incident& incident, const std::string& text) {
-  note(ap, incident.id, "incident.opened", text);
+  const auto figures =
+      incident.node.empty() ? std::nullopt : verdict_measurement(ap.state, incident.node);
+  note(ap, incident.id, "incident.opened", with_measurement(text, figures));
   ap.happened({.kind = "incident.opened",
                .service = incident.service,
                .node = incident.node,
                .incident = incident.id,
                .value = std::string(to_string(incident.verdict)),
-               .reason = text});
+               .reason = text,
+               .measurement = figures});
 }
 
 std::string times(std::uint32_t falls) {
@@ -204,19 +197,6 @@ void open(Applying& ap, const std::string& name, NodeState& node, Verdict before
   tell_opened(ap, incident,
               name + " is " + std::string(to_string(node.verdict)) + ": " + node.reason +
                   times(incident.falls));
-}
-
-/// `fettle restart` has it out of traffic and goes on, so a bad verdict is expected.
-bool is_in_planned_restart(const State& state, const std::string& name) {
-  const NodeState& node = state.nodes.at(name);
-  if (state.level < kGateQuietChanges || !kept_out_by_person(node)) return false;
-  const auto found =
-      state.runs.find(node.out_by.value != 0 ? node.out_by : planned_work_at(state, name));
-  if (found == state.runs.end()) return false;
-  const Run& run = found->second;
-  const auto is_rollout = [](const StepProgress& step) { return step.means.changes_version; };
-  return run.planned && !is_over(run.state) && run.awaits == Awaits::Nothing &&
-         std::ranges::none_of(run.steps, is_rollout);
 }
 
 /// How long the node must serve until its next fault is another incident.
@@ -335,7 +315,9 @@ void verdict_changed(Applying& ap, const std::string& name, Verdict before) {
   count_fall(ap.state, incident, node, before);
   note(ap, incident.id, "verdict.changed",
        std::string(to_string(before)) + " to " + std::string(to_string(node.verdict)) +
-           (node.reason.empty() ? "" : ": " + node.reason));
+           (node.reason.empty()
+                ? ""
+                : ": " + with_measurement(node.reason, verdict_measurement(ap.state, name))));
 }
 
 void fault_changed(Applying& ap, const std::string& name) {

@@ -253,4 +253,16 @@ bool is_near_planned_stop(const State& state, const std::string& service, Time a
   });
 }
 
+bool is_in_planned_restart(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  if (state.level < kGateQuietChanges || !kept_out_by_person(node)) return false;
+  const auto found =
+      state.runs.find(node.out_by.value != 0 ? node.out_by : planned_work_at(state, name));
+  if (found == state.runs.end()) return false;
+  const Run& run = found->second;
+  const auto is_rollout = [](const StepProgress& step) { return step.means.changes_version; };
+  return run.planned && !is_over(run.state) && run.awaits == Awaits::Nothing &&
+         std::ranges::none_of(run.steps, is_rollout);
+}
+
 }  // namespace fettle::core

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cmath>
 
 #include "base/text.h"
 #include "core/health/history.h"
@@ -46,14 +47,17 @@ bool is_explained(const State& state, const std::string& service) {
 
 std::string lost_of(const Fared& fared) {
   return std::to_string(fared.sum.lost) + " of " + std::to_string(fared.sum.requests) +
-         " requests were lost";
+         " requests were lost" +
+         (fared.refused() == 0
+              ? ""
+              : ", and about " + std::to_string(fared.refused()) + " more found no gateway");
 }
 
 std::string too_fast(const State& state, const ServiceSpec& service, std::uint32_t allowed) {
   for (const Burn& burn : kBurns) {
     const Fared longer = fared(state, service.name, burn.longer);
     const std::uint64_t spent = longer.tenths_spent(allowed);
-    if (longer.sum.lost < kLostMin || spent < burn.tenths) continue;
+    if (longer.sum.lost + longer.refused() < kLostMin || spent < burn.tenths) continue;
     if (fared(state, service.name, burn.lately).tenths_spent(allowed) < burn.tenths) continue;
     return service.name + " loses requests " + std::to_string(spent / 10) + " times as fast as " +
            service.slo.availability + " allows: in " + burn.in + " " + lost_of(longer);
@@ -66,7 +70,7 @@ std::string all_spent(const State& state, const ServiceSpec& service, std::uint3
                       bool told) {
   constexpr std::uint64_t kAll = 10, kMost = 9;  // tenths
   const Fared all = fared(state, service.name, service.slo.window);
-  const bool counts = all.sum.lost >= kLostMin || all.sum.requests == 0;
+  const bool counts = all.sum.lost + all.refused() >= kLostMin || all.sum.requests == 0;
   if (!counts || all.tenths_spent(allowed) < (told ? kMost : kAll)) return "";
   const std::string lost =
       all.sum.requests > 0 ? lost_of(all)
@@ -103,9 +107,17 @@ std::optional<std::uint32_t> allowed_loss(std::string_view availability) {
   return percent < kLeast || percent > kMost ? std::nullopt : std::optional(kWhole - kept);
 }
 
+std::uint64_t Fared::refused() const {
+  constexpr double kMost = 1e15;
+  const double up_ms = std::max(double(ms) - double(sum.gateway_down_ms), 1.0);
+  return std::uint64_t(
+      std::min(std::ceil(double(sum.requests) * double(sum.gateway_down_ms) / up_ms), kMost));
+}
+
 std::optional<double> Fared::of_requests() const {
   if (sum.requests == 0) return std::nullopt;
-  return 1 - double(sum.lost) / double(sum.requests);
+  const auto [lost, all] = loss();
+  return 1 - double(lost) / double(all);
 }
 
 std::optional<double> Fared::of_time() const {
@@ -126,7 +138,7 @@ double Fared::spent(std::uint32_t allowed) const {
 }
 
 std::pair<std::uint64_t, std::uint64_t> Fared::loss() const {
-  if (sum.requests > 0) return {sum.lost, sum.requests};
+  if (sum.requests > 0) return {sum.lost + refused(), sum.requests + refused()};
   return {sum.down_ms, std::uint64_t(std::max<std::int64_t>(window_ms, 0))};
 }
 
@@ -153,7 +165,8 @@ Fared fared(const State& state, const std::string& service, Duration window) {
   found.from = std::max(history.since, WallTime{(now - count + 1) * stretches.ms});
   if (history.down_since) {
     const std::int64_t down = to_ms(state.now - *history.down_since);
-    found.sum.down_ms += std::uint64_t(std::min(down, state.wall.ms - found.from.ms));
+    const auto ms = std::uint64_t(std::min(down, state.wall.ms - found.from.ms));
+    found.sum += {.down_ms = ms, .gateway_down_ms = history.gateway_down ? ms : 0};
   }
   found.ms = std::max<std::int64_t>(state.wall.ms - found.from.ms, 0);
   return found;

@@ -24,7 +24,9 @@ struct Fared {
   std::int64_t window_ms = 0;
   Tally sum;  // with the outage that goes on
 
-  /// Of its requests, and of the time; nothing: there was none.
+  /// An estimate of the requests that found no gateway: as many a second as while one ran.
+  std::uint64_t refused() const;
+  /// Of its requests, the refused ones too, and of the time; nothing: there was none.
   std::optional<double> of_requests() const;
   std::optional<double> of_time() const;
   /// Mean times between two outages and until one is over: MTBF and MTTR.

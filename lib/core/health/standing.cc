@@ -9,6 +9,7 @@
 #include "core/health/host_reports.h"
 #include "core/health/liveness.h"
 #include "core/health/serving.h"
+#include "core/health/votes.h"
 
 namespace fettle::core {
 namespace {
@@ -25,6 +26,13 @@ void each_view(const State& state, const std::string& name, Look look) {
     const auto server = view->second.servers.find(name);
     if (server != view->second.servers.end()) look(server->second);
   }
+}
+
+/// No connection is accepted there, and none is refused: either would show that its host is up.
+bool is_unreachable(const NodeState& node) {
+  return node.verdict == Verdict::Down && node.cause == Outcome::Timeout &&
+         node.cause_of.from == From::Each &&
+         count_finding(node, node.cause_of, &Findings::accepted) == 0;
 }
 
 }  // namespace
@@ -72,7 +80,7 @@ bool is_host_gone(const State& state, const ServiceSpec& service, const std::str
   bool has_node = false;
   for (const NodeSpec& spec : service.nodes) {
     if (spec.host != host) continue;
-    if (!serves_nobody(standing_of(state.nodes.at(spec.name)))) return false;
+    if (!is_unreachable(state.nodes.at(spec.name))) return false;
     has_node = true;
   }
   return has_node;

@@ -13,6 +13,7 @@
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
+#include "core/health/measurements.h"
 #include "core/health/planned_stops.h"
 #include "core/health/standing.h"
 #include "core/health/votes.h"
@@ -254,7 +255,8 @@ void record(Applying& ap, const std::string& name, NodeState& node, Verdict verd
                .node = name,
                .incident = node.incident,
                .value = std::string(to_string(verdict)),
-               .reason = node.reason.empty() ? "its probes pass" : node.reason});
+               .reason = node.reason.empty() ? "its probes pass" : node.reason,
+               .measurement = verdict_measurement(ap.state, name)});
 }
 
 /// `starting after a pause; now: connection refused`.

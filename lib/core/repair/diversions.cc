@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "core/health/liveness.h"
+#include "core/health/measurements.h"
 #include "core/health/observed.h"
 #include "core/health/serving.h"
 #include "core/health/troubles.h"
@@ -116,7 +117,8 @@ void announce(Applying& ap, const std::string& name, Event event) {
   event.service = node.service;
   event.node = name;
   event.incident = node.incident;
-  if (node.incident) note(ap, *node.incident, event.kind, event.reason);
+  if (node.incident)
+    note(ap, *node.incident, event.kind, with_measurement(event.reason, event.measurement));
   ap.happened(std::move(event));
   ap.watches_changed = true;
 }
@@ -141,7 +143,8 @@ void begin_diversion(Applying& ap, const ServiceSpec& service, const std::string
   announce(ap, name,
            {.kind = one.observed ? "node.would_divert" : "node.diverted",
             .value = std::string(to_string(one.cause)),
-            .reason = std::string(in_plain_words(one.cause)) + witness});
+            .reason = std::string(in_plain_words(one.cause)) + witness,
+            .measurement = suspicion_measurement(ap.state, name)});
 }
 
 void end_diversion(Applying& ap, const std::string& name, Diversion& one, std::string reason) {

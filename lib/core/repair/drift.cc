@@ -21,6 +21,7 @@
 #include "core/repair/shares.h"
 #include "core/repair/spec_files.h"
 #include "core/repair/traffic.h"
+#include "core/repair/view_bounds.h"
 #include "core/state/planned_facts.h"
 #include "core/state/wording.h"
 
@@ -237,6 +238,7 @@ bool same_sight(const DirectorView& a, const DirectorView& b) {
          a.backup == b.backup && a.lost == b.lost && a.compared == b.compared && a.hung == b.hung &&
          a.deaths == b.deaths && a.others == b.others && a.saved == b.saved &&
          a.saved_at == b.saved_at && a.down == b.down &&
+         (a.downtime == b.downtime || b.downtime == WallSpan{}) &&
          (a.kind == b.kind || b.kind == RequestKind::Unknown);
 }
 
@@ -283,58 +285,14 @@ DirectorView changes_since(const DirectorView& before, DirectorView now) {
   return now;
 }
 
-/// Only the nodes of the service, with short texts: the spec bounds its size, and not the host.
-DirectorView bounded(const State& state, const std::string& service, DirectorView view) {
-  constexpr std::size_t kTextBytesMax = 200;
-  const auto is_elsewhere = [&](const auto& entry) {
-    const auto node = state.nodes.find(entry.first);
-    return node == state.nodes.end() || node->second.service != service;
-  };
-  std::erase_if(view.servers, is_elsewhere);
-  std::erase_if(view.lost, is_elsewhere);
-  std::erase_if(view.saved_at, is_elsewhere);
-  if (state.level < kGateGateway) view.saved = {};
-  if (state.level < kGateGateway) view.saved_at.clear();
-  if (state.level < kGateTypedCauses) view.down = false;
-  const auto keep_few = [&](auto& reports) {
-    std::erase_if(reports, is_elsewhere);
-    const std::size_t most = state.level < kGateEndRequests ? 0 : kRequestReportsMax;
-    while (reports.size() > most) reports.erase(std::prev(reports.end()));
-  };
-  keep_few(view.hung);
-  keep_few(view.deaths);
-  for (auto& [node, hung] : view.hung) hung.problem = beginning(hung.problem, kTextBytesMax);
-  for (auto& [node, death] : view.deaths) shorten(death);
-  std::erase_if(view.others, [](const auto& other) {
-    return std::max(other.first.size(), other.second.size()) > kTextBytesMax;
-  });
-  const std::size_t others_max = state.level < kGateDiscovery ? 0 : kFoundMax;
-  while (view.others.size() > others_max) view.others.erase(std::prev(view.others.end()));
-  if (state.level < kGateCanaryHints) view.kind = RequestKind::Unknown;
-  // ServerView::serving only contradicts another host, and is not worth an entry without one.
-  const bool several = state.level >= kGateDivert &&
-                       director_hosts(state, *find_service(state.spec, service)).size() > 1;
-  for (auto& [node, server] : view.servers) {
-    if (state.level < kGateProofOfHang) server.pending = Pending::Unknown;
-    server.serving = server.serving && several;
-    if (state.level < kGateDivert) {
-      server.suspected = DivertCause::None;
-      server.convicted = Conviction::None;
-      server.diverted = false;
-    }
-    if (server.address.size() > kTextBytesMax) server.address.clear();
-    if (server.why_not.size() <= kTextBytesMax) continue;
-    server.why_not = std::string(beginning(server.why_not, kTextBytesMax / 2));
-  }
-  return view;
-}
-
 void take_view(const State& state, const std::string& service, DirectorView& kept,
                const DirectorView& view) {
   std::map<std::string, ServerView> before = std::move(kept.servers);
   if (view.since.value == 0) before.clear();
   const RequestKind kind = kept.kind;
+  const WallSpan downtime = kept.downtime;
   kept = bounded(state, service, view);
+  if (kept.downtime == WallSpan{}) kept.downtime = downtime;
   if (kept.kind == RequestKind::Unknown) kept.kind = kind;  // its host may only have restarted
   kept.since = Index{};
   for (auto& [node, server] : std::exchange(kept.servers, std::move(before))) {
@@ -393,7 +351,9 @@ void take_directors(Applying& ap, const command::ReportDirectors& report) {
     ap.news.nodes.insert(anew.begin(), anew.end());
     const RequestKind kind = kept.kind;
     const std::map<std::string, DeathReport> known_deaths = kept.deaths;
+    const WallSpan downtime = kept.downtime;
     take_view(ap.state, service, kept, view);
+    if (kept.downtime != downtime) note_gateway_downtime(ap, *spec, report.host);
     if (kept.kind != kind) ap.watches_changed = true;
     kept.at = since;
     for (const std::string& node : anew) update_verdict(ap, node);

@@ -142,11 +142,13 @@ bool is_no_capacity(const State& state, const ServiceSpec& service, const std::s
   return node.cause == Outcome::Exited || is_hung(state, service, name);
 }
 
-/// Users' requests show what the probes have found.
+/// Users' requests show what the probes have found. Of a stall that takes a conviction.
 bool is_avoided(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  if (state.level < kGateWhatIsLeft || !is_unfit(node)) return false;
   const Witness witness = witness_of(state, name);
-  return state.level >= kGateWhatIsLeft && state.nodes.at(name).verdict == Verdict::Down &&
-         !witness.answers && (witness.avoids || witness.fails);
+  if (witness.answers) return false;
+  return is_stalled(node) ? node.convicted == Conviction::Stalled : witness.avoids || witness.fails;
 }
 
 /// Of a node that may still answer: its answers are capacity.
@@ -263,7 +265,9 @@ std::vector<Hold> why_not(const State& state, const std::string& name, const Tak
   std::vector<Hold> holds;
   std::optional<Census> own;
   const Census& census = taken ? taken(*service) : own.emplace(state, *service, together);
-  const bool left_waiting = is_stalled(node) && witness_of(state, name).against(Standing::Silent);
+  const bool left_waiting =
+      is_stalled(node) &&
+      (witness_of(state, name).against(Standing::Silent) || is_avoided(state, name));
   if ((serves_nobody(standing_of(node)) || left_waiting || is_no_capacity(state, *service, name)) &&
       !FETTLE_MUTANT(core_dead_counted_as_capacity)) {
     guard_mistakes(state, *service, name, census, holds);

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "core/health/director_hosts.h"
+#include "core/health/gateway_downtime.h"
 #include "core/health/liveness.h"
 #include "core/health/outage_reports.h"
 #include "core/health/standing.h"
@@ -194,6 +195,7 @@ Time preflight_due(const State& state) {
       if (view.problem.empty()) continue;
       wake_at(view.at + kAwayAfter);
       wake_at(view.at + kDirectorsAway);
+      static_assert(kGatewayDownAfter == kDirectorsAway, "the same timer serves both");
     }
   }
   for (const auto& [host, lost] : state.lost) {

@@ -87,14 +87,17 @@ TEST(LostMember, LeavesNoNodeHealthyThatOnlyItReached) {
 TEST(LostMember, ItsLoadBalancerMaySendRequestsUntilItsNodesAreGoneToo) {
   TwoHosts site(two_hosts({"m1", "m2"}));
   site.loses("m2");
+  const ServerView avoided{
+      .idle = true, .pending = Pending::None, .suspected = DivertCause::Waiting};
+  site.dies("far", Outcome::Refused);  // so its host is up
   site.dies("a", Outcome::Timeout);
-  site.shows("m1", {{"a", {.idle = true, .pending = Pending::None}}});
-  site.live(seconds(10));
+  site.shows("m1", {{"a", avoided}});
+  site.live(minutes(2));  // two of three nodes have failed, which is a panic
   EXPECT_EQ(pending_at(site.engine.state(), "a"), Pending::Unknown);
   EXPECT_EQ(units_of(site, kRestartUnit), Names{});
   site.dies("far", Outcome::Timeout);
-  site.shows("m1", {{"a", {.idle = true, .pending = Pending::None}}});
-  site.live(minutes(2));  // two of three nodes have failed, which is a panic
+  site.shows("m1", {{"a", avoided}});
+  site.live(seconds(10));
   EXPECT_EQ(units_of(site, kRestartUnit), Names{"a.service"});
 }
 
@@ -108,6 +111,16 @@ TEST(LostMember, ANodeInMaintenanceReturnsAfterItsHostsReboot) {
   site.returns("far");
   site.live(seconds(10));
   EXPECT_EQ(site.node("far").admin, Admin::InService);
+}
+
+TEST(NoCapacity, ANodeWhoseStuckRequestsWereSavedLeavesBesideADrainedOne) {
+  TwoHosts site;
+  site.tell(command::Isolate{.node = "far", .by = "test"});
+  site.live(seconds(10));
+  site.shows("m1", {{"a", {.convicted = Conviction::Stalled}}});
+  site.live(Duration{0});
+  EXPECT_EQ(site.node("a").admin, Admin::Isolated);
+  EXPECT_EQ(units_of(site, kRestartUnit), Names{}) << "a stall is no proof of a hang";
 }
 
 TEST(UnseenReboot, EndsMaintenanceButARestartOfTheMemberDoesNot) {

@@ -87,6 +87,10 @@ class Cusum {
     ErrorFinding found = run_.found;
     found.sum = std::max(0.0, found.sum - (run_.served_after * other_takes_));
     found.clients = run_.by_client.size();
+    const double needed =
+        found.sum >= ErrorFinding::kSuspect ? ErrorFinding::kSuspect : ErrorFinding::kDoubt;
+    const double rows = std::max(double(found.rows), 1.0);
+    found.limit_share = ((needed / rows) + other_takes_) / (failure_adds_ + other_takes_);
     if (found.sum >= ErrorFinding::kDoubt) found.level = TestFinding::Doubt;
     if (found.failures < failures_min) return found;
     if (found.sum >= ErrorFinding::kSuspect) found.level = TestFinding::Suspect;
@@ -111,6 +115,7 @@ class Cusum {
 
 ErrorFinding sum_up(const std::vector<Row>& rows, const Question& question, double usual,
                     const Allowance& allowance, const Outlier& outlier) {
+  const double measured_usual = usual;
   usual = std::max(usual, question.fault.least_usual);
   const double faulty =
       question.fault.nearly_all ? kNearlyAll : std::min(usual + outlier.errors, kNearlyAll);
@@ -127,6 +132,7 @@ ErrorFinding sum_up(const std::vector<Row>& rows, const Question& question, doub
   }
   ErrorFinding found = cusum.finding(std::max<std::size_t>(outlier.failures, 1));
   found.rejections = rejections;
+  found.usual_share = measured_usual;
   return found;
 }
 

@@ -26,6 +26,8 @@ struct ErrorFinding : TestFinding {
   std::size_t clients = 0;  // that failed
   Time first, last;         // the start of the first failure, and the end of the last
   Time enough_since;        // `outlier.failures` have ended since then
+  double usual_share = 0;   // against which it was tested
+  double limit_share = 0;   // the least of `rows` that must fail for its level
 };
 
 [[nodiscard]] ErrorFinding find_errors(const RequestTable& table, const Peers<RequestTable>& peers,

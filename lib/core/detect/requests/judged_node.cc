@@ -30,6 +30,16 @@ double newest_failed_share(const RequestTable& table) {
   return clients.size() < kManyClients ? 0 : failed / kResults;
 }
 
+std::optional<Measurement> measurement_behind(const NodeFindings& found, Outcome outcome) {
+  if (outcome == Outcome::BadStatus || outcome == Outcome::Warned)
+    return measurement_of(found, DivertCause::Failures);
+  if (outcome != Outcome::Slow && outcome != Outcome::Crawls) return std::nullopt;
+  const bool crawls = outcome == Outcome::Crawls;
+  return Measurement{Measurement::Of::Slowdown, found.slowness.times, 1,
+                     crawls ? 2 * kDivertsAtTimes : found.setting.outlier.latency,
+                     crawls ? "" : "outlier.latency"};
+}
+
 }  // namespace
 
 void JudgedNode::watch(const DirectorWatch& watch, const std::map<std::string, Outcome>& bad,
@@ -199,7 +209,15 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
 void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time now) {
   find(setting, now);
   const bool waited = breaker_.cause() == DivertCause::Waiting;
+  const auto before = std::pair(breaker_.cause(), breaker_.conviction());
   breaker_.review(signs_of(found_, breaker_, now), now);
+  if (before != std::pair(breaker_.cause(), breaker_.conviction())) {
+    measurement_ = measurement_of(found_, breaker_.cause());
+    if (breaker_.conviction() == Conviction::Stalled) {
+      measurement_ = {Measurement::Of::Pause, found_.silence.in_all, found_.silence.usual,
+                      seconds_in(SilenceTest::kProofAfter)};
+    }
+  }
   follow_standstill(now);
   if (waited && breaker_.state() == CircuitBreaker::State::HalfOpen) {
     progress_.excuse();
@@ -304,6 +322,8 @@ void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& se
       setting.sticky && is_pause && !proven && !FETTLE_MUTANT(judge_pause_moves_sessions);
   view.suspected = found_.in_traffic && !keeps_clients ? breaker_.cause() : DivertCause::None;
   view.convicted = breaker_.conviction();
+  const bool is_accused = view.suspected != DivertCause::None || view.convicted != Conviction::None;
+  if (is_accused) view.measurement = measurement_;
   view.serving =
       !breaker_.is_open() && found_.served_at != Time{} && now - found_.served_at < kQuietAfter;
 }
@@ -315,8 +335,12 @@ UsersSay JudgedNode::say(Time now) const {
                       (found_.in_traffic || !FETTLE_MUTANT(judge_isolation_erases_evidence));
   const Duration waited = in_duration(stands ? found_.silence.seconds : 0);
   const auto as = [&](Outcome outcome, const char* why) {
-    return UsersSay{outcome, why, stands ? found_.silence.requests : 0, progress_.running(),
-                    std::chrono::floor<std::chrono::milliseconds>(waited)};
+    return UsersSay{outcome,
+                    why,
+                    stands ? found_.silence.requests : 0,
+                    progress_.running(),
+                    std::chrono::floor<std::chrono::milliseconds>(waited),
+                    measurement_behind(found_, outcome)};
   };
   const auto is_recent = [&](Time at) {
     return found_.in_traffic && at > returned_at_ && now - at < kQuietAfter;

@@ -86,6 +86,7 @@ class JudgedNode {
   SlownessTest slowness_;
   NodeFindings found_;
   CircuitBreaker breaker_;
+  std::optional<Measurement> measurement_;  // when the breaker got its cause or conviction
   ProbeCheck probes_;
   PendingRequests pending_;
 

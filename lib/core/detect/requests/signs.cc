@@ -1,5 +1,7 @@
 #include "core/detect/requests/signs.h"
 
+#include <tuple>
+
 namespace fettle::core {
 namespace signs {
 
@@ -112,6 +114,22 @@ bool is_common(const NodeFindings& node, DivertCause cause) {
 }
 
 }  // namespace signs
+
+std::optional<Measurement> measurement_of(const NodeFindings& node, DivertCause cause) {
+  using Of = Measurement::Of;
+  const auto& [errors, silence] = std::tie(node.errors, node.silence);
+  if (cause == DivertCause::Failures && errors.rows > 0) {
+    return Measurement{Of::FailedShare, double(errors.failures) / double(errors.rows),
+                       errors.usual_share, errors.limit_share,
+                       errors.rejections ? "outlier.failures" : "outlier.errors"};
+  }
+  if (cause == DivertCause::Waiting && silence.seconds > 0) {
+    return Measurement{Of::Pause, silence.seconds, silence.usual, silence.limit, "outlier.pause"};
+  }
+  if (cause != DivertCause::Slow) return std::nullopt;
+  return Measurement{Of::Slowdown, node.slowness.times, 1,
+                     std::max(kDivertsAtTimes, node.setting.outlier.latency), "outlier.latency"};
+}
 
 CircuitBreaker::Signs signs_of(const NodeFindings& node, const CircuitBreaker& breaker, Time now) {
   CircuitBreaker::Signs found{.gets_requests = node.in_traffic && !node.diverted,

@@ -58,6 +58,10 @@ struct NodeFindings {
   }
 };
 
+/// The figures of the test for that cause, with a key of the probe `director`. A canary has none.
+[[nodiscard]] std::optional<Measurement> measurement_of(const NodeFindings& node,
+                                                        DivertCause cause);
+
 [[nodiscard]] CircuitBreaker::Signs signs_of(const NodeFindings& node,
                                              const CircuitBreaker& breaker, Time now);
 

@@ -135,6 +135,10 @@ SilenceFinding SilenceTest::find(const Progress& node, const Peers<SilenceTest>&
     const double weight = double(found.requests) + (node.counters_stand() ? kMany : 0);
     const double usual = FETTLE_MUTANT(judge_no_usual_pause) ? 0 : std::max(learned(kind), unknown);
     const double limit = std::max(least, usual * (2 + (kMany / std::max(weight, 1.0))));
+    found.usual = learned(kind);
+    // The gateway does not wait for the limit once there is a sign of a stall.
+    found.limit = at_once ? std::min(limit, step) : limit;
+    if (pause.unexplained() >= found.limit) found.limit += pause.explained;
     if (pause.seconds >= seconds_in(kDoubtAfter)) found.level = TestFinding::Doubt;
     if (at_once || (pause.unexplained() >= limit && weight >= 2)) {
       limit_ = std::min(limit_, limit);

@@ -23,6 +23,7 @@ struct SilenceFinding : TestFinding {
   double seconds = 0, in_all = 0;  // of this pause; of all waiting since the last work
   bool overdue = false;            // a sign of a stall is there now, if only at one model or rank
   bool stalled = false;            // there was one, and the node has shown no work since
+  double usual = 0, limit = 0;     // seconds of a pause
 };
 
 class SilenceTest {

@@ -32,6 +32,19 @@ TEST(Experiment, ABrokenClientConvictsNoNode) {
   }
 }
 
+TEST(Experiment, ADiversionForFailuresHasItsFigures) {
+  Fleet fleet({.canary = false});
+  fleet.fault = at_first_node(kFails);
+  const ServerView& view = fleet.nodes[0].view;
+  for (int i = 0; i < 600 && !view.measurement; ++i) fleet.run(milliseconds(100));
+  const Measurement figures = view.measurement.value_or(Measurement{});
+  EXPECT_EQ(figures.key, "outlier.errors");
+  EXPECT_EQ(figures.measured, 1);
+  EXPECT_LT(figures.usual.value_or(1), 0.05);
+  EXPECT_GT(figures.limit, 0);
+  EXPECT_LE(figures.limit, 1);
+}
+
 TEST(Experiment, ABrokenUserWhoSticksBehindAGatewayConvictsNoNode) {
   for (const bool diverts : {true, false}) {
     Fleet fleet(

@@ -57,6 +57,20 @@ TEST(BehindGateway, AHangIsDivertedAndConvictedThoughItsRequestsAreTakenAway) {
   }
 }
 
+TEST(BehindGateway, ASuspicionKeepsTheFiguresThatBeganIt) {
+  Fleet fleet({.counters = false, .request_bytes = 100});
+  const ServerView& view = fleet.nodes[0].view;
+  EXPECT_FALSE(view.measurement);
+  fleet.nodes[0].hangs = true;
+  fleet.run(seconds(4));
+  const Measurement figures = view.measurement.value_or(Measurement{});
+  EXPECT_EQ(figures.key, "outlier.pause");
+  EXPECT_GE(figures.measured, figures.limit);
+  EXPECT_GT(figures.limit, figures.usual.value_or(HUGE_VAL));
+  fleet.run(seconds(4));
+  EXPECT_EQ(view.measurement, figures) << "each change would cost a log entry";
+}
+
 TEST(BehindGateway, AHangIsConvictedWithoutDiversions) {
   Fleet fleet({.canary = false, .diverts = false, .request_bytes = 100});
   fleet.nodes[0].hangs = true;

@@ -1,0 +1,118 @@
+// The gateway's own downtime: what its host finds, and what the group counts of it.
+#include <gtest/gtest.h>
+
+#include "core/detect/outage/gateway_uptime.h"
+#include "core/health/slo.h"
+#include "tests/support/told_story.h"
+
+namespace fettle::core::gateway_downtime_test {
+
+using std::chrono::hours;
+using std::chrono::seconds;
+
+WallTime at(std::int64_t second) { return {second * 1000}; }
+
+TEST(GatewayUptime, AnAbsentMemberLearnsOfARebootButTakesNoUpgradeForOne) {
+  GatewayUptime rebooted(at(100));
+  rebooted.responded(at(300), at(280));
+  EXPECT_EQ(rebooted.downtime(), (WallSpan{at(100), at(280)}));
+  GatewayUptime upgraded(at(100));
+  upgraded.failed();
+  upgraded.responded(at(300), {});
+  EXPECT_EQ(upgraded.downtime(), WallSpan{});
+  GatewayUptime first;
+  first.responded(at(300), at(280));
+  EXPECT_EQ(first.downtime(), WallSpan{});
+}
+
+TEST(GatewayUptime, AFreezeIsADowntimeAndAQuickRestartIsNone) {
+  GatewayUptime uptime;
+  uptime.responded(at(100), at(1));
+  uptime.failed();
+  uptime.responded(at(102), at(101));
+  EXPECT_EQ(uptime.downtime(), WallSpan{});
+  uptime.failed();
+  uptime.responded(at(130), at(101));
+  EXPECT_EQ(uptime.downtime(), (WallSpan{at(102), at(130)}));
+}
+
+class GatewayDowntime : public testing::Test {
+ protected:
+  /// `a` runs on m1, and `b` on m2. The clock then stands at second 1001.
+  void begin(const std::vector<std::string>& gateways) {
+    Spec spec = story_spec({"a", "b"});
+    ServiceSpec& service = spec.services.front();
+    service.traffic.kind = kGatewayKind;
+    service.traffic.hosts = gateways;
+    service.nodes.at(0).host = "m1";
+    service.nodes.at(1).host = "m2";
+    story.emplace(spec, std::vector<std::string>{"m1", "m2"});
+    for (const std::string& host : gateways) serves(host, {});
+    story->pass(seconds(1000));
+  }
+  void serves(const std::string& host, WallSpan downtime) {
+    const DirectorView view{.process = "7",
+                            .servers = {{"a", {}}, {"b", {}}},
+                            .seen = Index{story->index},
+                            .downtime = downtime};
+    story->tell(command::ReportDirectors{host, {{"chat", view}}});
+  }
+  void passes(Duration time) {
+    story->live(time);
+    story->pass(Duration{0});
+  }
+  [[nodiscard]] Fared fares() const { return fared(story->engine.state(), "chat", hours(24)); }
+
+  std::optional<ToldStory> story;
+};
+
+TEST_F(GatewayDowntime, CountsWhileItLastsAndOnlyOnce) {
+  begin({"m1"});
+  story->cannot_see("m1", "the gateway is down", true);
+  passes(seconds(30));
+  EXPECT_EQ(fares().sum.gateway_down_ms, 30'000U);
+  serves("m1", {at(1000), at(1031)});
+  serves("m1", {});
+  serves("m1", {at(1000), at(1031)});
+  EXPECT_EQ(fares().sum.down_ms, 31'000U);
+  EXPECT_EQ(fares().sum.gateway_down_ms, 31'000U);
+  EXPECT_EQ(fares().sum.outages, 1U);
+}
+
+TEST_F(GatewayDowntime, ARebootCountsAfterwardsAlsoAgainstTheRequests) {
+  begin({"m1"});
+  for (const std::uint64_t requests : {0U, 900U}) {
+    const Asked asked{.source = 1, .process = 1, .requests = requests};
+    story->tell(command::ReportDirectors{"m1", {}, {{"chat", asked}}});
+  }
+  serves("m1", {at(890), at(990)});
+  EXPECT_EQ(story->events(), std::vector<std::string>{"gateway.was_down"});
+  EXPECT_EQ(fares().sum.outages, 1U);
+  EXPECT_EQ(fares().refused(), 100U);
+  EXPECT_DOUBLE_EQ(fares().of_time().value_or(0), 0.9);
+  EXPECT_DOUBLE_EQ(fares().of_requests().value_or(0), 0.9);
+}
+
+TEST_F(GatewayDowntime, OfTwoGatewaysOnlyTheTimeWithoutBothCounts) {
+  begin({"m1", "m2"});
+  serves("m1", {at(100), at(200)});
+  EXPECT_EQ(fares().sum.down_ms, 0U);
+  serves("m2", {at(150), at(400)});
+  EXPECT_EQ(fares().sum.down_ms, 50'000U);
+  story->cannot_see("m1", "the gateway is down", true);
+  story->loses("m2");
+  passes(seconds(60));
+  EXPECT_EQ(fares().sum.down_ms, 50'000U) << "a gateway outlives its member";
+  story->dies("b", Outcome::Timeout);
+  passes(seconds(0));
+  EXPECT_EQ(fares().sum.down_ms, 110'000U);
+  EXPECT_EQ(fares().sum.outages, 2U);
+}
+
+TEST_F(GatewayDowntime, NothingCountsFromBeforeTheServiceOrFromTheFuture) {
+  begin({"m1"});
+  serves("m1", {WallTime{1}, at(1'000'000)});
+  EXPECT_EQ(fares().sum.down_ms, 1'000'000U);
+}
+
+}  // namespace fettle::core::gateway_downtime_test
