@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/health/director_hosts.h"
+#include "core/health/hangs.h"
 #include "core/health/standing.h"
 #include "core/repair/runs.h"
 #include "core/state/codec.h"
@@ -22,13 +23,20 @@ bool is_out(const core::State& state, const std::string& name) {
   return node->second.admin != core::Admin::InService || node->second.isolation_in_doubt;
 }
 
-/// Real requests say, too, that it serves nobody: it may leave beyond the limits.
+/// Real requests say, too, that it serves nobody, or its hang or exit is proven: it may leave
+/// beyond the limits.
 bool proof_against(const core::State& state, const std::string& name) {
   const auto node = state.nodes.find(name);
   if (node == state.nodes.end()) return false;          // it left in the same entry
   const bool stalled = core::is_stalled(node->second);  // its canary is silent
-  return core::witness_of(state, name)
-      .against(stalled ? core::Standing::Silent : core::standing_of(node->second));
+  const core::NodeState& known = node->second;
+  const core::Witness witness = core::witness_of(state, name);
+  if (witness.against(stalled ? core::Standing::Silent : core::standing_of(known))) return true;
+  if (state.level < core::kGateWhatIsLeft || witness.answers) return false;
+  if (stalled) return known.convicted == core::Conviction::Stalled;
+  return known.verdict == core::Verdict::Down &&
+         (witness.avoids || known.cause == core::Outcome::Exited ||
+          core::is_hung(state, *core::find_service(state.spec, known.service), name));
 }
 
 /// Or decided to be.

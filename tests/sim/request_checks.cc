@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/health/serving.h"
+#include "core/health/standing.h"
 #include "core/repair/weigh.h"
 
 namespace fettle::sim {
@@ -104,8 +105,12 @@ RequestChecks::Reports RequestChecks::reports_of(const core::State& state,
     if (server.pending != core::Pending::Unknown) ++counted;
     if (server.idle && view->second.seen >= state.nodes.at(name).traffic_index) ++idle;
   }
-  all.counted = counted == service.traffic.hosts.size();
-  all.idle = idle == service.traffic.hosts.size();
+  const auto sending =
+      std::size_t(std::ranges::count_if(service.traffic.hosts, [&](const std::string& host) {
+        return !core::is_host_gone(state, service, host);
+      }));
+  all.counted = counted == sending;
+  all.idle = idle == sending;
   all.hung = all.hung && all.counted && !all.running;
   return all;
 }
