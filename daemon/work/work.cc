@@ -1,6 +1,7 @@
 #include "daemon/work/work.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "api/questions.h"
@@ -118,6 +119,7 @@ GroupEvents Work::events() {
             outages_.probes(watches);
             containers_.watch(watches);
             directors_.watch_probes(watches);
+            note_engine_secrets(watches);
             directors_.look();
           },
       .leader_changed = [this](const std::string& leader, std::uint64_t generation,
@@ -237,10 +239,24 @@ void Work::take_fallback(AgentFallback fallback) {
   if (!same) look_at_hand();
 }
 
-/// An agent checks only the receivers that it alerts by itself.
+/// Without an engine's key there is no proof, so this host's gateway would continue no stream.
+void Work::note_engine_secrets(const std::vector<core::Watch>& watches) {
+  const auto& fallback = leaderless_.fallback();
+  std::set<std::string> names;
+  if (fallback && fallback->has_gateway) {
+    for (const core::Watch& watch : watches) names.insert(watch.access.auth.secret);
+  }
+  names.erase("");
+  if (std::ranges::equal(names, engine_secrets_)) return;
+  engine_secrets_.assign(names.begin(), names.end());
+  look_at_hand();
+}
+
+/// An agent checks only what its gateway and its own alerts need.
 void Work::ask_for_needs(std::function<void(const core::NeededThings&)> done) {
   if (const auto& fallback = leaderless_.fallback()) {
-    return done({.receivers = fallback->told.receivers, .programs = {}});
+    return done(
+        {.receivers = fallback->told.receivers, .programs = {}, .secrets = engine_secrets_});
   }
   group_->read({.wants = api::Question::Wants::Needs}, false,
                [done = std::move(done)](const Result<api::Rendered>& read) {
@@ -255,7 +271,8 @@ void Work::look_at_hand() {
 void Work::tell_lacks() {
   AtHand::Lacks lacks = lacks_;
   for (auto& [thing, why] : lacks) {
-    if (!config_.votes) why.insert(0, config_.self + " could not alert if the voter were lost: ");
+    if (config_.votes || !thing.starts_with("receiver/")) continue;
+    why.insert(0, config_.self + " could not alert if the voter were lost: ");
   }
   lacks.insert(container_problems_.begin(), container_problems_.end());
   lacks.insert(outages_.reports().begin(), outages_.reports().end());

@@ -100,6 +100,7 @@ class Work final : public api::Backend {
   void get_ready();
   void ask_for_directors(GroupSide::DirectorWatches done);
   void take_fallback(AgentFallback fallback);
+  void note_engine_secrets(const std::vector<core::Watch>& watches);
   void ask_for_needs(std::function<void(const core::NeededThings&)> done);
   void look_at_hand();
   void send_test(const std::string& cluster, const core::ReceiverSpec& receiver,
@@ -124,6 +125,7 @@ class Work final : public api::Backend {
   Observer observer_;
   DirectorWatcher directors_;
   Leaderless leaderless_;
+  std::vector<std::string> engine_secrets_;  // their names; only on an agent with a gateway
   AtHand at_hand_;
   AtHand::Lacks lacks_;  // as at_hand_ found them
   AtHand::Lacks slow_;   // as observer_ warns of them

@@ -24,7 +24,9 @@ class WithoutALeader : public testing::Test {
     std::erase_if(opinions, [&](const core::Opinion& one) { return one.node == node; });
     opinions.push_back(
         {.node = node,
-         .classes = {{.grade = Verdict::Healthy}, {.grade = grade, .outcome = outcome}}});
+         .classes = {
+             {.grade = Verdict::Healthy},
+             {.question = {core::FaultClass::Service}, .grade = grade, .outcome = outcome}}});
   }
   [[nodiscard]] OwnView view() const {
     return {{watch}, fallback.told.spare, opinions, {{"chat", sight}}};
@@ -94,6 +96,14 @@ TEST_F(WithoutALeader, AProbeThatWaitsBehindALongResponseIsNoFault) {
   EXPECT_EQ(view().avoided(), Names{});
   sight.stalled = {"a"};
   EXPECT_EQ(view().faults().size(), 1U);
+  EXPECT_EQ(view().avoided(), Names{"a"});
+}
+
+TEST_F(WithoutALeader, APortThatTimesOutIsAFaultThoughItsPeersTimeOutToo) {
+  opinions.at(0).classes.at(0) = {.question = {core::FaultClass::Reachability},
+                                  .grade = Verdict::Down,
+                                  .outcome = Outcome::Timeout,
+                                  .findings = {.queued = true}};
   EXPECT_EQ(view().avoided(), Names{"a"});
 }
 

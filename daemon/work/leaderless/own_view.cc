@@ -19,7 +19,9 @@ OwnView::OwnView(const std::vector<core::DirectorWatch>& watches,
 OwnView::Node OwnView::node_by(const core::Opinion& opinion, bool may_be_working) {
   Node node;
   for (const core::ClassOpinion& said : opinion.classes) {
-    const bool waits = core::is_slowness(said.outcome) &&
+    // A lost host's nodes all time out at once, which looks like a load that they share.
+    const bool connects = said.question.fault_class != core::FaultClass::Reachability;
+    const bool waits = connects && core::is_slowness(said.outcome) &&
                        (may_be_working || said.findings.queued || said.findings.preparing);
     const core::Verdict grade =
         said.grade == core::Verdict::Down && waits ? core::Verdict::Degraded : said.grade;

@@ -37,6 +37,7 @@ const specFile = (hosts) => JSON.stringify({
   services: [{
     name: 'chat',
     engine: 'vllm',
+    auth: { type: 'bearer', secret: 'key' },
     nodes: NAMES.flatMap((host, i) => PORTS.map((port) =>
       ({ name: `${host}-${port}`, address: `${hosts[i].address}:${port}`, host, unit: `model@${port}.service` }))),
     traffic: { kind: 'gateway', listen: '0.0.0.0:8080', hosts: NAMES },
@@ -45,7 +46,7 @@ const specFile = (hosts) => JSON.stringify({
   route: { receiver: 'oncall' },
 });
 
-/** Only the voter has the receiver's secret, until `copySecret()`. */
+/** Only the voter has the secrets, until `copySecret()`. */
 async function startSite(scene) {
   const tls = path.join(scene.folder, 'tls');
   await runToEnd(FETTLE, ['init', 'tls', '--cluster', 'site', '--member', 'gpu1', '--agent', 'gpu2', '--out', tls]);
@@ -62,6 +63,7 @@ async function startSite(scene) {
   const { url, alerts } = await startPager(scene, hosts);
   await hosts[0].put('/etc/fettle/chat.json', specFile(hosts));
   await hosts[0].put('/etc/fettle/secrets/hook', url);
+  await hosts[0].put('/etc/fettle/secrets/key', 'any');
   for (const [i, host] of hosts.entries()) {
     await host.put('/etc/fettle/fettled.yaml', memberFile(NAMES[i], hosts[0].address));
     await host.run('systemd-sysusers');
@@ -69,6 +71,7 @@ async function startSite(scene) {
   }
   const copySecret = async () => {
     await hosts[1].put('/etc/fettle/secrets/hook', url);
+    await hosts[1].put('/etc/fettle/secrets/key', 'any');
     await hosts[1].run('systemctl', 'reload', 'fettled');
   };
   const [voter, agent] = hosts.map((host, i) => ({ host, name: NAMES[i], units: UNITS }));
@@ -92,6 +95,7 @@ test("an agent's operator drains its own nodes; without the voter it serves by a
     const nodeNamed = (name) => voter.ask('nodes', name);
 
     await patiently(() => assert.rejects(fettle('doctor'), /exit 1.*gpu2\s+could\s+not\s+alert.*\/etc\/fettle\/secrets\/hook/s));
+    await patiently(async () => assert.match(await voter.doctor(), /no secret named key .* on gpu2/));
     await site.copySecret();
     await boxes.untilWell();
     await eventually(() => fettle('doctor'));
