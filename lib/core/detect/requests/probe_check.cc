@@ -36,7 +36,10 @@ Evidence ProbeCheck::evidence(const Progress& progress, const SilenceTest& silen
   const Progress::Newest& newest = progress.newest();
   const Duration ago = newest.served == Time{} ? Duration::max() : now - newest.served;
   // Requests that a trial has excused make no pause, but the node is still busy with them.
-  const bool has_work = pause.seconds > 0 || progress.running() > 0;
+  // A stream that stopped and was saved is no work that could explain a silence.
+  const Progress::Unanswered& left = progress.unanswered();
+  const bool all_moved = left.abandoned > 0 && left.abandoned == left.moved_streams;
+  const bool has_work = (pause.seconds > 0 && !all_moved) || progress.running() > 0;
   // Its probes need time to pass again once a queue is gone, also if all its clients have left.
   const Duration quiet = has_work ? ago : std::min(ago, now - busy_at_);
   const bool in_time =

@@ -174,6 +174,7 @@ void Progress::ended(const EndedRequest& request, Time at) {
   if (request.ending == Ending::Whole) served(request.streamed, began, request.model, at);
   if (request.ending != Ending::Left || FETTLE_MUTANT(judge_abandoned_is_no_work)) return;
   ++unanswered_.abandoned;
+  if (request.overtaken && request.streamed && request.bytes > 0) ++unanswered_.moved_streams;
   unanswered_.longest = std::max(unanswered_.longest, request.took);
   if (request.overtaken || FETTLE_MUTANT(judge_engine_drops_work_at_once)) return;
   if (request.bytes == 0) unanswered_.prompt_bytes = std::max(unanswered_.prompt_bytes, bytes);

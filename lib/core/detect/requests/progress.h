@@ -36,11 +36,12 @@ class Progress {
   };
   /// Work that waited in vain since the last progress. It still counts as work.
   struct Unanswered {
-    std::uint64_t abandoned = 0;     // requests that their clients gave up, or that were overtaken
-    Duration longest{0};             // of them
-    Duration canaries{0};            // the sum of their timeouts
-    std::uint64_t prompt_bytes = 0;  // of the largest that the engine may still be reading
-    bool may_run = false;            // one owed no tokens, and the engine may still work on it
+    std::uint64_t abandoned = 0;      // requests that their clients gave up, or that were overtaken
+    std::uint64_t moved_streams = 0;  // of them: they stopped after a token, and a peer went on
+    Duration longest{0};              // of all
+    Duration canaries{0};             // the sum of their timeouts
+    std::uint64_t prompt_bytes = 0;   // of the largest that the engine may still be reading
+    bool may_run = false;             // one owed no tokens, and the engine may still work on it
   };
   /// When each last happened.
   struct Newest {

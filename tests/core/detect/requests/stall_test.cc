@@ -265,6 +265,30 @@ TEST(Stall, OneModelThatStandsBesideAnother) {
   EXPECT_EQ(fleet.nodes[0].overtaken, 8U);
 }
 
+TEST(Stall, AFrozenNodeWhoseStreamTheGatewayHasMovedDoesNotStayBusy) {
+  for (const bool overtaken : {true, false}) {
+    const Time start{1'000'000'000'000};
+    Progress node;
+    SilenceTest silence;
+    ProbeCheck check;
+    node.ended({.ending = Ending::Whole, .speaks = true}, start);
+    node.ended({.ending = Ending::Left,
+                .speaks = true,
+                .took = seconds(3),
+                .bytes = 100,
+                .streamed = true,
+                .overtaken = overtaken},
+               start + seconds(3));
+    Evidence evidence = Evidence::None;
+    for (Time now = start + seconds(3); now < start + seconds(40); now = now + seconds(1)) {
+      silence.update(node, now);
+      check.probed("live", Outcome::Timeout, now);
+      evidence = check.evidence(node, silence, {}, now, now);
+    }
+    EXPECT_EQ(evidence == Evidence::Answers, !overtaken) << "it may work on what a client has left";
+  }
+}
+
 TEST(Stall, AnAttemptThatIsOvertakenBesideOtherWorkHasFailed) {
   RequestTable table;
   for (const bool works : {true, false}) {
