@@ -65,7 +65,7 @@ void OllamaChooser::choose(ModelList on_disk, const io::HttpAnswer& running, Cho
   const std::vector<RunningModel> models = candidates(running);
   observe_gpu_shares(models);
   std::set<std::string> loaded;
-  new_.clear();
+  new_before_ = std::exchange(new_, {});
   expiry_.clear();
   for (const RunningModel& model : models) {
     loaded.insert(model.name);
@@ -138,6 +138,8 @@ bool OllamaChooser::is_in_use(const RunningModel& model, std::int64_t now_second
   if (left > kForEver) return true;
   if (left < -kAboutNow) return true;   // a request holds it past its expiry
   if (left <= kAboutNow) return false;  // it may be gone when the canary arrives
+  // The gateway's proof follows a node's first canary, which a lone request would never meet.
+  if (!reported_ && new_before_.contains(model.name)) return true;
   const auto before = expiry_.find(model.name);
   return before != expiry_.end() && before->second != model.expires_at;
 }

@@ -4,7 +4,8 @@
 // Each request restarts the model's expiry. A `keep_alive` with the time that remains is no way
 // out: Ollama keeps that value for all later requests that name none, so users would lose their
 // model early. The canary therefore names none, and asks only while a user's request runs or has
-// just ended, or where the model never expires.
+// just ended, or where the model never expires. A node's first canary may also follow a recent
+// load.
 #pragma once
 
 #include <cstdint>
@@ -79,6 +80,7 @@ class OllamaChooser {
   Chosen chosen_;
   ModelChoice choice_;
   std::set<std::string> new_;                  // loaded since the previous probe, or loading still
+  std::set<std::string> new_before_;           // the same at the previous probe
   std::map<std::string, std::string> expiry_;  // by model, when the watch began
   core::Time watch_ends_;
   core::Duration describing_took_{0};
