@@ -10,7 +10,9 @@ Refusal refusal_for(Lost why) {
   };
   switch (why) {
     case Lost::NotRepeatable:
-      return with(status::kBadGateway, "The server failed, and this request cannot be repeated.");
+      return with(status::kBadGateway,
+                  "The server failed, and this request cannot be repeated: it has effects at its "
+                  "server, or was too large to keep (`body_max`).");
     case Lost::NotContinuable:
       return with(status::kBadGateway, "The server failed, and this response cannot be continued.");
     case Lost::Unproven:
