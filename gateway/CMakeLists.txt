@@ -2,7 +2,7 @@
 file(GLOB formats_sources CONFIGURE_DEPENDS formats/*.cc)
 fettle_library(gateway_formats SOURCES ${formats_sources} LINKS fettle_base nlohmann_json::nlohmann_json)
 fettle_library(gateway_protocol SOURCES protocol/json_lines.cc protocol/model_differences.cc
-  LINKS fettle_gateway_formats nlohmann_json::nlohmann_json)
+  LINKS fettle_gateway_formats fettle_core nlohmann_json::nlohmann_json)
 file(GLOB rules_sources CONFIGURE_DEPENDS rules/*.cc)
 fettle_library(gateway_rules SOURCES ${rules_sources} LINKS fettle_gateway_protocol)
 

@@ -39,6 +39,8 @@ int main(int argc, char** argv) {
       ->transform(CLI::AsSizeValue(true).description(""))
       ->check(CLI::Range(gateway::kMemoryBudgetMin, gateway::kMemoryBudgetMax).description(""))
       ->type_name("SIZE");
+  app.add_option("--access-log", options.access_log, "append a line of JSON for each request")
+      ->type_name("FILE");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

@@ -1,11 +1,33 @@
 // The verbs that show the state, and those about the spec.
 #include "cli/client/tables.h"
+#include "cli/commands/requests.h"
 #include "cli/setup/running_haproxy.h"
 #include "cli/up/folder.h"
 #include "cli/up/sentences.h"
 #include "cli/verbs/verbs.h"
 
 namespace fettle::cli {
+
+static void add_requests(CLI::App& app, Chosen& chosen) {
+  const auto options = std::make_shared<RequestsOptions>();
+  auto* requests = app.add_subcommand("requests", "list recent requests at this host's gateway");
+  requests->add_option("id", options->id, "only this X-Request-Id, with its attempts")
+      ->type_name("ID");
+  requests->add_option("--service", options->service, "only of this service")->type_name("NAME");
+  requests->add_option("--node", options->node, "only those with an attempt there")
+      ->type_name("NODE");
+  requests->add_option("--result", options->results, "only these, such as saved,lost")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->transform(one_of({"running", "waiting", "rescuing", "ok", "saved", "lost", "refused",
+                          "rejected", "left"}));
+  requests->add_option("--limit", options->limit, "at most so many, up to 200")
+      ->type_name("N")
+      ->capture_default_str();
+  requests->callback([&chosen, options] {
+    chosen.act = [&chosen, options] { return show_requests(chosen.common, *options); };
+  });
+}
 
 void add_views(CLI::App& app, Chosen& chosen) {
   auto* status = app.add_subcommand("status", "show the group, services and nodes");
@@ -38,6 +60,7 @@ void add_views(CLI::App& app, Chosen& chosen) {
   list("nodes", "list nodes: verdict and traffic", cli::print_nodes, cli::print_node);
   list("incidents", "list incidents, newest first", cli::print_incidents, cli::print_incident);
   list("runs", "list playbook runs, newest first", cli::print_runs, cli::print_run);
+  add_requests(app, chosen);
 
   auto* why =
       app.add_subcommand("why", "show which repair a node would get now, and what blocks it");

@@ -112,6 +112,7 @@ void DirectorWatcher::add_abandoned(std::vector<core::DirectorWatch>& watches) c
 void DirectorWatcher::watch(std::vector<core::DirectorWatch> watches) {
   std::erase_if(watches, [](const core::DirectorWatch& watch) { return watch.kind.empty(); });
   if (outages_ != nullptr) outages_->steers(watches);
+  if (traffic_ != nullptr) traffic_->watch(watches);
   if (diverter_ != nullptr) add_abandoned(watches);
   std::map<std::string, Watched> wanted;
   Diverter::Servers diverted;
@@ -245,6 +246,8 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
     watched.gateway->polled(survey.has_value(), watched.requests.suspicions());
     view.downtime = gateway_downtime(survey);
   }
+  if (traffic_ != nullptr)
+    traffic_->polled(watched.watch, *watched.director, survey, watched.is_logged());
   if (core::OutageJudge* outage = outage_judge(service); outage != nullptr) {
     static const core::DirectorLook kFailed;
     outage->polled(watched.watch, survey ? *survey : kFailed, watched.is_logged(),

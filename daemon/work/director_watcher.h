@@ -26,6 +26,7 @@
 #include "daemon/work/leaderless/own_view.h"
 #include "daemon/work/outage_watch.h"
 #include "daemon/work/request_logs.h"
+#include "daemon/work/traffic_watcher.h"
 #include "directors/director.h"
 #include "directors/held.h"
 #include "io/loop/timer.h"
@@ -64,6 +65,7 @@ class DirectorWatcher {
   void divert_by(Diverter& diverter, Hurry hurry);
   /// Passes polls and logged requests on to `outages`, which outlives it.
   void inform(OutageWatch& outages) { outages_ = &outages; }
+  void inform(TrafficWatcher& traffic) { traffic_ = &traffic; }
   /// Tells the load balancers where their containers are. `addresses` outlives it.
   void follow(const ContainerAddresses& addresses) { addresses_ = &addresses; }
   /// Runs the gateway's proofs beside the probes of `context`, which outlives it.
@@ -147,6 +149,7 @@ class DirectorWatcher {
   Looked looked_;
   Diverter* diverter_ = nullptr;
   OutageWatch* outages_ = nullptr;
+  TrafficWatcher* traffic_ = nullptr;
   const ContainerAddresses* addresses_ = nullptr;
   Hurry hurry_;
   RequestLogs logs_;

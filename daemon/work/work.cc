@@ -54,6 +54,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
           {[this](const std::string& node) { return directors_.users_say(node); },
            [this](const std::string& name) { return config_.secrets(name); },
            [this](const std::string& node) { directors_.doubted(node); }, &host_}),
+      traffic_(director_context(), config_.self),
       directors_(director_context(), std::bind_front(&Work::ask_for_directors, this),
                  [this](std::map<std::string, core::DirectorView> views) {
                    group_->report_directors(std::move(views));
@@ -88,6 +89,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
   directors_.on_look(std::bind_front(&HeldFile::looked, &held_));
   directors_.inform(outages_);
   directors_.keep_uptime_in(config_.data_dir);
+  directors_.inform(traffic_);
   directors_.follow(addresses_);
   directors_.prove_with(observer_.probe_context());
   performer_.use_gateway_socket(config_.gateway_socket);
@@ -404,11 +406,12 @@ void Work::metrics(std::function<void(Result<api::Metrics>)> done) {
     if (!group) return done(std::unexpected(group.error()));
     const auto& tls = config_.certificates.tls;
     const auto until = tls == nullptr ? std::nullopt : std::optional(tls->own().until);
-    done(api::Metrics{.version = FETTLE_VERSION,
-                      .group = std::move(*group),
-                      .work = {ready_, observer_.counts(), api::loop_metrics(loop_), until,
-                               observer_.host_readings(), directors_.gateway_metrics()},
-                      .process = io::process_usage()});
+    done(api::Metrics{
+        .version = FETTLE_VERSION,
+        .group = std::move(*group),
+        .work = {ready_, observer_.counts(), api::loop_metrics(loop_), until,
+                 observer_.host_readings(), directors_.gateway_metrics(), traffic_.metrics()},
+        .process = io::process_usage()});
   });
 }
 

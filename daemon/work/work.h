@@ -85,6 +85,10 @@ class Work final : public api::Backend {
   std::map<std::string, api::RequestsHeard> requests_heard() const override {
     return directors_.requests_heard();
   }
+  const api::TrafficBook& traffic() const override { return traffic_.book(); }
+  void requests(api::RequestQuery query, TrafficWatcher::Listed done) override {
+    traffic_.list_requests(query, std::move(done));
+  }
   std::string ca_pin() const override;
   std::string api_address() const override { return config_.api_address; }
   Result<io::KeyAndCertificate> authority() const override;
@@ -123,6 +127,7 @@ class Work final : public api::Backend {
   Performer performer_;
   OutageWatch outages_;
   Observer observer_;
+  TrafficWatcher traffic_;
   DirectorWatcher directors_;
   Leaderless leaderless_;
   std::vector<std::string> engine_secrets_;  // their names; only on an agent with a gateway

@@ -44,7 +44,10 @@ void GatewayDirector::survey(bool requests, core::Duration timeout, Surveyed don
 }
 
 void GatewayDirector::ask_status(Poll poll, bool may_configure) {
-  const gateway::Survey question{.service = name_, .requests = poll.requests, .config = !saved_};
+  const gateway::Survey question{.service = name_,
+                                 .requests = poll.requests,
+                                 .config = !saved_,
+                                 .traffic = authority_.has_value()};
   const core::Duration left = left_until(poll.until);
   client_.ask(
       question, left, [this, poll = std::move(poll), may_configure](Result<gateway::Reply> reply) {

@@ -46,6 +46,7 @@ EventIs Answer::classify(std::string_view event) const {
 EventIs Answer::take(std::string_view event, std::string& out) {
   const EventParts parts = adapter_.read(framing_, event, joined_);
   if (parts.is == EventIs::Error) return EventIs::Error;
+  if (!parts.usage.empty() || parts.ends_answer()) reported_.read(parts.data);
   // The body has ended within this event. Whatever follows it must not be glued to it.
   const bool is_torn = !is_terminated(framing_, event) && parts.is != EventIs::Last && !is_whole();
   if (is_torn && (parts.is == EventIs::Idle || parts.malformed)) return EventIs::Idle;
@@ -157,6 +158,7 @@ bool Answer::may_have_rest(std::string_view body, const Continuation& continuati
 }
 
 void Answer::switch_to(std::string_view body, const Continuation& continuation) {
+  reported_ = {};
   const bool held_a_call = hold() == Hold::Call;
   buffer_.drop(transcript_);
   auto plan = plan_rest(adapter_, body, transcript_, continuation);

@@ -14,6 +14,7 @@
 
 #include "gateway/formats/commit_buffer.h"
 #include "gateway/formats/continuation.h"
+#include "gateway/formats/reported_tokens.h"
 #include "gateway/formats/request.h"
 #include "gateway/formats/rest.h"
 
@@ -52,6 +53,13 @@ class Answer {
 
   /// A server has written text, reasoning or a tool call.
   [[nodiscard]] bool has_tokens() const { return has_tokens_; }
+  /// The engine's count, or a lower bound. It falls when held events are dropped.
+  [[nodiscard]] std::uint64_t tokens() const {
+    return static_cast<std::uint64_t>(transcript_.counts.tokens);
+  }
+  /// By the engine of the present attempt.
+  [[nodiscard]] const ReportedTokens& reported() const { return reported_; }
+  [[nodiscard]] bool has_switched() const { return switched_ != nullptr; }
   /// Of what the client has got.
   [[nodiscard]] const Transcript::Counts& sent() const {
     return hold() == Hold::None ? transcript_.counts : transcript_.saved();
@@ -95,6 +103,7 @@ class Answer {
   std::unique_ptr<Switched> switched_;
   CommitBuffer buffer_;
   std::string joined_;
+  ReportedTokens reported_;
   Transcript transcript_;  // with the held events
 };
 

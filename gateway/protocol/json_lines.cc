@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <limits>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <type_traits>
 #include <utility>
+
+#include "gateway/protocol/request_record.h"
 
 namespace fettle::gateway {
 namespace lines {
@@ -25,9 +28,13 @@ constexpr Names<11> names(Lost /*of*/) {
   return {"server_error", "not_repeatable", "not_continuable", "unproven",    "two_deaths", "fatal",
           "refused",      "attempts",       "no_server",       "client_left", "shutdown"};
 }
+constexpr Names<9> names(RequestResult /*of*/) {
+  return {"running", "waiting", "rescuing", "ok", "saved", "lost", "refused", "rejected", "left"};
+}
 // The alternatives of a variant. It is written as an object with one of these keys.
-constexpr Names<7> names(const Order* /*of*/) {
-  return {"configure", "keep_only", "set", "suspicions", "end_attempts", "survey", "follow"};
+constexpr Names<8> names(const Order* /*of*/) {
+  return {"configure",    "keep_only", "set",    "suspicions",
+          "end_attempts", "survey",    "follow", "list_requests"};
 }
 constexpr Names<2> names(const Report* /*of*/) { return {"attempt", "rescue"}; }
 constexpr Names<2> names(const std::variant<Saved, Lost>* /*of*/) { return {"saved", "lost"}; }
@@ -65,11 +72,33 @@ void each(Is<Suspicions> auto& v, auto&& f) {
 void each(Is<EndAttempts> auto& v, auto&& f) { f("service", v.service), f("server", v.server); }
 void each(Is<Survey> auto& v, auto&& f) {
   f("service", v.service), f("requests", v.requests), f("config", v.config);
+  f("traffic", v.traffic);
+}
+void each(Is<ListRequests> auto& v, auto&& f) {
+  f("id", v.id), f("service", v.service), f("server", v.server), f("results", v.results);
+  f("limit", v.limit);
+}
+void each(Is<TokenTotals> auto& v, auto&& f) {
+  f("output_tokens", v.output), f("prompt_tokens", v.prompt), f("cached_tokens", v.cached);
+}
+void each(Is<ServerTraffic> auto& v, auto&& f) {
+  each(v.tokens, f), f("saved", v.saved), f("lost", v.lost), f("waiting", v.waiting);
+  f("first_tokens", v.first_tokens), f("first_token_us", v.first_token_us);
+}
+void each(Is<Buckets> auto& v, auto&& f) { f("counts", v.counts), f("sum_us", v.sum_us); }
+void each(Is<RequestTimes> auto& v, auto&& f) {
+  f("operation", v.operation), f("model", v.model), f("error", v.error);
+  f("duration", v.duration), f("first_token", v.first_token), f("per_token", v.per_token);
+}
+void each(Is<ServiceTraffic> auto& v, auto&& f) {
+  each(v.tokens, f), f("rescuing", v.rescuing), f("first_tokens", v.first_tokens);
+  f("times", v.times);
 }
 void each(Is<Follow> auto& v, auto&& f) { f("older", v.older), f("pid", v.pid); }
 void each(Is<ServerStatus> auto& v, auto&& f) {
   f("name", v.name), f("admin", v.admin), f("weight", v.weight);
   f("check_fails", v.check_fails), f("running", v.running), f("ended", v.ended);
+  f("traffic", v.traffic);
 }
 void each(Is<RunningAttempt> auto& v, auto&& f) {
   f("id", v.id), f("server", v.server), f("inference", v.inference);
@@ -81,11 +110,12 @@ void each(Is<ServiceStatus> auto& v, auto&& f) {
   f("listen", v.listen), f("listen_fails", v.listen_fails), f("servers", v.servers);
   f("running", v.running), f("requests", v.requests), f("saved", v.saved), f("lost", v.lost);
   f("waiting", v.waiting), f("refused", v.refused), f("config", v.config);
+  f("traffic", v.traffic);
 }
 void each(Is<Reply> auto& v, auto&& f) {
   f("error", v.error), f("not_found", v.not_found), f("process", v.process);
   f("version", v.version), f("older_runs", v.older_runs), f("status", v.status);
-  f("save_fails", v.save_fails);
+  f("save_fails", v.save_fails), f("requests", v.requests);
 }
 void each(Is<Origin> auto& v, auto&& f) {
   f("client", v.client), f("method", v.method), f("path", v.path), f("bytes", v.bytes);
@@ -100,6 +130,24 @@ void each(Is<AttemptReport> auto& v, auto&& f) {
 void each(Is<RescueReport> auto& v, auto&& f) {
   f("service", v.service), f("server", v.server), each(v.origin, f), f("result", v.result);
   f("had_begun", v.had_begun), f("pause_us", v.pause);
+}
+
+// These two are only written, and are public.
+void each(const AttemptRecord& v, auto&& f) {
+  f("node", v.node), f("start_ms", v.start_ms), f("first_token_ms", v.first_token_ms);
+  f("end_ms", v.end_ms), f("end", v.end), f("status", v.status), f("cause", v.cause);
+  f("error", v.error), f("continues", v.continues);
+}
+void each(const RequestRecord& v, auto&& f) {
+  f("id", v.id), f("at", to_string(v.at)), f("service", v.service), f("client", v.origin.client);
+  f("user_agent", v.origin.agent), f("method", v.origin.method), f("path", v.origin.path);
+  f("model", v.model), f("result", v.result), f("reason", v.reason), f("status", v.status);
+  f("streamed", v.streamed), f("request_bytes", v.origin.bytes);
+  f("response_bytes", v.response_bytes), f("took_ms", v.took_ms);
+  f("first_token_ms", v.first_token_ms), f("pause_ms", v.pause_ms);
+  f("prompt_tokens", v.prompt_tokens), f("cached_tokens", v.cached_tokens);
+  f("output_tokens", v.output_tokens), f("output_tokens_estimated", v.output_tokens_estimated);
+  f("attempts", v.attempts), f("attempts_left_out", v.attempts_left_out);
 }
 
 template <typename T>
@@ -120,6 +168,10 @@ class Writer {
       out += v ? "true" : "false";
     } else if constexpr (std::is_integral_v<T>) {
       out += std::to_string(v);
+    } else if constexpr (Is<T, double>) {
+      std::array<char, 32> digits{};
+      out.append(digits.data(),
+                 std::to_chars(digits.begin(), digits.end(), v, std::chars_format::fixed, 1).ptr);
     } else if constexpr (Is<T, Duration>) {
       value(std::chrono::ceil<std::chrono::microseconds>(std::max(v, Duration{0})).count());
     } else if constexpr (std::is_convertible_v<T, std::string_view>) {
@@ -282,6 +334,15 @@ std::string_view name_of(AttemptEnd end) { return lines::names(end).at(std::size
 std::string_view name_of(Saved how) { return lines::names(how).at(std::size_t(how)); }
 std::string_view name_of(Lost why) { return lines::names(why).at(std::size_t(why)); }
 std::string_view name_of(TokensDue due) { return lines::names(due).at(std::size_t(due)); }
+std::string_view name_of(RequestResult result) {
+  return lines::names(result).at(std::size_t(result));
+}
+
+std::string to_json(const RequestRecord& record) {
+  lines::Writer writer;
+  writer.value(record);
+  return std::move(writer.out);
+}
 
 std::string to_line(const Order& order) { return lines::write(order); }
 std::string to_line(const Reply& reply) { return lines::write(reply); }

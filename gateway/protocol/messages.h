@@ -15,6 +15,7 @@
 #include "core/model/gateway/tokens_due.h"
 #include "core/model/time.h"
 #include "gateway/formats/continuation.h"
+#include "gateway/protocol/traffic.h"
 
 namespace fettle::gateway {
 
@@ -140,6 +141,18 @@ struct Survey {
   std::string service;
   bool requests = false;  // with ServiceStatus::running
   bool config = false;    // with ServiceStatus::config
+  bool traffic = false;   // with ServiceStatus::traffic and ServerStatus::traffic
+};
+
+/// For Reply::requests. An empty field matches all.
+struct ListRequests {
+  static constexpr std::size_t kLimitMax = 200;
+
+  std::string id;
+  std::string service;
+  std::string server;                // of any attempt
+  std::vector<std::string> results;  // by name_of(RequestResult). None: all but `running`
+  std::size_t limit = kLimitMax;
 };
 
 /// The connection gets no reply. It gets a Report for each attempt and rescue from now on, of all
@@ -151,7 +164,8 @@ struct Follow {
   std::uint64_t pid = 0;  // of the older process; 0: it is not known
 };
 
-using Order = std::variant<Configure, KeepOnly, SetServer, Suspicions, EndAttempts, Survey, Follow>;
+using Order = std::variant<Configure, KeepOnly, SetServer, Suspicions, EndAttempts, Survey, Follow,
+                           ListRequests>;
 
 /// How one attempt at one server ended.
 enum class AttemptEnd : std::uint8_t {
@@ -173,6 +187,7 @@ struct ServerStatus {
   std::string check_fails;    // why the gateway's own check keeps requests away; empty: it does not
   std::uint64_t running = 0;  // attempts
   std::map<std::string, std::uint64_t> ended;  // attempts since the start, by name_of(AttemptEnd)
+  std::optional<ServerTraffic> traffic;
 };
 
 struct RunningAttempt {
@@ -204,6 +219,7 @@ struct ServiceStatus {
   std::uint64_t waiting = 0;                   // now, for a server
   /// By name_of(RefusalReason). Those for a shortage are also in `requests` and `lost`.
   std::map<std::string, std::uint64_t> refused;
+  std::optional<ServiceTraffic> traffic;  // release 0.3.0 has none
 };
 
 struct Reply {
@@ -214,6 +230,9 @@ struct Reply {
   bool older_runs = false;  // a process from before an upgrade still finishes its requests
   std::string save_fails;   // why its list is not saved; empty: it is
   std::optional<ServiceStatus> status;  // of a Survey
+  /// Each is a RequestRecord in JSON, which fettled passes on with the fields that it does not
+  /// know.
+  std::optional<std::vector<std::string>> requests;
 };
 
 /// A request as an operator would look it up. The texts are printable, and at most 200 bytes.

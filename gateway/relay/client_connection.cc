@@ -122,8 +122,7 @@ void ClientConnection::on_head(MessageHead head) {
               .is_http_1_0 = head.is_http_1_0,
               .keep_alive = head.keep_alive,
               .has_body = head.chunked || head.length.value_or(0) > 0};
-  if (head.length.value_or(0) > kUploadBytesMax)
-    return reject(upload_too_large(), RefusalReason::TooLarge);
+  const bool is_too_large = head.length.value_or(0) > kUploadBytesMax;
   std::string client = client_behind(address_, head.headers);
   RequestHead request{
       .method = std::move(head.method),
@@ -133,6 +132,9 @@ void ClientConnection::on_head(MessageHead head) {
       .loopback_host = names_loopback(listener_) && !names_loopback(head.host) ? head.host : "",
       .client = std::move(client)};
   intake_ = std::make_unique<Intake>(side_.services, listener_, std::move(request), *this);
+  if (is_too_large && !present_.responding) {
+    return reject(upload_too_large(), RefusalReason::TooLarge);
+  }
   if (!head.expects_continue || head.is_http_1_0 || present_.responding) return;
   side_.output.write(stream_, [](std::string& out) { out += "HTTP/1.1 100 Continue\r\n\r\n"; });
 }
@@ -231,16 +233,22 @@ void ClientConnection::count_memory() {
             (2 * (reader_.head_bytes() + stream_.backlog())));
 }
 
-void ClientConnection::count_refusal(RefusalReason why) {
-  side_.services.count_refusal(listener_, why, intake_ && intake_->is_handed_over());
+std::shared_ptr<Trace> ClientConnection::count_refusal(RefusalReason why, std::uint16_t status) {
+  Services& services = side_.services;
+  auto trace = intake_ ? intake_->trace()
+                       : std::make_shared<Trace>(services.requests(),
+                                                 RequestHead{.client = address_}, *this);
+  trace->refused(services.count_refusal(listener_, why, intake_ && intake_->is_handed_over()), why,
+                 status);
+  return trace;
 }
 
 void ClientConnection::reject(const Refusal& refusal, RefusalReason why) {
-  count_refusal(why);
+  const std::shared_ptr<Trace> trace = count_refusal(why, refusal.status);
   if (intake_) intake_->client_left();
   if (present_.responding) return abort();
   present_.keep_alive = false;
-  refuse(*this, Api::Other, refusal);
+  refuse(*trace, Api::Other, refusal);
 }
 
 void ClientConnection::shut() {

@@ -76,7 +76,8 @@ class ClientConnection final : public ClientPort,
   void begin_timing();
   void update_reading();
   void count_memory();
-  void count_refusal(RefusalReason why);
+  /// Returns the way to the client for the response, which has that status; 0: there is none.
+  std::shared_ptr<Trace> count_refusal(RefusalReason why, std::uint16_t status = 0);
   void shut();
   void close();
 

@@ -96,8 +96,8 @@ void Front::accept(const std::string& listen, uv_stream_t* listener) {
   client->accept(listener);
   if (!gets_response) {
     const bool lacks_memory = why == RefusalReason::NoMemory;
-    return side_.services.count_refusal(listen,
-                                        lacks_memory ? *why : RefusalReason::ConnectionReset);
+    side_.services.count_refusal(listen, lacks_memory ? *why : RefusalReason::ConnectionReset);
+    return;
   }
   clients_.emplace(client.get(), client);
   if (!why) return;

@@ -54,6 +54,7 @@ Process::Process(ProcessOptions options, Handover handover)
                  is_child_ ? newer_.write(to_line(report)) : control_.report(report);
                }),
       services_(servers_, budgets_.memory),
+      access_log_(loop_, *services_.requests(), options_.access_log),
       list_(loop_, background_, services_, options_.state),
       front_(loop_, services_, output_, budgets_.descriptors, std::move(handover.sockets)),
       older_(std::move(handover.older)),
@@ -83,6 +84,7 @@ Status Process::run() {
   }
   control_.close();
   background_.join();
+  access_log_.finish();
   return {};
 }
 
@@ -99,7 +101,7 @@ Reply Process::carry_out(const Order& order) {
 void Process::handle(Result<Order> order, const Control::Respond& respond) {
   Reply reply = order ? carry_out(*order) : Reply{.error = order.error().what};
   reap(older_);
-  if (reply.error.empty() && !reply.status) control_.pass_on(*order);
+  if (reply.error.empty() && !reply.status && !reply.requests) control_.pass_on(*order);
   reply.process = id_;
   reply.version = options_.version;
   reply.older_runs = !older_.empty();
@@ -168,6 +170,7 @@ void Process::try_upgrade() {
 Status Process::upgrade() {
   phase_ = Phase::Serving;
   background_.join();
+  access_log_.finish();
   FETTLE_CHECK(list_.save_now());
   control_.close();
   Handover handover{.sockets = front_.stop_listening(kIdleAfterUpgrade), .older = older_};
@@ -175,6 +178,8 @@ Status Process::upgrade() {
                                    options_.state};
   if (options_.memory > 0)
     command.insert(command.end(), {"--memory", std::to_string(options_.memory)});
+  if (!options_.access_log.empty())
+    command.insert(command.end(), {"--access-log", options_.access_log});
   const Status forked = fork_and_execute(command, handover);
   if (!forked) {
     front_.listen_again(std::move(handover.sockets));
@@ -188,6 +193,7 @@ Status Process::upgrade() {
 /// systemd waits for this process before it starts the next one, so the requests go on in a child.
 void Process::restart() {
   background_.join();
+  access_log_.finish();
   if (const Status saved = list_.save_now(); !saved) log_line(saved.error().what);
   control_.close();
   front_.stop_listening(kIdleAfterUpgrade);

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "gateway/relay/access_log.h"
 #include "gateway/relay/budgets.h"
 #include "gateway/relay/control.h"
 #include "gateway/relay/saved_list.h"
@@ -19,6 +20,7 @@ struct ProcessOptions {
   std::string socket = kDefaultSocket;
   std::string state = "/var/lib/fettle-gateway/services.json";
   std::uint64_t memory = 0;  // the budget in bytes; 0: it chooses one
+  std::string access_log;    // a file; empty: none
   std::string version;
   std::string program;  // the path at which an upgrade finds the new one
 };
@@ -66,6 +68,7 @@ class Process final : public Pinned {
   io::LineClient newer_;
   ServerSide servers_;
   Services services_;
+  AccessLog access_log_;
   SavedList list_;
   Front front_;
   std::vector<pid_t> older_;

@@ -24,6 +24,7 @@ class ServerSide final : public Outside {
              std::function<void(const Report&)> report);
 
   [[nodiscard]] Time now() const override { return io::Loop::now(); }
+  [[nodiscard]] core::WallTime wall_now() const override { return io::Loop::wall_now(); }
   void later(std::function<void()> task) override { loop_.before_waiting(std::move(task)); }
   std::unique_ptr<ServerPort> open(const ServerConfig& server, const RequestHead& head,
                                    std::optional<std::uint64_t> length, bool fresh,

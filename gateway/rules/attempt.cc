@@ -23,6 +23,12 @@ Attempt::Attempt(Exchange& exchange, std::shared_ptr<Server> at, std::uint64_t i
   if (!report_.inference) return;
   inferences_before_ = server->inferences_begun++;
   job_ = server->work.begin(plan, began);
+  is_waiting_ = plan.streams;
+  if (is_waiting_) ++server->traffic.waiting;
+}
+
+void Attempt::end_waiting() {
+  if (std::exchange(is_waiting_, false)) --server->traffic.waiting;
 }
 
 void Attempt::mark_as_copy() {
@@ -67,7 +73,13 @@ void Attempt::note_first_token() {
   report_.first_token = std::max(moved_at - began, Duration{1});
   is_work_ = report_.inference && status() < status::kBadRequest;
   if (is_work_ && !framing) job_->plan.streams = job_->plan.is_prompt = false;
-  if (is_work_ && framing) ++server->streams;
+  if (is_work_ && framing) {
+    ++server->streams;
+    ++server->traffic.first_tokens;
+    server->traffic.first_token_us +=
+        static_cast<std::uint64_t>(report_.first_token / std::chrono::microseconds(1));
+  }
+  end_waiting();
   if (is_work_) server->served(exchange_.model(), older_running(), moved_at);
   end_pacing();
   end_as_copy();
@@ -88,6 +100,7 @@ void Attempt::count_end(AttemptEnd how) {
   if (std::exchange(counted_, true)) return;
   end_pacing();
   end_as_copy();
+  end_waiting();
   server->running.erase(id);
   if (report_.inference) ++server->inferences_ended;
   if (job_) server->work.end(*job_, how == AttemptEnd::Whole, outside_.now());
@@ -98,6 +111,7 @@ void Attempt::count_end(AttemptEnd how) {
   report_.status = framing && how == AttemptEnd::Refused ? status::kUnavailable : response.status;
   report_.streamed = framing.has_value();
   report_.took = outside_.now() - began;
+  exchange_.trace().ended(*this, report_);
   outside_.report(report_);
 }
 

@@ -89,12 +89,14 @@ class Attempt final : public ServerEvents {
   void note_first_token();
   void end_pacing();
   void end_as_copy();
+  void end_waiting();
 
   Exchange& exchange_;
   Outside& outside_;
   AttemptReport report_;
   bool counted_ = false;
   bool is_copy_ = false;
+  bool is_waiting_ = false;              // it counts in ServerTraffic::waiting
   std::uint64_t inferences_before_ = 0;  // begun at its server
   std::optional<Workload::Job> job_;     // of an inference
   bool is_work_ = false;                 // its bytes show that the engine works

@@ -6,25 +6,12 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "base/text.h"
 #include "gateway/protocol/model_name.h"
 #include "gateway/rules/bounds.h"
 #include "gateway/rules/service.h"
 
 namespace fettle::gateway {
 namespace {
-
-Origin origin_of(const Request& request) {
-  constexpr std::size_t kBytesMax = 200;
-  const auto plain = [](std::string_view text) {
-    return beginning(printable(text.substr(0, kBytesMax)), kBytesMax);
-  };
-  return {.client = plain(request.head.client),
-          .method = request.head.method,
-          .path = plain(request.head.path()),
-          .bytes = request.head.length.value_or(request.body.size()),
-          .agent = plain(value_of(request.head.headers, "user-agent"))};
-}
 
 /// A client makes up a new boundary each time that it sends a form.
 std::string without_boundary(std::string_view body, std::string_view content_type) {
@@ -51,17 +38,22 @@ Demand demand_of(const Request& request) {
 
 }  // namespace
 
-Exchange::Exchange(Service& service, std::uint64_t arrival, Request request, ClientPort& client)
+Exchange::Exchange(Service& service, std::uint64_t arrival, Request request,
+                   std::shared_ptr<Trace> client)
     : number(arrival),
       service_(service),
-      client_(&client),
+      trace_(std::move(client)),
+      client_(trace_.get()),
       request_(std::move(request)),
-      origin_(origin_of(request_)),
+      origin_(trace_->origin()),
       demand_(demand_of(request_)),
       began_(service.outside().now()),
       uploading_(!request_.whole),
       sent_at_(began_),
-      wrote_at_(began_) {}
+      wrote_at_(began_) {
+  origin_.bytes = request_.head.length.value_or(request_.body.size());
+  trace_->begin(service, request_.route);
+}
 
 void Exchange::begin() {
   if (request_.route.is == Route::Is::Inference) {
@@ -205,6 +197,7 @@ void Exchange::wait_for_server(const Choice& choice) {
   const Time now = service_.outside().now();
   if (!waits_since_ && !sent_ && !service_.may_wait()) return fail(Lost::NoServer);
   waits_since_ = waits_since_.value_or(now);
+  trace_->waits();
   const Time until = choice.paced ? *paced_since_ + std::max(service_.config()->wait, kTurnWithin)
                                   : service_.waits_until(*waits_since_);
   if (now >= until) fail(Lost::NoServer);
@@ -245,6 +238,7 @@ void Exchange::start(const Choice& choice) {
   attempt.continues = rest.has_value();
   attempt.request_bytes = rest ? rest->size() : origin_.bytes;
   attempt.rest = std::move(rest);
+  trace_->started(attempt);
   if (is != Need::Is::New) {
     attempt.pace(is == Need::Is::Suspect && choice.last);
     service_.watch(*this);

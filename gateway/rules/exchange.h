@@ -18,6 +18,7 @@
 #include "gateway/rules/kept.h"
 #include "gateway/rules/pool.h"
 #include "gateway/rules/suspects.h"
+#include "gateway/rules/trace.h"
 
 namespace fettle::gateway {
 
@@ -39,7 +40,7 @@ struct Request {
 
 class Exchange final : public Pinned {
  public:
-  Exchange(Service& service, std::uint64_t arrival, Request request, ClientPort& client);
+  Exchange(Service& service, std::uint64_t arrival, Request request, std::shared_ptr<Trace> client);
 
   /// From 1, by arrival. Requests are taken in this order, so that a simulation repeats itself.
   const std::uint64_t number;
@@ -71,6 +72,7 @@ class Exchange final : public Pinned {
 
   // From its attempts.
   [[nodiscard]] std::string_view model() const { return demand_.model; }
+  [[nodiscard]] Trace& trace() const { return *trace_; }
   void connected(Attempt& attempt);
   void server_caught_up();
   void responded(Attempt& attempt);
@@ -139,6 +141,7 @@ class Exchange final : public Pinned {
   const Suspects::Key& key();
 
   // exchange_failure.cc
+  static std::string_view word_for(Cause cause);
   void give_up(Attempt& attempt, Cause cause);
   void hold_error(Attempt& attempt, std::string_view first_bytes);
   [[nodiscard]] std::optional<Cause> cause_of_held(const Attempt& attempt, Time now);
@@ -191,7 +194,8 @@ class Exchange final : public Pinned {
 
   Service& service_;
   State state_ = State::Waiting;
-  ClientPort* client_;  // null once it is done
+  std::shared_ptr<Trace> trace_;
+  ClientPort* client_;  // the same; null once it is done
   Request request_;
   Origin origin_;
   Demand demand_;

@@ -10,6 +10,37 @@
 
 namespace fettle::gateway {
 
+/// For the record of a request. docs/reference/api.md lists them.
+std::string_view Exchange::word_for(Cause cause) {
+  switch (cause) {
+    case Cause::Shortage:
+      return "gateway_shortage";
+    case Cause::ClosedIdle:
+      return "closed_idle";
+    case Cause::NoState:
+      return "no_stored_response";
+    case Cause::NoModel:
+      return "no_model";
+    case Cause::Queued:
+      return "queued";
+    case Cause::Yields:
+      return "yielded";
+    case Cause::Unfit:
+      return "cannot_continue";
+    case Cause::Unreached:
+      return "unreachable";
+    case Cause::Full:
+      return "full";
+    case Cause::Broken:
+      return "broken";
+    case Cause::Death:
+      return "died";
+    case Cause::Error:
+      break;
+  }
+  return "error";
+}
+
 /// The only way in which an attempt ends before its request does, except by losing a race.
 void Exchange::give_up(Attempt& attempt, Cause cause) {
   const bool server_failed = cause >= Cause::Unreached;
@@ -17,6 +48,7 @@ void Exchange::give_up(Attempt& attempt, Cause cause) {
                        cause == Cause::Unfit || attempt.has_moved();
   const std::shared_ptr<Server> server = attempt.server;
   const auto next = cause == Cause::NoState ? next_for_state(attempt) : server;
+  trace_->given_up(attempt, word_for(cause));
   if (server_failed) note_failure(attempt);
   if (cause == Cause::Error && attempts_.size() == 1) return pass_error(attempt);
   if (cause == Cause::Death) count_fault(attempt, server->died());
@@ -44,6 +76,7 @@ void Exchange::give_up(Attempt& attempt, Cause cause) {
 
 void Exchange::broke(Attempt& attempt, const Break& why) {
   if (state_ == State::Closing) return complete(attempt);
+  trace_->broke(attempt, why);
   const bool is_ours = why.cause == Break::Cause::Shortage && !attempt.sent;
   if (is_ours && !FETTLE_MUTANT(gateway_shortage_is_blamed)) {
     return give_up(attempt, Cause::Shortage);
@@ -167,6 +200,7 @@ bool Exchange::peer_may_have_model(const Attempt& attempt) const {
 
 void Exchange::note_failure(const Attempt& attempt) {
   in_trouble_ = true;
+  trace_->set_rescuing(true);
   service_.watch(*this);
   if (rescue_ && !rescue_->server.empty()) return;
   rescue_ = RescueReport{

@@ -165,6 +165,7 @@ void Exchange::end_doubt() {
   close_rivals(*doubt->first);
   if (doubt->was_rescued || !doubt->first->is_live()) return;
   rescue_.reset();
+  trace_->set_rescuing(false);
   in_trouble_ = false;
 }
 

@@ -93,6 +93,7 @@ void Exchange::close_rivals(Attempt& winner) {
 void Exchange::progressed(Attempt& attempt, std::size_t bytes) {
   if (attempt.is_copy()) note_reader(*attempt.server);
   attempt.progressed(bytes);
+  trace_->progressed(attempt, answer_ ? &*answer_ : nullptr);
   if (state_ != State::Running || attempts_.size() > 1) close_rivals(attempt);
   if (attempt.fault || key_) clear_faults(attempt);
   if (std::exchange(in_trouble_, false)) {
@@ -316,6 +317,8 @@ void Exchange::finish(std::optional<Lost> lost, AttemptEnd open_attempts) {
   if (lost && !rescue_) rescue_ = RescueReport{.had_begun = has_tokens()};
   if (lost) rescue_->result = *lost;
   if (rescue_) rescue_->origin = origin_;
+  trace_->finish(answer_ ? &*answer_ : nullptr, rescue_, open_attempts == AttemptEnd::Left,
+                 origin_.bytes);
   client_ = nullptr;
   state_ = State::Done;
   request_.kept.set(0);

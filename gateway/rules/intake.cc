@@ -61,7 +61,10 @@ Offer offer_of(const Service& service, const std::string& model) {
 
 Intake::Intake(Services& services, const std::string& listener, RequestHead head,
                ClientPort& client)
-    : services_(services), listener_(listener), client_(client) {
+    : services_(services),
+      listener_(listener),
+      trace_(std::make_shared<Trace>(services.requests(), head, client)),
+      client_(*trace_) {
   Route route = route_of(head.method, head.path());
   request_.emplace(
       Request{.head = std::move(head), .route = std::move(route), .kept = services.kept()});
@@ -230,7 +233,8 @@ bool Intake::checks_key(Service& service, std::function<void()> then) {
     if (holds) client_.hold_upload(false);
     if (result == KeyCheck::Result::Accepted) return then();
     if (result == KeyCheck::Result::NoServer) return refuse_with(refusal_for(Lost::NoServer));
-    services_.count_refusal(listener_, RefusalReason::KeyRefused);
+    const RefusalReason why = RefusalReason::KeyRefused;
+    trace_->refused(services_.count_refusal(listener_, why), why, status::kNoKey);
     request_.reset();
     key_checks_.back()->relay_refusal(client_);
   };
@@ -264,6 +268,7 @@ Service* Intake::choose(const std::vector<Service*>& services) const {
 void Intake::hand_over(bool whole) {
   stop_waiting();
   request_->whole = whole;
+  trace_->names_model(request_->facts.model);
   Service* service = choose(services_.at(listener_));
   if (service == nullptr) {
     return refuse_with({status::kNotFound, "model_not_found",
@@ -275,13 +280,13 @@ void Intake::hand_over(bool whole) {
   request_->body.shrink_to_fit();
   request_->kept.set(request_->body.size());
   services_.note_request(*service);
-  exchange_ = service->take(*std::move(request_), client_);
+  exchange_ = service->take(*std::move(request_), trace_);
   request_.reset();
   if (!whole && is_complete_) exchange_->upload("", true);
 }
 
 void Intake::refuse_with(const Refusal& refusal, RefusalReason why) {
-  services_.count_refusal(listener_, why);
+  trace_->refused(services_.count_refusal(listener_, why), why, refusal.status);
   refuse_with(refusal);
 }
 

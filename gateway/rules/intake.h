@@ -31,6 +31,7 @@ class Intake final : public Pinned {
   void client_left();
   /// A service has the request.
   [[nodiscard]] bool is_handed_over() const { return exchange_ != nullptr; }
+  [[nodiscard]] const std::shared_ptr<Trace>& trace() const { return trace_; }
 
  private:
   void begin();
@@ -51,7 +52,8 @@ class Intake final : public Pinned {
 
   Services& services_;
   const std::string& listener_;
-  ClientPort& client_;
+  std::shared_ptr<Trace> trace_;
+  ClientPort& client_;              // the same
   std::optional<Request> request_;  // until it is handed over or has its response
   std::uint64_t body_max_ = 0;
   bool has_reserved_ = false;

@@ -82,6 +82,8 @@ class ServerEvents : public Pinned {
 class Outside : public Pinned {
  public:
   [[nodiscard]] virtual Time now() const = 0;
+  /// Only for the records of requests.
+  [[nodiscard]] virtual core::WallTime wall_now() const { return {}; }
   /// Runs `task` when the events at hand are done.
   virtual void later(std::function<void()> task) = 0;
   /// `length` replaces that of `head`. `fresh`: on a new connection.

@@ -139,6 +139,7 @@ class Server final : public ServerEvents {
   std::uint64_t inferences_begun = 0;
   std::uint64_t inferences_ended = 0;
   std::array<std::uint64_t, kAttemptEnds> ended{};
+  ServerTraffic traffic;
 
  private:
   enum class Health : std::uint8_t {

@@ -95,10 +95,14 @@ void Service::fail_all(Lost why) {
   for (const auto& exchange : all()) exchange->fail(why);
 }
 
-ServiceStatus Service::status() const {
+ServiceStatus Service::status(bool with_traffic) const {
   ServiceStatus status{
       .listen = config_->listen, .requests = requests_, .saved = saved_, .lost = lost_};
-  for (const auto& server : pool.servers) status.servers.push_back(server->status());
+  for (const auto& server : pool.servers) {
+    status.servers.push_back(server->status());
+    if (with_traffic) status.servers.back().traffic = server->traffic;
+  }
+  if (with_traffic) status.traffic = meter.totals;
   status.waiting =
       static_cast<std::uint64_t>(std::ranges::count_if(queue_, &Exchange::waits_for_server));
   return status;
@@ -110,8 +114,9 @@ void Service::list_attempts(std::uint64_t& next, std::size_t count,
   in_turn(exchanges_, next, count, [&](const Exchange& one) { one.list_attempts(into, now); });
 }
 
-std::shared_ptr<Exchange> Service::take(Request request, ClientPort& client) {
-  auto exchange = std::make_shared<Exchange>(*this, ++taken_, std::move(request), client);
+std::shared_ptr<Exchange> Service::take(Request request, std::shared_ptr<Trace> client) {
+  auto exchange =
+      std::make_shared<Exchange>(*this, ++taken_, std::move(request), std::move(client));
   exchanges_.emplace(exchange->number, exchange);
   exchange->begin();
   return exchange;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "gateway/rules/exchange.h"
+#include "gateway/rules/meter.h"
 #include "gateway/rules/recent.h"
 
 namespace fettle::gateway {
@@ -24,12 +25,12 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   void end_attempts_at(const Server& server);
   void fail_all(Lost why);
   /// Without its running attempts.
-  [[nodiscard]] ServiceStatus status() const;
+  [[nodiscard]] ServiceStatus status(bool with_traffic) const;
   /// Appends those of the next `count` requests. `next` begins as 0, and is so again at the end.
   void list_attempts(std::uint64_t& next, std::size_t count,
                      std::vector<RunningAttempt>& into) const;
 
-  std::shared_ptr<Exchange> take(Request request, ClientPort& client);
+  std::shared_ptr<Exchange> take(Request request, std::shared_ptr<Trace> client);
   void tick();
   [[nodiscard]] bool is_idle() const { return exchanges_.empty(); }
   /// A server's state has changed, so the queue is served when the events at hand are done.
@@ -54,6 +55,7 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
 
   Pool pool;
   Suspects suspects;
+  Meter meter;
   Recent<std::string, std::string> stored{kStoredIdsMax};     // by a response's id: its server
   Recent<std::string, Time> accepted_keys{kAcceptedKeysMax};  // by hash; see key_check.h
 

@@ -107,7 +107,7 @@ Status Services::carry_out(const EndAttempts& order, Reply& /*reply*/) {
 
 Status Services::carry_out(const Survey& order, Reply& reply) {
   FETTLE_TRY(const Service* service, find(order.service));
-  reply.status = service->status();
+  reply.status = service->status(order.traffic);
   if (order.config) reply.status->config = *service->config();
   const Refusals& refusals = refusals_[order.service];
   reply.status->refused = refusals.by_reason;
@@ -118,19 +118,26 @@ Status Services::carry_out(const Survey& order, Reply& reply) {
   return {};
 }
 
+Status Services::carry_out(const ListRequests& order, Reply& reply) {
+  reply.requests = requests_->find(order);
+  return {};
+}
+
 void Services::note_request(const Service& service) {
   newest_[service.config()->listen] = service.config()->name;
 }
 
-void Services::count_refusal(const std::string& listener, RefusalReason why, bool had_service) {
+std::string Services::count_refusal(const std::string& listener, RefusalReason why,
+                                    bool had_service) {
   if (!newest_.contains(listener)) {
     const std::vector<Service*> services = at(listener);
-    if (services.empty()) return;
+    if (services.empty()) return "";
     note_request(*services.front());
   }
   Refusals& refusals = refusals_[newest_.at(listener)];
   ++refusals.by_reason[std::string(name_of(why))];
   if (kind_of(why).is_shortage && !had_service) ++refusals.requests;
+  return newest_.at(listener);
 }
 
 std::vector<Order> Services::saved() const {

@@ -39,6 +39,7 @@ class Services final : public Pinned {
   [[nodiscard]] bool is_idle() const;
   [[nodiscard]] Kept kept() const { return Kept(memory_); }
   [[nodiscard]] MemoryBudget& memory() const { return *memory_; }
+  [[nodiscard]] const std::shared_ptr<RequestList>& requests() const { return requests_; }
   [[nodiscard]] Time now() const { return outside_.now(); }
 
   /// `retry` is called at each tick, the oldest first, for as long as its owner keeps it.
@@ -48,7 +49,9 @@ class Services final : public Pinned {
   /// Most refusals come before the service is known. So each counts for the service that got the
   /// listener's newest request, which shares them out as the traffic is.
   /// `had_service`: the request was handed to one, which counts it as ended.
-  void count_refusal(const std::string& listener, RefusalReason why, bool had_service = false);
+  /// Returns that service's name; empty: the listener has none.
+  std::string count_refusal(const std::string& listener, RefusalReason why,
+                            bool had_service = false);
 
  private:
   struct Refusals {
@@ -62,12 +65,14 @@ class Services final : public Pinned {
   Status carry_out(const Suspicions& order, Reply& reply);
   Status carry_out(const EndAttempts& order, Reply& reply);
   Status carry_out(const Survey& order, Reply& reply);
+  Status carry_out(const ListRequests& order, Reply& reply);
   static Status carry_out(const Follow& /*order*/, Reply& /*reply*/) { return {}; }
   [[nodiscard]] Result<Server*> find(const std::string& service, const std::string& name) const;
 
   Outside& outside_;
   std::uint64_t attempt_ids_ = 0;
   std::shared_ptr<MemoryBudget> memory_;
+  std::shared_ptr<RequestList> requests_ = std::make_shared<RequestList>(outside_);
   std::vector<std::weak_ptr<std::function<void()>>> waiting_;  // for the next tick
   std::map<std::string, std::string> newest_;                  // by listener: a service
   std::map<std::string, Refusals> refusals_;                   // by service

@@ -107,6 +107,17 @@ struct Question {
 };
 constexpr Question::Wants enum_last(Question::Wants) { return Question::Wants::Needs; }
 
+struct TrafficBook;
+
+/// An empty field matches all.
+struct RequestQuery {
+  std::string id;
+  std::string service;
+  std::string node;
+  std::vector<std::string> results;
+  std::size_t limit = 0;
+};
+
 struct Rendered {
   std::string bytes;
   std::int64_t stale_ms = 0;  // as in Snapshot
@@ -157,6 +168,11 @@ class Backend {
   virtual std::vector<core::ProbeLooks> looks(const std::string& node) const = 0;
   /// By service, of the directors on this host.
   virtual std::map<std::string, RequestsHeard> requests_heard() const = 0;
+  /// Users' traffic at them (api/traffic/traffic_history.h).
+  virtual const TrafficBook& traffic() const = 0;
+  /// Recent ones at the gateway of this host, each as a JSON object.
+  virtual void requests(RequestQuery query,
+                        std::function<void(Result<std::vector<std::string>>)> done) = 0;
   /// The hash of the key of this member's CA; empty: it has no certificate.
   virtual std::string ca_pin() const = 0;
   /// Where other hosts reach this API.

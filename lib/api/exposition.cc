@@ -54,15 +54,22 @@ void Exposition::family(std::string_view name, Type type, std::string_view help)
 void Exposition::add(Labels labels, double value) { line("", labels, {}, number(value)); }
 
 void Exposition::add(Labels labels, const core::Histogram& histogram) {
+  std::vector<double> bounds;
+  for (const core::Duration bound : histogram.bounds()) bounds.push_back(in_seconds(bound));
+  add(labels, Buckets{bounds,
+                      {histogram.counts().begin(), histogram.counts().end()},
+                      in_seconds(histogram.sum())});
+}
+
+void Exposition::add(Labels labels, const Buckets& histogram) {
   std::uint64_t below = 0;
-  for (std::size_t i = 0; i < histogram.counts().size(); ++i) {
-    below += histogram.counts()[i];
-    const bool rest = i == histogram.bounds().size();
-    line("_bucket", labels, rest ? "+Inf" : number(in_seconds(histogram.bounds()[i])),
-         std::to_string(below));
+  for (std::size_t i = 0; i <= histogram.bounds.size(); ++i) {
+    if (i < histogram.counts.size()) below += histogram.counts[i];
+    const bool rest = i == histogram.bounds.size();
+    line("_bucket", labels, rest ? "+Inf" : number(histogram.bounds[i]), std::to_string(below));
   }
-  line("_sum", labels, {}, number(in_seconds(histogram.sum())));
-  line("_count", labels, {}, std::to_string(histogram.count()));
+  line("_sum", labels, {}, number(histogram.sum));
+  line("_count", labels, {}, std::to_string(below));
 }
 
 void Exposition::line(std::string_view suffix, Labels labels, std::string_view bound,

@@ -5,9 +5,11 @@
 #include <concepts>
 #include <cstdint>
 #include <initializer_list>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "core/driver/counts.h"
 
@@ -17,6 +19,12 @@ class Exposition {
  public:
   using Labels = std::initializer_list<std::pair<std::string_view, std::string_view>>;
   enum class Type : std::uint8_t { Counter, Gauge, Histogram };
+  /// A histogram that another process has counted.
+  struct Buckets {
+    std::span<const double> bounds;     // constants
+    std::vector<std::uint64_t> counts;  // not cumulative; those that are missing are zero
+    double sum = 0;
+  };
 
   static constexpr std::string_view kContentType = "text/plain; version=0.0.4; charset=utf-8";
 
@@ -28,6 +36,7 @@ class Exposition {
   }
   /// The cumulative buckets, the sum and the count, in seconds.
   void add(Labels labels, const core::Histogram& histogram);
+  void add(Labels labels, const Buckets& histogram);
 
   /// A family of one series without labels.
   void one(std::string_view name, Type type, std::string_view help, auto value) {

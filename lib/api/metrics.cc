@@ -363,6 +363,7 @@ std::string metrics_text(const Metrics& metrics) {
   tell_nodes(out, metrics.group.state);
   add_host_metrics(out, metrics.work.host_probes);
   tell_gateways(out, metrics.work.gateways);
+  add_traffic_metrics(out, metrics.work.traffic);
   tell_incidents(out, metrics.group);
   tell_runs(out, metrics.group);
   tell_alerts(out, metrics.group);

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "api/traffic/traffic_metrics.h"
 #include "core/detect/look_counts.h"
 #include "core/detect/recent_looks.h"
 #include "core/driver/counts.h"
@@ -108,6 +109,7 @@ struct WorkMetrics {
   /// By node, the probes that have readings of this host.
   std::map<std::string, std::vector<core::ProbeLooks>> host_probes{};
   std::map<std::string, GatewayMetrics> gateways{};  // by service, while the gateway responds
+  std::map<std::string, TrafficMetrics> traffic{};   // by service
 };
 
 struct Metrics {

@@ -16,6 +16,7 @@
 #include "api/questions.h"
 #include "api/routes/reads.h"
 #include "api/server/server.h"
+#include "api/traffic/traffic_history.h"
 #include "base/check.h"
 #include "io/loop/loop.h"
 #include "io/loop/service.h"
@@ -71,6 +72,12 @@ class FakeBackend : public Backend {
              .cause = core::ProbeCause{.status = 200}}};
   }
   std::map<std::string, RequestsHeard> requests_heard() const override { return heard; }
+  const TrafficBook& traffic() const override { return book; }
+  void requests(RequestQuery query,
+                std::function<void(Result<std::vector<std::string>>)> done) override {
+    queries.push_back(std::move(query));
+    later([this, done = std::move(done)] { done(records); });
+  }
   void parse(std::vector<core::SourceFile> files, std::function<void(ParseOutcome)> done) override {
     parsed.push_back(std::move(files));
     later([this, done = std::move(done)] { done(outcome); });
@@ -109,6 +116,9 @@ class FakeBackend : public Backend {
 
   Snapshot snapshot{std::make_shared<core::State>(), {}, 0};
   std::map<std::string, RequestsHeard> heard;
+  TrafficBook book{.member = "gpu1"};
+  std::vector<std::string> records;
+  std::vector<RequestQuery> queries;
   core::KvStore kv;
   Metrics numbers;
   ParseOutcome outcome;

@@ -39,6 +39,11 @@ Metrics example_metrics() {
       {.probe = "gpu", .devices = {{"0", gpu}, {"1", {{"temperature", 40.0}}}}},
       {.probe = "system", .devices = {{"/srv", {{"free_bytes", 5.0}, {"free_inodes", 6.0}}}}}};
   metrics.work.gateways["chat"] = {9, {{"continued", 2}}, {{"unproven", 1}}, 3, {{"no_memory", 1}}};
+  static constexpr std::array kBounds{0.5, 1.0};
+  const Exposition::Buckets times{kBounds, {1, 2}, 1.75};
+  metrics.work.traffic["chat"] = {.up = true,
+                                  .nodes = {{"chat-a", {2, {{"whole", 3}}, 40, 50, 20}}},
+                                  .times = {{"chat", "m", "", times, times, times}}};
   metrics.process = io::ProcessUsage{.cpu_seconds = 1.5, .start_time = 1767225600.25};
   return metrics;
 }

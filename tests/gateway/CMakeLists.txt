@@ -1,3 +1,4 @@
 fettle_test(gateway_relay_test SOURCES relay/relay_test.cc LINKS fettle_gateway_relay)
 fettle_folder_test(gateway_test EXCEPT relay/relay_test.cc)
-fettle_sanitize(gateway_test gateway/formats/*.cc gateway/protocol/*.cc gateway/rules/*.cc lib/base/*.cc)
+fettle_sanitize(gateway_test gateway/formats/*.cc gateway/protocol/*.cc gateway/rules/*.cc lib/base/*.cc
+  lib/core/model/time.cc)

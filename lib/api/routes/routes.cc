@@ -23,6 +23,7 @@
 #include "api/routes/rollout_routes.h"
 #include "api/routes/spec_routes.h"
 #include "api/routes/telling_routes.h"
+#include "api/routes/traffic_routes.h"
 #include "api/routes/trends.h"
 #include "api/views/views.h"
 #include "core/repair/restarts.h"
@@ -161,6 +162,8 @@ void get(const Request& request, Backend& backend, Done done) {
   if (request.path == "/v1/snapshot") return get_snapshot(request, backend, std::move(done));
   if (is_page(request.path)) return done(page_response(request.path));
   if (request.path == "/v1/trends") return done(trends_response(request, backend));
+  if (is_traffic(request.path)) return done(traffic_response(request, backend));
+  if (request.path == "/v1/requests") return get_requests(request, backend, std::move(done));
   get_view(request, backend, std::move(done));
 }
 

@@ -7,6 +7,7 @@
 #include "api/views/rollout_views.h"
 #include "api/views/views.h"
 #include "core/health/assignment.h"
+#include "core/health/director_hosts.h"
 #include "core/health/verdicts.h"
 
 namespace fettle::api {
@@ -35,6 +36,7 @@ ordered_json worst_opinions(const core::State& state, const core::NodeState& nod
 void add_votes(ordered_json& services, const core::State& state) {
   for (std::size_t s = 0; s < services.size(); ++s) {
     const std::vector<core::NodeSpec>& specs = state.spec.services[s].nodes;
+    services[s]["traffic_hosts"] = core::director_hosts(state, state.spec.services[s]);
     ordered_json& views = services[s]["nodes"];
     for (std::size_t n = 0; n < specs.size(); ++n) {
       const core::NodeState& node = state.nodes.at(specs[n].name);

@@ -1,13 +1,17 @@
 // RecitingServer: an OpenAI-style server whose every answer is one text. It continues that text from
 // a last assistant message. A fresh answer to the question `hold` stops after a few words, until
-// release(). `node reciting_server.js PORT` runs one, and GET /release releases there.
+// release(). The answer to `… slowly` has a GPU's pace, and llama.cpp's counts of tokens. `node reciting_server.js PORT`
+// runs one, and GET /release releases there.
 'use strict';
 
 const http = require('node:http');
 const https = require('node:https');
+const { setTimeout: pause } = require('node:timers/promises');
 
 const TEXT = 'Rivers begin as rain.\nThey gather in valleys, and grow on their way.\nAt last each one reaches the sea.';
 const HELD_AT = 'Rivers begin as';
+const PACE = { firstMs: 150, tokenMs: 70 };
+const PROMPT = { cache_n: 1500, prompt_n: 500 };
 
 /** @typedef {{model?: string, key?: string, tls?: {key: Buffer, cert: Buffer}}} Options */
 
@@ -68,7 +72,7 @@ class RecitingServer {
    * @param {{messages: {role: string, content: string}[], stream?: boolean, max_tokens?: number}} request
    * @param {http.ServerResponse} response
    */
-  #chat({ messages, stream, max_tokens: tokensMax }, response) {
+  async #chat({ messages, stream, max_tokens: tokensMax }, response) {
     const last = messages[messages.length - 1];
     const said = last.role === 'assistant' ? last.content : '';
     const all = TEXT.slice(said.length).match(/\s|[^\s]+/g) ?? [];
@@ -79,10 +83,10 @@ class RecitingServer {
       const message = { role: 'assistant', content: tokens.join('') };
       return send(response, 200, { ...head, choices: [{ index: 0, message, finish_reason: reason }] });
     }
-    /** @type {(delta: object, finish?: string) => void} */
-    const event = (delta, finish) => {
+    /** @type {(delta: object, finish?: string, more?: object) => void} */
+    const event = (delta, finish, more) => {
       const choices = [{ index: 0, delta, finish_reason: finish ?? null }];
-      response.write(`data: ${JSON.stringify({ ...head, object: 'chat.completion.chunk', choices })}\n\n`);
+      response.write(`data: ${JSON.stringify({ ...head, object: 'chat.completion.chunk', choices, ...more })}\n\n`);
     };
     const finish = () => {
       for (const content of tokens) event({ content });
@@ -91,6 +95,12 @@ class RecitingServer {
     };
     response.writeHead(200, { 'content-type': 'text/event-stream' });
     event({ role: 'assistant', content: '' });
+    if (String(messages[0].content).endsWith('slowly')) {
+      await pause(PACE.firstMs * (1 + 2 * Math.random() ** 3));
+      for (const content of tokens) await pause(PACE.tokenMs, event({ content }));
+      event({}, reason, { timings: { ...PROMPT, predicted_n: tokens.length } });
+      return void response.end('data: [DONE]\n\n');
+    }
     if (last.content !== 'hold') return finish();
     for (const content of tokens.splice(0, HELD_AT.split(/( )/).length)) event({ content });
     this.held.push(finish);
