@@ -76,6 +76,44 @@ groups:
         annotations:
           summary: "A certificate of {{ $labels.instance }} ends within 14 days."
           description: "See: fettle cert list"
+  # Users' traffic at Fettle's own gateway. These are quiet at a site without one.
+  - name: fettle-gateway
+    rules:
+      - alert: FettleGatewayDown
+        expr: fettle_gateway_up == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The gateway at {{ $labels.instance }} does not serve {{ $labels.service }}."
+          description: "On that host: systemctl status fettle-gateway; fettle doctor"
+      # A dead host exports no 0. To retire a gateway, take its target out of the job.
+      - alert: FettleGatewayHostGone
+        expr: >-
+          up{job=~"fettle.*"} == 0
+          and on (job, instance) max_over_time(fettle_gateway_up[1d])
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has a gateway, and cannot be scraped."
+          description: "If that host is down, its users get no response. Check the host."
+      # A client that leaves during a rescue may have left anyway.
+      - alert: FettleRequestsLost
+        expr: >-
+          sum by (job, service)
+          (increase(fettle_gateway_lost_total{reason!="client_left"}[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Users of {{ $labels.service }} have lost requests."
+          description: "On the gateway's host: fettle requests --result lost"
+      - alert: FettleManyRequestsLost
+        expr: >-
+          sum by (job, service) (rate(fettle_gateway_lost_total[5m]))
+          / sum by (job, service) (rate(fettle_gateway_requests_total[5m])) > 0.05
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.service }} loses more than 5% of its requests."
+          description: "On the gateway's host: fettle requests --result lost"
   # Fettle pages for these too. These rules do not know Fettle's silences and planned work.
   - name: fettle-services
     rules:

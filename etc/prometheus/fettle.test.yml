@@ -152,6 +152,70 @@ tests:
             exp_annotations:
               summary: "A certificate of a ends within 14 days."
               description: "See: fettle cert list"
+  - name: a restart of the gateway is no alert
+    interval: 1m
+    input_series:
+      - series: fettle_gateway_up{job="fettle",instance="a",service="chat"}
+        values: 1 0 1x7 0x50
+    alert_rule_test:
+      - {alertname: FettleGatewayDown, eval_time: 1m, exp_alerts: []}
+      - alertname: FettleGatewayDown
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: fettle, instance: a, service: chat}
+            exp_annotations:
+              summary: "The gateway at a does not serve chat."
+              description: "On that host: systemctl status fettle-gateway; fettle doctor"
+  - name: only the host of a gateway is critical
+    interval: 1m
+    input_series:
+      - series: up{job="fettle",instance="a"}
+        values: 1x9 0x110
+      - series: up{job="fettle",instance="b"}
+        values: 0x120
+      - series: fettle_gateway_up{job="fettle",instance="a",service="chat"}
+        values: 1x9 stale
+    alert_rule_test:
+      - {alertname: FettleGatewayHostGone, eval_time: 9m, exp_alerts: []}
+      - alertname: FettleGatewayHostGone
+        eval_time: 100m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: fettle, instance: a}
+            exp_annotations:
+              summary: "a has a gateway, and cannot be scraped."
+              description: "If that host is down, its users get no response. Check the host."
+  - name: one lost request is a warning, unless its client left
+    interval: 1m
+    input_series:
+      - series: fettle_gateway_lost_total{job="fettle",instance="a",service="chat",reason="client_left"}
+        values: 0+1x30
+      - series: fettle_gateway_lost_total{job="fettle",instance="a",service="chat",reason="no_server"}
+        values: 0x9 1x20
+    alert_rule_test:
+      - {alertname: FettleRequestsLost, eval_time: 9m, exp_alerts: []}
+      - alertname: FettleRequestsLost
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: fettle, service: chat}
+            exp_annotations:
+              summary: "Users of chat have lost requests."
+              description: "On the gateway's host: fettle requests --result lost"
+  - name: one request in a hundred is lost, and then one in five
+    interval: 1m
+    input_series:
+      - series: fettle_gateway_requests_total{job="fettle",instance="a",service="chat"}
+        values: 0+100x40
+      - series: fettle_gateway_lost_total{job="fettle",instance="a",service="chat",reason="no_server"}
+        values: 0+1x14 34+20x25
+    alert_rule_test:
+      - {alertname: FettleManyRequestsLost, eval_time: 14m, exp_alerts: []}
+      - alertname: FettleManyRequestsLost
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: fettle, service: chat}
+            exp_annotations:
+              summary: "chat loses more than 5% of its requests."
+              description: "On the gateway's host: fettle requests --result lost"
   - name: a stale verdict on a service does not count
     interval: 1m
     input_series:

@@ -5,18 +5,20 @@ const assert = require('node:assert');
 const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
+const { ChatStream } = require('../../support/js/chat_stream.js');
 const { haproxyConfig, startHaproxy } = require('../../support/js/haproxy.js');
 const { request } = require('../../support/js/http.js');
 const { runToEnd } = require('../../support/js/processes.js');
 const { eventually } = require('../../support/js/eventually.js');
 const { serviceYaml, startNodes } = require('../../support/js/light.js');
-const { ROOT, Scene, freePort } = require('../../support/js/scene.js');
+const { RecitingServer } = require('../../support/js/reciting_server.js');
+const { BIN, ROOT, Scene, freePort } = require('../../support/js/scene.js');
 const { SmallGroup } = require('../../support/js/small_group.js');
 
 const etc = (file) => path.join(ROOT, 'etc', file);
 const read = (file) => fs.readFileSync(etc(file), 'utf8');
-const VARIABLES = { $job: 'fettle', $service: '.*', $__rate_interval: '1m' };
-const SELECTOR = /\b(?:(?:fettle|process)_\w+|up\b)(?:\{[^}]*\})?/g;
+const VARIABLES = { $job: 'fettle', $service: '.*', $__rate_interval: '1m', $__range: '1h' };
+const SELECTOR = /\b(?:(?:fettle|process|gen_ai)_\w+|up\b)(?:\{[^}]*\})?/g;
 
 test('each alert rule has a test, and passes it', { timeout: 120000 }, async () => {
   await runToEnd('promtool', ['check', 'config', '--syntax-only', etc('prometheus/prometheus.yml')]);
@@ -60,6 +62,27 @@ function dashboardQueries() {
   return [...ofVariables, ...ofPanels];
 }
 
+/** A gateway beside m1. Gives its service in YAML, `allow(file)` for m1, and `use()`, which sends it users. */
+async function startGateway(scene) {
+  const server = new RecitingServer(await freePort());
+  await server.start();
+  scene.atEnd(() => server.die());
+  const [port, socket] = [await freePort(), path.join(scene.folder, 'gateway.sock')];
+  scene.processes.start('gateway', path.join(BIN, 'fettle-gateway'), ['--socket', socket, '--state', `${socket}.json`]);
+  const allow = (file) => fs.writeFileSync(file, fs.readFileSync(file, 'utf8')
+    .replace('allow: {', `gateway_socket: ${socket}\nallow: {gateway: ["127.0.0.1:${port}"], `));
+  const use = () => {
+    const timer = setInterval(() => {
+      new ChatStream(scene.bus, port, { model: 'reciter', messages: [{ role: 'user', content: 'slowly' }] });
+      request({ port, path: '/closed', timeoutMs: 30000 }).catch(() => {});
+    }, 500);
+    scene.atEnd(() => clearInterval(timer));
+  };
+  const yaml = serviceYaml('talk', [{ name: 'talk-a', port: server.port }],
+    `    traffic: {kind: gateway, listen: "127.0.0.1:${port}", hosts: [m1], wait: 1s}\n`);
+  return { yaml, allow, use, server };
+}
+
 test('dashboard and rules find their data at a real group', { timeout: 200000 }, () =>
   Scene.play(async (scene) => {
     const nodes = await startNodes(scene, ['chat-a', 'chat-b']);
@@ -67,12 +90,15 @@ test('dashboard and rules find their data at a real group', { timeout: 200000 },
     await startHaproxy(scene.processes, haproxy);
     const service = serviceYaml('chat', nodes, `    slo: {availability: 99%, window: 30d}
     traffic: {kind: haproxy, socket: ${haproxy.socket}, backend: ${haproxy.backend}}\n`);
-    const spec = `version: 1\nservices:\n${service}`;
+    const gateway = await startGateway(scene);
+    const spec = `version: 1\nservices:\n${service}${gateway.yaml}`;
     const group = await SmallGroup.make(scene, { spec, allow: { m1: [haproxy.socket] } });
+    gateway.allow(group.member('m1').file);
     const api = await startPrometheus(scene, group);
     await group.start('m1', 'm2', 'm3');
     await group.untilHealthy();
     await nodes[0].stop();
+    gateway.use();
 
     const found = (expr) => eventually(async () => {
       const filled = expr.replace(/\$\w+/g, (name) => VARIABLES[name]);
@@ -80,13 +106,20 @@ test('dashboard and rules find their data at a real group', { timeout: 200000 },
       assert.ok(result.length > 0, `no data: ${filled}`);
       return result;
     });
+    await found('rate(gen_ai_server_time_per_output_token_seconds_count[1m]) > 0');
+    gateway.server.die();
+    await found('rate(fettle_gateway_lost_total[1m]) > 0');
+    await gateway.server.start();
     for (const { expr, labels } of dashboardQueries()) {
       const [{ metric }] = await found(expr);
       for (const label of labels) assert.ok(metric[label], `no label ${label}: ${expr}`);
     }
     const rules = (await api('rules')).groups.flatMap((one) => one.rules);
     for (const selector of rules.flatMap((rule) => rule.query.match(SELECTOR))) await found(selector);
-    const down = await found(rules.find((rule) => rule.name === 'FettleNodeDown').query);
-    assert.deepStrictEqual(down.map((one) => one.metric),
-      [{ job: 'fettle', service: 'chat', node: 'chat-a' }]);
+    const firing = async (name) => (await found(rules.find((rule) => rule.name === name).query)).map((one) => one.metric);
+    await eventually(async () =>
+      assert.deepStrictEqual(await firing('FettleNodeDown'), [{ job: 'fettle', service: 'chat', node: 'chat-a' }]));
+    assert.deepStrictEqual(await firing('FettleRequestsLost'), [{ job: 'fettle', service: 'talk' }]);
+    scene.processes.kill('gateway');
+    assert.strictEqual((await firing('FettleGatewayDown'))[0].service, 'talk');
   }));
