@@ -2,7 +2,7 @@
 // selection and a screen reader's place survive a refresh. Data only ever becomes text nodes and
 // attribute values, never markup.
 
-const SVG_TAGS = new Set(['svg', 'path', 'rect']);
+const SVG_TAGS = new Set(['svg', 'g', 'path', 'rect', 'line', 'circle', 'text']);
 const drawn = new WeakMap(); // by element, its last description
 
 function listOf(children) {

@@ -2,7 +2,7 @@
 // came. Failures: no leader (stale reads), no member (the old data stays, and is marked), no stream
 // (polling), 401 (everything stops until a token is given).
 import { listen, read, token } from './api.js';
-import { detailPaths, nodesOf, pauseMs, rowsOf, trendPaths } from './model.js';
+import { detailPaths, nodesOf, pauseMs } from './model.js';
 
 const POLL_MS = 10000; // looks and votes change without an event
 const GATHER_MS = 200; // a verdict and its isolation come as several events, and share one read
@@ -12,8 +12,8 @@ const BUDGET_MS = 30000;
 const RECONNECT_MAX_MS = 10000;
 
 export class Live {
-  /** `details`: by path its answer or an Error. `trends`: by node, null if the member has none. */
-  state = { nodes: [], details: new Map(), trends: new Map(), budgets: [] };
+  /** `details`: by path its answer or an Error. */
+  state = { nodes: [], details: new Map(), budgets: [] };
 
   #route;
   #changed;
@@ -56,20 +56,13 @@ export class Live {
 
   /** Reads what the route shows beside the overview. */
   async readDetails() {
-    const { fleet, nodes } = this.state;
+    const { fleet } = this.state;
     if (!fleet) return;
     const turn = ++this.#turn;
-    const rows = rowsOf(nodes, this.#route());
     const detail = async (path) =>
       [path, await read(path, fleet.stale_ms !== undefined).catch((error) => error)];
-    const [details, answers] = await Promise.all([
-      Promise.all(detailPaths(fleet, this.#route()).map(detail)),
-      Promise.all(trendPaths(rows).map((path) => read(path))).catch(() => null),
-    ]);
-    if (turn !== this.#turn) return;
-    const trends = new Map(answers && rows.map(({ name }) => [name, null]));
-    for (const trend of answers?.flatMap((one) => one.trends) ?? []) trends.set(trend.node, trend);
-    this.#set({ details: new Map(details), trends });
+    const details = await Promise.all(detailPaths(fleet, this.#route()).map(detail));
+    if (turn === this.#turn) this.#set({ details: new Map(details) });
   }
 
   #set(changes) {

@@ -8,12 +8,16 @@ import { nodeView, nodesView } from './nodes.js';
 import { overviewView } from './overview.js';
 import { empty, heading, mark, muted } from './parts.js';
 import { budgetsView, drillsView, membersView, rolloutsView } from './plans.js';
+import { requestsView } from './requests.js';
+import { TrafficFeed } from './traffic_feed.js';
+import { hasGateway } from './traffic_model.js';
 
 const TICK_MS = 1000;
 const TYPING_MS = 250;
 const VIEWS = new Map([
   ['', { name: 'Overview', all: overviewView }],
   ['nodes', { name: 'Nodes', all: nodesView, one: nodeView }],
+  ['requests', { name: 'Requests', all: requestsView, unused: (_, traffic) => !hasGateway(traffic) }],
   ['incidents', { name: 'Incidents', all: incidentsView, one: incidentView }],
   ['runs', { name: 'Runs', all: runsView, one: runView }],
   ['rollouts', { name: 'Rollouts', all: rolloutsView, unused: (f) => f.rollouts.length === 0 }],
@@ -25,13 +29,17 @@ const VIEWS = new Map([
 const element = (id) => document.getElementById(id);
 let route = routeOf(location.hash);
 let live;
+let feed;
 let typing;
 
 /** Begins without any data, so that nothing of another token stays. */
 function start() {
   live?.stop();
   live = new Live(() => route, render);
+  feed?.stop();
+  feed = new TrafficFeed(() => live.state.fleet && { ...live.state, route }, render);
   live.wake();
+  feed.refresh();
   render();
 }
 
@@ -51,14 +59,14 @@ function signInView({ refused }) {
     h('code', 'fettle token create NAME --role viewer'));
 }
 
-function topBar({ fleet, group, fresh, user, locked }) {
+function topBar({ fleet, group, fresh, user, locked, traffic }) {
   const counter = (n, tone, words) =>
     n > 0 && [' ', h('span.badge', { class: tone }, n, h('span.unseen', words))];
   const tab = ([view, { name }]) =>
     h('a', { href: `#/${view}`, 'aria-current': view === route.view && 'page' }, name,
       view === 'incidents' && counter(fleet.open_incidents, 'bad', ' open'),
       view === 'runs' && counter(fleet.awaiting.length, 'warn', ' waiting'));
-  const offered = ([view, { unused }]) => view === route.view || !unused?.(fleet);
+  const offered = ([view, { unused }]) => view === route.view || !unused?.(fleet, traffic);
   const onclick = () => {
     token.forget();
     start();
@@ -85,7 +93,8 @@ function content(app) {
 function render() {
   const fresh = freshness(live.state, Date.now());
   const group = live.state.fleet?.cluster.name.replace(/^fettle$/, ''); // the default says nothing
-  const app = { ...live.state, route, group, fresh, replaceRoute, refresh: () => live.refresh() };
+  const app = { ...live.state, ...feed.state, route, group, fresh, replaceRoute, redraw: render,
+    refresh: () => live.refresh() };
   const focused = document.activeElement;
   const askedBefore = element('token');
   const said = app.fleet && (fresh.warning ? 'Stale' : headline(app.fleet, app.nodes)[1]);
@@ -112,6 +121,7 @@ function replaceRoute(hash) {
   render();
   clearTimeout(typing);
   typing = setTimeout(() => live.readDetails(), TYPING_MS);
+  feed.refresh();
 }
 
 addEventListener('hashchange', () => {
@@ -119,12 +129,16 @@ addEventListener('hashchange', () => {
   route = routeOf(location.hash);
   render();
   live.readDetails();
+  feed.refresh();
   const place = ({ view, id, query }) => `${view}/${id}/${query.page}`;
   if (place(route) === place(before)) return;
   element('main').focus({ preventScroll: true });
   scrollTo(0, 0);
 });
-document.addEventListener('visibilitychange', () => live.wake());
+document.addEventListener('visibilitychange', () => {
+  live.wake();
+  feed.refresh();
+});
 element('skip').onclick = () => element('main').focus();
 setInterval(() => document.hidden || render(), TICK_MS);
 start();

@@ -5,7 +5,6 @@ export const ROWS = 25;
 export const NODE_STATES = ['down', 'degraded', 'unknown', 'out', 'standby', 'healthy'];
 const OVERVIEW_ROWS = 6;
 const OLD_MS = 20000; // two polls
-const QUERY_BYTES_MAX = 900; // the API reads 1,023 bytes of one parameter
 
 const TONES = {
   good: ['healthy', 'succeeded', 'passed', 'resolved', 'leader', 'follower', 'live'],
@@ -55,16 +54,6 @@ export function pageOf(list, wanted) {
 export function rowsOf(nodes, { view, id, query }) {
   if (view === '') return nodes.slice(0, OVERVIEW_ROWS);
   return view === 'nodes' && !id ? pageOf(matching(nodes, query), query.page).rows : [];
-}
-
-/** One request, unless the names are very long. */
-export function trendPaths(nodes) {
-  const lists = [];
-  for (const { name } of nodes) {
-    const fits = lists.length > 0 && lists.at(-1).length + name.length < QUERY_BYTES_MAX;
-    lists.push(fits ? `${lists.pop()},${name}` : name);
-  }
-  return lists.map((list) => `trends?nodes=${list}`);
 }
 
 export const openIncidents = (fleet) => fleet.incidents.filter((one) => !one.resolved_at);

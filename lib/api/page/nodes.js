@@ -1,4 +1,4 @@
-// Views of nodes: the table, and one node with its votes and probes.
+// Views of nodes: the table, and one node with its traffic, votes and probes.
 import { agreementCard } from './agreement.js';
 import { h } from './dom.js';
 import { gpusCard } from './gpus.js';
@@ -10,6 +10,8 @@ import {
   badge, card, empty, errorBars, facts, hashOf, heading, latencyLine, link, mark, muted, pager,
   prose, since, table, time, withDetail,
 } from './parts.js';
+import { requestsCard } from './requests.js';
+import { trafficCard, trafficColumns } from './traffic.js';
 import { capital, number, plain } from './words.js';
 
 export const stateWords = (state) => (state === 'out' ? 'out of traffic' : state);
@@ -36,27 +38,18 @@ function votes(node) {
     all.map(([, vote]) => mark(toneOf(vote))), muted(`${agree} of ${all.length}`));
 }
 
-export function nodeTable({ fleet, trends }, rows) {
-  const trend = (node) => trends.get(node.name);
-  const none = (node) => trends.has(node.name) &&
-    muted(Object.hasOwn(node.votes, fleet.member) ? 'No data yet' : `No data on ${fleet.member}`);
-  return [
-    table('Nodes', rows, {
-      Node: (node) => [link('nodes', node.name),
-        h('small', [node.service, node.host, node.zone, runsAs(node)].filter(Boolean).join(' · '))],
-      Verdict: (node) => [badge(node.verdict), ' ',
-        muted(node.stale ? 'stale' : ['for ', since(node.since)]),
-        node.verdict !== 'healthy' && h('small.reason', node.reason),
-        nextAct(node) && h('small.reason', h('b', 'Next: '), prose(nextAct(node)))],
-      Traffic: traffic,
-      ...(!isSingleHost(fleet) && { Votes: votes }),
-      Latency: (node) => (trend(node) ? latencyLine(trend(node)) : none(node)),
-      Errors: (node) => trend(node) && errorBars(trend(node)),
-      Probe: (node) => trend(node) && muted(trend(node).probe),
-    }),
-    h('p.foot', `Latency and errors: the newest 30 probes sent by ${fleet.member}, ` +
-      'not the requests of users.'),
-  ];
+export function nodeTable(app, rows) {
+  return table('Nodes', rows, {
+    Node: (node) => [link('nodes', node.name),
+      h('small', [node.service, node.host, node.zone, runsAs(node)].filter(Boolean).join(' · '))],
+    Verdict: (node) => [badge(node.verdict), ' ',
+      muted(node.stale ? 'stale' : ['for ', since(node.since)]),
+      node.verdict !== 'healthy' && h('small.reason', node.reason),
+      nextAct(node) && h('small.reason', h('b', 'Next: '), prose(nextAct(node)))],
+    Traffic: traffic,
+    ...(!isSingleHost(app.fleet) && { Votes: votes }),
+    ...trafficColumns(app, rows),
+  });
 }
 
 function filters({ fleet, nodes, route: { query }, replaceRoute }) {
@@ -101,7 +94,7 @@ function trendOf({ probe, detail, looks }) {
 
 function probesCard({ probes, seen_from: member, observers }) {
   const others = observers.filter((name) => name !== member).join(', ');
-  return card('Probes', muted(`sent by ${member}`), probes.length === 0
+  return card('Probes', muted(`sent by ${member}, not by users`), probes.length === 0
     ? empty(`${member} has not probed this node.`, others && ` Open the page of ${others}.`)
     : table('Probes', probes.map(trendOf), {
       Probe: (one) => one.name, 'Newest result': (one) => one.detail,
@@ -150,6 +143,7 @@ export function nodeView(app) {
     nextLine(node)),
     withDetail(app, `nodes/${id}/why`,
       (why) => [whyCard(why), why.runs.map((run) => runCard(app, run))]),
+    node.steered && trafficCard(app), requestsCard(app),
     withDetail(app, `nodes/${id}`,
       (more) => [gpusCard(more), agreementCard(more), probesCard(more),
         !isSingleHost(app.fleet) && votesCard(node, more)]),

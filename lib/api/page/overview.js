@@ -1,4 +1,4 @@
-// The first view: how the fleet is, what needs a person, and what Fettle is doing.
+// The first view: how the fleet is, how its users fare, what needs a person, and what Fettle is doing.
 import { h } from './dom.js';
 import { blocks, incidentBadge, incidentFacts, timeline } from './history.js';
 import {
@@ -11,6 +11,8 @@ import {
   badge, card, empty, hashOf, link, mark, muted, prose, since, time, withDetail,
 } from './parts.js';
 import { budgetLeft, memberState, rolloutItem } from './plans.js';
+import { requestsCard } from './requests.js';
+import { rescueLine, trafficCard, trafficLine } from './traffic.js';
 import { count, few, number } from './words.js';
 
 const NAMED_TILES_MAX = 12;
@@ -19,7 +21,8 @@ const tiles = new WeakMap(); // by service of one answer: thousands are not made
 
 const more = (view, text) => h('a', { href: `#/${view}` }, text);
 
-function summary({ fleet, nodes, fresh }) {
+function summary(app) {
+  const { fleet, nodes, fresh } = app;
   const [tone, text] = headline(fleet, nodes);
   const { members } = fleet.cluster;
   const serving = fleet.services.reduce((sum, one) => sum + one.serving, 0);
@@ -29,7 +32,7 @@ function summary({ fleet, nodes, fresh }) {
   return h('div.summary',
     h('div',
       h('h1', mark(fresh.warning ? 'idle' : tone), fresh.warning ? `Last known: ${text}` : text),
-      h('p.muted', impact(nodes))),
+      h('p.muted', [impact(nodes), rescueLine(app)].filter(Boolean).join(' '))),
     h('div.figures', figure('nodes', 'Nodes serving', serving, nodes.length),
       figure('incidents', 'Open incidents', fleet.open_incidents),
       !isSingleHost(fleet) && figure('members', 'Members up', up, members.length)));
@@ -86,7 +89,8 @@ function tilesOf({ nodes }) {
     h('i.mark', { class: toneOf(stateOf(node)), title: title(node), 'data-node': node.name })));
 }
 
-function servicesCard({ fleet, budgets }) {
+function servicesCard(app) {
+  const { fleet, budgets } = app;
   const item = (service) => {
     const { name, verdict, serving, total, outage } = service;
     const budget = budgets.find((one) => one.service === name)?.budget;
@@ -95,7 +99,7 @@ function servicesCard({ fleet, budgets }) {
       h('div.row', h('h3', h('a', { href: hashOf('nodes', { service: name }) }, name)),
         badge(verdict), h('span.muted.grow', outage || `${number(serving)} of ${number(total)} serving`),
         budget && h('small', budgetLeft(budget, 'error budget left'))),
-      tiles.get(service));
+      trafficLine(app, name), tiles.get(service));
   };
   const rank = ({ verdict }) => NODE_STATES.indexOf(verdict);
   const legend = ['healthy', 'degraded', 'down', 'out', 'unknown'].map((state) =>
@@ -141,7 +145,7 @@ export function overviewView(app) {
     more('nodes', nodes.length === 1 ? 'Details' : `All ${count(nodes.length, 'node')}`),
     nodeTable(app, rows));
   const allFit = rows.length === nodes.length; // then the table says more than the services' tiles
-  return [summary(app), notices(app), allFit && nodesCard,
+  return [summary(app), notices(app), trafficCard(app), allFit && nodesCard, requestsCard(app),
     h('div.columns',
       h('div.stack', servicesCard(app), rollouts.length > 0 &&
         card('Rollouts', null, h('ul.list', rollouts.map((one) => rolloutItem(app, one))))),

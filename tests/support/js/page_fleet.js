@@ -63,7 +63,8 @@ async function startFleet(scene) {
     scene.atEnd(() => node.stop());
     chat.push(node);
   }
-  const haproxy = haproxyConfig(scene.folder, await freePort(), chat);
+  const front = await freePort();
+  const haproxy = haproxyConfig(scene.folder, front, chat);
   await startHaproxy(scene.processes, haproxy);
   const program = 'action: exec.run, input: {command: [/usr/bin/true]}';
   const spec = `version: 1
@@ -82,7 +83,7 @@ ${telling((await startReceiver(scene)).port)}`;
   const group = await SmallGroup.make(scene, { spec, allow: { m1: [haproxy.socket] },
     exec: ['/usr/bin/true'], zones: { m1: 'az1', m2: 'az2', m3: 'az3' } });
   await group.start(...NAMES);
-  return { group, chat };
+  return { group, chat, front };
 }
 
 module.exports = { startFleet, telling, PLAYBOOK };

@@ -1,12 +1,10 @@
-// The web page in a real Chromium, served by real members. docs/dev/testing.md tells how to take pictures.
+// The web page in a real Chromium, served by real members. page_traffic.test.js has the gateway's part.
 'use strict';
 
 const assert = require('node:assert/strict');
 const { test } = require('node:test');
 const { request } = require('../../support/js/http.js');
-const {
-  openPage, assertAccessible, assertFits, picture, DESKTOP, PHONE, PICTURES,
-} = require('./browser.js');
+const { openPage, assertAccessible, assertFits, DESKTOP, PHONE } = require('./browser.js');
 const light = require('../../support/js/light.js');
 const { startFleet, telling, PLAYBOOK } = require('../../support/js/page_fleet.js');
 const { Scene } = require('../../support/js/scene.js');
@@ -17,15 +15,17 @@ const shows = (page, selector, hasText) => page.locator(selector, { hasText }).f
 const press = (place, name) => place.getByRole('button', { name, exact: true }).click();
 const go = (page, hash) => page.evaluate((to) => (location.hash = to), hash);
 
-async function showsTheFleet({ page }) {
+async function showsTheFleet({ page, front }) {
   await shows(page, 'h1', 'All 500 nodes are healthy');
   await shows(page, '#freshness', 'Live');
   assert.equal(await page.locator('.tiles > .good, .named > .good').count(), 500);
-  await shows(page, 'td[data-title=Latency]', /\d\d ms/);
   await shows(page, 'td[data-title=Votes]', '3 of 3');
   await shows(page, '.budget', '100% error budget left');
-  if (PICTURES) await shows(page, 'td[data-title=Errors]', '0 of 30');
-  await picture(page, '500-nodes', true);
+  // What HAProxy does not tell is not shown, and so is no zero.
+  await shows(page, '.card', 'chat at HAProxy on m1');
+  for (let i = 0; i < 5; i += 1) await request({ port: front, path: '/', timeoutMs: 30000 });
+  await shows(page, '[data-figure=requests]', '5 in all');
+  assert.deepEqual(await page.locator('.tile > small:first-child').allTextContents(), ['Requests / s', 'Running', 'Failed']);
 }
 
 async function findsANodeByKeyboard({ page, group }) {
@@ -34,7 +34,7 @@ async function findsANodeByKeyboard({ page, group }) {
   };
   await keys('Tab', 'Tab', 'Tab', 'Enter');
   await shows(page, 'nav', '1–25 of 500');
-  await shows(page, 'td', 'No data on m1');
+  await shows(page, 'td[data-title=Running]', '0');
   await keys('Tab');
   await page.keyboard.type('embed-2');
   await group.fettle('m1', 'rollout', 'start', 'chat-v2', '--no-wait');
@@ -48,23 +48,19 @@ async function findsANodeByKeyboard({ page, group }) {
 async function followsAnIncident({ page, chat }) {
   await go(page, '#/');
   await shows(page, '.item', /chat-v2.*New version on 1 of 8/);
-  if (PICTURES) await shows(page, '.item', 'Watching');
   await chat[2].stop();
   await shows(page, 'h1', 'chat-c is down');
   await shows(page, 'tbody tr:first-child', /chat-c.*Down.*Isolated.*3 of 3/);
-  await shows(page, 'td[data-title=Errors] .bad', /^[1-9]/);
+  await shows(page, '[aria-label="Faults and repairs"]', /Fault of chat-c.*replace-sick-node on chat-c/);
   await shows(page, '.notice', /Needs approval.*fettle approve \d/);
   await shows(page, '.timeline', 'replace-sick-node');
   assert.match(await page.title(), /^chat-c is down/);
   assert.equal(await page.locator('main button').count(), 0);
-  await picture(page, 'desktop', true);
   await assertAccessible(page);
   await page.emulateMedia({ colorScheme: 'dark' });
-  await picture(page, 'dark', true);
   await assertAccessible(page);
   await page.emulateMedia({ colorScheme: 'light' });
   await page.setViewportSize(PHONE);
-  await picture(page, 'phone');
   await assertAccessible(page);
   await page.setViewportSize(DESKTOP);
 }
@@ -72,7 +68,7 @@ async function followsAnIncident({ page, chat }) {
 async function everyViewIsAccessible({ page, group }) {
   const { awaiting } = await group.get('m1', '/v1/status');
   const views = {
-    'nodes?service=chat': /Down 1.*\d ms/, 'nodes/chat-c': /by Fettle.*sent by m1/,
+    'nodes?service=chat': /Down 1.*Requests \/ s/, 'nodes/chat-c': /by Fettle.*sent by m1.*[1-9]\d* of \d/,
     incidents: /Down.*chat-c/, runs: /Needs approval.*Succeeded/,
     [`runs/${awaiting[0].id}`]: 'wait.healthy', rollouts: 'chat-v2', drills: /cut-one.*Never run/,
     budgets: '99.99% over 30d', members: /Follower/, 'runs/999': 'No run 999',
@@ -95,7 +91,6 @@ async function theTimelineGrows({ page, group, chat }) {
   await group.fettle('m1', 'approve', String(awaiting[0].id), '--no-wait');
   await shows(page, '[aria-label=Steps] li', /tell.*succeeded/);
   assert.equal(await page.locator('.blocked.warn', { hasText: 'approve' }).count(), 0);
-  await picture(page, 'incident', true);
   await assertAccessible(page);
   await group.fettle('m1', 'ack', String(incident), '--reason', MARKUP);
   await shows(page, '[aria-label=Timeline]', MARKUP);

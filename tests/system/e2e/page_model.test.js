@@ -65,8 +65,8 @@ test('a link cannot make the page read another path', async () => {
 });
 
 test('long names are asked for in parts that the API reads', async () => {
-  const { trendPaths } = await load('model');
-  const paths = trendPaths(Array(25).fill({ name: 'n'.repeat(63) }));
+  const { summaryPaths } = await load('traffic_model');
+  const paths = summaryPaths({ route: { view: 'nodes', query: {} }, nodes: Array(25).fill({ name: 'n'.repeat(63) }) });
   assert.deepEqual(paths.map((path) => path.split(',').length), [14, 11]);
 });
 
