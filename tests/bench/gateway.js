@@ -6,6 +6,7 @@ const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
 const { missingPeer } = require('../balancers/programs.js');
 const { figuresOf, judge, medianOf, tableOf } = require('./gateway/figures.js');
+const { measureMemory } = require('./gateway/memory.js');
 const { PROXIES } = require('./gateway/proxies.js');
 const { runOnce } = require('./gateway/run.js');
 const { readOptions } = require('./lib/options.js');
@@ -16,11 +17,14 @@ const RATES = { 400: 25, 1000: 1, 2000: 1, 5000: 1, 10000: 1 };
 const REQUESTS = 1000;
 const DIRECT_SECONDS = 2;
 const SPARE_FILES = 400;
-const USAGE = `usage: ./dev bench gateway [--only STREAMS,…] [--setups SETUP,…] [--seconds S] [--runs N] [--output text|json]
+const USAGE = `usage: ./dev bench gateway [--only STREAMS,…] [--setups SETUP,…] [--seconds S] [--runs N] [--page] [--output text|json]
+       ./dev bench gateway --memory REQUESTS
   --only STREAMS,…  ${Object.keys(RATES).join(', ')} (all)
   --setups SETUP,…  ${Object.keys(PROXIES).join(', ')} (those that are installed)
   --seconds S       measured time of each run (6)
   --runs N          runs of each size and set-up; each figure is their median (1)
+  --page            the web UI's first page is open meanwhile
+  --memory REQUESTS instead: whether memory stays bounded over so many requests, such as 1000000
   --output json     the last line of stdout is one JSON object with all figures`;
 
 /** @typedef {ReturnType<typeof take> & {cases: string[], runs: number, json: boolean}} Options */
@@ -35,7 +39,8 @@ function take(values, whole) {
     const problem = Object.hasOwn(PROXIES, name) ? missingPeer(PROXIES[name].needs) : `'${name}' is not a set-up`;
     if (problem) throw new Error(`--setups: ${problem}`);
   }
-  return { setups, seconds: whole('seconds', 1, 600) };
+  const memory = values.memory === undefined ? 0 : whole('memory', 1000, 1e8);
+  return { setups, seconds: whole('seconds', 1, 600), page: Boolean(values.page), memory };
 }
 
 /** Moves this process to one core, and returns a command that executes a program on another. */
@@ -75,13 +80,22 @@ async function measure(plan, { setups, runs }, pinned) {
   return { streams, rate, proxies, runs: all, direct: direct.seen, failures };
 }
 
+/** @param {Options} options */
+async function benchMemory({ memory, json }) {
+  const { samples, text, broken } = await measureMemory(memory);
+  console.log([text, ...broken.map((one) => `broken  ${one}`)].join('\n'));
+  if (json) console.log(JSON.stringify({ bench: 'gateway', settings: { memory }, samples, ok: broken.length === 0, broken }));
+  if (broken.length > 0) process.exitCode = 1;
+}
+
 async function main() {
-  const own = { setups: { type: 'string' }, seconds: { type: 'string', default: '6' } };
+  const own = { setups: { type: 'string' }, seconds: { type: 'string', default: '6' }, page: { type: 'boolean' }, memory: { type: 'string' } };
   const options = /** @type {Options} */ (readOptions({ usage: USAGE, cases: RATES, own, take }));
+  if (options.memory > 0) return benchMemory(options);
   const [pinned, most, rows] = [pin(), streamsMax(), []];
   const sizes = Object.keys(RATES).filter((size) => options.cases.includes(size)).map(Number);
   for (const size of sizes) {
-    rows.push(await measure({ streams: Math.min(size, most), rate: RATES[size], seconds: options.seconds, requests: REQUESTS }, options, pinned));
+    rows.push(await measure({ streams: Math.min(size, most), rate: RATES[size], seconds: options.seconds, requests: REQUESTS, page: options.page }, options, pinned));
   }
   const { missed, unchecked } = judge(rows);
   if (sizes.some((size) => size > most)) unchecked.push(`more than ${most} streams need a higher limit of open files (ulimit -n)`);
@@ -90,7 +104,7 @@ async function main() {
   for (const text of broken) console.log(`broken  ${text}`);
   for (const text of unchecked) console.log(`not checked  ${text}`);
   const ok = broken.length === 0;
-  if (options.json) console.log(JSON.stringify({ bench: 'gateway', settings: { runs: options.runs, seconds: options.seconds }, rows, ok, broken, unchecked }));
+  if (options.json) console.log(JSON.stringify({ bench: 'gateway', settings: { runs: options.runs, seconds: options.seconds, page: options.page }, rows, ok, broken, unchecked }));
   if (!ok) process.exitCode = 1;
 }
 

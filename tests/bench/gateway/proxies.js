@@ -8,11 +8,12 @@ const { READY_MS, freePort } = require('../../support/js/scene.js');
 const { startGateway } = require('../lib/gateway.js');
 const { startMember } = require('../lib/member.js');
 const { startRouter } = require('../lib/router.js');
+const { openPage } = require('./open_page.js');
 
 /**
  * @typedef {import('../../support/js/scene.js').Scene} Scene
- * @typedef {{port: number, servers: {name: string, port: number}[], streams: number}} Places
- * @typedef {(scene: Scene, places: Places, pinned: string[]) => Promise<{pid: number, fettled?: number}>} Start
+ * @typedef {{port: number, servers: {name: string, port: number}[], streams: number, page?: boolean}} Places
+ * @typedef {(scene: Scene, places: Places, pinned: string[]) => Promise<{pid: number, fettled?: number, page?: {rounds: number}}>} Start
  *   `pinned`: a command that executes a program on the proxy's core
  */
 
@@ -21,6 +22,8 @@ async function gateway(scene, places, pinned) {
   const { pid, files, proven } = await startGateway(scene, { ...places, hook: await freePort() }, pinned);
   const member = await startMember(scene, files, path.join(scene.folder, 'cli.sock'));
   await proven();
+  // At idle priority it would hardly serve the page.
+  if (places.page) return { pid, fettled: member.pid, page: await openPage(scene, member.api) };
   // It shares the load generator's core. A generator that is held up sends a burst afterwards.
   execFileSync('chrt', ['--all-tasks', '--idle', '--pid', '0', String(member.pid)]);
   return { pid, fettled: member.pid };

@@ -14,12 +14,12 @@ const provesChat = (state) => /"proven":\{"[^"]+":\{"chat":\["/.test(fs.readFile
 
 /**
  * @param {import('../../support/js/scene.js').Scene} scene
- * @param {{port: number, hook: number, servers: {name: string, port: number}[], engine?: string}} places
+ * @param {{port: number, hook: number, servers: {name: string, port: number}[], engine?: string, flags?: string[]}} places
  * @param {string[]} [wrapper] a command that executes the program
  */
-async function startGateway(scene, { port, hook, servers, engine = 'vllm' }, wrapper = []) {
+async function startGateway(scene, { port, hook, servers, engine = 'vllm', flags = [] }, wrapper = []) {
   const [socket, state] = ['gateway.sock', 'gateway.json'].map((name) => path.join(scene.folder, name));
-  const [command, ...args] = [...wrapper, path.join(BIN, 'fettle-gateway'), '--socket', socket, '--state', state];
+  const [command, ...args] = [...wrapper, path.join(BIN, 'fettle-gateway'), '--socket', socket, '--state', state, ...flags];
   const { pid } = scene.processes.start('gateway', command, args);
   await until(scene.bus, 'the gateway listens', () => fs.existsSync(socket));
   const spec = `version: 1
