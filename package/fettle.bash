@@ -1,7 +1,7 @@
 # Completion for bash. Made by: fettle completion bash
 _fettle() {
   local -A next=(
-    ['fettle']='accept ack alert apply approve audit cancel cert completion diff doctor drain drill events freeze incidents init isolate join kv maintain maintenance member members nodes release resolve restart restore resume retry rollback rollout run runs schema setup silence slo snapshot spec status test token unfreeze up validate why'
+    ['fettle']='accept ack alert apply approve audit cancel cert completion diff doctor drain drill events freeze incidents init isolate join kv maintain maintenance member members nodes release requests resolve restart restore resume retry rollback rollout run runs schema setup silence slo snapshot spec status test token unfreeze up validate why'
     ['fettle accept']='@none'
     ['fettle ack']='@none'
     ['fettle alert']='test'
@@ -48,6 +48,7 @@ _fettle() {
     ['fettle members']='@none'
     ['fettle nodes']='@nodes'
     ['fettle release']='@none'
+    ['fettle requests']='@none'
     ['fettle resolve']='@none'
     ['fettle restart']='@none'
     ['fettle restore']='@nodes'
@@ -113,6 +114,7 @@ _fettle() {
     ['fettle member add']='--address --role --no-wait'
     ['fettle member invite']='--role --for'
     ['fettle release']='--dry-run --logs --keep --config --data-dir'
+    ['fettle requests']='--service --node --result --limit'
     ['fettle resolve']='--reason'
     ['fettle restart']='--reason --force --no-wait'
     ['fettle restore']='--reason --no-wait --force'
@@ -133,7 +135,7 @@ _fettle() {
     ['fettle test']='--timeline'
     ['fettle token create']='--role --for'
     ['fettle unfreeze']='--service'
-    ['fettle up']='--listen --api-key-file --tls-ca --path --ui-port --ui-listen --gateway-memory --verbose'
+    ['fettle up']='--listen --api-key-file --tls-ca --path --ui-port --ui-listen --gateway-memory --access-log --verbose'
     ['fettle validate']='-f --file --syntax'
   )
   local -A values=(
@@ -195,6 +197,10 @@ _fettle() {
     ['fettle release --keep']='@none'
     ['fettle release --config']='@files'
     ['fettle release --data-dir']='@files'
+    ['fettle requests --service']='@none'
+    ['fettle requests --node']='@nodes'
+    ['fettle requests --result']='running waiting rescuing ok saved lost refused rejected left'
+    ['fettle requests --limit']='@none'
     ['fettle resolve --reason']='@none'
     ['fettle restart --reason']='@none'
     ['fettle restore --reason']='@none'
@@ -242,6 +248,7 @@ _fettle() {
     ['fettle up --ui-port']='@none'
     ['fettle up --ui-listen']='@none'
     ['fettle up --gateway-memory']='@none'
+    ['fettle up --access-log']='@files'
     ['fettle validate -f']='@files'
     ['fettle validate --file']='@files'
   )

@@ -21,6 +21,7 @@ struct Settings {
   std::string api_key;                  // empty: none
   std::string tls_ca;                   // an absolute path; empty: the system's
   std::uint64_t gateway_memory = 0;     // bytes; 0: the gateway chooses
+  std::string access_log;               // an absolute path; empty: none
   std::string api_key_file;             // an absolute path; empty: the key is from the environment
   std::vector<spec::ServerUrl> urls;
 

@@ -55,6 +55,9 @@ std::string time_of_day() {
 std::vector<std::string> gateway_command(const Settings& settings, const Programs& programs) {
   std::vector<std::string> command{programs.gateway, "--socket", settings.paths.gateway_socket(),
                                    "--state", settings.paths.gateway_state()};
+  if (!settings.access_log.empty()) {
+    command.insert(command.end(), {"--access-log", settings.access_log});
+  }
   if (settings.gateway_memory > 0) {
     command.insert(command.end(), {"--memory", std::to_string(settings.gateway_memory)});
   }

@@ -1,5 +1,6 @@
 #include "cli/up/up.h"
 
+#include <fcntl.h>
 #include <sys/resource.h>
 #include <sys/un.h>
 
@@ -12,6 +13,7 @@
 #include "cli/setup/named_servers.h"
 #include "cli/up/folder.h"
 #include "cli/up/session.h"
+#include "io/loop/descriptor.h"
 #include "io/loop/files.h"
 #include "io/net/address.h"
 #include "io/net/certificates.h"
@@ -137,6 +139,18 @@ Status write_first_files(const Settings& settings) {
   return io::write_file_atomic(paths.secrets() + "/" + kKeySecret, settings.api_key, kMode);
 }
 
+/// The gateway would only log that it cannot write there.
+Result<std::string> open_access_log(const std::string& path) {
+  if (path.empty()) return path;
+  const int flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK;
+  const io::Descriptor file(open(path.c_str(), flags, kMode));
+  if (file.get() < 0) {
+    return fail(Code::Invalid, io::system_error("--access-log " + printable(path)).error().what);
+  }
+  std::error_code ignored;
+  return std::filesystem::absolute(path, ignored).string();
+}
+
 Status serve(const Common& common, const Options& options) {
   if (common.format != Format::Table) {
     return fail(Code::Invalid,
@@ -154,6 +168,7 @@ Status serve(const Common& common, const Options& options) {
   if (!options.api_key_file.empty()) {
     settings.api_key_file = std::filesystem::absolute(options.api_key_file, ignored);
   }
+  FETTLE_TRY(settings.access_log, open_access_log(options.access_log));
   settings.urls = urls;
   Programs programs{.environment = environment_for_children(), .print_logs = options.verbose};
   FETTLE_TRY(programs.fettled, find_program("fettled"));

@@ -21,6 +21,7 @@ struct Options {
   std::string ui_listen;             // empty: on loopback, at `ui_port`
   std::uint16_t ui_port = 0;         // 0: the first free one from kFirstUiPort
   std::uint64_t gateway_memory = 0;  // bytes; 0: the gateway chooses
+  std::string access_log;            // empty: none
   bool verbose = false;
 };
 

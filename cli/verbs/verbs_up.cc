@@ -54,6 +54,8 @@ void add_up(CLI::App& app, Chosen& chosen) {
       ->transform(CLI::Validator(rewrite_size, ""))
       ->check(CLI::Range(up::kMemoryBudgetMin, up::kMemoryBudgetMax).description(""))
       ->type_name("SIZE");
+  verb->add_option("--access-log", options->access_log, "append a line of JSON for each request")
+      ->type_name("FILE");
   verb->add_flag("--verbose", options->verbose, "also print the logs of both programs");
   verb->callback([&chosen, options] {
     chosen.act = [&chosen, options]() -> int { up::run(chosen.common, *options); };

@@ -72,7 +72,7 @@ async function startUp(scene) {
   for (const one of ports) await eventually(() => request({ port: one, path: '/health', timeoutMs: WAIT_MS }));
   const command = [`FETTLE_UP_DIR=${path.join(scene.folder, 'up')}`, path.join(BIN, 'fettle')];
   const { log } = scene.processes.start('up', 'env', [...command, 'up', '--listen', String(port), '--ui-port', String(uiPort),
-    ...ports.map((one) => `http://127.0.0.1:${one}`)]);
+    '--access-log', path.join(scene.folder, 'access.log'), ...ports.map((one) => `http://127.0.0.1:${one}`)]);
   await eventually(() => assert.match(fs.readFileSync(log, 'utf8'), /Answers of reciter now go on/));
   const fettle = (...args) => runToEnd('env', [...command, ...args]);
   return { port, ports, fettle, users: new Users(scene, port), ...await openPage(scene, uiPort) };
@@ -148,7 +148,7 @@ async function countsAsTheUsersDo({ scene, page, users, port, ports }) {
   });
 }
 
-async function followsOneRequest({ page, users, fettle, ports }) {
+async function followsOneRequest({ scene, page, users, fettle, ports }) {
   const id = users.continued[0].headers['x-request-id'];
   await page.locator('[data-figure=saved]').click();
   await shows(page, 'h1', 'Requests');
@@ -159,6 +159,8 @@ async function followsOneRequest({ page, users, fettle, ports }) {
   await looksRight(page, 'request');
   assert.match(await fettle('requests', id), /saved \(continued\)[^]*cut \(died\)[^]*\(continues\).*whole/);
   assert.equal((await fettle('requests', '--result', 'lost')).match(/lost \(/g).length, users.cut.length);
+  assert.ok(fs.readFileSync(path.join(scene.folder, 'access.log'), 'utf8').includes(id));
+  await assert.rejects(fettle('up', '--access-log', scene.folder, `127.0.0.1:${ports[0]}`), /--access-log .*: Is a directory/);
   await assert.rejects(fettle('requests', 'none'), /lists no request none/);
 }
 
