@@ -21,7 +21,7 @@
 #include "core/repair/shares.h"
 #include "core/repair/spec_files.h"
 #include "core/repair/traffic.h"
-#include "core/repair/view_bounds.h"
+#include "core/repair/views/view_bounds.h"
 #include "core/state/planned_facts.h"
 #include "core/state/wording.h"
 

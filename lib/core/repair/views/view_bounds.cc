@@ -1,4 +1,4 @@
-#include "core/repair/view_bounds.h"
+#include "core/repair/views/view_bounds.h"
 
 #include <algorithm>
 
