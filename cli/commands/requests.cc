@@ -88,7 +88,7 @@ int show_requests(const Common& common, const RequestsOptions& options) {
   filter("service", options.service);
   filter("node", options.node);
   filter("result", joined(options.results, ","));
-  const auto answer = Client(common).get(path);
+  const auto answer = Client(static_cast<const Daemon&>(common)).get(path);
   if (!answer) return say(answer.error());
   const ordered_json requests = request_tables::field(*answer, "requests");
   const std::string gateway = "the gateway of " + request_tables::text(*answer, "member");

@@ -166,7 +166,7 @@ class HostJoin {
   Result<ordered_json> ask_voter(bool dry_run) {
     constexpr int kTriesIfBusy = 40;
     constexpr auto kPause = std::chrono::milliseconds(250);
-    Daemon daemon = common_;
+    Daemon daemon = static_cast<const Daemon&>(common_);
     daemon.server = "https://" + with_port(join_.host, core::kApiPort);
     daemon.tls = tls_;
     offer_["dry_run"] = dry_run;

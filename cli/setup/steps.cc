@@ -18,7 +18,7 @@ Status take_urls(const Words& urls, Options& options) {
     FETTLE_TRY(listen, spec::read_listen_option("--listen", *options.gateway));
   }
   FETTLE_TRY(auto named, spec::read_server_urls(urls));
-  FETTLE_TRY(named, resolve_servers(std::move(named), listen));
+  FETTLE_TRY(named, resolve_servers(named, listen));
   for (const spec::ServerUrl& server : named) {
     options.nodes.push_back(to_string(server.address));
     if (server.https) options.tls_nodes.push_back(options.nodes.back());

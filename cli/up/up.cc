@@ -74,7 +74,7 @@ Result<core::Address> choose_web_ui(PortClaims& claims, const Options& options,
                                     const core::Address& listen) {
   constexpr int kPortsTried = 80;
   if (!options.ui_listen.empty()) {
-    FETTLE_TRY(const core::Address named,
+    FETTLE_TRY(core::Address named,
                spec::read_listen_option("--ui-listen", options.ui_listen, kFirstUiPort));
     if (named.port == listen.port)
       return fail(Code::Invalid, "--ui-listen has the port of --listen.");

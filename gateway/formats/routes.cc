@@ -14,7 +14,7 @@ struct KnownPath {
   std::string_view pattern;
   Route::Is is = Route::Is::Inference;
   Api api = Api::Other;
-  std::string_view engine = "";  // as in Route
+  std::string_view engine;  // as in Route
 };
 
 constexpr auto kInferencePath = Route::Is::Inference;

@@ -123,8 +123,8 @@ std::vector<std::string> read_paths(std::string_view text) {
 std::optional<std::int64_t> read_size(std::string_view text) {
   constexpr double kExactUpTo = 9e15;
   double number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [unit, error] = std::from_chars(text.data(), end, number, std::chars_format::fixed);
+  const char* const end = text.end();
+  const auto [unit, error] = std::from_chars(text.begin(), end, number, std::chars_format::fixed);
   if (error != std::errc() || text.starts_with('-')) return std::nullopt;
   const std::int64_t each = size_of_unit(lower_case(std::string(without_blanks({unit, end}))));
   const double bytes = number * static_cast<double>(each);

@@ -94,7 +94,7 @@ struct Chart {
   const TrafficSteps& steps;
   core::Time now;
   std::int64_t points;
-  mutable std::map<std::int64_t, std::vector<TrafficSpan>> spans{};  // by reach, for all series
+  mutable std::map<std::int64_t, std::vector<TrafficSpan>> spans;  // by reach, for all series
 
   /// `reach`: each point is a mean of so many steps, if they are fine ones.
   [[nodiscard]] ordered_json series(std::int64_t reach, const auto& value) const {

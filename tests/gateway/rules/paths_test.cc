@@ -18,10 +18,12 @@ std::size_t calls_of(const Rig& gateway, const std::string& target) {
 }
 
 void respond_to_checks(Rig& gateway, std::uint16_t status) {
-  for (std::size_t i = 0, all = gateway.calls.size(); i < all; ++i) {
-    const Call& call = gateway.calls[i];
-    const bool is_check = call.target == "/v1/models" || call.target == "/props";
-    if (is_check && call.is_open()) call.respond(status, "said");
+  std::vector<const Call*> checks;  // a response may add calls
+  for (const Call& call : gateway.calls) {
+    if (call.target == "/v1/models" || call.target == "/props") checks.push_back(&call);
+  }
+  for (const Call* check : checks) {
+    if (check->is_open()) check->respond(status, "said");
   }
   gateway.settle();
 }

@@ -16,9 +16,9 @@ struct UsersSay {
   std::string why;
   /// Requests that stand still there or were given up, if a peer serves its own meanwhile.
   std::uint64_t unanswered = 0;
-  std::uint64_t running = 0;                 // all that the load balancer has there now
-  Duration waited{0};                        // how long the `unanswered` ones have stood still
-  std::optional<Measurement> measurement{};  // behind a bad outcome
+  std::uint64_t running = 0;               // all that the load balancer has there now
+  Duration waited{0};                      // how long the `unanswered` ones have stood still
+  std::optional<Measurement> measurement;  // behind a bad outcome
 };
 
 }  // namespace fettle::core

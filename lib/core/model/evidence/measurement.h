@@ -20,9 +20,9 @@ struct Measurement {
   };
   Of of = Of::Latency;
   double measured = 0;
-  std::optional<double> usual{};  // nothing: not known
+  std::optional<double> usual;  // nothing: not known
   double limit = 0;
-  std::string key{};  // of the service, which changes the limit; empty: it is fixed
+  std::string key;  // of the service, which changes the limit; empty: it is fixed
   friend bool operator==(const Measurement&, const Measurement&) = default;
 };
 constexpr Measurement::Of enum_last(Measurement::Of /*any*/) {
