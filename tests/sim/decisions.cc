@@ -16,8 +16,7 @@ std::string at(Index index) { return " at index " + std::to_string(index.value);
 
 std::uint64_t hash_of(const core::PlaybookSpec& playbook) { return stable_hash(encode(playbook)); }
 
-/// Out by the log.
-bool is_out(const core::State& state, const std::string& name) {
+bool is_out_by_log(const core::State& state, const std::string& name) {
   const auto node = state.nodes.find(name);
   if (node == state.nodes.end()) return false;
   return node->second.admin != core::Admin::InService || node->second.isolation_in_doubt;
@@ -41,7 +40,7 @@ bool proof_against(const core::State& state, const std::string& name) {
 
 /// Or decided to be.
 bool out_by_log(const core::State& state, const std::string& name) {
-  if (is_out(state, name)) return true;
+  if (is_out_by_log(state, name)) return true;
   return std::ranges::any_of(state.runs, [&](const auto& entry) {
     const core::Run& run = entry.second;
     if (run.node != name || core::is_over(run.state) || run.step >= run.steps.size()) return false;
@@ -134,7 +133,7 @@ void Decisions::began(Index index, const core::State& state, const core::Run& ru
                    .by_person = run.by_person,
                    .forced = run.force,
                    .reasserts = run.origin == core::Origin::Reassertion,
-                   .was_out = is_out(state, run.node),
+                   .was_out = is_out_by_log(state, run.node),
                    .proof = proof_against(state, run.node),
                    .out = std::move(out),
                    .playbook = hash_of(core::playbook_of(state, run)),
@@ -148,8 +147,10 @@ void Decisions::performs(Index index, const core::State& state, const core::Task
   const auto deadline = run.steps.at(task.key.step).deadline;
   // A person's order is judged by what was known as it was given.
   const bool proof = (facts.by_person && facts.proof) || proof_against(state, run.node);
-  const Attempt attempt{
-      .decided = index, .deadline = deadline, .was_out = is_out(state, run.node), .proof = proof};
+  const Attempt attempt{.decided = index,
+                        .deadline = deadline,
+                        .was_out = is_out_by_log(state, run.node),
+                        .proof = proof};
   if (!attempts_.try_emplace(task.key, attempt).second) {
     broken(key + " is decided once more" + at(index) + ": an attempt has a key of its own");
   }
