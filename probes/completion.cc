@@ -133,10 +133,12 @@ void Completion::line(std::string_view text, core::Duration since) {
 void Completion::piece(std::string_view text, core::Duration since) {
   const json one = parse_json(text);
   const bool has_choices = at(one, {"choices"}) != nullptr;
+  std::string event(text);
+  std::ranges::replace(event, '\n', ' ');  // a whole response may have many lines
   std::string joined;
   const gateway::EventParts parts =
       gateway::adapter_of(has_choices ? gateway::Api::Chat : gateway::Api::OllamaChat)
-          .read(gateway::Framing::JsonLines, text, joined);
+          .read(gateway::Framing::JsonLines, event, joined);
   if (parts.is == gateway::EventIs::Error) {
     const json* error = at(one, {"error"});
     if (error != nullptr || !has_choices) return failed(error != nullptr ? *error : one);
