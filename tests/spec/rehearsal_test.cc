@@ -126,9 +126,9 @@ TEST(Rehearsal, AnActFailsIfTheTestSaysSo) {
 
 TEST(Rehearsal, WhatHoldsAnActBackIsInTheTimeline) {
   const Rehearsed played = play(
-      "{name: t, sees: {0s: {chat-a: refused}, 2m: {chat-b: bad_status}}, expect: [{within: 3m, "
-      "action: traffic.isolate, node: chat-b}]}");
-  EXPECT_EQ(played.wrong, Texts{"traffic.isolate of chat-b did not begin within 3m"});
+      "{name: t, sees: {0s: {chat-a: refused}, 1m: {chat-b: refused}, 2m: {chat-c: bad_status}}, "
+      "expect: [{within: 3m, action: traffic.isolate, node: chat-c}]}");
+  EXPECT_EQ(played.wrong, Texts{"traffic.isolate of chat-c did not begin within 3m"});
   const auto blocked =
       std::ranges::find(played.timeline, Happening::What::Blocked, &Happening::what);
   ASSERT_NE(blocked, played.timeline.end());
