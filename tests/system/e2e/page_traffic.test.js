@@ -80,11 +80,12 @@ async function startUp(scene) {
 
 /** On a desktop and a phone, light and dark. */
 async function looksRight(page, name) {
-  for (const [suffix, size, colorScheme] of [['dark', DESKTOP, 'dark'], ['phone', PHONE, 'light'], ['desktop', DESKTOP, 'light']]) {
+  const views = [['dark', DESKTOP, 'dark'], ['phone-dark', PHONE, 'dark'], ['phone', PHONE, 'light'], ['desktop', DESKTOP, 'light']];
+  for (const [suffix, size, colorScheme] of views) {
     await page.setViewportSize(size);
     await page.emulateMedia({ colorScheme });
     await picture(page, name ? `${name}-${suffix}` : suffix, true);
-    await (suffix === 'phone' ? assertFits(page) : assertAccessible(page));
+    await (size === PHONE ? assertFits(page) : assertAccessible(page));
   }
 }
 
