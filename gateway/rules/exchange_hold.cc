@@ -185,6 +185,7 @@ void Exchange::pass_run() {
 /// fettled weighs this like an error, so it counts only if it recurs there and not at the peers.
 void Exchange::reject_run(const Attempt& peer) {
   Attempt& first = *doubt_->first;
+  trace_->given_up(first, "nonsense");
   note_failure(first);
   ++ran_;
   retire(first, AttemptEnd::Cut);

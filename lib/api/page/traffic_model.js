@@ -158,6 +158,7 @@ const ENDINGS = {
   broken: 'The response broke off, or the node was failing',
   full: 'The node was full',
   error: 'The node responded with an error',
+  nonsense: 'The node wrote one token again and again, and a peer did not',
   no_model: 'The node lacks the model',
   no_stored_response: 'The node lacks the stored response',
   queued: 'It only queued there, and a peer had room',

@@ -140,4 +140,13 @@ TEST(ReportedTokens, AreReadAtEachApi) {
   EXPECT_EQ(counts({"", "\":1,", R"("prompt_tokens":)"}), "- - -");
 }
 
+TEST(GatewayTrace, NonsenseIsNamedAsTheCause) {
+  Rig gateway;
+  rig::begun(gateway);
+  for (int i = 0; i < 40; ++i) gateway.calls.back().token("!");
+  gateway.pass(kTick);
+  rig::finish(gateway.calls.back());
+  EXPECT_EQ(listed(gateway).at(0)["attempts"][0]["cause"], "nonsense");
+}
+
 }  // namespace fettle::gateway::trace_test
