@@ -87,7 +87,7 @@ void print_diversion(const ordered_json& node) {
   if (!one.is_object()) return;
   const bool alone = node.value("single_host", false);
   line("suspect:  " + cell(one["reason"]) +
-       (alone ? "" : " (witness: " + cell(one["witness"]) + ")"));
+       (alone ? "" : " (reported by " + cell(one["witness"]) + ")"));
   if (!one["since"].is_null()) line("diverted: since " + time_cell(one["since"]));
   if (const ordered_json since = one.value("would_since", ordered_json()); !since.is_null()) {
     line("would be diverted: since " + time_cell(since));

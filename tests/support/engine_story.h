@@ -278,7 +278,8 @@ inline std::string in_level_words(std::string text) {
   const std::pair<std::string, std::string> words[] = {
       {"responds to", "answers"},    {"respond", "answer"},
       {"response", "answer"},        {"nodes", "servers"},
-      {"load balancer", "director"}, {"an operator took", "a person took"}};
+      {"load balancer", "director"}, {"an operator took", "a person took"},
+      {"reported by", "witness:"},   {"observers", "witnesses"}};
   for (const auto& [now, before] : words) {
     while (text.contains(now)) text.replace(text.find(now), now.size(), before);
   }

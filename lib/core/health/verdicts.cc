@@ -22,19 +22,20 @@
 namespace fettle::core {
 namespace {
 
-/// `2 of 3 observers`, `witness: gpu1`.
-std::string who_says(const NodeState& node, const Question& question, std::size_t votes) {
+/// `2 of 3 observers`, `reported by gpu1`.
+std::string who_says(const State& state, const NodeState& node, std::size_t votes) {
+  const Question& question = node.cause_of;
   const std::vector<std::string> voters = voters_on(node, question);
   const bool on_site = is_on_site(question.from);
   const std::string some = std::to_string(votes) + " of " + std::to_string(voters.size());
-  if (voters.size() == 1 && on_site) return "witness: " + voters.front();
+  if (voters.size() == 1 && on_site) return reported_by(state, voters.front());
   for (const std::string& host : voters) {
     const ClassOpinion* said =
         question.from == From::Host ? said_by(node, host, question) : nullptr;
-    if (said != nullptr && is_bad(said->grade)) return "witness: " + host;
+    if (said != nullptr && is_bad(said->grade)) return reported_by(state, host);
   }
   if (voters.size() == 1) return "seen from " + voters.front() + " only";
-  return some + (on_site ? " witnesses" : " observers");
+  return some + (on_site ? reworded(state, " witnesses", " observers") : " observers");
 }
 
 /// Only its own host reaches it, and that is lost.
@@ -66,7 +67,7 @@ std::string reason_of(const Applying& ap, const std::string& name, const NodeSta
            ", and its peers serve them";
   }
   const bool alone = ap.state.level >= kGateShortAlerts && ap.state.members.size() == 1;
-  const std::string who = alone ? "" : " (" + who_says(node, node.cause_of, worst.votes) + ")";
+  const std::string who = alone ? "" : " (" + who_says(ap.state, node, worst.votes) + ")";
   const ClassOpinion* differs = reported_difference(ap.state, name);
   if (worst.cause == Outcome::Differs && differs != nullptr) return differs->agreement.text + who;
   if (const std::string& fault = node.fault.text; !fault.empty()) {

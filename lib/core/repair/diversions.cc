@@ -12,6 +12,7 @@
 #include "core/repair/limits.h"
 #include "core/repair/observe_mode.h"
 #include "core/state/planned_facts.h"
+#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -139,7 +140,8 @@ void begin_diversion(Applying& ap, const ServiceSpec& service, const std::string
     if (!first) first = one.since;
   }
   const bool alone = ap.state.members.size() == 1;
-  const std::string witness = alone ? "" : " (witness: " + *one.witnesses.begin() + ")";
+  const std::string witness =
+      alone ? "" : " (" + reported_by(ap.state, *one.witnesses.begin()) + ")";
   announce(ap, name,
            {.kind = one.observed ? "node.would_divert" : "node.diverted",
             .value = std::string(to_string(one.cause)),

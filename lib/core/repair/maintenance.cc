@@ -111,7 +111,8 @@ ClientAnswer maintain(Applying& ap, const command::Maintain& command) {
     work.run = node.work->run;
     work.kept_out = node.work->kept_out;
   } else if (kept_out_by_person(node) && !returns) {
-    work.kept_out = "out by a person before the planned work of " + who;
+    work.kept_out = reworded(ap.state, "out by a person", "out by an operator") +
+                    (" before the planned work of " + who);
   }
   node.out_by = RunId{0};
   node.work = std::move(work);

@@ -17,6 +17,11 @@ inline const char* reworded(const State& state, const char* before, const char* 
   return state.level < kGateVocabulary ? before : since_gate;
 }
 
+/// Names the one member that has the evidence.
+inline std::string reported_by(const State& state, const std::string& member) {
+  return reworded(state, "witness: ", "reported by ") + member;
+}
+
 /// What a sentence calls a load balancer.
 inline std::string balancer_word(const State& state) {
   return worded(state, "director", "load balancer");

@@ -472,7 +472,7 @@ TEST(Directors, TheOneWithoutRequestsHasNoVoteOnThem) {
   EXPECT_NE(story.node("a").verdict, Verdict::Degraded) << "m2 has said nothing yet";
   story.says("m2", "a", {.question = kUsers, .outcome = Outcome::Nothing});
   EXPECT_EQ(story.node("a").verdict, Verdict::Degraded);
-  EXPECT_NE(story.node("a").reason.find("witness: m1"), std::string::npos);
+  EXPECT_NE(story.node("a").reason.find(in_level_words("reported by m1")), std::string::npos);
 }
 
 }  // namespace canary_test

@@ -116,7 +116,8 @@ TEST_F(HostReports, AServiceTurnsAProbeOff) {
 
 TEST_F(HostReports, AnExitIsIsolatedAndRestartedWithoutAQuorumOrADrain) {
   exits("a");
-  EXPECT_EQ(story.node("a").reason, "its process was killed by signal 9 (witness: m2)");
+  EXPECT_EQ(story.node("a").reason,
+            in_level_words("its process was killed by signal 9 (reported by m2)"));
   EXPECT_TRUE(is_out("a"));
   EXPECT_EQ(restarted(), Names{"a.service"});
 }
@@ -238,7 +239,8 @@ TEST_F(HostReports, AGpusFaultStaysTheIncidentsReasonThroughItsRepair) {
   exits("a");
   is_well("a", kHardware);
   EXPECT_EQ(story.node("a").cause, Outcome::Exited);
-  EXPECT_EQ(story.last_incident().reason, std::string(kFellOff) + " (witness: m2)");
+  EXPECT_EQ(story.last_incident().reason,
+            std::string(kFellOff) + in_level_words(" (reported by m2)"));
 }
 
 TEST_F(HostReports, AGpusFaultStandsWhileItsHostIsAwayOrCannotRead) {
@@ -292,7 +294,7 @@ TEST_F(HostReports, OneHostOfANodeWithPartsDecidesAndAnotherCannotEndItsFault) {
   apply(spec);
   is_well("a", kHardware, "m2");
   gpu_fails(Outcome::GpuLost, Remedy::Reboot, "m3");
-  EXPECT_EQ(story.node("a").reason, std::string(kFellOff) + " (witness: m3)");
+  EXPECT_EQ(story.node("a").reason, std::string(kFellOff) + in_level_words(" (reported by m3)"));
   const std::string node = "a";
   EXPECT_EQ(look_up(story.engine.state(), node, nullptr)("fault.host"), Value(std::string("m3")));
   story.loses("m3");
@@ -325,7 +327,7 @@ TEST_F(HostReports, AWarningSignOfAListedProbeDegrades) {
   apply(spec);
   disk_fills("a");
   EXPECT_EQ(verdict("a"), Verdict::Degraded);
-  EXPECT_EQ(story.node("a").reason, "/models is nearly full (witness: m2)");
+  EXPECT_EQ(story.node("a").reason, in_level_words("/models is nearly full (reported by m2)"));
   EXPECT_FALSE(is_out("a"));
 }
 

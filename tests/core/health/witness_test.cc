@@ -77,7 +77,8 @@ TEST(Witness, ItsWordAloneIsAQuorumAndNobodyElsesCounts) {
   EXPECT_EQ(story.node("a").verdict, Verdict::Healthy);
   story.says("m2", "a", gone(kProcess));
   EXPECT_EQ(story.node("a").verdict, Verdict::Down);
-  EXPECT_EQ(story.node("a").reason, "connection refused at 10.0.0.11:8000 (witness: m2)");
+  EXPECT_EQ(story.node("a").reason,
+            in_level_words("connection refused at 10.0.0.11:8000 (reported by m2)"));
   ASSERT_EQ(story.last_incident().votes.size(), 1U);
   EXPECT_EQ(story.last_incident().votes[0].observer, "m2");
   ASSERT_FALSE(story.performed.empty());
@@ -191,7 +192,8 @@ TEST(Witness, TheMembersAtTheDirectorsDecideAmongThemselves) {
   EXPECT_EQ(story.node("a").verdict, Verdict::Healthy) << "one of two";
   story.says("m3", "a", gone(kRequests));
   EXPECT_EQ(story.node("a").verdict, Verdict::Down);
-  EXPECT_EQ(story.node("a").reason, "connection refused at 10.0.0.11:8000 (2 of 2 witnesses)");
+  EXPECT_EQ(story.node("a").reason,
+            in_level_words("connection refused at 10.0.0.11:8000 (2 of 2 observers)"));
 }
 
 /// How the observers of `a` take turns at the canary.
