@@ -87,6 +87,7 @@ void JudgedNode::polled(const DirectorLook& look, const ServerLook* seen,
   const bool listed = look.counts_running && (look.requests || seen->running == 0);
   if (listed) {
     for (const Timing& timing : progress_.listed(list, setting.logged, at)) time(timing, setting);
+    slowness_.reads_prompts(progress_.prompt_time(progress_.unread_bytes(at)), at);
   }
   if (look.requests && !look.requests->whole && list.empty()) progress_.not_listed();
   if (listed || !look.counts_running) silence_.update(progress_, at);

@@ -95,7 +95,9 @@ SlownessFinding SlownessTest::find(const Peers<SlownessTest>& peers, double resp
       std::max(seconds_in(kLimitMin), FETTLE_MUTANT(judge_no_usual_spell) ? 0 : kFactor * usual);
   if (spell_->seconds < limit) return found;
   spell_->limit = spell_->limit.value_or(limit);
-  const bool proven = spell_->seconds >= 2 * limit && newest_ - spell_->began >= kProofAfter;
+  const double prompt = FETTLE_MUTANT(judge_long_prompt_is_slowness) ? 0 : prompts_.at(now);
+  const bool proven =
+      spell_->seconds >= std::max(2 * limit, prompt) && newest_ - spell_->began >= kProofAfter;
   found.level = proven ? TestFinding::Proof : TestFinding::Suspect;
   return found;
 }

@@ -33,11 +33,13 @@ class SlownessTest {
   static constexpr std::uint32_t kTimingsMin = 5;
   /// After N responses the usual spell is at least this, divided by N: little is known at first.
   static constexpr Duration kUnknownSpell = std::chrono::seconds(150);
-  /// Proof takes this long, and twice the limit.
+  /// Proof takes this long, twice the limit, and the time of the longest recent prompt.
   static constexpr Duration kProofAfter = std::chrono::seconds(30);
 
   /// `streams`: some of its requests are streams that write.
   void loaded(double requests, bool streams, const Peers<SlownessTest>& peers, Time at);
+  /// Its unread prompts may take so long. A healthy node holds up all other work for that time.
+  void reads_prompts(double seconds, Time at) { prompts_.add(seconds, at); }
   /// True: it was slow. `slow_factor`: `outlier.latency`.
   bool timed(const Timing& timing, const Peers<SlownessTest>& peers, double slow_factor);
   void forget_spell() { spell_.reset(); }
@@ -68,6 +70,7 @@ class SlownessTest {
   double took_ = 0, expected_ = 0, unloaded_ = 0;  // fading sums of the newest timings
   std::optional<Spell> spell_;
   Longest longest_;
+  Longest prompts_;
   Time newest_;
   bool newest_slow_ = false;
 };

@@ -147,6 +147,22 @@ TEST(BehindGateway, ASlowNodeIsNamedAsSlowAndNotAsStalled) {
   EXPECT_EQ(fleet.nodes[0].overtaken, 0U);
 }
 
+TEST(BehindGateway, ALongPromptExplainsSlownessOnlyForItsTime) {
+  const auto until_confirmed = [](std::uint64_t bytes) {
+    Fleet fleet({.counters = false, .diverts = false, .request_bytes = 100});
+    fleet.nodes[0].slower = 16;
+    fleet.begin(0, {.bytes = bytes});
+    return fleet.until(minutes(10), [&] {
+      const Outcome outcome = fleet.requests.say("a", fleet.now).outcome;
+      return outcome == Outcome::Slow || outcome == Outcome::Crawls;
+    });
+  };
+  EXPECT_LE(until_confirmed(100), seconds(45));
+  const Duration behind_prompt = until_confirmed(160'000);
+  EXPECT_GE(behind_prompt, seconds(80)) << "4,000 times the canary's prompt, which fades";
+  EXPECT_LE(behind_prompt, minutes(5));
+}
+
 TEST(BehindGateway, AFailingNodeIsNamedWhileItsFirstErrorIsHeld) {
   for (const Duration gap : {Duration{milliseconds(125)}, kNoTraffic}) {
     Fleet fleet({.gap = gap, .warm_up = seconds(20)});

@@ -44,6 +44,13 @@ TEST_F(Spells, OfLongPromptsAreLearned) {
   EXPECT_EQ(run(seconds(120), 20), TestFinding::Proof);
 }
 
+TEST_F(Spells, AreProvenOnlyOnceTheyOutlastTheLongestPrompt) {
+  run(seconds(60), 1);
+  nodes[0].reads_prompts(100, now);
+  EXPECT_EQ(run(seconds(80), 20), TestFinding::Suspect);
+  EXPECT_EQ(run(seconds(20), 20), TestFinding::Proof);
+}
+
 TEST_F(Spells, DoNotComeOfMoreLoad) {
   run(seconds(60), 1);
   EXPECT_EQ(run(seconds(300), 10, 100), TestFinding::None);
