@@ -51,7 +51,7 @@ void Exchange::give_up(Attempt& attempt, Cause cause) {
   trace_->given_up(attempt, word_for(cause));
   if (server_failed) note_failure(attempt);
   if (cause == Cause::Error && attempts_.size() == 1) return pass_error(attempt);
-  if (cause == Cause::Death) count_fault(attempt, server->died());
+  if (cause == Cause::Death) count_fault(attempt, server->died_in_attempt());
   if (cause == Cause::Broken) count_fault(attempt, server->fault());
   if (cause == Cause::Shortage) starts_after_ = service_.outside().now() + kTick;
   if (cause == Cause::Unfit) no_rest_ = Lost::NotContinuable;

@@ -77,6 +77,11 @@ void Server::judge(const Judged& judged) {
   review(outside_.now());
 }
 
+std::shared_ptr<const Fault> Server::died_in_attempt() {
+  if (!FETTLE_MUTANT(gateway_death_counts_twice)) check_after_death_ = want_check();
+  return died();
+}
+
 std::shared_ptr<const Fault> Server::died() {
   if (!fault_) fault_ = std::make_shared<Fault>(config.name);
   if (!is_stalled_) fault_->found = outside_.now();

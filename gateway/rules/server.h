@@ -101,8 +101,13 @@ class Server final : public ServerEvents {
   void cannot_connect(const Break& why);
   /// True once after it has become unreachable: its whole host may be gone.
   bool take_loss() { return std::exchange(just_lost_, false); }
-  /// For a death that no check shows.
+  /// For a death that no check may show.
   std::shared_ptr<const Fault> died();
+  /// The same, where an attempt has shown it.
+  std::shared_ptr<const Fault> died_in_attempt();
+  /// No check has ended since that. Ollama starts a new runner, but vLLM fails every request until
+  /// it exits, which would count as a second death.
+  [[nodiscard]] bool may_be_exiting() const { return !has_checked(check_after_death_); }
   /// An attempt is closed without a token. Work of this process from `shows_by` on refutes that.
   std::shared_ptr<const Fault> left_in_silence(Time shows_by);
   /// Begins a check that is due, and ends one that takes too long.
@@ -182,6 +187,7 @@ class Server final : public ServerEvents {
   std::uint64_t checks_ended_ = 0;
   std::uint64_t check_wanted_ = 0;
   std::uint64_t doubt_ = 0;
+  std::uint64_t check_after_death_ = 0;
   Health health_ = Health::Responds;
   bool just_lost_ = false;
   std::string check_fails_;

@@ -344,6 +344,21 @@ TEST(GatewayFailure, ARunnersDeathIsADeathAlthoughTheHealthPathPasses) {
   EXPECT_EQ(client.error(), "fatal");
 }
 
+TEST(GatewayFailure, TheOnlyServerGetsARescueOnlyOnceACheckHasPassedAfterItsDeath) {
+  for (const bool exits : {true, false}) {
+    Rig gateway({"a"});
+    const Client& client = begun(gateway);
+    gateway.health["a"] = exits ? Rig::Health::Failing : Rig::Health::Good;
+    gateway.calls.back().write("data: {\"error\":\"EngineCore encountered an issue\"}\n\n");
+    gateway.pass(kCheckGap + kTick);
+    ASSERT_EQ(gateway.calls.size(), exits ? 1U : 2U);
+    gateway.health["a"] = Rig::Health::Good;
+    gateway.pass(seconds(1));
+    finish(gateway.calls.back());
+    EXPECT_EQ(client.text(), " one two");
+  }
+}
+
 TEST(GatewayFailure, AnEventThatSaysFullCountsAsTheStatusDoes) {
   Rig gateway({"a", "b"});
   const Client& client = begun(gateway);
