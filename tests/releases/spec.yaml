@@ -10,6 +10,7 @@ services:
     traffic: {kind: haproxy, socket: /run/fettle/haproxy.sock, backend: be_chat}
   - name: embed
     engine: generic
+    model: {id: embed, previous: embed-v0}
     agreement: enforce
     divert: false
     hang_after: 5m
