@@ -148,6 +148,7 @@ test('a group is upgraded from an earlier release', { timeout: 1200000, skip: sk
     });
 
     if (streams) t.diagnostic(`all ${await streams.finish()} streams through the gateways arrived whole`);
+    await m1.run('fettle', 'freeze'); // or Fettle may isolate the node before a request reaches it
     await m1.run('systemctl', 'stop', 'a');
     await eventually(async () => assert.notDeepStrictEqual((await tally()).lost, [], 'users notice a stopped server'));
     t.diagnostic(`the level is ${NEW}, and no state differed`);
