@@ -126,12 +126,14 @@ function namesIn(program) {
   return Object.keys(table()).filter((name) => bytes.includes(name));
 }
 
-function absentFrom(programs, withThem) {
+function absentFrom(programs, bin) {
   checkTable();
   const known = Object.keys(table()).length;
-  const there = namesIn(withThem);
-  if (there.length !== known) {
-    throw new Error(`${withThem} holds ${there.length} of ${known} switches`);
+  // A release build drops the code that the simulator never calls, so the stories count too.
+  const withThem = ['fettle-sim', STORIES.rule].map((name) => path.join(bin, name));
+  const there = new Set(withThem.flatMap(namesIn));
+  if (there.size !== known) {
+    throw new Error(`${withThem.join(' and ')} hold ${there.size} of ${known} switches`);
   }
   for (const program of programs) {
     const names = namesIn(program);
@@ -159,7 +161,7 @@ function parse(args) {
 
 async function main(args) {
   const order = parse(args);
-  if (order.absent.length > 0) return absentFrom(order.absent, path.join(order.bin, 'fettle-sim'));
+  if (order.absent.length > 0) return absentFrom(order.absent, order.bin);
   const result = await hunt(order);
   if (order.output === 'json') console.log(JSON.stringify(result));
   else console.log(`${result.found} of ${result.mutants} planted defects found`);
