@@ -61,6 +61,19 @@ bool refuses(const core::NodeState& node) {
          node.cause_of != core::kCanary;
 }
 
+/// It is down for timeouts of its health path, and no observer has anything else against that path.
+bool is_down_for_blocking(const core::NodeState& node) {
+  if (node.verdict != core::Verdict::Down || node.cause != core::Outcome::Timeout ||
+      node.cause_of.from != core::From::Each)
+    return false;
+  return std::ranges::none_of(node.opinions, [](const auto& held) {
+    return std::ranges::any_of(held.second.classes, [](const core::ClassOpinion& said) {
+      return said.question.from == core::From::Each && (is_bad(said.grade) || said.late) &&
+             !said.findings.accepted;
+    });
+  });
+}
+
 /// The engine takes the results of its tasks first, and may begin a step before it reads opinions.
 bool has_results_and_opinions(const core::LogEntry* entry) {
   const auto* heard =
@@ -259,8 +272,9 @@ void RequestChecks::check_conviction(const core::State& state, const std::string
   const core::NodeState& node = state.nodes.at(name);
   const Reports& said = reports_.at(name);
   Past& past = past_.at(name);
-  // It stands while no load balancer can be asked.
-  const bool convicted = said.views == 0 ? past.convicted : said.convicted && !said.serving;
+  // It stands while no load balancer can be asked, until the node's process ends.
+  const bool stands = past.convicted && !(past.refused && state.level >= core::kGateNoHarm);
+  const bool convicted = said.views == 0 ? stands : said.convicted && !said.serving;
   if (!std::exchange(past.convicted, convicted) && convicted) ++counts_[Count::Convictions];
   const bool overruled = said.convicted && said.serving;
   if (!std::exchange(past.overruled, overruled) && overruled) ++counts_[Count::ConvictionsDenied];
@@ -310,6 +324,10 @@ void RequestChecks::check_hang(const core::State& state, const std::string& name
     if (!no_request && !has_proof_of_hang(state, name)) {
       broken(name + " is down because its canary waits, without proof of a hang");
     }
+  }
+  if (state.level >= core::kGateNoHarm && past.verdict != core::Verdict::Down && said.running &&
+      is_down_for_blocking(node)) {
+    broken(name + " is down because its health path blocks, while a request runs there");
   }
   if (stalled && silent && said.hung) broken(name + " is proven to hang, and is only stalled");
   const bool drains = down && waits_for_requests(state, name);

@@ -64,12 +64,26 @@ bool a_health_probe_waits(const NodeState& node) {
   });
 }
 
+/// A quorum's probes fail, and not by waiting on a connection that was accepted.
+bool quorum_fails_otherwise(const State& state, const ServiceSpec& service, const NodeState& node,
+                            const Question& question) {
+  const auto failing = std::ranges::count_if(node.observers, [&](const std::string& observer) {
+    const ClassOpinion* said = said_by(node, observer, question);
+    return said != nullptr && (said->grade == Verdict::Down || said->late) &&
+           !said->findings.accepted;
+  });
+  return static_cast<std::size_t>(failing) >= quorum_of(state, service, node, question);
+}
+
 /// All that its port and its health path show against the node is that it accepts connections and
-/// does not respond. A host that is gone accepts none.
+/// does not respond. A host that is gone accepts none. Observers see a stall end one by one, or are
+/// replaced, so it takes a quorum to make more of it.
 bool only_blocks(const State& state, const ServiceSpec& service, const NodeState& node) {
   return std::ranges::all_of(node.answers, [&](const auto& entry) {
     const auto& [question, answer] = entry;
     if (question.from != From::Each || answer.verdict != Verdict::Down) return true;
+    if (is_stalled(node) && !FETTLE_MUTANT(core_ending_stall_is_down))
+      return !quorum_fails_otherwise(state, service, node, question);
     return quorum_finds(state, service, node, question, &Findings::accepted) ||
            FETTLE_MUTANT(core_lost_host_is_stalled);
   });

@@ -31,7 +31,7 @@ std::optional<Hold> drain_hold(const State& state, const std::string& name) {
   if (FETTLE_MUTANT(core_restart_without_drain)) return std::nullopt;
   const Time until = node.verdict_at + service->traffic.drain_timeout;
   if (service->traffic.kind.empty() || until <= state.now) return std::nullopt;
-  // The proof of a hang may come first, and no other timer wakes the engine for it.
+  // The proof of a hang may come first.
   const bool proof_ends_it =
       state.level >= kGateRequestJudge && !FETTLE_MUTANT(core_proof_wakes_nobody);
   return Hold{Rule::LastAnswers,

@@ -427,7 +427,10 @@ bool is_held(const std::optional<Intent>& intent) { return intent && !intent->ho
 /// When something that holds an act on the node back ends, or a playbook begins to want it.
 Time earliest_end(const State& state, const std::string& name, const Plan& plan) {
   const NodeState& node = state.nodes.at(name);
-  Time due = kNever;
+  // The proof of a hang lifts limits that have no end of their own.
+  const bool awaits_proof = state.level >= kGateWhatIsLeft && node.verdict == Verdict::Down &&
+                            node.hung_at > state.now && !FETTLE_MUTANT(core_proof_wakes_nobody);
+  Time due = awaits_proof ? node.hung_at : kNever;
   for (const PlaybookSpec& playbook : state.spec.playbooks) {
     if (!takes(playbook, node)) continue;
     for (const Time at : {stands_at(playbook, node), used_up_until(state, playbook, name)}) {

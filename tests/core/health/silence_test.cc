@@ -49,6 +49,28 @@ TEST_F(HealthySilence, AHealthPathThatBlocksWhileRequestsRunIsAStall) {
   EXPECT_EQ(story.heard.size(), 0U);
 }
 
+TEST_F(HealthySilence, AStallWhoseEndTwoObserversSeeOneByOneIsNeverDown) {
+  story.loses("m3");
+  requests_at("a", Pending::Running);
+  health_path_blocks("a");
+  story.says("m1", "a", Verdict::Healthy, Outcome::Pass);
+  EXPECT_TRUE(stalled("a"));
+  story.says("m2", "a", Verdict::Healthy, Outcome::Pass);
+  story.live(minutes(30));
+  EXPECT_FALSE(is_out("a"));
+  EXPECT_EQ(restarted(), Names{});
+}
+
+TEST_F(HealthySilence, AStallIsDownOnlyOnceAQuorumCannotConnect) {
+  requests_at("a", Pending::Running);
+  health_path_blocks("a");
+  story.says("m1", "a", Verdict::Healthy, Outcome::Pass);
+  story.says("m2", "a", Verdict::Down, Outcome::Timeout);
+  EXPECT_TRUE(stalled("a"));
+  story.says("m3", "a", Verdict::Down, Outcome::Timeout);
+  EXPECT_EQ(verdict("a"), Verdict::Down);
+}
+
 TEST_F(HealthySilence, AHealthPathThatStillBlocksAfterTheLastRequestIsDown) {
   requests_at("a", Pending::Running);
   health_path_blocks("a");

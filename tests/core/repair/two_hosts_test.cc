@@ -123,6 +123,20 @@ TEST(NoCapacity, ANodeWhoseStuckRequestsWereSavedLeavesBesideADrainedOne) {
   EXPECT_EQ(units_of(site, kRestartUnit), Names{}) << "a stall is no proof of a hang";
 }
 
+TEST(NoCapacity, ASilentNodeLeavesBesideADrainedOneAsSoonAsItsHangIsProven) {
+  Spec spec = two_hosts();
+  spec.services.front().builtin = BuiltIn::Isolate;  // a restart would have a timer of its own
+  spec.services.front().hang_after = seconds(100);
+  TwoHosts site(spec);
+  site.tell(command::Isolate{.node = "far", .by = "test"});
+  site.live(seconds(10));
+  site.dies("a", Outcome::Timeout);
+  site.live(seconds(99));
+  EXPECT_EQ(site.node("a").admin, Admin::InService);
+  site.live(seconds(2));
+  EXPECT_EQ(site.node("a").admin, Admin::Isolated);
+}
+
 TEST(UnseenReboot, EndsMaintenanceButARestartOfTheMemberDoesNot) {
   TwoHosts site;
   site.reports_life("a", 7);
