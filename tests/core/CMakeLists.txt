@@ -66,6 +66,7 @@ fettle_slow(core_stories_mutants)
 add_executable(core_judge_mutants stories_main.cc ${judge_tests})
 target_link_libraries(core_judge_mutants PRIVATE fettle_core_mutants GTest::gtest)
 fettle_slow(core_judge_mutants)
+set_target_properties(core_stories_mutants core_judge_mutants PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
 foreach(seed 1 2 3)
   add_test(NAME engine_stories_renamed_${seed} COMMAND core_stories_mutants)
   set_tests_properties(engine_stories_renamed_${seed} PROPERTIES

@@ -62,7 +62,8 @@ endforeach()
 foreach(target fettle_gateway_mutants fettle_fleets)
   fettle_together(${target})
 endforeach()
-set_target_properties(fettle_gateway_mutants PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
+set_target_properties(fettle_core_mutants fettle_raft_mutants fettle_group_mutants fettle_gateway_mutants
+  PROPERTIES EXPORT_COMPILE_COMMANDS OFF) # or lint checks each file twice
 # It only parses arguments and prints, with headers that are slow to optimise. A release build still
 # optimises it, because the linker takes its copies of inline functions for the whole program.
 set_source_files_properties(main.cc PROPERTIES
