@@ -1,5 +1,5 @@
 # How much each part is optimised. docs/dev/benchmarks.md has the times.
-if(FETTLE_SANITIZE OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+if(FETTLE_SANITIZE MATCHES "thread|fuzzer" OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   return()
 endif()
 
