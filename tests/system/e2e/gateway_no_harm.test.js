@@ -22,7 +22,7 @@ const COLD = 'cold';
 /** Two servers with one slot each. A proxy before each counts the requests that have MARK. */
 class Fleet {
   constructor(scene, engine) {
-    Object.assign(this, { scene, engine, servers: [], marked: [] });
+    Object.assign(this, { scene, engine, servers: [], marked: [], slow: false });
   }
 
   async addServer(name, router) {
@@ -50,8 +50,28 @@ class Fleet {
     return `http://127.0.0.1:${port}`;
   }
 
-  async start(router) {
+  /** Until `speedUp`, the processes that compute at these servers get a twentieth of the time, as on a slow CPU. */
+  slowDown(servers) {
+    const pids = servers.map((server) => (this.engine === 'ollama' ? server.runners()[0] : server.pid));
+    const signal = (name) => pids.forEach((pid) => process.kill(pid, name));
+    this.slow = true;
+    this.throttle = (async () => {
+      while (this.slow) {
+        signal('SIGSTOP');
+        await this.scene.bus.pass(190).finally(() => signal('SIGCONT'));
+        await this.scene.bus.pass(10);
+      }
+    })();
+  }
+
+  async speedUp() {
+    this.slow = false;
+    await this.throttle;
+  }
+
+  async start({ router, slow }) {
     const urls = [await this.addServer('a', router), await this.addServer('b', router)];
+    if (slow) this.slowDown(this.servers);
     this.port = await freePort();
     this.up = this.scene.processes.start('up', 'env', [`FETTLE_UP_DIR=${path.join(this.scene.folder, 'up')}`,
       path.join(BIN, 'fettle'), 'up', '--listen', `127.0.0.1:${this.port}`, ...urls]);
@@ -82,20 +102,14 @@ class Fleet {
     assert.strictEqual(this.marked.length, 1, 'it got a second attempt');
   }
 
-  /** The same, while the process that computes it gets a twentieth of the time, as on a slow CPU. Then it comes again. */
+  /** The same at a slow server. Then the request comes again. */
   async givesUpAndRepeats(body) {
     const first = this.givesUp(body);
-    let waits = true;
-    first.catch(() => {}).finally(() => (waits = false));
+    first.catch(() => {});
     await this.servers[0].until('the request arrives', () => this.marked.length > 0);
-    const [server] = this.marked;
-    const pid = this.engine === 'ollama' ? server.runners()[0] : server.pid;
-    while (waits) {
-      process.kill(pid, 'SIGSTOP');
-      await this.scene.bus.pass(190).finally(() => process.kill(pid, 'SIGCONT'));
-      await this.scene.bus.pass(10);
-    }
+    if (!this.slow) this.slowDown(this.marked);
     await first;
+    await this.speedUp();
     await this.serves(body);
   }
 
@@ -132,8 +146,13 @@ for (const engine of ['llamacpp', 'ollama']) {
   for (const [what, play] of Object.entries(SILENCES)) {
     test(`${engine}: ${what}`, { timeout: 3 * WAIT_MS, skip: unavailable(engine) }, () => Scene.play(async (scene) => {
       const fleet = new Fleet(scene, engine);
-      await fleet.start(what === 'a cold load');
-      await play(fleet);
+      try {
+        // A prompt's time follows from the quickest canary, which must run on the slow CPU too.
+        await fleet.start({ router: what === 'a cold load', slow: what === 'a slow prompt' });
+        await play(fleet);
+      } finally {
+        await fleet.speedUp();
+      }
       fleet.assertNoHarm();
     }));
   }
