@@ -1,0 +1,10 @@
+# Ollama has no health path; its version responds as soon as it serves. It loads a model when that is
+# asked for, so the canary asks only a model that is loaded and in use (docs/engines/ollama.md).
+version: 1
+engines:
+  - name: ollama
+    probes:
+      - {name: live, kind: http, path: /api/version, start_period: 15m}
+      - {name: port, kind: tcp, interval: 500ms, timeout: 2s, fall: 2}
+      - {name: traffic, kind: director, interval: 100ms}
+      - {name: canary, kind: inference, interval: 30s, timeout: 1m, fall: 2, rise: 1}
