@@ -95,12 +95,16 @@ class Nginx {
     this.watch.open(await startNginx(processes, this.config));
   }
 
-  /** @returns {Promise<Counter>} of the reloads from now on */
+  /** @returns {Promise<Counter>} of the reloads from now on, except those that change only other servers */
   async count() {
     const { loads } = this.watch;
     const before = loads.length;
     /** @type {(server: string, state: string) => number} */
-    const reloads = (server, state) => loads.slice(before).filter((one) => one.states.get(server) === state).length;
+    const reloads = (server, state) => loads.filter(({ states }, index) => {
+      if (index < before || states.get(server) !== state) return false;
+      const changed = [...states.keys()].filter((name) => states.get(name) !== loads[index - 1].states.get(name));
+      return changed.length === 0 || changed.includes(server);
+    }).length;
     return {
       traffic: this.traffic,
       orders: (server) => ({

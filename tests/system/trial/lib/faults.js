@@ -47,7 +47,6 @@ async function hang(trial, result, why) {
   await bus.until(`${HUNG} is in service again`, FACT_MS, () =>
     events.first('node.admin_changed', { node: HUNG, value: 'in_service' }, maint.at),
   );
-  // The watch polls, so it can see this reload after Fettle's event. leaderKilled would count it.
   await bus.until(`${balancer.title} has ${HUNG} in traffic`, FACT_MS, () =>
     watch.changes.findLast(({ server }) => server === HUNG).state === 'ready',
   );
