@@ -82,10 +82,10 @@ bool only_blocks(const State& state, const ServiceSpec& service, const NodeState
   return std::ranges::all_of(node.answers, [&](const auto& entry) {
     const auto& [question, answer] = entry;
     if (question.from != From::Each || answer.verdict != Verdict::Down) return true;
+    if (FETTLE_MUTANT(core_lost_host_is_stalled)) return true;
     if (is_stalled(node) && !FETTLE_MUTANT(core_ending_stall_is_down))
       return !quorum_fails_otherwise(state, service, node, question);
-    return quorum_finds(state, service, node, question, &Findings::accepted) ||
-           FETTLE_MUTANT(core_lost_host_is_stalled);
+    return quorum_finds(state, service, node, question, &Findings::accepted);
   });
 }
 
