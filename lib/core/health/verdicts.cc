@@ -343,8 +343,11 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   Answer& worst = whole.worst;
   node.convicted = conviction_of(ap.state, service, name);
   // What fewer than a quorum see only keeps up a fault that probes have found. Without one, it
-  // neither hides a conviction nor takes the node down.
-  const bool found_by_probes = (was_down || was_stalled) && node.cause_of != kUsers;
+  // neither hides a conviction nor takes the node down. A stall counts only for its own probe.
+  const bool same_stall =
+      was_stalled && (ap.state.level < kGateNoHarm || whole.question == node.cause_of ||
+                      FETTLE_MUTANT(core_stall_lends_its_quorum));
+  const bool found_by_probes = (was_down || same_stall) && node.cause_of != kUsers;
   const bool needs_quorum =
       ap.state.level >= kGateNoDeadEnd && !whole.by_quorum && !found_by_probes;
   if (node.convicted != Conviction::None && (worst.verdict != Verdict::Down || needs_quorum)) {

@@ -61,6 +61,19 @@ TEST_F(HealthySilence, AStallWhoseEndTwoObserversSeeOneByOneIsNeverDown) {
   EXPECT_EQ(restarted(), Names{});
 }
 
+TEST_F(HealthySilence, AfterAStallAnotherProbeNeedsItsOwnQuorum) {
+  story.loses("m3");
+  requests_at("a", Pending::Running);
+  health_path_blocks("a");
+  say("a", kProgress, Verdict::Down, Outcome::Timeout);
+  ASSERT_TRUE(stalled("a"));
+  story.says("m1", "a", {.question = kProgress, .grade = Verdict::Healthy});
+  say("a", kHealth, Verdict::Healthy, Outcome::Pass);
+  EXPECT_EQ(verdict("a"), Verdict::Degraded);
+  say("a", kProgress, Verdict::Down, Outcome::Timeout);
+  EXPECT_EQ(verdict("a"), Verdict::Down);
+}
+
 TEST_F(HealthySilence, AStallIsDownOnlyOnceAQuorumCannotConnect) {
   requests_at("a", Pending::Running);
   health_path_blocks("a");
