@@ -13,6 +13,7 @@ const { skipWithoutRoot } = require('../../support/js/systemd_host.js');
 const CANARY = 'probes: [{name: canary, kind: inference, interval: 1s, timeout: 3s}]';
 const LONG = { seconds: 20, everyMs: 1000, keys: [CANARY] };
 const HANG = { fault: 'hang', nodes: 1, seconds: 180, everyMs: 1000, keys: [CANARY, 'hang_after: 15s'] };
+const ENGINES_LOG = "journalctl -u 'model@*' | grep -v -e GET -e /api/show | tail -n 300";
 const needsRoot = skipWithoutRoot(__filename);
 
 function story(name, one) {
@@ -20,7 +21,7 @@ function story(name, one) {
     Scene.play(async (scene) => {
       const host = await OneSlotHost.boot(scene, one);
       const { broken } = await host.play().catch(async (error) =>
-        ({ broken: [error.stack, `${host.tokens} tokens`, await host.run('journalctl', '-u', 'model@*', '-n', '100')] }));
+        ({ broken: [error.stack, `${host.tokens} tokens`, await host.run('sh', '-c', ENGINES_LOG)] }));
       if (broken.length > 0) assert.fail(`${broken.join('\n')}\n${await host.log()}`);
     }));
 }
