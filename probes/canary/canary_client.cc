@@ -51,11 +51,17 @@ void CanaryClient::ask(const std::string& path, const std::string& body, Patienc
                        OnBody on_body, std::function<void(int status)> answered) {
   Channel* channel = channel_.get();
   set_deadline(patience);
-  // The first byte of a response ends a request that was left open: the model is loaded.
-  channel->asker.set_on_body(
-      [channel, on_body = std::move(on_body)](std::string_view bytes, core::Duration since) {
-        return !channel->abandoned && on_body(bytes, since);
-      });
+  channel->received = 0;
+  channel->asker.set_on_body([this, channel, patience, on_body = std::move(on_body)](
+                                 std::string_view bytes, core::Duration since) {
+    const bool begins = channel->received == 0;
+    channel->received += bytes.size();
+    if (channel->abandoned) return channel->received <= Completion::kBytesMax;
+    if (begins && patience == Patience::Linger) {
+      outlast_probe(std::max(target_.start_period, 2 * timeout_));
+    }
+    return on_body(bytes, since);
+  });
   const auto responded = [this, channel, patience,
                           answered = std::move(answered)](const io::HttpAnswer& answer) {
     if (channel->abandoned) return channel->asker.look().answer(core::Outcome::Nothing, "");
@@ -76,16 +82,20 @@ void CanaryClient::ask(const std::string& path, const std::string& body, Patienc
 void CanaryClient::set_deadline(Patience patience) {
   const bool one_lingers = lingering_ != nullptr && !lingering_->ended;
   if (patience == Patience::Timeout || target_.start_period <= timeout_) return;
-  if (patience == Patience::Linger) {
-    if (one_lingers) return;
-    io::start_deadline(overdue_, deadline_ - io::Loop::now(), [this] { leave_open(); });
-  }
-  channel_->asker.look().set_deadline(target_.start_period);
+  if (patience == Patience::Load) return channel_->asker.look().set_deadline(target_.start_period);
+  if (!one_lingers) outlast_probe(target_.start_period);
+}
+
+/// The probe still ends at its deadline, but the request only after `limit`.
+void CanaryClient::outlast_probe(core::Duration limit) {
+  if (!overdue_.active()) io::start_deadline(overdue_, time_left(), [this] { leave_open(); });
+  channel_->asker.look().set_deadline(limit);
 }
 
 void CanaryClient::leave_open() {
   channel_->abandoned = true;
-  lingering_ = std::exchange(channel_, std::make_unique<Channel>(target_, context_));
+  std::unique_ptr<Channel>& kept = channel_->received > 0 ? finishing_ : lingering_;
+  kept = std::exchange(channel_, std::make_unique<Channel>(target_, context_));
   tell({core::Outcome::Timeout, "no response in time"});
 }
 

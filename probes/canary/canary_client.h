@@ -1,6 +1,8 @@
 // CanaryClient: the HTTP requests of one canary, one after the other under one deadline. It adds
 // to Asker what engines need that load models on demand: Ollama cancels a load when the client
 // leaves, so a request that may wait for a load is not hung up on before `start_period` is over.
+// Ollama may also lose a slot for good if a stream is closed while it writes, so a late response
+// is read to its end.
 #pragma once
 
 #include <functional>
@@ -20,7 +22,7 @@ class CanaryClient {
 
   enum class Patience : std::uint8_t {
     Timeout,  // the probe's timeout ends the request
-    Linger,   // the timeout ends the probe, and the request stays open; at most one at a time
+    Linger,   // the timeout ends the probe, and the request stays open
     Load,     // the request loads a model: the probe waits for the whole `start_period`
   };
 
@@ -53,18 +55,21 @@ class CanaryClient {
   struct Channel {
     Channel(const Target& target, ProbeContext& context) : asker(target, context) {}
     Asker asker;
+    std::size_t received = 0;  // bytes of the response to its last question
     bool abandoned = false;
     bool ended = false;
   };
 
   void set_deadline(Patience patience);
+  void outlast_probe(core::Duration limit);
   void leave_open();
   void tell(Look look);
 
   Target target_;
   ProbeContext& context_;
   std::unique_ptr<Channel> channel_;
-  std::unique_ptr<Channel> lingering_;
+  std::unique_ptr<Channel> lingering_;  // the oldest that was left open before its response began
+  std::unique_ptr<Channel> finishing_;  // the newest that was left open within its response
   Probe::Done done_;
   std::string page_;
   bool reached_ = false;  // the node has responded to a request of this probe

@@ -265,6 +265,36 @@ TEST_F(CanaryLoading, ATimeoutDoesNotHangUpOnWhatMayBeALoad) {
   EXPECT_TRUE(ends(ollama, Outcome::Pass));
 }
 
+// Ollama may never free the slot of a stream that is closed while it writes.
+TEST_F(CanaryLoading, ALateStreamOfOllamaIsReadToItsEnd) {
+  for (const bool another_waits : {false, true}) {
+    SCOPED_TRACE(another_waits);
+    Node& ollama = node("ollama", "ready");
+    if (another_waits) {
+      ollama.on("POST /api/chat", {FakeEngine::kSilence});
+      EXPECT_EQ(probe(ollama, milliseconds(300)).outcome, Outcome::Timeout);
+    }
+    ollama.on("POST /api/chat", {.status = 200, .body = "{", .missing = 3});
+    EXPECT_EQ(probe(ollama, milliseconds(300)).outcome, Outcome::Timeout);
+    ollama.on("POST /api/chat", ollama_chat(1));
+    for (int i = 0; i < 3; ++i) {
+      EXPECT_TRUE(ends(ollama, Outcome::Pass));
+      EXPECT_EQ(ollama.send_missing(), 1);
+    }
+    EXPECT_TRUE(ends(ollama, Outcome::Pass));
+    EXPECT_EQ(ollama.left_early, 0) << "the other one may wait for a load";
+  }
+}
+
+TEST_F(CanaryLoading, LateStreamsThatNeverEndDoNotPileUp) {
+  Node& ollama = node("ollama", "ready");
+  ollama.on("POST /api/chat", {.status = 200, .body = "{", .missing = 1});
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(probe(ollama, milliseconds(300)).outcome, Outcome::Timeout);
+  ollama.on("POST /api/chat", ollama_chat(1));
+  EXPECT_TRUE(ends(ollama, Outcome::Pass));
+  EXPECT_EQ(ollama.send_missing(), 1);
+}
+
 TEST(OllamaTimes, AZoneIsTakenIntoAccount) {
   const auto noon = parse_http_date("Sat, 26 Dec 2026 12:00:00 GMT");
   ASSERT_TRUE(noon.has_value());

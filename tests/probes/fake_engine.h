@@ -26,7 +26,7 @@ class FakeEngine {
     int status = 404;  // or kSilence, or kHangUp
     std::string body;
     core::Duration after{0};
-    std::size_t missing = 0;  // bytes of its body that never come
+    std::size_t missing = 0;  // bytes of its body that come only with send_missing()
   };
   struct Request {
     std::string line;  // `GET /health`, or `POST /v1/completions stream` for a stream
@@ -92,6 +92,17 @@ class FakeEngine {
     return lines;
   }
   nlohmann::json last_body() const { return parse_json(requests.back().body); }
+  /// Sends one missing byte of each response, and returns how many clients still listened.
+  int send_missing() {
+    int listening = 0;
+    for (const auto& client : clients_) {
+      if (client->missing == 0) continue;
+      --client->missing;
+      client->stream.write("\n");
+      ++listening;
+    }
+    return listening;
+  }
 
   std::vector<Request> requests;
   int left_early = 0;  // clients that hung up while they waited for a response
@@ -103,6 +114,7 @@ class FakeEngine {
     explicit Client(io::Loop& loop) : stream(loop), delay(loop) {}
     std::string heard;
     bool waits = false;
+    std::size_t missing = 0;
     io::Stream stream;
     io::Timer delay;
   };
@@ -120,6 +132,7 @@ class FakeEngine {
     };
     const auto ended = [this, client](io::End, const std::string&) {
       client->delay.stop();
+      client->missing = 0;
       if (client->waits) ++left_early;
     };
     client->stream.accept(from, local, {.on_open = [] {}, .on_data = heard, .on_end = ended});
@@ -144,6 +157,7 @@ class FakeEngine {
     client.delay.start(response.after, [this, &client, response] {
       client.waits = false;
       if (response.status == kHangUp) return client.stream.reset();
+      client.missing = response.missing;
       client.stream.write(
           "HTTP/1.1 " + std::to_string(response.status) + " As It Is\r\nDate: " + date +
           "\r\nContent-Length: " + std::to_string(response.body.size() + response.missing) +
