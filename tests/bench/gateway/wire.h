@@ -56,6 +56,7 @@ inline int open_socket(int port, bool listens) {
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   const auto* any = reinterpret_cast<const sockaddr*>(&address);
   if (listens) {
+    checked(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &kOn, sizeof kOn), "SO_REUSEADDR");
     checked(bind(fd, any, sizeof address), "bind");
     checked(listen(fd, SOMAXCONN), "listen");
   } else {
