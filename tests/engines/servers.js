@@ -6,6 +6,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { request, untilAnswers } = require('../support/js/http.js');
 const { runToEnd } = require('../support/js/processes.js');
+const { childrenOf } = require('../support/js/threads.js');
 const { writeModel } = require('./tiny_model.js');
 const { missingModel, publishedModel } = require('./trained/models.js');
 
@@ -62,17 +63,6 @@ function unavailable(engine) {
   if (fs.existsSync(linkTo(engine))) return false;
   if (engine === 'vllm') return 'needs vLLM: put micromamba or conda into PATH and run ./dev engines --only vllm';
   return `needs ${PROGRAMS[engine]}: put it, micromamba or conda into PATH and run ./dev engines`;
-}
-
-/**
- * @param {number} pid
- * @returns {number[]}
- */
-function childrenOf(pid) {
-  return fs.readdirSync(`/proc/${pid}/task`).flatMap((thread) => {
-    const children = fs.readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8');
-    return children.split(' ').filter(Boolean).map(Number);
-  });
 }
 
 /** @type {(tokens?: number, more?: object) => object} The body of a chat request. */
@@ -345,5 +335,5 @@ class VllmServer extends EngineServer {
 const SERVERS = { llamacpp: LlamaServer, ollama: OllamaServer, vllm: VllmServer };
 
 module.exports = {
-  EngineServer, LlamaServer, OllamaServer, VllmServer, SERVERS, MODEL, chat, childrenOf, programOf, unavailable,
+  EngineServer, LlamaServer, OllamaServer, VllmServer, SERVERS, MODEL, chat, programOf, unavailable,
 };

@@ -6,6 +6,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const readline = require('node:readline');
 const { BIN, Scene, freePort } = require('../../support/js/scene.js');
+const { readThreads } = require('../../support/js/threads.js');
 const { GPU } = require('../traffic/cases.js');
 const { Server } = require('../traffic/server.js');
 const { PROXIES } = require('./proxies.js');
@@ -26,7 +27,7 @@ const STAND_IN = { ...GPU, step: 0.002, prefill: 1e6 };
 function usageOf(pid) {
   const read = (/** @type {string} */ file) => fs.readFileSync(`/proc/${pid}/${file}`, 'utf8');
   const [user, system] = read('stat').split(') ')[1].split(' ').slice(11, 13).map(Number);
-  const threads = new Map(fs.readdirSync(`/proc/${pid}/task`).map((id) => [id, parseInt(read(`task/${id}/schedstat`), 10)]));
+  const threads = new Map([...readThreads(pid, 'schedstat')].map(([id, text]) => [id, parseInt(text, 10)]));
   return { at: performance.now(), user, system, threads, bytes: 1024 * Number(/^VmRSS:\s*(\d+)/m.exec(read('status'))?.[1]) };
 }
 

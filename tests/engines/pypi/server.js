@@ -3,7 +3,8 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
-const { EngineServer, childrenOf } = require('../servers.js');
+const { EngineServer } = require('../servers.js');
+const { childrenOf } = require('../../support/js/threads.js');
 
 const FOLDER = path.resolve(process.env.FETTLE_ENGINES_DIR || path.join(__dirname, '../../../build/engines'));
 const MODEL_FOLDER = path.join(FOLDER, 'SmolLM2-135M-Instruct');

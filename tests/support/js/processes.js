@@ -7,6 +7,7 @@
 const { execFile, spawn } = require('child_process');
 const fs = require('fs');
 const path = require('path');
+const { readThreads } = require('./threads.js');
 
 const GRACE_MS = 3000;
 const TAIL_BYTES = 16 << 10;
@@ -61,9 +62,8 @@ class Processes {
 
   /** SIGSTOP reaches one thread first. Until that one gets a core, the others still work. */
   standsStill(name) {
-    const threads = `/proc/${this.started.get(name).pid}/task`;
-    const stopped = (id) => /^State:\sT/m.test(fs.readFileSync(`${threads}/${id}/status`, 'utf8'));
-    return fs.readdirSync(threads).every(stopped);
+    const threads = readThreads(this.started.get(name).pid, 'status');
+    return [...threads.values()].every((status) => /^State:\sT/m.test(status));
   }
 
   /** SIGTERM, some grace, SIGKILL; the last started first. */

@@ -7,11 +7,12 @@ const fs = require('node:fs');
 const net = require('node:net');
 const path = require('node:path');
 const { test } = require('node:test');
-const { MODEL, SERVERS, chat, childrenOf, unavailable } = require('../../engines/servers.js');
+const { MODEL, SERVERS, chat, unavailable } = require('../../engines/servers.js');
 const { writeModel } = require('../../engines/tiny_model.js');
 const { eventually } = require('../../support/js/eventually.js');
 const { request } = require('../../support/js/http.js');
 const { BIN, Scene, freePort } = require('../../support/js/scene.js');
+const { childrenOf } = require('../../support/js/threads.js');
 
 const WAIT_MS = 300000;
 /** Far longer than any pause that these servers have had before. */

@@ -11,12 +11,9 @@ const { memberFiles, startNodes } = require('../../support/js/light.js');
 const { NvmlDouble, missing } = require('../../support/js/nvml_double.js');
 const { READY_MS, Scene } = require('../../support/js/scene.js');
 const { FETTLED, ask } = require('../../support/js/standalone.js');
+const { childrenOf, readThreads } = require('../../support/js/threads.js');
 
 const WITHIN_MS = 30000;
-
-const childrenOf = (pid) => fs.readdirSync(`/proc/${pid}/task`)
-  .flatMap((task) => fs.readFileSync(`/proc/${pid}/task/${task}/children`, 'utf8').split(' '))
-  .filter(Boolean);
 
 function hasEnded(pid) {
   return !fs.existsSync(`/proc/${pid}`) || /^State:\sZ/m.test(fs.readFileSync(`/proc/${pid}/status`, 'utf8'));
@@ -140,7 +137,7 @@ describe('the probe gpu', { concurrency: true }, () => {
     const { pid } = await start({ LD_LIBRARY_PATH: '' });
     await shows('a', 'healthy');
     assert.deepStrictEqual(childrenOf(pid), []);
-    const threads = fs.readdirSync(`/proc/${pid}/task`).map((id) => fs.readFileSync(`/proc/${pid}/task/${id}/comm`, 'utf8'));
+    const threads = [...readThreads(pid, 'comm').values()];
     assert.ok(!threads.includes('fettle-gpus\n'), threads.join(''));
   }, fs.existsSync('/sys/module/nvidia') && 'this machine has a driver');
 });

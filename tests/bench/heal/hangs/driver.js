@@ -7,6 +7,7 @@ const fs = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { request } = require('../../../support/js/http.js');
 const { runToEnd } = require('../../../support/js/processes.js');
+const { childrenOf } = require('../../../support/js/threads.js');
 const { LIMIT_S } = require('./cases.js');
 const { Users } = require('./users.js');
 
@@ -55,12 +56,9 @@ const isAtNode = (sent) => one.nodes === 1 || sent.server === port;
 const servedSince = (at) => users.requests.find((sent) => sent.ok && sent.end >= at && isAtNode(sent));
 
 function engineCore(pid) {
-  const read = (file) => fs.readFileSync(`/proc/${file}`, 'utf8');
-  const children = fs.readdirSync(`/proc/${pid}/task`)
-    .flatMap((thread) => read(`${pid}/task/${thread}/children`).split(' ').filter(Boolean));
-  const core = children.find((child) => read(`${child}/cmdline`).includes('EngineCor'));
+  const core = childrenOf(pid).find((child) => fs.readFileSync(`/proc/${child}/cmdline`, 'utf8').includes('EngineCor'));
   if (!core) throw new Error('vLLM has no EngineCore');
-  return Number(core);
+  return core;
 }
 
 /** Returns the time of the change. */
