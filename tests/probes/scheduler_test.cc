@@ -186,7 +186,8 @@ TEST_F(Schedule, AFailureIsConfirmedAfterTheGapAheadOfItsSlot) {
   run(nobody, {probe("tcp", kNotInThisTest)}, [this] { return seen_["tcp"].size() == 3; }, true);
   const auto& seen = seen_["tcp"];
   EXPECT_EQ(seen[0].outcome, Outcome::Refused);
-  for (std::size_t i = 1; i < seen.size(); ++i) EXPECT_GE(seen[i].at, seen[i - 1].at + kGap);
+  constexpr milliseconds kLeast = kGap - milliseconds(1);  // LookTimes::begin allows an early timer
+  for (std::size_t i = 1; i < seen.size(); ++i) EXPECT_GE(seen[i].at, seen[i - 1].at + kLeast);
 }
 
 TEST_F(Schedule, AKeptConnectionThatClosesMakesEveryProbeOfTheNodeLook) {
