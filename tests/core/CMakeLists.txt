@@ -45,9 +45,9 @@ fettle_test(core_stories_test SOURCES stories_main.cc ${stories} LINKS fettle_co
 set_target_properties(core_stories_test PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 set_property(TEST core_stories_test APPEND PROPERTY LABELS slow)
 add_test(NAME engine_stories_recorded COMMAND core_stories_test --gtest_brief=1
-  --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level4/stories.txt)
+  --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level5/stories.txt)
 set(recorded engine_stories_recorded)
-foreach(level 1 2 3)
+foreach(level 1 2 3 4)
   add_test(NAME engine_stories_level_${level} COMMAND core_stories_test --gtest_brief=1
     --level ${level} --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level${level}/stories.txt)
   list(APPEND recorded engine_stories_level_${level})

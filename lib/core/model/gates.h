@@ -11,7 +11,7 @@
 namespace fettle::core {
 
 /// The highest engine level that this version supports (cluster/level.h).
-inline constexpr std::uint32_t kEngineLevel = 4;
+inline constexpr std::uint32_t kEngineLevel = 5;
 
 // Level 1: the release at commit d0984e1. It has no gates.
 
@@ -74,7 +74,7 @@ inline constexpr std::uint32_t kGatePlannedStops = 3;
 /// incidents count the requests that it saved.
 inline constexpr std::uint32_t kGateGateway = 3;
 
-// Level 4: release 0.4.0.
+// Level 4: release 0.4.0, at commit 61a8f4ba.
 /// Silence alone makes no node down and restarts none (health/hangs.h).
 inline constexpr std::uint32_t kGateNoHarm = 4;
 /// The group decides by typed causes, and no longer by the words of a member's report.
@@ -91,5 +91,21 @@ inline constexpr std::uint32_t kGateMeasurements = 4;
 inline constexpr std::uint32_t kGateLeaderless = 4;
 /// Reasons and alerts say "node", "respond", "cluster" and "operator" (state/wording.h).
 inline constexpr std::uint32_t kGateVocabulary = 4;
+
+// Level 5: it has no release yet.
+/// Counters confirm a hang sooner where the time of a step is known (model/hang_limits.h).
+inline constexpr std::uint32_t kGateStepTimes = 5;
+
+/// Restarts go on after two that did not help, and a start can hang (repair/next/restart_policy.h).
+inline constexpr std::uint32_t kGateKeepTrying = 5;
+
+/// Nodes that share a GPU start one at a time.
+inline constexpr std::uint32_t kGateGpuTurns = 5;
+
+/// A slow node gets one planned restart, and a service's only node is restarted in place.
+inline constexpr std::uint32_t kGateRestartInPlace = 5;
+
+/// No planned restart or drill begins while the node's host knows that it could not start again.
+inline constexpr std::uint32_t kGateStartObstacles = 5;
 
 }  // namespace fettle::core
