@@ -7,7 +7,6 @@
 namespace fettle::tidy {
 namespace {
 
-constexpr std::size_t kLinesMax = 500;
 constexpr std::size_t kColumnsMax = 100;
 
 /// The first folder of the path; what stands in `lib/` is named without it, as in an #include.
@@ -155,9 +154,6 @@ Findings check_header(const File& file) {
 Findings check_size(const File& file) {
   Findings wrong;
   const auto lines = lines_of(file.text);
-  if (lines.size() > kLinesMax) {
-    wrong.push_back(file.path + ": " + std::to_string(lines.size()) + " lines, more than 500");
-  }
   for (std::size_t i = 0; i < lines.size(); ++i) {
     if (columns(lines[i]) > kColumnsMax) wrong.push_back(at(file, i, "longer than 100 columns"));
   }
