@@ -12,7 +12,7 @@ const { skipWithoutRoot } = require('../../support/js/systemd_host.js');
 const { Fleet } = require('./fleet.js');
 
 const OLD = Number(process.env.FETTLE_OLD_LEVEL);
-const NEW = 4;
+const NEW = 5;
 const HAS_GATEWAY = OLD >= 3;
 const HOLD = 'fettle/hold-level';
 const ENTRIES = 3000; // three hashes; four times this is more than a snapshot waits for
