@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <deque>
 
+#include "core/model/hang_limits.h"
 #include "core/model/time.h"
 
 namespace fettle::core {
@@ -38,7 +39,7 @@ struct ProcessSample {
 
 class IdleProcesses {
  public:
-  static constexpr Duration kIdleFor = std::chrono::seconds(20);
+  static constexpr Duration kIdleFor = row_of(HangLimit::Idle).length;
   static constexpr Duration kWorkFor = std::chrono::seconds(10);
   /// The CPU time within kIdleFor that still is idle. A hung llama.cpp takes 70 ms for the probes,
   /// and an engine that gets a hundredth of a core 200 ms.

@@ -155,7 +155,7 @@ Patience patience_with(const State& state, const ServiceSpec& service, const Nod
   // Without a load balancer, responses may complete unseen.
   const bool is_set = service.hang_after > Duration{0};
   return is_set || service.traffic.kind.empty() ? longest
-                                                : Patience{kHangsAfterNoProgress, "hang_after"};
+                                                : Patience{kHangsWithoutClient, "hang_after"};
 }
 
 bool is_hung(const State& state, const ServiceSpec& service, const std::string& name) {

@@ -10,10 +10,7 @@
 
 namespace fettle::core {
 
-/// Work that waits for so long without any progress proves a hang. A kernel's compilation or a step
-/// with a long prompt takes less.
-inline constexpr Duration kHangsAfterNoProgress = std::chrono::minutes(2);
-/// The time that the options of a probe of kind `engine` give in its place.
+/// The length of HangLimit::Counters, if the options of a probe of kind `engine` give one.
 inline std::optional<Duration> longest_prefill_in(const Options& options) {
   const auto option = options.find("longest_prefill");
   const auto* time = option == options.end() ? nullptr : std::get_if<Duration>(&option->second);
@@ -30,6 +27,8 @@ struct Findings {
   bool has_served = false;    // with `unavailable`: the same process has passed this probe before
   bool preparing = false;     // work waits while the node's processes compile or load from disk
   bool accepted = false;      // a health probe timed out, although its connection was accepted
+  /// Of the probe `progress`: when its counters confirm a hang. Silence, with no length: never.
+  std::optional<AppliedLimit> limit;
   friend bool operator==(const Findings&, const Findings&) = default;
 };
 
@@ -38,6 +37,7 @@ void fields(Archive& ar, Findings& v) {
   ar(v.unavailable, v.bad_response, v.queued, v.frozen, v.rank_frozen, v.after_canary);
   since(ar, kGateNoDeadEnd, v.has_served, v.preparing);
   since(ar, kGateNoHarm, v.accepted);
+  since(ar, kGateStepTimes, v.limit);
 }
 
 }  // namespace fettle::core

@@ -14,6 +14,7 @@
 #include "core/model/diversion.h"
 #include "core/model/drill_spec.h"
 #include "core/model/gates.h"
+#include "core/model/hang_limits.h"
 #include "core/model/spec/discover_spec.h"
 #include "core/model/spec/route_spec.h"
 #include "core/model/time.h"
@@ -173,7 +174,6 @@ struct ServiceSpec {
   bool observes = false;  // `mode: observe`
   DiscoverSpec discover;
 };
-inline constexpr Duration kHangAfter = std::chrono::minutes(10);
 /// The longest time that a node of the service may take to start.
 Duration start_period_of(const ServiceSpec& service);
 Duration start_period_of(const std::vector<ProbeSpec>& probes);

@@ -16,6 +16,7 @@
 #include "core/model/model.h"
 #include "core/model/request_kind.h"
 #include "core/model/spec/gateway_watch.h"
+#include "core/model/step_facts.h"
 #include "core/model/time.h"
 #include "core/model/value.h"
 #include "core/model/words.h"
@@ -64,6 +65,7 @@ struct Sample {
   ProbeCause cause{};
   bool unconnected = false;  // a Timeout before there was a connection, as at a host that is gone
   std::optional<Measurement> measurement{};  // behind a failure, if the probe has its own
+  StepFacts step{};
 };
 
 /// One observer's answer to one question about one node.

@@ -100,7 +100,7 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
     watch.outlier = outlier_of(service);
     watch.hang_after = service.hang_after;
     if (state.level >= kGateNoDeadEnd)
-      watch.given_up_after = std::max(service.hang_after, kHangsAfterNoProgress);
+      watch.given_up_after = std::max(service.hang_after, kHangsWithoutClient);
     watch.drain_timeout = drain_timeout_of(state, service);
     watch.diverts = diverts(state, service);
     watch.hung = hung_nodes_at(state, service, member);

@@ -1,0 +1,26 @@
+// StepFacts: what a reading of an engine's counters shows of the step that the engine is computing.
+// The counters stand still until that step ends (detect/step_limit.h). It stays on its member.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+namespace fettle::core {
+
+struct StepFacts {
+  /// The reading includes llama-server's /slots. Unlike a gauge, a busy slot is never out of date.
+  bool from_slots = false;
+  /// /slots has not responded since the previous reading, so the counters are those from before.
+  bool silent = false;
+  /// The most prompt tokens that the step may read. Zero: it only writes, or there are no slots.
+  double prompt_tokens = 0;
+  /// The tokens of the longest context that the step may work on.
+  double depth = 0;
+  /// Changes with the loaded model. Nothing: there are several, and a canary may have timed
+  /// another.
+  std::optional<std::uint64_t> model = 0;
+  /// The engine may be preparing a picture or a grammar, which no counter shows.
+  bool may_prepare = false;
+};
+
+}  // namespace fettle::core
