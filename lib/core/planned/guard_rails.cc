@@ -14,6 +14,7 @@
 #include "core/planned/new_version.h"
 #include "core/repair/limits.h"
 #include "core/repair/restarts.h"
+#include "core/repair/start_obstacles.h"
 #include "core/state/planned_facts.h"
 #include "core/state/wording.h"
 
@@ -35,6 +36,7 @@ std::string why_not_at(const State& state, Fault fault, const NodeSpec& node) {
   if (!is_live(state, node.host)) return node.host + " is lost";
   const std::string why = why_not_fault(host->second.allow, fault, node.unit);
   if (!why.empty()) return node.host + " does not let " + node.name + " be broken: " + why;
+  if (const auto obstacle = start_obstacle(state, node.name)) return *obstacle;
   const std::string other = needs_unit(fault) ? shares_unit(state, node.name) : "";
   return other.empty() ? "" : node.name + " and " + other + " are one unit";
 }

@@ -11,6 +11,7 @@
 #include "core/model/container_name.h"
 #include "core/repair/parts.h"
 #include "core/repair/restarts.h"
+#include "core/repair/start_obstacles.h"
 
 namespace fettle::core {
 namespace {
@@ -93,6 +94,23 @@ void add_forbidden_units(const State& state, Lacks& lacks) {
   }
 }
 
+/// A member's disk and its start obstacles each keep one incident while their texts change, so that
+/// a turn for the worse is not announced as solved.
+void update_host_troubles(Applying& ap, const MemberFacts& member, Lacks& lacks) {
+  const auto keep = [&](const std::string& thing, const std::string& text, Severity severity) {
+    const Concern about{.trouble = Trouble::Lacks, .thing = thing};
+    lacks[about] = {text};
+    open_trouble(ap, about, text, severity);
+    update_trouble(ap, about, text, severity);
+  };
+  if (const auto disk = member.lacks.find(disk_key(member.name)); disk != member.lacks.end()) {
+    const bool full = member.lacks.contains(full_disk_key(member.name));
+    keep(disk->first, disk->second, full ? Severity::Critical : Severity::Warning);
+  }
+  const std::string obstacles = start_obstacle_alert(ap.state, member);
+  if (!obstacles.empty()) keep("obstacles/" + member.name, obstacles, Severity::Warning);
+}
+
 }  // namespace
 
 NeededThings needed_at(const State& state, const std::string& member) {
@@ -149,6 +167,7 @@ void tell_lacks(Applying& ap) {
         lacks[{.trouble = Trouble::Slow, .thing = thing}].push_back(why);
       }
     }
+    if (ap.state.level >= kGateStartObstacles) update_host_troubles(ap, facts, lacks);
   }
   std::vector<Concern> over;
   for (const auto& [about, id] : ap.state.troubles) {

@@ -18,6 +18,7 @@
 #include "core/repair/parts.h"
 #include "core/repair/run_history.h"
 #include "core/repair/runs.h"
+#include "core/repair/start_obstacles.h"
 #include "core/repair/traffic.h"
 #include "core/state/wording.h"
 
@@ -56,6 +57,9 @@ std::optional<Error> why_not_now(const Applying& ap, const std::string& named,
     const std::string number = std::to_string(run->id.value);
     return Error{Code::Conflict, "run " + number + " restarts " + node +
                                      " already. To stop it: fettle cancel " + number};
+  }
+  if (const auto obstacle = force ? std::nullopt : start_obstacle(ap.state, node)) {
+    return Error{Code::Conflict, *obstacle + ". To restart it all the same: --force"};
   }
   if (force || !cuts_answers(ap.state, node)) return std::nullopt;
   const std::string shared =

@@ -18,6 +18,7 @@
 #include "core/repair/restarts.h"
 #include "core/repair/run_steps.h"
 #include "core/repair/standby.h"
+#include "core/repair/start_obstacles.h"
 #include "core/state/planned_facts.h"
 #include "core/state/run_facts.h"
 #include "core/state/wording.h"
@@ -325,6 +326,7 @@ std::optional<std::string> why_planned_stops(const State& state, const Run& run)
   const StepProgress& step = run.steps[run.step];
   const auto found = state.nodes.find(step.node);
   if (found == state.nodes.end()) return step.node + " is not in the spec any more";
+  if (auto obstacle = start_obstacle(state, run)) return obstacle;
   const NodeState& node = found->second;
   if (step.means.destructive && !FETTLE_MUTANT(core_restarted_in_traffic)) {
     for (const std::string& name : touched_by(state, run)) {

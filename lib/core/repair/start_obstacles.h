@@ -1,0 +1,29 @@
+// Start obstacles: what would keep a running node from starting again, such as an updated driver or
+// a deleted model. Hosts report them in MemberFacts::lacks. No planned restart or drill stops such
+// a node. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "core/state/state.h"
+
+namespace fettle::core {
+
+/// The key of a node's obstacle. Its value is a clause: `the model /srv/a.gguf is missing`.
+inline std::string start_obstacle_key(const std::string& node) { return "start/" + node; }
+/// The key that a member reports while the disk of its data directory is full.
+inline std::string full_disk_key(const std::string& member) { return "full/" + member; }
+
+/// `chat-a might not start again: …`. Nothing: no obstacle is known, or the node is down and so has
+/// nothing to lose.
+std::optional<std::string> start_obstacle(const State& state, const std::string& node);
+
+/// The same for the node that the current step of a planned restart is about to take out of traffic
+/// or to stop. A rollout has none, since its change may be the remedy.
+std::optional<std::string> start_obstacle(const State& state, const Run& run);
+
+/// One alert text for all obstacles that the member reports; empty: it reports none.
+std::string start_obstacle_alert(const State& state, const MemberFacts& member);
+
+}  // namespace fettle::core
