@@ -247,7 +247,23 @@ class ProcessProbe final : public Probe {
                                          : gpu_use_ == GpuUse::Busy ? "busy"
                                          : gpu_use_ == GpuUse::Idle ? "idle"
                                                                     : "unknown")}};
+    add_rivals(look.readings);
     return look;
+  }
+
+  /// What else on this host may slow the node down.
+  void add_rivals(core::Values& readings) const {
+    std::optional<double> contention;
+    for (const auto& part : processes_->parts()) {
+      contention = std::max(contention, part->state().usage.contention);
+    }
+    constexpr double kSteps = 100;
+    if (contention) readings[core::kContention] = std::round(*contention * kSteps) / kSteps;
+    if (!gpus_->has_driver()) return;
+    const core::GpuRivals rivals = gpus_->rivals_of(processes_->pids());
+    readings[core::kGpuShared] = rivals.shared;
+    readings[core::kGpuContended] = rivals.contended;
+    readings[core::kGpuHot] = rivals.hot;
   }
 
   ProbeContext& context_;

@@ -125,6 +125,10 @@ class Gpus::Reader {
     return use == GpuUse::NoGpu && other_accelerator_ ? GpuUse::Unknown : use;
   }
 
+  [[nodiscard]] core::GpuRivals rivals_of(const std::vector<pid_t>& pids) const {
+    return known_.inventory.rivals_of(pids, KernelLog::now());
+  }
+
   core::GpuFinding evaluate(const core::GpuNode& node) {
     if (!has_driver()) return {.detail = "this host has no NVIDIA driver"};
     if (log_ == nullptr) return {core::Outcome::CannotProbe, path() + " is not read yet"};
@@ -304,6 +308,10 @@ bool Gpus::has_driver() const { return reader_->has_driver(); }
 bool Gpus::is_settled() const { return reader_->is_settled(); }
 GpuUse Gpus::use_of(const std::vector<pid_t>& pids) const { return reader_->use_of(pids); }
 core::GpuFinding Gpus::evaluate(const core::GpuNode& node) { return reader_->evaluate(node); }
+
+core::GpuRivals Gpus::rivals_of(const std::vector<pid_t>& pids) const {
+  return reader_->rivals_of(pids);
+}
 
 std::shared_ptr<void> Gpus::subscribe(std::function<void()> changed) {
   return reader_->subscribe(std::move(changed));

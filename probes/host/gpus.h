@@ -43,6 +43,8 @@ class Gpus {
 
   [[nodiscard]] GpuUse use_of(const std::vector<pid_t>& pids) const;
 
+  [[nodiscard]] core::GpuRivals rivals_of(const std::vector<pid_t>& pids) const;
+
   /// What the GPUs mean for one node. It also remembers which of them the node uses.
   [[nodiscard]] core::GpuFinding evaluate(const core::GpuNode& node);
 

@@ -18,6 +18,14 @@ inline constexpr const char* kAsleep = "asleep";
 inline constexpr const char* kGiven = "given";
 /// Of the probe `process`: Findings::preparing.
 inline constexpr const char* kPreparing = "preparing";
+/// Of the probe `process`: the seconds that its threads waited for a core in the last second. From
+/// kContendedFrom on, other programs slow the node down. It is missing where it was not read.
+inline constexpr const char* kContention = "contention";
+inline constexpr double kContendedFrom = 1.0 / 3;
+/// Of the probe `process`: the fields of GpuRivals.
+inline constexpr const char* kGpuShared = "gpu_shared";
+inline constexpr const char* kGpuContended = "gpu_contended";
+inline constexpr const char* kGpuHot = "gpu_hot";
 /// Of the probes `process` and `director`: for how long work has waited in vain. The fault that
 /// they report began that much earlier.
 inline constexpr const char* kWaited = "waited";

@@ -104,6 +104,8 @@ void GpuInventory::read(const GpuReading& reading, Duration now) {
     if (reading.recovery.value_or(gpu->recovery) != gpu->recovery) gpu->recovery_since = now;
     gpu->recovery = reading.recovery.value_or(gpu->recovery);
     if (reading.utilization.value_or(0) > 0) gpu->busy_at = now;
+    constexpr std::uint32_t kRestsBelow = 20;  // percent
+    if (reading.utilization.value_or(kRestsBelow) < kRestsBelow) gpu->rested_at = now;
     if (reading.pids) note_gpu_processes(*gpu, *reading.pids, now);
     if (reading.ecc_errors) note_ecc_errors(*gpu, *reading.ecc_errors, now);
     note_gpu_heat(*gpu, reading.hot, now);
@@ -144,6 +146,25 @@ void GpuInventory::was_reset(const std::string& uuid, Duration now) {
   std::erase_if(events_, [&](const XidEvent& event) {
     return !event.xid.of_switch && event.xid.pci == gpu->key;
   });
+}
+
+GpuRivals GpuInventory::rivals_of(const std::vector<std::int32_t>& pids, Duration now) const {
+  constexpr Duration kLately = std::chrono::seconds(20);
+  constexpr std::uint64_t kDesktopPart = 5;  // a desktop takes less than a fifth of the memory
+  const auto is_theirs = [&](const KnownGpu& gpu) { return has_any_of(gpu, pids); };
+  const auto is_other = [&](std::int32_t pid) { return std::ranges::count(pids, pid) == 0; };
+  const bool on_some = std::ranges::any_of(gpus_, is_theirs);
+  GpuRivals rivals;
+  for (const KnownGpu& gpu : gpus_) {
+    if (on_some && !is_theirs(gpu)) continue;
+    const GpuReading& last = gpu.last;
+    if (last.hot) rivals.hot = true;
+    if (!last.pids || std::ranges::none_of(*last.pids, is_other)) continue;
+    if (!last.memory_used || *last.memory_used * kDesktopPart >= last.memory_total)
+      rivals.shared = true;
+    if (!gpu.rested_at || now - *gpu.rested_at > kLately) rivals.contended = true;
+  }
+  return rivals;
 }
 
 GpuUse GpuInventory::use_of(const std::vector<std::int32_t>& pids, Duration now) const {

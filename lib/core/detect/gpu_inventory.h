@@ -37,6 +37,7 @@ struct KnownGpu {
   std::optional<Duration> read_at;  // the last reading that did not fail
   Duration recovery_since{0};
   std::optional<Duration> busy_at;
+  std::optional<Duration> rested_at;
   std::optional<Duration> hot_since;
   Duration hot_at{0};
   /// Its processes, and when each appeared; 0 for those of the first list.
@@ -83,6 +84,7 @@ class GpuInventory {
   /// Each GPU that NVML counted at its last start has had a reading.
   [[nodiscard]] bool is_complete() const { return awaited_ && awaited_->empty(); }
   [[nodiscard]] GpuUse use_of(const std::vector<std::int32_t>& pids, Duration now) const;
+  [[nodiscard]] GpuRivals rivals_of(const std::vector<std::int32_t>& pids, Duration now) const;
 
   template <typename Archive>
   friend void fields(Archive& ar, GpuInventory& v) {

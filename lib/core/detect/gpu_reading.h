@@ -46,6 +46,15 @@ void fields(Archive& ar, GpuReading& v) {
   ar(v.recovery, v.hot);
 }
 
+/// What may slow some processes down at their GPUs. If they are on none, all GPUs count.
+struct GpuRivals {
+  /// Another process is there, and more memory is in use than a desktop takes.
+  bool shared = false;
+  /// Another process is there, and the GPU has not rested lately. NVML does not say who works.
+  bool contended = false;
+  bool hot = false;  // GpuReading::hot
+};
+
 /// Whether some processes use GPU time.
 enum class GpuUse : std::uint8_t {
   NoGpu,    // the host has none, or none of the processes is on one

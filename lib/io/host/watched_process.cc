@@ -304,6 +304,30 @@ ProcessGroup::ProcessGroup(pid_t main, const std::string& name, bool is_containe
   }
 }
 
+std::optional<double> ProcessGroup::read_contention(const GroupUsage& usage) const {
+  // Each thread costs a read, so a large group is skipped while it uses no CPU at all.
+  constexpr std::size_t kFewThreads = 64, kThreadsMax = 4096, kLineBytesMax = 128;
+  const bool rests = std::exchange(waits_->cpu, usage.cpu) == usage.cpu;
+  if (rests && waits_->count > kFewThreads) {
+    waits_->threads.skip(usage.at);
+    return std::nullopt;
+  }
+  CoreWait::Threads threads;
+  for (const pid_t pid : usage.pids) {
+    const std::string folder = proc_folder(pid) + "/task";
+    for (const std::string& file : paths_in(folder, "/schedstat", DT_DIR)) {
+      if (threads.size() == kThreadsMax) break;
+      const std::string line = read_file(file, kLineBytesMax).value_or("");
+      const std::vector<std::string_view> counts = split_at(line, ' ');
+      if (counts.size() < 2 || leading_number(counts[0]) == 0) continue;
+      threads[static_cast<pid_t>(leading_number(file.substr(folder.size() + 1)))] = {
+          core::Duration(leading_number(counts[0])), core::Duration(leading_number(counts[1]))};
+    }
+  }
+  waits_->count = threads.size();
+  return waits_->threads.take(std::move(threads), usage.at);
+}
+
 GroupUsage ProcessGroup::read(bool with_details) const {
   std::vector<pid_t> pids = folder_.empty() ? descendants_of(main_) : members_of(folder_);
   std::ranges::sort(pids);
@@ -331,6 +355,7 @@ GroupUsage ProcessGroup::read(bool with_details) const {
   // A process that was left out may be the one that works.
   if (!with_details || pids.size() == kUnitProcessesMax) usage.details.reset();
   usage.at = Loop::now();
+  usage.contention = read_contention(usage);
   return usage;
 }
 

@@ -6,11 +6,13 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "core/model/time.h"
+#include "io/host/core_wait.h"
 #include "io/loop/descriptor.h"
 
 namespace fettle::io {
@@ -65,6 +67,8 @@ struct GroupUsage {
   bool compiles = false;    // a process is a compiler or a build tool
   bool has_engine = false;  // a process is one in which a known inference engine computes
   std::optional<Details> details;
+  /// CoreWait's result since the previous reading. Nothing: it was not read.
+  std::optional<double> contention;
 };
 
 struct GroupMember {
@@ -88,6 +92,15 @@ class ProcessGroup {
   pid_t main_;
   bool is_container_;
   std::string folder_;  // of the control group; empty: there is none
+
+  /// What read() keeps for `contention`. Copies share it, so only one thread may read them.
+  struct Waits {
+    CoreWait threads;
+    core::Duration cpu{0};
+    std::size_t count = 0;  // of threads
+  };
+  [[nodiscard]] std::optional<double> read_contention(const GroupUsage& usage) const;
+  std::shared_ptr<Waits> waits_ = std::make_shared<Waits>();
 };
 
 }  // namespace fettle::io
