@@ -1,7 +1,7 @@
-// Happy path: read the engine's counters → those that are asked for, as readings → Pass. What they
-// mean one after the other is decided in core/detect/signals.h.
-// Failures: none. Without an answer, or without the counters that are asked for, there is nothing
-// to see: an engine may have them switched off, or at a port that is closed.
+// Happy path: read the engine's slots and counters → those that are asked for, as readings → Pass.
+// What they mean one after the other is decided in core/detect/signals.h. Failures: none. Without
+// an answer, or without the counters that are asked for, there is nothing to see: an engine may
+// have them switched off, or at a port that is closed.
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -11,6 +11,7 @@
 #include "probes/metrics_gate.h"
 #include "probes/metrics_page.h"
 #include "probes/probed_node.h"
+#include "probes/slots/node_slots.h"
 #include "probes/vllm_state.h"
 
 namespace fettle::probes {
@@ -27,19 +28,80 @@ class EngineProbe final : public Probe {
         node_(target, context) {
     if (reads_vllm_sleep(options_)) sleep_.emplace(target, node_, context);
     const auto of_llamacpp = [](const std::string& name) { return name.starts_with("llamacpp:"); };
-    if (std::ranges::any_of(core::list_option(options_, core::kHeartbeat), of_llamacpp)) {
+    const std::string slots = core::text_option(options_, "slots");
+    const std::vector<std::string> heartbeat = core::list_option(options_, core::kHeartbeat);
+    if (slots == "node" || std::ranges::any_of(heartbeat, of_llamacpp)) {
       gate_.emplace(target, context);
+    }
+    // Counters that an operator has named for Ollama, as of an exporter, replace its runners.
+    if (slots == "node" || (slots == "runners" && heartbeat.empty())) {
+      slots_.emplace(target, context);
     }
   }
 
-  void look(core::Duration timeout, Done done) override {
-    if (!gate_) return read(timeout, std::move(done), "");
+  void look(core::Duration timeout, Done report) override {
+    const Done done = [this, report = std::move(report)](Look look) {
+      report(with_users(std::move(look)));
+    };
+    if (!gate_) return slots_ ? read_runners(timeout, done) : read(timeout, done, "");
     gate_->pass(timeout, done, [this, done, end = io::Loop::now() + timeout](const auto& query) {
-      read(end - io::Loop::now(), done, query);
+      slots_ ? read_slots(end, done, query) : read(end - io::Loop::now(), done, query);
     });
   }
 
  private:
+  void read_runners(core::Duration timeout, const Done& done) {
+    const bool reads = slots_->has_work() || !slots_->are_known();
+    const auto finish = [this, done, reads, began = io::Loop::now()] {
+      done(slots_->are_known() ? with_slots(reads, began) : slots_->why_unknown());
+    };
+    reads ? slots_->read_runners(timeout, finish) : slots_->skip(finish);
+  }
+
+  /// The metrics follow, for the length of the queue. Both paths block together.
+  void read_slots(core::Time end, const Done& done, const std::string& query) {
+    const bool reads =
+        slots_->has_work() || !slots_->are_known() || !metrics_.empty() || query != query_;
+    const core::Time began = io::Loop::now();
+    const auto finish = [=, this](Look metrics) {
+      const bool are_off = metrics.cause.obstacle == core::Obstacle::NoMetrics;
+      const bool failed = metrics.outcome != core::Outcome::Pass && !are_off;
+      if (failed || !slots_->are_known()) return done(std::move(metrics));
+      metrics_ = std::move(metrics.readings);
+      done(with_slots(reads, began));
+    };
+    const auto read_metrics = [=, this] {
+      if (slots_->is_silent()) return done(with_slots(true, began));
+      read(end - io::Loop::now(), finish, query);
+    };
+    reads ? slots_->read_node(query, end - began, read_metrics) : read_metrics();
+  }
+
+  /// Slots that were not read just now give no readings: a request may run there unseen.
+  Look with_slots(bool were_read, core::Time began) {
+    Look look{
+        .outcome = core::Outcome::Pass, .readings = metrics_, .latency = io::Loop::now() - began};
+    slots_->add_to(look);
+    if (!were_read) look.readings.clear();
+    if (gate_ && gate_->has_several_models()) look.step.model.reset();
+    return look;
+  }
+
+  /// Adds what this host's load balancer knows of the node's requests.
+  Look with_users(Look look) const {
+    if (look.outcome != core::Outcome::Pass) return look;
+    const core::UsersSay users = node_.users();
+    if (users.unanswered > 0) look.readings[core::kGiven] = double(users.unanswered);
+    const bool multimodal = gate_    ? gate_->is_multimodal()
+                            : slots_ ? slots_->has_multimodal_runner()
+                                     : gets_media_;
+    const double running = core::EngineCounters::in(look.readings).running.value_or(0);
+    // A canary runs beside others, unless it may wait for a slot.
+    const double own = node_.record().canary_waits && !look.step.from_slots ? 1 : 0;
+    look.step.may_prepare = core::may_prepare(look.step, users, multimodal, running - own);
+    return look;
+  }
+
   void read(core::Duration timeout, Done done, const std::string& query) {
     if (!page_ || query != query_) {
       query_ = query;
@@ -53,8 +115,9 @@ class EngineProbe final : public Probe {
       if (look.cause.status == 501 || look.cause.status == 404) {
         look.cause.obstacle = core::Obstacle::NoMetrics;
         look.detail = std::string("its metrics are off: ") +
-                      (gate_ ? "start it with --metrics" : "switch them on, or set `path`") + " (" +
-                      look.detail + ")";
+                      (gate_ ? "start it with --metrics, or without --no-slots"
+                             : "switch them on, or set `path`") +
+                      " (" + look.detail + ")";
       }
       for (auto& [rank, readings] : look.ranks) fold_vllm_series(readings);
       add_sleep(std::move(look), done);
@@ -88,13 +151,12 @@ class EngineProbe final : public Probe {
     responded_ = true;
     note_prompt_sizes();
     note_corrupted_requests(found, node_.record());
+    gets_media_ = may_get_media(found);
     fold_vllm_series(found);
     if (found.empty()) {
       return page_->lacks("none of the counters in the spec is there");
     }
     if (gate_) gate_->read(found);
-    const core::UsersSay users = context_.users ? context_.users(target_.node) : core::UsersSay{};
-    if (users.unanswered > 0) found[core::kGiven] = double(users.unanswered);
     const bool beats = found.contains(core::kHeartbeat);
     page_->answer(core::Outcome::Pass, beats ? "" : std::string(core::kNotThere) + core::kHeartbeat,
                   std::move(found));
@@ -110,6 +172,9 @@ class EngineProbe final : public Probe {
   std::optional<MetricsGate> gate_;  // for llama.cpp
   std::string query_;                // that `page_` asks with
   std::optional<MetricsPage> page_;
+  bool gets_media_ = true;
+  std::optional<NodeSlots> slots_;
+  core::Values metrics_;  // the newest beside the slots; empty: they are off
 };
 
 }  // namespace

@@ -33,6 +33,10 @@ void MetricsGate::pass(core::Duration timeout, Probe::Done done, Open open) {
   const auto told = [this](const std::string& body) {
     const nlohmann::json props = parse_json(body);
     can_sleep_ = props.contains("is_sleeping");
+    const nlohmann::json& modalities = field(props, "modalities");
+    multimodal_ =
+        !modalities.is_object() || std::count(modalities.begin(), modalities.end(), true) > 0;
+    several_models_ = false;
     if (text_field(props, "role") == "router") {
       return get("/v1/models", [this](const std::string& list) { at_router(list); });
     }
@@ -64,6 +68,8 @@ void MetricsGate::at_router(const std::string& list) {
     return rest("no model is loaded and awake");
   }
   if (std::exchange(model_, best->id) != best->id) idle_readings_ = 0;
+  several_models_ =
+      std::ranges::count(listed.models, ListedModel::State::Loaded, &ListedModel::state) > 1;
   if (best->may_sleep) node_.record().sleeps = true;
   open_unless_idle();
 }

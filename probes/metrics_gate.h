@@ -1,6 +1,6 @@
-// MetricsGate: decides whether and where the `engine` probe may read llama.cpp's metrics. The
-// thread that computes answers /metrics, so a request there wakes a sleeping server and restarts
-// its idle time; at a router it loads the model that it names.
+// MetricsGate: decides whether and where the `engine` probe may read llama.cpp's metrics and
+// slots. A request for either wakes a sleeping server and restarts its idle time; at a router it
+// loads the model that it names.
 #pragma once
 
 #include <functional>
@@ -23,6 +23,9 @@ class MetricsGate {
   void pass(core::Duration timeout, Probe::Done done, Open open);
   /// Takes what the probe has read.
   void read(const core::Values& readings);
+  /// By the last pass: the model may take pictures or sound, which a router does not say.
+  bool is_multimodal() const { return multimodal_; }
+  bool has_several_models() const { return several_models_; }
 
  private:
   void get(const std::string& path, std::function<void(const std::string& body)> then);
@@ -37,6 +40,8 @@ class MetricsGate {
   std::optional<core::Value> heartbeat_;
   int idle_readings_ = 0;  // in a row
   bool can_sleep_ = false;
+  bool multimodal_ = true;
+  bool several_models_ = false;
   std::optional<core::Time> trial_ends_;
   Asker asker_;
 };

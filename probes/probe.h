@@ -43,6 +43,7 @@ struct Look {
   core::ProbeCause cause{};
   bool unconnected = false;                        // core::Sample::unconnected
   std::optional<core::Measurement> measurement{};  // with a key of this probe
+  core::StepFacts step{};
 };
 
 class Probe {

@@ -247,6 +247,10 @@ class ProcessProbe final : public Probe {
                                          : gpu_use_ == GpuUse::Busy ? "busy"
                                          : gpu_use_ == GpuUse::Idle ? "idle"
                                                                     : "unknown")}};
+    // A wrapper's processes show nothing of what hinders the engine.
+    if (all_parts_local_ && idle_.sees_engine()) {
+      look.readings[core::kHindered] = preparation_.hinders();
+    }
     add_rivals(look.readings);
     return look;
   }

@@ -137,7 +137,8 @@ void Scheduler::finished(const Target& target, core::Time began, Look look) {
                                                 .agreement = std::move(look.agreement),
                                                 .cause = look.cause,
                                                 .unconnected = look.unconnected,
-                                                .measurement = std::move(look.measurement)});
+                                                .measurement = std::move(look.measurement),
+                                                .step = look.step});
   if (is_interruption(judgement.seen, target.spec.from)) {
     context_.memory->interrupt(services_[target.id], target.node);
   }

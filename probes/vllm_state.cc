@@ -11,6 +11,7 @@ namespace {
 
 constexpr const char* kOldMemory = "old kv";
 constexpr const char* kCorrupted = "corrupted";
+constexpr const char* kMedia = "media";
 constexpr const char* kAwake = "awake";
 
 bool is_vllm_sleep_series(const std::string& series) {
@@ -26,6 +27,7 @@ bool reads_vllm_sleep(const core::Options& options) {
 void want_vllm_series(MetricsPage::Wanted& wanted) {
   if (std::ranges::count(wanted[core::kMemory], "vllm:kv_cache_usage_perc") > 0) {
     wanted[kOldMemory] = {"vllm:gpu_cache_usage_perc"};
+    wanted[kMedia] = {"vllm:mm_cache_queries_total"};
     wanted[kCorrupted] = {"vllm:corrupted_requests_total"};
   }
   if (std::ranges::any_of(wanted[core::kAsleep], is_vllm_sleep_series)) {
@@ -49,8 +51,13 @@ bool alone_corrupts_requests(const ProbedNode& node) {
   return has_witness;
 }
 
+bool may_get_media(const core::Values& found) {
+  return core::reading_in<double>(found, kMedia) != 0.0;
+}
+
 void fold_vllm_series(core::Values& found) {
   found.erase(kCorrupted);
+  found.erase(kMedia);
   if (const auto old = found.extract(kOldMemory)) found.try_emplace(core::kMemory, old.mapped());
   const auto awake = found.extract(kAwake);
   if (awake && awake.mapped() == core::Value(0.0)) found[core::kAsleep] = 1.0;

@@ -20,6 +20,9 @@ bool reads_vllm_sleep(const core::Options& options);
 void want_vllm_series(MetricsPage::Wanted& wanted);
 /// Turns what was found of them into the readings `kv` and `asleep`.
 void fold_vllm_series(core::Values& found);
+/// False only if the engine counts the pictures and sounds that it gets, and has had none. Call it
+/// before fold_vllm_series().
+bool may_get_media(const core::Values& found);
 
 /// Before fold_vllm_series().
 void note_corrupted_requests(const core::Values& found, NodeRecord& record);

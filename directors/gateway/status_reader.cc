@@ -61,7 +61,8 @@ core::RequestsLook look_of_attempts(const std::vector<gateway::RunningAttempt>& 
                             .age = attempt.age,
                             .first_token = attempt.first_token,
                             .due = attempt.due,
-                            .model = attempt.model});
+                            .model = attempt.model,
+                            .prepares = attempt.prepares});
   }
   return look;
 }

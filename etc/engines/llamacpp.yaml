@@ -1,7 +1,7 @@
-# The server of llama.cpp; it returns 503 while it loads. The counters are there with --metrics. It
-# responds to nothing while it reads a long prompt, which may take a processor a minute. It writes six
-# digits of a counter: after ten million steps one sees each hundredth, and after a hundred million
-# each thousandth. For routers and --sleep-idle-seconds see docs/engines/llamacpp.md.
+# The server of llama.cpp; it returns 503 while it loads. Its slots show progress by default, and
+# --metrics adds the length of the queue. One batch of a long prompt may take a CPU minutes. A metric
+# has six digits: after ten million steps one sees each hundredth, and after a hundred million each
+# thousandth. For routers and --sleep-idle-seconds see docs/engines/llamacpp.md.
 version: 1
 engines:
   - name: llamacpp
@@ -15,6 +15,8 @@ engines:
         timeout: 1m
         fall: 1
         rise: 1
+        slots: node
+        by_steps: true
         longest_prefill: 5m
         heartbeat: "llamacpp:n_decode_total"
         running: "llamacpp:requests_processing"

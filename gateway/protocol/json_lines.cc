@@ -104,7 +104,7 @@ void each(Is<RunningAttempt> auto& v, auto&& f) {
   f("id", v.id), f("server", v.server), f("inference", v.inference);
   f("request_bytes", v.request_bytes), f("age_us", v.age), f("progress", v.progress);
   f("first_token_us", v.first_token), f("client_paced", v.client_paced);
-  f("due", v.due), f("model", v.model);
+  f("due", v.due), f("model", v.model), f("prepares", v.prepares);
 }
 void each(Is<ServiceStatus> auto& v, auto&& f) {
   f("listen", v.listen), f("listen_fails", v.listen_fails), f("servers", v.servers);

@@ -203,6 +203,7 @@ struct RunningAttempt {
   bool client_paced = false;  // the client still sends, or does not read
   TokensDue due = TokensDue::Never;
   std::uint64_t model = 0;  // a hash of the name that it asks for
+  bool prepares = false;    // RequestFacts::needs_preparing
 };
 
 struct ServiceStatus {

@@ -133,7 +133,8 @@ RunningAttempt Attempt::running(Time now) const {
           .progress = report_.progress,
           .first_token = report_.first_token,
           .due = report_.due,
-          .model = report_.model};
+          .model = report_.model,
+          .prepares = needs_preparing};
 }
 
 void Attempt::connected() { exchange_.connected(*this); }

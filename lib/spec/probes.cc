@@ -80,6 +80,8 @@ void change_probe(Section& section, Reader& reader, const core::KindSpec& kind,
   for (const auto& [name, value] : probe.options) {
     if (!reader.has(name)) options[name] = value;
   }
+  // A `longest_prefill` in the spec wins over the steps of the profile.
+  if (reader.has("longest_prefill") && !reader.has("by_steps")) options.erase("by_steps");
   probe.options = std::move(options);
   check_readings(reader, kind);
   take_keys(section, reader, probe, core::readings_of(kind, probe.options));

@@ -20,6 +20,7 @@ file(GLOB judge_tests RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS det
 fettle_test(request_judge_test SOURCES ${judge_tests} TIMEOUT 900)
 fettle_sanitize(request_judge_test lib/base/*.cc lib/core/detect/requests/*.cc lib/core/detect/outage/*.cc
   lib/core/detect/canary_speed.cc lib/core/detect/counted_requests.cc lib/core/detect/signals.cc
+  lib/core/detect/slot_progress.cc lib/core/detect/step_limit.cc
   lib/core/detect/user_requests.cc lib/core/detect/usual_kind.cc lib/core/detect/versions.cc
   lib/core/model/losses.cc lib/core/model/model.cc lib/core/model/time.cc lib/core/model/value.cc
   lib/core/model/words.cc)

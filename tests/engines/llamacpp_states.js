@@ -51,6 +51,17 @@ const withLogprobs = (variant) => ({
   ]),
 });
 
+/** @type {(what: string, body: object, sign: RegExp) => State} */
+const slotsDuring = (what, body, sign) => ({
+  comment: `With one slot and without --metrics, during ${what}.`,
+  options: serves({}, '--parallel', '1', '--ctx-size', '8192'),
+  async record(server, capture) {
+    begin(server, ['/v1/completions', body]);
+    await server.until('the request runs', async () => sign.test((await server.ask('/slots')).body));
+    await capture.ask(server, [['/slots'], ['/props'], ['/metrics']]);
+  },
+});
+
 /** @type {Record<string, State>} */
 const STATES = {
   logprobs: withLogprobs({}),
@@ -70,7 +81,13 @@ const STATES = {
       await capture.ask(server, [['/health'], ['/metrics']]);
     },
   },
-  uncounted: { comment: 'Without --metrics.', record: asks([['/metrics']]) },
+  uncounted: {
+    comment: 'Without --metrics, and with --no-slots.',
+    options: serves({}, '--no-slots'),
+    record: asks([['/metrics'], ['/slots']]),
+  },
+  reading: slotsDuring('a long prompt', { prompt: 'abcdefg '.repeat(900), max_tokens: 1 }, /"is_processing":true/),
+  writing: slotsDuring('a long response', { prompt: 'hi', max_tokens: 5000 }, /"n_decoded":\d\d/),
   loading: {
     comment: 'The load does not end: the model file is a FIFO.',
     neverReady: true,

@@ -111,7 +111,9 @@ TEST_F(Engines, AReadyServerPassesAllThatItsProfileAsks) {
     for (const core::ProbeSpec& probe : service_of(engine, engine.model).probes) {
       SCOPED_TRACE(engine.name + ", " + probe.name);
       const Look seen = look(engine, probe.name);
-      EXPECT_EQ(seen.outcome, Outcome::Pass) << seen.detail;
+      // Ollama's runners show only on its host (slots_test.cc).
+      const bool unseen = core::text_option(probe.options, "slots") == "runners";
+      EXPECT_EQ(seen.outcome, unseen ? Outcome::Nothing : Outcome::Pass) << seen.detail;
       if (probe.kind == "engine") {
         EXPECT_EQ(seen.readings, engine.counters);
       }

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <string_view>
 
+#include "core/health/hang_limit.h"
 #include "core/model/container_name.h"
 #include "core/repair/next/next_act.h"
 #include "core/state/hold.h"
@@ -76,6 +77,17 @@ nlohmann::ordered_json next_act_view(const core::State& state, const std::string
           {"at", wall_time_view(state, next.at)},
           {"text", next.text},
           {"key", next.key}};
+}
+
+nlohmann::ordered_json hang_limit_view(const core::State& state, const std::string& node) {
+  const core::AppliedLimit limit = core::hang_limit_of(state, node);
+  const core::HangLimitRow& row = core::row_of(limit.row);
+  std::string text = std::string(row.evidence) + ", for " + core::to_string(limit.length);
+  if (limit == core::AppliedLimit{core::HangLimit::Steps, row.length}) text += " and five steps";
+  return {{"name", row.name},
+          {"seconds", limit.length / std::chrono::seconds(1)},
+          {"text", text},
+          {"key", row.key}};
 }
 
 std::string meaning_of(core::Rule rule) {

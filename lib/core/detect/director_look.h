@@ -62,6 +62,7 @@ struct RequestLook {
   Duration first_token{0};                     // from its start; zero: none yet
   TokensDue due = TokensDue::Never;
   std::uint64_t model = 0;  // a hash of the name that it asks for
+  bool prepares = false;    // it has a picture or a grammar
 };
 
 struct RequestsLook {

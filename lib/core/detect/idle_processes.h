@@ -70,6 +70,8 @@ class IdleProcesses {
   [[nodiscard]] bool take(const ProcessSample& sample);
 
   [[nodiscard]] bool is_hung() const { return hung_; }
+  /// The processes are known as an engine, or have been seen to compute.
+  [[nodiscard]] bool sees_engine() const { return last_.is_engine || seen_busy_; }
   /// The node has work that waits, as of the last sample.
   [[nodiscard]] bool has_work() const { return work_since_ != kNever; }
   /// Whether the next samples need `waits_for_disk` and a known `gpu`, which cost more to read.

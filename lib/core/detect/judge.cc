@@ -77,15 +77,18 @@ bool Judge::calls(const ProbeState& probe) {
   return !is_bad(probe.grade) || probe.looked - probe.streak_began < kCallsFor;
 }
 
-Judgement Judge::observe(const Sample& sample, Duration loop_lag) {
-  const auto found = nodes_.find(sample.node);
+Judgement Judge::observe(const Sample& taken, Duration loop_lag) {
+  const auto found = nodes_.find(taken.node);
   if (found == nodes_.end()) return {};
   NodeState& node = found->second;
   const auto probe = std::ranges::find_if(
-      node.probes, [&](const ProbeState& p) { return p.spec.name == sample.probe; });
+      node.probes, [&](const ProbeState& p) { return p.spec.name == taken.probe; });
   if (probe == node.probes.end()) return {};
+  const std::optional<Sample> hung =
+      probe->spec.kind == "process" ? signals_.processes(taken) : std::nullopt;
+  const Sample& sample = hung ? *hung : taken;
   const Outcome ruled = probe->rules.outcome(sample);
-  const std::string why = probe->rules.why(sample, ruled);
+  const std::string why = hung ? hung->detail : probe->rules.why(sample, ruled);
   if (probe->spec.affects == Affects::None) return {.seen = ruled, .why = why};
   Outcome seen = signals_.outcome(node.service, probe->spec.question(), sample, ruled);
   const bool loaded = is_under_load(node, *probe, sample, seen, loop_lag);
@@ -162,6 +165,10 @@ bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& samp
   if (outcome == Outcome::NoProgress && is_progress(probe.spec.question())) {
     now = signals_.frozen(sample.node, probe.spec.options);
   }
+  if (is_progress(probe.spec.question())) now.limit = signals_.limit(sample.node);
+  // Idle processes fail this probe too, and have no measurement.
+  if (probe.spec.kind == "process")
+    now.frozen = outcome == Outcome::NoProgress && sample.measurement;
   const auto status = sample.readings.find("status");
   now.unavailable = outcome == Outcome::BadStatus && status != sample.readings.end() &&
                     status->second == Value(kUnavailable);
@@ -413,7 +420,8 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
       opinion.findings = is_bad(probe.grade) ? probe.findings
                                              : Findings{.queued = probe.findings.queued,
                                                         .preparing = probe.findings.preparing,
-                                                        .accepted = probe.findings.accepted};
+                                                        .accepted = probe.findings.accepted,
+                                                        .limit = probe.findings.limit};
       opinion.measurement = probe.measurement;
       opinion.host.text = probe.host.text;
       opinion.host.remedy = probe.host.remedy;

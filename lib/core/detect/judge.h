@@ -87,7 +87,7 @@ class Judge {
 
   /// Counts one sample; samples come in the order in which the looks ended. `loop_lag` is the
   /// observer's own recent lag (self-doubt). What is not watched is ignored.
-  Judgement observe(const Sample& sample, Duration loop_lag);
+  Judgement observe(const Sample& taken, Duration loop_lag);
 
   /// Every opinion as it stands, with the sequence it was returned under, ages taken at `now`; for
   /// a new leader or a new link; by node. Nodes that nothing was returned about are left out.

@@ -22,14 +22,17 @@ class Preparation {
   /// `waits`: the node has work that waits.
   void take(const ProcessSample& sample, bool waits) {
     const bool loads = disk_reads_ && sample.disk_reads >= *disk_reads_ + kLoadingBytes;
-    disk_reads_ = sample.disk_reads;
     if (loads || sample.compiles) until_ = sample.at + kLastsAfterSign;
+    hinders_ = sample.at < until_ || sample.disk_reads != disk_reads_;
+    disk_reads_ = sample.disk_reads;
     if (waits) waited_until_ = sample.at + kLastsAfterSign;
     const bool both = sample.at < std::min(until_, waited_until_);
     since_ = both ? std::min(since_, sample.at) : kNever;
     explains_ = both && sample.at - since_ < kExplainsAtMost;
   }
   [[nodiscard]] bool explains_waiting() const { return explains_; }
+  /// A step may take any time now: the processes compile, load, read from disk or swap.
+  [[nodiscard]] bool hinders() const { return hinders_; }
 
  private:
   std::optional<std::uint64_t> disk_reads_;
@@ -37,6 +40,7 @@ class Preparation {
   Time waited_until_;  // there are gaps between canaries too
   Time since_ = kNever;
   bool explains_ = false;
+  bool hinders_ = false;
 };
 
 }  // namespace fettle::core

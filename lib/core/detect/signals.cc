@@ -21,7 +21,10 @@ void follow(std::optional<Time>& since, bool is_so, Time at) {
 void Signals::watch(const std::vector<Watch>& watches) {
   std::set<std::string> nodes;
   std::map<std::string, std::map<std::string, std::uint64_t>> versions;  // by service and node
+  options_.clear();
   for (const Watch& watch : watches) {
+    const auto reader = std::ranges::find(watch.probes, kProgress, &ProbeSpec::question);
+    if (reader != watch.probes.end()) options_[watch.node] = reader->options;
     nodes.insert(watch.node);
     versions[watch.service][watch.node] = watch.version;
   }
@@ -54,6 +57,8 @@ Outcome Signals::outcome(const std::string& service, const Question& question, c
     if (engine != engines_.end()) {
       engine->second.stood = engine->second.owes_canary = false;
       if (gone) engine->second.still_since.reset();
+      if (gone && !is_canary(question)) engine->second.steps = {};
+      if (seen == Outcome::Pass) engine->second.steps.canary(sample);
     }
   }
   return is_canary(question) ? canary(service, sample, seen) : seen;
@@ -78,6 +83,7 @@ Outcome Signals::canary(const std::string& service, const Sample& sample, Outcom
   if (const auto engine = engines_.find(sample.node); engine != engines_.end()) {
     engine->second.owes_canary = engine->second.moves_since < sample.at;
   }
+  if (waits_for_slot(sample)) return Outcome::Full;
   if (!moves(sample)) return seen;
   // Behind other requests it shows nothing of the node's speed.
   const bool queued = engines_.at(sample.node).waiting > 1;
@@ -112,13 +118,17 @@ Outcome Signals::progress(const Sample& sample) {
   } else {
     engine.still_since.reset();
     engine.moves_since.reset();
+    engine.counters.running = now.running;
+    rests = sample.step.from_slots;
   }
   engine.looked = sample.at;
   engine.waiting = now.waiting.value_or(0);
   follow_ranks(engine, sample);
   engine.asleep = reading_in<double>(sample.readings, kAsleep).value_or(0) > 0;
+  if (engine.asleep) engine.still_since.reset();
+  engine.steps.counters(sample, engine.still_since);
+  engine.hung = engine.hung && still;
   if (engine.asleep) {
-    engine.still_since.reset();
     engine.stuck_since.reset();
     engine.ranks.clear();
     engine.stood = engine.owes_canary = false;
@@ -127,8 +137,9 @@ Outcome Signals::progress(const Sample& sample) {
   const auto lasts = [&](const std::optional<Time>& since, Duration length) {
     return since && sample.at - *since >= length;
   };
-  engine.stood = lasts(engine.still_since, kStill) || lasts(engine.stuck_since, kStuck) ||
-                 a_rank_stands(engine, kStill) || (still && still_stands(sample.node));
+  engine.stood = lasts(engine.still_since, engine.steps.stalls_after(kStill)) || engine.hung ||
+                 lasts(engine.stuck_since, kStuck) || a_rank_stands(engine, kStill) ||
+                 (still && still_stands(sample.node));
   if (engine.stood) return Outcome::NoProgress;
   return rests && asked_in_vain(sample.node) ? Outcome::Nothing : Outcome::Pass;
 }
@@ -165,9 +176,49 @@ Findings Signals::frozen(const std::string& node, const Options& options) const 
   const auto found = engines_.find(node);
   if (found == engines_.end()) return {};
   const Engine& engine = found->second;
-  const Duration prefill = longest_prefill_in(options).value_or(kHangsAfterNoProgress);
+  const auto [row, prefill] = engine.steps.fixed_limit(options);
+  if (row == HangLimit::Silence) return {};
   return {.frozen = engine.still_since && engine.looked - *engine.still_since >= prefill,
           .rank_frozen = a_rank_stands(engine, prefill)};
+}
+
+std::optional<AppliedLimit> Signals::limit(const std::string& node) const {
+  const auto engine = engines_.find(node);
+  if (engine == engines_.end() || !options_.contains(node)) return std::nullopt;
+  const Options& options = options_.at(node);
+  // Each change costs a log entry, so the limit of the present step is reported only in a stall.
+  const StepLimit& steps = engine->second.steps;
+  const AppliedLimit limit =
+      engine->second.stood ? steps.limit(options) : steps.usual_limit(options);
+  const Duration fixed = longest_prefill_in(options).value_or(kHangsAfterNoProgress);
+  if (limit == AppliedLimit{HangLimit::Counters, fixed}) return std::nullopt;
+  return limit;
+}
+
+std::optional<Sample> Signals::processes(const Sample& sample) {
+  const auto found = engines_.find(sample.node);
+  if (found == engines_.end() || !options_.contains(sample.node)) return std::nullopt;
+  Engine& engine = found->second;
+  const std::uint64_t life = sample.host.life != 0 ? sample.host.life : engine.life;
+  if (engine.life != 0 && engine.life != life) engine = {};
+  engine.life = life;
+  engine.steps.host(sample);
+  const Options& options = options_.at(sample.node);
+  // A gauge may be out of date, and a grammar holds up only its own request. A canary shows both.
+  const bool has_work =
+      engine.steps.has_slots() ? engine.counters.running > 0.0 : engine.owes_canary;
+  engine.hung = engine.still_since && has_work && engine.steps.is_fresh(sample.at) &&
+                (engine.hung || engine.steps.is_reached(options));
+  if (!engine.hung || sample.outcome != Outcome::Pass) return std::nullopt;
+  const Duration length = engine.steps.limit(options).length;
+  const Duration waited = sample.at - *engine.still_since;
+  Sample hung = sample;
+  hung.outcome = Outcome::NoProgress;
+  hung.detail = hung.host.text = "it hangs: it has work, and its counters have stopped";
+  hung.host.remedy = Remedy::Restart;
+  hung.readings[kWaited] = waited;
+  hung.measurement = {Measurement::Of::Pause, seconds_in(waited), std::nullopt, seconds_in(length)};
+  return hung;
 }
 
 std::optional<Measurement> Signals::measurement(const std::string& service, const std::string& node,
@@ -180,10 +231,10 @@ std::optional<Measurement> Signals::measurement(const std::string& service, cons
   const Engine& engine = found->second;
   if (!engine.still_since || engine.looked - *engine.still_since < kStill) return std::nullopt;
   const bool hangs = frozen(node, options).frozen;
-  const Duration prefill = longest_prefill_in(options).value_or(kHangsAfterNoProgress);
+  const Duration prefill = engine.steps.fixed_limit(options).length;
   return Measurement{.of = Measurement::Of::Pause,
                      .measured = seconds_in(engine.looked - *engine.still_since),
-                     .limit = seconds_in(hangs ? prefill : kStill),
+                     .limit = seconds_in(hangs ? prefill : engine.steps.stalls_after(kStill)),
                      .key = hangs ? "longest_prefill" : ""};
 }
 
@@ -207,6 +258,15 @@ bool Signals::asked_in_vain(const std::string& node) const {
 bool Signals::sleeps(const std::string& node) const {
   const auto engine = engines_.find(node);
   return engine != engines_.end() && engine->second.asleep;
+}
+
+/// Its slots are busy, and their step is not overdue. They do not show how long their queue is.
+bool Signals::waits_for_slot(const Sample& canary) const {
+  const auto found = engines_.find(canary.node);
+  if (found == engines_.end()) return false;
+  const Engine& engine = found->second;
+  return engine.steps.has_slots() && engine.steps.is_fresh(canary.at + canary.latency) &&
+         engine.counters.running > 0.0 && !engine.stood;
 }
 
 /// Its counters moved between two looks after the canary had been sent, and have not stood for long

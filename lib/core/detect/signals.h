@@ -10,8 +10,10 @@
 //   is gone or a canary gets a response: that the clients gave up, or that the counters cannot be
 //   read any more, is no good news.
 //
-// - Frozen: no progress for the probe's `longest_prefill`, or else for kHangsAfterNoProgress. Where
-//   an engine counts each rank apart, one that stands still beside others that move counts too.
+// - Frozen: no progress for the limit that StepLimit chooses. Where an engine counts each rank
+// apart,
+//   one that stands still beside others that move counts too. The row `steps` needs sight of the
+//   node's processes, so its host reports that hang by their probe, as it does idle ones.
 //
 // - Full: a canary was not answered in time, but the heartbeat moved meanwhile. That says nothing
 //   against the node, unless neither a queue nor its load explains that: then it crawls. It takes
@@ -36,6 +38,7 @@
 
 #include "core/detect/canary_speed.h"
 #include "core/detect/engine_counters.h"
+#include "core/detect/step_limit.h"
 #include "core/model/sample.h"
 #include "core/model/time.h"
 
@@ -56,6 +59,11 @@ class Signals {
                   Outcome seen);
   /// What the newest counters of the node prove, for a probe with these options.
   Findings frozen(const std::string& node, const Options& options) const;
+  /// Findings::limit.
+  std::optional<AppliedLimit> limit(const std::string& node) const;
+  /// Takes a sample of the node's processes. Returns the failed one to count in its place, if the
+  /// counters have reached the row `steps`.
+  std::optional<Sample> processes(const Sample& sample);
   /// The figures behind Crawls or NoProgress. The key is one of the probe that has these options.
   std::optional<Measurement> measurement(const std::string& service, const std::string& node,
                                          Outcome outcome, const Options& options) const;
@@ -84,11 +92,15 @@ class Signals {
         false;  // one has timed out, and the heartbeat has not moved since it was sent
     bool asleep = false;
     std::map<std::string, Rank> ranks;
+    StepLimit steps;
+    std::uint64_t life = 0;  // HostReport::life
+    bool hung = false;       // by the row `steps`, until the standstill ends
   };
 
   Outcome progress(const Sample& sample);
   void counters_unread(const Sample& sample);
   Outcome canary(const std::string& service, const Sample& sample, Outcome seen);
+  bool waits_for_slot(const Sample& canary) const;
   bool still_stands(const std::string& node) const;
   static void follow_ranks(Engine& engine, const Sample& sample);
   static bool a_rank_stands(const Engine& engine, Duration length);
@@ -97,6 +109,7 @@ class Signals {
   bool moves(const Sample& canary) const;
 
   std::map<std::string, Engine> engines_;      // by node
+  std::map<std::string, Options> options_;     // by node: of the probe that reads its counters
   std::map<std::string, bool> in_vain_;        // by node: its newest canary got no answer in time
   std::map<std::string, CanarySpeed> speeds_;  // by service
 };

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "core/health/assignment.h"
+#include "core/health/hang_limit.h"
 #include "core/health/host_reports.h"
 #include "core/health/observed.h"
 #include "core/health/serving.h"
@@ -11,11 +12,6 @@
 
 namespace fettle::core {
 namespace {
-
-std::optional<Duration> longest_prefill_of(const ServiceSpec& service) {
-  const auto probe = std::ranges::find(service.probes, kProgress, &ProbeSpec::question);
-  return probe == service.probes.end() ? std::nullopt : longest_prefill_in(probe->options);
-}
 
 bool says_503(const State& state, const ServiceSpec& service, const NodeState& node) {
   return node.cause == Outcome::BadStatus &&
@@ -132,6 +128,11 @@ bool probes_wait(const State& state, const ServiceSpec& service, const std::stri
 
 }  // namespace
 
+std::optional<Duration> longest_prefill_of(const ServiceSpec& service) {
+  const auto probe = std::ranges::find(service.probes, kProgress, &ProbeSpec::question);
+  return probe == service.probes.end() ? std::nullopt : longest_prefill_in(probe->options);
+}
+
 Duration hang_after_of(const ServiceSpec& service) {
   return service.hang_after > Duration{0} ? service.hang_after : kHangAfter;
 }
@@ -148,8 +149,11 @@ Patience patience_with(const State& state, const ServiceSpec& service, const Nod
   const Patience longest{hang_after_of(service), "hang_after"};
   if (is_preparing(state, service, node)) return longest;
   if (answer_to(node, kProgress).cause == Outcome::NoProgress) {
-    const Duration prefill =
-        longest_prefill_of(service).value_or(kHangsAfterNoProgress) + kCountsAfter;
+    Duration prefill = longest_prefill_of(service).value_or(kHangsAfterNoProgress) + kCountsAfter;
+    if (const auto limit = state.level >= kGateStepTimes ? reported_limit(node) : std::nullopt) {
+      if (limit->row == HangLimit::Silence) return longest;
+      prefill = limit->length + kCountsAfter;
+    }
     return prefill < longest.length ? Patience{prefill, "longest_prefill"} : longest;
   }
   // Without a load balancer, responses may complete unseen.

@@ -47,6 +47,7 @@ std::string proof_of_hang(const State& state, const ServiceSpec& service, const 
 
 /// Its host sees it compile kernels or load a model, and the spec has no `longest_prefill`.
 bool is_preparing(const State& state, const ServiceSpec& service, const NodeState& node);
+std::optional<Duration> longest_prefill_of(const ServiceSpec& service);
 Duration hang_after_of(const ServiceSpec& service);
 /// A time that the spec gives for a proof of a hang, and its key.
 struct Patience {

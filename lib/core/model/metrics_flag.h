@@ -16,6 +16,11 @@ inline std::string metrics_advice(std::string_view engine) {
   if (engine == "vllm") {
     return lost + "Start vLLM without `--disable-log-stats`, and let /metrics through any proxy.";
   }
+  if (engine == "ollama") {
+    return "Without counters Fettle finds a hang that spins only after `hang_after`. They need "
+           "Ollama 0.30 or later, a GGUF model, the node's `unit` or `container`, and an observer "
+           "on its host.";
+  }
   if (engine == "triton") {
     return lost + "Start Triton with `--allow-metrics=true`, and open its `--metrics-port`.";
   }

@@ -125,6 +125,7 @@ void HttpConnection::connect() {
       .on_end = [this](End end, const std::string& text) { ended(end, text); },
   };
   if (target_.tcp) {
+    stream_->use_socket(std::move(socket_));
     stream_->connect_tcp(*target_.tcp, std::move(events), kNoDeadline, target_.tls);
   } else {
     stream_->connect_unix(target_.unix_path, std::move(events), kNoDeadline);

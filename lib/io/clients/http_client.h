@@ -74,6 +74,8 @@ class HttpConnection {
   void set_on_body(std::function<bool(std::string_view)> fn) { on_body_ = std::move(fn); }
   /// Close the connection after each answer instead of keeping it.
   void set_keep(bool keep) { keep_ = keep; }
+  /// For the next connection, as Stream::use_socket().
+  void use_socket(Descriptor socket) { socket_ = std::move(socket); }
 
   /// Sends one request; `done` is called exactly once, not from within, unless this is destroyed.
   void request(const Target& target, HttpRequest request, core::Duration timeout, Done done);
@@ -97,6 +99,7 @@ class HttpConnection {
 
   Loop& loop_;
   Timer timer_;
+  Descriptor socket_;
   std::unique_ptr<Stream> stream_;
   std::unique_ptr<Parser> parser_;
   Target target_;

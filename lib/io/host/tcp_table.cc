@@ -1,21 +1,18 @@
 #include "io/host/tcp_table.h"
 
 #include <arpa/inet.h>
-#include <fcntl.h>
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
 #include <netinet/tcp.h>
-#include <sched.h>
 #include <sys/socket.h>
 
 #include <algorithm>
 #include <array>
 #include <cstring>
-#include <filesystem>
 #include <string_view>
-#include <thread>
 
+#include "io/host/network_of.h"
 #include "io/loop/descriptor.h"
 
 namespace fettle::io {
@@ -63,30 +60,6 @@ TcpConnection connection_in(std::string_view body) {
   return one;
 }
 
-Result<int> open_tcp_table() {
-  const int kernel = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-  if (kernel < 0) return system_error("open the kernel's table of sockets");
-  return kernel;
-}
-
-/// A socket stays in the namespace in which it was made, so a thread enters that only to make it.
-Result<int> open_tcp_table_of(int pid) {
-  const std::string path = "/proc/" + std::to_string(pid) + "/ns/net";
-  std::error_code unknown;
-  if (pid == 0 || std::filesystem::equivalent(path, "/proc/self/ns/net", unknown)) {
-    return open_tcp_table();
-  }
-  const Descriptor network(open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (network.get() < 0) return system_error("open " + path);
-  Result<int> kernel;
-  std::thread([&] {
-    kernel = setns(network.get(), CLONE_NEWNET) == 0
-                 ? open_tcp_table()
-                 : system_error("enter the container's network to count its requests");
-  }).join();
-  return kernel;
-}
-
 Status visit_family(const Descriptor& kernel, std::uint8_t family,
                     const std::function<void(const TcpConnection&)>& take) {
   struct {
@@ -125,8 +98,8 @@ Status visit_family(const Descriptor& kernel, std::uint8_t family,
 }  // namespace
 
 Status visit_tcp_connections(int pid, const std::function<void(const TcpConnection&)>& take) {
-  FETTLE_TRY(const int opened, open_tcp_table_of(pid));
-  const Descriptor kernel(opened);
+  FETTLE_TRY(const Descriptor kernel,
+             socket_in_network_of(pid, AF_NETLINK, SOCK_DGRAM, NETLINK_SOCK_DIAG));
   FETTLE_CHECK(visit_family(kernel, AF_INET, take));
   return visit_family(kernel, AF_INET6, take);
 }

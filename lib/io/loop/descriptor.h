@@ -40,6 +40,8 @@ class Descriptor {
   }
   ~Descriptor() { reset(); }
   int get() const { return fd_; }
+  /// Another owner has taken it over.
+  void release() { fd_ = -1; }
   void reset() {
     if (fd_ >= 0) close(fd_);
     fd_ = -1;

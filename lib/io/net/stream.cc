@@ -115,6 +115,11 @@ void Stream::connect_tcp(const SockAddress& to, StreamEvents events, core::Durat
   make_handle(false);
   limit_opening(timeout);
   if (to.name != nullptr) return race(to);
+  if (socket_.get() >= 0) {
+    const int opened = uv_tcp_open(tcp_.get(), socket_.get());
+    if (opened != 0) return end_later(End::Local, uv_strerror(opened));
+    socket_.release();
+  }
   auto request = std::make_unique<uv_connect_t>();
   request->data = nullptr;
   const int rc =

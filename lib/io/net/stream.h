@@ -13,6 +13,7 @@
 
 #include "base/result.h"
 #include "core/model/time.h"
+#include "io/loop/descriptor.h"
 #include "io/loop/handle.h"
 #include "io/loop/loop.h"
 #include "io/loop/timer.h"
@@ -84,6 +85,9 @@ class Stream {
   void connect_tcp(const SockAddress& to, StreamEvents events,
                    core::Duration timeout = kOpenTimeout, std::shared_ptr<TlsContext> tls = nullptr,
                    const std::string& server_name = "", const std::string& protocol = "");
+  /// connect_tcp() to a numeric address uses this socket, which may be of another network
+  /// namespace.
+  void use_socket(Descriptor socket) { socket_ = std::move(socket); }
   void connect_unix(const std::string& path, StreamEvents events,
                     core::Duration timeout = kOpenTimeout);
   /// Takes over an accepted connection; with `tls` as the server of a mutual handshake.
@@ -153,6 +157,7 @@ class Stream {
   void end_later(End end, std::string text);
 
   Loop& loop_;
+  Descriptor socket_;
   Handle<uv_tcp_t> tcp_;
   Handle<uv_pipe_t> pipe_;
   std::unique_ptr<AddressRace<Stream>> race_;

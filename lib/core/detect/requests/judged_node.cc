@@ -336,12 +336,14 @@ UsersSay JudgedNode::say(Time now) const {
                       (found_.in_traffic || !FETTLE_MUTANT(judge_isolation_erases_evidence));
   const Duration waited = in_duration(stands ? found_.silence.seconds : 0);
   const auto as = [&](Outcome outcome, const char* why) {
-    return UsersSay{outcome,
-                    why,
-                    stands ? found_.silence.requests : 0,
-                    progress_.running(),
-                    std::chrono::floor<std::chrono::milliseconds>(waited),
-                    measurement_behind(found_, outcome)};
+    return UsersSay{
+        outcome,
+        why,
+        stands ? found_.silence.requests : 0,
+        progress_.running(),
+        std::chrono::floor<std::chrono::milliseconds>(waited),
+        measurement_behind(found_, outcome),
+        found_.setting.rescues ? std::optional(progress_.waits().prepares) : std::nullopt};
   };
   const auto is_recent = [&](Time at) {
     return found_.in_traffic && at > returned_at_ && now - at < kQuietAfter;

@@ -58,6 +58,7 @@ std::vector<Timing> Progress::listed(std::span<const RequestLook* const> list, b
     tokens = (grew && writes) || tokens;
     if (grew) served(std::exchange(request.has_tokens, true), request.began, request.model, at);
     request.excused = request.excused && !grew;
+    waits_.prepares |= one->prepares && !request.has_tokens;
     const bool just_began = exact ? grew && !writes : is_new;
     if (just_began || one->client_paced || request.excused) continue;
     ++waits_.requests;
@@ -124,7 +125,7 @@ std::uint64_t Progress::unread_bytes(Time since) const {
 }
 
 double Progress::step_time(Time since) const {
-  const std::uint64_t bytes = unread_bytes(since);
+  const std::uint64_t bytes = std::max(unread_bytes(since), batch_bytes_);
   return prompt_time(counters_.memory ? std::min(bytes, PromptTime::kChunkBytes) : bytes);
 }
 
@@ -194,7 +195,9 @@ void Progress::probed(const Sample& sample) {
     running_ = std::uint64_t(std::clamp(counters.requests(), 0.0, 1e9));
     not_listed();
   }
-  if (!counters.heartbeat) return;
+  if (!counters.heartbeat || (sample.step.silent && !counters.moved_since(counters_))) return;
+  // Slots also show prompts that passed by the load balancer. PromptTime counts two bytes a token.
+  batch_bytes_ = std::uint64_t(std::min(2 * sample.step.prompt_tokens, 1e9));
   // A move shows progress after the earlier reading.
   if (counters.moved_since(std::exchange(counters_, counters))) {
     worked(newest_.engine = std::max(newest_.engine, newest_.read));

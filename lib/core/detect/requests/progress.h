@@ -28,9 +28,10 @@ class Progress {
   /// client.
   struct Waits {
     std::uint64_t requests = 0, streams = 0;
-    bool begun = false;   // a stream has had tokens
-    Duration longest{0};  // where their age is known
-    Time oldest_began;    // zero: not known
+    bool begun = false;     // a stream has had tokens
+    bool prepares = false;  // one has a picture or a grammar, and no token yet
+    Duration longest{0};    // where their age is known
+    Time oldest_began;      // zero: not known
     /// Since when such a token is due, and its model has shown no work.
     Time first_token = kNever, next_token = kNever;
   };
@@ -125,6 +126,7 @@ class Progress {
   Unanswered unanswered_;
   Newest newest_;
   EngineCounters counters_;
+  std::uint64_t batch_bytes_ = 0;  // of the prompts that its slots are reading
   PromptTime prompts_;
   std::uint64_t unread_bytes_ = 0;  // as of the newest list
 };

@@ -51,7 +51,7 @@ void SilenceTest::probed(const Sample& sample, Outcome counted, const Progress& 
   if (sample.canary && counted == Outcome::Nothing) rested_at_ = at;
   if (sample.from != From::Turn || sample.canary) return;
   readable_ = EngineCounters::of(sample).heartbeat.has_value();
-  counters_due_ = kNever;
+  if (!sample.step.silent) counters_due_ = kNever;
   counters_at_ = counted == Outcome::NoProgress ? std::min(counters_at_, at) : kNever;
   // The other ranks go on, so the node has no pause.
   rank_stands_ = sample.ranks.size() > 1 && node.watched(counters_at_, at) >= node.step_time(at);

@@ -19,6 +19,9 @@ struct UsersSay {
   std::uint64_t running = 0;               // all that the load balancer has there now
   Duration waited{0};                      // how long the `unanswered` ones have stood still
   std::optional<Measurement> measurement;  // behind a bad outcome
+  /// A request with a picture or a grammar has no token yet. Nothing: no gateway shows the
+  /// requests.
+  std::optional<bool> prepares;
 };
 
 }  // namespace fettle::core

@@ -1,0 +1,137 @@
+#include "core/detect/step_limit.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "core/detect/engine_counters.h"
+#include "core/detect/requests/usual.h"
+
+namespace fettle::core {
+
+bool may_prepare(const StepFacts& step, const UsersSay& users, bool multimodal, double running) {
+  if (step.from_slots && step.prompt_tokens == 0) return false;
+  const bool sees_all = users.prepares.has_value() && double(users.running) >= running;
+  return users.prepares == true || (multimodal && !sees_all);
+}
+
+void StepLimit::canary(const Sample& sample) {
+  constexpr std::size_t kCanariesKept = 4;
+  if (!step_.model) return;
+  speed_.prompts.canary(sample);
+  std::deque<Duration>& times = speed_.first_tokens;
+  times.push_back(reading_in<Duration>(sample.readings, "ttft").value_or(sample.latency));
+  if (times.size() > kCanariesKept) times.pop_front();
+}
+
+void StepLimit::host(const Sample& sample) {
+  hindered_ = reading_in<bool>(sample.readings, kHindered);
+  const bool contended = reading_in<double>(sample.readings, kContention) >= kContendedFrom ||
+                         reading_in<bool>(sample.readings, kGpuContended) == true;
+  const Time before = std::exchange(host_at_, sample.at);
+  // After a longer gap the whole host may have been suspended, and the engine with it.
+  const bool clear = hindered_ == false && !contended && sample.at - before <= kFreshFor / 2;
+  if (!standstill_ || clear || FETTLE_MUTANT(judge_hindered_step_is_a_hang)) return;
+  standstill_->explained += std::max(sample.at - std::max(before, standstill_->since), Duration{0});
+}
+
+void StepLimit::counters(const Sample& sample, std::optional<Time> still_since) {
+  const EngineCounters counters = EngineCounters::in(sample.readings);
+  if (standstill_ && standstill_->since != still_since) {
+    const Duration took = read_at_ - standstill_->since - standstill_->explained;
+    if (took >= observed() && !standstill_->may_prepare) {
+      speed_.longest.at(step_.prompt_tokens > 0 ? 1 : 0) = {took, sample.at};
+    }
+    standstill_.reset();
+  }
+  if (std::exchange(step_, sample.step).model != sample.step.model) speed_ = {};
+  has_metrics_ = !step_.from_slots || counters.waiting.has_value();
+  has_memory_ = counters.memory.has_value();
+  read_at_ = sample.at;
+  if (!still_since) return;
+  if (!standstill_) standstill_ = Standstill{.since = *still_since};
+  // The step began before the second reading. Later requests only pile up behind it.
+  if (standstill_->readings == 2) return;
+  ++standstill_->readings;
+  standstill_->may_prepare |= step_.may_prepare;
+}
+
+Duration StepLimit::observed() const {
+  const Longest& longest = speed_.longest.at(step_.prompt_tokens > 0 ? 1 : 0);
+  return read_at_ - longest.ended < kRemembersFor ? longest.length : Duration{0};
+}
+
+std::optional<Duration> StepLimit::estimated() const {
+  // The part of the canary's prompt that no cache holds, and the depth at which attention doubles
+  // the cost of a token in a small model.
+  constexpr double kCanaryTokens = 20, kDoublesAtDepth = 8192;
+  constexpr double kStepSecondsMax = 3600;
+  // One token takes seconds at most, and observed() has such steps.
+  if (step_.from_slots && step_.prompt_tokens == 0) return Duration{0};
+  if (FETTLE_MUTANT(judge_any_step_is_quick)) return Duration{0};
+  if (speed_.first_tokens.empty()) return std::nullopt;
+  if (!step_.from_slots) return in_duration(speed_.prompts.explains(std::nullopt, has_memory_));
+  // The slower canaries have waited in a queue.
+  const double token = seconds_in(std::ranges::min(speed_.first_tokens)) / kCanaryTokens;
+  const double seconds = token * step_.prompt_tokens * (1 + (step_.depth / kDoublesAtDepth));
+  return in_duration(std::min(seconds, kStepSecondsMax));
+}
+
+bool StepLimit::goes_by_steps(const Options& options) {
+  return options.contains("by_steps") ? flag_option(options, "by_steps")
+                                      : !longest_prefill_in(options);
+}
+
+/// Slots alone get no default: a CPU can take more than minutes for a batch or a picture.
+AppliedLimit StepLimit::limit_in_spec(const Options& options) const {
+  const std::optional<Duration> given = longest_prefill_in(options);
+  if (!has_metrics_ && (!given || goes_by_steps(options))) return {};
+  return {HangLimit::Counters, given.value_or(kHangsAfterNoProgress)};
+}
+
+Duration StepLimit::time_of_steps(const Options& options) const {
+  Duration steps = kStepsOfAHang * estimated().value_or(Duration{0});
+  // Without slots the size of a batch is a guess, which must not lengthen the spec's limit.
+  if (!step_.from_slots) steps = std::min(steps, limit_in_spec(options).length);
+  return std::chrono::ceil<std::chrono::seconds>(std::max(steps, kStepsOfAHang * observed()));
+}
+
+AppliedLimit StepLimit::fixed_limit(const Options& options) const {
+  const AppliedLimit fixed = limit_in_spec(options);
+  if (fixed.row == HangLimit::Silence || !goes_by_steps(options)) return fixed;
+  return {fixed.row, std::max(fixed.length, time_of_steps(options))};
+}
+
+AppliedLimit StepLimit::usual_limit(const Options& options) const {
+  const bool knows_speed = step_.from_slots || estimated();
+  if (!goes_by_steps(options) || !hindered_.has_value() || !knows_speed)
+    return limit_in_spec(options);
+  return {HangLimit::Steps, row_of(HangLimit::Steps).length};
+}
+
+AppliedLimit StepLimit::limit(const Options& options) const {
+  const AppliedLimit usual = usual_limit(options);
+  const Duration length = std::max(usual.length, time_of_steps(options));
+  // A cause that has lasted for the whole limit makes the speed unknown.
+  const bool has_cause =
+      standstill_ && (standstill_->may_prepare || standstill_->explained >= length);
+  if (usual.row != HangLimit::Steps || !estimated() || has_cause) return fixed_limit(options);
+  return {HangLimit::Steps, length};
+}
+
+bool StepLimit::is_reached(const Options& options) const {
+  if (!standstill_) return false;
+  const AppliedLimit applied = limit(options);
+  return applied.row == HangLimit::Steps &&
+         read_at_ - standstill_->since - standstill_->explained >= applied.length;
+}
+
+Duration StepLimit::stalls_after(Duration least) const {
+  constexpr Duration kUnknownStep = std::chrono::seconds(30);
+  if (!step_.from_slots) return least;
+  const Duration step = std::max(observed(), estimated().value_or(kUnknownStep));
+  const bool prepares = standstill_ && standstill_->may_prepare;
+  return std::max({least, 2 * step, prepares ? 2 * kUnknownStep : least});
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,39 @@
+#include "core/health/hang_limit.h"
+
+#include "core/health/hangs.h"
+#include "core/health/host_reports.h"
+#include "core/health/standing.h"
+#include "core/health/votes.h"
+
+namespace fettle::core {
+
+std::optional<AppliedLimit> reported_limit(const NodeState& node) {
+  std::optional<AppliedLimit> found;
+  for (const std::string& observer : node.observers) {
+    const ClassOpinion* said = said_by(node, observer, kProgress);
+    if (said == nullptr || !said->findings.limit) continue;
+    found = said->findings.limit;
+    if (found->row == HangLimit::Steps) break;  // its own host needs no quorum
+  }
+  return found;
+}
+
+AppliedLimit hang_limit_of(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  const ServiceSpec& service = *find_service(state.spec, node.service);
+  if (has_idle_processes(node) && count_finding(node, kProcess, &Findings::frozen) == 0) {
+    return {HangLimit::Idle, row_of(HangLimit::Idle).length};
+  }
+  const AppliedLimit silence{HangLimit::Silence, hang_after_of(service)};
+  if (is_preparing(state, service, node)) return silence;
+  if (const auto reported = reported_limit(node)) {
+    return reported->row == HangLimit::Silence ? silence : *reported;
+  }
+  if (answer_to(node, kProgress).verdict != Verdict::Unknown) {
+    return {HangLimit::Counters, longest_prefill_of(service).value_or(kHangsAfterNoProgress)};
+  }
+  if (pending_at(state, name) != Pending::None) return silence;
+  return {HangLimit::NoClient, patience_with(state, service, node).length};
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,46 @@
+// SlotReader: reads /slots of one llama-server, and keeps only its counts. A request that gets no
+// response stays open across readings: each one holds a thread of the server, and its late response
+// shows that a step has ended.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/detect/slot_progress.h"
+#include "io/loop/descriptor.h"
+#include "probes/asker.h"
+
+namespace fettle::probes {
+
+/// Empty unless `body` is a list of slots. An engine may send anything.
+std::vector<core::Slot> parse_slots(std::string_view body);
+
+class SlotReader {
+ public:
+  SlotReader(const Target& target, ProbeContext& context, std::string path,
+             double batch_tokens = core::SlotProgress::kBatchTokens);
+
+  /// Calls `done` after the response, or after half of `timeout` and at most 2 s; never from
+  /// within. A new request connects with `socket`, if that is open.
+  void read(core::Duration timeout, std::function<void()> done,
+            io::Descriptor socket = io::Descriptor());
+  /// It is not known before the first good response, and after a bad one.
+  [[nodiscard]] const core::SlotProgress& progress() const { return progress_; }
+
+ private:
+  void ask();
+  void finish();
+
+  std::string path_;
+  double batch_tokens_;
+  core::SlotProgress progress_;
+  std::string body_;
+  bool asking_ = false;
+  std::function<void()> done_;
+  io::Timer patience_;
+  Asker asker_;
+};
+
+}  // namespace fettle::probes
