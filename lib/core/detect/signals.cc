@@ -265,6 +265,7 @@ bool Signals::waits_for_slot(const Sample& canary) const {
   const auto found = engines_.find(canary.node);
   if (found == engines_.end()) return false;
   const Engine& engine = found->second;
+  if (engine.steps.is_silent() && engine.moves_since < canary.at) return false;
   return engine.steps.has_slots() && engine.steps.is_fresh(canary.at + canary.latency) &&
          engine.counters.running > 0.0 && !engine.stood;
 }

@@ -45,6 +45,7 @@ class StepLimit {
   /// A standstill of this length is a stall. It is `least`, unless slots show a longer step.
   [[nodiscard]] Duration stalls_after(Duration least) const;
   [[nodiscard]] bool is_fresh(Time now) const { return now - read_at_ <= kFreshFor; }
+  [[nodiscard]] bool is_silent() const { return step_.silent; }
   [[nodiscard]] bool has_slots() const { return step_.from_slots; }
 
  private:
