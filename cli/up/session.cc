@@ -30,6 +30,7 @@ namespace {
 using Responses = std::map<core::Address, setup::Reached>;
 
 constexpr core::Duration kPollEvery = std::chrono::milliseconds(250);
+constexpr core::Duration kFrozenAfter = std::chrono::seconds(10);
 constexpr core::Duration kAskAgainAfter = std::chrono::seconds(1);
 constexpr core::Duration kListensWithin = std::chrono::seconds(60);
 constexpr core::Duration kStopsWithin = std::chrono::seconds(35);  // the gateway takes up to 30 s
@@ -184,6 +185,15 @@ class Session {
     const std::string& service = services_[++polls_ % services_.size()];
     surveys_.open(gateway::to_line(gateway::Survey{.service = service, .config = true}));
     if (phase_ == Phase::Serving) events_.poll();
+    end_frozen_gateway();
+  }
+
+  /// It counts polls and not time, so that a pause of this process or of the host ends nothing.
+  void end_frozen_gateway() {
+    silent_polls_ = phase_ == Phase::Serving && gateway_.runs() ? silent_polls_ + 1 : 0;
+    if (silent_polls_ < kFrozenAfter / kPollEvery || !gateway_.signal(SIGKILL)) return;
+    silent_polls_ = 0;
+    note("fettle-gateway has not responded for " + core::to_string(kFrozenAfter) + ".");
   }
 
   void take_events(const std::vector<nlohmann::ordered_json>& events) {
@@ -195,6 +205,7 @@ class Session {
   }
 
   bool take_survey(std::string_view line) {
+    silent_polls_ = 0;
     const auto reply = gateway::parse_reply(line);
     if (!reply || !reply->status) return false;
     if (phase_ == Phase::Starting) begin_serving(reply->status->listen_fails);
@@ -246,6 +257,7 @@ class Session {
   }
 
   bool take_report(std::string_view line) {
+    silent_polls_ = 0;
     if (!line.starts_with(R"({"rescue")")) return true;  // each request has an attempt's line
     const auto report = gateway::parse_report(line);
     const auto* rescue = report ? std::get_if<gateway::RescueReport>(&*report) : nullptr;
@@ -291,6 +303,7 @@ class Session {
   std::set<std::string> proven_;                            // services whose proof has a result
   std::map<std::string, std::vector<std::string>> differences_;  // of models, by service
   std::size_t polls_ = 0;
+  int silent_polls_ = 0;  // since the gateway last responded
   Phase phase_ = Phase::NoServerYet;
   bool asked_once_ = false;
   bool reload_due_ = false;

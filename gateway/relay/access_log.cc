@@ -50,6 +50,7 @@ void AccessLog::write_soon() {
 }
 
 void AccessLog::begin_writing() {
+  timer_.stop();
   is_due_ = false;
   batch_ = std::make_shared<Batch>(Batch{.lines = std::exchange(lines_, {})});
   background_.run(
@@ -72,10 +73,14 @@ void AccessLog::end_writing() {
   if (!lines_.empty()) write_soon();
 }
 
-void AccessLog::finish() {
-  background_.join();
+bool AccessLog::finish() {
+  if (!background_.join()) return false;
   if (batch_) end_writing();
-  if (!lines_.empty()) failure_ = append_lines(path_, lines_);
+  if (lines_.empty()) return true;
+  begin_writing();
+  if (!background_.join()) return false;
+  end_writing();
+  return true;
 }
 
 }  // namespace fettle::gateway

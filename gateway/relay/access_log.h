@@ -21,7 +21,8 @@ class AccessLog final : public Pinned {
   AccessLog(io::Loop& loop, RequestList& requests, std::string path);
 
   /// Blocks until all is written, and its thread has ended: before a fork, and before the exit.
-  void finish();
+  /// False: its disk did not respond in time (Background::join).
+  bool finish();
 
  private:
   struct Batch {

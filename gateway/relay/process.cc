@@ -33,6 +33,7 @@ struct Process::Listing {
 Process::Process(ProcessOptions options, Handover handover)
     : options_(std::move(options)),
       id_(process_id(getpid(), io::Loop::wall_now().ms, !handover.sockets.empty())),
+      freeze_guard_(handover.reloaded),
       background_(loop_),
       budgets_(background_, options_.memory),
       control_(
@@ -169,8 +170,9 @@ void Process::try_upgrade() {
 /// The loop stands still meanwhile, for as long as it takes to save the list and to fork.
 Status Process::upgrade() {
   phase_ = Phase::Serving;
-  background_.join();
-  access_log_.finish();
+  if (!background_.join() || !access_log_.finish()) {
+    return fail(Code::Timeout, "the disk of its list or its access log does not respond");
+  }
   FETTLE_CHECK(list_.save_now());
   control_.close();
   Handover handover{.sockets = front_.stop_listening(kIdleAfterUpgrade), .older = older_};
@@ -180,6 +182,7 @@ Status Process::upgrade() {
     command.insert(command.end(), {"--memory", std::to_string(options_.memory)});
   if (!options_.access_log.empty())
     command.insert(command.end(), {"--access-log", options_.access_log});
+  freeze_guard_.suspend();
   const Status forked = fork_and_execute(command, handover);
   if (!forked) {
     front_.listen_again(std::move(handover.sockets));
@@ -192,9 +195,11 @@ Status Process::upgrade() {
 
 /// systemd waits for this process before it starts the next one, so the requests go on in a child.
 void Process::restart() {
-  background_.join();
+  const Status saved =
+      background_.join() ? list_.save_now()
+                         : fail(Code::Timeout, "the list is not saved: its disk does not respond");
   access_log_.finish();
-  if (const Status saved = list_.save_now(); !saved) log_line(saved.error().what);
+  if (!saved) log_line(saved.error().what);
   control_.close();
   front_.stop_listening(kIdleAfterUpgrade);
   const Status forked = fork_and_exit();
@@ -205,6 +210,7 @@ void Process::restart() {
 
 void Process::become_older() {
   renew_in_child(loop_);
+  freeze_guard_.leave_systemd();
   phase_ = Phase::Older;
   is_child_ = true;
   older_.clear();
@@ -226,6 +232,7 @@ void Process::tick() {
   if (now >= stops_at_) services_.fail_all(Lost::Shutdown);
   if (now >= next_second_ || phase_ == Phase::Stopping) {
     next_second_ = now + std::chrono::seconds(1);
+    freeze_guard_.feed();
     front_.check_times(now);
     front_.follow_services();
     servers_.close_idle(now);

@@ -8,6 +8,7 @@
 #include "gateway/relay/access_log.h"
 #include "gateway/relay/budgets.h"
 #include "gateway/relay/control.h"
+#include "gateway/relay/freeze_guard.h"
 #include "gateway/relay/saved_list.h"
 #include "gateway/relay/server_side.h"
 #include "gateway/relay/upgrade.h"
@@ -59,6 +60,7 @@ class Process final : public Pinned {
 
   ProcessOptions options_;
   std::string id_;
+  FreezeGuard freeze_guard_;
   io::Loop loop_;
   Output output_;
   Background background_;

@@ -62,6 +62,7 @@ Handover take_handover() {
   }
   std::istringstream older = take_variable(kOlderVariable);
   for (pid_t pid = 0; older >> pid;) handover.older.push_back(pid);
+  handover.reloaded = !handover.older.empty();
   reap(handover.older);
   return handover;
 }

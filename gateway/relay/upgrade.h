@@ -18,6 +18,7 @@ namespace fettle::gateway {
 struct Handover {
   OpenSockets sockets;
   std::vector<pid_t> older;  // processes that still finish their requests
+  bool reloaded = false;     // this process began with an upgrade
 };
 
 /// Empty unless this process began with an upgrade, or follows another one under systemd.

@@ -1,0 +1,58 @@
+#include "gateway/relay/freeze_guard.h"
+
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <cstddef>
+#include <cstdlib>
+
+namespace fettle::gateway {
+namespace {
+
+/// As `WatchdogSec` in the unit.
+constexpr const char* kDefaultWatchdogUs = "10000000";
+
+std::string variable_or_empty(const char* name) {
+  const char* value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+}  // namespace
+
+FreezeGuard::FreezeGuard(bool reloaded) : address_(variable_or_empty("NOTIFY_SOCKET")) {
+  // The first process of a container ignores a signal that has no handler.
+  std::signal(SIGALRM, [](int number) { std::_Exit(128 + number); });
+  if (address_.empty()) return;
+  if (address_.front() == '@') address_.front() = '\0';
+  socket_ = io::Descriptor(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  // A reload keeps the environment of the unit's start. So after a reload, the variable is missing
+  // only if that start was of a release whose unit had no watchdog.
+  setenv("WATCHDOG_USEC", reloaded ? kDefaultWatchdogUs : "0", 0);
+  limit_us_ = variable_or_empty("WATCHDOG_USEC");
+  if (reloaded) feed();
+}
+
+void FreezeGuard::feed() {
+  if (limit_us_ == "0") return;
+  if (socket_.get() >= 0) return set_watchdog(limit_us_);
+  alarm(kAlarmAfterSeconds);
+}
+
+void FreezeGuard::suspend() {
+  alarm(0);
+  if (socket_.get() >= 0) set_watchdog("0");
+}
+
+/// Each message restarts the watchdog's time, so a lost one does no lasting harm.
+void FreezeGuard::set_watchdog(const std::string& microseconds) const {
+  const std::string message = "WATCHDOG_USEC=" + microseconds + "\nWATCHDOG=1";
+  sockaddr_un to{.sun_family = AF_UNIX, .sun_path = {}};
+  const std::size_t length = address_.copy(&to.sun_path[0], sizeof to.sun_path);
+  sendto(socket_.get(), message.data(), message.size(), MSG_NOSIGNAL,
+         reinterpret_cast<const sockaddr*>(&to),
+         static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + length));
+}
+
+}  // namespace fettle::gateway
