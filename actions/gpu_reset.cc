@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "actions/action.h"
+#include "base/text.h"
 #include "io/loop/one_answer.h"
 
 namespace fettle::actions {
@@ -98,9 +99,8 @@ class GpuReset final : public Action {
     }
     if (!resets_.turn.expired()) return wait(kListEvery);
     resets_.turn = turn_ = std::make_shared<bool>();
-    run_smi({"--query-compute-apps=pid,process_name", "--format=csv,noheader"},
-            std::min(kListTimeout, answer_.left() / 2),
-            [this](TaskResult result) { listed(std::move(result)); });
+    run_smi({"--query-compute-apps=pid,process_name", "--format=csv,noheader"}, uuids_,
+            short_timeout(), [this](TaskResult result) { listed(std::move(result)); });
   }
 
   void listed(TaskResult result) {
@@ -117,33 +117,64 @@ class GpuReset final : public Action {
   }
 
   void reset() {
-    run_smi({"--gpu-reset"}, answer_.left(), [this](TaskResult result) {
-      if (refused_as_in_use(result)) {
-        obstacle_ = result.text;
-        return wait(std::min(kRetryRefusedAfter, answer_.left() - reserve_));
-      }
-      result.output.clear();
-      const bool worked = result.state == TaskState::Done;
-      if (worked && resets_.reader.was_reset) resets_.reader.was_reset(uuids_);
-      result.text = id_list() + (worked ? " was reset" : " was not reset: " + result.text);
-      for (const std::string& uuid : uuids_) resets_.recent[uuid] = {io::Loop::now(), run_, result};
-      finish(std::move(result));
+    run_smi({"--gpu-reset"}, uuids_, answer_.left(), [this](TaskResult result) {
+      if (refused_as_in_use(result)) return find_persistent(result);
+      reset_ended(std::move(result));
     });
   }
 
-  void run_smi(const std::vector<std::string>& arguments, core::Duration within, Done done) {
+  /// The driver counts persistence mode as a client.
+  void find_persistent(const TaskResult& refusal) {
+    run_smi({"--query-gpu=uuid,persistence_mode", "--format=csv,noheader"}, uuids_, short_timeout(),
+            [this, refusal](const TaskResult& modes) {
+              const std::string rows = core::text_option(modes.output, kPrinted);
+              persistent_ = uuids_;
+              std::erase_if(persistent_, [&](const std::string& uuid) {
+                return !rows.contains(uuid + ", Enabled");
+              });
+              persistent_.empty() ? reset_ended(refusal) : reset_without_persistence();
+            });
+  }
+
+  void reset_without_persistence() {
+    run_smi({"-pm", "0"}, persistent_, short_timeout(), [this](const TaskResult& /*changed*/) {
+      run_smi({"--gpu-reset"}, uuids_, answer_.left() - short_timeout(),
+              [this](const TaskResult& result) { restore_persistence(result); });
+    });
+  }
+
+  void restore_persistence(const TaskResult& result) {
+    run_smi({"-pm", "1"}, persistent_, short_timeout(), [this, result](const TaskResult& restored) {
+      if (restored.state != TaskState::Done) note_ = "; persistence mode may still be off";
+      reset_ended(result);
+    });
+  }
+
+  void reset_ended(TaskResult result) {
+    if (refused_as_in_use(result)) {
+      obstacle_ = result.text;
+      return wait(std::min(kRetryRefusedAfter, answer_.left() - reserve_));
+    }
+    result.output.clear();
+    const bool worked = result.state == TaskState::Done;
+    if (worked && resets_.reader.was_reset) resets_.reader.was_reset(uuids_);
+    result.text = id_list() + (worked ? " was reset" : " was not reset: " + result.text);
+    for (const std::string& uuid : uuids_) resets_.recent[uuid] = {io::Loop::now(), run_, result};
+    finish(std::move(result));
+  }
+
+  core::Duration short_timeout() const { return std::min(kListTimeout, answer_.left() / 2); }
+
+  void run_smi(const std::vector<std::string>& arguments, const std::vector<std::string>& uuids,
+               core::Duration within, Done done) {
     RunProgram program{command_, {"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C"}, within};
     program.returns_output = true;
     program.argv.insert(program.argv.end(), arguments.begin(), arguments.end());
-    program.argv.insert(program.argv.end(), {"-i", id_list()});
+    program.argv.insert(program.argv.end(), {"-i", joined(uuids, ",")});
     visit_ = context_.door.ask(std::move(program), std::move(done));
   }
 
-  std::string id_list() const {
-    std::string list;
-    for (const std::string& uuid : uuids_) list += (list.empty() ? "" : ",") + uuid;
-    return list;
-  }
+  std::string id_list() const { return joined(uuids_, ","); }
 
   void end_turn() {
     poll_.stop();
@@ -157,6 +188,7 @@ class GpuReset final : public Action {
   }
   void finish(TaskResult result) {
     end_turn();
+    result.text += note_;
     answer_.answer(std::move(result));
   }
 
@@ -166,7 +198,9 @@ class GpuReset final : public Action {
   io::Timer poll_;
   RunId run_;
   std::vector<std::string> command_;
-  std::vector<std::string> uuids_;  // those that are not reset yet
+  std::vector<std::string> uuids_;       // those that are not reset yet
+  std::vector<std::string> persistent_;  // those of them that had persistence mode on
+  std::string note_;                     // for the end of the result
   core::Duration reserve_{0};
   std::string obstacle_ = "another task was running nvidia-smi";
   std::shared_ptr<void> turn_;
