@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "core/detect/gpu_judge.h"
+#include "core/detect/host_readings.h"
 #include "io/loop/one_answer.h"
 #include "probes/host/gpus.h"
 #include "probes/host/host_context.h"
@@ -72,6 +73,19 @@ class GpuProbe final : public Probe {
     return finding;
   }
 
+  [[nodiscard]] core::Values obstacles() const {
+    core::Values readings;
+    if (gpus_ == nullptr) return readings;
+    if (gpus_->driver_mismatches()) {
+      readings[core::kStartObstacle] =
+          "NVIDIA's driver was updated (driver/library version mismatch), so " + node_.host +
+          " needs a reboot";
+    }
+    const std::string to_reset = gpus_->reset_obstacles();
+    if (!to_reset.empty()) readings[core::kResetObstacle] = to_reset;
+    return readings;
+  }
+
   Look respond() {
     core::GpuFinding finding = evaluate();
     waiting_ = false;
@@ -80,6 +94,7 @@ class GpuProbe final : public Probe {
     report_ = finding.report;
     return {.outcome = finding.outcome,
             .detail = shortened(printable(finding.detail), kDetailBytesMax),
+            .readings = obstacles(),
             .ranks = std::move(finding.readings),
             .host = std::move(finding.report)};
   }

@@ -43,7 +43,9 @@ FETTLE_KIND(gpu, .name = "gpu", .doc = "check the node's NVIDIA GPUs, by NVML an
                         {.name = "sxid", .doc = "the same for an NVSwitch's SXid",
                          .words = {"ignore", "warn", "restart", "reset", "reboot", "replace"},
                          .map_of = MapOf::Codes}},
-            .from = From::Host, .fault_class = FaultClass::Hardware, .affects = Affects::Down)
+            .from = From::Host, .fault_class = FaultClass::Hardware, .affects = Affects::Down,
+            .readings = {{"start_obstacle", ValueType::Text, "the driver mismatches, if it does"},
+                         {"reset_obstacle", ValueType::Text, "what hinders a reset, if anything"}})
 FETTLE_KIND(engine, .name = "engine",
             .doc = "check the engine's counters for progress",
             .options = {{.name = "path", .type = OptionType::Path, .default_text = "/metrics",
@@ -160,6 +162,7 @@ FETTLE_KIND(process, .name = "process",
                          {"processes", ValueType::Number, "processes of the unit or container"},
                          {"memory", ValueType::Number, "the sum of their resident bytes"},
                          {"idle", ValueType::Span, "time since they last used CPU, GPU or disk"},
+                         {"idle_unknown", ValueType::Text, "why `idle` confirms no hang, if so"},
                          {"waited", ValueType::Span, "the part of `idle` in which work has waited"},
                          {"hindered", ValueType::Flag, "they compile, read from disk or swap"},
                          {"preparing", ValueType::Flag,
@@ -181,4 +184,6 @@ FETTLE_KIND(system, .name = "system",
             .from = From::Host, .fault_class = FaultClass::Hardware, .affects = Affects::Degraded,
             .readings = {{"free_bytes", ValueType::Number, "the least free space of its disks"},
                          {"free_share", ValueType::Number, "the least free share, 0 to 1"},
-                         {"free_inodes", ValueType::Number, "the fewest free inodes"}})
+                         {"free_inodes", ValueType::Number, "the fewest free inodes"},
+                         {"start_obstacle", ValueType::Text,
+                          "a missing program or model, or a full disk, if any"}})

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "core/detect/engine_reading.h"
+#include "core/detect/host_readings.h"
 #include "core/detect/idle_processes.h"
 #include "core/detect/preparation.h"
 #include "core/model/container_name.h"
@@ -119,7 +120,7 @@ class ProcessProbe final : public Probe {
   [[nodiscard]] bool is_server() const {
     const bool has_the_port = port_was_closed_ || start_->boot < made_at_ ||
                               io::Loop::now() - start_->boot >= core::ProcessExit::kSurvivesFor;
-    return has_the_port && memory_bytes_ >= core::ProcessExit::kServerBytesMin;
+    return has_the_port && !wraps_container_ && memory_bytes_ >= core::ProcessExit::kServerBytesMin;
   }
 
   /// The sum over the local parts that live, as of the oldest reading.
@@ -127,7 +128,9 @@ class ProcessProbe final : public Probe {
     core::ProcessSample sample{.at = core::kNever, .port_open = served_};
     bool whole = all_parts_local_;
     bool nvidia = false;
+    GpuUse amd = GpuUse::NoGpu;
     memory_bytes_ = 0;
+    wraps_container_ = false;
     for (const auto& part : processes_->parts()) {
       const io::GroupUsage& usage = part->state().usage;
       whole = whole && usage.details && !usage.details->other_device && !usage.pids.empty();
@@ -140,7 +143,9 @@ class ProcessProbe final : public Probe {
       sample.is_engine = sample.is_engine || usage.has_engine;
       sample.compiles = sample.compiles || usage.compiles;
       memory_bytes_ += usage.memory_bytes;
+      wraps_container_ = wraps_container_ || usage.container_main != 0;
       if (!usage.details) continue;
+      if (amd != GpuUse::Busy && usage.details->amd != GpuUse::NoGpu) amd = usage.details->amd;
       sample.waits_for_disk = sample.waits_for_disk || usage.details->waits_for_disk;
       sample.runnable = sample.runnable || usage.details->runnable;
       nvidia = nvidia || usage.details->nvidia;
@@ -148,14 +153,42 @@ class ProcessProbe final : public Probe {
     if (std::exchange(sampled_at_, sample.at) == sample.at || sample.at == core::kNever) return;
 
     gpu_use_ = gpus_->use_of(processes_->pids());
+    sample.is_engine = sample.is_engine || gpu_use_ == GpuUse::Idle;
+    if (amd == GpuUse::Busy || (gpu_use_ == GpuUse::NoGpu && !nvidia)) gpu_use_ = amd;
     const bool gpu_rests = gpu_use_ == GpuUse::Idle || (gpu_use_ == GpuUse::NoGpu && !nvidia);
     if (whole && gpu_rests) sample.gpu = core::ProcessSample::Gpu::IdleOrNone;
     if (gpu_use_ == GpuUse::Busy) sample.gpu = core::ProcessSample::Gpu::Busy;
-    sample.is_engine = sample.is_engine || gpu_use_ == GpuUse::Idle;
     add_work(sample);
     if (idle_.take(sample) && context_.send_canary) context_.send_canary(node_.name());
     preparation_.take(sample, idle_.has_work());
     for (const auto& part : processes_->parts()) part->want_details(idle_.needs_details());
+  }
+
+  /// Why idle processes would confirm no hang; empty: they would.
+  [[nodiscard]] std::string why_idle_is_unknown() const {
+    if (!all_parts_local_) return "it has parts that this host does not see";
+    for (const auto& part : processes_->parts()) {
+      const PartProcesses::State& state = part->state();
+      if (state.usage.hidden_container) {
+        return "the container behind its unit was not found. Give that a `--name`, and check "
+               "`container_socket`";
+      }
+      if (state.devices.other_device) return "it has a device open whose load cannot be read";
+      if (gpu_use_ == GpuUse::Unknown || (state.devices.nvidia && gpu_use_ == GpuUse::NoGpu)) {
+        return "NVML does not show whether it uses a GPU";
+      }
+    }
+    return idle_.sees_engine() ? "" : "they have not been seen to compute yet, and may be a proxy";
+  }
+
+  /// Only a sample with details shows the load of a device that is not NVIDIA's.
+  [[nodiscard]] std::string gpu_in_words() const {
+    if (gpu_use_ == GpuUse::Busy) return "busy";
+    if (gpu_use_ == GpuUse::Idle) return "idle";
+    const bool has_device = std::ranges::any_of(processes_->parts(), [](const auto& part) {
+      return part->state().devices.other_device || part->state().devices.amd != GpuUse::NoGpu;
+    });
+    return gpu_use_ == GpuUse::NoGpu && !has_device ? "none" : "unknown";
   }
 
   void add_work(core::ProcessSample& sample) const {
@@ -243,10 +276,10 @@ class ProcessProbe final : public Probe {
                      {"idle", std::chrono::floor<std::chrono::seconds>(idle_.idle_for())},
                      {core::kWaited, std::chrono::floor<std::chrono::seconds>(idle_.waited())},
                      {core::kPreparing, preparation_.explains_waiting()},
-                     {"gpu", std::string(gpu_use_ == GpuUse::NoGpu  ? "none"
-                                         : gpu_use_ == GpuUse::Busy ? "busy"
-                                         : gpu_use_ == GpuUse::Idle ? "idle"
-                                                                    : "unknown")}};
+                     {"gpu", gpu_in_words()}};
+    if (const std::string why = why_idle_is_unknown(); !why.empty()) {
+      look.readings[core::kIdleUnknown] = why;
+    }
     // A wrapper's processes show nothing of what hinders the engine.
     if (all_parts_local_ && idle_.sees_engine()) {
       look.readings[core::kHindered] = preparation_.hinders();
@@ -292,6 +325,7 @@ class ProcessProbe final : public Probe {
   core::Preparation preparation_;
   core::Time sampled_at_ = core::kNever;
   std::uint64_t memory_bytes_ = 0;
+  bool wraps_container_ = false;  // which may outlive the main process
   GpuUse gpu_use_ = GpuUse::Unknown;
 
   std::shared_ptr<NodeProcesses> processes_;

@@ -1,5 +1,5 @@
 // The host's warning signs for a node: the file systems of its model cache, and kills for memory
-// among its processes.
+// among its processes. A reading names what would keep it from starting again.
 // Happy path: wait until the node's processes are known → measure on a thread → Pass.
 // Otherwise: a file system is nearly full or turned read-only, or a process was killed → Warned.
 // A measurement hangs or fails → CannotProbe. No model cache is known → Nothing.
@@ -9,12 +9,14 @@
 
 #include "base/text.h"
 #include "core/detect/disk_faults.h"
+#include "core/detect/host_readings.h"
 #include "io/loop/blocking_call.h"
 #include "io/loop/one_answer.h"
 #include "probes/host/disk_scan.h"
 #include "probes/host/host_context.h"
 #include "probes/host/kernel_log.h"
 #include "probes/host/node_processes.h"
+#include "probes/host/part_processes.h"
 #include "probes/probe.h"
 
 namespace fettle::probes {
@@ -109,6 +111,12 @@ class SystemProbe final : public Probe {
     const auto scan = std::make_shared<DiskScan>();
     scan->pids = processes_->pids();
     scan->paths = paths_;
+    for (const auto& part : processes_->parts()) {
+      const io::GroupUsage& usage = part->state().usage;
+      if (usage.pids.empty()) continue;
+      const pid_t main = usage.container_main != 0 ? usage.container_main : part->state().main->pid;
+      scan->parts.push_back({part->command(), main, usage.pids});
+    }
     scan->search = !paths_given_ && (scan->pids != searched_ || now - searched_at_ >= kSearchEvery);
     if (!call_.start([scan] { scan->run(); }, [this] { scanned(); })) {
       // The probe was made anew, and the old one's read has not returned yet.
@@ -124,6 +132,7 @@ class SystemProbe final : public Probe {
   void scanned() {
     const std::shared_ptr<DiskScan> scan = std::exchange(scan_, nullptr);
     paths_ = scan->paths;
+    missing_file_ = scan->missing_file.value_or(missing_file_);
     if (!scan->pids.empty()) {
       cgroups_ = scan->cgroups;
       processes_seen_ = scan_began_;
@@ -140,6 +149,7 @@ class SystemProbe final : public Probe {
 
   Look evaluate(const DiskScan& scan) {
     Look look{Outcome::Pass, ""};
+    full_disk_.clear();
     core::DiskFault worst = core::DiskFault::None;
     for (const core::FileSystem& disk : scan.disks) {
       const std::string name = shown_path(disk.mount_point);
@@ -147,6 +157,7 @@ class SystemProbe final : public Probe {
         core::Value& least = look.readings.try_emplace(reading, value).first->second;
         least = std::min(least, value);
       }
+      if (faults_.is_full(disk)) full_disk_ = "the disk of its model cache (" + name + ") is full";
       const core::DiskFault fault = faults_.evaluate(disk);
       if (fault <= worst) continue;
       worst = fault;
@@ -175,6 +186,8 @@ class SystemProbe final : public Probe {
     if (look.outcome != Outcome::Warned && killed_at_ && counts(*killed_at_)) {
       set_warning(look, "the kernel killed one of its processes for lack of memory");
     }
+    const std::string& obstacle = missing_file_.empty() ? full_disk_ : missing_file_;
+    if (!obstacle.empty()) look.readings[core::kStartObstacle] = obstacle;
     look.detail = shortened(look.detail, kDetailBytesMax);
     look.latency = io::Loop::now() - began_;
     return look;
@@ -214,6 +227,8 @@ class SystemProbe final : public Probe {
   core::Time scan_began_;
   Look disks_;                               // by the newest scan
   std::optional<core::Duration> killed_at_;  // the newest kill among its processes
+  std::string missing_file_;                 // it stands until the node runs again
+  std::string full_disk_;
 
   core::Time began_;
   bool waiting_ = false;  // the probe has no result yet

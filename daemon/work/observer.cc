@@ -1,5 +1,7 @@
 #include "daemon/work/observer.h"
 
+#include "core/detect/host_readings.h"
+#include "core/repair/start_obstacles.h"
 #include "daemon/common/log.h"
 
 namespace fettle::daemon {
@@ -36,6 +38,7 @@ void Observer::watch(const std::vector<core::Watch>& watches) {
     for (const core::ProbeSpec& probe : watch.probes) probes.emplace(watch.node, probe.name);
   }
   recent_.keep(probes);
+  std::erase_if(start_obstacles_, [&](const auto& one) { return !probes.contains(one.first); });
   for (const std::string& problem : scheduler_.watch(watches))
     log::error("probe.refused: " + problem);
 }
@@ -57,7 +60,20 @@ std::map<std::string, std::vector<core::ProbeLooks>> Observer::host_readings() c
   return found;
 }
 
+std::map<std::string, std::string> Observer::start_obstacles() const {
+  std::map<std::string, std::string> lacks;
+  for (const auto& [probe, obstacle] : start_obstacles_) {
+    lacks.emplace(core::start_obstacle_key(probe.first), obstacle);
+  }
+  return lacks;
+}
+
 core::Judgement Observer::take(const core::Sample& sample) {
+  if (sample.from == core::From::Host) {
+    const std::string obstacle = core::text_reading(sample.readings, core::kStartObstacle);
+    start_obstacles_.erase({sample.node, sample.probe});
+    if (!obstacle.empty()) start_obstacles_[{sample.node, sample.probe}] = obstacle;
+  }
   core::Judgement judgement = judge_.observe(sample, loop_.lag());
   probed_(sample, judgement.counted);
   recent_.took(sample, judgement.seen, judgement.why);

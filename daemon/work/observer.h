@@ -44,6 +44,8 @@ class Observer {
   probes::ProbeContext& probe_context() { return scheduler_.context(); }
   /// Of nodes and services that are slow, as entries of MemberFacts::lacks.
   std::map<std::string, std::string> warnings() const { return judge_.warnings(); }
+  /// The same, of nodes on this host that might not start again.
+  std::map<std::string, std::string> start_obstacles() const;
   std::vector<core::Opinion> opinions() const { return judge_.table(io::Loop::now()); }
   /// For a new leader.
   void tell_all();
@@ -65,6 +67,7 @@ class Observer {
   core::Judge judge_;
   std::vector<std::string> watched_;  // nodes
   core::RecentLooks recent_;
+  std::map<core::RecentLooks::Key, std::string> start_obstacles_;
   io::Resolver resolver_;
   probes::Scheduler scheduler_;
   io::Timer teller_;

@@ -21,6 +21,11 @@ void DiskScan::run() {
       }
     }
   }
+  set_reading("its program or model");
+  for (const io::RunningService& part : parts) {
+    missing_file = io::missing_start_file(part);
+    if (!missing_file || !missing_file->empty()) break;
+  }
 }
 
 std::string DiskScan::reading() const {

@@ -1,4 +1,4 @@
-// DiskScan: one pass over the file systems of a node's model cache.
+// DiskScan: one pass over the file systems of a node's model cache, and the files of its start.
 #pragma once
 
 #include <sys/types.h>
@@ -6,11 +6,13 @@
 #include <cstddef>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "core/model/file_system.h"
+#include "io/host/start_files.h"
 
 namespace fettle::probes {
 
@@ -27,6 +29,7 @@ class DiskScan {
   bool search = false;  // for more paths, in the processes
   /// run() adds those that it finds, and drops those that a process has lost.
   Paths paths;
+  std::vector<io::RunningService> parts;
 
   /// May block for good.
   void run();
@@ -34,10 +37,11 @@ class DiskScan {
   std::string reading() const;
 
   // Set by run().
-  std::vector<core::FileSystem> disks;  // each device once
-  std::set<std::string> cgroups;        // of the processes
-  std::string error;                    // of the first path that could not be measured
-  bool refused = false;                 // a process could not be searched
+  std::vector<core::FileSystem> disks;      // each device once
+  std::set<std::string> cgroups;            // of the processes
+  std::string error;                        // of the first path that could not be measured
+  bool refused = false;                     // a process could not be searched
+  std::optional<std::string> missing_file;  // as io::missing_start_file(), of all parts
 
  private:
   void set_reading(const std::string& path);

@@ -7,6 +7,7 @@
 #include <ranges>
 
 #include "base/bytes.h"
+#include "base/text.h"
 #include "core/detect/gpu_judge.h"
 #include "io/loop/files.h"
 #include "io/loop/listeners.h"
@@ -48,9 +49,6 @@ bool is_nvml_in_library_path() {
   }
   return false;
 }
-
-/// AMD's GPUs, and other accelerators.
-bool has_other_accelerator() { return device_exists("/dev/kfd") || device_exists("/dev/accel"); }
 
 /// The file `gpus` in the data directory. It holds for one boot, and may be deleted.
 struct GpuFile {
@@ -120,9 +118,21 @@ class Gpus::Reader {
 
   [[nodiscard]] GpuUse use_of(const std::vector<pid_t>& pids) const {
     if (has_driver() && child_ == nullptr) return GpuUse::Unknown;
-    const GpuUse use =
-        has_driver() ? known_.inventory.use_of(pids, KernelLog::now()) : GpuUse::NoGpu;
-    return use == GpuUse::NoGpu && other_accelerator_ ? GpuUse::Unknown : use;
+    return has_driver() ? known_.inventory.use_of(pids, KernelLog::now()) : GpuUse::NoGpu;
+  }
+
+  [[nodiscard]] bool driver_mismatches() const { return mismatch_; }
+
+  [[nodiscard]] std::string reset_obstacles() const {
+    std::vector<std::string> obstacles;
+    if (has_driver() && device_exists("/sys/module/nvidia_drm")) {
+      obstacles.emplace_back("the module nvidia_drm is loaded, and Fettle cannot unload it");
+    }
+    const auto is_persistent = [](const core::KnownGpu& gpu) { return gpu.last.persistent; };
+    if (std::ranges::any_of(known_.inventory.gpus(), is_persistent)) {
+      obstacles.emplace_back("persistence mode is on, which `gpu.reset` turns off meanwhile");
+    }
+    return joined(obstacles, "; ");
   }
 
   [[nodiscard]] core::GpuRivals rivals_of(const std::vector<pid_t>& pids) const {
@@ -150,6 +160,7 @@ class Gpus::Reader {
 
   std::shared_ptr<void> release(std::function<void(bool)> done) {
     child_.reset();
+    trial_.reset();
     next_start_ = {};
     be_patient();
     auto hold = std::make_shared<GpuRelease>(host_.loop(), std::move(done));
@@ -199,6 +210,7 @@ class Gpus::Reader {
 
   void tick() {
     const core::Duration now = KernelLog::now();
+    if (now >= trial_until_) trial_.reset();
     if (is_released()) {
       be_patient();
     } else if (child_ == nullptr && now >= next_start_) {
@@ -234,10 +246,23 @@ class Gpus::Reader {
     announce();
   }
 
+  /// The reader keeps its old library, which still fits the driver. Only a new process shows
+  /// whether the new library does.
+  void try_new_library() {
+    const auto take = [this](const NvmlMessage& message) {
+      if (const auto* start = std::get_if<NvmlStart>(&message)) mismatch_ = start->mismatch;
+      trial_until_ = {};
+    };
+    trial_until_ = KernelLog::now() + kNvmlSilenceMax;
+    trial_ = NvmlChild::start(host_.loop(), {take, [this] { trial_.reset(); }}).value_or(nullptr);
+  }
+
   void receive(const NvmlMessage& message) {
+    if (std::holds_alternative<NvmlReplaced>(message)) return try_new_library();
     heard_at_ = KernelLog::now();
     if (const auto* start = std::get_if<NvmlStart>(&message)) {
       started_ = true;
+      mismatch_ = start->mismatch;
       ends_by_itself_ = start->count == 0;
       if (start->result == NvmlStart::Result::Absent) sources_ = {.nvml_absent = start->why};
       if (start->result == NvmlStart::Result::Failed) sources_ = {.nvml_trouble = start->why};
@@ -275,7 +300,6 @@ class Gpus::Reader {
   }
 
   HostContext& host_;
-  bool other_accelerator_ = has_other_accelerator();
   GpuFile known_;
   std::string saved_;
   bool saving_ = false;
@@ -284,6 +308,9 @@ class Gpus::Reader {
   KernelLog::Subscription lines_;
 
   std::unique_ptr<NvmlChild> child_;
+  std::unique_ptr<NvmlChild> trial_;  // of a new library
+  core::Duration trial_until_{0};
+  bool mismatch_ = false;
   core::GpuSources sources_;
   int starts_ = 0;
   bool started_ = false;         // the child has sent its first message
@@ -307,6 +334,8 @@ Gpus::~Gpus() = default;
 bool Gpus::has_driver() const { return reader_->has_driver(); }
 bool Gpus::is_settled() const { return reader_->is_settled(); }
 GpuUse Gpus::use_of(const std::vector<pid_t>& pids) const { return reader_->use_of(pids); }
+bool Gpus::driver_mismatches() const { return reader_->driver_mismatches(); }
+std::string Gpus::reset_obstacles() const { return reader_->reset_obstacles(); }
 core::GpuFinding Gpus::evaluate(const core::GpuNode& node) { return reader_->evaluate(node); }
 
 core::GpuRivals Gpus::rivals_of(const std::vector<pid_t>& pids) const {

@@ -45,6 +45,11 @@ class Gpus {
 
   [[nodiscard]] core::GpuRivals rivals_of(const std::vector<pid_t>& pids) const;
 
+  /// A new process cannot use the GPUs, because the driver's libraries were updated.
+  [[nodiscard]] bool driver_mismatches() const;
+  /// What stands in the way of a reset, for the operator; empty: nothing is known to.
+  [[nodiscard]] std::string reset_obstacles() const;
+
   /// What the GPUs mean for one node. It also remembers which of them the node uses.
   [[nodiscard]] core::GpuFinding evaluate(const core::GpuNode& node);
 

@@ -49,8 +49,8 @@ std::shared_ptr<NodeProcesses> NodeProcesses::of(HostContext& host, const Target
 NodeProcesses::NodeProcesses(HostContext& host, const Target& target)
     : registry_(host.shared<Registry>()) {
   for (const std::string& unit : local_units(host, target)) {
-    parts_.push_back(std::make_unique<PartProcesses>(host, unit, target.start_period,
-                                                     [this] { part_changed(); }));
+    parts_.push_back(std::make_unique<PartProcesses>(
+        host, unit, target.address.port, target.start_period, [this] { part_changed(); }));
   }
 }
 

@@ -18,6 +18,7 @@ inline constexpr Return kDriverNotLoaded = 9;
 inline constexpr Return kFunctionNotFound = 13;
 inline constexpr Return kGpuIsLost = 15;
 inline constexpr Return kResetRequired = 16;
+inline constexpr Return kVersionMismatch = 18;
 
 inline constexpr unsigned kTemperatureOfGpu = 0;
 inline constexpr unsigned kUncorrectedErrors = 1;
@@ -84,6 +85,7 @@ using ListProcesses = Return(Device, unsigned*, ProcessInfo*);
   X(nvmlDeviceGetTemperature, Return(Device, unsigned, unsigned*))                         \
   X(nvmlDeviceGetPowerUsage, Return(Device, unsigned*))                                    \
   X(nvmlDeviceGetCurrentClocksThrottleReasons, Return(Device, unsigned long long*))        \
+  X(nvmlDeviceGetPersistenceMode, Return(Device, unsigned*))                               \
   X(nvmlDeviceGetMigMode, Return(Device, unsigned*, unsigned*))                            \
   X(nvmlDeviceGetTotalEccErrors, Return(Device, unsigned, unsigned, unsigned long long*))  \
   X(nvmlDeviceGetRemappedRows, Return(Device, unsigned*, unsigned*, unsigned*, unsigned*)) \

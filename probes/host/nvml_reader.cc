@@ -4,12 +4,14 @@
 #include <poll.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <csignal>
 #include <cstring>
 #include <thread>
+#include <utility>
 
 #include "base/bytes.h"
 #include "core/detect/gpu_inventory.h"
@@ -125,6 +127,7 @@ class NvmlGpuReader {
       reading_.celsius = number;
     }
     if (get(api_.nvmlDeviceGetPowerUsage, &number)) reading_.milliwatts = number;
+    reading_.persistent = get(api_.nvmlDeviceGetPersistenceMode, &number) && number != 0;
     unsigned long long reasons = 0;
     reading_.hot = get(api_.nvmlDeviceGetCurrentClocksThrottleReasons, &reasons) &&
                    (reasons & nvml::kThermalReasons) != 0;
@@ -196,8 +199,20 @@ NvmlStart start_nvml(nvml::Functions& api) {
   if (code == nvml::kDriverNotLoaded) return {Absent, "the NVIDIA driver is not loaded"};
   unsigned count = 0;
   if (code == nvml::kSuccess) code = call_nvml(api.nvmlDeviceGetCount_v2, &count);
-  if (code != nvml::kSuccess) return {Failed, "NVML does not start: " + nvml_error(api, code)};
+  if (code != nvml::kSuccess) {
+    return {Failed, "NVML does not start: " + nvml_error(api, code), 0,
+            code == nvml::kVersionMismatch};
+  }
   return {Ready, "", std::min<std::uint32_t>(count, core::GpuInventory::kGpusMax)};
+}
+
+/// Of the file that is now at the path from which NVML was loaded; 0: there is none.
+ino_t nvml_inode(const nvml::Functions& api) {
+  Dl_info library{};
+  struct stat file{};
+  const bool found = dladdr(reinterpret_cast<void*>(api.nvmlInit_v2), &library) != 0 &&
+                     stat(library.dli_fname, &file) == 0;
+  return found ? file.st_ino : 0;
 }
 
 }  // namespace
@@ -211,10 +226,14 @@ void run_nvml_reader() {
   const NvmlStart start = start_nvml(api);
   send_to_daemon(start);
   if (start.count == 0) _exit(0);
+  ino_t inode = nvml_inode(api);
   for (std::uint32_t index = 0; index < start.count; ++index) {
     std::thread([api, index] { NvmlGpuReader(api, index).run(); }).detach();
   }
-  while (poll(&daemon, 1, -1) < 0 && errno == EINTR) {
+  constexpr int kLibraryCheckEveryMs = 2000;
+  while (poll(&daemon, 1, kLibraryCheckEveryMs) <= 0) {
+    const ino_t before = std::exchange(inode, nvml_inode(api));
+    if (inode != before) send_to_daemon(NvmlReplaced{});
   }
   _exit(0);  // the library's own exit handlers might hang
 }

@@ -25,14 +25,21 @@ struct NvmlStart {
   Result result = Result::Ready;
   std::string why;  // unless it is ready
   std::uint32_t count = 0;
+  bool mismatch = false;  // it failed because the library is of another version than the driver
 };
 
 template <typename Archive>
 void fields(Archive& ar, NvmlStart& v) {
-  ar(v.result, v.why, v.count);
+  ar(v.result, v.why, v.count, v.mismatch);
 }
 
-using NvmlMessage = std::variant<NvmlStart, core::GpuReading>;
+/// The library's file is no longer the one that the child has loaded. Sent at each change.
+struct NvmlReplaced {};
+
+template <typename Archive>
+void fields(Archive& /*ar*/, NvmlReplaced& /*v*/) {}
+
+using NvmlMessage = std::variant<NvmlStart, core::GpuReading, NvmlReplaced>;
 
 /// Reads each GPU on a thread of its own, so that one whose calls hang hides no other. It ends the
 /// process if there is nothing to read, or when the daemon is gone.

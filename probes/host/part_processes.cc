@@ -12,6 +12,7 @@
 #include "io/loop/poller.h"
 #include "probes/host/host_context.h"
 #include "probes/host/runtime_facts.h"
+#include "probes/host/wrapped_container.h"
 
 namespace fettle::probes {
 namespace {
@@ -65,10 +66,11 @@ struct PartProcesses::Pollers {
   io::Poller usage;
 };
 
-PartProcesses::PartProcesses(HostContext& host, std::string unit, core::Duration start_period,
-                             std::function<void()> changed)
+PartProcesses::PartProcesses(HostContext& host, std::string unit, std::uint16_t port,
+                             core::Duration start_period, std::function<void()> changed)
     : host_(host),
       unit_(std::move(unit)),
+      port_(port),
       changed_(std::move(changed)),
       pollers_(host.shared<Pollers>()),
       stops_(io::Loop::now(), start_period),
@@ -102,6 +104,7 @@ void PartProcesses::ask_systemd() {
       systemd_.reset();
       return runtime_failed(unit.error());
     }
+    command_ = unit->command;
     if (unit->load == "not-found" && unit->pid == 0) {
       return runtime_failed({Code::NotFound, "there is no unit " + unit_ + " on this host"});
     }
@@ -262,13 +265,33 @@ void PartProcesses::watch(const Main& main, const std::shared_ptr<io::MainProces
     if (life == Life::Alive || std::exchange(last, now) == now) return OnLoop{};
     return OnLoop([this, now] { ends(now.first == Life::Gone, now.second); });
   });
-  sampling_ = pollers_->usage.add([this, group, details = details_]() -> OnLoop {
-    return [this, usage = group.read(*details)] {
-      state_.usage = usage;
-      changed_();
-    };
-  });
+  included_ = {};
+  sample(group);
   changed_();
+}
+
+void PartProcesses::sample(io::ProcessGroup group) {
+  group.include(included_);
+  sampling_ =
+      pollers_->usage.add([this, group, details = details_, count = 0U]() mutable -> OnLoop {
+        return [this, group, usage = group.read(count++ % kDetailsEvery == 0 || *details)] {
+          state_.usage = usage;
+          state_.devices = usage.details.value_or(state_.devices);
+          follow_container(group);
+          changed_();
+        };
+      });
+}
+
+void PartProcesses::follow_container(const io::ProcessGroup& group) {
+  const io::GroupUsage& usage = state_.usage;
+  if (!usage.hidden_container && included_.pid == 0) return wrapped_.reset();
+  if (!wrapped_) wrapped_ = std::make_unique<WrappedContainer>(host_);
+  const core::WallTime began{io::Loop::wall_now().ms -
+                             (io::Loop::now() - state_.main->began) / std::chrono::milliseconds(1)};
+  const io::ContainerProcess found =
+      wrapped_->find({usage.client, port_, began}, !usage.hidden_container);
+  if (std::exchange(included_, found) != found) sample(group);
 }
 
 void PartProcesses::ends(bool gone, int wait_status) {

@@ -28,11 +28,14 @@ class Unit;
 namespace fettle::probes {
 
 class HostContext;
+class WrappedContainer;
 
 class PartProcesses {
  public:
   static constexpr core::Duration kPollEvery = std::chrono::milliseconds(20);
   static constexpr core::Duration kSampleEvery = std::chrono::seconds(1);
+  /// Details are also read unasked in one of so many samples, so that `doctor` knows the devices.
+  static constexpr unsigned kDetailsEvery = 30;
 
   struct Main {
     pid_t pid = 0;
@@ -44,22 +47,25 @@ class PartProcesses {
     std::optional<Main> main;  // the latest that was seen alive
     std::optional<core::EndedProcess> ended;
     core::Time ended_at;
-    bool failed = false;      // its runtime says so, and does not start it again
-    io::GroupUsage usage;     // without PIDs unless the main process lives
-    std::string why_unknown;  // while there are no PIDs
-    bool blocked = false;     // that is because a right is missing or the runtime hangs
+    bool failed = false;              // its runtime says so, and does not start it again
+    io::GroupUsage usage;             // without PIDs unless the main process lives
+    std::string why_unknown;          // while there are no PIDs
+    bool blocked = false;             // that is because a right is missing or the runtime hangs
+    io::GroupUsage::Details devices;  // the newest details that were read
   };
 
-  /// `unit`: as in core::PartSpec. `changed` is called after each change of state(), never from
-  /// within a call. It must not destroy this object.
-  PartProcesses(HostContext& host, std::string unit, core::Duration start_period,
-                std::function<void()> changed);
+  /// `unit`: as in core::PartSpec. `port`: the node's. `changed` is called after each change of
+  /// state(), never from within a call. It must not destroy this object.
+  PartProcesses(HostContext& host, std::string unit, std::uint16_t port,
+                core::Duration start_period, std::function<void()> changed);
   ~PartProcesses();
   PartProcesses(const PartProcesses&) = delete;
   PartProcesses& operator=(const PartProcesses&) = delete;
 
   [[nodiscard]] const State& state() const { return state_; }
   [[nodiscard]] const std::string& unit() const { return unit_; }
+  /// core::UnitFacts::command; empty for a container.
+  [[nodiscard]] const std::vector<std::string>& command() const { return command_; }
   [[nodiscard]] core::StopSign stop_sign() const { return stops_.sign(io::Loop::now()); }
   /// Its process has just ended, and its runtime is about to say whether on an order.
   [[nodiscard]] bool awaits_runtime() const { return awaits_runtime_; }
@@ -86,10 +92,16 @@ class PartProcesses {
   void open(const Main& main);
   void watch(const Main& main, const std::shared_ptr<io::MainProcess>& process,
              const io::ProcessGroup& group, io::GroupUsage usage);
+  void sample(io::ProcessGroup group);
+  void follow_container(const io::ProcessGroup& group);
   void ends(bool gone, int wait_status);
 
   HostContext& host_;
   std::string unit_;
+  std::uint16_t port_;
+  std::vector<std::string> command_;
+  std::unique_ptr<WrappedContainer> wrapped_;  // null until a client hides its container
+  io::ContainerProcess included_;              // in the samples
   std::function<void()> changed_;
   std::shared_ptr<Pollers> pollers_;
   State state_;

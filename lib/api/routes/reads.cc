@@ -208,7 +208,7 @@ void get_view(const Request& request, Backend& backend, Done done) {
     }
     if (path == kDoctor) {
       read->bytes = with_balancer_checks(std::move(read->bytes), backend.requests_heard());
-      read->bytes = with_kernel_log_check(std::move(read->bytes), backend);
+      read->bytes = with_host_limits(std::move(read->bytes), backend);
     }
     if (stale) append(read->bytes, "stale_ms", read->stale_ms);
     done({200, "application/json", std::move(read->bytes) + "\n"});

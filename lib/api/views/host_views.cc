@@ -8,6 +8,7 @@
 
 #include "api/views/views.h"
 #include "base/text.h"
+#include "core/detect/host_readings.h"
 #include "core/health/assignment.h"
 #include "core/health/votes.h"
 #include "core/model/host_probes.h"
@@ -77,6 +78,25 @@ std::map<std::string, std::string> blind_probes(const core::State& state,
 std::string subject_of(const std::string& kind) {
   if (kind == "gpu") return "GPUs";
   return kind == "process" ? "processes" : "disks";
+}
+
+/// One note for each text of the reading, which names its nodes between `before` and `after`.
+void add_notes(ordered_json& checks, const Backend& backend, const char* reading,
+               const std::string& before, const std::string& after) {
+  std::map<std::string, std::vector<std::string>> nodes;
+  for (const std::string& node : backend.watched()) {
+    for (const core::ProbeLooks& probe : backend.looks(node)) {
+      const std::string text = core::text_reading(probe.readings, reading);
+      if (!text.empty()) nodes[text].push_back(node);
+    }
+  }
+  for (const auto& [text, names] : nodes) {
+    checks.push_back({{"about", core::kOwnService},
+                      {"well", nullptr},
+                      {"text", (before + few(names)).append(after).append(text)},
+                      {"warning", false},
+                      {"pending", false}});
+  }
 }
 
 }  // namespace
@@ -181,7 +201,7 @@ std::vector<HostCheck> host_checks(const core::State& state, const std::string& 
   return checks;
 }
 
-std::string with_kernel_log_check(std::string view, const Backend& backend) {
+std::string with_host_limits(std::string view, const Backend& backend) {
   bool has_own_node = false;
   for (const std::string& node : backend.watched()) {
     for (const core::ProbeLooks& probe : backend.looks(node)) {
@@ -199,6 +219,10 @@ std::string with_kernel_log_check(std::string view, const Backend& backend) {
                                 {"text", text},
                                 {"warning", !log && log.error().code != Code::NotFound},
                                 {"pending", false}});
+  add_notes(document["checks"], backend, core::kIdleUnknown,
+            "idle processes cannot confirm a hang of ", ", so that may take minutes: ");
+  add_notes(document["checks"], backend, core::kResetObstacle,
+            "the driver may refuse to reset a GPU of ", ": ");
   return dump(document);
 }
 

@@ -31,8 +31,8 @@ struct HostCheck {
 /// What the member `self` reads of the nodes on its own host, and why it reads nothing.
 std::vector<HostCheck> host_checks(const core::State& state, const std::string& self,
                                    const LooksAt& results);
-/// Adds to the view of `fettle doctor` whether this daemon can read the kernel's log, if it probes
-/// nodes on its own host.
-std::string with_kernel_log_check(std::string view, const Backend& backend);
+/// Adds to the view of `fettle doctor` what this daemon cannot see or do for the nodes on its own
+/// host: read the kernel's log, confirm a hang by idle processes, or reset a GPU.
+std::string with_host_limits(std::string view, const Backend& backend);
 
 }  // namespace fettle::api

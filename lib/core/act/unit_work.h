@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "core/model/task.h"
 #include "core/model/time.h"
@@ -35,6 +36,7 @@ struct UnitFacts {
   std::string how_to_inspect;
   /// By its restart policy, since it was last started on an order. Only of a unit.
   std::uint32_t restarts = 0;
+  std::vector<std::string> command;  // of a unit's next start, with its variables unexpanded
 };
 /// It runs, or is on its way.
 bool is_up(const UnitFacts& facts);

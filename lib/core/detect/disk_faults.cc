@@ -28,9 +28,21 @@ std::string_view to_string(DiskFault fault) {
   return "";
 }
 
-DiskFault DiskFaults::evaluate(const FileSystem& disk) {
+DiskFaults::Known& DiskFaults::known_of(const FileSystem& disk) {
   if (devices_.size() >= kDevicesMax && !devices_.contains(disk.device)) devices_.clear();
-  Known& known = devices_[disk.device];
+  return devices_[disk.device];
+}
+
+bool DiskFaults::is_full(const FileSystem& disk) {
+  constexpr std::uint64_t kFullBelowBytes = std::uint64_t{16} << 20U;
+  if (disk.read_only || disk.read_only_mount) return false;
+  bool& full = known_of(disk).full;
+  full = is_short(disk.free_bytes, disk.bytes, 1, kFullBelowBytes, full);
+  return full || (disk.inodes > 0 && disk.free_inodes == 0);
+}
+
+DiskFault DiskFaults::evaluate(const FileSystem& disk) {
+  Known& known = known_of(disk);
   if (disk.failed) return DiskFault::ReadOnly;
   if (disk.read_only) {
     return known.was_writable && !limits_.may_be_read_only ? DiskFault::ReadOnly : DiskFault::None;

@@ -35,13 +35,18 @@ class DiskFaults {
 
   /// A shortage ends at one and a half times its limit.
   DiskFault evaluate(const FileSystem& disk);
+  /// Whatever the limits are: it has less than both 1% and 16 MiB free, or no inode.
+  bool is_full(const FileSystem& disk);
 
  private:
   struct Known {
     bool was_writable = false;
     bool few_bytes = false;
     bool few_inodes = false;
+    bool full = false;
   };
+
+  Known& known_of(const FileSystem& disk);
 
   DiskLimits limits_;
   std::map<std::string, Known> devices_;

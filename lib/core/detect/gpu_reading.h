@@ -37,13 +37,14 @@ struct GpuReading {
   std::optional<bool> remap_failed;
   std::optional<std::uint32_t> recovery;  // the action that the driver asks for; 0: none
   bool hot = false;                       // its clocks are lowered for its temperature
+  bool persistent = false;                // persistence mode is on
 };
 
 template <typename Archive>
 void fields(Archive& ar, GpuReading& v) {
   ar(v.index, v.access, v.error, v.uuid, v.name, v.pci, v.pids, v.utilization, v.memory_used);
   ar(v.memory_total, v.celsius, v.milliwatts, v.ecc_errors, v.remap_pending, v.remap_failed);
-  ar(v.recovery, v.hot);
+  ar(v.recovery, v.hot, v.persistent);
 }
 
 /// What may slow some processes down at their GPUs. If they are on none, all GPUs count.
@@ -60,7 +61,7 @@ enum class GpuUse : std::uint8_t {
   NoGpu,    // the host has none, or none of the processes is on one
   Busy,     // one of their GPUs has worked in the last seconds, for whichever process
   Idle,     // none of their GPUs has
-  Unknown,  // NVML does not say (it hangs, is released, MIG), or the GPU is another vendor's
+  Unknown,  // the driver does not say: NVML hangs or is released, or MIG is on
 };
 
 }  // namespace fettle::core

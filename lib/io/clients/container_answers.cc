@@ -135,6 +135,12 @@ Result<std::vector<ListedContainer>> parse_container_list(std::string_view body)
     one.labels = texts_in(member_of(entry, "Labels"));
     one.addresses = addresses_in(entry);
     one.host_network = text_member(member_of(entry, "HostConfig"), "NetworkMode") == "host";
+    one.image = text_member(entry, "Image");
+    for (const json& port : member_of(entry, "Ports")) {
+      const std::int64_t published = number_member(port, "PublicPort");
+      if (published != 0) one.published_ports.push_back(published);
+    }
+    std::ranges::sort(one.published_ports);
   }
   return all;
 }

@@ -50,6 +50,8 @@ struct ListedContainer {
   std::map<std::string, std::string> labels;
   std::vector<ContainerAddress> addresses;
   bool host_network = false;
+  std::string image;
+  std::vector<std::int64_t> published_ports;  // on the host, sorted
   friend bool operator==(const ListedContainer&, const ListedContainer&) = default;
 };
 Result<std::vector<ListedContainer>> parse_container_list(std::string_view body);

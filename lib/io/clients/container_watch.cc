@@ -187,6 +187,15 @@ Result<std::vector<ListedContainer>> ContainerWatch::all_named(const std::string
   return fail(Code::Unreachable, problems.empty() ? "no container runtime" : problems.front());
 }
 
+std::vector<ListedContainer> ContainerWatch::all() const {
+  std::vector<ListedContainer> containers;
+  for (const auto& runtime : runtimes_) {
+    const auto& list = runtime->list();
+    if (list && *list) std::ranges::copy(**list, std::back_inserter(containers));
+  }
+  return containers;
+}
+
 Result<ListedContainer> ContainerWatch::find(const std::string& name) const {
   FETTLE_TRY(const std::vector<ListedContainer> named, all_named(name));
   if (named.empty()) return fail(Code::NotFound, "there is no container " + name + " on this host");

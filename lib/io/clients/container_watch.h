@@ -37,6 +37,8 @@ class ContainerWatch {
   /// responded says that there is none. Conflict: the Compose service has replicas. Unreachable: it
   /// is not known, and the error names the runtime.
   [[nodiscard]] Result<ListedContainer> find(const std::string& name) const;
+  /// Those of each runtime that responds.
+  [[nodiscard]] std::vector<ListedContainer> all() const;
   /// One container for each replica's number of a Compose service. It fails like find(), but none
   /// is no error.
   [[nodiscard]] Result<std::vector<ListedContainer>> replicas_of(const std::string& service) const;

@@ -1,7 +1,10 @@
 // What the readers of /proc share.
 #pragma once
 
+#include <sys/types.h>
+
 #include <algorithm>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -16,5 +19,10 @@ inline std::vector<std::string_view> split_at(std::string_view text, char separa
   }
   return parts;
 }
+
+/// Both are empty if the process cannot be read. They can block.
+std::vector<std::string> arguments_of(pid_t pid);
+/// Those of its main thread.
+std::vector<pid_t> children_of(pid_t pid);
 
 }  // namespace fettle::io

@@ -51,6 +51,7 @@ struct Properties {
     if (name == "ExecMainExitTimestampMonotonic") return moment(reply, moments.ended);
     if (name == "ActiveExitTimestampMonotonic") return moment(reply, moments.stopped);
     if (name == "InvocationID") return invocation(reply);
+    if (name == "ExecStart") return command(reply);
     if (name == "Job") return job(reply);
     if (name == "ControlPID") return sd_bus_message_read(reply, "v", "u", &control_pid);
     if (name == "UnitFileState") return text(reply, file_state);
@@ -94,6 +95,26 @@ struct Properties {
     std::size_t size = 0;
     read = sd_bus_message_read_array(reply, 'y', &bytes, &size);
     if (read >= 0 && size > 0) facts.invocation.assign(static_cast<const char*>(bytes), size);
+    return read < 0 ? read : sd_bus_message_exit_container(reply);
+  }
+  /// Of several commands it keeps the last.
+  int command(sd_bus_message* reply) {
+    int read = sd_bus_message_enter_container(reply, SD_BUS_TYPE_VARIANT, nullptr);
+    if (read >= 0) read = sd_bus_message_enter_container(reply, SD_BUS_TYPE_ARRAY, nullptr);
+    while (read >= 0 &&
+           sd_bus_message_enter_container(reply, SD_BUS_TYPE_STRUCT, "sasbttttuii") > 0) {
+      const char* word = "";
+      read = sd_bus_message_read(reply, "s", &word);
+      facts.command = {word};
+      if (read >= 0) read = sd_bus_message_enter_container(reply, SD_BUS_TYPE_ARRAY, "s");
+      if (read >= 0) read = sd_bus_message_read(reply, "s", &word);  // argv[0] may be any name
+      while (read > 0 && sd_bus_message_read(reply, "s", &word) > 0)
+        facts.command.emplace_back(word);
+      if (read >= 0) read = sd_bus_message_exit_container(reply);
+      if (read >= 0) read = sd_bus_message_skip(reply, "bttttuii");
+      if (read >= 0) read = sd_bus_message_exit_container(reply);
+    }
+    if (read >= 0) read = sd_bus_message_exit_container(reply);
     return read < 0 ? read : sd_bus_message_exit_container(reply);
   }
   int job(sd_bus_message* reply) {

@@ -2,6 +2,8 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include <algorithm>
 #include <array>
@@ -11,6 +13,7 @@
 #include <ranges>
 #include <string_view>
 
+#include "io/host/amd_gpu.h"
 #include "io/host/proc_files.h"
 #include "io/host/unit_processes.h"
 #include "io/loop/files.h"
@@ -37,6 +40,11 @@ constexpr std::array<std::string_view, 16> kCompilers{
 /// The processes in which engines compute, as /proc names them: in at most 15 characters.
 constexpr std::array<std::string_view, 3> kEnginePrograms{"llama-server", "VLLM::EngineCor",
                                                           "sglang::schedul"};
+constexpr std::array<std::string_view, 4> kContainerClients{"docker", "docker-compose", "podman",
+                                                            "nerdctl"};
+/// The commands with which a client stays for as long as its container runs.
+constexpr std::array<std::string_view, 5> kAttachingCommands{"run", "start", "up", "attach",
+                                                             "wait"};
 /// An engine that was started by `docker exec` has more memory than this, and a health check less.
 constexpr std::uint64_t kVisitorBytesMax = std::uint64_t{64} << 20U;
 
@@ -57,6 +65,8 @@ struct TaskStat {
   bool dying = false;
   bool is_compiler = false;
   bool is_engine = false;
+  bool is_client = false;
+  bool is_monitor = false;  // of a container of Podman
   pid_t parent = 0;
   std::uint64_t major_faults = 0;
   std::uint64_t cpu_ticks = 0;
@@ -96,6 +106,8 @@ Result<TaskStat> read_stat(const Descriptor& file) {
       .dying = (field(9) & (kExiting | kSignaled)) != 0 || (field(31) & kKillPending) != 0,
       .is_compiler = std::ranges::count(kCompilers, name) > 0,
       .is_engine = std::ranges::count(kEnginePrograms, name) > 0,
+      .is_client = std::ranges::count(kContainerClients, name) > 0,
+      .is_monitor = name == "conmon",
       .parent = static_cast<pid_t>(field(4)),
       .major_faults = field(12),
       .cpu_ticks = field(14) + field(15) + field(16) + field(17),
@@ -179,6 +191,22 @@ std::uint64_t bytes_read_from_disk(pid_t pid) {
                                  : leading_number(std::string_view(text).substr(at + kKey.size()));
 }
 
+/// `file` is open at /dev/dri/`name`. Its number counts first, since a container may rename it.
+void add_graphics_device(const std::string& file, std::string_view name,
+                         GroupUsage::Details& details) {
+  std::string folder = "/sys/class/drm/" + std::string(name);
+  if (struct stat device{}; stat(file.c_str(), &device) == 0 && S_ISCHR(device.st_mode)) {
+    folder = "/sys/dev/char/" + std::to_string(major(device.st_rdev)) + ":" +
+             std::to_string(minor(device.st_rdev));
+  }
+  const core::GpuUse use = amd_gpu_use(folder + "/device");
+  if (use == core::GpuUse::Unknown) {
+    details.other_device = true;
+  } else if (details.amd != core::GpuUse::Busy) {
+    details.amd = use;
+  }
+}
+
 void add_details(pid_t pid, GroupUsage::Details& details) {
   for (const std::string& file : paths_in(proc_folder(pid) + "/task", "/stat", DT_DIR)) {
     const auto thread = read_stat(AT_FDCWD, file);
@@ -191,6 +219,7 @@ void add_details(pid_t pid, GroupUsage::Details& details) {
     details.other_device = details.other_device || files.error().code != Code::NotFound;
     return;
   }
+  bool rocm = false;
   for (const std::string& file : *files) {
     constexpr std::string_view kDevices = "/dev/";
     std::array<char, 64> bytes{};  // its beginning is enough
@@ -205,10 +234,16 @@ void add_details(pid_t pid, GroupUsage::Details& details) {
     };
     if (is("nvidia")) {
       details.nvidia = true;
+    } else if (is("kfd")) {
+      rocm = true;
+    } else if (is("dri/")) {
+      add_graphics_device(folder + file, target.substr(target.rfind('/') + 1), details);
     } else if (std::ranges::none_of(kPlainDevices, is)) {
       details.other_device = true;
     }
   }
+  // ROCm also opens each of its GPUs in /dev/dri.
+  if (rocm && details.amd == core::GpuUse::NoGpu) details.other_device = true;
 }
 
 std::uint64_t resident_bytes(const TaskStat& stat) {
@@ -328,23 +363,56 @@ std::optional<double> ProcessGroup::read_contention(const GroupUsage& usage) con
   return waits_->threads.take(std::move(threads), usage.at);
 }
 
-GroupUsage ProcessGroup::read(bool with_details) const {
-  std::vector<pid_t> pids = folder_.empty() ? descendants_of(main_) : members_of(folder_);
-  std::ranges::sort(pids);
-  pids.erase(std::ranges::unique(pids).begin(), pids.end());
-  GroupUsage usage;
-  if (with_details) usage.details = GroupUsage::Details{};
+struct ProcessGroup::Members {
   std::map<pid_t, TaskStat> stats;
+  bool complete = true;
+  pid_t container_front = 0;  // a wrapped container's first process, if it has others
+};
+
+ProcessGroup::Members ProcessGroup::members() const {
+  const std::vector<pid_t> pids = folder_.empty() ? descendants_of(main_) : members_of(folder_);
+  Members found{.complete = pids.size() < kUnitProcessesMax};
   for (const pid_t pid : pids) {
     const auto stat = read_stat(AT_FDCWD, proc_folder(pid) + "/stat");
-    if (stat) stats.emplace(pid, *stat);
-    if (!stat && stat.error().code != Code::NotFound) with_details = false;
+    if (stat) found.stats.emplace(pid, *stat);
+    if (!stat && stat.error().code != Code::NotFound) found.complete = false;
   }
-  if (is_container_) drop_visitors(stats, main_);
-  for (const auto& [pid, stat] : stats) {
+  if (is_container_) drop_visitors(found.stats, main_);
+  return found;
+}
+
+void ProcessGroup::add_container(Members& members, GroupUsage& usage) const {
+  std::vector<ContainerProcess> containers;
+  for (const auto& [pid, stat] : members.stats) {
+    if (!stat.is_client && !stat.is_monitor) continue;
+    const std::vector<std::string> words = arguments_of(pid);
+    if (stat.is_client) {
+      if (std::ranges::find_first_of(words, kAttachingCommands) != words.end())
+        usage.client = words;
+    } else if (const auto flag = std::ranges::find(words, "-c"); words.end() - flag > 1) {
+      for (const pid_t child : children_of(pid)) containers.push_back({flag[1], child});
+    }
+  }
+  if (containers.empty() && is_in_container(wrapped_.pid, wrapped_.id)) containers = {wrapped_};
+  for (const ContainerProcess& container : containers) {
+    Members inside = ProcessGroup(container.pid, container.id, /*is_container=*/true).members();
+    if (inside.stats.empty()) continue;
+    usage.container_main = container.pid;
+    if (inside.stats.size() > 1) members.container_front = container.pid;
+    members.complete = members.complete && inside.complete;
+    members.stats.merge(inside.stats);
+  }
+}
+
+GroupUsage ProcessGroup::read(bool with_details) const {
+  GroupUsage usage;
+  if (with_details) usage.details = GroupUsage::Details{};
+  Members found = members();
+  if (!is_container_) add_container(found, usage);
+  for (const auto& [pid, stat] : found.stats) {
     usage.pids.push_back(pid);
     usage.cpu += from_ticks(stat.cpu_ticks);
-    if (pid == main_) usage.main_cpu = from_ticks(stat.cpu_ticks);
+    if (pid == main_ || pid == found.container_front) usage.main_cpu += from_ticks(stat.cpu_ticks);
     usage.disk_reads += stat.major_faults + bytes_read_from_disk(pid);
     usage.memory_bytes += resident_bytes(stat);
     usage.stopped = usage.stopped || stat.state == 'T';
@@ -352,8 +420,9 @@ GroupUsage ProcessGroup::read(bool with_details) const {
     usage.compiles = usage.compiles || (stat.is_compiler && stat.state != 'Z');
     if (with_details && (stat.state != 'Z' || stat.threads > 1)) add_details(pid, *usage.details);
   }
+  usage.hidden_container = !usage.client.empty() && usage.container_main == 0 && !usage.has_engine;
   // A process that was left out may be the one that works.
-  if (!with_details || pids.size() == kUnitProcessesMax) usage.details.reset();
+  if (!found.complete || usage.hidden_container) usage.details.reset();
   usage.at = Loop::now();
   usage.contention = read_contention(usage);
   return usage;

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "core/detect/gpu_reading.h"
 #include "core/model/time.h"
 #include "io/host/core_wait.h"
 #include "io/loop/descriptor.h"
@@ -55,6 +56,7 @@ struct GroupUsage {
     bool runnable = false;        // one is in state R: it runs, or waits for a core
     bool nvidia = false;          // a device of NVIDIA's driver is open
     bool other_device = false;    // one that may compute is open, or the files cannot be read
+    core::GpuUse amd = core::GpuUse::NoGpu;  // of AMD's GPUs that are open; never Unknown
   };
 
   core::Time at;
@@ -66,6 +68,10 @@ struct GroupUsage {
   bool stopped = false;     // a process is in state T
   bool compiles = false;    // a process is a compiler or a build tool
   bool has_engine = false;  // a process is one in which a known inference engine computes
+  /// The arguments of a container's client among a unit's processes, such as `docker run`.
+  std::vector<std::string> client;
+  pid_t container_main = 0;  // of the container that the unit wraps; its processes are included
+  bool hidden_container = false;  // there is a client, but neither its container nor an engine
   std::optional<Details> details;
   /// CoreWait's result since the previous reading. Nothing: it was not read.
   std::optional<double> contention;
@@ -79,6 +85,13 @@ struct GroupMember {
 /// operator's shell: each tree that was started from outside, and is too small to be an engine.
 std::vector<pid_t> visitors_among(const std::map<pid_t, GroupMember>& members, pid_t main);
 
+/// A container's first process.
+struct ContainerProcess {
+  std::string id;
+  pid_t pid = 0;
+  friend bool operator==(const ContainerProcess&, const ContainerProcess&) = default;
+};
+
 /// The processes of the control group that is named after a unit or a container's ID. Where there
 /// is no such group: the main process and its descendants. At most kUnitProcessesMax.
 class ProcessGroup {
@@ -86,9 +99,18 @@ class ProcessGroup {
   /// A container's visitors are left out.
   ProcessGroup(pid_t main, const std::string& name, bool is_container);
 
+  /// Has read() include a container that the unit wraps. It finds Podman's by itself, as the child
+  /// of the monitor that stays in the unit.
+  void include(ContainerProcess container) { wrapped_ = std::move(container); }
+
   [[nodiscard]] GroupUsage read(bool with_details) const;
 
  private:
+  struct Members;
+  [[nodiscard]] Members members() const;
+  void add_container(Members& members, GroupUsage& usage) const;
+
+  ContainerProcess wrapped_;
   pid_t main_;
   bool is_container_;
   std::string folder_;  // of the control group; empty: there is none

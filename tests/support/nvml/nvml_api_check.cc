@@ -18,6 +18,7 @@ static_assert(kDriverNotLoaded == NVML_ERROR_DRIVER_NOT_LOADED);
 static_assert(kFunctionNotFound == NVML_ERROR_FUNCTION_NOT_FOUND);
 static_assert(kGpuIsLost == NVML_ERROR_GPU_IS_LOST);
 static_assert(kResetRequired == NVML_ERROR_RESET_REQUIRED);
+static_assert(kVersionMismatch == NVML_ERROR_LIB_RM_VERSION_MISMATCH);
 static_assert(kTemperatureOfGpu == NVML_TEMPERATURE_GPU);
 static_assert(kUncorrectedErrors == NVML_MEMORY_ERROR_TYPE_UNCORRECTED);
 static_assert(kVolatileCounter == NVML_VOLATILE_ECC);

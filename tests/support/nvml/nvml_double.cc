@@ -5,7 +5,7 @@
 //   GPU      uuid, pci (0000:3b:00), pids (1,2), error (what each call returns), hangs,
 //   utilization,
 //            memory_used, memory_total, temperature, power (mW), ecc, remap_pending, remap_failed,
-//            recovery, throttle, mig
+//            recovery, throttle, mig, persistent
 //
 // From nvmlInit on, it holds a shared flock on FILE.open, as the real one holds the devices open.
 // Like an older driver, it lacks some functions: those that list graphics and MPS processes.
@@ -183,6 +183,13 @@ nvmlReturn_t nvmlDeviceGetPowerUsage(nvmlDevice_t device, unsigned* power) {
 nvmlReturn_t nvmlDeviceGetCurrentClocksThrottleReasons(nvmlDevice_t device,
                                                        unsigned long long* reasons) {
   return nvml_double::number_of(device, "throttle", reasons);
+}
+
+nvmlReturn_t nvmlDeviceGetPersistenceMode(nvmlDevice_t device, nvmlEnableState_t* mode) {
+  unsigned on = 0;
+  const nvmlReturn_t result = nvml_double::number_of(device, "persistent", &on);
+  *mode = on != 0 ? NVML_FEATURE_ENABLED : NVML_FEATURE_DISABLED;
+  return result;
 }
 
 nvmlReturn_t nvmlDeviceGetMigMode(nvmlDevice_t device, unsigned* mode, unsigned* pending) {
