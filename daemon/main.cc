@@ -2,7 +2,7 @@
 // would fail now; 2 bad usage or bad files, nothing changed; 3 --check found errors in the spec
 // alone; 74 the disk failed, or what was acknowledged is damaged or missing; 76 the log needs a
 // newer version, or this member's state is not the others' (the service manager must restart after
-// none of these).
+// none of these); 75 the disk is full, and it is to be started again.
 #include <CLI/CLI.hpp>
 #include <csignal>
 #include <cstdio>
@@ -110,6 +110,7 @@ fettle::manual::About about() {
                          {"2", "bad usage or configuration"},
                          {"3", "with --check: only the spec is invalid"},
                          {"74", "the disk failed, or the data are damaged"},
+                         {"75", "the disk is full; start it again"},
                          {"76", "the log needs a newer version, or this member's state differs"}},
           .files = {{"/etc/fettle/fettled.yaml", "host configuration; names the spec files"},
                     {"/var/lib/fettle", "the data directory"},

@@ -161,11 +161,14 @@ core::Address own_address(const spec::MemberFile& file) {
 Status Member::open_stores(const spec::MemberFile& file) {
   FETTLE_CHECK(make_folder(file.data_dir));
   FETTLE_CHECK(make_folder(std::filesystem::path(file.listen_socket).parent_path()));
+  reserve_ = std::make_shared<store::Reserve>(file.data_dir + "/reserve");
+  store_disk_ = store::host_disk_with(*reserve_);
+  const store::Options options{.disk = store_disk_.get()};
   if (!file.is_agent()) {
-    FETTLE_TRY(group_store_, store::GroupStore::open(file.data_dir + "/group.db"));
+    FETTLE_TRY(group_store_, store::GroupStore::open(file.data_dir + "/group.db", options));
     FETTLE_TRY(loaded_group_, group_store_->load());
   }
-  FETTLE_TRY(host_store_, store::HostStore::open(file.data_dir + "/host.db"));
+  FETTLE_TRY(host_store_, store::HostStore::open(file.data_dir + "/host.db", options));
   FETTLE_TRY(loaded_host_, host_store_->load());
   FETTLE_TRY(starts_, host_store_->count_start());
   return open_incarnation();
@@ -252,6 +255,7 @@ Result<std::unique_ptr<Member>> Member::start(MemberFiles files) {
   member->certificates_ = files.certificates.digest;
   member->problem_ = problem_of(files);
   FETTLE_CHECK(member->open_stores(file));
+  member->reserve_->set_waiting(true);
   member->disk_ = std::make_unique<io::Worker>("fettle-disk");
   member->parser_ = std::make_unique<io::Worker>("fettle-parser");
   member->host_generation_ = member->loaded_host_.generation;
@@ -272,6 +276,7 @@ Result<std::unique_ptr<Member>> Member::start(MemberFiles files) {
       raw->look_for(digest, std::move(then));
     };
   }
+  config.reserve = member->reserve_;
   config.add_host = std::bind_front(&Member::add_host, member.get());
   member->work_ = std::make_unique<Work>(member->work_loop_, *member->disk_, *member->parser_,
                                          *member->host_store_, std::move(config));
@@ -481,6 +486,7 @@ void Member::use(const MemberFiles& files, alerts::Secrets secrets, bool apply) 
 
 Member::~Member() {
   *alive_ = false;
+  if (reserve_ != nullptr) reserve_->set_waiting(false);
   if (group_thread_.joinable()) {
     group_loop_.stop();
     group_thread_.join();

@@ -61,6 +61,8 @@ class Member {
   io::Loop work_loop_;
   io::Loop group_loop_;
   std::unique_ptr<io::Timer> stopping_;
+  std::shared_ptr<store::Reserve> reserve_;
+  std::unique_ptr<store::Disk> store_disk_;
   std::unique_ptr<store::GroupStore> group_store_;  // of a voter
   std::unique_ptr<store::HostStore> host_store_;
   store::LoadedGroup loaded_group_;

@@ -12,7 +12,7 @@ constexpr core::Duration kQuiet = std::chrono::seconds(1);
 void end_unless_durable(const Status& saved) {
   if (saved) return;
   log::fatal("the log cannot be made durable, this member ends: " + saved.error().what,
-             kExitDiskFailed);
+             exit_code_for(saved.error()));
 }
 
 }  // namespace

@@ -16,6 +16,12 @@ namespace fettle::daemon {
 
 /// The exit code of a process whose disk failed: the service manager must not restart it.
 inline constexpr int kExitDiskFailed = 74;
+/// The exit code of a process that could not wait for room on a full disk: it is to be restarted.
+inline constexpr int kExitDiskFull = 75;
+/// The exit code for an error of a store.
+inline int exit_code_for(const Error& error) {
+  return error.code == Code::Busy ? kExitDiskFull : kExitDiskFailed;
+}
 /// The exit code of a member that met a log entry of an engine level beyond its version's, or whose
 /// state is not what the others hold: it must not go on by itself.
 inline constexpr int kExitEngineHalted = 76;

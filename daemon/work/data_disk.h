@@ -1,28 +1,34 @@
-// DataDisk: whether the file system of this member's data directory is nearly full or read-only.
-// Work loop only.
+// DataDisk: whether the file system of this member's data directory is full, nearly full or
+// read-only. It also keeps the reserve filled. Work loop only.
 #pragma once
 
+#include <map>
+#include <memory>
 #include <string>
 
 #include "core/detect/disk_faults.h"
 #include "io/loop/blocking_call.h"
+#include "store/reserve.h"
 
 namespace fettle::daemon {
 
 class DataDisk {
  public:
-  DataDisk(io::Loop& loop, std::string member, std::string data_dir);
+  DataDisk(io::Loop& loop, std::string member, std::string data_dir,
+           std::shared_ptr<store::Reserve> reserve);
 
   /// Begins a measurement, unless one is under way.
   void measure();
-  /// A sentence for the operator, without live numbers. Empty: there is none.
-  const std::string& problem() const { return problem_; }
+  /// Entries of MemberFacts::lacks, without live numbers.
+  [[nodiscard]] std::map<std::string, std::string> problems() const;
 
  private:
   std::string member_;
   std::string data_dir_;
+  std::shared_ptr<store::Reserve> reserve_;
   core::DiskFaults faults_;
-  std::string problem_;
+  core::DiskFault fault_ = core::DiskFault::None;
+  bool full_ = false;
   io::BlockingCall call_;
 };
 

@@ -1,5 +1,6 @@
 #include "daemon/work/held_file.h"
 
+#include <cerrno>
 #include <filesystem>
 
 #include "daemon/common/log.h"
@@ -7,8 +8,10 @@
 
 namespace fettle::daemon {
 
-HeldFile::HeldFile(io::Loop& loop, const std::string& data_dir)
+HeldFile::HeldFile(io::Loop& loop, const std::string& data_dir,
+                   std::shared_ptr<store::Reserve> reserve)
     : loop_(loop),
+      reserve_(std::move(reserve)),
       path_(data_dir + "/" + directors::kHeldFile),
       written_(directors::held_bytes({})) {
   std::error_code unknown;
@@ -74,8 +77,12 @@ void HeldFile::save() {
   auto status = std::make_shared<Status>();  // crosses from the writer to the loop
   writing_ = writer_.submit(
       loop_,
-      [status, path = path_, bytes = std::move(bytes)] {
-        *status = io::write_file_atomic(path, bytes, 0600);
+      [status, path = path_, reserve = reserve_, bytes = std::move(bytes)] {
+        constexpr int kTriesMax = 8;
+        for (int tries = 0; tries < kTriesMax; ++tries) {
+          *status = io::write_file_atomic(path, bytes, 0600);
+          if (*status || !store::is_out_of_space(errno) || !reserve->release()) return;
+        }
       },
       [this, status, alive = alive_] {
         if (!*alive) return;

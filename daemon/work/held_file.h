@@ -10,13 +10,14 @@
 
 #include "directors/held.h"
 #include "io/loop/worker.h"
+#include "store/reserve.h"
 
 namespace fettle::daemon {
 
 class HeldFile {
  public:
   /// Reads the file, and blocks: call it before the loop runs.
-  HeldFile(io::Loop& loop, const std::string& data_dir);
+  HeldFile(io::Loop& loop, const std::string& data_dir, std::shared_ptr<store::Reserve> reserve);
   /// Waits until the last change is written.
   ~HeldFile();
   HeldFile(const HeldFile&) = delete;
@@ -36,6 +37,7 @@ class HeldFile {
   void tell_waiting();
 
   io::Loop& loop_;
+  std::shared_ptr<store::Reserve> reserve_;
   std::string path_;
   directors::Held held_;
   std::string written_;  // the bytes of the newest write; empty: that write failed

@@ -15,7 +15,7 @@ namespace {
 void end_if_failed(const Status& saved) {
   if (saved) return;
   log::fatal("the host's journal cannot be made durable, this member ends: " + saved.error().what,
-             kExitDiskFailed);
+             exit_code_for(saved.error()));
 }
 
 }  // namespace

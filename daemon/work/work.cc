@@ -35,7 +35,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
                    directors_.look();
                  }),
       replicas_(host_, [this](auto replicas) { group_->report_replicas(std::move(replicas)); }),
-      held_(loop, config_.data_dir),
+      held_(loop, config_.data_dir, config_.reserve),
       diverter_(director_context(), held_, config_.allow, [this] { directors_.look(); }),
       performer_(
           loop, resolver_, disk, parser, store, config_.loaded, config_.allow,
@@ -72,7 +72,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
                   [this](ContainerCheck::Problems problems) {
                     if (std::exchange(container_problems_, problems) != problems) tell_lacks();
                   }),
-      data_disk_(loop, config_.self, config_.data_dir),
+      data_disk_(loop, config_.self, config_.data_dir, config_.reserve),
       counting_(loop),
       judging_(loop),
       readying_(loop),
@@ -180,8 +180,10 @@ Status Work::start(GroupSide& group, const api::ServerConfig& api) {
   });
   judging_.start_repeating(std::chrono::seconds(1), [this] {
     const bool outage_news = outages_.judge(io::Loop::now());
-    const AtHand::Lacks before = std::exchange(slow_, observer_.warnings());
-    if (outage_news || slow_ != before) tell_lacks();
+    const AtHand::Lacks before = std::exchange(warnings_, observer_.warnings());
+    warnings_.merge(observer_.start_obstacles());
+    warnings_.merge(data_disk_.problems());
+    if (outage_news || warnings_ != before) tell_lacks();
   });
   telling_time_.start_repeating(kLogTimeEvery, [this] {
     group_->applied([this](Index, core::Time now) { log_time_ = now; });
@@ -278,10 +280,9 @@ void Work::tell_lacks() {
   }
   lacks.insert(container_problems_.begin(), container_problems_.end());
   lacks.insert(outages_.reports().begin(), outages_.reports().end());
-  lacks.insert(slow_.begin(), slow_.end());
+  lacks.insert(warnings_.begin(), warnings_.end());
   const std::string why = behind_.why(config_.self);
   if (!why.empty()) lacks[core::behind_key(config_.self)] = why;
-  if (!data_disk_.problem().empty()) lacks[core::disk_key(config_.self)] = data_disk_.problem();
   if (const auto& tls = config_.certificates.tls; tls != nullptr && !tls->ca().key.empty()) {
     const std::string ends =
         core::why_renew(config_.self, tls->own().until, tls->ca().until, io::Loop::wall_now());

@@ -41,6 +41,7 @@ struct WorkConfig {
   /// Empty: this member's own files are not the spec.
   std::function<void(std::uint64_t digest, std::function<void()> then)> before_apply;
   std::function<void(api::HostRequest, std::function<void(Result<std::string>)>)> add_host{};
+  std::shared_ptr<store::Reserve> reserve{};  // of the data directory; required
 };
 
 class Work final : public api::Backend {
@@ -132,8 +133,8 @@ class Work final : public api::Backend {
   Leaderless leaderless_;
   std::vector<std::string> engine_secrets_;  // their names; only on an agent with a gateway
   AtHand at_hand_;
-  AtHand::Lacks lacks_;  // as at_hand_ found them
-  AtHand::Lacks slow_;   // as observer_ warns of them
+  AtHand::Lacks lacks_;     // as at_hand_ found them
+  AtHand::Lacks warnings_;  // of observer_ and data_disk_
   ContainerCheck containers_;
   ContainerCheck::Problems container_problems_;
   core::Behind behind_;

@@ -130,7 +130,8 @@ void Voter::watch_disk() {
                 "The disk of " + self() + " has not finished a write for " +
                     core::to_string(Distress::kAfter) +
                     ": Fettle cannot act on that host. To do: repair the disk of its data "
-                    "directory. If that needs a restart, close this alert by hand",
+                    "directory, or free space if it is full. If that needs a restart, close this "
+                    "alert by hand",
                 "the disk of " + self() + " writes again");
 }
 

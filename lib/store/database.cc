@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "store/reserve.h"
 #include "store/wal_scan.h"
 
 namespace fettle::store {
@@ -309,7 +310,10 @@ std::unexpected<Error> Database::error(const std::string& doing) const {
   if (rc == SQLITE_BUSY || rc == SQLITE_LOCKED) {
     return fail(Code::Conflict, path_ + " is in use by another process");
   }
-  const Code code = rc == SQLITE_CORRUPT || rc == SQLITE_NOTADB ? Code::Corrupt : Code::Io;
+  Code code = rc == SQLITE_CORRUPT || rc == SQLITE_NOTADB ? Code::Corrupt : Code::Io;
+  if (rc == SQLITE_FULL || (rc == SQLITE_IOERR && is_out_of_space(sqlite3_system_errno(db_)))) {
+    code = Code::Busy;
+  }
   return fail(code, path_ + ": " + doing.substr(0, 40) + ": " + sqlite3_errmsg(db_));
 }
 

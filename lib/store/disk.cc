@@ -7,18 +7,23 @@
 
 #include <cerrno>
 #include <cstring>
+#include <optional>
+
+#include "store/reserve_vfs.h"
 
 namespace fettle::store {
 namespace {
 
 std::unexpected<Error> failed(const std::string& doing, const std::string& path, int error) {
-  return fail(error == ENOENT ? Code::NotFound : Code::Io,
+  const Code code = is_out_of_space(error) ? Code::Busy : Code::Io;
+  return fail(error == ENOENT ? Code::NotFound : code,
               doing + " " + path + ": " + std::strerror(error));
 }
 
 class HostFile final : public File {
  public:
-  HostFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
+  HostFile(int fd, std::string path, Reserve* reserve)
+      : fd_(fd), path_(std::move(path)), reserve_(reserve) {}
   ~HostFile() override { close(fd_); }
   HostFile(const HostFile&) = delete;
   HostFile& operator=(const HostFile&) = delete;
@@ -41,7 +46,11 @@ class HostFile final : public File {
     while (!bytes.empty()) {
       const ssize_t put = pwrite(fd_, bytes.data(), bytes.size(), static_cast<off_t>(offset));
       if (put < 0 && errno == EINTR) continue;
-      if (put <= 0) return failed("write", path_, put < 0 ? errno : ENOSPC);
+      if (put <= 0) {
+        const int error = put < 0 ? errno : ENOSPC;
+        if (is_out_of_space(error) && reserve_ != nullptr && reserve_->make_room()) continue;
+        return failed("write", path_, error);
+      }
       offset += static_cast<std::size_t>(put);
       bytes.remove_prefix(static_cast<std::size_t>(put));
     }
@@ -60,20 +69,24 @@ class HostFile final : public File {
  private:
   int fd_;
   std::string path_;
+  Reserve* reserve_;
 };
 
 class HostDisk final : public Disk {
  public:
+  HostDisk() = default;
+  explicit HostDisk(Reserve& reserve) : reserve_(&reserve), vfs_(std::in_place, reserve) {}
+
   Result<std::unique_ptr<File>> open_existing(const std::string& path) override {
     const int fd = ::open(path.c_str(), O_RDWR | O_CLOEXEC);
     if (fd < 0) return failed("open", path, errno);
-    return std::make_unique<HostFile>(fd, path);
+    return std::make_unique<HostFile>(fd, path, reserve_);
   }
   Result<std::unique_ptr<File>> open_locked(const std::string& path) override {
     constexpr mode_t kOwnerOnly = 0600;
     const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kOwnerOnly);
     if (fd < 0) return fail(Code::Io, "open " + path + ": " + std::strerror(errno));
-    auto file = std::make_unique<HostFile>(fd, path);
+    auto file = std::make_unique<HostFile>(fd, path, reserve_);
     if (flock(fd, LOCK_EX | LOCK_NB) == 0) return file;
     if (errno == EWOULDBLOCK) return fail(Code::Conflict, path + " is locked by another process");
     return failed("lock", path, errno);
@@ -88,7 +101,11 @@ class HostDisk final : public Disk {
     if (error != 0) return failed("sync", folder, error);
     return {};
   }
-  const char* vfs() const override { return nullptr; }
+  const char* vfs() const override { return vfs_ ? vfs_->name() : nullptr; }
+
+ private:
+  Reserve* reserve_ = nullptr;
+  std::optional<ReserveVfs> vfs_;
 };
 
 }  // namespace
@@ -96,6 +113,10 @@ class HostDisk final : public Disk {
 Disk& host_disk() {
   static HostDisk disk;
   return disk;
+}
+
+std::unique_ptr<Disk> host_disk_with(Reserve& reserve) {
+  return std::make_unique<HostDisk>(reserve);
 }
 
 }  // namespace fettle::store

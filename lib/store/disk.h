@@ -2,7 +2,8 @@
 // interface so that tests can fail them. Blocking; one thread at a time. Every failure is final: a
 // write or sync that failed is never tried again, because the kernel may have dropped the dirty
 // pages and would report success for nothing (Rebello et al., "Can Applications Recover from fsync
-// Failures?", 2020).
+// Failures?", 2020). The exception is a write that is refused for lack of space, which drops
+// nothing. Such a failure has Code::Busy.
 #pragma once
 
 #include <cstddef>
@@ -46,5 +47,9 @@ class Disk {
 
 /// The host's own. Lives as long as the process.
 Disk& host_disk();
+
+class Reserve;
+/// The host's own, with writes that turn to `reserve` when it is full. `reserve` outlives it.
+std::unique_ptr<Disk> host_disk_with(Reserve& reserve);
 
 }  // namespace fettle::store

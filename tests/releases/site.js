@@ -96,7 +96,7 @@ class Site {
   packData(folder) {
     fs.mkdirSync(folder);
     const params = { [zlib.constants.BROTLI_PARAM_QUALITY]: 9, [zlib.constants.BROTLI_PARAM_LGWIN]: 24 };
-    for (const name of fs.readdirSync(DATA)) {
+    for (const name of fs.readdirSync(DATA).filter((one) => one !== 'reserve')) {
       const packed = zlib.brotliCompressSync(fs.readFileSync(path.join(DATA, name)), { params });
       fs.writeFileSync(path.join(folder, `${name}.br`), packed);
     }
