@@ -50,8 +50,14 @@ class GpuReset : public testing::Test {
 
   Programs programs_;
   std::string smi_ = programs_.script("nvidia-smi", R"(cd "${0%/*}"
+case "$1 $2" in
+  --query-gpu*) cat modes 2>/dev/null; exit ;;
+  "-pm 0") echo "$*" >>resets; mv modes off; exit ;;
+  "-pm 1") echo "$*" >>resets; mv off modes; exit ;;
+esac
 [ "$1" = --gpu-reset ] || { cat processes 2>/dev/null; touch listed; exit 0; }
 [ -e closed ] || exit 9
+[ ! -e modes ] || { echo In use by another client; exit 255; }
 echo "$*" >>resets
 [ ! -e failure ] || { cat failure; exit 255; })");
   io::Loop loop_;
@@ -87,6 +93,16 @@ TEST_F(GpuReset, ALateTaskResetsOnlyWhatIsLeft) {
   remove("processes");
   EXPECT_EQ(result_of(start(3, "GPU-a,GPU-b,GPU-c")).state, TaskState::Done);
   EXPECT_EQ(programs_.text_of("resets"), "--gpu-reset -i GPU-a\n--gpu-reset -i GPU-b,GPU-c\n");
+}
+
+TEST_F(GpuReset, TurnsPersistenceModeOffAndOnAgainAlsoIfTheResetFails) {
+  put("modes", "GPU-a, Disabled\nGPU-b, Enabled\n");
+  const std::string calls = "-pm 0 -i GPU-b\n--gpu-reset -i GPU-a,GPU-b\n-pm 1 -i GPU-b\n";
+  put("failure", "Unknown Error");
+  EXPECT_EQ(result_of(start(1, "GPU-a,GPU-b")).state, TaskState::Failed);
+  remove("failure");
+  EXPECT_EQ(result_of(start(1, "GPU-a,GPU-b")).text, "GPU-a,GPU-b was reset");
+  EXPECT_EQ(programs_.text_of("resets"), calls + calls);
 }
 
 TEST_F(GpuReset, NamesTheProcessesThatStay) {

@@ -8,7 +8,13 @@
 
 #include <array>
 #include <csignal>
+#include <filesystem>
+#include <fstream>
 #include <thread>
+
+#include "io/host/amd_gpu.h"
+#include "io/host/start_files.h"
+#include "tests/store/temp_folder.h"
 
 namespace fettle::io::watched_process_test {
 namespace {
@@ -150,6 +156,80 @@ TEST(ProcessGroup, AnEngineIsKnownByTheNameOfItsProcess) {
   const Script script("ctypes.CDLL(None).prctl(15, b'VLLM::EngineCore')\nstep()");
   ASSERT_TRUE(script.at_step());
   EXPECT_TRUE(ProcessGroup(script.pid(), "no-such-id", true).read(false).has_engine);
+}
+
+/// A script that becomes a process with this name and these arguments, which are a Python list.
+std::string running_as(const std::string& name, const std::string& arguments) {
+  return "os.execv(sys.executable, [sys.executable, '-Sc', 'import ctypes, os; "
+         "ctypes.CDLL(None).prctl(15, b\"" +
+         name + "\"); os.write(1, b\".\"); os.read(0, 1)'] + " + arguments + ")";
+}
+
+TEST(ProcessGroup, AClientWithoutItsContainerIsNotKnownToBeIdle) {
+  const Script client(running_as("docker", "['run', 'image']"));
+  ASSERT_TRUE(client.at_step());
+  ProcessGroup group(client.pid(), "no-such.service", /*is_container=*/false);
+  group.include({"another-container", getpid()});  // as after the reuse of a PID
+  const GroupUsage usage = group.read(/*with_details=*/true);
+  EXPECT_TRUE(usage.hidden_container);
+  EXPECT_FALSE(usage.details.has_value());
+  EXPECT_EQ(usage.pids, std::vector{client.pid()});
+}
+
+TEST(AmdGpu, OnlyAReadableLoadOfZeroOrASuspendedDeviceIsIdle) {
+  using enum core::GpuUse;
+  const store::TempFolder device;
+  std::filesystem::create_directory(device.file("power"));
+  const auto with = [&](const char* file, const char* text) {
+    std::ofstream(device.file(file)) << text;
+    return amd_gpu_use(device.file("."));
+  };
+  EXPECT_EQ(with("power/runtime_status", "active\n"), Unknown);
+  EXPECT_EQ(with("gpu_busy_percent", "0\n"), Idle);
+  EXPECT_EQ(with("gpu_busy_percent", "1\n"), Busy);
+  EXPECT_EQ(with("gpu_busy_percent", ""), Unknown);
+  EXPECT_EQ(with("power/runtime_status", "suspended\n"), Idle);
+}
+
+TEST(StartFiles, AModelIsMissingWhenItsLinkLeadsNowhere) {
+  const store::TempFolder folder;
+  std::filesystem::create_symlink(folder.file("blob"), folder.file("a.gguf"));
+  Script engine(
+      "os.chdir('" + folder.file("") + "')\n" +
+      running_as("engine", "['-m', 'a.gguf', '--model', 'org/name', '--log', '/no/log']"));
+  ASSERT_TRUE(engine.at_step());
+  const RunningService service{.main = engine.pid()};
+  EXPECT_EQ(missing_start_file(service), "the model " + folder.file("a.gguf") + " is missing");
+  std::ofstream(folder.file("blob")) << "weights";
+  EXPECT_EQ(missing_start_file(service), "");
+  engine.reap();
+  EXPECT_EQ(missing_start_file(service), std::nullopt);
+}
+
+TEST(StartFiles, TheUnitsNextCommandCountsWhereItRunsTheEngineItself) {
+  const Script engine(running_as("engine", "['--model=/no/old']"));
+  ASSERT_TRUE(engine.at_step());
+  const auto with = [&](const std::vector<std::string>& command) {
+    return missing_start_file({.command = command, .main = engine.pid()});
+  };
+  EXPECT_EQ(with({"/usr/bin/python3", "-m", "/usr/"}), "");
+  EXPECT_EQ(with({"/usr/bin/python3", "-m", "/no/new"}), "the model /no/new is missing");
+  EXPECT_EQ(with({"/usr/bin/python3", "-m", "/no/${MODEL}"}), "the model /no/old is missing");
+  EXPECT_EQ(with({"/bin/sh", "start.sh"}), "the model /no/old is missing");
+  EXPECT_EQ(with({"/no/python3"}), "the program /no/python3 is missing");
+}
+
+TEST(StartFiles, TheModelOfAShellsChildCountsButNotThatOfARoutersChild) {
+  for (const std::string parent : {"bash", "ollama"}) {
+    const Script script(
+        "if os.fork() == 0:\n  while 'sleep' not in open(f'/proc/{os.getppid()}/comm').read(): "
+        "pass\n  " +
+        running_as("runner", "['-m', '/no/blob']") + "\nos.execv('/bin/sleep', ['" + parent +
+        "', '600'])");
+    ASSERT_TRUE(script.at_step());
+    EXPECT_EQ(missing_start_file({.main = script.pid()}),
+              parent == "bash" ? "the model /no/blob is missing" : "");
+  }
 }
 
 TEST(ProcessGroup, AHealthCheckIsNoPartOfAContainerButAnEngineFromExecIs) {

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "core/repair/start_obstacles.h"
 #include "tests/support/rule_story.h"
 
 namespace fettle::core {
@@ -15,6 +16,13 @@ inline Spec unit_spec(const Names& nodes) {
     node.unit = node.name + ".service";
   }
   return spec;
+}
+
+/// m2 reports that the node might not start again.
+inline void loses_its_model(EngineStory& story, const std::string& node) {
+  MemberFacts facts = story.engine.state().members.at("m2");
+  facts.lacks[start_obstacle_key(node)] = "the model /m is missing";
+  story.meets(std::move(facts));
 }
 
 /// The units that tasks of this action were for, the oldest first.

@@ -87,6 +87,13 @@ TEST_F(Drills, BreakANodeAndTellHowItWasHealed) {
   EXPECT_TRUE(story.due_alerts.empty()) << "nobody was needed";
 }
 
+TEST_F(Drills, SpareANodeThatMightNotStartAgain) {
+  loses_its_model(story, "a");
+  EXPECT_FALSE(begins("a").ok);
+  ASSERT_TRUE(begins().ok);
+  EXPECT_EQ(drill().node, "b");
+}
+
 TEST_F(Drills, GoOnWithWhoeverLeadsNext) {
   is_broken("a");
   Engine next;

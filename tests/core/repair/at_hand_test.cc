@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/repair/start_obstacles.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
@@ -98,6 +99,23 @@ TEST(AtHand, AContainerIsNeededOnItsOwnHost) {
     EXPECT_EQ(story.engine.state().troubles.contains({.trouble = Trouble::Lacks, .thing = key}),
               member == "m2");
   }
+}
+
+TEST(AtHand, ADiskThatFillsUpIsOneIncidentThatTurnsCritical) {
+  EngineStory story = with_programs();
+  MemberFacts facts = story.engine.state().members.at("m2");
+  facts.lacks[disk_key("m2")] = "nearly full";
+  story.meets(facts);
+  EXPECT_EQ(story.last_incident().severity, Severity::Warning);
+  EXPECT_FALSE(start_obstacle(story.engine.state(), "a"));
+  facts.lacks[disk_key("m2")] = facts.lacks[full_disk_key("m2")] = "full";
+  story.meets(facts);
+  EXPECT_EQ(story.engine.state().incidents.size(), 1U);
+  EXPECT_EQ(story.last_incident().severity, Severity::Critical);
+  EXPECT_TRUE(start_obstacle(story.engine.state(), "a"));
+  facts.lacks.clear();
+  story.meets(facts);
+  EXPECT_TRUE(story.last_incident().resolved_at);
 }
 
 TEST(AtHand, WhatNobodyNeedsIsNoIncident) {

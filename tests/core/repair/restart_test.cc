@@ -37,6 +37,34 @@ void is_restarted(EngineStory& story, const std::string& node) {
   story.done("7", "maint", "ready");
 }
 
+TEST(Restart, OfANodeThatMightNotStartAgainNeedsForce) {
+  EngineStory story = units_healthy(unit_spec({"a", "b", "c"}));
+  loses_its_model(story, "a");
+  EXPECT_TRUE(story.last_incident().reason.contains("the model /m is missing"));
+  const ClientAnswer refusal = story.tell(command::Restart{{"chat"}, false, "ann", ""});
+  EXPECT_FALSE(refusal.ok);
+  EXPECT_TRUE(refusal.text.contains("the model /m is missing")) << refusal.text;
+  ASSERT_TRUE(story.tell(command::Restart{{"a"}, true, "ann", ""}).ok);
+  is_restarted(story, "a");
+}
+
+TEST(Restart, EndsIfAnObstacleAppearsDuringTheDrain) {
+  EngineStory story = ordered({"a"});
+  story.done("7", "ready", "maint");
+  loses_its_model(story, "a");
+  has_no_request_left(story, "a");
+  story.pass(minutes(1));
+  EXPECT_EQ(units_of(story, kRestartUnit), Names{});
+  EXPECT_EQ(story.acted_on(kRestore), Names{"a"});
+}
+
+TEST(Restart, OfANodeThatIsDownIgnoresObstacles) {
+  EngineStory story = units_healthy(unit_spec({"a", "b", "c"}));
+  loses_its_model(story, "a");
+  dies(story, "a");
+  EXPECT_TRUE(story.tell(command::Restart{{"a"}, false, "ann", ""}).ok);
+}
+
 TEST(Restart, TakesOneNodeAfterTheOtherAndPagesNobody) {
   EngineStory story = ordered({"chat"});
   for (const char* node : {"a", "b", "c"}) is_restarted(story, node);

@@ -1,5 +1,4 @@
-// The disk is full, or the data directory cannot be written: the member says so and ends with its
-// exit code; once there is room again it goes on with the same state.
+// The disk is full, or the data directory cannot be written.
 'use strict';
 
 const assert = require('node:assert');
@@ -7,6 +6,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { execFileSync } = require('node:child_process');
 const { test } = require('node:test');
+const { eventually } = require('../../support/js/eventually.js');
 const { runToEnd } = require('../../support/js/processes.js');
 const { Scene } = require('../../support/js/scene.js');
 const { FETTLE, FETTLED, HEALTHY_MS, ask, untilSays } = require('../../support/js/standalone.js');
@@ -19,9 +19,8 @@ const {
 } = require('../../support/js/light.js');
 
 const DISK = '4m';
-const EXIT_DISK = 'exit code 74';
-const FAILS_MS = 20000;
-const STILL_FULL_MS = 2000;
+const RESERVE_BYTES = 512 << 10;
+const WITHIN_MS = 60000;
 const skip = process.getuid() === 0 ? false : 'needs root: it mounts a small file system';
 
 /** A small file system of the test's own at `folder`. */
@@ -35,7 +34,7 @@ function mountSmall(scene, folder) {
 /** Takes all the room that is left. */
 function fill(file) {
   const part = Buffer.alloc(64 << 10);
-  const handle = fs.openSync(file, 'w');
+  const handle = fs.openSync(file, 'a');
   try {
     for (;;) fs.writeSync(handle, part);
   } catch (error) {
@@ -45,8 +44,8 @@ function fill(file) {
   }
 }
 
-test('a full disk ends the member with a message; with room again it has all that it had said yes to',
-  { timeout: 90000, skip },
+test('on a full disk the member alerts, writes from its reserve, waits for room, and loses nothing',
+  { timeout: 180000, skip },
   () =>
     Scene.play(async (scene) => {
       const nodes = await startNodes(scene, ['chat-a', 'chat-b']);
@@ -54,38 +53,43 @@ test('a full disk ends the member with a message; with room again it has all tha
       mountSmall(scene, files.data);
       const member = await startLightMember(scene, files);
       await untilSays(files, HEALTHY_MS, everyServiceHealthy, 'status');
-      await ask(files, 'freeze', '--for', '1h', '--reason', 'before the disk is full');
-
-      member.asked = true; // its end is what this test is about
+      const reserve = () => fs.statSync(path.join(files.data, 'reserve')).size;
+      await eventually(() => assert.strictEqual(reserve(), RESERVE_BYTES));
       const ballast = path.join(files.data, 'ballast');
-      fill(ballast);
-      let taken = 0;
-      const end = performance.now() + FAILS_MS;
-      while (!member.ended && performance.now() < end) {
-        const said = runToEnd(FETTLE, ['--socket', files.socket, 'freeze', '--for', '1h', '--reason', `n${taken}`]);
-        const ok = await Promise.race([said.then(() => true, () => false), member.exit.then(() => false)]);
-        if (ok) taken += 1;
-        await said.catch(() => {});
+      const put = (key, value = 'kept') => ask(files, 'kv', 'put', key, value);
+      const alerts = (wanted) => untilSays(files, WITHIN_MS, ({ incidents }) => wanted === incidents.some((one) =>
+        one.severity === 'critical' && !one.resolved_at && /data directory.* is full/.test(one.reason)), 'incidents');
+      /** Leaves a write waiting, which is larger than what was left of the reserve. */
+      const useUpReserve = async () => {
+        fill(ballast);
+        const writes = Promise.allSettled([...'abcdefghijkl'].map((key) => put(key, 'x'.repeat(50000))));
+        await eventually(() => assert.strictEqual(reserve(), 0), WITHIN_MS);
+        return { writes };
+      };
+
+      for (const key of ['one', 'two', 'three']) {
+        fill(ballast); // a download takes whatever becomes free
+        await put(key);
       }
-      await member.exit;
-      assert.strictEqual(member.how, EXIT_DISK);
-      const log = fs.readFileSync(member.log, 'utf8');
-      assert.match(log, /disk|database or disk is full|full/i);
-      assert.match(log, /\.db: /, 'it says which file');
+      await alerts(true);
 
-      // Still full: it says so again, or finds room in the write-ahead log that its start empties.
-      await runToEnd(FETTLED, ['--config', files.member], STILL_FULL_MS).catch((error) => {
-        assert.match(error.message, /exit (1|74)\n/);
-        assert.match(error.message, /\.db: .*full/);
-      });
+      let { writes } = await useUpReserve();
+      fs.rmSync(ballast);
+      await writes;
+      await put('four');
+      await alerts(false);
+      assert.strictEqual(reserve(), RESERVE_BYTES);
 
+      ({ writes } = await useUpReserve());
+      await scene.processes.kill('fettled', 'SIGTERM').exit;
+      assert.strictEqual(member.how, 'exit code 75');
+      assert.match(fs.readFileSync(member.log, 'utf8'), /\.db: .*full/);
       fs.rmSync(ballast);
       await startLightMember(scene, files);
-      const status = await untilSays(files, HEALTHY_MS, everyServiceHealthy, 'status');
-      const reasons = status.freezes.map((one) => one.reason);
-      const last = taken > 0 ? `n${taken - 1}` : 'before the disk is full';
-      assert.ok(reasons.some((one) => one === last || one === `n${taken}`), JSON.stringify(reasons));
-      assert.strictEqual(status.revision, 1);
+      await writes;
+      for (const key of ['one', 'two', 'three', 'four']) {
+        assert.match(await runToEnd(FETTLE, ['--socket', files.socket, 'kv', 'get', key]), /kept/);
+      }
     }),
 );
 

@@ -169,6 +169,19 @@ test('the unit of the gateway', { timeout: 600000, skip: skipWithoutRoot(__filen
       });
     });
 
+    await t.test('a frozen process is replaced, also after a reload, and an older one keeps its stream', async () => {
+      await untilProcesses(1);
+      await underStream(async () => {
+        await host.run('systemctl', 'reload', UNIT);
+        await untilProcesses(2);
+        await healthy();
+        await withOpenPort(async () => {
+          await host.run('systemctl', 'kill', '--kill-whom=main', '--signal=STOP', UNIT);
+          await eventually(async () => assert.strictEqual(await shown('NRestarts'), '2'), 60000);
+        });
+      });
+    });
+
     for (const verb of ['reload', 'restart']) {
       await t.test(`a stop closes the port, and waits for a stream at the process from before a ${verb}`, async () => {
         await host.run('systemctl', 'start', UNIT);

@@ -6,9 +6,9 @@ const assert = require('node:assert');
 const fs = require('node:fs');
 const { describe, test } = require('node:test');
 const { eventually } = require('../../support/js/eventually.js');
-const { untilAnswers } = require('../../support/js/http.js');
+const { request, untilAnswers } = require('../../support/js/http.js');
 const { memberFiles, startNodes } = require('../../support/js/light.js');
-const { NvmlDouble, missing } = require('../../support/js/nvml_double.js');
+const { LIBRARY, NvmlDouble, missing } = require('../../support/js/nvml_double.js');
 const { READY_MS, Scene } = require('../../support/js/scene.js');
 const { FETTLED, ask } = require('../../support/js/standalone.js');
 const { childrenOf, readThreads } = require('../../support/js/threads.js');
@@ -48,7 +48,7 @@ services:
   }, WITHIN_MS);
   const reports = (name, pattern) =>
     eventually(async () => assert.match(JSON.stringify(await ask(files, 'nodes', name)), pattern), WITHIN_MS);
-  return { nvml, start, shows, reports };
+  return { nvml, start, shows, reports, files };
 }
 
 const story = (name, body, skip = missing()) => test(name, { timeout: 180000, skip }, () =>
@@ -116,6 +116,26 @@ describe('the probe gpu', { concurrency: true }, () => {
     const daemon = scene.processes.kill('fettled', 'SIGTERM');
     await daemon.exit;
     assert.strictEqual(daemon.how, 'exit code 0');
+  });
+
+  story('an updated driver and persistence mode are named beforehand', async ({ nvml, start, shows, files }, scene) => {
+    const library = `${scene.folder}/libnvidia-ml.so.1`;
+    const install = (init) => {
+      nvml.setLibrary({ init });
+      fs.copyFileSync(LIBRARY, `${library}.new`);
+      fs.renameSync(`${library}.new`, library);
+    };
+    const says = (path, pattern) =>
+      eventually(async () => assert.match((await request({ socketPath: files.socket, path })).body, pattern), WITHIN_MS);
+    nvml.set(0, { persistent: 1 });
+    install(0);
+    await start({ ...nvml.env, LD_LIBRARY_PATH: scene.folder });
+    await says('/v1/doctor', /may refuse to reset a GPU of a.*persistence mode is on/);
+    install(18);
+    await says('/v1/incidents', /might not start again: .*version mismatch.*gpu2 needs a reboot/);
+    await shows('a', 'healthy');
+    nvml.set(1, { error: 15 }); // the old library is still read
+    await shows('b', 'down', /is lost to the driver/);
   });
 
   story('a late driver is found, and a crash is survived', async ({ nvml, start, shows }) => {

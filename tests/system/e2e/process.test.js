@@ -6,6 +6,7 @@ const assert = require('node:assert');
 const { test } = require('node:test');
 const { setTimeout: pause } = require('node:timers/promises');
 const { RUNTIMES, containerOf, containersOf } = require('../../support/js/container_engines.js');
+const { eventually } = require('../../support/js/eventually.js');
 const { HealHost, NODES, SITE, UNITS, unitOf } = require('../../support/js/heal_host.js');
 const { Scene } = require('../../support/js/scene.js');
 const { skipWithoutRoot } = require('../../support/js/systemd_host.js');
@@ -80,6 +81,19 @@ test('units', { timeout: 600000, skip: skipWithoutRoot(__filename) }, (t) =>
   }));
 
 for (const Runtime of Object.values(RUNTIMES)) {
+  test(`a unit that wraps a container of ${Runtime.name} has that container's processes`,
+    { timeout: 600000, skip: Runtime.skip(__filename) }, () =>
+      Scene.play(async (scene) => {
+        const host = await HealHost.boot(scene, onlyWatched({ ...UNITS, furnish: Runtime.furnish, shared: Runtime.shared }));
+        const runtime = await Runtime.start(host.systemd);
+        await restartWith(host, A, `ExecStart=/usr/bin/env ${runtime.program} run --rm -p 127.0.0.1:${A.port}:8000 ` +
+          `localhost/engine --host 0.0.0.0 --port 8000 --name ${A.port}`);
+        await eventually(() => host.run('curl', '-sf', '--noproxy', '*', `127.0.0.1:${A.port}/health`), WITHIN_MS);
+        await until(host, A, 'pass');
+        await host.run('kill', '-STOP', String(await runtime.pidOf((await runtime.run('ps', '-q')).trim())));
+        await until(host, A, 'no_progress', /neither CPU nor GPU/, 'down');
+      }));
+
   test(`a killed container of ${Runtime.name} stays down with its cause until it runs again`,
     { timeout: 600000, skip: Runtime.skip(__filename) }, () =>
       Scene.play(async (scene) => {

@@ -139,6 +139,14 @@ story('an answer goes on when its server dies, and the other commands find the m
   assert.match(await user.fettle(4, ['up', servers[0].url]), new RegExp(`runs already \\(PID ${up.pid}\\)`));
 });
 
+story('a frozen gateway is replaced', async (user) => {
+  const up = await user.up([(await user.server()).url]);
+  await up.says(/Ctrl-C stops/);
+  process.kill(user.children('/fettle-gateway')[0], 'SIGSTOP');
+  await up.says(/fettle-gateway has not responded/);
+  await eventually(() => user.isWhole(user.chat('Hello')));
+});
+
 story('its programs are started again, and end with it', async (user) => {
   const server = await user.server();
   let up = await user.up([server.url]);

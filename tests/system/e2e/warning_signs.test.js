@@ -57,6 +57,21 @@ test('the probe system', { timeout: 600000, skip: skipWithoutRoot(__filename) },
       const line = `3,1,${now},-;Out of memory: Killed process ${await host.pidOf(A)} (node) total-vm:1kB`;
       await warnsUntil(`echo '${line}' >> ${KMSG}`, /for lack of memory/, `systemctl restart ${unitOf(A)}`);
     });
+    await t.test('a full disk or a missing program holds a planned restart back', async () => {
+      const refusedUntil = async (fault, reason, repair) => {
+        const open = (wanted) => host.until(`${reason}: ${wanted}`, WITHIN_MS, () => host.ask('incidents'), ({ incidents }) =>
+          wanted === incidents.some((one) => !one.resolved_at && reason.test(one.reason)));
+        await sh(fault);
+        await open(true);
+        await assert.rejects(sh(`fettle restart ${A.name}`), reason);
+        await sh(repair);
+        await open(false);
+      };
+      await refusedUntil(`fallocate -l 4m ${MODELS}/big`, /might not start again: .* is full/, `rm ${MODELS}/big`);
+      const next = `/etc/systemd/system/${unitOf(A)}.d/next.conf`;
+      await refusedUntil(`printf '[Service]\\nExecStart=\\nExecStart=/opt/gone\\n' > ${next}; systemctl daemon-reload`,
+        /the program \/opt\/gone is missing/, `rm ${next}; systemctl daemon-reload`);
+    });
     await t.test('doctor and the metrics show what is read', async () => {
       const said = await sh('fettle doctor || true; curl -s http://127.0.0.1:7700/metrics');
       assert.match(said, /ok +gpu1 reads the disks of chat-a\n/);
