@@ -209,6 +209,9 @@ class Unit::Bus {
     bus->path_ = path;
     const int watched = sd_bus_match_signal_async(bus->bus_, nullptr, nullptr, path, kProperties,
                                                   "PropertiesChanged", on_signal, nullptr, self);
+    // A reload of the unit's file changes its command without that signal.
+    sd_bus_match_signal_async(bus->bus_, nullptr, nullptr, kManagerPath, kManager, "Reloading",
+                              on_change, nullptr, self);
     if (watched < 0) {
       bus->tell(fail(Code::Io, "systemd's news cannot be heard: " + error_of(watched)));
       return 0;
