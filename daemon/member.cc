@@ -206,6 +206,7 @@ Status Member::open_voter(MemberFiles& files, std::uint64_t seed) {
     }
   }
   group::Config config = group_config(files, incarnation_, seed);
+  config.facts.lacks = work_->slow_warnings();
   if (!may_found(file, loaded_group_)) config.members.clear();
   auto group = std::make_unique<Group>(group_loop_, work_loop_, *disk_, *group_store_,
                                        std::move(config), std::exchange(loaded_group_, {}),
@@ -221,6 +222,7 @@ Status Member::open_group(MemberFiles& files) {
   const spec::MemberFile& file = files.member;
   if (!file.is_agent()) return open_voter(files, seed);
   AgentConfig config = agent_config(files, incarnation_, host_generation_, seed);
+  config.facts.lacks = work_->slow_warnings();
   config.keep_voters = [this, alive = alive_](const std::vector<wire::Voter>& voters) {
     if (*alive) keep_voters(voters);
   };

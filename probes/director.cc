@@ -17,6 +17,7 @@ Look seen(const core::UsersSay& users) {
   Look look{users.outcome, shortened(users.why, kDetailBytesMax)};
   if (users.waited > core::Duration{0}) look.readings[core::kWaited] = users.waited;
   look.measurement = users.measurement;
+  if (users.counts_running) look.running = users.running;
   return look;
 }
 

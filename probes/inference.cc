@@ -101,6 +101,7 @@ class InferenceProbe final : public Probe {
     served_.clear();
     search_.reset();
     suspected_after_.reset();
+    sent_.reset();
     const auto ended = [this, done = std::move(done)](Look look) {
       done(concluded(std::move(look)));
     };
@@ -185,6 +186,7 @@ class InferenceProbe final : public Probe {
     body_.clear();
     node_.record().canary_in_doubt = true;
     node_.record().canary_waits = true;
+    if (readings_.empty()) sent_ = io::Loop::now();
     using Patience = CanaryClient::Patience;
     const Patience patience = choice_.loads                      ? Patience::Load
                               : choice_.server == Server::Ollama ? Patience::Linger
@@ -376,11 +378,19 @@ class InferenceProbe final : public Probe {
     // A node that only differs does not hang, so its idle model must be left to expire.
     if (look.agreement.differs) node_.record().canary_in_doubt = false;
     if (look.outcome == Outcome::WrongModel) look.host.text = with_declared(look);
+    add_timing(look);
     look.pace = pace();
     chooser_.ollama().add_cpu_fallback(look);
     node_.record().canary_runs = false;
     node_.record().passed_canary = as_passed(look);
     return look;
+  }
+
+  /// The tokens that came before a timeout show the node's speed too.
+  void add_timing(Look& look) const {
+    look.sent = sent_;
+    if (look.outcome != Outcome::Timeout || !sent_) return;
+    look.partial = readings_.empty() ? answer_.readings() : readings_;
   }
 
   std::optional<PassedCanary> as_passed(const Look& look) const {
@@ -441,8 +451,9 @@ class InferenceProbe final : public Probe {
   std::string served_;                             // the revision that it tells
   std::string served_before_;
   Completion answer_;
-  std::string body_;       // of a response with numbers
-  core::Values readings_;  // of the first way
+  std::string body_;                // of a response with numbers
+  core::Values readings_;           // of the first way
+  std::optional<core::Time> sent_;  // of the request that they are of
 
   io::Timer stall_;
   io::Timer turn_;

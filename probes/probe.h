@@ -38,6 +38,10 @@ struct Look {
   core::Duration latency{0};
   std::map<std::string, core::Values> ranks{};  // core::Sample::ranks
   std::uint32_t pace = 0;                       // core::Sample::pace
+  std::optional<core::Time> sent{};             // these four as in core::Sample
+  core::Values partial{};
+  bool left_gpu = false;
+  std::optional<std::uint64_t> running{};
   core::HostReport host{};
   core::AgreementReport agreement{};
   core::ProbeCause cause{};

@@ -18,8 +18,18 @@ std::shared_ptr<NodeRecord> ServiceMemory::join(const std::string& service,
   }
   std::weak_ptr<NodeRecord>& entry = nodes_[{service, node}];
   std::shared_ptr<NodeRecord> record = entry.lock();
-  if (record == nullptr) entry = record = std::make_shared<NodeRecord>();
+  if (record != nullptr) return record;
+  entry = record = std::make_shared<NodeRecord>();
+  if (saved_.contains(node)) record->cpu_fallback = saved_.at(node);
   return record;
+}
+
+std::map<std::string, core::CpuFallback> ServiceMemory::fallbacks() const {
+  std::map<std::string, core::CpuFallback> all;
+  for (const auto& [key, entry] : nodes_) {
+    if (const auto record = entry.lock()) all[key.second] = record->cpu_fallback;
+  }
+  return all;
 }
 
 void ServiceMemory::interrupt(const std::string& service, const std::string& node) {

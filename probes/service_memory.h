@@ -79,6 +79,11 @@ class ServiceMemory {
   /// Counts one of NodeRecord::interruptions, if a probe holds the node's record.
   void interrupt(const std::string& service, const std::string& node);
 
+  /// By node, for the next start of this member.
+  std::map<std::string, core::CpuFallback> fallbacks() const;
+  /// New records begin with these.
+  void restore(std::map<std::string, core::CpuFallback> saved) { saved_ = std::move(saved); }
+
   struct Peer {
     std::string name;
     std::shared_ptr<const NodeRecord> record;
@@ -91,6 +96,7 @@ class ServiceMemory {
  private:
   std::map<std::pair<std::string, std::string>, std::weak_ptr<NodeRecord>> nodes_;
   std::size_t sweep_at_ = kPeersMax;  // entries
+  std::map<std::string, core::CpuFallback> saved_;
 };
 
 }  // namespace fettle::probes

@@ -329,7 +329,7 @@ int print_schema() {
   const ordered_json engine =
       closed({{"name", {{"type", "string"}}}, {"probes", probes}}, {"name", "probes"});
   ordered_json schema =
-      closed({{"version", {{"const", 1}}},
+      closed({{"version", {{"enum", {1, 2}}}},
               {"services", list_of<core::ServiceSpec>("what is watched and healed")},
               {"playbooks", list_of<core::PlaybookSpec>("what is done when a node is not healthy")},
               {"receivers", list_of<core::ReceiverSpec>("how operators are notified")},

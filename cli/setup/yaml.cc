@@ -309,7 +309,7 @@ std::string group_yaml(const std::string& member, const Options& options) {
 
 std::string spec_yaml(const std::string& member, const Plan& plan, const Options& options) {
   const std::vector<Service>& services = plan.services;
-  std::string text = std::string(kHeading) + "version: 1\n";
+  std::string text = std::string(kHeading) + "version: 2\n";
   text += services.empty() ? "# No model server was found.\n" : "services:\n";
   for (const Service& service : services) text += service_yaml(member, service, plan);
   return text + receiver_yaml(options) + drills_yaml(services);

@@ -149,7 +149,7 @@ std::string member_text(const Settings& settings) {
 }
 
 Result<std::string> spec_text(const std::vector<Service>& services, const Settings& settings) {
-  ordered_json document{{"version", 1}, {"services", ordered_json::array()}};
+  ordered_json document{{"version", 2}, {"services", ordered_json::array()}};
   for (const Service& service : services) {
     document["services"].push_back(service_document(service, settings));
   }

@@ -26,11 +26,56 @@ Observer::Observer(io::Loop& loop, std::uint64_t starts, Report report, Probed p
                  [this](const core::Sample& sample) { return take(sample); }),
       teller_(loop) {
   loop.measure_lag();
-  teller_.start_repeating(kTellAllEvery, [this] { tell_all(); });
+  teller_.start_repeating(kTellAllEvery, [this] {
+    tell_all();
+    save_if_due();
+  });
+}
+
+Observer::~Observer() {
+  if (file_ && unsaved_) file_->save_last(baselines());
+}
+
+void Observer::keep_baselines_in(BaselineFile file) {
+  SavedBaselines saved = file_.emplace(std::move(file)).read();
+  for (auto& [node, fallback] : saved.fallbacks) fallback.resume(io::Loop::now());
+  probe_context().memory->restore(std::move(saved.fallbacks));
+  saved_speeds_ = std::move(saved.speeds);
+  restore_speeds();
+}
+
+void Observer::restore_speeds() {
+  for (const auto& [service, saved] : saved_speeds_)
+    judge_.speeds()[service].restore(saved, io::Loop::now());
+}
+
+SavedBaselines Observer::baselines() {
+  return {judge_.speeds(), probe_context().memory->fallbacks()};
+}
+
+/// Baselines change little once they are learned, so the writes become rare.
+void Observer::save_if_due() {
+  constexpr core::Duration kSaveGapMax = std::chrono::minutes(10);
+  if (!file_ || !unsaved_) return;
+  const auto before = std::exchange(saved_warnings_, warnings());
+  if (before == saved_warnings_ && io::Loop::now() < save_at_) return;
+  file_->save(baselines());
+  unsaved_ = false;
+  save_at_ = io::Loop::now() + save_gap_;
+  save_gap_ = std::min(2 * save_gap_, kSaveGapMax);
 }
 
 void Observer::watch(const std::vector<core::Watch>& watches) {
-  judge_.watch(watches);
+  restore_speeds();
+  // Before the log is replayed nothing is watched, which must not end the saved warnings.
+  if (!watches.empty() || !watched_.empty()) judge_.watch(watches);
+  if (!saved_speeds_.empty() && !restoring_.active()) {
+    restoring_.start(std::chrono::minutes(1), [this] {
+      if (watched_.empty()) return judge_.watch({});
+      saved_speeds_.clear();
+      probe_context().memory->restore({});
+    });
+  }
   std::set<core::RecentLooks::Key> probes;
   watched_.clear();
   for (const core::Watch& watch : watches) {
@@ -77,6 +122,8 @@ core::Judgement Observer::take(const core::Sample& sample) {
   core::Judgement judgement = judge_.observe(sample, loop_.lag());
   probed_(sample, judgement.counted);
   recent_.took(sample, judgement.seen, judgement.why);
+  unsaved_ = unsaved_ || sample.canary;
+  if (sample.canary && judgement.opinion) save_at_ = {};
   if (judgement.opinion) report_({numbered(*judgement.opinion)});
   return judgement;
 }

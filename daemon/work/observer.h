@@ -3,11 +3,13 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <vector>
 
 #include "core/detect/judge.h"
 #include "core/detect/look_counts.h"
 #include "core/detect/recent_looks.h"
+#include "daemon/work/baseline_file.h"
 #include "io/loop/timer.h"
 #include "io/net/resolver.h"
 #include "probes/scheduler.h"
@@ -34,6 +36,11 @@ class Observer {
   Observer(io::Loop& loop, std::uint64_t starts, Report report, Probed probed, Asks asks);
   Observer(const Observer&) = delete;
   Observer& operator=(const Observer&) = delete;
+  /// Saves the baselines, and blocks.
+  ~Observer();
+
+  /// Restores the baselines from the file, and blocks: call it before the loop runs.
+  void keep_baselines_in(BaselineFile file);
 
   void watch(const std::vector<core::Watch>& watches);
   void hurry(const std::string& node, core::Duration gap, core::Question which) {
@@ -59,6 +66,9 @@ class Observer {
  private:
   core::Judgement take(const core::Sample& sample);
   core::Opinion numbered(core::Opinion opinion) const;
+  void restore_speeds();
+  SavedBaselines baselines();
+  void save_if_due();
 
   io::Loop& loop_;
   std::uint64_t first_sequence_;
@@ -71,6 +81,15 @@ class Observer {
   io::Resolver resolver_;
   probes::Scheduler scheduler_;
   io::Timer teller_;
+
+  std::optional<BaselineFile> file_;
+  /// The first watches may be those of an old state, so the file's contents wait for a while.
+  std::map<std::string, core::CanarySpeed> saved_speeds_;
+  io::Timer restoring_{loop_};
+  bool unsaved_ = false;  // a canary has ended since the last save
+  core::Time save_at_;
+  core::Duration save_gap_ = kTellAllEvery;
+  std::map<std::string, std::string> saved_warnings_;
 };
 
 }  // namespace fettle::daemon

@@ -96,6 +96,8 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
   const auto local_hosts = std::bind_front(&ContainerAddresses::address_of, &addresses_);
   resolver_.use(local_hosts);
   observer_.use(local_hosts);
+  observer_.keep_baselines_in({loop, parser, config_.data_dir});
+  slow_ = observer_.warnings();
   directors_.divert_by(diverter_, std::bind_front(&Observer::hurry, &observer_));
 }
 

@@ -90,6 +90,8 @@ class Work final : public api::Backend {
   void requests(api::RequestQuery query, TrafficWatcher::Listed done) override {
     traffic_.list_requests(query, std::move(done));
   }
+  /// Those of the previous start belong in this member's first facts, or they would seem solved.
+  const AtHand::Lacks& slow_warnings() const { return slow_; }
   std::string ca_pin() const override;
   std::string api_address() const override { return config_.api_address; }
   Result<io::KeyAndCertificate> authority() const override;

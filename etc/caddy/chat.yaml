@@ -1,6 +1,6 @@
 # A service behind Caddy. Copy this file to /etc/fettle/conf.d/, and add to /etc/fettle/fettled.yaml:
 #   allow: {file: [/var/lib/fettle-endpoints/*.caddy], exec: [/etc/caddy/reload]}
-version: 1
+version: 2
 services:
   - name: chat
     engine: vllm

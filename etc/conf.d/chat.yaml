@@ -1,5 +1,5 @@
 # The smallest spec: a service of two nodes behind HAProxy, and whom to tell.
-version: 1
+version: 2
 services:
   - name: chat
     engine: vllm

@@ -1,5 +1,5 @@
 # A service with a gateway on each of two GPU hosts. Copy this file to /etc/fettle/conf.d/ on the voter.
-version: 1
+version: 2
 services:
   - name: chat
     engine: vllm

@@ -1,6 +1,6 @@
 # A service behind LiteLLM. Copy this file to /etc/fettle/conf.d/, and add to /etc/fettle/fettled.yaml:
 #   allow: {litellm: [/var/lib/fettle-endpoints/*.json]}
-version: 1
+version: 2
 services:
   - name: chat
     engine: vllm

@@ -1,6 +1,6 @@
 # A service behind nginx. Copy this file to /etc/fettle/conf.d/, and add to /etc/fettle/fettled.yaml:
 #   allow: {nginx: [/etc/nginx/fettle/*.conf]}
-version: 1
+version: 2
 services:
   - name: chat
     engine: vllm

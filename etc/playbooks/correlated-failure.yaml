@@ -3,7 +3,7 @@
 # back, the others may be too few. You move the users back once you know the common cause.
 # Needs: a receiver `sites`, such as the webhook of what steers your users, and in `conditions` how many nodes must
 # be down.
-version: 1
+version: 2
 playbooks:
   - name: correlated-failure
     mode: observe

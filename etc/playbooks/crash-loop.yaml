@@ -4,7 +4,7 @@
 # stays out of traffic, and an operator checks it.
 # Needs: `host` and `unit` at each node, `allow: {units, exec}` there, your two programs, one node a machine, and a
 # `start_period` that is longer than your slowest start: else a model that still loads gets a reset.
-version: 1
+version: 2
 playbooks:
   - name: crash-loop-gpu
     mode: observe

@@ -3,7 +3,7 @@
 # early: such a node often crashes again with the first real requests. One that fails under load stays out.
 # Needs: `host` and `unit` at each node, their `allow: {units, exec}`, your program that sends some load, and a
 # `start_period` that is longer than your slowest start.
-version: 1
+version: 2
 playbooks:
   - name: crash
     mode: observe

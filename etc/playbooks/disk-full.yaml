@@ -4,7 +4,7 @@
 # deletes what may go: old logs, core dumps, models that nobody serves.
 # For the disk of the model cache, the probe is {name: disk, kind: system}. The default `system` probe only
 # warns, and starts no playbook. etc/site/chat.yaml reads node_exporter instead.
-version: 1
+version: 2
 playbooks:
   - name: disk-full
     mode: observe

@@ -4,7 +4,7 @@
 # It then drains all nodes of the host and reboots it, at most once a day. For the remedy `replace` it only alerts.
 # Needs: `host` and `unit` at each node, units that start at boot, `allow: {units, exec}` with both programs, and a
 # `max_isolated` that lets all nodes of one host leave traffic together.
-version: 1
+version: 2
 playbooks:
   - name: gpu-fault-reset
     mode: observe

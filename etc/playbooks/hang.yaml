@@ -2,7 +2,7 @@
 # Fettle by itself restarts it too. This also keeps what its threads are at,
 # which the restart destroys: without it nobody finds the cause.
 # Needs: `host` and `unit` at each node, their `allow: {units, exec}`, and your program (such as py-spy dump).
-version: 1
+version: 2
 playbooks:
   - name: hang
     mode: observe

@@ -3,7 +3,7 @@
 # version back if the new one does not serve. The limits hold: a second node waits until the first one is back. Once
 # it has failed for one node, it is not begun for those that wait: `fettle runs` says why.
 # Needs: `host` and `unit` at each node, `allow: {units, exec}` there, and your program that changes the version.
-version: 1
+version: 2
 playbooks:
   - name: rolling-restart
     mode: observe

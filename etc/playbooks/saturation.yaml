@@ -2,7 +2,7 @@
 # Fettle by itself only alerts: no node is at fault, and to take one out would make it worse.
 # Needs: `host` at each node, and `allow: {http: [RANGE]}` there with the address of the autoscaler. A
 # new node gets no traffic until you add it to the files and run `fettle apply`.
-version: 1
+version: 2
 playbooks:
   - name: saturation
     mode: observe

@@ -2,7 +2,7 @@
 # Fettle by itself only alerts. This asks an operator, and then restarts the node while the others have room: no
 # response is cut. `fettle approve RUN` lets it go on; if the node recovers meanwhile, nobody needs to.
 # Needs: `host` and `unit` at each node, and `allow: {units}` there. After `observe` comes `mode: approve`.
-version: 1
+version: 2
 playbooks:
   - name: slow-node
     mode: observe

@@ -2,7 +2,7 @@
 # Fettle by itself would restart it, and with a large model that costs minutes after the network is back. This asks
 # the node on its own machine first. If it is silent there too, `hang` or `crash` is next.
 # Needs: `host` at each node, `allow: {http: [127.0.0.1]}` there, and a node that listens on 127.0.0.1 too.
-version: 1
+version: 2
 playbooks:
   - name: split-network
     mode: observe

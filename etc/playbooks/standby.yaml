@@ -2,7 +2,7 @@
 # Fettle by itself restarts the node. It is the next standby at once then, even if its GPU is still broken.
 # Needs: a node with `role: standby`, `host` and `unit` at each node, `allow: {units, exec}` there, and your program
 # that tests a GPU (such as dcgmi diag -r 2). If that fails, the run pauses: fettle resume RUN, once it is mended.
-version: 1
+version: 2
 playbooks:
   - name: standby
     mode: observe

@@ -1,7 +1,7 @@
 # The site that the playbooks of etc/playbooks are tried with. See in a second what one does:
 #   fettle test site playbooks/crash.yaml
 # For your own nodes: fettle test /etc/fettle/conf.d, with the names of your nodes in the tests.
-version: 1
+version: 2
 services:
   - name: chat
     engine: vllm

@@ -1,6 +1,6 @@
 # A service behind Traefik. Copy this file to /etc/fettle/conf.d/, and add to /etc/fettle/fettled.yaml:
 #   allow: {traefik: [/etc/traefik/dynamic/*.yaml]}
-version: 1
+version: 2
 services:
   - name: chat
     engine: vllm

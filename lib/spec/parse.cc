@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/model/declared.h"
+#include "core/model/spec/versioned_keys.h"
 #include "core/state/state.h"
 #include "spec/causes.h"
 #include "spec/old_forms.h"
@@ -18,11 +19,17 @@ namespace {
 struct Document {
   std::string file;
   Value root;
-  bool file_has_version = false;  // in any of its documents
+  std::optional<int> version;  // its own, or else the first in its file
 };
 
-bool has_version(const Value& root) {
-  return std::ranges::count(root.map, "version", &Value::Entry::key) > 0;
+/// 0: it names one that does not exist.
+std::optional<int> version_in(const Value& root) {
+  const auto entry = std::ranges::find(root.map, "version", &Value::Entry::key);
+  if (entry == root.map.end()) return std::nullopt;
+  for (int version = 1; version <= core::kNewestSpecVersion; ++version) {
+    if (entry->value.text == std::to_string(version)) return version;
+  }
+  return 0;
 }
 
 std::vector<Document> read_all(const std::vector<core::SourceFile>& files,
@@ -39,8 +46,12 @@ std::vector<Document> read_all(const std::vector<core::SourceFile>& files,
       break;
     }
     std::vector<Value> roots = read_documents(file.name, file.text, diagnostics, budget);
-    const bool versioned = std::ranges::any_of(roots, has_version);
-    for (Value& root : roots) documents.push_back({file.name, std::move(root), versioned});
+    std::optional<int> first;
+    for (const Value& root : roots) first = first ? first : version_in(root);
+    for (Value& root : roots) {
+      const std::optional<int> own = version_in(root);
+      documents.push_back({file.name, std::move(root), own ? own : first});
+    }
   }
   return documents;
 }
@@ -57,7 +68,8 @@ void parse_engines(Section section, const Value& root) {
 void parse_file(Section section, const Document& document) {
   Reader reader(section.report, document.root, "");
   reader.take_extensions();
-  const bool needs_version = !reader.has("tests") && !document.file_has_version;
+  const bool needs_version = !reader.has("tests") && !document.version;
+  section.version = document.version.value_or(1);
   reader.take("tests");
   if (section.tests != nullptr) {
     reader.each("tests", [&](const Value& item, const std::string& path) {
@@ -65,10 +77,10 @@ void parse_file(Section section, const Document& document) {
     });
   }
   if (const Value* version =
-          needs_version ? reader.need("version", "version: 1") : reader.take("version");
-      version != nullptr && version->text != "1") {
+          needs_version ? reader.need("version", "version: 2") : reader.take("version");
+      version != nullptr && section.version == 0) {
     reader.wrong(*version, "version", version->describe() + " is not a version of this language",
-                 "1");
+                 "1 or 2");
   }
   reader.take("engines");  // read before
   reader.each("services", [&](const Value& item, const std::string& path) {

@@ -80,6 +80,7 @@ struct Section {
   References& references;
   Engines& engines;
   Tests* tests = nullptr;  // null: nobody asks for them
+  int version = 1;         // of the document that is being read
 };
 
 void parse_engine(Section& section, const Value& item, const std::string& path);

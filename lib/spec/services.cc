@@ -9,6 +9,7 @@
 #include "core/health/slo.h"
 #include "core/model/declared.h"
 #include "core/model/spec/gateway_watch.h"
+#include "core/model/spec/versioned_keys.h"
 #include "spec/discover.h"
 #include "spec/gateway_keys.h"
 #include "spec/keys.h"
@@ -245,6 +246,18 @@ void check_agreement(Reader& reader, const core::ServiceSpec& service) {
                        "the service has no canary, so no results are compared: set `engine`");
 }
 
+void apply_version(Section& section, Reader& reader, core::ServiceSpec& service,
+                   const std::string& path) {
+  for (const core::VersionedKey& key : core::kVersionedKeys) {
+    if (section.version == 1 && !reader.has(key.name)) continue;
+    service.chosen_keys.insert(key.name);
+    if (!reader.has(key.name)) service.*key.value = true;
+  }
+  for (const std::string& warning : core::old_default_warnings(service)) {
+    section.report.warn(reader.value().place, path, warning);
+  }
+}
+
 void check_slo(Reader& reader, const core::SloSpec& slo) {
   const Value* value = reader.take("slo");
   if (value == nullptr || slo.availability.empty() || core::allowed_loss(slo.availability)) return;
@@ -277,6 +290,7 @@ void parse_service(Section& section, const Value& item, const std::string& path)
   name_servers(service);
   check_discover(reader, service);
   leave_out(service, section.engines.at(service.engine).probes);
+  apply_version(section, reader, service, path);
   check_min_healthy(reader, service);
   check_agreement(reader, service);
   check_slo(reader, service.slo);

@@ -46,7 +46,10 @@ OllamaChooser::OllamaChooser(const core::ProbeSpec& spec, std::string declared, 
       fall_(spec.fall),
       ignores_cpu_(core::flag_option(spec.options, "ollama.ignore_cpu")),
       client_(client),
-      node_(node) {}
+      node_(node) {
+  if (ignores_cpu_) node_.record().cpu_fallback = {};
+  reported_ = !node_.record().cpu_fallback.finding().empty();  // before this member's restart
+}
 
 /// The loaded models that are still on the disk, in the order of their turns.
 std::vector<RunningModel> OllamaChooser::candidates(const io::HttpAnswer& running) const {
@@ -92,14 +95,16 @@ void OllamaChooser::choose(ModelList on_disk, const io::HttpAnswer& running, Cho
 void OllamaChooser::observe_gpu_shares(const std::vector<RunningModel>& models) {
   if (ignores_cpu_) return;
   core::CpuFallback::Shares shares;
+  std::int64_t context = 0;
   for (const RunningModel& model : models) {
+    context += model.context_length;
     if (model.gpu_share) shares[model.name + "@" + model.digest] = *model.gpu_share;
   }
   const std::vector<ServiceMemory::Peer> peers = node_.peers();
   std::vector<const core::CpuFallback*> others;
   others.reserve(peers.size());
   for (const ServiceMemory::Peer& peer : peers) others.push_back(&peer.record->cpu_fallback);
-  node_.record().cpu_fallback.observe(shares, others, io::Loop::now());
+  node_.record().cpu_fallback.observe(shares, others, io::Loop::now(), context);
 }
 
 /// A warning makes the group ask for proof too. Canaries would then keep the model on the CPU,
@@ -112,6 +117,7 @@ void OllamaChooser::add_cpu_fallback(Look& result) {
   using core::Outcome;
   if (result.outcome == Outcome::CannotProbe) return;
   const std::string& finding = node_.record().cpu_fallback.finding();
+  result.left_gpu = node_.record().cpu_fallback.has_left_gpu();
   const bool passed = result.outcome == Outcome::Pass;
   const bool unasked = result.outcome == Outcome::Nothing || result.outcome == Outcome::Full;
   if (!passed && !unasked) {

@@ -11,6 +11,7 @@ set(stories
   paging/follow_up paging/outbox paging/pages paging/pages_later paging/route
   planned/drill planned/rollout planned/rollout_trouble planned/strategies
   repair/at_hand repair/diversions repair/drift repair/entangled repair/exec_run_story
+  repair/in_place repair/slow_restart
   repair/memory repair/menders repair/observe_mode repair/orders repair/parts repair/planned
   repair/repair repair/restart repair/rollback repair/rules repair/rungs repair/runs
   repair/ends repair/spec_files repair/standby repair/two_hosts repair/next/next_act)
@@ -19,6 +20,7 @@ list(TRANSFORM stories APPEND _test.cc)
 file(GLOB judge_tests RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS detect/requests/*_test.cc)
 fettle_test(request_judge_test SOURCES ${judge_tests} TIMEOUT 900)
 fettle_sanitize(request_judge_test lib/base/*.cc lib/core/detect/requests/*.cc lib/core/detect/outage/*.cc
+  lib/core/detect/speed/*.cc
   lib/core/detect/canary_speed.cc lib/core/detect/counted_requests.cc lib/core/detect/signals.cc
   lib/core/detect/slot_progress.cc lib/core/detect/step_limit.cc
   lib/core/detect/user_requests.cc lib/core/detect/usual_kind.cc lib/core/detect/versions.cc

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "core/health/director_hosts.h"
 #include "core/model/spec/gateway_watch.h"
+#include "core/model/spec/versioned_keys.h"
 #include "core/repair/parts.h"
 #include "io/net/whereabouts.h"
 
@@ -62,6 +63,9 @@ std::vector<SpecFinding> spec_findings(const core::State& state, const core::Ser
   if (const auto nodes = nodes_at_gateway(state, service, self); !nodes.empty()) {
     findings.push_back({true, "the gateway itself listens at the address of " + few(nodes) +
                                   ". Give `listen` another port than the inference servers"});
+  }
+  for (std::string& warning : core::old_default_warnings(service)) {
+    findings.push_back({false, std::move(warning)});
   }
   return findings;
 }

@@ -2,11 +2,62 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 #include "base/check.h"
 #include "core/detect/engine_reading.h"
 
 namespace fettle::core {
+namespace {
+
+/// The part of a canary that shows the node's speed: from its first token to its last, which leaves
+/// out the wait in a queue. Without tokens it is the whole request, as one step.
+struct TimedSteps {
+  explicit TimedSteps(const Sample& canary) : sent(canary.sent.value_or(canary.at)) {
+    const auto time = [&](const char* name) { return reading_in<Duration>(canary.readings, name); };
+    are_tokens = time("tpot").has_value();
+    mean = time("tpot").value_or(canary.latency);
+    longest = std::max(time("gap").value_or(mean), mean);
+    count = are_tokens ? reading_in<double>(canary.readings, "tokens").value_or(2) - 1 : 1;
+    span.from = sent + (are_tokens ? time("ttft").value_or(Duration{0}) : Duration{0});
+    span.to = span.from + in_duration(seconds_in(mean) * count);
+  }
+
+  /// The least that a step can have taken, in seconds, within a part of the span of this length.
+  [[nodiscard]] double least_within(Duration part) const {
+    const Duration rest = span.to - span.from - part;
+    if (rest <= Duration{0}) return seconds_in(mean);
+    if (part < 2 * longest) return 0;  // it may hold no whole step
+    return seconds_in(part) / (count - (seconds_in(rest) / seconds_in(longest)));
+  }
+
+  Time sent;
+  bool are_tokens = false;
+  Duration mean{0}, longest{0};
+  double count = 1;
+  NodeConditions::Span span;
+};
+
+/// A batch shares its steps, so a token's time grows far less than the number of requests.
+double batch_load(double requests) { return std::sqrt(std::max(requests, 0.0) + 1) - 1; }
+
+std::string slowness_in_words(HostCause cause, const std::string& name) {
+  const std::string slower = "has become at least three times slower";
+  switch (cause) {
+    case HostCause::CpuNeighbour:
+      return slower + ": its threads wait for a CPU. Check other programs on its host";
+    case HostCause::GpuNeighbour:
+      return slower + ", and another program is on its GPU. Check `nvidia-smi`";
+    case HostCause::Heat:
+      return slower + ": its GPU is too hot. Check the cooling";
+    case HostCause::Loading:
+      return slower + ": it compiles, or reads from disk. Check its memory";
+    default:
+      return slower + " than usual at this load. If that is right: `fettle accept " + name + "`";
+  }
+}
+
+}  // namespace
 
 void CanarySpeed::keep(const std::map<std::string, std::uint64_t>& versions) {
   std::erase_if(nodes_, [&](const auto& node) {
@@ -32,7 +83,6 @@ bool CanarySpeed::crawls(const Sample& sample) {
   const bool passed = timing.complete;
   if (passed) node.work = timing.of;
   timing.of = node.work;  // one that timed out does not name its model
-  newest_ = sample.at;
   const std::vector<const Node*> peers = peers_of(sample.node);
   const double load = explaining_load(
       node.load.value_or(0), most_peers_reach(peers, [](const Node& peer) { return peer.load; }));
@@ -43,9 +93,8 @@ bool CanarySpeed::crawls(const Sample& sample) {
   const double unexplained = slowdown_at(load);
   node.slowdown = slowdown_at(0);
   if (passed) {
-    if (unexplained < kSlowAt) node.usual.learn(timing, load);
+    if (unexplained < kSlowAt && !node.spell.is_slow()) node.usual.learn(timing, load);
     node.fastest = node.passed++ == 0 ? took : std::min(node.fastest, took);
-    time_tokens(node, sample);
   }
   const std::optional<double> theirs =
       most_peers_reach(peers, [](const Node& peer) { return peer.slowdown; });
@@ -65,54 +114,149 @@ std::optional<Measurement> CanarySpeed::measurement(const std::string& node) con
   return found->second.judged;
 }
 
-/// The time for a token leaves out the wait in a queue. A canary without tokens has only its whole
-/// time, which counts while the node has no other work.
-void CanarySpeed::time_tokens(Node& node, const Sample& sample) {
-  const auto tpot = reading_in<Duration>(sample.readings, "tpot");
-  const bool has_tokens = tpot > Duration{0};
-  if (!node.load || (!has_tokens && *node.load > 0)) return;
-  constexpr Duration kJitter = std::chrono::milliseconds(10);
-  const Timing timing{
-      .of = {Work::CanaryTokens, node.work.id, has_tokens ? 1 : 0},
-      .began = sample.at,
-      .took = std::max(has_tokens ? tpot.value_or(kJitter) : sample.latency, kJitter)};
-  // A batch shares its steps, so a token's time grows far less than the number of requests.
-  const double load = std::sqrt(*node.load + 1) - 1;
-  const std::optional<double> usual = node.usual.expected(timing, load);
-  const bool slow =
-      usual && seconds_in(timing.took) >= kSlowAt * *usual && sample.latency >= kCrawlsFrom;
-  node.slow_tokens = slow ? std::min(node.slow_tokens + 1, kWarnAfter) : node.slow_tokens / 2;
-  node.slow = node.slow_tokens == kWarnAfter || (node.slow && node.slow_tokens > 0);
-  node.timed_at = sample.at;
-  if (!slow) node.usual.learn(timing, load);
+void CanarySpeed::observe(const Question& question, const Sample& sample) {
+  Node& node = nodes_[sample.node];
+  if (is_canary(question)) {
+    newest_ = sample.at + sample.latency;
+    node.stuck.take(sample, node.conditions);
+    if (sample.outcome == Outcome::Nothing) node.spell.rest();
+    return time_tokens(node, sample);
+  }
+  node.conditions.take(question, sample);
+  const std::uint64_t life = question == kProcess ? sample.host.life : 0;
+  const bool replaced = life != 0 && node.life != 0 && life != node.life;
+  if (life != 0) node.life = life;
+  const bool starts = question.from == From::Each &&
+                      (sample.outcome == Outcome::Refused || sample.outcome == Outcome::BadStatus);
+  if (replaced || starts || reading_in<double>(sample.readings, kAsleep) > 0.0) {
+    node.spell.interrupt();
+    node.stuck = {};
+  }
+  if (question == kProcess) node.spell.conclude(node.conditions, sample.at);
 }
 
-std::map<std::string, std::string> CanarySpeed::warnings(const std::string& service) const {
+void CanarySpeed::time_tokens(Node& node, Sample sample) {
+  sample.readings.merge(sample.partial);
+  const TimedSteps steps(sample);
+  const bool passed = sample.outcome == Outcome::Pass;
+  const auto load = node.conditions.load(steps.span);
+  const Duration alone = node.conditions.alone_for(steps.span, !steps.are_tokens);
+  // Beside other requests, a timeout or a whole time may show only a long prompt or a queue.
+  const bool shows_speed =
+      steps.are_tokens ? passed || sample.outcome == Outcome::Timeout : passed && load == 0.0;
+  if (!shows_speed) return;
+
+  // Below these times, the observer's own delays count for too much.
+  constexpr Duration kTokenMin = std::chrono::milliseconds(2);
+  constexpr Duration kSlowFrom = std::chrono::milliseconds(250);
+  const Timing whole = timing_of(sample);
+  Timing step{.of = {Work::CanaryTokens, whole.of.id, steps.are_tokens ? 1 : 0},
+              .began = sample.at,
+              .took = std::max(steps.mean, kTokenMin)};
+  const auto usual_at = [&](double requests) {
+    return node.usual.expected(step, batch_load(requests)).value_or(seconds_in(step.took));
+  };
+  const double took = seconds_in(sample.latency);
+  const double usual_whole = node.usual.expected(whole, 0).value_or(took);
+  CanaryTiming timing{.model = whole.of.id,
+                      .span = {steps.sent, steps.span.to},
+                      .load = passed || alone > Duration{0} ? load : std::nullopt,
+                      .late = took >= kSlowRestartsAt * usual_whole};
+  // Tokens also seem slow if those of the baseline came through a buffer.
+  if (sample.latency >= kSlowFrom && (took >= 2 * usual_whole || !passed)) {
+    timing.times = seconds_in(step.took) / usual_at(0);
+    timing.times_at_load =
+        seconds_in(step.took) / usual_at(node.spell.excused_load(load.value_or(0)));
+    timing.times_alone = steps.least_within(alone) / usual_at(0);
+  }
+  node.spell.timed(timing);
+  node.token_time = steps.are_tokens ? steps.mean : Duration{0};
+  if (timing.load) node.timed_at = sample.at;
+  if (!passed || timing.times_at_load >= kSlowAt || node.spell.is_slow()) return;
+  // A decline raises the load, and must not become the baseline of each new load on its way.
+  constexpr double kNewLoadCosts = 1.5;
+  if (load > 0.0) step.took = std::min(step.took, in_duration(kNewLoadCosts * usual_at(*load)));
+  node.usual.learn(step, batch_load(load.value_or(0)));
+}
+
+SpeedCheck CanarySpeed::check_of(const std::string& name) const {
+  constexpr Duration kCanaryIn = std::chrono::seconds(5);
+  constexpr Duration kGapMin = std::chrono::milliseconds(100), kGapMax = std::chrono::seconds(1);
+  const Node& node = nodes_.at(name);
+  SpeedCheck check;
+  // Only the node's own host can confirm a restart.
+  if (node.life != 0 && node.spell.needs_canary(newest_)) check.canary_in = kCanaryIn;
+  if (node.spell.needs_gauges())
+    check.gauges_every = std::clamp(node.token_time / 2, kGapMin, kGapMax);
+  return check;
+}
+
+std::map<std::string, std::string> CanarySpeed::restarts() const {
   std::map<std::string, std::string> found;
-  // A node that is down, asleep or without gauges cannot tell.
+  for (const auto& [name, node] : nodes_) {
+    std::string why = node.spell.needs_restart()
+                          ? "it is five times slower than usual, also for a canary that runs alone"
+                          : node.stuck.why_restart();
+    if (!why.empty() && found.size() < kReportsMax) found[name] = std::move(why);
+  }
+  return found;
+}
+
+bool CanarySpeed::are_all_slow() const {
+  // A node that is down, asleep or of an unknown load cannot tell.
   constexpr Duration kRecent = std::chrono::minutes(5);
   std::size_t timed = 0, slow = 0;
   for (const auto& [name, node] : nodes_) {
     if (!node.timed_at || newest_ - *node.timed_at > kRecent) continue;
     ++timed;
-    if (node.slow) ++slow;
+    if (node.spell.is_slow()) ++slow;
   }
-  if (slow == timed && timed * 2 > nodes_.size() && !FETTLE_MUTANT(judge_all_slow_is_untold)) {
+  return slow == timed && timed * 2 > nodes_.size() && !FETTLE_MUTANT(judge_all_slow_is_untold);
+}
+
+/// What follows the node's name; empty: there is no warning.
+std::string CanarySpeed::warning_of(const std::string& name, const Node& node) const {
+  if (node.stuck.is_crowded_out()) {
+    return "has fallen back to the CPU, and another program is on its GPU. Check `nvidia-smi`";
+  }
+  // With peers, users' requests show a node that is slow only under load (requests/slowness.h).
+  if (nodes_.size() == 1 ? node.spell.is_slow() : node.spell.is_slow_alone()) {
+    return slowness_in_words(node.spell.cause(), name);
+  }
+  constexpr std::uint32_t kKnownAfter = 9;  // canaries
+  if (node.passed < kKnownAfter || node.fastest < seconds_in(kCrawlsFrom)) return "";
+  const auto theirs =
+      most_peers_reach(peers_of(name), [](const Node& peer) { return -peer.fastest; });
+  if (!theirs || node.fastest < kCrawlsAt * -*theirs) return "";
+  return "has always been over ten times slower than its peers. It keeps its traffic. Check that "
+         "it uses its GPU";
+}
+
+std::map<std::string, std::string> CanarySpeed::warnings(const std::string& service) const {
+  std::map<std::string, std::string> found;
+  if (nodes_.size() > 1 && are_all_slow()) {
     found[""] = "every node of " + service +
                 " has become at least three times slower, and load does not explain it. " +
                 "Restart one to see if that helps. If the new speed is right: fettle accept " +
                 service;
   }
   for (const auto& [name, node] : nodes_) {
-    if (node.passed < 3 * kWarnAfter || node.fastest < seconds_in(kCrawlsFrom)) continue;
-    const auto theirs =
-        most_peers_reach(peers_of(name), [](const Node& peer) { return -peer.fastest; });
-    if (!theirs || node.fastest < kCrawlsAt * -*theirs) continue;
-    found[name].append(name).append(" of ").append(service).append(
-        " has always been over ten times slower than its peers. It keeps its traffic. Check that "
-        "it uses its GPU");
+    const std::string warning = warning_of(name, node);
+    if (warning.empty() || found.size() >= kReportsMax) continue;
+    found[name].append(name).append(" of ").append(service).append(" ").append(warning);
   }
   return found;
+}
+
+void CanarySpeed::restore(const CanarySpeed& saved, Time now) {
+  newest_ = now;
+  for (const auto& [name, old] : saved.nodes_) {
+    Node& node = nodes_[name];
+    if (node.passed > 0 || old.passed == 0) continue;
+    node = old;
+    node.usual.resume(now);
+    if (node.timed_at) node.timed_at = now;
+  }
 }
 
 }  // namespace fettle::core

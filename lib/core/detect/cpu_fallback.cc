@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/bytes.h"
+
 namespace fettle::core {
 namespace {
 
@@ -15,7 +17,8 @@ bool is_clearly_less(double share, double usual) {
 }  // namespace
 
 void CpuFallback::observe(const Shares& loaded, const std::vector<const CpuFallback*>& peers,
-                          Time now) {
+                          Time now, std::int64_t context) {
+  left_gpu_ = false;
   if (loaded.empty() && now - found_at_ < kNormalAfter) return;
   finding_.clear();
   found_at_ = now;
@@ -31,6 +34,24 @@ void CpuFallback::observe(const Shares& loaded, const std::vector<const CpuFallb
     std::string finding = evaluate(model, is_unlike_peers(id, share, peers), now);
     if (finding_.empty()) finding_ = std::move(finding);
   }
+  follow_fit(loaded, context);
+}
+
+void CpuFallback::follow_fit(const Shares& loaded, std::int64_t context) {
+  std::string models;
+  bool whole = true;
+  for (const auto& [id, share] : loaded) {
+    models += id + " ";
+    whole = whole && share >= kWholeModel;
+  }
+  const std::uint64_t key = stable_hash(models);
+  if (whole && fits_ == std::pair(key, context)) {
+    if (fitted_.size() >= kModelsMax && !fitted_.contains(key)) fitted_.erase(fitted_.begin());
+    fitted_[key] = std::max(fitted_[key], context);
+  }
+  fits_ = whole ? std::optional(std::pair(key, context)) : std::nullopt;
+  left_gpu_ =
+      !finding_.empty() && context > 0 && fitted_.contains(key) && context <= fitted_.at(key);
 }
 
 /// By the peers' usual shares, so that the node does not look better because they got worse.

@@ -114,6 +114,7 @@ Judgement Judge::observe(const Sample& taken, Duration loop_lag) {
   const bool undecided = probe->failures < probe->spec.fall || may_pass_by(*probe, sample);
   judgement.confirm = (is_failure(outcome) && !probe->doubts && undecided) ||
                       sample.agreement.unanswered.check != ResultTest::None;
+  if (sample.canary) judgement.speed_check = speeds().at(node.service).check_of(sample.node);
   if (!changed) return judgement;
   std::vector<ClassOpinion> reported = grade(node, Time{});
   for (ClassOpinion& c : reported) c.age = Duration{0};

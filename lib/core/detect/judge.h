@@ -67,6 +67,8 @@ struct Judgement {
   Outcome seen = Outcome::CannotProbe;
   /// Why the probe's `pass` or `warn` decided against the node, for people (LookRules::why).
   std::string why{};
+  /// Of a canary.
+  SpeedCheck speed_check{};
 };
 
 class Judge {
@@ -94,6 +96,8 @@ class Judge {
   std::vector<Opinion> table(Time now) const;
   /// See Signals::warnings().
   std::map<std::string, std::string> warnings() const { return signals_.warnings(); }
+  /// By service, to be saved and restored.
+  std::map<std::string, CanarySpeed>& speeds() { return signals_.speeds(); }
 
  private:
   struct ProbeState {

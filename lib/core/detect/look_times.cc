@@ -178,6 +178,9 @@ LookTimes::Looks LookTimes::begin(const Now& now) {
       }
     }
   }
+  for (const Look& look : looks.begin) {
+    if (look.target->gauges_every > Duration{0}) read_gauges_beside_canary(look.target->node, now);
+  }
   return looks;
 }
 
@@ -248,6 +251,19 @@ void LookTimes::finished(const Target& finished, const Judgement& judgement, con
   if ((recovers || wakes) && is_ready(target.node)) send_canaries(target.node, wakes, now.at);
   if (judgement.confirm || target.again) {
     set_due(target, std::max(now.at, target.began + target.confirm_gap));
+  }
+  const SpeedCheck& check = judgement.speed_check;
+  target.gauges_every = check.gauges_every;
+  if (check.canary_in > Duration{0})
+    set_due(target, std::min(target.due, now.at + check.canary_in));
+  if (is_progress(target.spec.question())) read_gauges_beside_canary(target.node, now);
+}
+
+/// The gauges show whether a slow node's canary runs alone.
+void LookTimes::read_gauges_beside_canary(const std::string& node, const Now& now) {
+  for (const auto& [key, canary] : of_node(node)) {
+    if (canary.in_flight && canary.gauges_every > Duration{0})
+      hurry(node, canary.gauges_every, now, kProgress);
   }
 }
 

@@ -70,12 +70,13 @@ class LookTimes {
     bool called = false;
     std::optional<Outcome> last;  // what its newest look counted as
     // Of a canary:
-    bool paused = false;     // CanaryHints::paused
-    bool hurried = false;    // the next one is beyond kCanariesMax
-    bool follows = false;    // the look that tells whether the engine sleeps
-    bool awake = false;      // that look has just ended, and did not find it asleep
-    Time hour;               // since when they are counted
-    std::uint32_t sent = 0;  // since then
+    bool paused = false;       // CanaryHints::paused
+    bool hurried = false;      // the next one is beyond kCanariesMax
+    bool follows = false;      // the look that tells whether the engine sleeps
+    bool awake = false;        // that look has just ended, and did not find it asleep
+    Time hour;                 // since when they are counted
+    std::uint32_t sent = 0;    // since then
+    Duration gauges_every{0};  // SpeedCheck's
   };
 
   struct Added {
@@ -125,6 +126,7 @@ class LookTimes {
   bool may_ask(Target& canary, Time now);
   bool awaits_wakefulness(Target& canary, Time now);
   void send_canaries(const std::string& node, bool following, Time now);
+  void read_gauges_beside_canary(const std::string& node, const Now& now);
 
   std::map<Key, Target> targets_;
   std::vector<Target*> by_id_;

@@ -36,6 +36,7 @@ void Signals::watch(const std::vector<Watch>& watches) {
 
 Outcome Signals::outcome(const std::string& service, const Question& question, const Sample& sample,
                          Outcome seen) {
+  speeds_[service].observe(question, sample);
   if (is_progress(question) && seen == Outcome::Pass) {
     if (const auto counters = EngineCounters::in(sample.readings); counters.running) {
       speeds_[service].loaded(sample.node, counters.requests());
@@ -284,6 +285,7 @@ std::map<std::string, std::string> Signals::warnings() const {
   for (const auto& [service, speed] : speeds_) {
     for (auto& [node, text] : speed.warnings(service))
       all[slow_key(service, node)] = std::move(text);
+    for (auto& [node, why] : speed.restarts()) all[slow_restart_key(node)] = std::move(why);
   }
   return all;
 }

@@ -69,8 +69,10 @@ class Signals {
                                          Outcome outcome, const Options& options) const;
   /// Its heartbeat has moved within kWorksFor.
   bool works(const std::string& node, Time at) const;
-  /// See CanarySpeed::warnings(); by slow_key().
+  /// See CanarySpeed::warnings() and restarts(); by slow_key() and slow_restart_key().
   std::map<std::string, std::string> warnings() const;
+  /// By service.
+  std::map<std::string, CanarySpeed>& speeds() { return speeds_; }
 
  private:
   struct Rank {

@@ -6,6 +6,7 @@
 #include "core/health/liveness.h"
 #include "core/model/container_name.h"
 #include "core/model/host_probes.h"
+#include "core/model/spec/versioned_keys.h"
 #include "core/repair/parts.h"
 #include "core/repair/run_steps.h"
 
@@ -50,6 +51,15 @@ Status check_gateway_level(const State& state, const ServiceSpec& service) {
 Status check_rename_level(const State& state, const ServiceSpec& service) {
   if (state.level >= kGateQuietChanges || service.model.previous.empty()) return {};
   return needs_level(state, "`model.previous` of " + service.name, kGateQuietChanges);
+}
+
+Status check_version_level(const State& state, const ServiceSpec& service) {
+  for (const VersionedKey& key : kVersionedKeys) {
+    if (state.level >= key.gate || !service.chosen_keys.contains(key.name)) continue;
+    return needs_level(state, "`version: 2` or `" + (key.name + ("` of " + service.name)),
+                       key.gate);
+  }
+  return {};
 }
 
 Status check_discovery_level(const State& state, const ServiceSpec& service) {
@@ -132,6 +142,7 @@ Status check_level(const State& state, const Spec& spec) {
       }
     }
     FETTLE_CHECK(check_gateway_level(state, service));
+    FETTLE_CHECK(check_version_level(state, service));
     FETTLE_CHECK(check_rename_level(state, service));
     FETTLE_CHECK(check_discovery_level(state, service));
     if (state.level < kGateEndRequests && !service.traffic.end_hung_requests) {

@@ -30,6 +30,7 @@
 #include "core/repair/preflight.h"
 #include "core/repair/run_history.h"
 #include "core/repair/runs.h"
+#include "core/repair/slow_restart.h"
 #include "core/repair/weigh.h"
 
 namespace fettle::core {
@@ -51,7 +52,9 @@ std::size_t take(Applying& ap, const std::string& node) {
   if (was_found_stopped(ap.state, node) && take_late_stop(ap, node)) update_verdict(ap, node);
   open_after_restart(ap, node, false);
   continue_maintenance(ap, node);
+  withdraw_slow_restart(ap, node);
   weigh(ap, node);
+  consider_slow_restart(ap, node);
   update_blind(ap, node);
   update_host_warnings(ap, node);
   resolve_if_over(ap, node);

@@ -20,6 +20,7 @@
 #include "core/health/verdicts.h"
 #include "core/health/votes.h"
 #include "core/model/words.h"
+#include "core/state/in_place.h"
 #include "core/state/planned_facts.h"
 #include "core/state/run_facts.h"
 #include "core/state/wording.h"
@@ -422,7 +423,8 @@ void update_outage(Applying& ap, const std::string& service) {
       none_serves && serving.down == 0 ? planned_cause(ap.state, service) : "";
   if (outage == nullptr) {
     // Nodes that were never seen to answer may still start: they alone are no outage.
-    if (none_serves && serving.gone > 0 && !may_be_sent_soon(ap.state, service)) {
+    if (none_serves && serving.gone > 0 && !may_be_sent_soon(ap.state, service) &&
+        (!reported.empty() || !is_gap_planned(ap.state, service))) {
       begin_outage(ap, service,
                    serving.down > 0 || !planned.empty()
                        ? responding_in_words(ap.state, serving, false) + planned

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "core/health/at_directors.h"
 #include "core/health/liveness.h"
+#include "core/state/in_place.h"
 #include "core/state/run_facts.h"
 #include "core/state/wording.h"
 
@@ -158,7 +159,8 @@ bool is_hushed(const State& state, const Incident& incident) {
   const bool by_person = node != state.nodes.end() && kept_out_by_person(node->second) &&
                          !still_hurts(state, incident.node, node->second);
   const bool stopped = node != state.nodes.end() && is_planned_stop(node->second);
-  const bool planned = by_person || stopped || is_planned_work(state, incident);
+  const bool planned = by_person || stopped || is_restarting_in_place(state, incident.node) ||
+                       is_planned_work(state, incident);
   return (planned && !FETTLE_MUTANT(core_planned_work_pages)) || is_quiet(state, incident.node);
 }
 

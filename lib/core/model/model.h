@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -171,6 +172,9 @@ struct ServiceSpec {
   Duration hang_after{0};  // 0: the load balancer's response timeout, else kHangAfter
   Divert divert = Divert::Auto;
   Agreement agreement = Agreement::Warn;
+  bool restart_slow = false;
+  /// The versioned keys (spec/versioned_keys.h) that are written, or set by `version: 2`.
+  std::set<std::string> chosen_keys{};
   bool observes = false;  // `mode: observe`
   DiscoverSpec discover;
 };
@@ -382,6 +386,7 @@ void fields(Archive& ar, ServiceSpec& v) {
   since(ar, kGateAgreement, v.agreement);
   since(ar, kGateObserve, v.observes);
   since(ar, kGateDiscovery, v.discover);
+  since(ar, kGateRestartInPlace, v.restart_slow, v.chosen_keys);
 }
 template <typename Archive>
 void fields(Archive& ar, TriggerSpec& v) {

@@ -60,6 +60,10 @@ struct Sample {
   From from = From::Each;                 // of its probe
   bool canary = false;                    // of a canary that can make the node down
   std::uint32_t pace = 0;  // of a canary: the next is due after so many requests; 0: by time only
+  std::optional<Time> sent{};  // of a canary: when the request went out that `readings` time
+  Values partial{};            // of a canary that timed out: the readings of its tokens until then
+  bool left_gpu = false;       // of a canary: CpuFallback::has_left_gpu()
+  std::optional<std::uint64_t> running{};  // from a load balancer that counts them: users' requests
   HostReport host{};
   AgreementReport agreement{};
   ProbeCause cause{};

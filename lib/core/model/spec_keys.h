@@ -241,6 +241,10 @@ void describe(Visitor& v, ServiceSpec& service) {
                 "observe: only a warning",
          .words = {"off", "observe", "auto", "warn", "enforce"}},
         service.agreement);
+  v.key({.name = "restart_slow",
+         .doc = "restart a node once that is five times slower than usual, has fallen back to the "
+                "CPU, or is idle and gives only 503; `version: 2` makes true the default"},
+        service.restart_slow);
   v.key({.name = "builtin",
          .doc = "the repair of a down node that no playbook matches; restart also isolates it, and "
                 "needs a `unit` or a `container`"},

@@ -18,6 +18,7 @@
 #include "core/repair/next/next_act.h"
 #include "core/repair/observe_mode.h"
 #include "core/repair/refusals.h"
+#include "core/repair/slow_restart.h"
 #include "core/repair/standby.h"
 #include "core/repair/weigh.h"
 #include "core/state/time_words.h"
@@ -171,6 +172,15 @@ std::string remedy(const State& state, const Incident& incident, const NodeSpec&
   return loop ? "To do: read its log, since a restart alone does not help." : "";
 }
 
+/// Its fault is of a kind that `restart_slow` is for.
+bool may_be_slow(const State& state, const NodeState& node) {
+  const bool on_cpu =
+      node.cause == Outcome::Warned && is_canary(node.cause_of) && !node.fault.text.empty();
+  return state.level >= kGateRestartInPlace &&
+         (on_cpu || node.cause == Outcome::Full || node.cause == Outcome::Slow ||
+          node.cause == Outcome::Crawls);
+}
+
 /// The next act, and what the kind of fault adds to it or says in its place.
 std::vector<AlertPart> act_parts(const State& state, const Incident& incident, const NodeSpec& spec,
                                  const NextAct& next) {
@@ -187,6 +197,8 @@ std::vector<AlertPart> act_parts(const State& state, const Incident& incident, c
         incident.node + "`.";
   } else if (next.text.empty() && node.cause == Outcome::WrongModel) {
     advice = remedy(state, incident, spec);
+  } else if (next.text.empty() && may_be_slow(state, node)) {
+    advice = slow_restart_outlook(state, incident.node);
   } else if (next.text.empty() && node.cause != Outcome::Asleep) {
     advice = "Fettle does not repair a node that still serves. To do: check its load and its log.";
   }

@@ -11,6 +11,7 @@
 #include "core/model/container_name.h"
 #include "core/repair/parts.h"
 #include "core/repair/restarts.h"
+#include "core/repair/slow_restart.h"
 #include "core/repair/start_obstacles.h"
 
 namespace fettle::core {
@@ -164,15 +165,25 @@ void tell_lacks(Applying& ap) {
       if (matters) lacks[{.trouble = Trouble::Lacks, .thing = thing}].push_back(why);
       if (ap.state.level >= kGateRequestJudge && thing.starts_with(kSlowKey) &&
           is_live(ap.state, name)) {
-        lacks[{.trouble = Trouble::Slow, .thing = thing}].push_back(why);
+        lacks[{.trouble = Trouble::Slow, .thing = thing}].push_back(
+            slow_warning(ap.state, thing, why));
       }
     }
     if (ap.state.level >= kGateStartObstacles) update_host_troubles(ap, facts, lacks);
   }
-  std::vector<Concern> over;
+  std::vector<Concern> over, recovered;
   for (const auto& [about, id] : ap.state.troubles) {
     if (about.trouble != Trouble::Lacks && about.trouble != Trouble::Slow) continue;
     const auto now = lacks.find(about);
+    if (about.trouble == Trouble::Slow && ap.state.level >= kGateRestartInPlace) {
+      // Its cause and its outlook may change while it lasts.
+      if (now == lacks.end()) {
+        recovered.push_back(about);
+      } else if (std::ranges::count(now->second, words_of(ap.state, about)) == 0) {
+        keep_warning(ap, about, now->second.front());
+      }
+      continue;
+    }
     // The sentence on a unit is the engine's own, and another version may have written it.
     const bool own_words = ap.state.level >= kGateFreeWording && about.thing.starts_with("unit/");
     if (own_words && now != lacks.end()) {
@@ -183,6 +194,7 @@ void tell_lacks(Applying& ap) {
         now != lacks.end() && std::ranges::find(now->second, said) != now->second.end();
     if (!same) over.push_back(about);
   }
+  for (const Concern& about : recovered) close_trouble(ap, about, end_of_slow_warning(about.thing));
   for (const Concern& about : over)
     close_trouble(ap, about, "Solved: " + words_of(ap.state, about));
   for (const auto& [about, said] : lacks) open_trouble(ap, about, said.front());

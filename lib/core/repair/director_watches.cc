@@ -11,6 +11,7 @@
 #include "core/repair/ends/end_orders.h"
 #include "core/repair/next/gateway_watches.h"
 #include "core/repair/spec_files.h"
+#include "core/state/in_place.h"
 #include "core/state/planned_facts.h"
 
 namespace fettle::core {
@@ -118,6 +119,10 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
       if (node.restarts > 0) watch.restarts.emplace(spec.name, node.restarts);
       if (bad) watch.bad.emplace(spec.name, node.cause);
       if (const auto fault = pending_matters(state, node)) watch.unfit.emplace(spec.name, *fault);
+      if (awaits_restart_in_place(state, spec.name)) {
+        watch.unfit.emplace(spec.name, Outcome::Pass);  // for the idle moment
+        watch.closely = true;
+      }
       if (late) watch.late.insert(spec.name);
       if (is_diverted_at(state, spec.name, member)) watch.diverted.insert(spec.name);
       watch.closely = watch.closely || bad || late || node.admin != Admin::InService ||

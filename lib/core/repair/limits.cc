@@ -14,6 +14,7 @@
 #include "core/repair/drain.h"
 #include "core/repair/maintenance.h"
 #include "core/repair/parts.h"
+#include "core/state/in_place.h"
 #include "core/state/run_facts.h"
 #include "core/state/wording.h"
 
@@ -413,7 +414,7 @@ std::optional<Hold> stale_hold(const State& state, const std::string& name) {
 
 std::optional<Hold> why_not_restore(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
-  if (node.verdict == Verdict::Healthy) return stale_hold(state, name);
+  if (is_fit_to_return(state, name)) return stale_hold(state, name);
   if (FETTLE_MUTANT(core_restore_unhealthy)) return std::nullopt;
   return Hold{Rule::OnlyHealthy, name + " is " + std::string(to_string(node.verdict)) +
                                      (node.reason.empty() ? "" : " (" + node.reason + ")") +

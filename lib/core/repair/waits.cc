@@ -17,8 +17,10 @@
 #include "core/repair/maintenance.h"
 #include "core/repair/restarts.h"
 #include "core/repair/run_steps.h"
+#include "core/repair/slow_restart.h"
 #include "core/repair/standby.h"
 #include "core/repair/start_obstacles.h"
+#include "core/state/in_place.h"
 #include "core/state/planned_facts.h"
 #include "core/state/run_facts.h"
 #include "core/state/wording.h"
@@ -112,8 +114,30 @@ bool is_of_rollout(const State& state, const Run& run) {
 /// The restart of a dead node takes no capacity, and cuts no response. A rollout is no such case:
 /// its new version must be verified before it gets requests.
 bool may_stay_in_traffic(const State& state, const Run& run, const std::string& name) {
+  if (is_slow_restart(state, run) && cuts_answers(state, name)) return true;  // it has no `traffic`
   return state.level >= kGateContainers && is_gone(state.nodes.at(name)) &&
          !is_of_rollout(state, run);
+}
+
+/// An only node serves until no request runs in its unit, for `drain_timeout` at most.
+std::optional<Hold> idle_moment_hold(const State& state, const Run& run) {
+  const StepProgress& step = run.steps[run.step];
+  const ServiceSpec& service = *find_service(state.spec, state.nodes.at(step.node).service);
+  const Time until = step.began + service.traffic.drain_timeout;
+  if (until <= state.now || step.attempt > 0 || holds_out(state, run) ||
+      FETTLE_MUTANT(core_only_node_drained_at_once))
+    return std::nullopt;
+  for (const StepProgress& leaves : run.steps | std::views::drop(run.step)) {
+    if (leaves.means.does != Does::TakeOut) break;
+    if (!is_only_node(state, leaves.node) || cuts_answers(state, leaves.node)) continue;
+    const Pending pending = pending_at(state, leaves.node);
+    if (pending == Pending::None || pending == Pending::Hung) continue;
+    return Hold{Rule::LastAnswers,
+                leaves.node + " is the only node, so it serves until an idle moment, for " +
+                    to_string(service.traffic.drain_timeout) + " at most",
+                until};
+  }
+  return std::nullopt;
 }
 
 /// Without the node so few would serve that it had to return before any work is done there.
@@ -137,6 +161,9 @@ std::optional<Hold> why_wait(const State& state, const Run& run, const TakeCensu
     if (!run.planned || run.force || does != Does::TakeOut) return std::nullopt;
     if (is_of_rollout(state, run)) {
       if (auto freeze = freeze_hold(state, run.service)) return freeze;
+    }
+    if (restarts_in_place(state, run, step.node) && !is_gone(state.nodes.at(step.node))) {
+      return idle_moment_hold(state, run);
     }
     auto limits = why_not_order_isolation(state, step.node, census);
     if (!limits.empty()) return std::move(limits.front());
@@ -213,12 +240,31 @@ bool has_ended_or_hangs(const State& state, const std::string& name) {
   return node.cause == Outcome::Exited || (waits && is_hung(state, *service, name));
 }
 
+/// No node serves meanwhile, so a start that has ended badly does not get the whole start period.
+std::optional<Wait> bad_start_in_place(const State& state, const Run& run) {
+  constexpr Duration kDegradedFor = std::chrono::seconds(15);
+  const StepProgress& step = run.steps[run.step];
+  const NodeState& node = state.nodes.at(step.node);
+  if (!is_bad(node.verdict) || !restarts_in_place(state, run, step.node)) return std::nullopt;
+  const bool serves = is_fit_to_return(state, step.node);
+  const bool fails = is_canary(node.cause_of) && !is_slowness(node.cause);
+  if (!serves && !fails && !has_ended_or_hangs(state, step.node)) return std::nullopt;
+  const Time until =
+      std::max(step.began, node.verdict_at) + (serves ? kDegradedFor : kOldFaultEndsWithin);
+  return Wait{.reason = "waits until " + step.node + " is healthy",
+              .late = step.node + " is " + std::string(to_string(node.verdict)) +
+                      " after its restart: " + node.reason,
+              .in_vain = until <= state.now,
+              .again = until};
+}
+
 }  // namespace
 
 Wait health_wait(const State& state, const Run& run) {
   const StepProgress& step = run.steps[run.step];
   const std::string& name = step.node;
   const NodeState& node = state.nodes.at(name);
+  if (auto wait = bad_start_in_place(state, run)) return *std::move(wait);
   const bool in_vain = answers_badly(node) && is_of_rollout(state, run);
   if (in_vain && !is_of_before(state, run)) {  // no time mends that once it is warm
     const Time warm = node.verdict_at + open_rollout(state, run.service)->spec.verify.warm_up;
@@ -338,6 +384,12 @@ std::optional<std::string> why_planned_stops(const State& state, const Run& run)
   }
   const ServiceSpec* service = find_service(state.spec, node.service);
   const bool drains = step.means.does == Does::AwaitIdle && node.out_by == run.id;
+  if (drains && restarts_in_place(state, run, step.node)) {
+    if (run.awaits == Awaits::Nothing) return std::nullopt;
+    return step.node +
+           " still has requests after its drain, and is the only node, so it gets its traffic "
+           "back. To restart it all the same: --force";
+  }
   if (drains && service != nullptr && node.verdict == Verdict::Healthy &&
       needs_every_node(state, *service)) {
     return step.node + " is needed in traffic: too few others serve";

@@ -25,6 +25,7 @@
 #include "core/repair/shares.h"
 #include "core/repair/standby.h"
 #include "core/repair/waits.h"
+#include "core/state/in_place.h"
 #include "core/state/wording.h"
 
 namespace fettle::core {
@@ -318,11 +319,12 @@ std::optional<Intent> traffic_intent(const Weighed& at, const ServiceSpec& servi
     if (left_to_repair) return again;
     wanted = Intent{own_playbook(state.spec, Origin::Reflex, Does::TakeOut),
                     name + (is_stalled(node) ? " is " : " is down: ") + node.reason};
-  } else if (node.verdict == Verdict::Healthy && out && node.owner == Owner::Fettle &&
+  } else if (is_fit_to_return(state, name) && out && node.owner == Owner::Fettle &&
              may_return(state, node, open) && !keeps_out(state, name) &&
              !(repair && repair->holds.empty() && !repair->observed)) {
-    wanted =
-        Intent{own_playbook(state.spec, Origin::Reflex, Does::PutBack), name + " is healthy again"};
+    wanted = Intent{
+        own_playbook(state.spec, Origin::Reflex, Does::PutBack),
+        name + (is_bad(node.verdict) ? " is degraded, but the only node" : " is healthy again")};
   }
   if (!wanted) return again;
   wanted->holds = traffic_holds(at, wanted->playbook);

@@ -93,6 +93,7 @@ void fields(Archive& ar, NodeState& v) {
   since(ar, kGateHostReports, v.fault);
   since(ar, kGateNoDeadEnd, v.unfit_since, v.restarts);
   since(ar, kGatePlannedStops, v.planned_stop);
+  since(ar, kGateRestartInPlace, v.slow_restart, v.slow_restart_at);
 }
 template <typename Archive>
 void fields(Archive& ar, TimelineEntry& v) {

@@ -157,7 +157,7 @@ void OutageJudge::polled(const DirectorWatch& watch, const DirectorLook& look, b
   }
   const bool same_process = std::exchange(process_, look.process) == look.process;
   const std::int64_t errors = growth_of(std::exchange(errors_, look.unanswered), look.unanswered);
-  const auto queued = static_cast<std::int64_t>(look.waiting);
+  const auto queued = static_cast<std::int64_t>(watch.gateway.planned_start ? 0 : look.waiting);
   if (std::exchange(queued_, queued) == 0) queued_since_ = at;
   if (same_process && errors > 0 && !(look.rescues && logged) &&
       !FETTLE_MUTANT(outage_unlogged_errors_are_lost)) {

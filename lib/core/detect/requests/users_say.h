@@ -22,6 +22,7 @@ struct UsersSay {
   /// A request with a picture or a grammar has no token yet. Nothing: no gateway shows the
   /// requests.
   std::optional<bool> prepares;
+  bool counts_running = false;  // else `running` may be too low
 };
 
 }  // namespace fettle::core

@@ -71,7 +71,10 @@ void UsualSpeed::learn(const Timing& timing, double load) {
   const Time now = timing.began + timing.took;
   const double age = seconds_in(now - std::exchange(entry.learned, now));
   const double mean = entry.seconds / entry.amount;
-  const bool follows = entry.count <= needed_ || FETTLE_MUTANT(judge_past_follows_decline);
+  // An observer that was held up reads several tokens at once, so one such timing is no best.
+  constexpr double kFirstTokenTimings = 3;
+  const double first = timing.of.what == Work::CanaryTokens ? kFirstTokenTimings : needed_;
+  const bool follows = entry.count <= first || FETTLE_MUTANT(judge_past_follows_decline);
   entry.best =
       follows ? mean : std::min(mean, entry.best * std::exp2(age / seconds_in(kMayDoubleIn)));
 }

@@ -40,6 +40,11 @@ struct Work {
   int size = 0;          // of a response, within a factor of four
   friend auto operator<=>(const Work&, const Work&) = default;
 };
+constexpr Work::What enum_last(Work::What /*any*/) { return Work::CanaryTokens; }
+template <typename Archive>
+void fields(Archive& ar, Work& v) {
+  ar(v.what, v.id, v.size);
+}
 
 /// How long a piece of work took.
 struct Timing {
@@ -69,6 +74,15 @@ class UsualSpeed {
   /// In seconds. At a higher load than the node has had, it grows in proportion, as in a queue.
   [[nodiscard]] std::optional<double> expected(const Timing& timing, double load) const;
 
+  /// After it was read from a file: the saved times may be of another boot.
+  void resume(Time now) {
+    for (auto& [key, entry] : entries_) entry.learned = now;
+  }
+  template <typename Archive>
+  friend void fields(Archive& ar, UsualSpeed& v) {
+    ar(v.entries_);
+  }
+
  private:
   using Key = std::pair<Work, int>;  // the kind, and the load's power of two
   struct Entry {
@@ -76,6 +90,11 @@ class UsualSpeed {
     double seconds = 0, amount = 0, load = 0;  // moving means
     double best = 0;                           // seconds for one unit of work
     Time learned;
+
+    template <typename Archive>
+    friend void fields(Archive& ar, Entry& v) {
+      ar(v.count, v.seconds, v.amount, v.load, v.best);
+    }
   };
 
   double needed_;

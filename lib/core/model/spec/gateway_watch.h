@@ -33,7 +33,8 @@ struct GatewayWatch {
   std::map<std::string, GatewayNode> nodes;  // by node
   /// A node serves or is not judged yet, or a restart, a start or a standby is under way or due.
   bool recovering = false;
-  bool observes = false;  // `mode: observe`
+  bool observes = false;       // `mode: observe`
+  bool planned_start = false;  // of its only node, so requests that are held are no outage
   friend bool operator==(const GatewayWatch&, const GatewayWatch&) = default;
 };
 
@@ -44,6 +45,7 @@ void fields(Archive& ar, GatewayNode& v) {
 template <typename Archive>
 void fields(Archive& ar, GatewayWatch& v) {
   ar(v.engine, v.model, v.tls, v.health_path, v.nodes, v.recovering, v.observes);
+  since(ar, kGateRestartInPlace, v.planned_start);
 }
 
 }  // namespace fettle::core

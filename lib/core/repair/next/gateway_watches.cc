@@ -4,6 +4,7 @@
 
 #include "core/health/hangs.h"
 #include "core/repair/next/next_act.h"
+#include "core/state/in_place.h"
 #include "core/state/run_facts.h"
 
 namespace fettle::core {
@@ -30,7 +31,7 @@ bool has_proven_hang(const State& state, const ServiceSpec& service, const std::
 /// The node serves, or will without an operator.
 bool serves_soon(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
-  if (planned_work_at(state, name).value != 0) return true;
+  if (planned_work_at(state, name).value != 0 || is_restarting_in_place(state, name)) return true;
   if (kept_out_by_person(node)) return false;
   if (!is_unfit(node) || may_be_loading(state, node)) return true;
   const NextAct::What next = next_act(state, name).what;
@@ -56,6 +57,7 @@ GatewayWatch gateway_watch(const State& state, const ServiceSpec& service) {
                               .hangs = has_proven_hang(state, service, spec.name),
                               .may_return = node.verdict == Verdict::Down && node.proven &&
                                             spec.unit.empty() && !kept_out_by_person(node)};
+    watch.planned_start = is_starting_in_place(state, spec.name);
     watch.recovering = watch.recovering || (!out && !is_unfit(node));
   }
   // Only now, because a node's next act is much work to find.

@@ -106,12 +106,15 @@ class Canaries : public testing::Test {
   bool ask(const std::string& node, Duration took, double load = 0, Duration queued = {}) {
     now = now + seconds(5);
     speed.loaded(node, load);
-    return speed.crawls({.node = node,
-                         .probe = "canary",
-                         .outcome = Outcome::Pass,
-                         .at = now,
-                         .latency = took + queued,
-                         .readings = {{"tpot", took / 8}}});
+    speed.observe(kProgress, {.node = node, .at = now, .readings = {{"running", load}}});
+    const Sample canary{.node = node,
+                        .probe = "canary",
+                        .outcome = Outcome::Pass,
+                        .at = now,
+                        .latency = took + queued,
+                        .readings = {{"tpot", took / 8}}};
+    speed.observe(kCanary, canary);
+    return speed.crawls(canary);
   }
   /// True: one of them crawled.
   bool rounds(int count, Duration at_a, Duration at_peers, double load = 0, Duration queued = {}) {

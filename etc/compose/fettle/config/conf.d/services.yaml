@@ -1,7 +1,7 @@
 # Written by `fettle setup --compose`. The container has the folder config at /etc/fettle.
 # You may edit this file; then run `docker compose restart fettled`. That cuts no request.
 # All keys: /usr/share/doc/fettle/docs/reference/spec.md
-version: 1
+version: 2
 services:
   # Servers that can stand in for each other.
   - name: chat

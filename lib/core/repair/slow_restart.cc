@@ -1,0 +1,222 @@
+#include "core/repair/slow_restart.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/check.h"
+#include "core/health/liveness.h"
+#include "core/health/troubles.h"
+#include "core/model/slow_limits.h"
+#include "core/repair/matching.h"
+#include "core/repair/own_playbooks.h"
+#include "core/repair/restarts.h"
+#include "core/repair/runs.h"
+#include "core/repair/start_obstacles.h"
+#include "core/state/planned_facts.h"
+#include "core/state/run_facts.h"
+#include "core/state/time_words.h"
+
+namespace fettle::core {
+namespace slow_restart {
+namespace {
+
+/// What the node's host reports under this key; null: nothing.
+const std::string* host_report(const State& state, const std::string& name,
+                               const std::string& key) {
+  const NodeSpec* spec = spec_of(state, name);
+  if (spec == nullptr || !state.members.contains(spec->host) || !is_live(state, spec->host)) {
+    return nullptr;
+  }
+  const auto& reports = state.members.at(spec->host).lacks;
+  const auto report = reports.find(key);
+  return report == reports.end() ? nullptr : &report->second;
+}
+
+const Run* open_run(const State& state, const NodeState& node) {
+  return state.open.contains(node.slow_restart) ? &state.runs.at(node.slow_restart) : nullptr;
+}
+
+Concern warning_about(const NodeState& node, const std::string& name) {
+  return {.trouble = Trouble::Slow, .thing = slow_key(node.service, name)};
+}
+
+/// What forbids the restart of this node, or of one in the same unit.
+std::optional<Hold> forbidden(const State& state, const std::string& name) {
+  const ServiceSpec& service = *find_service(state.spec, state.nodes.at(name).service);
+  const auto because = [](std::string reason) { return Hold{.reason = std::move(reason)}; };
+  if (!service.restart_slow) return because("`restart_slow` is off for " + service.name);
+  if (service.observes) return because(service.name + " is in observe mode");
+  if (const auto why = why_no_restart(state, name)) return because(why->what);
+  if (!can_restart(state, name)) return because("`builtin` turns restarts off");
+  if (auto obstacle = start_obstacle(state, name)) return because(*std::move(obstacle));
+  if (open_rollout(state, service.name) != nullptr) return because("a rollout is under way");
+  if (is_drilled(state, name)) return because("a drill is under way");
+  if (state.nodes.at(name).work) return because(name + " is in maintenance");
+  return freeze_hold(state, service.name);
+}
+
+std::vector<std::string> unit_of(const State& state, const std::string& name) {
+  return by_unit(state.spec, {name}).front();
+}
+
+std::optional<Hold> forbidden_in_unit(const State& state, const std::string& name) {
+  for (const std::string& node : unit_of(state, name)) {
+    if (auto hold = forbidden(state, node)) return hold;
+  }
+  return std::nullopt;
+}
+
+/// A restart that did not end a warning or an incident would not end it a day later.
+std::optional<Hold> used_up(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  if (!node.slow_restart_at || FETTLE_MUTANT(core_slow_node_restarted_again)) return std::nullopt;
+  const Time at = *node.slow_restart_at;
+  const auto is_older = [&](IncidentId id) { return state.incidents.at(id).opened <= at; };
+  const auto warning = state.troubles.find(warning_about(node, name));
+  const bool lasts = (warning != state.troubles.end() && is_older(warning->second)) ||
+                     (node.incident && is_older(*node.incident));
+  if (lasts) return Hold{.reason = "it has had its one restart for this"};
+  if (at + kSlowRestartEvery <= state.now) return std::nullopt;
+  return Hold{.reason = "it has had such a restart within a day", .until = at + kSlowRestartEvery};
+}
+
+std::optional<Hold> why_not(const State& state, const std::string& name) {
+  if (auto hold = forbidden_in_unit(state, name)) return hold;
+  const NodeState& node = state.nodes.at(name);
+  if (node.owner == Owner::Person) return Hold{.reason = "an operator has taken charge of it"};
+  if (std::ranges::count(node.observers, spec_of(state, name)->host) == 0) {
+    return Hold{.reason = "its own host is none of its `observers`"};
+  }
+  const auto is_repair = [](const StepSpec& step) { return repairs(step.declared.means); };
+  for (const PlaybookSpec* playbook : matching(state, name, true)) {
+    if (is_bad(node.verdict) && std::ranges::any_of(playbook->steps, is_repair)) {
+      return Hold{.reason = "the playbook `" + playbook->name + "` is in charge"};
+    }
+  }
+  return used_up(state, name);
+}
+
+bool still_responds(const NodeState& node) {
+  const bool sleeps = is_bad(node.verdict) && node.cause == Outcome::Asleep;
+  return node.verdict != Verdict::Down && node.verdict != Verdict::Unknown && !sleeps &&
+         !is_planned_stop(node);
+}
+
+/// Other work comes first. Without `traffic` no limit would spare the last of several nodes.
+bool must_wait(const State& state, const std::string& name) {
+  const ServiceSpec& service = *find_service(state.spec, state.nodes.at(name).service);
+  const auto is_down = [&](const NodeSpec& peer) {
+    return is_unfit(state.nodes.at(peer.name)) && peer.name != name;
+  };
+  const auto is_planned = [&](const Run& run) {
+    return run.planned && run.service == service.name;
+  };
+  return !ids_at(state, name).empty() || std::ranges::any_of(open_runs(state), is_planned) ||
+         (cuts_answers(state, name) && std::ranges::any_of(service.nodes, is_down));
+}
+
+void begin(Applying& ap, const std::string& name, const std::string& why) {
+  const std::vector<std::string> unit = unit_of(ap.state, name);
+  PlaybookSpec playbook = restart_playbook(ap.state.spec, {unit});
+  playbook.name = FETTLE_WORD("builtin-slow-restart");
+  for (StepSpec& step : playbook.steps) {  // no operator waits to be asked
+    if (step.declared.means.does == Does::AwaitIdle) step.on_failure = OnFailure::Continue;
+  }
+  for (const std::string& member : unit) {
+    NodeState& node = ap.state.nodes.at(member);
+    node.slow_restart = RunId{ap.state.next_run};  // the run's first steps ask for it
+    node.slow_restart_at = ap.state.now;
+  }
+  start_run(ap, {.playbook = std::move(playbook),
+                 .node = name,
+                 .by_person = true,
+                 .planned = true,
+                 .reason = "Fettle restarts " + name + " once: " + why});
+}
+
+void update_warning(Applying& ap, const std::string& name) {
+  const Concern about = warning_about(std::as_const(ap.state).nodes.at(name), name);
+  if (!ap.state.troubles.contains(about)) return;
+  if (const std::string* text = host_report(ap.state, name, about.thing)) {
+    keep_warning(ap, about, slow_warning(ap.state, about.thing, *text));
+  }
+}
+
+}  // namespace
+}  // namespace slow_restart
+
+bool is_slow_restart(const State& state, const Run& run) {
+  return state.nodes.contains(run.node) && state.nodes.at(run.node).slow_restart == run.id;
+}
+
+void withdraw_slow_restart(Applying& ap, const std::string& name) {
+  const State& state = ap.state;
+  const Run* run = slow_restart::open_run(state, state.nodes.at(name));
+  const auto has_stopped = [](const StepProgress& step) {
+    return step.means.does == Does::Restart && step.attempt > 0;
+  };
+  if (run == nullptr || run->node != name || run->cancelling) return;
+  if (std::ranges::any_of(run->steps, has_stopped)) return;
+  const auto hold = slow_restart::forbidden_in_unit(state, name);
+  const bool needed = slow_restart::still_responds(state.nodes.at(name)) &&
+                      slow_restart::host_report(state, name, slow_restart_key(name)) != nullptr;
+  if ((needed && !hold) || FETTLE_MUTANT(core_slow_restart_not_withdrawn)) return;
+  for (const std::string& node : slow_restart::unit_of(state, name)) {
+    ap.state.nodes.at(node).slow_restart_at.reset();
+  }
+  cancel_run(ap, run->id, hold ? hold->reason : "the reason for it is no longer confirmed");
+}
+
+void consider_slow_restart(Applying& ap, const std::string& name) {
+  const State& state = ap.state;
+  if (state.level < kGateRestartInPlace) return;
+  const std::string* why = slow_restart::host_report(state, name, slow_restart_key(name));
+  if (why != nullptr && slow_restart::still_responds(state.nodes.at(name))) {
+    const auto hold = slow_restart::why_not(state, name);
+    if (hold || slow_restart::must_wait(state, name)) {
+      NodeState& node = ap.state.nodes.at(name);
+      node.waits = true;
+      if (hold) node.weigh_at = std::min(node.weigh_at, hold->until);
+    } else {
+      slow_restart::begin(ap, name, *why);
+    }
+  }
+  slow_restart::update_warning(ap, name);
+}
+
+std::string slow_restart_outlook(const State& state, const std::string& name) {
+  if (const Run* run = slow_restart::open_run(state, state.nodes.at(name))) {
+    return "Its planned restart is under way or waits: `fettle runs " +
+           std::to_string(run->id.value) + "`.";
+  }
+  if (const auto hold = slow_restart::why_not(state, name)) {
+    return "Fettle does not restart it: " + hold->reason +
+           ". To do: check its load and its log, or restart it.";
+  }
+  const NodeState& node = state.nodes.at(name);
+  const Outcome cause = is_bad(node.verdict) ? node.cause : Outcome::Pass;
+  const char* condition = cause == Outcome::Full ? "it is five times slower, or idle with only 503,"
+                          : cause == Outcome::Warned
+                              ? "a model that fitted before stays off the GPU"
+                              : "it is five times slower";
+  return std::string("Fettle restarts it once if ") + condition + " for " +
+         in_words(kSlowRestartsAfter) +
+         ", and neither other requests nor its host may be the cause.";
+}
+
+std::string slow_warning(const State& state, const std::string& key, const std::string& text) {
+  const std::string name = key.substr(key.rfind('/') + 1);
+  if (state.level < kGateRestartInPlace || !state.nodes.contains(name)) return text;
+  return text + ". " + slow_restart_outlook(state, name);
+}
+
+std::string end_of_slow_warning(const std::string& key) {
+  const std::string path = key.substr(kSlowKey.size());
+  const std::size_t slash = path.find('/');
+  return (path.ends_with('/')
+              ? "not every node of " + path.substr(0, slash) + " is reported as slow any more"
+              : path.substr(slash + 1) + " is no longer reported as slow");
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,26 @@
+// The one planned restart of a node that still responds, but far too slowly, from the CPU, or only
+// with 503. The node's host has the evidence and asks for it (model/slow_limits.h). It runs as
+// `fettle restart` does, with the same limits. Steps of apply().
+#pragma once
+
+#include <string>
+
+#include "core/state/applying.h"
+
+namespace fettle::core {
+
+/// Before the node's runs go on: cancels such a restart if it has stopped nothing yet, and is no
+/// longer needed or allowed. It then does not count.
+void withdraw_slow_restart(Applying& ap, const std::string& node);
+/// After the node is weighed: begins one if it is due.
+void consider_slow_restart(Applying& ap, const std::string& node);
+
+bool is_slow_restart(const State& state, const Run& run);
+
+/// For an alert about such a node: whether Fettle restarts it, or what an operator can do.
+std::string slow_restart_outlook(const State& state, const std::string& node);
+/// A member's warning under a slow_key(), with the outlook if it is about one node.
+std::string slow_warning(const State& state, const std::string& key, const std::string& text);
+std::string end_of_slow_warning(const std::string& key);
+
+}  // namespace fettle::core

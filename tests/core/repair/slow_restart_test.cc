@@ -1,0 +1,145 @@
+// The one restart of a slow node (repair/slow_restart.h).
+#include <gtest/gtest.h>
+
+#include "core/model/slow_limits.h"
+#include "core/repair/start_obstacles.h"
+#include "tests/support/unit_story.h"
+
+namespace fettle::core::slow_restart_test {
+
+using std::chrono::hours;
+using std::chrono::minutes;
+
+Spec slow_spec(const Names& nodes = {"a"}) {
+  Spec spec = unit_spec(nodes);
+  spec.services[0].restart_slow = true;
+  return spec;
+}
+
+void report(EngineStory& story, const std::string& key, bool holds, const char* member = "m2") {
+  MemberFacts facts = story.engine.state().members.at(member);
+  facts.lacks[key] = "it is slow";
+  if (!holds) facts.lacks.erase(key);
+  story.meets(facts);
+}
+
+void is_slow(EngineStory& story, bool slow = true, const std::string& node = "a") {
+  report(story, slow_key("chat", node), slow);
+  report(story, slow_restart_key(node), slow);
+}
+
+EngineStory slow_story(const Spec& spec = slow_spec()) {
+  EngineStory story = units_healthy(spec);
+  is_slow(story);
+  return story;
+}
+
+void restarts(EngineStory& story) {
+  story.no_request_runs();
+  is_done(story, kIsolate, "a");
+  story.no_request_runs();
+  ASSERT_EQ(story.performed.back().action, kRestartUnit);
+  story.all_say("a", Verdict::Down, Outcome::Refused);
+  report(story, slow_restart_key("a"), false);
+  story.answers(TaskState::Done, "started");
+  story.all_say("a", Verdict::Healthy);
+  is_done(story, kRestore, "a");
+}
+
+bool warns(const EngineStory& story, const std::string& words) {
+  return story.last_incident().reason.contains(words);
+}
+
+TEST(SlowRestart, ComesAtMostOnceADay) {
+  EngineStory story = slow_story();
+  restarts(story);
+  is_slow(story, false);
+  EXPECT_EQ(story.engine.state().incidents.size(), 1U);
+  EXPECT_TRUE(story.last_incident().resolved_at);
+  story.pass(hours(23));
+  is_slow(story);
+  EXPECT_EQ(story.engine.state().runs.size(), 1U);
+  EXPECT_TRUE(warns(story, "within a day"));
+  story.pass(hours(1));
+  EXPECT_EQ(story.engine.state().runs.size(), 2U);
+}
+
+TEST(SlowRestart, ThatDidNotHelpIsNotRepeatedAndTheWarningStays) {
+  EngineStory story = slow_story();
+  restarts(story);
+  is_slow(story);
+  story.pass(hours(50));
+  EXPECT_EQ(story.engine.state().runs.size(), 1U);
+  EXPECT_EQ(story.engine.state().incidents.size(), 1U);
+  EXPECT_TRUE(warns(story, "has had its one restart"));
+}
+
+TEST(SlowRestart, NeedsItsKeyAndTheRightToRepair) {
+  Spec observed = slow_spec();
+  observed.services[0].observes = true;
+  Spec isolating = slow_spec();
+  isolating.services[0].builtin = BuiltIn::Isolate;
+  for (const Spec& spec : {unit_spec({"a"}), observed, isolating}) {
+    const EngineStory story = slow_story(spec);
+    EXPECT_TRUE(story.engine.state().runs.empty());
+    EXPECT_TRUE(warns(story, "Fettle does not restart it"));
+  }
+}
+
+TEST(SlowRestart, IsAskedForOnlyByTheNodesHost) {
+  EngineStory story = units_healthy(slow_spec());
+  report(story, slow_restart_key("a"), true, "m1");
+  EXPECT_TRUE(story.engine.state().runs.empty());
+}
+
+TEST(SlowRestart, WaitsWhileTheNodeCouldNotStartAgain) {
+  EngineStory story = units_healthy(slow_spec());
+  report(story, start_obstacle_key("a"), true);
+  is_slow(story);
+  EXPECT_TRUE(story.engine.state().runs.empty());
+  report(story, start_obstacle_key("a"), false);
+  restarts(story);
+}
+
+TEST(SlowRestart, IsWithdrawnByARecoveryOrAFreezeAndThenDoesNotCount) {
+  EngineStory story = slow_story();
+  is_slow(story, false);
+  EXPECT_EQ(story.last_run().state, RunState::Cancelled);
+  is_slow(story);
+  story.tell(command::Freeze{.length = minutes(30), .by = "ann"});
+  story.no_request_runs();
+  story.pass(minutes(29));
+  EXPECT_TRUE(story.performed.empty());
+  story.pass(minutes(1));
+  restarts(story);
+}
+
+TEST(SlowRestart, ThatAnOperatorCancelledStaysCancelled) {
+  EngineStory story = slow_story();
+  story.tell(command::Cancel{.run = story.last_run().id, .by = "ann"});
+  story.no_request_runs();
+  story.pass(hours(1));
+  EXPECT_TRUE(story.performed.empty());
+}
+
+TEST(SlowRestart, GoesOnAfterItsDrain) {
+  EngineStory story = slow_story();
+  story.pass(minutes(5));
+  is_done(story, kIsolate, "a");
+  story.pass(minutes(5));
+  EXPECT_EQ(units_of(story, kRestartUnit), Names{"a.service"});
+}
+
+TEST(SlowRestart, NeedsNoTrafficAndTakesOneNodeAtATime) {
+  Spec spec = slow_spec({"a", "b"});
+  spec.services[0].traffic = {};
+  EngineStory story = slow_story(spec);
+  is_slow(story, true, "b");
+  story.all_say("a", Verdict::Down, Outcome::Refused);
+  story.answers(TaskState::Done, "started");
+  EXPECT_EQ(units_of(story, kRestartUnit), Names{"a.service"});
+  story.all_say("a", Verdict::Healthy);
+  EXPECT_EQ(units_of(story, kRestartUnit), (Names{"a.service", "b.service"}));
+}
+
+}  // namespace fettle::core::slow_restart_test
