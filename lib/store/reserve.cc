@@ -37,7 +37,12 @@ void Reserve::refill() {
   const auto available = static_cast<std::int64_t>(disk.f_bavail * disk.f_frsize);
   const std::int64_t wanted = std::min(kBytesMax, eighth / kStepBytes * kStepBytes);
   if (available + bytes_ >= 2 * wanted) {
-    const bool whole = bytes_ >= wanted || fallocate(file, 0, 0, wanted) == 0;
+    // Btrfs frees each allocation only as a whole.
+    constexpr std::int64_t kPieceBytes = std::int64_t{1} << 20U;
+    bool whole = true;
+    for (std::int64_t at = bytes_; whole && at < wanted; at += kPieceBytes) {
+      whole = fallocate(file, 0, at, std::min(kPieceBytes, wanted - at)) == 0;
+    }
     needed_ = needed_ && !whole && is_out_of_space(errno);
     measure();
   }

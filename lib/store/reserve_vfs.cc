@@ -43,7 +43,14 @@ ReserveVfs::~ReserveVfs() { sqlite3_vfs_unregister(&vfs_); }
 int ReserveVfs::open(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags,
                      int* out_flags) {
   const auto* self = static_cast<ReserveVfs*>(vfs->pAppData);
-  const int result = self->default_->xOpen(self->default_, path, file, flags, out_flags);
+  // XFS needs some free space even for an empty file. SQLite does not keep that errno.
+  constexpr int kStepsMax = 128;
+  int result = SQLITE_OK;
+  for (int steps = 0; steps < kStepsMax; ++steps) {
+    result = self->default_->xOpen(self->default_, path, file, flags, out_flags);
+    const bool log_is_refused = result == SQLITE_CANTOPEN && (flags & SQLITE_OPEN_WAL) != 0;
+    if (!log_is_refused || !self->reserve_.release()) break;
+  }
   if (result != SQLITE_OK) return result;
   auto* own = new (reinterpret_cast<char*>(file) + self->default_->szOsFile)
       RetryingMethods{*file->pMethods, file->pMethods->xWrite, &self->reserve_};
