@@ -248,7 +248,7 @@ TEST(Forms, SeveralDocuments) {
                {"receivers:", "---\n# none\n---\nreceivers:"},
                {"version: 1\n", "%YAML 1.2\n---\nversion: 1\n"},
                {"[/bin/true]}}\n", "[/bin/true]}}\n---\n"}});
-  expect_errors("version: 1\n", {{"version: 1\n---\nversion: 2\n", "3:10: version: '2'"},
+  expect_errors("version: 1\n", {{"version: 1\n---\nversion: 3\n", "3:10: version: '3'"},
                                  {"  version: 1\n", "2:1: not YAML: this does not continue"},
                                  {",", "1:1: not YAML"},
                                  {repeated("---\n", 1001), "1001:1: more than 1000 documents"}});
@@ -271,8 +271,8 @@ TEST(Forms, Encodings) {
   EXPECT_TRUE(encode(spec_of(windows)) == encode(spec_of(kSpec)));
   EXPECT_EQ(told(parse_text(bytes_of(utf16.substr(0, 20), false)).diagnostics),
             "a.yaml:2:7: a broken character of UTF-16 (expected plain text)\n");
-  EXPECT_EQ(told(parse_text(bytes_of<char16_t>(u"\ufeff\r\nversion: 2", false)).diagnostics),
-            "a.yaml:2:10: version: '2' is not a version of this language (expected 1)\n");
+  EXPECT_EQ(told(parse_text(bytes_of<char16_t>(u"\ufeff\r\nversion: 3", false)).diagnostics),
+            "a.yaml:2:10: version: '3' is not a version of this language (expected 1 or 2)\n");
 }
 
 TEST(Forms, PlaybookTests) {

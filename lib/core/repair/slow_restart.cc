@@ -89,9 +89,11 @@ std::optional<Hold> why_not(const State& state, const std::string& name) {
     return Hold{.reason = "its own host is none of its `observers`"};
   }
   const auto is_repair = [](const StepSpec& step) { return repairs(step.declared.means); };
-  for (const PlaybookSpec* playbook : matching(state, name, true)) {
-    if (is_bad(node.verdict) && std::ranges::any_of(playbook->steps, is_repair)) {
-      return Hold{.reason = "the playbook `" + playbook->name + "` is in charge"};
+  for (const PlaybookSpec& playbook : state.spec.playbooks) {
+    const bool applies = is_bad(node.verdict) && playbook.mode != Mode::Observe &&
+                         takes(playbook, node) && unmet(state, name, playbook) == nullptr;
+    if (applies && std::ranges::any_of(playbook.steps, is_repair)) {
+      return Hold{.reason = "the playbook `" + playbook.name + "` is in charge"};
     }
   }
   return used_up(state, name);

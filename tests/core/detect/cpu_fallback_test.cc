@@ -34,6 +34,18 @@ TEST_F(CpuFallbackTest, AFleetWithoutGpusIsNormal) {
   for (int i = 0; i < 3; ++i) EXPECT_EQ(has(0), "");
 }
 
+TEST_F(CpuFallbackTest, OnlyWhatFittedBeforeHasLeftTheGpu) {
+  const auto left = [&](const CpuFallback::Shares& loaded, std::int64_t context) {
+    node_.observe(loaded, {}, now_, context);
+    return node_.has_left_gpu();
+  };
+  for (int i = 0; i < 2; ++i) EXPECT_FALSE(left({{"m", 1}}, 8192));
+  EXPECT_FALSE(left({{"m", 0.5}}, 65536));
+  EXPECT_FALSE(left({{"m", 0.5}, {"other", 1}}, 8192));
+  EXPECT_TRUE(left({{"m", 0}}, 4096));
+  EXPECT_FALSE(left({}, 0));
+}
+
 TEST_F(CpuFallbackTest, OnePeerOfTwoIsNoMajority) {
   peers_have(1, 0);
   EXPECT_EQ(has(0), "");

@@ -79,6 +79,23 @@ class GpuRules : public ::testing::Test {
   GpuJudge judge_;
 };
 
+TEST_F(GpuRules, ANeighbourIsARivalWhileTheGpuHasNoRestOrLittleMemory) {
+  gpus_[0].pids = Pids{10, 77};
+  for (GpuReading& gpu : gpus_) {
+    gpu.memory_used = 1;
+    gpu.memory_total = 24;
+  }
+  pass(seconds(30));
+  EXPECT_FALSE(inventory_.rivals_of({10}, now_).contended);
+  EXPECT_FALSE(inventory_.rivals_of({30}, now_).shared) << "a desktop";
+  gpus_[0].utilization = gpus_[1].utilization = 95;
+  gpus_[0].memory_used = 20;
+  pass(seconds(30));
+  EXPECT_TRUE(inventory_.rivals_of({10}, now_).contended);
+  EXPECT_FALSE(inventory_.rivals_of({20}, now_).contended);
+  EXPECT_TRUE(inventory_.rivals_of({30}, now_).shared);
+}
+
 TEST_F(GpuRules, AHealthyNodeListsItsGpuAndTheKnownReadings) {
   gpus_[1].utilization = 40;
   gpus_[1].milliwatts = 70'500;

@@ -131,5 +131,39 @@ TEST_F(BehindADirector, SlowProbesTakeOnlyTheirOwnShareOfTheBound) {
   EXPECT_EQ(counted("traffic"), (Counted{{1, 2000}, {10, 401}}));
 }
 
+TEST(SpeedCheck, BringsACanaryForwardAndReadsTheGaugesOnlyWhileThatRuns) {
+  const auto probe = [](const char* name, const Question& question) {
+    return ProbeSpec{.name = name,
+                     .from = question.from,
+                     .fault_class = question.fault_class,
+                     .interval = std::chrono::hours(24)};
+  };
+  LookTimes times;
+  LookTimes::Now now{.at = Time{} + seconds(10)};
+  times.watch({{.node = "a", .probes = {probe("canary", kCanary), probe("gauges", kProgress)}}},
+              now);
+  const LookTimes::Target* canary = nullptr;
+  const auto readings_in = [&](Duration length) {
+    int readings = 0;
+    for (const Time end = now.at + length; now.at < end; now.at = now.at + LookTimes::kSlot) {
+      for (const auto& [target, late] : times.begin(now).begin) {
+        if (target->spec.name == "canary") {
+          canary = target;
+          continue;
+        }
+        ++readings;
+        times.finished(*target, {.counted = Outcome::Pass}, now);
+      }
+    }
+    return readings;
+  };
+  EXPECT_EQ(readings_in(seconds(1)), 1);
+  times.finished(*canary, {.speed_check = {seconds(5), milliseconds(100)}}, now);
+  EXPECT_EQ(readings_in(seconds(5)), 0);
+  EXPECT_EQ(readings_in(seconds(1)), 10);
+  times.finished(*canary, {}, now);
+  EXPECT_LE(readings_in(seconds(60)), 1);
+}
+
 }  // namespace look_times_test
 }  // namespace fettle::core

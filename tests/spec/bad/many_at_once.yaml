@@ -1,5 +1,5 @@
 # Errors of every section, told in one go.
-# expect: 16:10: version: '2' is not a version of this language
+# expect: 16:10: version: '3' is not a version of this language
 # expect: 18:11: services[0].name: 'chat a' is not a valid name
 # expect: 19:13: services[0].engine: 'vlm' is not known here ... did you mean "vllm"?
 # expect: 20:37: services[0].nodes[0].address: '10.0.0.11' is not a valid address
@@ -13,7 +13,7 @@
 # expect: 28:31: playbooks[0].steps[0].action: 'traffic.isolat' is not known here ... did you mean "traffic.isolate"?
 # expect: 30:26: receivers[0].kind: 'webhok' is not known here ... did you mean "webhook"?
 # expect: 31:19: route.receiver: there is no receiver named 'onkall' ... did you mean "oncall"?
-version: 2
+version: 3
 services:
   - name: chat a
     engine: vlm

@@ -37,11 +37,11 @@ function wholeFile(text) {
   if (MEMBER_KEYS.test(text)) return null;
   if (/^version:/m.test(text)) return text;
   const service = SERVICE.replace(/^.*model:.*\n/m, /^ {4}(auth|model)/m.test(text) ? '' : '$&');
-  if (text.startsWith('      - ')) return `version: 1\n${service}    probes:\n${text}`;
-  if (text.startsWith('    ')) return `version: 1\n${service}${text}`;
-  if (/^services:/m.test(text)) return `version: 1\n${text}${/^ {4}(nodes|discover):/m.test(text) ? '' : NODES}`;
+  if (text.startsWith('      - ')) return `version: 2\n${service}    probes:\n${text}`;
+  if (text.startsWith('    ')) return `version: 2\n${service}${text}`;
+  if (/^services:/m.test(text)) return `version: 2\n${text}${/^ {4}(nodes|discover):/m.test(text) ? '' : NODES}`;
   const receivers = /^receivers:/m.test(text) ? '' : RECEIVERS;
-  return `version: 1\n${SERVICE}${TRAFFIC}${receivers}${text}`;
+  return `version: 2\n${SERVICE}${TRAFFIC}${receivers}${text}`;
 }
 
 /** A test in which each playbook of `text` is needed, and its node is well again after a while. */

@@ -389,6 +389,14 @@ TEST(Outage, AtTheGatewayOnlyWhatUsersGotCounts) {
   }
 }
 
+TEST(Outage, RequestsThatAreHeldForAPlannedStartAreNoneUntilTheyAreLost) {
+  Site site;
+  site.look.rescues = site.watch.gateway.planned_start = true;
+  site.look.waiting = 5;
+  EXPECT_EQ(site.until_change(minutes(3)), 0);
+  EXPECT_GT(site.until_change(minutes(1), [&] { site.fails("a"); }), 0);
+}
+
 TEST(Outage, RequestsThatWaitForAServerAreOneUnlessItIsBackSoon) {
   Site site;
   site.look.rescues = true;
