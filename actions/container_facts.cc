@@ -71,6 +71,7 @@ core::UnitFacts facts_of(const io::Container& container,
   } else {
     describe_end(container, events, now, facts);
   }
+  facts.out_of_memory = container.oom_killed && status != "running";
   if (facts.restarting) facts.active = "activating";
   return facts;
 }

@@ -34,7 +34,7 @@ class SystemdRuntime final : public Runtime {
   void ask(core::UnitWork::Ask what, const core::UnitOrder& order) override {
     asked_ = true;
     const bool starts = what == core::UnitWork::Ask::Start || what == core::UnitWork::Ask::Restart;
-    if (starts && order.by_person) unit_->reset_failed();
+    if (starts && (order.by_person || order.lifts_start_limit)) unit_->reset_failed();
     unit_->ask(what);
   }
 

@@ -73,6 +73,9 @@ class UnitAction final : public Action {
     const core::Duration fault = span_option(task.input, "fault_age");
     if (fault.count() > 0) order.fault_age = fault - within;
     order.by_person = core::flag_option(task.input, "by_person");
+    order.start_hangs = core::flag_option(task.input, "start_hangs");
+    order.lifts_start_limit = core::flag_option(task.input, "lifts_start_limit");
+    order.awaits_supervisor = core::flag_option(task.input, "awaits_supervisor");
     const auto node = core::parse_address(core::text_option(task.input, "node_address"));
     const bool follows = node && core::flag_option(task.input, "follows_container");
     const auto ask = [this, order, end, node, follows,

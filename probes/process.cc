@@ -22,6 +22,7 @@
 #include "probes/host/kernel_log.h"
 #include "probes/host/node_processes.h"
 #include "probes/host/part_processes.h"
+#include "probes/host/start_reporter.h"
 #include "probes/one_look.h"
 #include "probes/probed_node.h"
 
@@ -32,6 +33,12 @@ using core::Outcome;
 
 constexpr core::Duration kPortAcceptsWithin = std::chrono::seconds(1);
 constexpr core::Duration kProcHangsAfter = std::chrono::seconds(30);
+
+/// Empty if it cannot be read.
+const std::string& host_boot_id() {
+  static const std::string id = io::read_file("/proc/sys/kernel/random/boot_id", 64).value_or("");
+  return id;
+}
 
 Look process_fault(Outcome outcome, const std::string& text) {
   return {
@@ -93,6 +100,7 @@ class ProcessProbe final : public Probe {
       stopped_ = false;
       port_was_closed_ = false;
       idle_.begin_anew();
+      starts_.begin_anew();
       preparation_ = {};
     }
     const auto has_ended = [](const auto& part) { return part->state().ended.has_value(); };
@@ -111,6 +119,10 @@ class ProcessProbe final : public Probe {
     if (ended && oom_kills_->killed(ended->pid, start_->monotonic)) {
       ended->cause.kind = core::ExitCause::Kind::OutOfMemory;
     }
+    const auto& kills = oom_kills_->kills();
+    if ((start_ && !kills.empty() && kills.back().monotonic >= start_->monotonic) ||
+        (ended && ended->cause.kind == core::ExitCause::Kind::OutOfMemory))
+      starts_.note_memory_kill();
     if (ended) ended->is_server = is_server();
     exit_.update(ended, served_);
     take_sample();
@@ -126,7 +138,7 @@ class ProcessProbe final : public Probe {
   /// The sum over the local parts that live, as of the oldest reading.
   void take_sample() {
     core::ProcessSample sample{.at = core::kNever, .port_open = served_};
-    bool whole = all_parts_local_;
+    bool whole = true;
     bool nvidia = false;
     GpuUse amd = GpuUse::NoGpu;
     memory_bytes_ = 0;
@@ -156,12 +168,14 @@ class ProcessProbe final : public Probe {
     sample.is_engine = sample.is_engine || gpu_use_ == GpuUse::Idle;
     if (amd == GpuUse::Busy || (gpu_use_ == GpuUse::NoGpu && !nvidia)) gpu_use_ = amd;
     const bool gpu_rests = gpu_use_ == GpuUse::Idle || (gpu_use_ == GpuUse::NoGpu && !nvidia);
-    if (whole && gpu_rests) sample.gpu = core::ProcessSample::Gpu::IdleOrNone;
+    if (all_parts_local_ && whole && gpu_rests) sample.gpu = core::ProcessSample::Gpu::IdleOrNone;
     if (gpu_use_ == GpuUse::Busy) sample.gpu = core::ProcessSample::Gpu::Busy;
     add_work(sample);
     if (idle_.take(sample) && context_.send_canary) context_.send_canary(node_.name());
     preparation_.take(sample, idle_.has_work());
     for (const auto& part : processes_->parts()) part->want_details(idle_.needs_details());
+    sample.is_engine = idle_.sees_engine();
+    starts_.take(*processes_, sample, whole && gpu_rests, node_.hints().must_prove);
   }
 
   /// Why idle processes would confirm no hang; empty: they would.
@@ -202,15 +216,26 @@ class ProcessProbe final : public Probe {
     sample.work_reported = hints.has_work || (sample.stopped && hints.must_prove);
   }
 
+  /// The node is down, and its processes have ended. So whatever has its port is another program.
+  [[nodiscard]] bool has_left_port() const {
+    if (!processes_->pids().empty() || first_unit_.empty()) return false;
+    const PartProcesses& first = *processes_->parts().front();
+    return node_.hints().must_prove &&
+           (first.state().ended || first.stop_sign() == core::StopSign::ByItself);
+  }
+
   /// Until the port first opens after a start, and after an exit.
   void try_port() {
     const bool after_exit = exit_.asks_for_port();
-    if (trying_port_ || (!after_exit && (served_ || processes_->pids().empty()))) return;
+    const bool left = has_left_port();
+    if (trying_port_ || (!after_exit && !left && (served_ || processes_->pids().empty()))) return;
     trying_port_ = true;
-    const auto tried = [this, after_exit, start = start_](const Look& look) {
+    const auto tried = [this, after_exit, left, start = start_](const Look& look) {
       trying_port_ = false;
       if (start != start_) return;
       const bool accepts = look.outcome == Outcome::Pass;
+      if (left) starts_.port_tried(io::Loop::now(), accepts);
+      if (left && !after_exit) return alarm_on_news();
       served_ = served_ || accepts;
       port_was_closed_ = port_was_closed_ || !accepts;
       node_.record().starting = !served_;
@@ -234,8 +259,7 @@ class ProcessProbe final : public Probe {
 
   /// It stays the same when this member restarts.
   [[nodiscard]] std::uint64_t life() const {
-    static const std::string boot_id =
-        io::read_file("/proc/sys/kernel/random/boot_id", 64).value_or("");
+    const std::string& boot_id = host_boot_id();
     if (processes_->parts().empty()) return boot_id.empty() ? 0 : stable_hash(boot_id);
     const auto is_known = [](const auto& part) { return !part->state().usage.pids.empty(); };
     if (!start_ || !std::ranges::all_of(processes_->parts(), is_known)) return 0;
@@ -247,6 +271,8 @@ class ProcessProbe final : public Probe {
     Look look = of_processes();
     look.host.stop = stop_sign();
     look.host.life = life();
+    look.host.start = starts_.report(*processes_, io::Loop::now());
+    if (!host_boot_id().empty()) look.host.start.boot = stable_hash(host_boot_id());
     return look;
   }
 
@@ -309,6 +335,7 @@ class ProcessProbe final : public Probe {
   io::Knock knock_;
   io::HeldKnock held_knock_;
   OneLook port_;
+  StartReporter starts_;
   core::Time made_at_ = io::Loop::now();
   bool trying_port_ = false;
   bool all_parts_local_ = false;  // and each has a unit or container

@@ -272,15 +272,17 @@ void PartProcesses::watch(const Main& main, const std::shared_ptr<io::MainProces
 
 void PartProcesses::sample(io::ProcessGroup group) {
   group.include(included_);
-  sampling_ =
-      pollers_->usage.add([this, group, details = details_, count = 0U]() mutable -> OnLoop {
-        return [this, group, usage = group.read(count++ % kDetailsEvery == 0 || *details)] {
-          state_.usage = usage;
-          state_.devices = usage.details.value_or(state_.devices);
-          follow_container(group);
-          changed_();
-        };
-      });
+  sampling_ = pollers_->usage.add([this, group, details = details_, activity = activity_,
+                                   port = port_, count = 0U]() mutable -> OnLoop {
+    io::GroupUsage reading = group.read(count++ % kDetailsEvery == 0 || *details || *activity);
+    if (*activity) reading.activity = io::read_activity(reading.pids, port, reading.container_main);
+    return [this, group, usage = std::move(reading)] {
+      state_.usage = usage;
+      state_.devices = usage.details.value_or(state_.devices);
+      follow_container(group);
+      changed_();
+    };
+  });
 }
 
 void PartProcesses::follow_container(const io::ProcessGroup& group) {

@@ -70,6 +70,8 @@ class PartProcesses {
   /// Its process has just ended, and its runtime is about to say whether on an order.
   [[nodiscard]] bool awaits_runtime() const { return awaits_runtime_; }
   void want_details(bool wanted) { *details_ = wanted; }
+  /// Whether the next samples need GroupUsage::activity, which comes with details.
+  void want_activity(bool wanted) { *activity_ = wanted; }
 
  private:
   struct Pollers;
@@ -123,6 +125,7 @@ class PartProcesses {
   core::Time unknown_since_;
   io::Timer ask_;
   std::shared_ptr<std::atomic<bool>> details_ = std::make_shared<std::atomic<bool>>(false);
+  std::shared_ptr<std::atomic<bool>> activity_ = std::make_shared<std::atomic<bool>>(false);
   std::shared_ptr<void> opening_;
   std::shared_ptr<void> polling_;
   std::shared_ptr<void> sampling_;

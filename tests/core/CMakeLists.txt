@@ -14,6 +14,7 @@ set(stories
   repair/in_place repair/slow_restart
   repair/memory repair/menders repair/observe_mode repair/orders repair/parts repair/planned
   repair/repair repair/restart repair/rollback repair/rules repair/rungs repair/runs
+  repair/next/starts
   repair/ends repair/spec_files repair/standby repair/two_hosts repair/next/next_act)
 list(TRANSFORM stories APPEND _test.cc)
 

@@ -83,6 +83,28 @@ MainProcess watch(const Script& script) {
   return MainProcess::open(script.pid()).value();
 }
 
+TEST(ProcessActivity, ItShowsWritesAndTcpTrafficButNotTheWorkOfAClient) {
+  const Script script(
+      "import socket\n"
+      "server = socket.create_server(('127.0.0.1', 0))\n"
+      "client = socket.create_connection(server.getsockname())\n"
+      "peer = server.accept()[0]\n"
+      "step()\nos.write(os.open('/dev/null', os.O_WRONLY), bytes(1000))\n"
+      "step()\nclient.send(bytes(1000))\npeer.recv(1000)\n"
+      "step()\nctypes.CDLL(None).prctl(15, b'docker')\nstep()\n");
+  const auto io = [&] { return read_activity({script.pid()}, 1, 0).io; };
+  ASSERT_TRUE(script.at_step());
+  for (const char* work : {"a write", "TCP"}) {
+    const std::uint64_t before = io().value();
+    script.next();
+    ASSERT_TRUE(script.at_step());
+    EXPECT_GE(io().value(), before + 1000) << work;
+  }
+  script.next();
+  ASSERT_TRUE(script.at_step());
+  EXPECT_FALSE(io());
+}
+
 TEST(MainProcess, AKillIsSeenAsSoonAsItIsSent) {
   Script script("memory = b'x' * (1 << 26)\nstep()");
   MainProcess process = watch(script);

@@ -9,11 +9,14 @@
 #include "core/engine/engine.h"
 #include "core/health/hangs.h"
 #include "core/health/quiet.h"
+#include "core/health/serving.h"
 #include "core/health/standing.h"
 #include "core/health/votes.h"
 #include "core/paging/page_needs.h"
 #include "core/repair/limits.h"
 #include "core/repair/next/next_act.h"
+#include "core/repair/next/restart_policy.h"
+#include "core/repair/weigh.h"
 
 namespace fettle::core {
 
@@ -32,6 +35,7 @@ class DeadEnds {
                                      : why_not_due(engine, name, act);
       if (!broken.empty()) return name + broken + ": " + act.text;
       if (const std::string stuck = why_stuck(state, name); !stuck.empty()) return name + stuck;
+      if (const std::string late = why_given_up(state, name); !late.empty()) return name + late;
     }
     return "";
   }
@@ -51,6 +55,32 @@ class DeadEnds {
     const auto holds = why_not_restart(state, name);
     const auto limit = std::ranges::find(holds, Rule::MaxIsolated, &Hold::rule);
     return limit == holds.end() ? "" : " hangs, and is kept as capacity: " + limit->reason;
+  }
+
+  /// Restarts that have not helped go on, and no run waits for a start that is known to hang.
+  static std::string why_given_up(const State& state, const std::string& name) {
+    const NodeState& node = state.nodes.at(name);
+    if (state.level < kGateKeepTrying || node.verdict != Verdict::Down || !node.incident) return "";
+    for (const Run& run : runs_at(state, name)) {
+      const StepProgress* step = step_of(run);
+      const bool waits = run.origin == Origin::Repair && step != nullptr && step->acts.empty() &&
+                         step->means.does == Does::Restart && step->attempt > 0 && !step->abandoned;
+      if (waits && node.start.hangs && node.start.hangs_at > step->deadline - step->timeout)
+        return " hangs in its start, and its restart still waits for it";
+    }
+    if (find_service(state.spec, node.service)->keep_trying &&
+        why_no_own_restart(state, name) == NoRestart::DidNotHelp)
+      return " is given up, although its service keeps trying";
+    const auto repair = next_repair(state, name);
+    if (!repair || repair->playbook.origin != Origin::Repair) return "";
+    const bool urgent = node.cause == Outcome::Exited && !somebody_serves(state, node.service);
+    const Time latest = state.now + std::chrono::minutes(urgent ? 5 : 60);
+    for (const Hold& hold : repair->holds) {
+      const bool pauses = hold.rule == Rule::BackOff || hold.rule == Rule::FailedBefore ||
+                          hold.rule == Rule::Breaker;
+      if (pauses && hold.until > latest) return " waits too long for a restart: " + hold.reason;
+    }
+    return "";
   }
 
   static std::string why_not_due(const Engine& engine, const std::string& name,

@@ -1,6 +1,7 @@
 #include "core/act/unit_work.h"
 
 #include "core/model/container_name.h"
+#include "core/model/hang_limits.h"
 
 namespace fettle::core {
 namespace {
@@ -25,6 +26,11 @@ bool is_up(const UnitFacts& facts) {
 }
 
 UnitWork::Next UnitWork::heard(Time now, const UnitFacts& facts) {
+  // The end of the process that failed before this order is no result of it.
+  const bool is_new =
+      phase_ == Phase::Starting ? !facts_.out_of_memory : facts.invocation != invocation_;
+  if (phase_ != Phase::Looking && is_new && facts.out_of_memory) out_of_memory_ = true;
+  if (!facts.end.empty()) last_end_ = facts.end;
   facts_ = facts;
   if (!looked_) asked_ = now;
   looked_ = true;
@@ -68,14 +74,14 @@ UnitWork::Next UnitWork::begin(Time now) {
     if (gone() && !facts_.job) return answer(TaskState::Done, unit + " was stopped already");
     return ordered(now, Ask::Stop);
   }
-  if (!order_.by_person && facts_.result == "start-limit-hit") {
-    return answer(TaskState::Failed,
-                  "systemd has given up on " + unit + ", which ended at each start: " + facts_.end);
+  if (!order_.by_person && !order_.lifts_start_limit && facts_.result == "start-limit-hit") {
+    return ended("systemd has given up on " + unit + ", which ended at each start: " + facts_.end);
   }
   const Duration fault = order_.fault_age + (now - asked_) + kLooksApart;
+  const bool hangs = order_.start_hangs && facts_.age >= kIdleStartFor;  // else it was replaced
   const bool new_since =
-      !order_.by_person &&
-      (facts_.restarting || (order_.fault_age.count() > 0 && (loads || facts_.age < fault)));
+      !order_.by_person && !hangs &&
+      (supervisor_tries() || (order_.fault_age.count() > 0 && (loads || facts_.age < fault)));
   if (order_.what == UnitOrder::What::Check) {
     const bool fresh = new_since && comes_up();
     const std::string text =
@@ -122,12 +128,11 @@ UnitWork::Next UnitWork::watch_stop(Time now) {
     // After crashes, systemd keeps their result when it refuses a start.
     const bool refused =
         facts_.active == "failed" && facts_.invocation == invocation_ && !is_container(order_.unit);
-    if (!refused) return answer(TaskState::Failed, failure + end);
-    return answer(TaskState::Failed,
-                  failure +
-                      "its start limit is reached, which `fettle restart` resets, or a unit that "
-                      "it needs has failed. Its last run: " +
-                      end);
+    if (!refused) return ended(failure + end);
+    return ended(failure +
+                 "its start limit is reached, which `fettle restart` resets, or a unit that "
+                 "it needs has failed. Its last run: " +
+                 end);
   }
   return kill_if_late(now);
 }
@@ -142,8 +147,8 @@ UnitWork::Next UnitWork::watch_start(Time now) {
   const bool over = gone() && !facts_.job;
   if (over || ends_ >= kEndsMax) {
     const std::string times = ends_ < 2 ? "" : std::to_string(ends_) + " times ";
-    return answer(TaskState::Failed, unit_in_words(order_.unit) + " ended " + times +
-                                         "while it started: " + facts_.end);
+    return ended(unit_in_words(order_.unit) + " ended " + times + "while it started" +
+                 (last_end_.empty() ? "" : ": " + last_end_));
   }
   if (order_.serves || !is_up(facts_)) return {};
   if (now >= started_ + kSteady) return done(now, by_systemd_ ? "running" : "started");
@@ -168,6 +173,17 @@ UnitWork::Next UnitWork::done(Time now, const std::string& what) const {
   return {.answer = TaskResult{TaskState::Done, std::move(text), std::move(output)}};
 }
 
+UnitWork::Next UnitWork::ended(std::string text) const {
+  Options output{{kStartEnded, true}};
+  if (out_of_memory_) output[kStartOutOfMemory] = true;
+  return {.answer = TaskResult{TaskState::Failed, std::move(text), std::move(output)}};
+}
+
+bool UnitWork::supervisor_tries() const {
+  const bool scheduled = facts_.active == "activating" && facts_.pid == 0 && !facts_.job;
+  return facts_.restarting || (order_.awaits_supervisor && scheduled);
+}
+
 TaskResult UnitWork::late() const {
   const std::string unit = unit_in_words(order_.unit);
   switch (phase_) {
@@ -181,6 +197,9 @@ TaskResult UnitWork::late() const {
     case Phase::Starting:
       break;
   }
+  if (supervisor_tries())
+    return ended(unit + " has ended, and " + runtime_of(order_.unit) + " will start it again")
+        .answer.value();
   return {
       TaskState::Failed, unit + " was restarted and still runs, but accepts no connection yet", {}};
 }

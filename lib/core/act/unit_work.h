@@ -37,6 +37,7 @@ struct UnitFacts {
   /// By its restart policy, since it was last started on an order. Only of a unit.
   std::uint32_t restarts = 0;
   std::vector<std::string> command;  // of a unit's next start, with its variables unexpanded
+  bool out_of_memory = false;        // its last run ended by a kill for memory
 };
 /// It runs, or is on its way.
 bool is_up(const UnitFacts& facts);
@@ -53,8 +54,11 @@ struct UnitOrder {
   Duration kill_after{0};  // a unit that has not stopped by then is killed
   Duration fault_age{0};   // since when its node fails; 0: it does not
   bool by_person = false;
-  bool again = false;   // Fettle itself may have stopped it before
-  bool serves = false;  // its node accepts connections once it has started
+  bool again = false;              // Fettle itself may have stopped it before
+  bool serves = false;             // its node accepts connections once it has started
+  bool start_hangs = false;        // so a process that is younger than the fault is replaced too
+  bool lifts_start_limit = false;  // of systemd, because Fettle has a back-off of its own
+  bool awaits_supervisor = false;  // a restart that systemd has scheduled is not brought forward
 };
 
 class UnitWork {
@@ -95,7 +99,9 @@ class UnitWork {
   Next watch_stop(Time now);
   Next watch_start(Time now);
   Next done(Time now, const std::string& what) const;
-  bool comes_up() const { return is_up(facts_) || facts_.restarting; }
+  Next ended(std::string text) const;
+  bool supervisor_tries() const;
+  bool comes_up() const { return is_up(facts_) || supervisor_tries(); }
   bool gone() const { return facts_.active == "inactive" || facts_.active == "failed"; }
 
   UnitOrder order_;
@@ -107,8 +113,10 @@ class UnitWork {
   Time started_;            // the newest process
   bool looked_ = false;
   bool killed_ = false;
-  bool by_systemd_ = false;  // it was restarted before this order came
-  std::uint32_t ends_ = 0;   // processes that ended while they started
+  bool by_systemd_ = false;     // it was restarted before this order came
+  std::uint32_t ends_ = 0;      // processes that ended while they started
+  std::string last_end_;        // systemd forgets UnitFacts::end at the next start
+  bool out_of_memory_ = false;  // a process was killed for memory while it started
 };
 
 }  // namespace fettle::core

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <optional>
 
 #include "core/model/hang_limits.h"
 #include "core/model/time.h"
@@ -35,6 +36,10 @@ struct ProcessSample {
   bool requests_run = false;   // at the local load balancer
   bool requests_wait = false;  // and the node responds to none of them
   bool work_reported = false;  // by the group; it lasts until another canary passes
+
+  /// During a start: a sum that changes with each use of a file, a log or the network. Nothing: not
+  /// all work of this host's parts can be read, that on a GPU included.
+  std::optional<std::uint64_t> io{};
 };
 
 class IdleProcesses {

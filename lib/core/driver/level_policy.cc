@@ -151,6 +151,9 @@ Status check_level(const State& state, const Spec& spec) {
     if (state.level < kGateDiscovery && service.traffic.options.contains("container")) {
       return refusal("traffic.container", service.name, kGateDiscovery);
     }
+    if (state.level < kGateKeepTrying && !service.keep_trying) {
+      return refusal("keep_trying", service.name, kGateKeepTrying);
+    }
     if (state.level < kGateDivert && service.divert != Divert::Auto) {
       return refusal("divert", service.name, kGateDivert);
     }

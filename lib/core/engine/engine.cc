@@ -28,6 +28,7 @@
 #include "core/health/panic.h"
 #include "core/health/quiet.h"
 #include "core/health/slo.h"
+#include "core/health/starts.h"
 #include "core/health/troubles.h"
 #include "core/health/verdicts.h"
 #include "core/paging/follow_up.h"
@@ -118,7 +119,7 @@ Time node_due(const State& state, const std::string& name, const NodeState& node
   const Time starts = node.start_until.ns == 0 ? kNever : node.start_until;
   return std::min({starts, node.weigh_at, node.mute_at, waiting_due(state, node),
                    maintenance_due(node), reminder_due(state, node), blind_due(state, name, node),
-                   unsent_due(state, name, node), node.planned_stop.until});
+                   unsent_due(state, name, node), node.planned_stop.until, start_due(node)});
 }
 
 Time due_of_run(const State& state, const RunRow& row) {
@@ -157,7 +158,7 @@ void pass_time(Applying& ap) {
     const std::string& name = row.key;
     NodeState& node = ap.state.nodes.at(name);
     ap.news.nodes.insert(name);
-    if (std::min(node.mute_at, node.planned_stop.until) <= ap.state.now ||
+    if (std::min({node.mute_at, node.planned_stop.until, start_due(node)}) <= ap.state.now ||
         (is_stalled(node) && node.hung_at <= ap.state.now)) {
       update_verdict(ap, name);
       ap.touched.insert(node.service);
@@ -377,6 +378,10 @@ std::vector<Effect> Engine::outstanding() const {
       const bool stops = step->means.interruptible || FETTLE_MUTANT(core_restart_cut_short);
       if (run.cancelling && !is_halfway(run) && stops) {
         effects.emplace_back(effect::Cancel{part.task.key, part.task.fence, run.cancel_reason});
+        continue;
+      }
+      if (step->abandoned) {
+        effects.emplace_back(effect::Cancel{part.task.key, part.task.fence, step->reason});
         continue;
       }
       effects.emplace_back(effect::Perform{part.task});

@@ -180,6 +180,7 @@ std::string proof_of_hang(const State& state, const ServiceSpec& service, const 
   if (!prepares && quorum_finds(state, service, node, kProgress, &Findings::frozen)) {
     return "its heartbeat stands still while it has work";
   }
+  if (node.start.hangs) return "its start shows no work";
   if (has_idle_processes(node)) return "its processes have work, and use neither CPU nor GPU";
   if (FETTLE_MUTANT(core_hung_requests_prove_nothing) && node.hung_at > state.now) return "";
   if (node.hung_at <= state.now) return "nothing has moved there for `hang_after`";

@@ -16,6 +16,7 @@
 #include "core/health/panic.h"
 #include "core/health/planned_stops.h"
 #include "core/health/serving.h"
+#include "core/health/starts.h"
 #include "core/health/troubles.h"
 #include "core/health/verdicts.h"
 #include "core/health/votes.h"
@@ -295,6 +296,9 @@ void verdict_changed(Applying& ap, const std::string& name, Verdict before) {
   NodeState& node = ap.state.nodes.at(name);
   ap.touched.insert(node.service);
   watch_for_panic(ap.state, name);
+  const bool fails = node.verdict == Verdict::Down && before != Verdict::Unknown;
+  if (fails && !kept_out_by_person(node) && !is_being_restarted(ap.state, name))
+    blame_starting_neighbours(ap, name);
   if (node.verdict == Verdict::Healthy) {
     settle_observed(ap.state, name);
     node.halted = false;

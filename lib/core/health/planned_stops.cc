@@ -63,7 +63,7 @@ bool is_fettle_at_work(const State& state, const std::string& name) {
 /// Waiting does not end it, and no stop or start causes it.
 bool has_fault_of_its_own(const NodeState& node) {
   return node.cause == Outcome::WrongModel || node.cause == Outcome::Nonsense ||
-         node.cause == Outcome::Differs || node.cause == Outcome::Asleep ||
+         node.cause == Outcome::Differs || node.cause == Outcome::Asleep || node.start.hangs ||
          answer_to(node, kHardware).verdict == Verdict::Down;
 }
 

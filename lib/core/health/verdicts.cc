@@ -16,6 +16,7 @@
 #include "core/health/measurements.h"
 #include "core/health/planned_stops.h"
 #include "core/health/standing.h"
+#include "core/health/starts.h"
 #include "core/health/votes.h"
 #include "core/state/wording.h"
 
@@ -279,6 +280,7 @@ void conclude(Applying& ap, const ServiceSpec& service, const std::string& name,
   // A fault that follows a planned stop begins now.
   const bool was_planned = is_planned_stop(node);
   const Verdict before = was_planned ? Verdict::Unknown : node.verdict;
+  follow_start(ap, service, name, verdict);
   update_planned_stop(ap, service, name, verdict, whole.passed);
   if (is_planned_stop(node)) {
     return record(ap, name, node, verdict, planned_reason(node, verdict, ap.state.level));

@@ -46,6 +46,28 @@ struct NodeGpu {
   friend bool operator==(const NodeGpu&, const NodeGpu&) = default;
 };
 
+/// How much of a node its host can see in the processes of its unit or container.
+enum class Sight : std::uint8_t {
+  None,    // they may be only a wrapper
+  Engine,  // the engine computes in them
+  Port     // they own the node's port
+};
+constexpr Sight enum_last(Sight /*any*/) { return Sight::Port; }
+
+/// What a host knows of a node's newest start (health/starts.h).
+struct StartReport {
+  std::uint64_t boot = 0;  // it differs after each boot of the host; 0: not known
+  Sight sight = Sight::None;
+  bool idle = false;         // by detect/idle_start.h
+  bool port_taken = false;   // the node has no process, yet its port accepts connections
+  bool memory_kill = false;  // a process of the host was killed for memory during the start
+  friend bool operator==(const StartReport&, const StartReport&) = default;
+};
+template <typename Archive>
+void fields(Archive& ar, StartReport& v) {
+  ar(v.boot, v.sight, v.idle, v.port_taken, v.memory_kill);
+}
+
 struct HostReport {
   static constexpr std::size_t kTextBytesMax = 200;
   static constexpr std::size_t kGpusMax = 32;
@@ -57,6 +79,7 @@ struct HostReport {
   StopSign stop = StopSign::None;  // the same
   /// The same. It differs after each boot of the host and each start of the node; 0: not known.
   std::uint64_t life = 0;
+  StartReport start{};  // also while there is no fault
   friend bool operator==(const HostReport&, const HostReport&) = default;
 };
 
@@ -73,6 +96,7 @@ void fields(Archive& ar, HostReport& v) {
   ar(v.remedy, v.gpus);
   since(ar, kGatePlannedStops, v.stop);
   since(ar, kGateWhatIsLeft, v.life);
+  since(ar, kGateKeepTrying, v.start);
 }
 
 }  // namespace fettle::core

@@ -177,6 +177,7 @@ struct ServiceSpec {
   std::set<std::string> chosen_keys{};
   bool observes = false;  // `mode: observe`
   DiscoverSpec discover;
+  bool keep_trying = true;  // after two restarts that did not help
 };
 /// The longest time that a node of the service may take to start.
 Duration start_period_of(const ServiceSpec& service);
@@ -387,6 +388,7 @@ void fields(Archive& ar, ServiceSpec& v) {
   since(ar, kGateObserve, v.observes);
   since(ar, kGateDiscovery, v.discover);
   since(ar, kGateRestartInPlace, v.restart_slow, v.chosen_keys);
+  since(ar, kGateKeepTrying, v.keep_trying);
 }
 template <typename Archive>
 void fields(Archive& ar, TriggerSpec& v) {

@@ -223,6 +223,9 @@ void describe(Visitor& v, ServiceSpec& service) {
          .max = ns(seconds(60)),
          .doc = "time from a failed probe to the next"},
         service.confirm_gap);
+  v.key({.name = "keep_trying",
+         .doc = "go on restarting a node after two restarts that did not help"},
+        service.keep_trying);
   v.key({.name = "hang_after",
          .min = ns(seconds(1)),
          .max = ns(std::chrono::hours(24)),

@@ -54,6 +54,10 @@ struct TaskResult {
 };
 inline constexpr std::size_t kTaskTextBytesMax = 1024;
 
+/// Flags in the output of a failed start: its process has ended, and it was killed for memory.
+inline constexpr const char* kStartEnded = "ended";
+inline constexpr const char* kStartOutOfMemory = "out_of_memory";
+
 /// Refused for now, and nothing was begun: the host is busy, or the order came late.
 inline constexpr const char* kLater = "later";
 inline TaskResult not_now(std::string why) {

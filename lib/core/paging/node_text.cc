@@ -202,6 +202,11 @@ std::vector<AlertPart> act_parts(const State& state, const Incident& incident, c
   } else if (next.text.empty() && node.cause != Outcome::Asleep) {
     advice = "Fettle does not repair a node that still serves. To do: check its load and its log.";
   }
+  if (mender_of(state, incident) == Mender::Both) {
+    return {{Needed, next.text},
+            {Needed, advice.empty() ? "To do: read its log." : advice},
+            {Needed, "Restarts go on until you set `keep_trying: false`."}};
+  }
   if (stuck && (!advice.empty() || needs_more_than_restart(node))) return {{Needed, advice}};
   const bool paused = asks != nullptr && asks->awaits != Awaits::Approval;
   const bool keyed = !next.key.empty() && !next.text.contains("`" + next.key + "`");

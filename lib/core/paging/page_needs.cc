@@ -11,6 +11,7 @@
 #include "core/health/verdicts.h"
 #include "core/paging/planned_grace.h"
 #include "core/repair/next/next_act.h"
+#include "core/repair/next/restart_policy.h"
 #include "core/repair/restarts.h"
 
 namespace fettle::core {
@@ -46,7 +47,10 @@ Need need_of_node(const State& state, const Incident& incident) {
   const bool lasts = down && needs_more_than_restart(node);
   if (hurts || lasts) need.at = incident.since + kTimeToAct;
   if (loop || FETTLE_MUTANT(core_every_fault_pages_at_once)) need.at = state.now;
-  need.starting = is_starting(state, node) && !lasts;
+  const bool in_vain =
+      down && state.level >= kGateKeepTrying && failed_restarts(incident) >= kRestartsInVainMax;
+  if (in_vain) need.at = std::min(need.at, state.now);
+  need.starting = is_starting(state, node) && !lasts && !in_vain;
   if (need.starting) need.at = std::max(need.at, node.start_until);
   return need;
 }

@@ -10,6 +10,7 @@
 #include "core/model/template.h"
 #include "core/model/urls.h"
 #include "core/repair/next/restart_policy.h"
+#include "core/repair/next/start_steps.h"
 #include "core/repair/parts.h"
 #include "core/repair/playbook_values.h"
 #include "core/repair/runs.h"
@@ -144,6 +145,11 @@ void add_unit(const Applying& ap, const Run& run, const NodeSpec& spec, const st
   const auto& node = ap.state.nodes.at(spec.name);
   if (!node.incident) return;
   const Incident& incident = ap.state.incidents.at(*node.incident);
+  if (node.start.hangs) input["start_hangs"] = true;
+  if (ap.state.level >= kGateKeepTrying && run.origin == Origin::Repair) {
+    input["lifts_start_limit"] = ap.service(node.service)->keep_trying;
+    input["awaits_supervisor"] = failed_restarts(incident) > 0;
+  }
   // As it will be at the deadline, which the host knows: an order may come late.
   input["fault_age"] =
       ap.state.now + act_length(step, input, ap.state.now) - fault_began(ap.state, incident);
@@ -211,6 +217,8 @@ Status begin_attempt(Applying& ap, Run& run) {
   part_begins(ap, step);
   const Duration length = act_length(step, shares.front().input, ap.state.now);
   ++step.attempt;
+  step.abandoned = false;
+  note_start_order(ap, run);
   step.state = StepState::Running;
   step.index = ap.index;
   step.deadline = ap.state.now + length;
@@ -297,6 +305,7 @@ AttemptEnd judge_attempt(const Run& run) {
   }
   end.ok = end.ok && done > 0;
   end.in_doubt = !end.ok && (end.in_doubt || done > 0);
+  if (step.abandoned && !end.ok) end.reason = step.reason;
   end.may_repeat = step.means.idempotent || !end.in_doubt;
   return end;
 }

@@ -4,6 +4,8 @@
 #include <set>
 
 #include "base/check.h"
+#include "core/health/serving.h"
+#include "core/model/start_times.h"
 
 namespace fettle::core {
 namespace {
@@ -14,6 +16,12 @@ constexpr std::uint32_t kPauseDoublings = 7;
 /// Built-in playbooks count for each service alone.
 std::string key_of(const std::string& playbook, Origin origin, const std::string& service) {
   return is_builtin(origin) ? playbook + "/" + service : playbook;
+}
+
+/// The built-in restart has its own back-off (next/restart_policy.h), and no breaker: three broken
+/// nodes, which it tries again and again, would keep it from all others.
+bool backs_off_itself(const State& state, const PlaybookSpec& playbook) {
+  return state.level >= kGateKeepTrying && playbook.origin == Origin::Repair;
 }
 
 template <typename Count>
@@ -34,7 +42,7 @@ void note_failure(State& state, const Run& run) {
 }
 
 std::optional<Hold> breaker_hold(const State& state, const PlaybookSpec& playbook) {
-  if (is_builtin(playbook.origin)) return std::nullopt;
+  if (is_builtin(playbook.origin) || backs_off_itself(state, playbook)) return std::nullopt;
   std::set<std::string> nodes;
   Time oldest = kNever;
   each_recent(state, key_of(playbook.name, playbook.origin, ""), [&](const RunMark& failure) {
@@ -63,6 +71,15 @@ std::optional<Hold> failure_hold(const State& state, const PlaybookSpec& playboo
   if (failed == 0) return std::nullopt;
   Duration pause = kFailurePause * (1U << std::min(failed - 1, kPauseDoublings));
   if (is_builtin(playbook.origin)) pause = std::min<Duration>(pause, kBuiltinPauseMax);
+  if (backs_off_itself(state, playbook)) {
+    // What is left for this pause are runs that failed before their host began a restart.
+    const NodeState& node = state.nodes.at(name);
+    const Incident* incident = node.incident ? &state.incidents.at(*node.incident) : nullptr;
+    if (incident != nullptr && !node.halted &&
+        (restarts_in_vain(*incident) > 0 || newest < incident->since))
+      return std::nullopt;
+    pause = std::min(pause, longest_back_off(somebody_serves(state, service)));
+  }
   const Time until = newest + pause;
   if (state.now >= until) return std::nullopt;
   std::string why = "the last run of " + playbook.name + " on " + name + " failed";

@@ -5,6 +5,8 @@
 #include "base/check.h"
 #include "core/health/panic.h"
 #include "core/health/verdicts.h"
+#include "core/repair/next/next_act.h"
+#include "core/repair/next/restart_policy.h"
 #include "core/repair/refusals.h"
 #include "core/repair/run_history.h"
 #include "core/repair/weigh.h"
@@ -134,15 +136,21 @@ Mender mender_of(const State& state, const Incident& incident) {
   if (node == state.nodes.end()) return Mender::Fettle;  // the incidents of nodes tell that
   if (asking_run(state, incident) != nullptr) return Mender::Asked;
   if (!is_bad(node->second.verdict)) return Mender::Fettle;  // its traffic returns by itself
+  if (keeps_trying(state, incident)) {
+    const bool goes_on = next_act(state, incident.node).what != NextAct::What::Operator;
+    return goes_on ? Mender::Both : Mender::Person;
+  }
   return mended_by(state, incident).empty() ? Mender::Person : Mender::Fettle;
 }
 
 bool is_peoples_turn(const State& state, const Incident& incident) {
   if (!incident.page || incident.mender == Mender::Asked) return false;
   if (FETTLE_MUTANT(core_failed_repair_not_told)) return false;
-  if (incident.acknowledged && incident.mender != Mender::Fettle) return false;
+  if (incident.acknowledged && incident.mender == Mender::Person) return false;
   if (asking_run(state, incident) != nullptr) return true;
   if (incident.mender == Mender::Person) return false;
+  if (keeps_trying(state, incident) && mender_of(state, incident) == Mender::Both)
+    return incident.mender == Mender::Fettle;
   const auto open = [](const Run& run) { return !is_over(run.state); };
   if (newest_work(state, incident, open) != nullptr) return false;  // it may take back what it did
   return mender_of(state, incident) == Mender::Person;

@@ -195,7 +195,9 @@ void list_run(Applying& ap, const Run& run) {
   if (incident.runs.size() >= ap.bounds.incident_runs) {
     const auto dropped = std::ranges::find_if(incident.runs, [&](RunId earlier) {
       const auto old = state.runs.find(earlier);
-      return old == state.runs.end() || failed_reflex(old->second);
+      if (old == state.runs.end() || failed_reflex(old->second)) return true;
+      return state.level >= kGateKeepTrying && old->second.origin == Origin::Repair &&
+             has_failed(old->second.state) && refused_restarts(old->second) == 0;
     });
     if (dropped != incident.runs.end()) incident.runs.erase(dropped);
   }

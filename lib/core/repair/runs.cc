@@ -15,6 +15,8 @@
 #include "core/repair/failures.h"
 #include "core/repair/limits.h"
 #include "core/repair/menders.h"
+#include "core/repair/next/restart_policy.h"
+#include "core/repair/next/start_steps.h"
 #include "core/repair/parts.h"
 #include "core/repair/playbook_values.h"
 #include "core/repair/restarts.h"
@@ -48,6 +50,7 @@ void tell(Applying& ap, const Run& run, std::string kind, std::string value, std
 void finish_run(Applying& ap, Run& run, RunState state, std::string reason) {
   for (const StepProgress& step : run.steps) {
     if (run.planned) open_after_restart(ap, step.node, true);
+    end_start_order(ap, run, step.node);
   }
   run.state = state;
   run.finished_at = ap.state.wall;
@@ -65,6 +68,7 @@ void finish_run(Applying& ap, Run& run, RunState state, std::string reason) {
   const bool in_vain = state == RunState::Succeeded && left_in_service(run);
   const bool failed = has_failed(state);
   if ((failed || in_vain) && !run.by_person) note_failure(ap.state, run);
+  if (failed) note_own_restart_failed(ap.state, run);
   if (failed) tell_of_failure(ap, run);
   tell(ap, run, "run.finished", std::string(to_string(state)), std::move(reason));
   if (run.planned) let_go(ap, run);
@@ -83,6 +87,8 @@ void finish_step(Applying& ap, Run& run, StepState state, std::string reason) {
   step.reason = std::move(reason);
   step.finished_at = ap.state.wall;
   for (TaskProgress& task : step.tasks) task.task.input.clear();  // nobody is sent it any more
+  if (state == StepState::Failed || step.means.does == Does::AwaitHealth)
+    end_start_order(ap, run, step.node);
   const auto node = ap.state.nodes.find(step.node);
   if (step.node != run.node && node != ap.state.nodes.end())
     ap.touched.insert(node->second.service);
@@ -220,6 +226,14 @@ void host_step(Applying& ap, Run& run) {
     step.state = StepState::Waiting;
     step.next_attempt = why->until;
     step.reason = to_string(*why);
+    return;
+  }
+  if (const auto turn = gpu_turn_hold(ap.state, run)) {
+    // Each turn ends, so waiting for one uses up none of the step's own time.
+    step.deadline = run.planned && !holds_out(ap.state, run) ? kNever : turn->until + step.timeout;
+    step.state = StepState::Waiting;
+    step.next_attempt = turn->until;
+    step.reason = to_string(*turn);
     return;
   }
   try_step(ap, run);
@@ -426,6 +440,7 @@ void task_finished(Applying& ap, const command::TaskFinished& event) {
   }
   const bool counts_fresh = part != nullptr || ap.state.level >= kGateContainers;
   if (counts_fresh && flag_option(event.result.output, "fresh")) ++step.fresh;
+  note_own_restart_result(ap, run, event.result.output);
   if (attempt_is_closed(run)) attempt_closed(ap, run);
 }
 
@@ -462,8 +477,7 @@ void continue_run(Applying& ap, RunId id) {
     return;
   }
   if (!attempt_is_closed(run)) {
-    if (expire_tasks(ap, run)) attempt_closed(ap, run);
-    return;
+    return expire_tasks(ap, run) ? attempt_closed(ap, run) : abandon_vain_start(ap, run);
   }
   if (run.cancelling && !is_halfway(run)) return finish_cancelled(ap, run);
   const StepProgress& step = run.steps[run.step];

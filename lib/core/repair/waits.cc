@@ -11,10 +11,12 @@
 #include "core/health/panic.h"
 #include "core/health/serving.h"
 #include "core/health/standing.h"
+#include "core/health/starts.h"
 #include "core/health/verdicts.h"
 #include "core/health/votes.h"
 #include "core/repair/attempts.h"
 #include "core/repair/maintenance.h"
+#include "core/repair/next/start_steps.h"
 #include "core/repair/restarts.h"
 #include "core/repair/run_steps.h"
 #include "core/repair/slow_restart.h"
@@ -237,7 +239,8 @@ bool has_ended_or_hangs(const State& state, const std::string& name) {
   const ServiceSpec* service = find_service(state.spec, node.service);
   if (node.verdict != Verdict::Down || service == nullptr) return false;
   const bool waits = node.cause_of.from != From::Each && is_slowness(node.cause);
-  return node.cause == Outcome::Exited || (waits && is_hung(state, *service, name));
+  return node.cause == Outcome::Exited || has_no_process(node) ||
+         (waits && is_hung(state, *service, name));
 }
 
 /// No node serves meanwhile, so a start that has ended badly does not get the whole start period.
@@ -280,6 +283,8 @@ Wait health_wait(const State& state, const Run& run) {
     const char* does = node.cause == Outcome::Differs ? " still differs" : " is down";
     return {.late = name + does + " after its restart: " + node.reason, .in_vain = true};
   }
+  if (ordered_start_hangs(node) && node.start.hangs_at > run.steps.front().began)
+    return {.late = "the start of " + name + " hung", .in_vain = true};
   const bool is_own = run.origin == Origin::Repair && state.level >= kGateNoDeadEnd;
   if (node.verdict != Verdict::Healthy) {
     Wait wait{.reason = "waits until " + name + " is healthy",
@@ -287,7 +292,9 @@ Wait health_wait(const State& state, const Run& run) {
                       (node.reason.empty() ? "" : ": " + node.reason)};
     if (!is_own || !has_ended_or_hangs(state, name)) return wait;
     wait.again = step.began + kOldFaultEndsWithin;
-    wait.in_vain = wait.again <= state.now;
+    const bool new_one_ended =
+        !node.start.ordered && has_no_process(node) && spec_of(state, name)->parts.empty();
+    wait.in_vain = wait.again <= state.now || new_one_ended;
     if (wait.in_vain) wait.late = name + " failed again after its restart: " + node.reason;
     return wait;
   }

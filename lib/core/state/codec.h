@@ -94,6 +94,7 @@ void fields(Archive& ar, NodeState& v) {
   since(ar, kGateNoDeadEnd, v.unfit_since, v.restarts);
   since(ar, kGatePlannedStops, v.planned_stop);
   since(ar, kGateRestartInPlace, v.slow_restart, v.slow_restart_at);
+  since(ar, kGateKeepTrying, v.start);
 }
 template <typename Archive>
 void fields(Archive& ar, TimelineEntry& v) {
@@ -151,6 +152,7 @@ void fields(Archive& ar, StepProgress& v) {
      v.deadline, v.next_attempt, v.queued_until, v.started_at, v.finished_at);
   prose(ar, v.reason);
   ar(v.told, v.acts, v.act, v.fresh, v.halted_until);
+  since(ar, kGateKeepTrying, v.abandoned);
 }
 template <typename Archive>
 void fields(Archive& ar, Run& v) {

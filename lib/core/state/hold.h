@@ -39,6 +39,7 @@ enum class Rule : std::uint8_t {
   Throttle,
   DivertLimit,
   BackOff,
+  GpuTurn,
 };
 
 /// `last_node`.

@@ -43,15 +43,24 @@ struct Tried {
   bool left = false;       // and took the node out of traffic, or tried to
 };
 
+/// What went wrong on a node's host while the node was being restarted.
+enum class StartHarm : std::uint8_t { None, MemoryKill, Reboot, Neighbour };
+constexpr StartHarm enum_last(StartHarm /*any*/) { return StartHarm::Neighbour; }
+
 /// The built-in restarts for an incident (repair/next/restart_policy.h).
 struct OwnRestarts {
   std::uint32_t all = 0;
   std::uint32_t in_a_row = 0;  // the newest ones, between which the node was not healthy
   Time newest;
+  Time failed;                       // when the newest one failed; zero: it has not
+  bool exited = false;               // its process has ended, so it is not still loading
+  StartHarm harm = StartHarm::None;  // that came with it
+  std::uint32_t harmful = 0;         // starts that came with harm, since the node was healthy
 };
 template <typename Archive>
 void fields(Archive& ar, OwnRestarts& v) {
   ar(v.all, v.in_a_row, v.newest);
+  since(ar, kGateKeepTrying, v.failed, v.exited, v.harm, v.harmful);
 }
 
 /// A fault of an incident that another one has followed.
@@ -124,6 +133,11 @@ struct Incident {
 inline constexpr std::size_t kTimelineMax = 200;
 /// The newest incidents keep what explains them.
 inline constexpr std::size_t kEvidenceKept = 50;
+
+/// The built-in restarts since the node was last healthy. Only health moves Incident::since on.
+inline std::uint32_t restarts_in_vain(const Incident& incident) {
+  return incident.own_restarts.newest >= incident.since ? incident.own_restarts.in_a_row : 0;
+}
 
 /// An incident whose node went down so often is a crash loop.
 inline constexpr std::uint32_t kCrashLoop = 3;

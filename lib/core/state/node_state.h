@@ -15,6 +15,7 @@
 #include "core/model/sample.h"
 #include "core/model/time.h"
 #include "core/model/words.h"
+#include "core/state/node_start.h"
 
 namespace fettle::core {
 
@@ -183,6 +184,7 @@ struct NodeState {
   /// reboot.
   HostReport fault{};
   PlannedStop planned_stop;
+  NodeStart start;
 };
 
 }  // namespace fettle::core

@@ -22,9 +22,10 @@ struct Told {
 enum class Mender : std::uint8_t {
   Fettle,  // a run is at it, or begins soon
   Person,  // nobody, unless a person does
-  Asked    // a run that waits for a person's word
+  Asked,   // a run that waits for a person's word
+  Both     // restarts have not helped: Fettle goes on, and an operator should look
 };
-constexpr Mender enum_last(Mender) { return Mender::Asked; }
+constexpr Mender enum_last(Mender) { return Mender::Both; }
 
 /// A person is at it: no page of it is repeated unless the fault gets worse than `worst`.
 struct Acknowledged {

@@ -69,6 +69,7 @@ struct Properties {
                            facts.result == "timeout" || facts.result == "core-dump";
     facts.told_to_stop =
         moments.stopped > moments.began && moments.stopped < moments.ended && !by_itself;
+    facts.out_of_memory = facts.result == "oom-kill";
     facts.stop_command = control_pid != 0;
     facts.enabled = file_state.starts_with("enabled");
     if (end_code == CLD_EXITED) facts.end = "exit code " + std::to_string(end_status);

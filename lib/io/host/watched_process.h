@@ -14,6 +14,7 @@
 #include "core/detect/gpu_reading.h"
 #include "core/model/time.h"
 #include "io/host/core_wait.h"
+#include "io/host/process_activity.h"
 #include "io/loop/descriptor.h"
 
 namespace fettle::io {
@@ -73,6 +74,7 @@ struct GroupUsage {
   pid_t container_main = 0;  // of the container that the unit wraps; its processes are included
   bool hidden_container = false;  // there is a client, but neither its container nor an engine
   std::optional<Details> details;
+  std::optional<ProcessActivity> activity;  // added by a caller that needs it
   /// CoreWait's result since the previous reading. Nothing: it was not read.
   std::optional<double> contention;
 };

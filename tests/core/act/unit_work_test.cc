@@ -204,6 +204,50 @@ TEST(UnitWork, NoUnitOrOneThatSystemdGaveUpOnIsAFailure) {
             "systemd has given up on vllm.service, which ended at each start: exit code 1");
 }
 
+TEST(UnitWork, TheBuiltInRestartGoesOnWhereSystemdHasGivenUp) {
+  UnitOrder order = restart();
+  order.lifts_start_limit = true;
+  UnitFacts facts = failed("exit code 1");
+  facts.result = "start-limit-hit";
+  EXPECT_EQ(Story(order).hears(facts).ask, Ask::Restart);
+}
+
+TEST(UnitWork, ARepeatedRestartOnlyWatchesWhileSystemdTries) {
+  UnitOrder order = restart();
+  order.awaits_supervisor = true;
+  Story story(order);
+  UnitFacts scheduled = failed("exit code 1");
+  scheduled.active = "activating";
+  EXPECT_EQ(story.hears(scheduled).ask, Ask::Nothing);
+  story.hears(running("c", seconds(0)));
+  story.hears(running("d", seconds(0)));
+  const TaskResult result = story.hears(running("e", seconds(0))).answer.value();
+  EXPECT_EQ(result.text, "vllm.service ended 3 times while it started: exit code 1");
+  EXPECT_TRUE(flag_option(result.output, kStartEnded));
+}
+
+TEST(UnitWork, AHungStartIsReplacedButItsSuccessorIsNot) {
+  UnitOrder order = restart();
+  order.fault_age = seconds(70);
+  order.start_hangs = true;
+  UnitFacts notifies = running("b", seconds(65));
+  notifies.active = "activating";
+  notifies.job = true;
+  EXPECT_EQ(Story(order).hears(notifies).ask, Ask::Restart);
+  EXPECT_EQ(Story(order).hears(running("c", seconds(2))).ask, Ask::Nothing);
+}
+
+TEST(UnitWork, OnlyAKillOfTheNewProcessCountsAsOneForMemory) {
+  for (const bool again : {false, true}) {
+    Story story(restart());
+    UnitFacts killed = failed("killed by signal 9");
+    killed.out_of_memory = true;
+    story.hears(killed);
+    killed.invocation = again ? "c" : "b";
+    EXPECT_EQ(flag_option(story.hears(killed).answer.value().output, kStartOutOfMemory), again);
+  }
+}
+
 TEST(UnitWork, AUnitWithoutAPortHasStartedOnceItRunsForAWhile) {
   UnitOrder order = restart();
   order.serves = false;

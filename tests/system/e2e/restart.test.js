@@ -42,6 +42,7 @@ test("an operator's restart resets systemd's start limit", { timeout: 300000, sk
       printf '${limit}' > /etc/systemd/system/${unit}.d/limit.conf && systemctl daemon-reload`);
     const state = async () => ({ state: (await host.run('systemctl', 'show', unit, '-P', 'ActiveState')).trim() });
     const killed = () => host.run('systemctl', 'kill', '--signal=KILL', unit).then(state, state);
+    await host.run('fettle', 'freeze', '--for', '10m'); // the built-in restart resets the limit too
     await host.until('systemd gives up', 60000, killed, (one) => one.state === 'failed');
     await assert.rejects(host.run('systemctl', 'start', unit));
     const runs = async () => (await host.ask('runs')).runs;

@@ -13,6 +13,7 @@
 #include "core/repair/limits.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/restart_policy.h"
+#include "core/repair/next/start_steps.h"
 #include "core/repair/node_version.h"
 #include "core/repair/refusals.h"
 #include "core/repair/restarts.h"
@@ -77,6 +78,13 @@ std::optional<NextAct> of_held_restart(const State& state, const Run& run) {
   const bool is_ahead = restart->state == StepState::Pending;
   const bool limits_apply = (waits || is_ahead) && restart->attempt == 0;
   const auto holds = limits_apply ? why_not_restart(state, run.node) : std::vector<Hold>{};
+  const auto turn = limits_apply && holds.empty() ? gpu_turn_hold(state, run.node) : std::nullopt;
+  if (turn) {
+    return NextAct{What::Wait, turn->until,
+                   "Its restart waits: " + turn->reason + ". That turn ends by " +
+                       time_of(state, turn->until) + ".",
+                   "gpus"};
+  }
   if (holds.empty() && !waits) return std::nullopt;
   const Time at = deadline_of(state, run) + (is_ahead ? restart->timeout : Duration{0});
   return NextAct{
@@ -84,6 +92,19 @@ std::optional<NextAct> of_held_restart(const State& state, const Run& run) {
       "Its restart waits: " + clause(holds.empty() ? restart->reason : holds.front().reason) +
           ". Fettle gives up at " + time_of(state, at) + ".",
       holds.empty() ? "" : key_of(holds.front().rule)};
+}
+
+/// The node's start shows no work, and counts as hung before `otherwise`.
+std::optional<NextAct> of_idle_start(const State& state, const NodeState& node, Time otherwise) {
+  if (node.start.hangs || node.start.hangs_at >= otherwise) return std::nullopt;
+  return NextAct{What::Wait, node.start.hangs_at,
+                 "Its start shows no work. It counts as hung at " +
+                     time_of(state, node.start.hangs_at) + ", unless that changes."};
+}
+
+std::string harm_in_words(StartHarm harm) {
+  if (harm == StartHarm::MemoryKill) return "a kill for memory";
+  return harm == StartHarm::Reboot ? "a reboot of its host" : "a neighbour's failure";
 }
 
 NextAct of_run(const State& state, const Run& run) {
@@ -98,6 +119,7 @@ NextAct of_run(const State& state, const Run& run) {
   const StepProgress* step = step_of(run);
   if (run.origin != Origin::Repair)
     return {What::Repair, at, playbook + " is running; its step ends by " + time + "."};
+  if (auto idle = of_idle_start(state, state.nodes.at(run.node), at)) return *std::move(idle);
   if (step != nullptr && step->means.does == Does::AwaitHealth) {
     return {What::Repair, at, "Fettle has restarted it, and waits for it until " + time + ".",
             "start_period"};
@@ -136,7 +158,14 @@ NextAct without_restart(const State& state, const std::string& name, NoRestart w
                   ".");
     case NoRestart::DidNotHelp:
       return none("Two restarts did not help, so Fettle makes no more. Read its log, then run " +
-                  by_hand + ".");
+                      by_hand + ".",
+                  state.level >= kGateKeepTrying ? "keep_trying" : "");
+    case NoRestart::DidHarm:
+      return none("Two starts came with harm, the last with " +
+                  harm_in_words(state.incidents.at(node.incident.value()).own_restarts.harm) +
+                  ", so Fettle makes no more. Correct the cause, then run " + by_hand + ".");
+    case NoRestart::PortTaken:
+      return none("Another process has its port. End that process, and Fettle restarts the node.");
     case NoRestart::PlaybookRestarted:
       return none(
           "It was restarted once already, so Fettle makes no more. Read its log, then run " +
@@ -186,6 +215,21 @@ NextAct of_stall(const State& state, const ServiceSpec& service, const std::stri
   return {What::Wait, at, std::move(text), patience.key};
 }
 
+NextAct of_back_off(const State& state, const NodeState& node, Time at) {
+  const Incident& incident = state.incidents.at(node.incident.value());
+  const std::string time = time_of(state, at);
+  if (keeps_trying(state, incident)) {
+    return {What::Repair, at,
+            std::to_string(failed_restarts(incident)) +
+                " restarts did not help. Fettle tries again at " + time + ".",
+            "keep_trying"};
+  }
+  const std::string then = "Fettle restarts it at " + time;
+  if (repaired_in_vain(state, incident) != nullptr)
+    return {What::Repair, at, then + " once more, unless it is healthy by then."};
+  return {What::Repair, at, then + "; it waits longer after each restart."};
+}
+
 /// A repair that has not begun.
 NextAct of_intent(const State& state, const std::string& name, const Intent& repair) {
   const NodeState& node = state.nodes.at(name);
@@ -223,9 +267,7 @@ NextAct of_intent(const State& state, const std::string& name, const Intent& rep
                   time_of(state, hold.until) + " at the latest.",
               hold.until == node.hung_at ? "hang_after" : "drain_timeout"};
     case Rule::BackOff:
-      if (repaired_in_vain(state, state.incidents.at(node.incident.value())) != nullptr)
-        return {What::Repair, hold.until, then + " once more, unless it is healthy by then."};
-      return {What::Repair, hold.until, then + "; it waits longer after each restart."};
+      return of_idle_start(state, node, hold.until).value_or(of_back_off(state, node, hold.until));
     case Rule::FailedBefore:
       return {What::Repair, hold.until, then + ", after a failed try."};
     case Rule::Freeze:
@@ -253,6 +295,7 @@ NextAct of_return(const State& state, const std::string& name) {
 NextAct of_planned_stop(const State& state, const NodeState& node) {
   const PlannedStop& stop = node.planned_stop;
   const std::string is = "It is " + planned_stop_in_words(node);
+  if (auto idle = of_idle_start(state, node, stop.until)) return *std::move(idle);
   if (stop.until == kNever)
     return {.text = is + ", so Fettle leaves it alone. It gets traffic again once it is healthy."};
   return {What::Wait, stop.until,

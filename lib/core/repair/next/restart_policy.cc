@@ -4,8 +4,11 @@
 
 #include "base/check.h"
 #include "core/health/hangs.h"
+#include "core/health/serving.h"
 #include "core/health/standing.h"
+#include "core/health/starts.h"
 #include "core/health/verdicts.h"
+#include "core/repair/next/start_steps.h"
 #include "core/repair/own_playbooks.h"
 #include "core/repair/restarts.h"
 #include "core/repair/run_history.h"
@@ -13,9 +16,22 @@
 namespace fettle::core {
 namespace {
 
-/// Incident::since moves on only after the node was healthy.
-std::uint32_t restarts_in_vain(const Incident& incident) {
-  return incident.own_restarts.newest >= incident.since ? incident.own_restarts.in_a_row : 0;
+bool may_keep_trying(const State& state, const Incident& incident) {
+  const ServiceSpec* service = find_service(state.spec, incident.service);
+  return state.level >= kGateKeepTrying && service != nullptr && service->keep_trying &&
+         !FETTLE_MUTANT(core_gives_up_after_two);
+}
+
+/// The incident for which the run is the built-in restart; else null.
+Incident* incident_restarted_by(State& state, const Run& run) {
+  const bool is_own = state.level >= kGateKeepTrying && run.origin == Origin::Repair;
+  if (!is_own || !run.incident || !state.incidents.contains(*run.incident)) return nullptr;
+  return &state.incidents.at(*run.incident);
+}
+
+/// How long a process may go on loading. It grows, so that a very slow start ends at last.
+Duration slowest_start(const Incident& incident) {
+  return doubled(kSlowestStart, std::max(restarts_in_vain(incident), 1U) - 1, kRestartBackOffMax);
 }
 
 std::optional<NoRestart> why_not_again(const State& state, const Incident& incident) {
@@ -26,19 +42,45 @@ std::optional<NoRestart> why_not_again(const State& state, const Incident& incid
     return NoRestart::PlaybookRestarted;
   }
   if (was_stopped_by_operator(state, incident)) return NoRestart::StoppedByOperator;
-  if (restarts_in_vain(incident) >= kRestartsInVainMax) return NoRestart::DidNotHelp;
+  if (restarts_in_vain(incident) == 0) return std::nullopt;
+  if (restarts_in_vain(incident) >= kRestartsInVainMax && !may_keep_trying(state, incident))
+    return NoRestart::DidNotHelp;
+  if (incident.own_restarts.harmful >= kHarmfulStartsMax &&
+      !FETTLE_MUTANT(core_harmful_starts_go_on))
+    return NoRestart::DidHarm;
+  if (is_port_taken(state.nodes.at(incident.node))) return NoRestart::PortTaken;
   return std::nullopt;
+}
+
+/// The pause after a restart that did not help.
+std::optional<Hold> retry_hold(const State& state, const Incident& incident) {
+  const OwnRestarts& own = incident.own_restarts;
+  const NodeState& node = state.nodes.at(incident.node);
+  const Duration pause =
+      pause_after_failed_restarts(restarts_in_vain(incident), somebody_serves(state, node.service));
+  Hold hold{Rule::BackOff,
+            "the restart of " + incident.node + " did not help, so the next one waits " +
+                to_string(pause),
+            std::max(own.newest, own.failed) + pause};
+  const Time loaded = own.newest + slowest_start(incident);
+  const bool may_load =
+      node.cause_of.from == From::Each && !own.exited && !node.start.hangs && !has_no_process(node);
+  if (may_load && loaded > hold.until)
+    hold = {Rule::BackOff, incident.node + " may still be loading", loaded};
+  return hold.until > state.now ? std::optional(hold) : std::nullopt;
 }
 
 std::optional<Hold> back_off_hold(const State& state, const Incident& incident) {
   const OwnRestarts& own = incident.own_restarts;
+  const NodeState& node = state.nodes.at(incident.node);
+  if (ordered_start_hangs(node)) return std::nullopt;  // the wait for that verdict was its back-off
+  const bool is_released = state.level < kGateKeepTrying;
+  if (!is_released && restarts_in_vain(incident) > 0) return retry_hold(state, incident);
   const std::size_t made =
       own.all - std::min<std::size_t>(idle_restarts_of(state, incident), own.all);
   if (made == 0 || FETTLE_MUTANT(core_restart_without_back_off)) return std::nullopt;
-  constexpr std::size_t kDoublingsMax = 16;
-  Duration wait = std::min<Duration>(kRestartBackOff * (1U << std::min(made - 1, kDoublingsMax)),
-                                     kRestartBackOffMax);
-  const NodeState& node = state.nodes.at(incident.node);
+  Duration wait = doubled(kRestartBackOff, made - 1,
+                          longest_back_off(is_released || somebody_serves(state, node.service)));
   // While it loads, its port is closed, a runtime's proxy resets connections, or it returns 503.
   const bool may_still_start = restarts_in_vain(incident) > 0 && node.cause_of.from == From::Each;
   if (may_still_start) wait = std::max(wait, kSlowestStart);
@@ -71,7 +113,8 @@ std::optional<NoRestart> why_no_own_restart(const State& state, const std::strin
   const bool never_loads = restarts_in_vain(state.incidents.at(node.incident.value())) > 0 &&
                            node.cause_of.from == From::Each &&
                            is_bad(answer_to(node, node.cause_of).verdict);
-  if (down && may_be_loading(state, node) && !never_loads) return NoRestart::MayBeLoading;
+  if (down && may_be_loading(state, node) && !never_loads && !node.start.hangs)
+    return NoRestart::MayBeLoading;
   if (why_no_restart(state, name)) return NoRestart::NotPossible;
   if (!can_restart(state, name)) return NoRestart::TurnedOff;
   // Parts that Fettle has stopped must be started again.
@@ -104,6 +147,33 @@ std::vector<Hold> own_restart_holds(const State& state, const std::string& name)
   return holds;
 }
 
+std::uint32_t failed_restarts(const Incident& incident) {
+  const std::uint32_t made = restarts_in_vain(incident);
+  return made > 0 && incident.own_restarts.failed.ns == 0 ? made - 1 : made;
+}
+
+bool keeps_trying(const State& state, const Incident& incident) {
+  return failed_restarts(incident) >= kRestartsInVainMax && may_keep_trying(state, incident) &&
+         state.nodes.contains(incident.node) && !why_not_again(state, incident);
+}
+
+void note_own_restart_result(Applying& ap, const Run& run, const Options& output) {
+  Incident* incident = incident_restarted_by(ap.state, run);
+  if (incident == nullptr) return;
+  if (flag_option(output, kStartEnded)) incident->own_restarts.exited = true;
+  if (flag_option(output, kStartOutOfMemory)) note_start_harm(ap, run.node, StartHarm::MemoryKill);
+}
+
+void note_own_restart_failed(State& state, const Run& run) {
+  Incident* incident = incident_restarted_by(state, run);
+  if (incident == nullptr || !state.nodes.contains(run.node)) return;
+  NodeState& node = state.nodes.at(run.node);
+  OwnRestarts& own = incident->own_restarts;
+  own.failed = state.now;
+  own.exited = own.exited || has_no_process(node);
+  if (own.exited) node.start_until = Time{};
+}
+
 void count_own_restart(const State& state, Incident& incident, bool begun) {
   if (state.level < kGateNoDeadEnd) return;
   OwnRestarts& own = incident.own_restarts;
@@ -112,8 +182,14 @@ void count_own_restart(const State& state, Incident& incident, bool begun) {
     own.in_a_row = std::max(own.in_a_row, 1U) - 1;
     return;
   }
-  own = {.all = own.all + 1, .in_a_row = restarts_in_vain(incident) + 1, .newest = state.now};
-  incident.mender = Mender::Fettle;  // so that an operator is alerted again if it does not help
+  const std::uint32_t in_vain = restarts_in_vain(incident);
+  own = {.all = own.all + 1,
+         .in_a_row = in_vain + 1,
+         .newest = state.now,
+         .harmful = in_vain > 0 ? own.harmful : 0};
+  // An operator is alerted again if it does not help, but only once that restarts go on.
+  const bool known = incident.mender != Mender::Fettle && keeps_trying(state, incident);
+  incident.mender = known ? Mender::Both : Mender::Fettle;
 }
 
 Time fault_began(const State& state, const Incident& incident) {
@@ -127,7 +203,13 @@ Time fault_began(const State& state, const Incident& incident) {
     return run.origin == Origin::Repair && has_failed(run.state) &&
            std::ranges::any_of(run.steps, restarted);
   });
-  return in_vain == nullptr ? began : std::max(began, in_vain->finished);
+  const Time failed = in_vain == nullptr ? began : std::max(began, in_vain->finished);
+  // A supervisor may have made another start shortly before that run failed.
+  const NodeState& node = state.nodes.at(incident.node);
+  const bool is_young = is_loading(node) && node.cause_of.from == From::Each &&
+                        incident.own_restarts.exited &&
+                        state.now < node.start.began + slowest_start(incident);
+  return is_young ? std::min(failed, node.start.began) : failed;
 }
 
 }  // namespace fettle::core

@@ -1,8 +1,9 @@
 // RestartPolicy: when and how often the built-in restart is made for a node that is down. Pure.
 //
 // A restart has helped if the node was healthy afterwards. Then the next fault gets one too, after
-// a back-off. One that did not help is tried once more. Where a playbook has restarted the node,
-// its own `limits` decide. Below kGateNoDeadEnd an incident has one restart.
+// a back-off. After two that did not help an operator is alerted, and restarts go on unless they do
+// harm. Where a playbook has restarted the node, its own `limits` decide. Below kGateKeepTrying
+// restarts end after those two, and below kGateNoDeadEnd an incident has one.
 #pragma once
 
 #include <cstdint>
@@ -10,17 +11,15 @@
 #include <string>
 #include <vector>
 
+#include "core/model/start_times.h"
+#include "core/state/applying.h"
 #include "core/state/hold.h"
 #include "core/state/state.h"
 
 namespace fettle::core {
 
-/// From one restart to the next. It doubles with each restart of an incident.
-inline constexpr Duration kRestartBackOff = std::chrono::seconds(30);
-inline constexpr Duration kRestartBackOffMax = std::chrono::hours(1);
 /// A new process whose port is still closed may be loading, also if `start_period` is too short.
 inline constexpr Duration kSlowestStart = std::chrono::minutes(15);
-inline constexpr std::uint32_t kRestartsInVainMax = 2;
 inline constexpr Duration kHungKilledAfter = std::chrono::seconds(5);
 
 /// Why the node gets no built-in restart, however long it stays down.
@@ -33,6 +32,8 @@ enum class NoRestart : std::uint8_t {
   MayBeLoading,
   StoppedByOperator,
   DidNotHelp,
+  DidHarm,
+  PortTaken,  // until it is free again
   PlaybookRestarted
 };
 /// Of a node that has an incident.
@@ -41,6 +42,15 @@ std::optional<NoRestart> why_no_own_restart(const State& state, const std::strin
 PlaybookSpec own_restart_playbook(const State& state, const std::string& name);
 /// The back-off, and the time in which the node may only be compiling.
 std::vector<Hold> own_restart_holds(const State& state, const std::string& name);
+
+/// How many built-in restarts in a row have failed. One that is under way does not count.
+std::uint32_t failed_restarts(const Incident& incident);
+/// So many restarts have failed that an operator is alerted, and the service lets them go on.
+bool keeps_trying(const State& state, const Incident& incident);
+/// Takes in the output of a task of the run, if that is the built-in restart.
+void note_own_restart_result(Applying& ap, const Run& run, const Options& output);
+/// Takes in that the run has failed, if that is the built-in restart.
+void note_own_restart_failed(State& state, const Run& run);
 
 /// `begun` false: its host has not even begun the one that was counted last.
 void count_own_restart(const State& state, Incident& incident, bool begun);

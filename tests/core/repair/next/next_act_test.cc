@@ -113,7 +113,9 @@ TEST(RestartPolicy, ARestartThatHelpedIsRepeatedWithABackOffUpToAnHour) {
 }
 
 TEST(RestartPolicy, ARestartThatDidNotHelpIsTriedOnceMoreAndThenAnOperatorIsAlerted) {
-  Site site;
+  Site site({"a", "b", "c"}, [](ServiceSpec& service) {
+    if (EngineStory::level >= kGateKeepTrying) service.keep_trying = false;
+  });
   site.dies("a");
   const Time first = site.now;
   site.until_restart();
@@ -350,7 +352,7 @@ void expect_no_dead_end(const Fault& fault, const Setting& setting) {
   ASSERT_EQ(dead_ends.check(site.engine), "");
   if (!is_unfit(site.node("a"))) return;
   EXPECT_TRUE(site.engine.state().incidents.at(site.node("a").incident.value()).page);
-  EXPECT_LE(site.restarts(), 2U);
+  EXPECT_LE(site.restarts(), EngineStory::level < kGateKeepTrying ? 2U : 16U);
   EXPECT_TRUE(site.restarts() > 0 || !fault.is_hang_or_death || !setting.restarts)
       << site.next().text;
 }

@@ -1,0 +1,38 @@
+// Starts: follows each start of a node, whoever made it, from its hosts' reports. It learns how
+// long a good start takes, confirms that one hangs, and notes harm that comes with a restart. Steps
+// of apply(); they do nothing below kGateKeepTrying.
+//
+// A host only reports that a start is idle (detect/idle_start.h). The cluster decides, because it
+// knows the other parts, the health probes, and what the node did before a reboot.
+#pragma once
+
+#include <string>
+
+#include "core/state/applying.h"
+
+namespace fettle::core {
+
+/// Updates NodeState::start, just before the node gets `verdict`.
+void follow_start(Applying& ap, const ServiceSpec& service, const std::string& name,
+                  Verdict verdict);
+/// When the node's verdict must be evaluated again, because its start then counts as hung.
+inline Time start_due(const NodeState& node) {
+  return node.start.hangs ? kNever : node.start.hangs_at;
+}
+
+/// The node's process lives and has not served yet, and its health probes fail.
+bool is_loading(const NodeState& node);
+/// A host that can see the node's process reports that it has ended, and has no successor.
+bool has_no_process(const NodeState& node);
+/// The node has no process, and something else accepts connections at the port that it owned.
+bool is_port_taken(const NodeState& node);
+
+/// Lets the starts go on that wait for the node's GPUs.
+void end_gpu_turn(Applying& ap, NodeState& node);
+
+/// Counts `harm` against the node's built-in restart, if one is under way.
+void note_start_harm(Applying& ap, const std::string& name, StartHarm harm);
+/// The node has just failed. That counts against the restarts under way on its hosts.
+void blame_starting_neighbours(Applying& ap, const std::string& name);
+
+}  // namespace fettle::core

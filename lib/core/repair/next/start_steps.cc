@@ -1,0 +1,132 @@
+#include "core/repair/next/start_steps.h"
+
+#include <algorithm>
+#include <ranges>
+#include <set>
+
+#include "base/check.h"
+#include "base/text.h"
+#include "core/health/starts.h"
+#include "core/model/start_times.h"
+#include "core/repair/parts.h"
+#include "core/repair/runs.h"
+
+namespace fettle::core {
+namespace {
+
+bool starts_its_node(const State& state, const Run& run, std::size_t step) {
+  const Declared& act = playbook_of(state, run).steps.at(step).declared;
+  const NodeSpec* spec = spec_of(state, run.steps.at(step).node);
+  if (state.level < kGateKeepTrying || act.what != Uses::Unit || spec == nullptr) return false;
+  const bool starts = act.means.does == Does::Restart || (act.means.starts && !act.means.lowers);
+  return starts && (act.uses.empty() || act.uses == spec->unit);
+}
+
+/// The GPUs that the spec names, and those on which the node was seen, as in NodeStart::gpus.
+std::set<std::string> known_gpus(const NodeState& node, const NodeSpec& spec) {
+  std::set<std::string> gpus = node.start.gpus;
+  for (const PartSpec& part : parts_of(spec)) {
+    std::string words = lower_case(joined(part.gpus));  // one entry may be a list, too
+    std::erase(words, ' ');
+    for (const auto range : std::views::split(words, ',')) {
+      const std::string word(range.begin(), range.end());
+      gpus.insert(part.host + "/" + word.substr(0, word.find(':')));  // `0:1` is a part of GPU 0
+    }
+  }
+  return gpus;
+}
+
+/// Both are `HOST/WORD`. The word `all` stands for each GPU of its host, and a UUID may be cut
+/// short.
+bool includes_gpu(std::string_view named, std::string_view gpu) {
+  if (named.contains("/gpu-")) return gpu.starts_with(named);
+  return named == gpu ||
+         (named.ends_with("/all") && gpu.starts_with(named.substr(0, named.rfind('/') + 1)));
+}
+
+}  // namespace
+
+std::optional<Hold> gpu_turn_hold(const State& state, const std::string& name) {
+  const NodeSpec* spec = spec_of(state, name);
+  if (state.level < kGateGpuTurns || spec == nullptr) return std::nullopt;
+  const NodeState& node = state.nodes.at(name);
+  const std::set<std::string> gpus = known_gpus(node, *spec);
+  if (gpus.empty() || node.start.turn_until > state.now || FETTLE_MUTANT(core_gpu_starts_overlap))
+    return std::nullopt;
+  const auto is_shared = [&](const std::string& gpu) {
+    return std::ranges::any_of(gpus, [&](const std::string& own) {
+      return includes_gpu(own, gpu) || includes_gpu(gpu, own);
+    });
+  };
+  std::optional<Hold> hold;
+  for (const auto& [other_name, other] : state.nodes) {
+    if (other.start.turn_until <= (hold ? hold->until : state.now)) continue;
+    const NodeSpec* other_spec = spec_of(state, other_name);
+    if (other_spec == nullptr || runs_as(*other_spec, parts_of(*spec))) continue;
+    if (std::ranges::none_of(known_gpus(other, *other_spec), is_shared)) continue;
+    hold = {Rule::GpuTurn, other_name + " is starting on the same GPU", other.start.turn_until};
+  }
+  return hold;
+}
+
+std::optional<Hold> gpu_turn_hold(const State& state, const Run& run) {
+  const StepProgress& step = run.steps.at(run.step);
+  if (run.force || step.attempt > 0) return std::nullopt;
+  const auto restarts_it = [&](const StepProgress& one) {
+    return one.node == step.node && one.means.does == Does::Restart;
+  };
+  const bool prepares = run.planned && step.means.does == Does::TakeOut &&
+                        std::ranges::any_of(run.steps, restarts_it);
+  if (!prepares && !starts_its_node(state, run, run.step)) return std::nullopt;
+  return gpu_turn_hold(state, step.node);
+}
+
+void note_start_order(Applying& ap, const Run& run) {
+  if (!starts_its_node(ap.state, run, run.step)) return;
+  const StepProgress& step = run.steps.at(run.step);
+  NodeState& node = ap.state.nodes.at(step.node);
+  NodeStart& start = node.start;
+  if (start.hangs && step.attempt == 1) ++start.hung_restarts;
+  start.ordered = true;
+  start.ordered_at = ap.state.now;
+  if (start.turn_until > ap.state.now) return;
+  // The turn is measured anew once the old process has stopped and the new one is reported.
+  start.turn_until = ap.state.now + kStopsWithin +
+                     gpu_turn_length(start.longest, start_period_of(*ap.service(node.service)));
+}
+
+void end_start_order(Applying& ap, const Run& run, const std::string& name) {
+  if (!ap.state.nodes.contains(name) || !ap.state.nodes.at(name).start.ordered) return;
+  for (std::size_t i = 0; i < run.steps.size(); ++i) {
+    const StepProgress& step = run.steps[i];
+    if (step.node == name && step.attempt > 0 && starts_its_node(ap.state, run, i))
+      return end_gpu_turn(ap, ap.state.nodes.at(name));
+  }
+}
+
+bool ordered_start_hangs(const NodeState& node) {
+  return node.start.hangs && node.start.hangs_at > node.start.ordered_at &&
+         !FETTLE_MUTANT(core_hung_start_awaited);
+}
+
+void abandon_vain_start(Applying& ap, Run& run) {
+  StepProgress& step = run.steps.at(run.step);
+  // The tasks of a node with parts do not wait for its port.
+  if (step.abandoned || !step.acts.empty() || !starts_its_node(ap.state, run, run.step)) return;
+  const NodeState& node = ap.state.nodes.at(step.node);
+  std::string why;
+  if (ordered_start_hangs(node)) why = "the start of " + step.node + " hung";
+  if (run.origin == Origin::Repair && node.incident) {
+    // A host carries out an open task again after each reboot.
+    const OwnRestarts& own = ap.state.incidents.at(*node.incident).own_restarts;
+    if (own.harm == StartHarm::Reboot && own.harmful >= kHarmfulStartsMax)
+      why = "the host of " + step.node + " rebooted";
+  }
+  if (why.empty()) return;
+  step.abandoned = true;
+  step.reason = why;
+  for (const TaskProgress& task : step.tasks)
+    ap.effects.emplace_back(effect::Cancel{task.task.key, task.task.fence, why});
+}
+
+}  // namespace fettle::core

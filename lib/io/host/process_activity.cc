@@ -1,0 +1,90 @@
+#include "io/host/process_activity.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <filesystem>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "io/host/proc_files.h"
+#include "io/host/tcp_table.h"
+#include "io/loop/files.h"
+
+namespace fettle::io {
+namespace {
+
+constexpr std::size_t kActivityFileBytesMax = 4096;
+constexpr std::size_t kActivitySocketsMax = 65536;
+/// Programs that wait while a process outside their control group works, as /proc names them.
+constexpr std::array<std::string_view, 14> kRemoteWorkClients{"docker",      "docker-compose",
+                                                              "podman",      "podman-compose",
+                                                              "conmon",      "nerdctl",
+                                                              "ctr",         "kubectl",
+                                                              "ssh",         "srun",
+                                                              "mpirun",      "systemctl",
+                                                              "systemd-run", "lms"};
+
+/// The number that follows the first `mark` in `text`; 0 if there is none.
+std::uint64_t number_behind(std::string_view text, char mark) {
+  text.remove_prefix(text.find(mark) + 1);
+  std::uint64_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
+}
+
+/// False: the process's counters cannot be read, or do not show its work.
+bool add_file_io(const std::string& process, bool sees_container, std::uint64_t& sum) {
+  const auto name = read_file(process + "/comm", kActivityFileBytesMax);
+  const auto counters = read_file(process + "/io", kActivityFileBytesMax);
+  if (!name || !counters) return false;
+  for (const std::string_view line : split_at(*counters, '\n')) {
+    // The lines `syscr` and `syscw` also count calls that have moved nothing.
+    if (!line.starts_with("sysc")) sum += number_behind(line, ' ');
+  }
+  return sees_container ||
+         std::ranges::count(kRemoteWorkClients, name->substr(0, name->find('\n'))) == 0;
+}
+
+/// False: the process's open files cannot all be listed.
+bool add_socket_inodes(const std::string& process, std::set<std::uint64_t>& inodes) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  for (fs::directory_iterator file(process + "/fd", error);
+       !error && file != fs::directory_iterator{}; file.increment(error)) {
+    std::error_code closed;
+    const std::string target = fs::read_symlink(file->path(), closed);
+    if (target.starts_with("socket:[")) inodes.insert(number_behind(target, '['));
+    if (inodes.size() > kActivitySocketsMax) return false;
+  }
+  return !error;
+}
+
+}  // namespace
+
+ProcessActivity read_activity(const std::vector<pid_t>& pids, std::uint16_t port,
+                              pid_t container_main) {
+  bool whole = !pids.empty();
+  std::uint64_t sum = 0;
+  std::set<std::uint64_t> sockets;
+  for (const pid_t pid : pids) {
+    const std::string process = "/proc/" + std::to_string(pid);
+    whole = add_file_io(process, container_main != 0, sum) && whole;
+    whole = add_socket_inodes(process, sockets) && whole;
+  }
+  ProcessActivity activity;
+  const auto add_connection = [&](const TcpConnection& one) {
+    if (!sockets.contains(one.inode)) return;
+    if (one.local_port != port) sum += one.inode + one.sent + one.received;
+    if (one.local_port == port && one.listens && container_main == 0) activity.owns_port = true;
+  };
+  if (!sockets.empty()) {
+    const pid_t in_network = container_main != 0 ? container_main : pids.front();
+    whole = visit_tcp_connections(in_network, add_connection).has_value() && whole;
+  }
+  if (whole) activity.io = sum;
+  return activity;
+}
+
+}  // namespace fettle::io

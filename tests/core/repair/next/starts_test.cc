@@ -1,0 +1,356 @@
+// Restarts that do not help, starts that hang, and starts that share a GPU. These stories run
+// against planted defects too (tests/sim/mutants).
+#include <gtest/gtest.h>
+
+#include "core/repair/next/next_act.h"
+#include "tests/support/dead_ends.h"
+#include "tests/support/told_story.h"
+#include "tests/support/unit_story.h"
+
+namespace fettle::core::starts_test {
+
+using std::chrono::hours;
+using std::chrono::minutes;
+using std::chrono::seconds;
+
+Spec slow_starters(const Names& nodes) {
+  Spec spec = unit_spec(nodes);
+  spec.services[0].probes[0].start_period = minutes(15);
+  return spec;
+}
+
+/// Each node is the only one of its service, with these GPUs of m2.
+Spec neighbours(const std::map<std::string, Names>& gpus) {
+  Spec spec = slow_starters({"a"});
+  spec.services.clear();
+  for (const auto& [name, its] : gpus) {
+    ServiceSpec& service = spec.services.emplace_back(slow_starters({name}).services[0]);
+    service.name = "only-" + name;
+    service.nodes[0].gpus = its;
+  }
+  return spec;
+}
+
+/// m2 reports on the nodes' processes. A restart stays open until the story ends it.
+class Host : public ToldStory {
+ public:
+  explicit Host(const Spec& spec, Sight sight = Sight::Port)
+      : ToldStory(spec), start{.boot = 1, .sight = sight} {
+    MemberFacts facts = engine.state().members.at("m2");
+    facts.allow["units"] = {"*.service"};
+    meets(facts);
+    acts[kRestartUnit] = TaskState::Open;
+    for (const ServiceSpec& service : spec.services) {
+      for (const NodeSpec& one : service.nodes) spawns(one.name);
+    }
+    live(minutes(20));
+    begin();
+  }
+
+  void reports(const std::string& name = "a", StopSign stop = StopSign::None) {
+    const bool lives = lives_[name] != 0;
+    says("m2", name,
+         {.question = kProcess,
+          .grade = lives ? Verdict::Healthy : Verdict::Down,
+          .outcome = lives ? Outcome::Pass : Outcome::Exited,
+          .host = {.stop = stop, .life = lives_[name], .start = start}});
+    waits(Duration{0});
+  }
+  void spawns(const std::string& name = "a", StopSign stop = StopSign::None) {
+    lives_[name] = ++processes_;
+    start.idle = start.memory_kill = false;
+    reports(name, stop);
+  }
+  void crashes(const std::string& name = "a") {
+    lives_[name] = 0;
+    reports(name);
+    dies(name);
+  }
+  void idles() {
+    waits(kIdleStartFor);
+    start.idle = true;
+    reports();
+  }
+  void restart_ends(const std::string& name, const TaskResult& result) {
+    const auto task = std::find_if(performed.rbegin(), performed.rend(), [&](const Task& one) {
+      return one.action == kRestartUnit && text_option(one.input, "node") == name;
+    });
+    ASSERT_NE(task, performed.rend());
+    tell(command::TaskFinished{task->key, result});
+    waits(Duration{0});
+  }
+  void start_fails(const std::string& name = "a") {
+    crashes(name);
+    restart_ends(name, {TaskState::Failed, "exit code 1", {{kStartEnded, true}}});
+  }
+  void start_succeeds(const std::string& name, Duration after) {
+    spawns(name);
+    waits(after);
+    restart_ends(name, {TaskState::Done, "", {}});
+    says("m1", name,
+         {.question = {FaultClass::Reachability, From::Each},
+          .grade = Verdict::Healthy,
+          .outcome = Outcome::Pass,
+          .ends_start = true});
+    returns(name);
+  }
+  /// Lets time pass, answers what is cancelled as a host does, and checks for dead ends.
+  void waits(Duration length) {
+    live(length);
+    for (const Effect& effect : engine.outstanding()) {
+      const auto* cancel = std::get_if<effect::Cancel>(&effect);
+      if (cancel != nullptr) tell(command::TaskFinished{cancel->key, {TaskState::InDoubt, "", {}}});
+    }
+    live(Duration{0});
+    EXPECT_EQ(dead_ends_.check(engine), "");
+    EXPECT_LE(next().text.size(), kNextActMax);
+  }
+  /// The seconds until the next restart is ordered, up to two hours.
+  int until_restart() {
+    int waited = 0;
+    for (const std::size_t before = restarts(); restarts() == before && waited < 7200; waited += 10)
+      waits(seconds(10));
+    return waited;
+  }
+  [[nodiscard]] std::size_t restarts() const { return units_of(*this, kRestartUnit).size(); }
+  [[nodiscard]] NextAct next(const std::string& name = "a") const {
+    return next_act(engine.state(), name);
+  }
+  [[nodiscard]] auto alerts_with(const std::string& words) const {
+    return std::ranges::count_if(heard, [&](const Message& one) { return core::says(one, words); });
+  }
+
+  StartReport start;
+
+ private:
+  std::map<std::string, std::uint64_t> lives_;
+  std::uint64_t processes_ = 0;
+  DeadEnds dead_ends_;
+};
+
+TEST(KeepTrying, TheOnlyNodeIsTriedEveryFiveMinutesAfterOneMoreAlert) {
+  Host host(slow_starters({"a"}));
+  host.crashes();
+  host.waits(seconds(10));
+  host.begin();
+  for (const int pause : {30, 30, 60, 120, 240, 300, 300}) {
+    host.start_fails();
+    EXPECT_EQ(host.next().at, host.now + seconds(pause));
+    EXPECT_EQ(host.until_restart(), pause);
+  }
+  ASSERT_EQ(host.heard.size(), 1U) << testing::PrintToString(host.heard);
+  EXPECT_EQ(host.alerts_with("2 restarts did not help. Fettle tries again at"), 1) << host.heard[0];
+  EXPECT_EQ(host.alerts_with("`keep_trying: false`"), 1);
+  EXPECT_TRUE(flag_option(host.performed.back().input, "lifts_start_limit"));
+  EXPECT_TRUE(flag_option(host.performed.back().input, "awaits_supervisor"));
+}
+
+TEST(KeepTrying, ThePauseGrowsToAnHourOnlyWhileAPeerServes) {
+  Spec spec = slow_starters({"a", "b"});
+  spec.services[0].nodes[1].host = "m3";
+  Host host(spec);
+  host.crashes();
+  for (const int pause : {30, 30, 60, 120, 240, 480, 960, 1920, 3600, 3600}) {
+    host.start_fails();
+    EXPECT_EQ(host.until_restart(), pause);
+  }
+  host.start_fails();
+  host.waits(minutes(1));
+  host.dies("b");
+  EXPECT_EQ(host.until_restart(), 240);
+}
+
+TEST(KeepTrying, ThreeBrokenNodesSuspendNobodysRestart) {
+  Host host(neighbours({{"a", {}}, {"b", {}}, {"c", {}}, {"d", {}}}));
+  for (const char* name : {"a", "b", "c", "d"}) {
+    host.crashes(name);
+    host.start_fails(name);
+  }
+  EXPECT_EQ(host.restarts(), 4U);
+}
+
+TEST(KeepTrying, ItWaitsWhileAnotherProcessHasThePort) {
+  Host host(slow_starters({"a"}));
+  host.crashes();
+  host.start.port_taken = true;
+  host.start_fails();
+  host.waits(minutes(30));
+  EXPECT_EQ(host.restarts(), 1U);
+  EXPECT_EQ(host.alerts_with("Another process has its port"), 1);
+  host.start.port_taken = false;
+  host.reports();
+  EXPECT_EQ(host.restarts(), 2U);
+}
+
+TEST(KeepTrying, AProxyThatAlwaysHadThePortIsNoObstacle) {
+  Host host(slow_starters({"a"}), Sight::Engine);
+  host.crashes();
+  host.start.port_taken = true;
+  host.start_fails();
+  EXPECT_EQ(host.until_restart(), 30);
+}
+
+TEST(KeepTrying, ItEndsAfterTwoStartsThatCameWithHarm) {
+  const std::map<std::string, std::function<void(Host&)>> harms{
+      {"a kill for memory", [](Host& host) { host.start.memory_kill = true; }},
+      {"a reboot", [](Host& host) { ++host.start.boot; }},
+      {"a neighbour's failure", [](Host& host) {
+         host.dies("b");
+         host.returns("b");
+       }}};
+  for (const auto& [words, harm] : harms) {
+    SCOPED_TRACE(words);
+    Spec spec = neighbours({{"a", {}}, {"b", {}}});
+    spec.services[1].builtin = BuiltIn::Isolate;
+    Host host(spec);
+    host.crashes();
+    for (const bool harmful : {true, false, false, true}) {
+      host.spawns();
+      if (harmful) harm(host);
+      host.reports();
+      host.start_fails();
+      host.until_restart();
+    }
+    EXPECT_EQ(host.restarts(), 4U);
+    EXPECT_GE(host.alerts_with("the last with " + words), 1) << testing::PrintToString(host.heard);
+  }
+}
+
+TEST(KeepTrying, AnOpenRestartIsCancelledAfterTheSecondReboot) {
+  Host host(slow_starters({"a"}));
+  host.crashes();
+  for (const NextAct::What next : {NextAct::What::Repair, NextAct::What::Operator}) {
+    ++host.start.boot;
+    host.reports();
+    EXPECT_EQ(host.next().what, next);
+  }
+}
+
+TEST(HungStart, ItIsRestartedAfterAMinuteAndThenThePatienceDoubles) {
+  Host host(slow_starters({"a"}));
+  host.crashes();
+  host.spawns();
+  host.idles();
+  ASSERT_EQ(host.restarts(), 2U);
+  EXPECT_TRUE(flag_option(host.performed.back().input, "start_hangs"));
+  EXPECT_TRUE(host.node("a").reason.starts_with("its start showed no work"));
+  for (const int patience : {120, 240}) {
+    host.spawns();
+    host.idles();
+    EXPECT_EQ(host.next().at, host.now + seconds(patience - 60));
+    EXPECT_EQ(host.until_restart(), patience - 60);
+  }
+  EXPECT_EQ(host.alerts_with("`keep_trying: false`"), 1);
+}
+
+TEST(HungStart, ItGetsTwiceTheLongestGoodStart) {
+  Host host(slow_starters({"a"}));
+  for (const int length : {200, 20}) {
+    host.crashes();
+    host.start_succeeds("a", seconds(length));
+    host.waits(hours(1));
+  }
+  host.crashes();
+  host.spawns();
+  host.idles();
+  EXPECT_EQ(host.until_restart(), 400 - 60);
+}
+
+TEST(HungStart, WorkThatResumesKeepsTheStartPeriod) {
+  Host host(slow_starters({"a"}));
+  host.crashes();
+  host.start_succeeds("a", minutes(1));
+  host.waits(hours(1));
+  host.crashes();
+  host.spawns();
+  host.idles();
+  host.start.idle = false;
+  host.reports();
+  host.waits(minutes(14));
+  EXPECT_EQ(host.restarts(), 2U);
+}
+
+TEST(HungStart, AnIdleWrapperOrAnIdleNodeThatServesIsNone) {
+  Host wrapped(slow_starters({"a"}), Sight::None);
+  wrapped.crashes();
+  wrapped.spawns();
+  wrapped.idles();
+  wrapped.waits(minutes(14));
+  EXPECT_EQ(wrapped.restarts(), 1U);
+  Host serving(slow_starters({"a"}));
+  serving.spawns();
+  serving.idles();
+  EXPECT_EQ(serving.restarts(), 0U);
+}
+
+TEST(HungStart, AnOperatorsStartThatHangsBehind503IsRestartedToo) {
+  Host host(slow_starters({"a"}));
+  host.spawns("a", StopSign::Starting);
+  for (const std::string& observer : Names(host.node("a").observers)) {
+    host.says(observer, "a",
+              {.question = {FaultClass::Reachability, From::Each},
+               .grade = Verdict::Down,
+               .outcome = Outcome::BadStatus,
+               .findings = {.unavailable = true}});
+  }
+  host.waits(kIdleStartFor);
+  EXPECT_FALSE(host.node("a").incident);
+  host.start.idle = true;
+  host.reports("a", StopSign::Starting);
+  EXPECT_EQ(host.restarts(), 1U) << host.next().text;
+}
+
+TEST(HungStart, AllPartsMustBeIdle) {
+  Spec spec = slow_starters({"a"});
+  spec.services[0].nodes[0].parts = {{"m2", "a.service"}, {"m3", "worker.service"}};
+  Host host(spec);
+  const auto worker = [&](bool idle) {
+    host.says("m3", "a",
+              {.question = kProcess,
+               .grade = Verdict::Healthy,
+               .outcome = Outcome::Pass,
+               .host = {.life = 100, .start = {.sight = Sight::Engine, .idle = idle}}});
+  };
+  worker(false);
+  host.crashes();
+  host.spawns();
+  host.idles();
+  EXPECT_FALSE(host.node("a").start.hangs);
+  worker(true);
+  EXPECT_TRUE(host.node("a").start.hangs);
+}
+
+TEST(GpuTurn, AStartWaitsForAllItsGpusAndUnknownOnesBlockNobody) {
+  Host host(neighbours({{"a", {"0"}}, {"b", {"0", "1"}}, {"c", {"1"}}, {"d", {}}}));
+  for (const char* name : {"a", "b", "c", "d"}) host.crashes(name);
+  EXPECT_EQ(units_of(host, kRestartUnit), (Names{"a.service", "c.service", "d.service"}));
+  host.start_succeeds("a", minutes(2));
+  EXPECT_TRUE(host.next("b").text.contains("c is starting on the same GPU")) << host.next("b").text;
+  host.start_fails("c");
+  EXPECT_EQ(units_of(host, kRestartUnit).back(), "b.service");
+}
+
+TEST(GpuTurn, ItEndsAfterTwiceTheLongestGoodStart) {
+  Host host(neighbours({{"a", {"0"}}, {"b", {"all"}}}));
+  host.crashes();
+  host.start_succeeds("a", seconds(100));
+  host.waits(hours(1));
+  host.spawns("a", StopSign::Starting);  // by an operator
+  host.dies("a");
+  host.crashes("b");
+  EXPECT_EQ(host.until_restart(), 200);
+}
+
+TEST(GpuTurn, AGpuOnWhichANodeWasSeenCountsAfterItsExit) {
+  Host host(neighbours({{"a", {}}, {"b", {"GPU-7"}}}));
+  ClassOpinion gpu{.question = kHardware, .grade = Verdict::Healthy, .outcome = Outcome::Pass};
+  gpu.host.gpus = {{.index = 3, .uuid = "GPU-7"}};
+  host.says("m2", "a", gpu);
+  gpu.host.gpus.clear();
+  host.says("m2", "a", gpu);
+  host.crashes("a");
+  host.crashes("b");
+  EXPECT_EQ(host.restarts(), 1U);
+}
+
+}  // namespace fettle::core::starts_test
