@@ -3,7 +3,9 @@
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/standing.h"
+#include "core/health/starts.h"
 #include "core/health/votes.h"
+#include "core/model/start_times.h"
 
 namespace fettle::core {
 
@@ -21,6 +23,9 @@ std::optional<AppliedLimit> reported_limit(const NodeState& node) {
 AppliedLimit hang_limit_of(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   const ServiceSpec& service = *find_service(state.spec, node.service);
+  if (start_may_hang(state, node)) {
+    return {HangLimit::IdleStart, start_patience(kIdleStartFor, node.start.hung_restarts)};
+  }
   if (has_idle_processes(node) && count_finding(node, kProcess, &Findings::frozen) == 0) {
     return {HangLimit::Idle, row_of(HangLimit::Idle).length};
   }

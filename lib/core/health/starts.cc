@@ -137,17 +137,10 @@ void note_service(const State& state, const ServiceSpec& service, NodeState& nod
   start.hung_restarts = 0;
 }
 
-/// A new version has not served before, and an operator's work may hold a start up on purpose.
-bool may_hang(const State& state, const NodeState& node) {
-  const bool seen = node.start.sight != Sight::None || FETTLE_MUTANT(core_unseen_start_hangs);
-  return node.proven && seen && is_loading(node) && !node.work && !needs_more_than_restart(node) &&
-         open_rollout(state, node.service) == nullptr;
-}
-
 void follow_idleness(Applying& ap, NodeState& node, bool idle) {
   NodeStart& start = node.start;
   const Time now = ap.state.now;
-  if (!idle || !may_hang(ap.state, node)) {
+  if (!idle || !start_may_hang(ap.state, node)) {
     start.idle_since = start.hangs_at = kNever;
     start.hangs = false;
     return;
@@ -207,7 +200,9 @@ void follow_start(Applying& ap, const ServiceSpec& service, const std::string& n
   if (serves) {
     note_service(ap.state, service, node);
     remember_gpus(node, *spec);
-    if (lives) start.sight = processes.sight;
+    // After a boot the verdict is that from before, and the host has seen nothing yet.
+    if (lives && (start.phase == Phase::Over || processes.sight > start.sight))
+      start.sight = processes.sight;
   }
   follow_idleness(ap, node, verdict == Verdict::Down && processes.idle);
 
@@ -219,6 +214,13 @@ void follow_start(Applying& ap, const ServiceSpec& service, const std::string& n
 bool is_loading(const NodeState& node) {
   return node.start.phase == NodeStart::Phase::Loading && starts::is_unready(node) &&
          !has_no_process(node);
+}
+
+/// A new version has not served before, and an operator's work may hold a start up on purpose.
+bool start_may_hang(const State& state, const NodeState& node) {
+  const bool seen = node.start.sight != Sight::None || FETTLE_MUTANT(core_unseen_start_hangs);
+  return node.proven && seen && is_loading(node) && !node.work && !needs_more_than_restart(node) &&
+         open_rollout(state, node.service) == nullptr;
 }
 
 bool has_no_process(const NodeState& node) {

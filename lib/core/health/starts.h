@@ -22,6 +22,8 @@ inline Time start_due(const NodeState& node) {
 
 /// The node's process lives and has not served yet, and its health probes fail.
 bool is_loading(const NodeState& node);
+/// The node is loading, and idle processes would confirm that its start hangs.
+bool start_may_hang(const State& state, const NodeState& node);
 /// A host that can see the node's process reports that it has ended, and has no successor.
 bool has_no_process(const NodeState& node);
 /// The node has no process, and something else accepts connections at the port that it owned.

@@ -35,13 +35,16 @@ constexpr Duration pause_after_failed_restarts(std::uint32_t failed, bool servic
                  longest_back_off(service_serves));
 }
 
-/// When a start counts as hung if it stays idle. `hung_before`: how many hung starts were restarted
-/// since the node last served.
+/// A time of patience with a start, after `hung_before` hung starts in a row were restarted.
+constexpr Duration start_patience(Duration at_first, std::uint32_t hung_before) {
+  return doubled(at_first, hung_before, std::chrono::hours(48));
+}
+
+/// When a start counts as hung if it stays idle.
 constexpr Time start_hangs_at(Time began, Time idle_since, Duration longest_good,
                               std::uint32_t hung_before) {
-  constexpr Duration kPatienceMax = std::chrono::hours(48);
-  return std::max(idle_since + doubled(kIdleStartFor, hung_before, kPatienceMax),
-                  began + doubled(2 * longest_good, hung_before, kPatienceMax));
+  return std::max(idle_since + start_patience(kIdleStartFor, hung_before),
+                  began + start_patience(2 * longest_good, hung_before));
 }
 
 /// How long a start keeps other starts off its GPUs at most.

@@ -29,9 +29,15 @@ Incident* incident_restarted_by(State& state, const Run& run) {
   return &state.incidents.at(*run.incident);
 }
 
-/// How long a process may go on loading. It grows, so that a very slow start ends at last.
-Duration slowest_start(const Incident& incident) {
-  return doubled(kSlowestStart, std::max(restarts_in_vain(incident), 1U) - 1, kRestartBackOffMax);
+/// Until when the node's newest process may go on loading; its supervisor may have started it late
+/// in the last restart. The time grows with each restart, so that a very slow start ends at last.
+Time loads_until(const State& state, const Incident& incident) {
+  const NodeState& node = state.nodes.at(incident.node);
+  const Time ordered = incident.own_restarts.newest;
+  const Duration length =
+      doubled(kSlowestStart, restarts_in_vain(incident) - 1, kRestartBackOffMax);
+  return (is_loading(node) ? std::max(ordered, node.start.began) : ordered) +
+         std::max(length, start_period_of(*find_service(state.spec, node.service)));
 }
 
 std::optional<NoRestart> why_not_again(const State& state, const Incident& incident) {
@@ -62,7 +68,7 @@ std::optional<Hold> retry_hold(const State& state, const Incident& incident) {
             "the restart of " + incident.node + " did not help, so the next one waits " +
                 to_string(pause),
             std::max(own.newest, own.failed) + pause};
-  const Time loaded = own.newest + slowest_start(incident);
+  const Time loaded = loads_until(state, incident);
   const bool may_load =
       node.cause_of.from == From::Each && !own.exited && !node.start.hangs && !has_no_process(node);
   if (may_load && loaded > hold.until)
@@ -204,11 +210,10 @@ Time fault_began(const State& state, const Incident& incident) {
            std::ranges::any_of(run.steps, restarted);
   });
   const Time failed = in_vain == nullptr ? began : std::max(began, in_vain->finished);
-  // A supervisor may have made another start shortly before that run failed.
+  // A supervisor may have made another start shortly before that run failed of an exit.
   const NodeState& node = state.nodes.at(incident.node);
-  const bool is_young = is_loading(node) && node.cause_of.from == From::Each &&
-                        incident.own_restarts.exited &&
-                        state.now < node.start.began + slowest_start(incident);
+  const bool is_young =
+      is_loading(node) && node.cause_of.from == From::Each && incident.own_restarts.exited;
   return is_young ? std::min(failed, node.start.began) : failed;
 }
 

@@ -2,6 +2,7 @@
 // against planted defects too (tests/sim/mutants).
 #include <gtest/gtest.h>
 
+#include "core/health/hang_limit.h"
 #include "core/repair/next/next_act.h"
 #include "tests/support/dead_ends.h"
 #include "tests/support/told_story.h"
@@ -238,6 +239,8 @@ TEST(HungStart, ItIsRestartedAfterAMinuteAndThenThePatienceDoubles) {
     host.spawns();
     host.idles();
     EXPECT_EQ(host.next().at, host.now + seconds(patience - 60));
+    EXPECT_EQ(hang_limit_of(host.engine.state(), "a"),
+              (AppliedLimit{HangLimit::IdleStart, seconds(patience)}));
     EXPECT_EQ(host.until_restart(), patience - 60);
   }
   EXPECT_EQ(host.alerts_with("`keep_trying: false`"), 1);
@@ -298,6 +301,23 @@ TEST(HungStart, AnOperatorsStartThatHangsBehind503IsRestartedToo) {
   host.start.idle = true;
   host.reports("a", StopSign::Starting);
   EXPECT_EQ(host.restarts(), 1U) << host.next().text;
+}
+
+TEST(HungStart, WhatItsHostSawBeforeARebootStillCounts) {
+  Host host(slow_starters({"a"}));
+  host.start = {.boot = 2};
+  host.spawns("a", StopSign::Starting);
+  host.dies("a");
+  host.idles();
+  EXPECT_TRUE(flag_option(host.performed.back().input, "start_hangs"));
+}
+
+TEST(KeepTrying, ASupervisorsLateStartGetsAWholeStartPeriod) {
+  Host host(slow_starters({"a"}));
+  host.crashes();
+  host.waits(minutes(14));
+  host.spawns();
+  EXPECT_EQ(host.until_restart(), 15 * 60);
 }
 
 TEST(HungStart, AllPartsMustBeIdle) {
