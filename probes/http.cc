@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "probes/asker.h"
+#include "probes/canary/model_list.h"
 #include "probes/json_place.h"
 
 namespace fettle::probes {
@@ -69,6 +70,12 @@ class HttpProbe final : public Probe {
       outcome = missing.empty() ? core::Outcome::Pass : core::Outcome::BadBody;
     }
     const bool lacks = outcome == core::Outcome::BadBody;
+    if (lacks && path_.ends_with("/models")) {
+      const auto list = parse_model_list(answer.body);
+      if (list && list->models.empty()) {
+        return asker_.look().answer(core::Outcome::WrongModel, kListsNoModel, std::move(readings));
+      }
+    }
     asker_.look().answer(outcome, lacks ? missing : "status " + std::to_string(status),
                          std::move(readings));
   }

@@ -400,7 +400,7 @@ class InferenceProbe final : public Probe {
     const auto named = look.readings.find("model");
     const bool unlisted = choice_.model.empty() && named != look.readings.end();
     return PassedCanary{.model = unlisted ? core::to_string(named->second) : choice_.model,
-                        .on_demand = router || choice_.server == Server::Ollama,
+                        .on_demand = choice_.loads_on_demand(),
                         .prefix = root_.prefix,
                         .query = router ? "?autoload=false" : "",
                         .load_options = dump_json(choice_.load_options),

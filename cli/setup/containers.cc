@@ -3,7 +3,7 @@
 #include <ranges>
 
 #include "base/text.h"
-#include "cli/setup/listeners.h"
+#include "cli/setup/engine_ports.h"
 #include "core/model/ip_range.h"
 
 namespace fettle::cli::setup {
@@ -101,11 +101,12 @@ bool is_monitor_of(int pid, const ProcessTable& processes, const Container& cont
          runs_program(processes.at(pid).arguments, "conmon");
 }
 
-/// The port of `--port`, else the engine's default. Absent: it runs no known engine.
+/// The port of `--port`, else the engine's default, unless it is seen to listen at another one.
+/// Absent: it runs no known engine.
 std::optional<std::uint16_t> engine_port(const Container& container) {
   static const std::vector<std::pair<std::string, std::uint16_t>> kDefaults{
-      {"triton", 8000},       {"text-generation", 80}, {"sglang", 30000},
-      {"llama-server", 8080}, {"ollama", 11434},       {"vllm", 8000}};
+      {"triton", 8000},  {"text-generation", 80}, {"sglang", 30000},   {"llama-server", 8080},
+      {"ollama", 11434}, {"vllm", 8000},          {"llama-swap", 8080}};
   const std::string text = lower_case(command_and_image(container));
   const auto engine =
       std::ranges::find_if(kDefaults, [&](const auto& one) { return text.contains(one.first); });
@@ -115,6 +116,10 @@ std::optional<std::uint16_t> engine_port(const Container& container) {
     if (!has({"--port", "--http-port"}, words[i - 1])) continue;
     const auto named = core::parse_address("host:" + words[i]);
     return named ? std::optional(named->port) : std::nullopt;
+  }
+  if (container.listening.contains(engine->second)) return engine->second;
+  for (const std::uint16_t port : container.listening) {
+    if (may_be_engine({.address = {"", port}, .command = text})) return port;
   }
   return engine->second;
 }
@@ -217,6 +222,19 @@ void find_wrapping_units(Containers& containers, const ProcessTable& processes,
   for (const auto& [unit, wrapper] : by_unit) {
     if (wrapper.containers.size() != 1 || !wrapper.pids.contains(main_pid_of(unit))) continue;
     (*wrapper.containers.begin())->unit = unit;
+  }
+}
+
+void find_swapped(Containers& containers, const ProcessTable& processes) {
+  const auto parent_of = [&](int pid) {
+    return processes.contains(pid) ? processes.at(pid).parent : 0;
+  };
+  const auto is_swapper = [&](int pid) {
+    return processes.contains(pid) && runs_program(processes.at(pid).arguments, "llama-swap");
+  };
+  for (const auto& [pid, process] : processes) {
+    if (!is_swapper(process.parent) && !is_swapper(parent_of(process.parent))) continue;
+    for (Container& one : containers) one.is_swapped |= is_client_of(process.arguments, one);
   }
 }
 

@@ -46,8 +46,10 @@ struct Container {
   std::string no_restart;  // why the runtime's list forbids a restart, as a predicate
 
   std::map<std::string, std::string> labels;
-  std::uint32_t number = 0;    // among the replicas of its Compose service; 0: it has none
-  bool joins_network = false;  // it lives in the network namespace of another container
+  std::uint32_t number = 0;           // among the replicas of its Compose service; 0: it has none
+  bool joins_network = false;         // it lives in the network namespace of another container
+  std::set<std::uint16_t> listening;  // the ports in its network namespace, without loopback
+  bool is_swapped = false;            // llama-swap runs it, and stops it for another model
 
   /// Its Compose service has other containers too.
   bool is_replica() const { return !service.empty() && spec_name == name; }
@@ -67,6 +69,9 @@ void share_networks(Containers& containers);
 /// Sets `unit` where a unit's main process is the container's monitor or an attached client.
 void find_wrapping_units(Containers& containers, const ProcessTable& processes,
                          const std::function<int(const std::string& unit)>& main_pid_of);
+
+/// Sets `is_swapped` where llama-swap is the parent or grandparent of an attached client.
+void find_swapped(Containers& containers, const ProcessTable& processes);
 
 /// The container whose first process is `pid` or its ancestor. Null: none. A process of
 /// `docker exec` has none, and would not come back after a restart.

@@ -80,7 +80,14 @@ std::pair<std::string, std::string> engine_of(const Answers& answers) {
     return {"tgi", "/info names this engine"};
   }
   if (text_in(answers, "/v1/models", "/object") == "list") {
-    const bool ollama = !text_in(answers, "/api/version", "/version").empty();
+    if (owner == "organization_owner" ||
+        text_in(answers, "/props", "/error").starts_with("Unexpected endpoint")) {
+      return {"lmstudio", "the server responds as LM Studio does"};
+    }
+    // A canary would swap models at a llama-swap whose list does not show the loaded one.
+    const bool hides_loaded =
+        owner == "llama-swap" && text_in(answers, "/v1/models", "/data/0/status/value").empty();
+    const bool ollama = !text_in(answers, "/api/version", "/version").empty() && !hides_loaded;
     if (ollama) return {"ollama", "/api/version and /v1/models respond as Ollama does"};
     return {"generic", "/v1/models lists models, but names no known engine"};
   }
@@ -150,7 +157,8 @@ Identity identify(const Answers& answers) {
   Identity identity{.answers = !answers.empty()};
   std::tie(identity.engine, identity.evidence) = engine_of(answers);
   const ModelList models = read_model_list(body_of(answers, "/v1/models"));
-  identity.several_models = models.several || is_router(answers) || identity.engine == "ollama";
+  identity.several_models =
+      models.several || is_router(answers) || has({"ollama", "lmstudio"}, identity.engine);
   if (!identity.several_models && !has({"", "generic"}, identity.engine)) {
     identity.model = models.only;
   }
@@ -158,6 +166,9 @@ Identity identify(const Answers& answers) {
   identity.needs_key = !identity.refusal.empty();
   identity.hidden_by_key = identity.engine.empty() && refuses_as_engine(answers);
   identity.lacks_metrics = models.lacks_metrics || lacks_metrics(answers, identity.engine);
+  const bool has_slots = identity.engine == "llamacpp" && !models.lacks_slots &&
+                         property(answers, "endpoint_slots").value_or(true);
+  identity.lacks_progress = identity.lacks_metrics && !has_slots;
   const int listed = status_of(answers, "/v1/models");
   identity.lacks_health = listed == kOk && status_of(answers, "/health") == kNotFound;
   identity.is_litellm = is_litellm(answers);
@@ -181,6 +192,7 @@ void identify_by_command(const std::string& command, Identity& identity) {
     identity.evidence = "the server's command names this engine";
     identity.hidden_by_key = false;
     identity.lacks_metrics = true;  // they need no key, and would have named it
+    identity.lacks_progress = true;
     return;
   }
 }

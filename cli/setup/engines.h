@@ -48,9 +48,10 @@ struct Identity {
   bool needs_key = false;
   bool lacks_health = false;  // it lists models, and has no /health
   bool is_litellm = false;
-  std::string refusal;         // why it needs a key: "status 401 at /props"
-  bool hidden_by_key = false;  // it refuses requests as engines do, and does not tell which it is
-  bool lacks_metrics = false;  // its engine's metrics are turned off
+  std::string refusal;          // why it needs a key: "status 401 at /props"
+  bool hidden_by_key = false;   // it refuses requests as engines do, and does not tell which it is
+  bool lacks_metrics = false;   // its engine's metrics are turned off
+  bool lacks_progress = false;  // and it has no /slots either
   bool several_models = false;
   std::optional<Tls> tls;    // absent: plain HTTP
   std::string key_source;    // where the server got its key: "VLLM_API_KEY of the container chat"

@@ -9,6 +9,7 @@
 #include "cli/setup/look.h"
 #include "core/model/allow.h"
 #include "core/model/container_name.h"
+#include "core/model/ip_range.h"
 #include "io/clients/container_answers.h"
 #include "io/clients/http_client.h"
 #include "io/loop/files.h"
@@ -150,6 +151,9 @@ class RuntimeReader {
     container.podman = podman_;
     container.root = "/proc/" + std::to_string(state->pid) + "/root";
     take_details(body, container);
+    for (const auto& [inode, at] : read_listening("/proc/" + std::to_string(state->pid))) {
+      if (!core::is_loopback(at.host)) container.listening.insert(at.port);
+    }
     if (const std::string compose = io::compose_service_of(listed);
         core::is_container_name(compose)) {
       container.project = compose.substr(0, compose.find('/'));
@@ -257,6 +261,7 @@ void find_containers(const Options& options, const ProcessTable& processes, Foun
   std::set<std::string> names;
   for (const std::string& socket : sockets) take_runtime(socket, names, found);
   share_networks(found.containers);
+  find_swapped(found.containers, processes);
   find_wrapping_units(found.containers, processes,
                       [](const std::string& unit) { return main_pid_of(unit).value_or(0); });
 }

@@ -49,7 +49,8 @@ bool runs_compose(const Words& arguments) {
 }  // namespace
 
 bool names_engine(const std::string& text) {
-  const Words names{"vllm", "sglang", "triton", "text-generation", "llama-server", "ollama"};
+  const Words names{"vllm",   "sglang",     "triton",   "text-generation", "llama-server",
+                    "ollama", "llama-swap", "lmstudio", "lm-studio",       "llmster"};
   const std::string lower = lower_case(text);
   return std::ranges::any_of(names, [&](const std::string& name) { return lower.contains(name); });
 }
@@ -122,17 +123,6 @@ bool runs_program(const Words& arguments, const std::string& name) {
     if (!program.starts_with("python") && !program.starts_with('-')) return program == name;
   }
   return false;
-}
-
-bool may_be_engine(const Listener& listener) {
-  if (listener.command.empty() || is_proxy(listener.command)) return false;
-  if (listener.command.contains("ollama runner")) return false;  // Ollama's own short-lived child
-  const std::string port = std::to_string(listener.address.port);
-  if (has({"8000", "11434", "30000"}, port)) return true;
-  const std::string command = joined(split(listener.command, " ="), " ") + " ";
-  const bool named =
-      command.contains(" --port " + port + " ") || command.contains(" --http-port " + port + " ");
-  return names_engine(command) && (named || has({"80", "3000", "8080"}, port));
 }
 
 bool owns_unit(const Listener& listener, const std::string& main_pid,

@@ -1,5 +1,5 @@
-// Listeners: reads what /proc says about listening programs. Decides which of them may be asked,
-// and which unit may be restarted for one. Pure.
+// Listeners: reads what /proc says about listening programs, and decides which unit may be
+// restarted for one. Pure.
 #pragma once
 
 #include <map>
@@ -12,9 +12,11 @@ namespace fettle::cli::setup {
 struct Listener {
   core::Address address;  // `0.0.0.0` and `::` stand for every address
   Words pids;             // of the processes that hold the socket
-  std::string command;    // of the first one, with blanks between the arguments
+  std::string command;    // of the one that opened it, with blanks between the arguments
   std::string unit;       // the system service that it runs in; empty: none
   std::string container;  // the ID of the container that it runs in; empty: none
+  Words ancestors;        // the pids of its parent, that one's parent, and so on
+  std::uint16_t configured_port = 0;  // in the engine's configuration file; 0: none
 };
 
 /// The listening sockets in /proc/net/tcp or tcp6, by inode.
@@ -43,10 +45,6 @@ bool is_container_client(const Words& arguments);
 
 /// The argument or variable that gives an engine its API key, without the key. Empty: none does.
 std::string key_source_in(const std::string& command, const Words& variables);
-
-/// True if the port is probably an engine's HTTP port. Other ports must not be asked: stray bytes
-/// can crash a job at the ports of NCCL or torch.distributed.
-bool may_be_engine(const Listener& listener);
 
 /// True if the listener's unit exists to run this server. False for docker.service, cron.service
 /// or a proxy: a restart of those would hit other programs.

@@ -6,8 +6,10 @@
 #include <filesystem>
 #include <set>
 
+#include "base/text.h"
 #include "cli/commands/service.h"
 #include "cli/setup/ask.h"
+#include "cli/setup/engine_ports.h"
 #include "cli/setup/find_balancers.h"
 #include "cli/setup/find_containers.h"
 #include "cli/setup/first_balancer.h"
@@ -99,10 +101,28 @@ Status look_at_haproxy(const Options& options, Found& found) {
   return {};
 }
 
+Words ancestors_of(const ProcessTable& processes, int pid) {
+  constexpr std::size_t kAncestorsMax = 64;
+  Words pids;
+  while (pids.size() < kAncestorsMax && processes.contains(pid)) {
+    pid = processes.at(pid).parent;
+    pids.push_back(std::to_string(pid));
+  }
+  return pids;
+}
+
+std::uint16_t configured_port_of(const std::string& process, const std::string& command) {
+  const std::string file = config_file_in(command);
+  if (file.empty()) return 0;
+  const std::string path = process + (file.starts_with('/') ? "/root" : "/cwd/") + file;
+  struct stat entry{};  // any user can name a pipe or a file of the kernel, which would block
+  if (stat(path.c_str(), &entry) != 0 || !S_ISREG(entry.st_mode) || entry.st_size == 0) return 0;
+  return port_in_config(io::read_file(path, spec::kFileBytesMax).value_or(""));
+}
+
 std::vector<Listener> find_listeners(const Containers& containers, const ProcessTable& processes) {
   std::map<std::string, Listener> by_link;  // as in /proc/PID/fd
-  const std::string table = read_proc("/proc/net/tcp") + read_proc("/proc/net/tcp6");
-  for (const auto& [inode, address] : parse_listening(table)) {
+  for (const auto& [inode, address] : read_listening("/proc/self")) {
     by_link["socket:[" + inode + "]"].address = address;
   }
   for (const std::string& process : io::glob("/proc/[0-9]*")) {
@@ -113,8 +133,11 @@ std::vector<Listener> find_listeners(const Containers& containers, const Process
       if (held == by_link.end()) continue;
       Listener& listener = held->second;
       listener.pids.push_back(process.substr(process.rfind('/') + 1));
-      if (listener.pids.size() > 1) continue;
+      // A child inherits its parent's sockets, and may be listed before it.
+      if (listener.pids.size() > 1 && !has(listener.ancestors, listener.pids.back())) continue;
       listener.command = joined(arguments_of(process), " ");
+      listener.ancestors = ancestors_of(processes, pid_of(process));
+      listener.configured_port = configured_port_of(process, listener.command);
       listener.unit = unit_in(read_proc(process + "/cgroup"));
       const Container* container = container_of(containers, processes, pid_of(process));
       if (container != nullptr) listener.container = container->id;
@@ -165,6 +188,7 @@ void take_container(const Container& container, Asked& asked) {
 struct Visited {
   std::set<std::uint16_t> ports;
   std::set<const Container*> containers;
+  std::map<core::Address, const Listener*> listeners;
 };
 
 void visit(const Servers& servers, const std::vector<Listener>& listeners, Visited& visited,
@@ -182,7 +206,10 @@ void visit(const Servers& servers, const std::vector<Listener>& listeners, Visit
     if (container == nullptr && listener != nullptr && !listener->container.empty()) {
       container = &*std::ranges::find(containers, listener->container, &Container::id);
     }
-    if (listener != nullptr) visited.ports.insert(address.port);
+    if (listener != nullptr) {
+      visited.ports.insert(address.port);
+      visited.listeners[address] = listener;
+    }
     if (container != nullptr) {
       visited.containers.insert(container);
       take_container(*container, asked);
@@ -197,7 +224,7 @@ void add_container_servers(const Options& options, Visited& visited, Found& foun
                            Servers& servers) {
   for (const Container& container : found.containers) {
     for (const PublishedPort& port : container.ports) visited.ports.insert(port.host.port);
-    if (visited.containers.contains(&container)) continue;
+    if (visited.containers.contains(&container) || container.is_swapped) continue;
     if (std::string note = note_if_unpublished(found.containers, container); !note.empty()) {
       found.notes.push_back(std::move(note));
     }
@@ -230,6 +257,20 @@ void add_pool_servers(const Options& options, Found& found, Servers& servers) {
   }
 }
 
+/// Leaves out each of the `unnamed` servers that was started by an unknown program which lists
+/// models itself. That is a swapper or a router, and users talk to it.
+void drop_children(const Servers& unnamed, const Visited& visited, Found& found) {
+  for (const auto& [parent, starter] : visited.listeners) {
+    if (!has({"generic", "ollama", "lmstudio"}, found.servers.at(parent).identity.engine)) continue;
+    for (const auto& [child, listener] : visited.listeners) {
+      if (!unnamed.contains(child) || !is_started_by(*listener, *starter)) continue;
+      if (listener->command == starter->command || std::erase(found.loose, child) == 0) continue;
+      found.notes.push_back(to_string(child) + " is left out, because the server at " +
+                            to_string(parent) + " started it. To watch it, pass --node.");
+    }
+  }
+}
+
 Status look_at_servers(const Options& options, const std::vector<Listener>& listeners,
                        Found& found) {
   Servers servers;
@@ -256,12 +297,14 @@ Status look_at_servers(const Options& options, const std::vector<Listener>& list
   if (!options.backends.empty()) return {};
   servers.clear();
   add_container_servers(options, visited, found, servers);
-  for (const Listener& listener : listeners) {
-    core::Address at = listener.address;
+  for (const Listener* listener : listeners_to_query(listeners)) {
+    core::Address at = listener->address;
     if (servers.size() >= kUnnamedMax) break;
-    if (!may_be_engine(listener) || !visited.ports.insert(at.port).second) continue;
+    if (!visited.ports.insert(at.port).second) continue;
+    const auto container = std::ranges::find(found.containers, listener->container, &Container::id);
+    if (container != found.containers.end() && container->is_swapped) continue;
     // Any user can listen, and could then page people.
-    if (options.yes && listener.unit.empty() && listener.container.empty()) {
+    if (options.yes && listener->unit.empty() && listener->container.empty()) {
       found.notes.push_back(to_string(at) + " is not a system service. To watch it, pass --node.");
       continue;
     }
@@ -272,6 +315,12 @@ Status look_at_servers(const Options& options, const std::vector<Listener>& list
     found.loose.push_back(at);
   }
   visit(servers, listeners, visited, found);
+  drop_children(servers, visited, found);
+  if (const Words ports = unexplained_ports(listeners, visited.ports); !ports.empty()) {
+    found.notes.push_back("An engine may listen at port " + few(ports) +
+                          ", but setup cannot tell whether that is its HTTP port. If it is, pass "
+                          "--node HOST:PORT.");
+  }
   return {};
 }
 
@@ -289,6 +338,10 @@ Words find_gpus() {
 
 std::string read_proc(const std::string& path) {
   return io::read_file(path, kProcBytesMax).value_or("");
+}
+
+std::map<std::string, core::Address> read_listening(const std::string& process) {
+  return parse_listening(read_proc(process + "/net/tcp") + read_proc(process + "/net/tcp6"));
 }
 
 Words arguments_of(const std::string& process) {

@@ -23,4 +23,7 @@ int pid_of(const std::string& process);
 /// 0: the unit has no main process. Absent: systemd does not tell.
 std::optional<int> main_pid_of(const std::string& unit);
 
+/// The listening TCP sockets in the network namespace of `/proc/PID`, by inode.
+std::map<std::string, core::Address> read_listening(const std::string& process);
+
 }  // namespace fettle::cli::setup

@@ -30,6 +30,11 @@ bool starts_without_metrics(const json& model) {
          std::ranges::none_of(arguments, [](const json& one) { return one == "--metrics"; });
 }
 
+bool starts_without_slots(const json& model) {
+  return std::ranges::any_of(field(field(model, "status"), "args"),
+                             [](const json& one) { return one == "--no-slots"; });
+}
+
 /// vLLM lists each `--served-model-name`, all with the path of the weights as their `root`.
 bool is_alias(const json& model, const json& other) {
   const json& root = field(model, "root");
@@ -42,7 +47,8 @@ ModelList read_model_list(const std::string& body) {
   const json document = json::parse(body, nullptr, false);
   const json& models = field(document, "data");
   if (!models.is_array() || models.empty()) return {};
-  ModelList list{.lacks_metrics = std::ranges::all_of(models, starts_without_metrics)};
+  ModelList list{.lacks_metrics = std::ranges::all_of(models, starts_without_metrics),
+                 .lacks_slots = std::ranges::all_of(models, starts_without_slots)};
   const json* first = nullptr;
   for (const json& model : models) {
     const json& id = field(model, "id");

@@ -13,6 +13,7 @@ struct ModelList {
   bool several = false;  // several models, or a router's list of any length
   /// A llama.cpp router that starts all its models without `--metrics`.
   bool lacks_metrics = false;
+  bool lacks_slots = false;   // one that starts them all with `--no-slots`
   std::set<std::string> ids;  // all that it lists, shortened if they are very long
 };
 

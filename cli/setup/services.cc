@@ -267,15 +267,11 @@ void add_access_notes(const Service& service, Words& notes) {
 void add_metrics_note(const Service& service, Words& notes) {
   std::map<std::string, Words> without;  // nodes, by engine
   for (const Node& node : service.nodes) {
-    if (node.asked.identity.lacks_metrics) without[node.asked.identity.engine].push_back(node.name);
+    if (node.asked.identity.lacks_progress)
+      without[node.asked.identity.engine].push_back(node.name);
   }
   for (const auto& [engine, nodes] : without) {
     notes.push_back("No metrics at " + few(nodes) + ". " + core::metrics_advice(engine));
-  }
-  if (without.empty() && service.identity.engine == "llamacpp" && service.identity.needs_key) {
-    notes.push_back(service.name +
-                    ": The key hides whether llama-server runs with `--metrics`. `fettle doctor` "
-                    "tells once the key is in place.");
   }
 }
 

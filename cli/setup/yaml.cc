@@ -73,6 +73,30 @@ std::string nodes_yaml(const std::string& member, const Service& service) {
   return text;
 }
 
+std::string generic_probes_yaml(const Service& service) {
+  if (service.identity.is_litellm) {
+    return choice(4, "LiteLLM's /health sends a request to each of its models, paid ones too.",
+                  std::string("probes: [{name: live, path: ") + kLiteLlmHealth + "}]");
+  }
+  std::string probes;
+  if (service.identity.lacks_health) {
+    probes += choice(6, "A server has no /health.", "- {name: live, kind: http, path: /v1/models}");
+  }
+  const auto has_short_list = [](const Node& node) {
+    constexpr std::size_t kListedMax = 32;  // an `http` probe reads 64 KiB
+    const std::size_t listed = node.asked.identity.listed_ids.size();
+    return listed > 0 && listed <= kListedMax;
+  };
+  if (std::ranges::all_of(service.nodes, has_short_list)) {
+    probes += choice(6,
+                     "Alerts if a node lists no model. Remove this if it lists none while it is "
+                     "idle. With `affects: down`, Fettle also restarts it.",
+                     "- {name: models, kind: http, path: /v1/models, json: {model: /data/0/id},\n"
+                     "         interval: 10s, timeout: 10s, affects: degraded}");
+  }
+  return probes.empty() ? "" : "    probes:\n" + probes;
+}
+
 std::string engine_yaml(const Service& service) {
   const Identity& is = service.identity;
   std::string text =
@@ -88,13 +112,7 @@ std::string engine_yaml(const Service& service) {
     text += choice(4, "From /v1/models. Another model is a fault, so edit this before you switch.",
                    "model: {id: " + scalar(is.model) + "}");
   }
-  if (is.engine == "generic" && is.is_litellm) {
-    text += choice(4, "LiteLLM's /health sends a request to each of its models, paid ones too.",
-                   std::string("probes: [{name: live, path: ") + kLiteLlmHealth + "}]");
-  } else if (is.engine == "generic" && is.lacks_health) {
-    text += choice(4, "A server has no /health.",
-                   "probes: [{name: live, kind: http, path: /v1/models}]");
-  }
+  if (is.engine == "generic") text += generic_probes_yaml(service);
   if (is.tls) text += choice(4, tls_advice(service.name, *is.tls), tls_line(service.name, *is.tls));
   if (service.has_key) {
     return text + choice(4, std::string("The probes send the key in ") + kKeyPath + ".",

@@ -136,7 +136,7 @@ std::vector<std::string> about_server(const Server& server, bool has_key) {
     lines.push_back(server.name + " asks for an API key (" + is.refusal +
                     "). Set FETTLE_API_KEY or pass --api-key-file, or no response is continued.");
   }
-  if (is.lacks_metrics) {
+  if (is.lacks_progress) {
     lines.push_back(server.name + " has no metrics. " + core::metrics_advice(is.engine));
   }
   for (std::string& line : lines) line = printable(line);

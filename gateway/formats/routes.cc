@@ -127,14 +127,14 @@ constexpr KnownPath kKnownPaths[] = {
     {"POST", "/v1/chat/completions/input_tokens", kOtherPath, Api::Other, "llamacpp"},
     {"GET", "/props", kOtherPath, Api::Other, "llamacpp"},
     {"GET", "/v1/health", kOtherPath, Api::Other, "llamacpp"},
-    // LM Studio has no profile of its own. Its /api/v1/chat stores the answer, and may run tools.
-    {"POST", "/api/v0/chat/completions", kInferencePath, Api::Chat, "generic"},
-    {"POST", "/api/v0/completions", kInferencePath, Api::Completions, "generic"},
-    {"POST", "/api/v0/embeddings", kInferencePath, Api::Other, "generic"},
-    {"POST", "/api/v1/chat", kOtherPath, Api::Other, "generic"},
-    {"GET", "/api/v0/models", Route::Is::ModelList, Api::Other, "generic"},
-    {"GET", "/api/v0/models/+", kOtherPath, Api::Other, "generic"},
-    {"GET", "/api/v1/models", kOtherPath, Api::Other, "generic"},
+    // LM Studio's /api/v1/chat stores the answer, and may run tools.
+    {"POST", "/api/v0/chat/completions", kInferencePath, Api::Chat, "lmstudio"},
+    {"POST", "/api/v0/completions", kInferencePath, Api::Completions, "lmstudio"},
+    {"POST", "/api/v0/embeddings", kInferencePath, Api::Other, "lmstudio"},
+    {"POST", "/api/v1/chat", kOtherPath, Api::Other, "lmstudio"},
+    {"GET", "/api/v0/models", Route::Is::ModelList, Api::Other, "lmstudio"},
+    {"GET", "/api/v0/models/+", kOtherPath, Api::Other, "lmstudio"},
+    {"GET", "/api/v1/models", kOtherPath, Api::Other, "lmstudio"},
 };
 
 /// vLLM checks its key only below `/v1`, `/v2`, `/inference` and `/cohere`.
@@ -142,7 +142,8 @@ constexpr std::string_view kOpenAtVllm[] = {"/invocations", "/generative_scoring
                                             "/rerank",      "/classify",           "/pooling",
                                             "/tokenize",    "/detokenize"};
 /// Any other profile may be that of a vLLM.
-constexpr std::string_view kOtherEngines[] = {"llamacpp", "ollama", "sglang", "tgi", "triton"};
+constexpr std::string_view kOtherEngines[] = {"llamacpp", "lmstudio", "ollama",
+                                              "sglang",   "tgi",      "triton"};
 
 /// No server or proxy can read it as another path: no dot segment, escape, `;` or backslash.
 bool is_plain_segment(std::string_view segment) {

@@ -73,7 +73,10 @@ Intake::Intake(Services& services, const std::string& listener, RequestHead head
 
 bool Intake::passes_at(const Service& service) const {
   const Route& route = request_->route;
-  const bool fits_engine = route.engine.empty() || route.engine == service.config()->engine;
+  const std::string& engine = service.config()->engine;
+  // Specs from before LM Studio had a profile call it `generic`.
+  const bool fits_engine = route.engine.empty() || route.engine == engine ||
+                           (route.engine == "lmstudio" && engine == "generic");
   return (route.is != Route::Is::Closed && fits_engine) ||
          std::ranges::any_of(service.config()->paths, [this](const std::string& pattern) {
            return matches(pattern, request_->head.path());

@@ -24,10 +24,10 @@ struct ModelChoice {
   std::int64_t context = 0;  // as ListedModel has these two
   std::int64_t created = 0;
 
-  /// Ollama and llama.cpp's router do not tell their slots, and have one by default.
-  bool has_one_slot() const {
-    return one_slot || server == Server::Ollama || server == Server::LlamaRouter;
-  }
+  /// The server loads the model that a request names, and may evict another for it.
+  bool loads_on_demand() const { return server != Server::Plain && server != Server::LlamaCpp; }
+  /// Such servers do not show their slots, and may have only one.
+  bool has_one_slot() const { return one_slot || loads_on_demand(); }
 };
 
 using Chosen = std::function<void(ModelChoice)>;

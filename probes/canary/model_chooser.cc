@@ -69,26 +69,50 @@ void ModelChooser::listed(const io::HttpAnswer& answer) {
     return client_.finish(outcome == core::Outcome::Pass ? core::Outcome::BadBody : outcome,
                           "no list of models: " + status_with_advice(answer.status, ""));
   }
-  if (list->models.empty()) return none_listed();
-  server_ = list->server;
+  const Server server = list->models.empty() ? server_ : list->server;
+  server == Server::LmStudio ? at_lm_studio(*std::move(list)) : choose_from(*std::move(list));
+}
+
+/// LM Studio has no way to forbid a load, so a request may name only a model that is loaded.
+void ModelChooser::at_lm_studio(ModelList list) {
+  const auto read = [this, listed = std::move(list)](const io::HttpAnswer& response) {
+    ModelList models = listed;
+    if (!add_lm_studio_states(response.body, models)) {
+      // Other servers copy LM Studio's list, but LM Studio itself has no status 404.
+      if (models.models.size() > 1 && declared_.empty() && response.status != kNoSuchPath) {
+        return client_.give_up(
+            core::Obstacle::NoModel,
+            std::string(kLmStudioStatesPath) + " does not show what is loaded: set `model: {id}`");
+      }
+      models.server = Server::Plain;
+    }
+    if (models.is_loading) return client_.rest("a model is loading, and may evict the others");
+    choose_from(std::move(models));
+  };
+  client_.fetch(root_.prefix + kLmStudioStatesPath, read);
+}
+
+void ModelChooser::choose_from(ModelList list) {
+  if (list.models.empty()) return none_listed();
+  server_ = list.server;
   had_models_ = true;
-  follow_rename(*list);
-  if (const auto detail = missing_model(*list)) {
+  follow_rename(list);
+  if (const auto detail = missing_model(list)) {
     node_.record().served.clear();
-    return client_.finish(core::Outcome::WrongModel, *detail, {{"model", list->base().id}});
+    return client_.finish(core::Outcome::WrongModel, *detail, {{"model", list.base().id}});
   }
-  if (server_ == Server::Ollama) return at_ollama(*std::move(list));
-  const ListedModel* named = list->find(name_in(*list));
+  if (server_ == Server::Ollama) return at_ollama(std::move(list));
+  const ListedModel* named = list.find(name_in(list));
   const std::int64_t context = named == nullptr ? 0 : named->context;
   std::set<std::string>& served = node_.record().served;
   served.clear();
-  for (const ListedModel& model : list->models) {
+  for (const ListedModel& model : list.models) {
     const bool loaded = model.state == ListedModel::State::Loaded && !model.adapter;
     if (loaded && served.size() < NodeRecord::kModelsMax) served.insert(model.id);
   }
-  if (server_ == Server::LlamaRouter) return at_router(*list);
-  if (server_ == Server::LlamaCpp) return at_llamacpp(name_in(*list), context);
-  chosen_({.model = name_in(*list), .context = context});
+  if (server_ == Server::LlamaRouter || server_ == Server::LmStudio) return at_router(list);
+  if (server_ == Server::LlamaCpp) return at_llamacpp(name_in(list), context);
+  chosen_({.model = name_in(list), .context = context});
 }
 
 void ModelChooser::follow_rename(const ModelList& list) {
@@ -107,7 +131,7 @@ void ModelChooser::none_listed() {
   const bool peers_have_one = std::ranges::any_of(
       node_.peers(), [](const ServiceMemory::Peer& peer) { return !peer.record->served.empty(); });
   if (declared_.empty() && !had_models_ && !peers_have_one) return chosen_({.none_listed = true});
-  client_.finish(core::Outcome::WrongModel, "it lists no model");
+  client_.finish(core::Outcome::WrongModel, kListsNoModel);
 }
 
 /// Without a declared model a difference is a fault only if users ask for what the node lacks: an
@@ -197,10 +221,7 @@ void ModelChooser::at_router(const ModelList& list) {
   if (!may_keep_awake()) {
     return client_.rest("the model is idle, and a canary would keep it from sleeping");
   }
-  chosen_({.model = best.id,
-           .server = Server::LlamaRouter,
-           .serves = best.serves,
-           .context = best.context});
+  chosen_({.model = best.id, .server = server_, .serves = best.serves, .context = best.context});
 }
 
 void ModelChooser::load_at_router(const ModelList& list) {
@@ -218,7 +239,7 @@ void ModelChooser::load_at_router(const ModelList& list) {
                            "no model is loaded, and none is known to load: set `model: {id}`");
   }
   last_ = model->id;
-  chosen_({.model = last_, .server = Server::LlamaRouter, .serves = model->serves, .loads = true});
+  chosen_({.model = last_, .server = server_, .serves = model->serves, .loads = true});
 }
 
 void ModelChooser::at_ollama(ModelList list) {

@@ -23,6 +23,8 @@ class ModelChooser {
 
  private:
   void listed(const io::HttpAnswer& answer);
+  void at_lm_studio(ModelList list);
+  void choose_from(ModelList list);
   void none_listed();
   void follow_rename(const ModelList& list);
   std::optional<std::string> missing_model(const ModelList& list);

@@ -1,6 +1,7 @@
 #include "probes/canary/model_list.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "base/text.h"
@@ -36,6 +37,7 @@ Server server_of(const nlohmann::json& entry) {
   if (!text_field(field(entry, "status"), "value").empty()) return Server::LlamaRouter;
   const std::string owner = text_field(entry, "owned_by");
   if (owner == "llamacpp") return Server::LlamaCpp;
+  if (owner == "organization_owner") return Server::LmStudio;
   if (owner.empty() || owner == "vllm" || owner == "sglang") return Server::Plain;
   // Ollama's owner is the model's namespace, and each of its ids has a tag.
   const bool tagged = text_field(entry, "id").find(':') != std::string::npos;
@@ -105,6 +107,33 @@ std::optional<ModelList> parse_model_list(std::string_view body) {
   }
   if (list.models.empty() && !data.empty()) return std::nullopt;
   return list;
+}
+
+bool add_lm_studio_states(std::string_view body, ModelList& list) {
+  using State = ListedModel::State;
+  const nlohmann::json page = parse_json(body);
+  std::map<std::string, const nlohmann::json*> on_disk;
+  for (const nlohmann::json& entry : array_field(page, "data")) {
+    const std::string state = text_field(entry, "state");
+    if (!state.empty()) on_disk[text_field(entry, "id")] = &entry;
+    list.is_loading = list.is_loading || router_state(state) == State::Loading;
+  }
+  if (on_disk.empty()) return false;
+  // With just-in-time loading, /v1/models has all models on the disk; without, the loaded ones.
+  bool just_in_time = list.models.size() >= on_disk.size();
+  for (ListedModel& model : list.models) {
+    model.state = State::Unloaded;
+    if (const auto found = on_disk.find(model.id); found != on_disk.end()) {
+      const nlohmann::json& entry = *found->second;
+      const bool embeds = text_field(entry, "type").starts_with("embedding");
+      model.state = router_state(text_field(entry, "state"));
+      model.serves = embeds ? core::RequestKind::Embeddings : core::RequestKind::Chat;
+      model.context = integer_field(entry, "loaded_context_length");
+    }
+    just_in_time = just_in_time || model.state == State::Unloaded;
+  }
+  for (ListedModel& model : list.models) model.may_sleep = just_in_time;
+  return true;
 }
 
 }  // namespace fettle::probes

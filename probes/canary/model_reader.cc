@@ -9,7 +9,8 @@ namespace fettle::probes {
 
 NodeModels models_in(const ModelList& list) {
   NodeModels models;
-  if (list.server == Server::LlamaRouter) models.loaded.emplace();
+  if (list.server == Server::LlamaRouter || list.server == Server::LmStudio)
+    models.loaded.emplace();
   for (const ListedModel& model : list.models) {
     std::set<std::string> names(model.aliases.begin(), model.aliases.end());
     names.insert(model.id);
@@ -48,6 +49,7 @@ void ModelReader::listed(const io::HttpAnswer& response) {
     return finish(fail(response.status < kFirstServerError ? Code::NotFound : Code::Unreachable,
                        "status " + std::to_string(response.status)));
   }
+  if (list->server == Server::LmStudio) return ask_lm_studio(*list);
   list->server == Server::Ollama ? ask_loaded(models_in(*list)) : finish(models_in(*list));
 }
 
@@ -63,6 +65,15 @@ void ModelReader::ask_loaded(NodeModels models) {
                  if (listed.names.contains(model.name)) loaded.insert(model.name);
                }
                finish(NodeModels{.names = listed.names, .loaded = std::move(loaded)});
+             });
+}
+
+void ModelReader::ask_lm_studio(ModelList list) {
+  asker_.ask({.path = kLmStudioStatesPath},
+             [this, listed = std::move(list)](const io::HttpAnswer& response) {
+               ModelList models = listed;
+               if (!add_lm_studio_states(response.body, models)) models.server = Server::Plain;
+               finish(models_in(models));
              });
 }
 

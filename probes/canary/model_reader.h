@@ -38,6 +38,7 @@ class ModelReader {
  private:
   void listed(const io::HttpAnswer& response);
   void ask_loaded(NodeModels models);
+  void ask_lm_studio(ModelList list);
   void finish(Result<NodeModels> result);
 
   Result<NodeModels> result_ = fail(Code::Unreachable, "no response");

@@ -274,7 +274,9 @@ bool ResultCheck::changed_while_running() {
   const bool same_load = compared().found.differs
                              ? compared().agreed == load() && reference().own && !by_chat
                              : recalled_ == load();
-  return same_load && choice_.server != Server::LlamaRouter && !node_.record().sleeps;
+  const bool is_router =
+      choice_.server == Server::LlamaRouter || choice_.server == Server::LmStudio;
+  return same_load && !is_router && !node_.record().sleeps;
 }
 
 /// It stands until the next comparison, so that the group gets it whenever the canary has a grade.

@@ -122,12 +122,18 @@ TEST(SetupTls, ServersThatCannotBeAskedAreStillSaidToSpeakIt) {
 }
 
 TEST(SetupMetrics, TheFlagOfEachEngineIsNamed) {
-  const auto llama = [](const std::string& on) {
-    return fleet({{"/v1/models", kTiny}, {"/props", props(R"("endpoint_metrics":)" + on)}});
+  const auto llama = [](const std::string& metrics, const std::string& slots) {
+    const std::string on = R"("endpoint_metrics":)" + metrics + R"(,"endpoint_slots":)" + slots;
+    return fleet({{"/v1/models", kTiny}, {"/props", props(on)}});
   };
-  EXPECT_TRUE(notes_for(llama("false")).contains("`--metrics`"));
-  EXPECT_FALSE(notes_for(llama("true")).contains("metrics"));
-  EXPECT_TRUE(notes_for(fleet({{"/v1/models", kTiny}}, {501, ""})).contains("`--metrics`"));
+  EXPECT_TRUE(notes_for(llama("false", "false")).contains("No metrics"));
+  EXPECT_FALSE(notes_for(llama("true", "false")).contains("metrics"));
+  EXPECT_FALSE(notes_for(llama("false", "true")).contains("metrics")) << "the default flags";
+  EXPECT_FALSE(notes_for(fleet({{"/v1/models", kTiny}}, kInvalidKey)).contains("metrics"));
+  for (const std::string flag : {"--no-slots", "--jinja"}) {
+    const Answer router = models(entry("x", "llamacpp", R"(,"status":{"args":[")" + flag + "\"]}"));
+    EXPECT_EQ(notes_for(fleet({{"/v1/models", router}})).contains("metrics"), flag == "--no-slots");
+  }
   Answers sglang = recorded("sglang");
   EXPECT_FALSE(notes_for(fleet(sglang)).contains("metrics"));
   sglang.erase("/metrics");
@@ -175,6 +181,30 @@ TEST(SetupModel, AnEmptyListStillTellsTheEngine) {
                                {"/api/version", {200, R"({"version":"0.24.0"})"}}}))
                 .engine,
             "ollama");
+}
+
+TEST(SetupModel, LmStudioIsKnownWithoutAModelAndNoneIsPinned) {
+  const Answer unexpected{200, R"({"error":"Unexpected endpoint or method."})"};
+  for (const std::string& entries : {std::string(), entry("x", "organization_owner")}) {
+    const auto service = service_for(fleet({{"/v1/models", models(entries)}}, unexpected));
+    EXPECT_EQ(service.engine, "lmstudio");
+    EXPECT_EQ(service.model.id, "");
+  }
+}
+
+TEST(SetupModel, TheListOfAnUnknownEngineIsWatchedIfItHasAModel) {
+  const auto watches = [](const std::string& entries) {
+    const auto service = service_for(fleet({{"/v1/models", models(entries)}}));
+    return std::ranges::count(service.probes, "models", &core::ProbeSpec::name) == 1;
+  };
+  EXPECT_TRUE(watches(entry("x", "koboldcpp")));
+  EXPECT_FALSE(watches(""));
+}
+
+TEST(SetupHarm, ALlamaSwapThatHidesWhatIsLoadedGetsNoCanary) {
+  const Answers swapper{{"/v1/models", models(entry("x", "llama-swap"))},
+                        {"/api/version", {200, R"({"version":"180"})"}}};
+  EXPECT_EQ(service_for(fleet(swapper)).engine, "generic");
 }
 
 TEST(SetupModel, AListOfAnyShapeIsRead) {

@@ -147,7 +147,8 @@ TEST_P(SetupEngine, IsKnownWithAndWithoutItsMetrics) {
   EXPECT_EQ(identify(answers).engine, GetParam());
 }
 INSTANTIATE_TEST_SUITE_P(Each, SetupEngine,
-                         testing::Values("vllm", "sglang", "tgi", "triton", "llamacpp", "ollama"),
+                         testing::Values("vllm", "sglang", "tgi", "triton", "llamacpp", "ollama",
+                                         "lmstudio"),
                          [](const auto& one) { return one.param; });
 
 TEST(SetupEngines, TheModelIsNeitherAnAdapterNorOneOnOllamasDisk) {

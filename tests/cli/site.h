@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../spec/spec_files.h"
+#include "cli/setup/engine_ports.h"
 #include "cli/setup/plan.h"
 
 namespace fettle::cli::setup {

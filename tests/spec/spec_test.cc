@@ -145,7 +145,7 @@ TEST(Profiles, MayBeWrittenAndReplacedInAnyFile) {
   EXPECT_EQ(found.at(1).probes.size(), 1U) << "it takes the place of the whole profile";
   EXPECT_EQ(told(parse({services}, Strictness::Apply).diagnostics),
             "10.yaml:3:23: services[0].engine: 'mine' is not known here (expected one of generic, "
-            "llamacpp, ollama, sglang, tgi, triton, vllm)\n");
+            "llamacpp, lmstudio, ollama, sglang, tgi, triton, vllm)\n");
 }
 
 /// What a service watches that gives these probes.

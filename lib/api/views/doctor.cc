@@ -171,7 +171,7 @@ class Doctor {
   }
 
   void engine(const core::ServiceSpec& service) {
-    if (service.engine == "tgi") {
+    if (service.engine == "tgi" || service.engine == "lmstudio") {
       add(std::nullopt, "the profile " + service.engine +
                             " was written after the engine's public sources, and has not met a "
                             "real one yet. Compare: fettle nodes " +

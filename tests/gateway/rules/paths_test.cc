@@ -45,6 +45,15 @@ TEST(Paths, AProfileAddsItsOwn) {
   EXPECT_EQ(calls_of(gateway, "/props"), 1U);
 }
 
+TEST(Paths, ThoseOfLmStudioPassAlsoWithTheGenericProfile) {
+  for (const std::string engine : {"lmstudio", "generic", "vllm"}) {
+    Rig gateway;
+    use_engine(gateway, engine.c_str());
+    gateway.ask("{}", "/api/v1/chat");
+    EXPECT_EQ(calls_of(gateway, "/api/v1/chat"), engine == "vllm" ? 0U : 1U) << engine;
+  }
+}
+
 TEST(KeyCheck, AClientWithoutTheKeyGetsTheEnginesRefusal) {
   for (const char* engine : {"vllm", "generic", ""}) {
     for (const char* path : {"/invocations", "/score", "/pooling?x=1", "/tokenize"}) {
