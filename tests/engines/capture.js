@@ -5,7 +5,7 @@
 const fs = require('node:fs');
 const http = require('node:http');
 const path = require('node:path');
-const { MODEL, VllmServer, chat, programOf } = require('./servers.js');
+const { MODEL, NEWEST, VllmServer, chat, programOf } = require('./servers.js');
 
 /** @typedef {import('./servers.js').EngineServer} EngineServer */
 /** @typedef {[target: string, body?: object]} Request */
@@ -71,9 +71,10 @@ class Capture {
       .replaceAll(program, `/usr/bin/${path.basename(program)}`)
       .replaceAll(VllmServer.model(), '/srv/SmolLM2-135M-Instruct')
       .replaceAll(folder, '/srv');
-    const head = `# Recorded from ${version} by ./dev engines --record.\n# ${this.comment}\n`;
-    fs.writeFileSync(path.join(CAPTURES, engine, `${this.state}.http`), head + responses);
-    console.log(`${engine}/${this.state}.http: ${this.#responses.length} responses of ${version}`);
+    const head = `# Recorded from ${version} by ./dev engines ${NEWEST ? '--newest ' : ''}--record.\n# ${this.comment}\n`;
+    const name = NEWEST ? `${engine}_newest` : engine;
+    fs.writeFileSync(path.join(CAPTURES, name, `${this.state}.http`), head + responses);
+    console.log(`${name}/${this.state}.http: ${this.#responses.length} responses of ${version}`);
   }
 }
 

@@ -14,11 +14,14 @@ declare -A version=([llamacpp]=9222 [ollama]=0.24.0) # as in docs/guide/engines.
 usage() {
   cat >&2 <<'TEXT'
 usage: ./dev engines [--only llamacpp|ollama|vllm|trained|sdk|agents] [--from-path] [--if-possible] [--record]
+       ./dev engines --newest [--llamacpp PROGRAM] [--ollama PROGRAM] [--record]
   --only NAME     this engine alone; trained: the trained models for llama.cpp and Ollama;
                   sdk: OpenAI's Python SDK; agents: coding agents and SDKs for Node.js
   --from-path     use llama-server and ollama from PATH, even where conda-forge is available
   --if-possible   exit with 0 also if an engine is not available
   --record        record the captures in tests/probes/engines/ from the real programs
+  --newest        a second pair of engines, for tests that run with FETTLE_NEWEST=1: the programs
+                  that you name; without one, llama.cpp comes from Debian testing
 TEXT
   exit "$1"
 }
@@ -70,8 +73,31 @@ get() {
   fi
 }
 
+# The programs of an earlier call stay, unless others are named.
+get_newest() {
+  local name link available=()
+  mkdir -p "$folder/newest/bin"
+  for name in llamacpp ollama; do
+    link=$folder/newest/bin/${program[$name]}
+    if [ -n "${named[$name]:-}" ]; then
+      ln -sfn "${named[$name]}" "$link"
+    elif [[ $name == llamacpp && ! -x $link ]]; then
+      "$here/debian_llamacpp.sh" "$folder/newest/llamacpp"
+      ln -sfn ../llamacpp/bin/llama-server "$link"
+    fi
+    if [ -x "$link" ]; then
+      available+=("$name")
+      say "the newest $name is $(realpath "$link")"
+    else
+      say "the tests of the newest $name are skipped until you name it with --$name PROGRAM"
+    fi
+  done
+  [ "$record" = no ] || FETTLE_NEWEST=1 FETTLE_ENGINES_DIR=$folder node "$here/record.js" "${available[@]}"
+}
+
+declare -A named=()
 names=()
-only_path=no optional=no record=no
+only_path=no optional=no record=no newest=no
 while [ $# -gt 0 ]; do
   case $1 in
     --only)
@@ -82,6 +108,15 @@ while [ $# -gt 0 ]; do
       names=("$2")
       shift
       ;;
+    --llamacpp | --ollama)
+      [[ -f ${2:-} && -x $2 ]] || {
+        say "$1 needs the path of a program, and '${2:-}' is none"
+        exit 2
+      }
+      named[${1#--}]=$(realpath "$2")
+      shift
+      ;;
+    --newest) newest=yes ;;
     --from-path) only_path=yes ;;
     --if-possible) optional=yes ;;
     --record) record=yes ;;
@@ -90,6 +125,12 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
+if [ "$newest" = yes ]; then
+  [[ ${#names[@]} == 0 && $only_path == no && $optional == no ]] || usage 2
+  get_newest
+  exit
+fi
+[ "${#named[@]}" = 0 ] || usage 2
 if [ "${#names[@]}" = 0 ]; then
   names=(llamacpp ollama)
   [ "$only_path" = yes ] || names+=(vllm trained sdk agents)

@@ -1,5 +1,6 @@
 // The real engines as processes of a trial or a test: on loopback, with one thread, offline, and with
 // a model named `tiny`. engines.sh has linked their programs into build/engines/bin.
+// With FETTLE_NEWEST=1 they are those of `./dev engines --newest`, and llama.cpp keeps its default flags.
 'use strict';
 
 const fs = require('node:fs');
@@ -29,6 +30,9 @@ const ROOT = path.join(__dirname, '../..');
 const FOLDER = process.env.FETTLE_ENGINES_DIR || path.join(ROOT, 'build/engines');
 /** @type {Record<string, string>} */
 const PROGRAMS = { llamacpp: 'llama-server', ollama: 'ollama', vllm: 'vllm' };
+const NEWEST = process.env.FETTLE_NEWEST === '1';
+/** For a test that works with and without llama.cpp's metrics, so that both get tested. */
+const OPTIONAL_METRICS = NEWEST ? [] : ['--metrics'];
 const MODEL = 'tiny';
 const READY_MS = 120000;
 const POLL_MS = 20;
@@ -50,7 +54,7 @@ process.on('exit', () => {
 });
 
 /** @type {(engine: string) => string} */
-const linkTo = (engine) => path.join(FOLDER, 'bin', PROGRAMS[engine]);
+const linkTo = (engine) => path.join(FOLDER, NEWEST ? 'newest/bin' : 'bin', PROGRAMS[engine]);
 /** @type {(engine: string) => string} */
 const programOf = (engine) => fs.realpathSync(linkTo(engine));
 
@@ -61,6 +65,8 @@ const programOf = (engine) => fs.realpathSync(linkTo(engine));
  */
 function unavailable(engine) {
   if (fs.existsSync(linkTo(engine))) return false;
+  if (NEWEST && engine === 'vllm') return 'the newest vLLM has scripts of its own';
+  if (NEWEST) return `needs the newest ${PROGRAMS[engine]}: run ./dev engines --newest --${engine} PROGRAM`;
   if (engine === 'vllm') return 'needs vLLM: put micromamba or conda into PATH and run ./dev engines --only vllm';
   return `needs ${PROGRAMS[engine]}: put it, micromamba or conda into PATH and run ./dev engines`;
 }
@@ -169,8 +175,8 @@ class LlamaServer extends EngineServer {
   static command({ port, home, model, flags, env, program = programOf('llamacpp') }) {
     return [`HOME=${home}`, ...ONE_THREAD, ...env, program,
       ...(model ? ['--model', model, '--alias', MODEL] : []), '--host', '127.0.0.1',
-      '--port', String(port), '--threads', '1', '--ctx-size', '8192', '--offline', '--cache-ram', '0',
-      '--n-gpu-layers', '0', ...flags];
+      '--port', String(port), '--threads', '1', '--ctx-size', '8192', '--offline',
+      '--n-gpu-layers', '0', ...(NEWEST ? [] : ['--cache-ram', '0']), ...flags];
   }
 
   command() {
@@ -335,5 +341,6 @@ class VllmServer extends EngineServer {
 const SERVERS = { llamacpp: LlamaServer, ollama: OllamaServer, vllm: VllmServer };
 
 module.exports = {
-  EngineServer, LlamaServer, OllamaServer, VllmServer, SERVERS, MODEL, chat, programOf, unavailable,
+  EngineServer, LlamaServer, OllamaServer, VllmServer, SERVERS, MODEL, NEWEST, OPTIONAL_METRICS, chat, programOf,
+  unavailable,
 };

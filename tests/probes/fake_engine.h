@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <cstdlib>
 #include <fstream>
 #include <functional>
 #include <map>
@@ -49,10 +50,15 @@ class FakeEngine {
   void stop_listening() { listener_.reset(); }
 
   /// Adds engines/ENGINE/STATE.http: `>>> REQUEST`, a line with the status, the body. Of two
-  /// responses to one request the newer counts.
+  /// responses to one request the newer counts. With FETTLE_NEWEST=1, llama.cpp and Ollama
+  /// respond as their newest releases do.
   void replay(const std::string& engine, const std::string& state) {
-    std::ifstream in(FETTLE_SOURCE_DIR "/tests/probes/engines/" + engine + "/" + state + ".http");
-    EXPECT_TRUE(in) << engine << " has no file for " << state;
+    const char* newest = std::getenv("FETTLE_NEWEST");
+    const bool is_newest = newest != nullptr && std::string_view(newest) == "1" &&
+                           (engine == "llamacpp" || engine == "ollama");
+    const std::string folder = is_newest ? engine + "_newest" : engine;
+    std::ifstream in(FETTLE_SOURCE_DIR "/tests/probes/engines/" + folder + "/" + state + ".http");
+    EXPECT_TRUE(in) << folder << " has no file for " << state;
     constexpr std::string_view kRequest = ">>> ";
     std::map<std::string, Response> recorded;
     Response* response = nullptr;

@@ -8,7 +8,7 @@ const { eventually } = require('../../support/js/eventually.js');
 const { request } = require('../../support/js/http.js');
 const { BIN, freePort } = require('../../support/js/scene.js');
 const { Server: NewestVllm } = require('../newest_vllm/server.js');
-const { LlamaServer, MODEL, OllamaServer, chat } = require('../servers.js');
+const { LlamaServer, MODEL, OPTIONAL_METRICS, OllamaServer, chat } = require('../servers.js');
 const { Relay } = require('./relay.js');
 const { template } = require('./script.js');
 
@@ -36,7 +36,7 @@ async function startEngine(scene, engine, name, model) {
     return ollama;
   }
   const server = engine === 'llamacpp'
-    ? new LlamaServer(scene, { ...options, model: model.writeGguf(file), flags: ['--metrics', '--poll', '0'] })
+    ? new LlamaServer(scene, { ...options, model: model.writeGguf(file), flags: [...OPTIONAL_METRICS, '--poll', '0'] })
     : new NewestVllm(scene, { ...options, model: model.writeFolder(file), flags: VLLM_FLAGS });
   await server.start();
   return server;

@@ -5,7 +5,7 @@ const assert = require('node:assert');
 const fs = require('node:fs');
 const path = require('node:path');
 const { runToEnd } = require('../../support/js/processes.js');
-const { LlamaServer, OllamaServer, VllmServer, MODEL, programOf } = require('../servers.js');
+const { LlamaServer, OllamaServer, VllmServer, MODEL, OPTIONAL_METRICS, programOf } = require('../servers.js');
 const { original } = require('../trained/models.js');
 
 /** @typedef {import('../servers.js').Place} Place */
@@ -58,7 +58,7 @@ async function trainedServer(place, engine, name, port) {
     const env = [NO_SPINNING, 'OLLAMA_KEEP_ALIVE=-1', `OLLAMA_NUM_PARALLEL=${SLOTS}`, 'OLLAMA_CONTEXT_LENGTH=2048'];
     return new TrainedOllama(place, { name, port, model: original('chat'), env });
   }
-  const flags = ['--parallel', String(SLOTS), '--metrics', '--poll', '0'];
+  const flags = ['--parallel', String(SLOTS), ...OPTIONAL_METRICS, '--poll', '0'];
   return new LlamaServer(place, { name, port, model: await modelForLlama(place), flags, env: [NO_SPINNING] });
 }
 

@@ -74,12 +74,23 @@ quick_part(restart "^an operator's restart")
 quick_part(two_boxes "^an agent's operator")
 quick_part(warning_signs "^the probe system|^a full disk")
 
+# The same tests at the engines of `./dev engines --newest`. Without those they are skipped.
+foreach(name gateway_engines gateway_no_harm gateway_real_routing one_slot real_engines)
+  if(TEST e2e_${name})
+    fettle_node_test(e2e_${name}_newest ${name}.test.js SERIAL TIMEOUT 3000 ENVIRONMENT FETTLE_NEWEST=1)
+    fettle_slow(e2e_${name}_newest)
+  endif()
+endforeach()
+
 # These need a newer Node.js and a network of their own.
 block()
   set(FETTLE_NODE ${CMAKE_SOURCE_DIR}/tests/engines/agents/run.sh)
   foreach(name agents cuts)
     fettle_node_test(e2e_turns_${name} ${CMAKE_SOURCE_DIR}/tests/engines/agents/${name}.test.js TIMEOUT 3000)
     fettle_slow(e2e_turns_${name})
+    fettle_node_test(e2e_turns_${name}_newest ${CMAKE_SOURCE_DIR}/tests/engines/agents/${name}.test.js
+      TIMEOUT 3000 ENVIRONMENT FETTLE_NEWEST=1)
+    fettle_slow(e2e_turns_${name}_newest)
   endforeach()
 endblock()
 

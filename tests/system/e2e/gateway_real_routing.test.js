@@ -4,7 +4,7 @@
 const assert = require('node:assert');
 const path = require('node:path');
 const { test } = require('node:test');
-const { LlamaServer, OllamaServer, chat, unavailable } = require('../../engines/servers.js');
+const { LlamaServer, OllamaServer, chat, OPTIONAL_METRICS, unavailable } = require('../../engines/servers.js');
 const { writeModel } = require('../../engines/tiny_model.js');
 const { request } = require('../../support/js/http.js');
 const { untilLogged } = require('../../support/js/light.js');
@@ -20,7 +20,7 @@ const story = (title, engine, body) =>
 
 async function llama(scene, name) {
   // As by default, it has four slots, and keeps the prompts that lose theirs.
-  const flags = ['--parallel', '4', '--cache-ram', '256', '--metrics', '--poll', '0'];
+  const flags = ['--parallel', '4', '--cache-ram', '256', ...OPTIONAL_METRICS, '--poll', '0'];
   const server = new LlamaServer(scene, { name, port: await freePort(), flags });
   await server.start();
   return server;

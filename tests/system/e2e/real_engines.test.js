@@ -6,7 +6,7 @@ const assert = require('node:assert');
 const fs = require('node:fs');
 const path = require('node:path');
 const { describe, test } = require('node:test');
-const { MODEL, unavailable } = require('../../engines/servers.js');
+const { MODEL, OPTIONAL_METRICS, unavailable } = require('../../engines/servers.js');
 const { writeModel } = require('../../engines/tiny_model.js');
 const { EngineTrial } = require('../trial/lib/engine_trial.js');
 const { fettle } = require('../../support/js/members.js');
@@ -87,7 +87,7 @@ describe('llama.cpp', () => {
           const models = path.join(folder, 'models');
           fs.mkdirSync(models);
           for (const name of ['another', MODEL]) writeModel(path.join(models, `${name}.gguf`));
-          return { model: null, flags: ['--models-dir', models, '--models-max', '1', '--metrics'] };
+          return { model: null, flags: ['--models-dir', models, '--models-max', '1', ...OPTIONAL_METRICS] };
         },
       }, async (trial) => {
         await assertLeftAlone(trial);
