@@ -49,6 +49,9 @@ for (let byte = 0; byte < 256; byte += 1) {
   VOCABULARY.push([`<0x${byte.toString(16).toUpperCase().padStart(2, '0')}>`, TOKEN_TYPE.byte]);
 }
 for (const word of [...WORDS, '']) VOCABULARY.push([`\u2581${word}`, TOKEN_TYPE.normal]);
+/** @type {[string, number][]} A tokenizer reaches a word only by merging, through each of these beginnings. */
+const BEGINNINGS = [...new Set(WORDS.flatMap((word) => [...word].map((_, i) => word.slice(0, i + 1))))]
+  .filter((part) => !WORDS.includes(part)).map((part) => [`\u2581${part}`, TOKEN_TYPE.normal]);
 
 /**
  * The tokens that the model writes, in their order.
@@ -121,11 +124,12 @@ class Tensors {
  * A llama whose layers cost time and change nothing.
  * @param {number} hidden
  * @param {Fault} fault
+ * @param {[string, number][]} vocabulary
  * @returns {Tensor[]}
  */
-function decoder(hidden, fault) {
+function decoder(hidden, fault, vocabulary) {
   const tensors = new Tensors();
-  const embedding = tensors.filled('token_embd.weight', [VOCABULARY.length, WIDTH]);
+  const embedding = tensors.filled('token_embd.weight', [vocabulary.length, WIDTH]);
   for (let layer = 0; layer < LAYERS; layer += 1) {
     const block = `blk.${layer}`;
     tensors.filled(`${block}.attn_norm.weight`, [WIDTH], 1);
@@ -137,10 +141,10 @@ function decoder(hidden, fault) {
     tensors.zeros(`${block}.ffn_down.weight`, WIDTH, hidden);
   }
   tensors.filled('output_norm.weight', [WIDTH], fault === 'nan' ? NaN : 1);
-  const output = tensors.filled('output.weight', [VOCABULARY.length, WIDTH]);
+  const output = tensors.filled('output.weight', [vocabulary.length, WIDTH]);
 
   const tokens = chain(fault);
-  for (const token of VOCABULARY.keys()) {
+  for (const token of vocabulary.keys()) {
     embedding[token * WIDTH + (tokens.includes(token) ? tokens.indexOf(token) : OTHER)] = 1;
   }
   output[tokens[0] * WIDTH + OTHER] = CERTAINTY;
@@ -191,7 +195,7 @@ function encoder(hidden, fault, seed) {
  * @param {number} hidden
  * @returns {Record<string, Buffer>}
  */
-function metadata(embeds, hidden) {
+function metadata(embeds, hidden, vocabulary = VOCABULARY) {
   const architecture = embeds ? 'bert' : 'llama';
   const [mostlyFloat16, meanPooling] = [1, 1];
   const own = embeds
@@ -215,11 +219,11 @@ function metadata(embeds, hidden) {
     [`${architecture}.block_count`]: Value.uint32(LAYERS),
     [`${architecture}.feed_forward_length`]: Value.uint32(hidden),
     [`${architecture}.attention.head_count`]: Value.uint32(HEADS),
-    [`${architecture}.vocab_size`]: Value.uint32(VOCABULARY.length),
+    [`${architecture}.vocab_size`]: Value.uint32(vocabulary.length),
     'tokenizer.ggml.model': Value.string('llama'),
-    'tokenizer.ggml.tokens': Value.array(VOCABULARY.map(([token]) => Value.string(token))),
-    'tokenizer.ggml.token_type': Value.array(VOCABULARY.map(([, type]) => Value.int32(type))),
-    'tokenizer.ggml.scores': Value.array(VOCABULARY.map(() => Value.float32(0))),
+    'tokenizer.ggml.tokens': Value.array(vocabulary.map(([token]) => Value.string(token))),
+    'tokenizer.ggml.token_type': Value.array(vocabulary.map(([, type]) => Value.int32(type))),
+    'tokenizer.ggml.scores': Value.array(vocabulary.map(() => Value.float32(0))),
     'tokenizer.ggml.unknown_token_id': Value.uint32(0),
     'tokenizer.ggml.bos_token_id': Value.uint32(1),
     'tokenizer.ggml.eos_token_id': Value.uint32(2),
@@ -229,17 +233,20 @@ function metadata(embeds, hidden) {
 /**
  * Writes the model and returns `file`.
  * @param {string} file
- * @param {{embeds?: boolean, megabytes?: number, fault?: Fault}} [options] `embeds`: a BERT for
+ * @param {{embeds?: boolean, megabytes?: number, fault?: Fault, continues?: boolean}} [options] `embeds`: a BERT for
  *   embeddings and reranking. `fault`: it repeats one word, writes noise, or has NaN in its weights.
+ *   `continues`: it also reads each word as one token, so it continues a response that was cut.
  * @returns {string}
  */
-function writeModel(file, { embeds = false, megabytes = 1, fault = 'none' } = {}) {
+function writeModel(file, { embeds = false, megabytes = 1, fault = 'none', continues = false } = {}) {
   if (!FAULTS.includes(fault)) throw new Error(`the fault is one of ${FAULTS.join(', ')}`);
   if (embeds && !['none', 'nan'].includes(fault)) throw new Error('a BERT has only the fault nan');
   if (!(megabytes > 0 && megabytes <= 1000)) throw new Error('the size is above 0 and up to 1000 MB');
   const bytesPerUnit = LAYERS * 3 * WIDTH * 2; // of the three feed-forward matrices, in float16
   const hidden = Math.max(1, Math.round((megabytes * 1e6) / bytesPerUnit / 256)) * 256;
-  fs.writeFileSync(file, gguf(metadata(embeds, hidden), (embeds ? encoder : decoder)(hidden, fault)));
+  const vocabulary = continues && !embeds ? [...VOCABULARY, ...BEGINNINGS] : VOCABULARY;
+  const tensors = embeds ? encoder(hidden, fault) : decoder(hidden, fault, vocabulary);
+  fs.writeFileSync(file, gguf(metadata(embeds, hidden, vocabulary), tensors));
   return file;
 }
 

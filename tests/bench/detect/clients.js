@@ -1,5 +1,5 @@
 // The clients of the bench 'detect': eight requests a second from ten addresses, half of them as
-// streams. Each request is kept with its end, also by heal/observer.js.
+// streams. Each request is kept with its end, also by lib/observer.js.
 'use strict';
 
 const http = require('node:http');

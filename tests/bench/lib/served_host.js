@@ -43,7 +43,7 @@ function furnish(tree, { spec, member, files }) {
 class ServedHost {
   /**
    * `member`: its file, if that is not HealHost's own; `files`: more of them, {file, text, mode};
-   * `fettle`: does fettled run? `engines`: as for HealHost. `observer`: the optional arguments of heal/observer.js.
+   * `fettle`: does fettled run? `engines`: as for HealHost. `observer`: the optional arguments of lib/observer.js.
    */
   static async boot(scene, { spec, member, files = [], fettle = true, engines, observer = [] }) {
     const stage = new this();
@@ -54,7 +54,7 @@ class ServedHost {
       engines,
       prepare: (tree) => furnish(tree, { spec, member, files }),
     });
-    stage.observer = stage.host.systemd.spawn(process.execPath, `${SITE}/bench/heal/observer.js`,
+    stage.observer = stage.host.systemd.spawn(process.execPath, `${SITE}/bench/lib/observer.js`,
       String(FRONT), SOCKET, BACKEND, ...observer.map(String));
     stage.over = new Promise((resolve) => {
       stage.observer.once('close', (code) => {

@@ -154,6 +154,7 @@ class Server {
       num_requests_running: running,
       num_requests_waiting: waiting,
       kv_cache_usage_perc: kv,
+      mm_cache_queries_total: 0, // of newer versions: no request has had a picture
     });
     reply(response, 200, series.map(([name, value]) => `vllm:${name}{engine="0",model_name="${MODEL}"} ${value}\n`).join(''));
   }

@@ -21,7 +21,6 @@ const { SystemdHost, install } = require('./systemd_host.js');
  * @property {number} everyMs between other users' requests
  * @property {number} [beforeMs] for how long they are served before the fault
  * @property {string[]} [keys] more lines of the service
- * @property {string} [timeoutServer] of HAProxy, instead of the recommended one
  */
 
 const [SLOW] = NODES;
@@ -106,7 +105,7 @@ class OneSlotHost extends HealHost {
     const haproxy = haproxyConfig('both', {
       socket: SOCKET, port: FRONT, servers: this.nodes, log: '/run/chat/log.sock', chroot: CHROOT, asRoot: true,
       roundrobin: true, // users' requests must queue behind the long response
-    }).replace(/(?<=^ +timeout server ).*/m, (recommended) => this.one.timeoutServer ?? recommended);
+    });
     put(`${SITE}/haproxy.cfg`, `${haproxy}    use-server ${SLOW.name} if { req.hdr(x-long) -m found }\n`);
     unit('model@', `/usr/bin/env ${SERVERS[this.one.engine].command(this.#server('%i')).join(' ')}`,
       'StateDirectory=model/%i\nTimeoutStopSec=3s\n');

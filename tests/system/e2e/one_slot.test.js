@@ -1,6 +1,6 @@
 // Real engines that serve one request at a time, under a real systemd. A canary waits behind a long
 // response as it does in a hang, but only the hang may bring a restart. The canary's timings are
-// shortened here; `./dev bench heal --one-slot` plays the same at full length.
+// shortened here; `./dev bench downtime` has such cases at full length.
 'use strict';
 
 const assert = require('node:assert');

@@ -1,0 +1,147 @@
+// `./dev bench downtime`: for how long are the users of one engine not served after a fault, with Fettle
+// and with its rivals? Is a healthy engine left alone? tests/bench/README.md has the method.
+'use strict';
+
+const fs = require('node:fs');
+const { CASES, GROUPS } = require('./downtime/cases.js');
+const { ENGINES } = require('./downtime/engines.js');
+const { GUARDS } = require('./downtime/guards.js');
+const { runCell, share } = require('./downtime/host.js');
+const { reportOf } = require('./downtime/report.js');
+const { round } = require('./lib/figures.js');
+const { readOptions } = require('./lib/options.js');
+const { playScene } = require('./lib/scenes.js');
+
+/**
+ * @typedef {import('./downtime/cases.js').Cell} Cell
+ * @typedef {import('./downtime/report.js').Run} Run
+ * @typedef {{cases: string[], engines: string[], guards: string[], starts?: number[], runs: number, jobs: number, limit: number,
+ *   append?: string, report?: string, keep?: string, json: boolean}} Options
+ */
+
+const START_MAX = 240; // Ollama gives up a load after 5 minutes
+const USAGE = `usage: ./dev bench downtime [OPTIONS]
+  --only CASE,…        faults: ${GROUPS.faults.join(', ')}
+                       healthy: ${GROUPS.healthy.join(', ')}
+  --engines ENGINE,…   ${Object.keys(ENGINES).join(', ')}
+  --guards GUARD,…     gateway (Fettle with it), fettle (without), unit, script, monit
+  --runs N             runs of each fault, at N phases of the guard's interval (3); a healthy case runs once
+  --start S,…          the seconds in which the engine loads its model after a fault (0)
+  --limit S            a fault is not cured if it lasts so long, plus two starts (360)
+  --jobs N             hosts at a time (30)
+  --append FILE        add each run to this file, as a line of JSON
+  --report FILE        run nothing, and report the runs of this file that the filters select
+  --keep FOLDER        keep each run's journal, events, alerts and lost requests there
+  --output json        the last line of stdout is one JSON object with all figures`;
+
+/** @type {(flag: string, known: object, list?: string) => string[]} */
+function namesOf(flag, known, list = Object.keys(known).join()) {
+  const unknown = list.split(',').find((name) => !Object.hasOwn(known, name));
+  if (unknown !== undefined) throw new Error(`--${flag} does not take '${unknown}'`);
+  return [...new Set(list.split(','))];
+}
+
+/** @type {(text: string) => number} */
+function startOf(text) {
+  if (/^\d+$/.test(text) && Number(text) <= START_MAX) return Number(text);
+  throw new Error(`--start takes whole numbers from 0 to ${START_MAX}`);
+}
+
+/** @returns {Options} */
+function commandLine() {
+  const text = { type: 'string' };
+  const options = readOptions({
+    usage: USAGE,
+    cases: { ...CASES, ...GROUPS },
+    own: {
+      engines: text, guards: text, start: text, append: text, report: text, keep: text,
+      runs: { ...text, default: '3' }, jobs: { ...text, default: '30' }, limit: { ...text, default: '360' },
+    },
+    take: ({ engines, guards, start, append, report, keep }, whole) => ({
+      engines: namesOf('engines', ENGINES, engines),
+      guards: namesOf('guards', GUARDS, guards),
+      starts: start?.split(',').map(startOf),
+      jobs: whole('jobs', 1, 200),
+      limit: whole('limit', 10, 3600),
+      append, report, keep,
+    }),
+  });
+  return { ...options, cases: [...new Set(options.cases.flatMap((name) => GROUPS[name] ?? name))] };
+}
+
+/** The longest come first. @type {(options: Options) => Cell[]} */
+function cellsOf({ cases, engines, guards, starts = [0], runs, limit }) {
+  const cells = cases.flatMap((name) => engines.flatMap((engine) => guards.flatMap((guard) => {
+    const isFault = GROUPS.faults.includes(name);
+    const phases = isFault && GUARDS[guard].interval > 0 ? runs : 1;
+    return (isFault ? starts : [0]).flatMap((start) => Array.from({ length: phases },
+      (_, i) => ({ case: name, engine, guard, start, phase: round((i + 0.5) / phases, 2), limit: limit + 2 * start })));
+  })));
+  const length = (/** @type {Cell} */ cell) => CASES[cell.case].seconds + 2 * cell.start;
+  return cells.sort((a, b) => length(b) - length(a));
+}
+
+/** Hosts are set up one after the other, so that they disturb the running cases little. @type {(options: Options) => Promise<Run[]>} */
+const measure = (options) => playScene(async (/** @type {import('../support/js/scene.js').Scene} */ scene) => {
+  if (process.getuid?.() !== 0) throw new Error('the benchmark needs root, to boot hosts in namespaces');
+  const { jobs, keep, append } = options;
+  const cells = cellsOf(options);
+  if (keep) fs.mkdirSync(keep, { recursive: true });
+  if (append) fs.appendFileSync(append, '');
+  await share(scene.folder, cells);
+  /** @type {Run[]} */
+  const runs = [];
+  /** @type {(cell: Cell, onSetUp: () => void) => Promise<void>} */
+  const record = async (cell, onSetUp) => {
+    const figures = await runCell(cell, { shared: scene.folder, keep, onSetUp }).catch((error) => ({ error: error.message }));
+    onSetUp();
+    if (scene.bus.failure) return;
+    const run = /** @type {Run} */ ({ ...cell, ...figures });
+    console.error(`${runs.push(run)}/${cells.length} ${JSON.stringify(run)}`);
+    if (append) fs.appendFileSync(append, `${JSON.stringify(run)}\n`);
+  };
+  for (const disturbs of [false, true]) {
+    const running = new Set();
+    for (const cell of cells.filter((one) => Boolean(CASES[one.case].disturbs) === disturbs)) {
+      if (running.size >= jobs) await Promise.race(running);
+      await new Promise((resolve) => {
+        const job = record(cell, () => resolve(null)).then(() => running.delete(job));
+        running.add(job);
+      });
+    }
+    await Promise.all(running);
+  }
+  if (scene.bus.failure) throw scene.bus.failure;
+  return runs;
+});
+
+/** @type {(file: string, options: Options) => Run[]} */
+function readRuns(file, { cases, engines, guards, starts }) {
+  const runs = fs.readFileSync(file, 'utf8').split('\n').flatMap((line, index) => {
+    if (line === '') return [];
+    try {
+      const run = JSON.parse(line);
+      const figures = ['start', 'restarts', 'lost', 'lost_waiting', ...(CASES[run.case].rule ? ['down_s', 'stop_s', 'start_s'] : [])];
+      if (run.error || figures.every((field) => Number.isFinite(run[field]))) return [run];
+    } catch {
+      // reported below
+    }
+    throw new Error(`${file}:${index + 1}: this is not a run that --append wrote`);
+  }).filter((run) => cases.includes(run.case) && engines.includes(run.engine) && guards.includes(run.guard) && (starts?.includes(run.start) ?? true));
+  if (runs.length === 0) throw new Error(`${file} has no run that the filters select`);
+  return runs;
+}
+
+async function main() {
+  const options = commandLine();
+  const runs = options.report ? readRuns(options.report, options) : await measure(options);
+  const { text, ...figures } = reportOf(runs);
+  console.log(text);
+  if (options.json) console.log(JSON.stringify({ bench: 'downtime', runs, ...figures }));
+  if (!figures.ok) process.exitCode = 1;
+}
+
+main().catch((error) => {
+  console.error(error.message);
+  process.exitCode = 1;
+});

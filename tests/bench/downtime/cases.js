@@ -1,0 +1,62 @@
+// The cases, and the time that Fettle's rules allow for each fault. All times are in seconds.
+'use strict';
+
+/**
+ * @typedef {object} Machine
+ * @property {number} step the time of a token
+ * @property {number} prefill prompt tokens a second
+ * @property {number} every the time between users' requests; it is out of step with every guard's interval
+ * @property {number} [context] tokens, where Ollama's default is too small
+ *
+ * @typedef {object} Cell one run to be made
+ * @property {string} case
+ * @property {string} engine
+ * @property {string} guard
+ * @property {number} start the time in which the engine loads its model
+ * @property {number} phase from 0 to 1: where in the guard's interval the fault comes
+ * @property {number} limit a fault that lasts so long counts as not cured
+ *
+ * @typedef {object} Case
+ * @property {Machine} machine
+ * @property {number} seconds about how long it takes; long cases begin first
+ * @property {(cell: Pick<Cell, 'guard' | 'start'>) => number} [rule] from the fault until the restart that cures it.
+ *   A healthy case has none
+ * @property {boolean} [baseline] Fettle first gets time to learn the engine's speed
+ * @property {boolean} [disturbs] it takes a whole core, so it runs after all other cases
+ */
+
+/** @type {Machine} */
+const FAST = { step: 0.02, prefill: 2000, every: 7.3 };
+/** @type {Machine} */
+const SLOW = { step: 0.15, prefill: 25, every: 14.3, context: 16384 };
+const NO_START_SECONDS = 120;
+const CANARY = 30; // its interval
+const POLLS = 10; // two intervals of the probe `progress`
+const NOTICE = 3; // of an exit, and of the engine's return
+
+/** @type {Record<string, Case>} */
+const CASES = {
+  kill: { machine: FAST, seconds: 5, rule: () => NOTICE },
+  term: { machine: FAST, seconds: 5, rule: () => NOTICE },
+  // Without the gateway, only a canary may show that the engine has work.
+  hang: { machine: FAST, seconds: 30, rule: ({ guard }) => 20 + POLLS + (guard === 'gateway' ? 0 : CANARY) },
+  spin: { machine: FAST, seconds: 60, rule: () => 60 },
+  garbage: { machine: FAST, seconds: 50, rule: () => 2 * CANARY + POLLS },
+  // One canary notices the slowness, and one confirms it.
+  slow: { machine: FAST, seconds: 280, baseline: true, rule: () => 120 + 2 * CANARY + POLLS },
+  // The intervals double from 30 s, so the one that outlasts the fault is at most 120 s.
+  no_start: { machine: FAST, seconds: 200, rule: () => NO_START_SECONDS + 120 + NOTICE },
+  start_hangs: { machine: FAST, seconds: 70, rule: ({ start }) => Math.max(60, 2 * start) + POLLS },
+  long_response: { machine: SLOW, seconds: 600 },
+  long_prompt: { machine: SLOW, seconds: 600 },
+  slow_start: { machine: FAST, seconds: 240 },
+  overload: { machine: SLOW, seconds: 240, baseline: true },
+  neighbour: { machine: FAST, seconds: 210, baseline: true, disturbs: true },
+};
+
+const GROUPS = {
+  faults: Object.keys(CASES).filter((name) => CASES[name].rule),
+  healthy: Object.keys(CASES).filter((name) => !CASES[name].rule),
+};
+
+module.exports = { CASES, GROUPS, NO_START_SECONDS };

@@ -1,0 +1,136 @@
+// A library that is preloaded into llama.cpp and Ollama. It makes each compute graph take as long
+// as on an accelerator with a large model, for little CPU, and it injects that device's faults.
+// device.js describes the files that control it.
+#include <dlfcn.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <cstdio>
+#include <cstdlib>
+#include <fstream>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <thread>
+
+namespace {
+
+using DeviceClock = std::chrono::steady_clock;
+using DeviceSeconds = std::chrono::duration<double>;
+
+constexpr const char* kDeviceSettings = "/run/device/settings";
+constexpr const char* kDeviceFault = "/run/device/fault";
+constexpr const char* kDeviceLoads = "/run/device/loads";
+constexpr DeviceSeconds kDeviceSlice{0.1};
+constexpr int kExclamationToken = 3 + '!';  // in tests/engines/tiny_model.js
+constexpr float kWinningLogit = 1000;
+
+struct DeviceState {
+  double step = 0;
+  double prefill = 1;
+  double load = 0;
+  double cpu_share = 0;
+  double slowdown = 1;
+  bool garbage = false;
+};
+
+DeviceState read_device() {
+  DeviceState state;
+  std::ifstream(kDeviceSettings) >> state.step >> state.prefill >> state.load >> state.cpu_share;
+  std::ifstream(kDeviceFault) >> state.slowdown >> state.cpu_share >> state.garbage;
+  return state;
+}
+
+/// Returns `duration` after `began`, and polls for `cpu_share` of that time, as a driver does.
+void wait_for_device(DeviceClock::time_point began, DeviceSeconds duration, double cpu_share) {
+  for (auto now = DeviceClock::now(); now - began < duration; now = DeviceClock::now()) {
+    const DeviceSeconds left = duration - (now - began);
+    const DeviceSeconds slice = cpu_share > 0 ? std::min(left, kDeviceSlice) : left;
+    while (DeviceClock::now() - now < slice * cpu_share) {
+    }
+    std::this_thread::sleep_for(slice - (DeviceClock::now() - now));
+  }
+}
+
+/// Calls ggml's own functions. RTLD_NEXT would miss a backend that the engine loads as a plugin.
+class Ggml {
+ public:
+  Ggml() {
+    std::ifstream maps("/proc/self/maps");
+    for (std::string line; library_ == nullptr && std::getline(maps, line);) {
+      if (!line.contains("/libggml-cpu")) continue;
+      library_ = dlopen(line.substr(line.find('/')).c_str(), RTLD_LAZY | RTLD_NOLOAD);
+    }
+  }
+
+  template <typename Returned, typename... Arguments>
+  Returned call(const char* name, Arguments... arguments) const {
+    void* function = dlsym(library_ != nullptr ? library_ : RTLD_NEXT, name);
+    if (function == nullptr) {
+      std::fprintf(stderr, "the benchmark's device does not fit this engine: no %s\n", name);
+      std::abort();
+    }
+    return reinterpret_cast<Returned (*)(Arguments...)>(function)(arguments...);
+  }
+
+ private:
+  void* library_ = nullptr;
+};
+
+/// Ollama also starts runners without a model, to list the devices.
+bool process_has_model() {
+  std::ifstream arguments("/proc/self/cmdline");
+  for (std::string word; std::getline(arguments, word, '\0');) {
+    if (word == "--model") return true;
+  }
+  return false;
+}
+
+void load_onto_device() {
+  if (!process_has_model()) return;
+  std::remove(kDeviceFault);
+  std::ofstream(kDeviceLoads, std::ios::app) << '.';
+  const DeviceState state = read_device();
+  wait_for_device(DeviceClock::now(), DeviceSeconds(state.load), state.cpu_share);
+}
+
+void spoil_logits(const Ggml& ggml, void* logits) {
+  const auto rows = ggml.call<std::int64_t>("ggml_nrows", logits);
+  const auto elements = ggml.call<std::int64_t>("ggml_nelements", logits);
+  auto* values = ggml.call<float*>("ggml_get_data", logits);
+  for (std::int64_t row = 0; row < rows; ++row) {
+    values[(row * elements / rows) + kExclamationToken] = kWinningLogit;
+  }
+}
+
+}  // namespace
+
+extern "C" void* ggml_backend_cpu_init() {
+  static std::once_flag loaded;
+  std::call_once(loaded, load_onto_device);
+  return Ggml().call<void*>("ggml_backend_cpu_init");
+}
+
+// With a BLAS backend a step has several graphs. The first one looks up the tokens' embeddings.
+extern "C" int ggml_graph_compute(void* graph, void* plan) {
+  static const Ggml ggml;
+  const auto began = DeviceClock::now();
+  const DeviceState state = read_device();
+  void* first = ggml.call<void*>("ggml_graph_node", graph, 0);
+  void* last = ggml.call<void*>("ggml_graph_node", graph, -1);
+  const auto name = [](void* tensor) -> std::string_view {
+    return ggml.call<const char*>("ggml_get_name", tensor);
+  };
+  const bool has_logits = name(last) == "result_output";
+  // The model's layers add nothing to its result, so a batch without logits need not be computed.
+  const bool needed = !has_logits || ggml.call<std::int64_t>("ggml_nrows", last) > 0;
+  const int status = needed ? ggml.call<int>("ggml_graph_compute", graph, plan) : 0;
+  if (has_logits && state.garbage) spoil_logits(ggml, last);
+  if (name(first).contains("embd")) {
+    const auto tokens = static_cast<double>(ggml.call<std::int64_t>("ggml_nrows", first));
+    const double seconds = std::max(state.step, tokens / state.prefill) * state.slowdown;
+    wait_for_device(began, DeviceSeconds(seconds), state.cpu_share);
+  }
+  return status;
+}

@@ -1,0 +1,203 @@
+// Runs one cell inside its host. It prints a line when the set-up is over, and then the figures as JSON.
+// Usage: node driver.js CELL_AS_JSON ENGINE_PROGRAM
+'use strict';
+
+const fs = require('node:fs');
+const http = require('node:http');
+const os = require('node:os');
+const { text: textOf } = require('node:stream/consumers');
+const { setTimeout: sleepMs } = require('node:timers/promises');
+const { runToEnd } = require('../../support/js/processes.js');
+const { median, round } = require('../lib/figures.js');
+const { CASES, NO_START_SECONDS } = require('./cases.js');
+const device = require('./device.js');
+const { ENGINES, ENGINE_PORT } = require('./engines.js');
+const { GUARDS, RECEIVER_PORT } = require('./guards.js');
+const { PATIENCE_SECONDS, Users, now } = require('./users.js');
+
+// All in seconds.
+const POLL = 0.5;
+const SET_UP = 120;
+const WARM = 60;
+const WARM_FOR_BASELINE = 150;
+const STAYS_UP = 15;
+
+/** @type {import('./cases.js').Cell} */
+const cell = JSON.parse(process.argv[2]);
+const { machine, seconds, rule, baseline } = CASES[cell.case];
+const [engine, guard] = [ENGINES[cell.engine], GUARDS[cell.guard]];
+const users = new Users(engine, guard.port ?? ENGINE_PORT);
+/** @type {{at: number, status: string, text: string}[]} */
+const alerts = [];
+
+/** @type {(duration: number) => Promise<void>} */
+const sleep = (duration) => sleepMs(1000 * duration);
+/** @type {(command: string) => Promise<string>} */
+const sh = (command) => runToEnd('sh', ['-c', command], 1000 * SET_UP);
+/** @returns {number} how often systemd has started the engine */
+const starts = () => fs.statSync('/run/engine.starts').size;
+/** @type {(signal: string) => void} */
+const kill = (signal) => void process.kill(Number(fs.readFileSync('/run/engine.pid', 'utf8')), signal);
+/** @type {(port?: number) => Promise<boolean>} */
+const serves = async (port) => (await users.ask({ counts: false, port })).result === 'right';
+const allEnded = () => users.requests.every((one) => one.result !== 'open');
+
+/** False if `holds` is not true in time. @type {(within: number, holds: () => unknown) => Promise<boolean>} */
+async function becomes(within, holds) {
+  for (const end = now() + within; !(await holds()); await sleep(POLL)) if (now() > end) return false;
+  return true;
+}
+
+/** An operator's restart. @type {(load: number) => Promise<number>} the seconds from the start until a response */
+async function restartEngine(load) {
+  device.configure(machine, load);
+  await sh('systemctl restart engine');
+  const began = now();
+  if (await becomes(load + SET_UP, () => serves(ENGINE_PORT))) return now() - began;
+  throw new Error(`the engine does not serve: ${users.requests.at(-1)?.why}`);
+}
+
+/** @returns {Promise<number>} the seconds of a start without a guard */
+async function setUp() {
+  const prepare = engine.prepare?.(process.argv[3]);
+  if (prepare) {
+    await sh('systemctl start engine');
+    await becomes(SET_UP, () => sh(prepare).then(() => true, () => false));
+  }
+  const start = cell.start + await restartEngine(0);
+  const { sent, ended = 0 } = await users.ask({ counts: false, port: ENGINE_PORT });
+  if (device.loads() === 0 || ended - sent < 10 * machine.step) throw new Error('this build of the engine does not use the emulated device');
+  device.configure(machine, cell.start);
+  http.createServer(async (request, response) => {
+    const { status, text } = JSON.parse(await textOf(request));
+    alerts.push({ at: now(), status, text });
+    response.end();
+  }).listen(RECEIVER_PORT, '127.0.0.1');
+  fs.writeFileSync('/run/setup.log', await sh(guard.command));
+  return start;
+}
+
+async function warmUp() {
+  // Fettle is more patient with a start once it has seen a long one.
+  if (guard.isFettle && cell.case === 'start_hangs' && cell.start > 0) await sleep(STAYS_UP).then(() => restartEngine(cell.start));
+  const before = starts();
+  users.begin(machine.every);
+  const learning = baseline ? WARM_FOR_BASELINE : WARM;
+  await sleep((guard.isFettle ? learning : 0) + cell.phase * guard.interval);
+  if (starts() > before) throw new Error('the healthy engine was restarted before the case began');
+}
+
+/** The faults that are not the device's. host.js has the start script that reads these files. @type {Record<string, () => void>} */
+const CRASHES = {
+  kill: () => kill('SIGKILL'),
+  term: () => kill('SIGTERM'),
+  no_start() {
+    fs.writeFileSync('/run/no_start', '');
+    sleep(NO_START_SECONDS).then(() => fs.rmSync('/run/no_start'));
+    kill('SIGKILL');
+  },
+  start_hangs() {
+    fs.writeFileSync('/run/start_hangs', '');
+    kill('SIGKILL');
+  },
+};
+
+/** Returns in the middle of a stream. @returns {Promise<void>} */
+const beginResponse = () => new Promise((resolve, reject) => {
+  let parts = 0;
+  users.ask({ stream: true, tokens: 60, onText: () => (parts += 1) === 3 && resolve() })
+    .then(({ why }) => reject(new Error(`the response before the fault has ended: ${why}`)));
+});
+
+/** @returns {Promise<number>} the seconds that the unit's last stop took */
+async function lastStop() {
+  const [began, ended] = await Promise.all(['ActiveExit', 'InactiveEnter'].map((name) => sh(`systemctl show -P ${name}TimestampMonotonic engine`)));
+  return Math.max(0, (Number(ended) - Number(began)) / 1e6);
+}
+
+async function runFault() {
+  await beginResponse();
+  const [began, loads, before] = [now(), device.loads(), starts()];
+  if (CRASHES[cell.case]) CRASHES[cell.case]();
+  else device.fail(/** @type {'hang'} */ (cell.case));
+  /** When the newest process first served a user, unless it is the faulty one; else Infinity. */
+  const servedAt = () => {
+    const newest = device.loads();
+    return Math.min(...users.requests.filter((one) => one.result === 'right' && newest > loads && one.loads === newest).map((one) => Number(one.ended)));
+  };
+  // Users come too seldom to show the moment of the cure, so one more client polls after a restart.
+  becomes(Infinity, async () => void (starts() > before && servedAt() === Infinity && await serves()));
+  await becomes(Infinity, () => now() > (servedAt() === Infinity ? began + cell.limit : servedAt() + STAYS_UP));
+  const cured = servedAt() < Infinity;
+  const down = cured ? servedAt() - began : cell.limit;
+  users.end();
+  await becomes(cured ? PATIENCE_SECONDS : STAYS_UP, allEnded);
+  return { began, cured, down_s: round(down), stop_s: round(await lastStop()), restarts: starts() - before };
+}
+
+/** Each returns when its work is over. @type {Record<string, () => Promise<unknown>>} */
+const HEALTHY = {
+  long_response: () => users.ask({ tokens: Math.round(seconds / machine.step) }),
+  long_prompt: () => users.ask({ stream: true, prompt: seconds * machine.prefill }),
+  slow_start: () => restartEngine(seconds),
+  overload() {
+    const each = 20; // seconds
+    const ask = () => users.ask({ stream: true, tokens: Math.round(each / machine.step) });
+    return Promise.all(Array.from({ length: (engine.slots * seconds) / each }, ask));
+  },
+  async neighbour() {
+    const core = /^Cpus_allowed_list:.*?(\d+)$/m.exec(fs.readFileSync('/proc/self/status', 'utf8'))?.[1];
+    await sh(`xargs -n 1 taskset -acp ${core} </sys/fs/cgroup/system.slice/engine.service/cgroup.procs &&
+      systemd-run --unit neighbour taskset -c ${core} sh -c 'while :; do :; done'`);
+    device.fail('crowded');
+    await sleep(seconds);
+    device.recover();
+    await sh('systemctl stop neighbour');
+  },
+};
+
+/** It ends soon after the first restart. */
+async function runHealthy() {
+  const [began, expected] = [now(), starts() + (cell.case === 'slow_start' ? 1 : 0)];
+  let over = false;
+  HEALTHY[cell.case]().then(() => (over = true), abort);
+  if (!await becomes(2 * seconds, () => over || starts() > expected)) throw new Error(`the work did not end within ${2 * seconds} s`);
+  const took = now() - began;
+  await sleep(STAYS_UP);
+  users.end();
+  await becomes(SET_UP, () => allEnded() || starts() > expected);
+  return { began, took_s: round(took), restarts: starts() - expected };
+}
+
+async function main() {
+  const start = await setUp();
+  console.log('set up');
+  await warmUp();
+  const loadAverages = [os.loadavg()[0]];
+  setInterval(() => loadAverages.push(os.loadavg()[0]), 10_000);
+  const { began, ...figures } = await (rule ? runFault() : runHealthy());
+  const counted = users.requests.filter((one) => one.counts && (one.result !== 'right' || Number(one.ended) > began));
+  const lost = counted.filter((one) => one.result !== 'right');
+  const firing = alerts.filter((one) => one.status === 'firing' && one.at > began);
+  fs.writeFileSync('/run/users.log', [{ began }, ...alerts, ...lost].map((one) => `${JSON.stringify(one)}\n`).join(''));
+  console.log(JSON.stringify({
+    ...figures,
+    start_s: round(start),
+    requests: counted.length,
+    lost: lost.length,
+    nonsense: lost.filter((one) => one.result === 'nonsense').length,
+    lost_waiting: lost.filter((one) => one.waits && one.result !== 'nonsense').length,
+    alerts: firing.length,
+    alert_s: firing.length > 0 ? round(firing[0].at - began) : null,
+    load: round(median(loadAverages)),
+  }));
+  process.exit(0);
+}
+
+/** @param {Error} error */
+function abort(error) {
+  console.log(JSON.stringify({ error: error.message }));
+  process.exit(1);
+}
+
+main().catch(abort);

@@ -1,0 +1,55 @@
+// The engines: how a host starts each, what users ask it, and what it must respond.
+'use strict';
+
+const { WORDS } = require('../../engines/tiny_model.js');
+const emulated = require('../traffic/model.js');
+
+const SHARED = '/opt/shared'; // where a host sees the files that all hosts have in common
+const ENGINE_PORT = 8001;
+const GGUF = `${SHARED}/tiny.gguf`;
+const PRELOAD = `LD_PRELOAD=${SHARED}/device.so OMP_NUM_THREADS=1 MKL_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1`;
+const OLLAMA = `HOME=/srv OLLAMA_HOST=127.0.0.1:${ENGINE_PORT} OLLAMA_NO_CLOUD=1`;
+/** It accepts tools, and leaves a last message of the assistant open. */
+const OLLAMA_TEMPLATE = `{{ if .Tools }}tools {{ end }}{{ range .Messages }}{{ if eq .Role "user" }}user: {{ .Content }}
+assistant:{{ else }}{{ .Content }}{{ range .ToolCalls }}<call>{{ .Function.Name }}{{ end }}{{ end }}{{ end }}`;
+
+/**
+ * @typedef {object} Engine
+ * @property {string} model
+ * @property {number} slots the requests that it runs at once
+ * @property {(program: string, machine: import('./cases.js').Machine) => string} command for env(1)
+ * @property {(program: string) => string} [prepare] a shell command that must succeed once after the first start
+ * @property {(id: number, tokens: number) => string} prompt of about that length
+ * @property {(prompt: string, tokens: number) => string} response
+ */
+
+/** @type {Pick<Engine, 'model' | 'prompt' | 'response'>} */
+const TINY = {
+  model: 'tiny',
+  prompt: (id, tokens) => String(id).padEnd(tokens, '?'),
+  response: (_, tokens) => Array.from({ length: tokens }, (_one, i) => WORDS[i % WORDS.length]).join(' '),
+};
+
+/** @type {Record<string, Engine>} */
+const ENGINES = {
+  llamacpp: {
+    ...TINY,
+    slots: 4,
+    command: (program) => `HOME=/srv ${PRELOAD} ${program} --model ${GGUF} --alias tiny --port ${ENGINE_PORT} --threads 1 --offline`,
+  },
+  ollama: {
+    ...TINY,
+    slots: 1,
+    command: (program, { context }) => `${OLLAMA} ${PRELOAD}${context ? ` OLLAMA_CONTEXT_LENGTH=${context}` : ''} ${program} serve`,
+    prepare: (program) => `${OLLAMA} ${program} create tiny -f ${SHARED}/Modelfile`,
+  },
+  vllm: {
+    model: emulated.MODEL,
+    slots: 8,
+    command: (program) => `${program} ${SHARED}/tests/bench/downtime/vllm.js`,
+    prompt: (id, tokens) => `${String(id).padEnd(tokens * emulated.BYTES_PER_TOKEN - 1, ' lorem')}?`,
+    response: (prompt, tokens) => emulated.textOf(prompt, tokens).trim(),
+  },
+};
+
+module.exports = { ENGINES, ENGINE_PORT, GGUF, OLLAMA_TEMPLATE, SHARED };

@@ -1,0 +1,47 @@
+// The traffic benchmark's emulated vLLM as a program, on the device of device.js. As in vLLM, a child
+// process named EngineCore uses the CPU, and the port opens only after the load.
+'use strict';
+
+const { fork } = require('node:child_process');
+const fs = require('node:fs');
+const { setTimeout: sleep } = require('node:timers/promises');
+const { Server } = require('../traffic/server.js');
+const device = require('./device.js');
+const { ENGINES, ENGINE_PORT } = require('./engines.js');
+
+const SLICE_MS = 200;
+
+/** Each message asks for so many milliseconds of CPU. */
+function runCore() {
+  process.title = 'VLLM::EngineCore';
+  process.on('SIGTERM', () => {}); // it ends with its parent
+  process.on('message', (ms) => {
+    for (const end = performance.now() + Number(ms); performance.now() < end;);
+  });
+}
+
+async function serve() {
+  process.title = `vllm serve --port ${ENGINE_PORT}`;
+  device.beginLoad();
+  let state = device.state();
+  const { step, prefill, load } = state;
+  const server = new Server({ step, prefill, chunk: 2048, slots: ENGINES.vllm.slots, kv: 500_000 });
+  const core = fork(__filename, ['core']);
+  setInterval(() => {
+    const works = server.port === 0 || state.hung || server.jobs.length > 0;
+    if (works && state.cpuShare > 0) core.send(state.cpuShare * SLICE_MS);
+  }, SLICE_MS);
+  fs.watch(device.FOLDER, () => {
+    state = device.state();
+    server.speed = 1 / state.slowdown;
+    if (state.hung) server.fail('hang');
+    if (state.garbage) server.fail('garbage');
+  });
+  // A hung vLLM closes its port at SIGTERM, and does not exit.
+  process.on('SIGTERM', () => (state.hung ? server.http.close() : process.exit(0)));
+  await sleep(1000 * load);
+  await server.listen(ENGINE_PORT);
+}
+
+if (process.argv[2] === 'core') runCore();
+else serve();

@@ -1,0 +1,51 @@
+// `./dev bench downtime` counts a response only if it is whole, and its report misses each requirement when it should.
+'use strict';
+
+const assert = require('node:assert');
+const { test } = require('node:test');
+const { GROUPS } = require('../../bench/downtime/cases.js');
+const { reportOf } = require('../../bench/downtime/report.js');
+const { resultOf } = require('../../bench/downtime/users.js');
+
+/** @type {(more: object) => import('../../bench/downtime/report.js').Run} */
+const run = (more) => ({
+  case: 'kill', engine: 'ollama', guard: 'gateway', start: 0, phase: 0.5, limit: 360, cured: true, down_s: 2, stop_s: 5, start_s: 1,
+  restarts: 1, requests: 9, lost: 0, lost_waiting: 0, load: 1, ...more,
+});
+/** @type {(...runs: object[]) => string[]} */
+const misses = (...runs) => reportOf(runs.map(run)).requirements.flatMap((one) => one.misses);
+
+test('a stream is right only with its whole text and a finish reason', () => {
+  const event = (content, reason = null) => `data: ${JSON.stringify({ choices: [{ delta: { content }, finish_reason: reason }] })}\n\n`;
+  const result = (...events) => resultOf(events.join(''), true, 'a b');
+  assert.equal(result(event(' a'), ':\n\n', event(' b', 'length'), 'data: [DONE]\n\n'), 'right');
+  assert.equal(result(event(' a'), event(' b')), 'failed');
+  assert.equal(result(event(' a'), event(' a'), event(' b', 'length')), 'failed');
+  assert.equal(result(event(' a'), 'data: {"error": {}}\n\n'), 'failed');
+  assert.equal(result(event(' a'), event('!', 'length')), 'nonsense');
+});
+
+test('a fault may take its time plus the stop and the start, but a spinning hang gets no time for the stop', () => {
+  assert.deepEqual(misses({ case: 'hang', down_s: 36 }, { case: 'spin', down_s: 61 }), []);
+  assert.deepEqual(misses({ case: 'hang', down_s: 37 }, { case: 'spin', down_s: 62 }),
+    ['hang, ollama, gateway: 37 s, allowed 36 s', 'spin, ollama, gateway: 62 s, allowed 61 s']);
+  assert.equal(misses({ case: 'slow', cured: false, down_s: 10 }).length, 1);
+});
+
+test('a failed run, a restart of a healthy engine and a loss behind the gateway are misses; those of rivals are not', () => {
+  assert.equal(misses({ error: 'no boot' }, { case: 'overload' }, { lost_waiting: 1 }).length, 3);
+  assert.deepEqual(misses({ case: 'overload', guard: 'script' }, { guard: 'fettle', lost_waiting: 1 }), []);
+});
+
+test('the sum leaves out what the script does not cure, and is judged only if all faults were measured', () => {
+  const runs = (seconds) => GROUPS.faults.flatMap((name) =>
+    [{ case: name }, { case: name, guard: 'script', cured: name !== 'slow', down_s: name === 'slow' ? 360 : seconds }]);
+  assert.deepEqual(misses(...runs(4)), []);
+  assert.deepEqual(misses(...runs(3)), ['ollama, gateway: 14 s / 21 s = 0.67, in 7 faults that script cures']);
+  assert.match(reportOf(runs(4).slice(1).map(run)).text, /not measured {2}the sum/);
+});
+
+test('a row that a rival wins is named', () => {
+  const runs = [{ down_s: 8 }, { guard: 'monit', down_s: 3 }, { guard: 'script', down_s: 9 }];
+  assert.deepEqual(reportOf(runs.map(run)).rival_wins, ['kill, ollama, gateway: 8 s; monit 3 s']);
+});
