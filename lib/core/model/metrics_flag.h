@@ -11,7 +11,8 @@ namespace fettle::core {
 inline std::string metrics_advice(std::string_view engine) {
   const std::string lost =
       "Without metrics Fettle cannot tell a hang from a long response, and finds a hang later. ";
-  if (engine == "llamacpp") return lost + "Start llama-server with `--metrics`.";
+  if (engine == "llamacpp")
+    return lost + "Start llama-server with `--metrics`, or without `--no-slots`.";
   if (engine == "sglang") return lost + "Start SGLang with `--enable-metrics`.";
   if (engine == "vllm") {
     return lost + "Start vLLM without `--disable-log-stats`, and let /metrics through any proxy.";

@@ -2,6 +2,8 @@
 // be restarted, and when the canary itself is at fault.
 #include <gtest/gtest.h>
 
+#include "core/health/hang_limit.h"
+#include "core/repair/next/next_act.h"
 #include "tests/support/waiting_fleet.h"
 
 namespace fettle::core::hangs_test {
@@ -372,6 +374,33 @@ TEST_F(Hints, OnlyANodeThatIsDownOrWhoseUsersFailMayHaveAModelLoaded) {
   EXPECT_FALSE(hints().must_prove);
   story.dies("a");
   EXPECT_TRUE(hints().must_prove);
+}
+
+TEST_F(WaitingAlone, ItsHostConfirmsAHangByStepsBeforeACanaryTimesOut) {
+  const auto limit = [&] { return hang_limit_of(story.engine.state(), "a"); };
+  EXPECT_EQ(limit(), (AppliedLimit{HangLimit::Silence, minutes(10)}));
+  say("a", kProgress, Verdict::Healthy, Outcome::Pass);
+  EXPECT_EQ(limit(), (AppliedLimit{HangLimit::Counters, minutes(2)}));
+  const AppliedLimit steps{HangLimit::Steps, seconds(75)};
+  say("a", kProgress, Verdict::Degraded, Outcome::NoProgress, {.limit = steps});
+  requests_at("a", Pending::Running);
+  story.live(minutes(1));
+  EXPECT_EQ(restarted(), Names{});
+  story.says("m2", "a",
+             {.question = kProcess,
+              .grade = Verdict::Down,
+              .outcome = Outcome::NoProgress,
+              .findings = {.frozen = true}});
+  EXPECT_EQ(limit(), steps);
+  story.live(seconds(1));
+  EXPECT_EQ(restarted().size(), 1U);
+}
+
+TEST_F(WaitingAlone, NoRestartIsAnnouncedByCountersThatConfirmNoHang) {
+  say("a", kProgress, Verdict::Degraded, Outcome::NoProgress, {.limit = AppliedLimit{}});
+  times_out("a");
+  requests_at("a", Pending::Running);
+  EXPECT_EQ(next_act(story.engine.state(), "a").key, "hang_after");
 }
 
 }  // namespace fettle::core::hangs_test
