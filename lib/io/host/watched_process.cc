@@ -341,7 +341,7 @@ ProcessGroup::ProcessGroup(pid_t main, const std::string& name, bool is_containe
 
 std::optional<double> ProcessGroup::read_contention(const GroupUsage& usage) const {
   // Each thread costs a read, so a large group is skipped while it uses no CPU at all.
-  constexpr std::size_t kFewThreads = 64, kThreadsMax = 4096, kStatBytesMax = 128;
+  constexpr std::size_t kFewThreads = 64, kThreadsMax = 4096, kSchedstatBytesMax = 128;
   const bool rests = std::exchange(waits_->cpu, usage.cpu) == usage.cpu;
   if (rests && waits_->count > kFewThreads) {
     waits_->threads.skip(usage.at);
@@ -352,7 +352,7 @@ std::optional<double> ProcessGroup::read_contention(const GroupUsage& usage) con
     const std::string folder = proc_folder(pid) + "/task";
     for (const std::string& file : paths_in(folder, "/schedstat", DT_DIR)) {
       if (threads.size() == kThreadsMax) break;
-      const std::string line = read_file(file, kStatBytesMax).value_or("");
+      const std::string line = read_file(file, kSchedstatBytesMax).value_or("");
       const std::vector<std::string_view> counts = split_at(line, ' ');
       if (counts.size() < 2 || leading_number(counts[0]) == 0) continue;
       threads[static_cast<pid_t>(leading_number(file.substr(folder.size() + 1)))] = {
