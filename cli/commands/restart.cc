@@ -83,6 +83,7 @@ int restart(const Common& common, const RestartOptions& options) {
   const auto answer = client.post("/v1/restart", body);
   if (!answer || options.no_wait) return tell(common, answer);
   const std::string number = cell(answer->at("run"));
+  if (options.force) std::fprintf(stderr, "%s\n", answer->value("message", "").c_str());
   std::fprintf(stderr, "Ctrl-C ends only this command. To stop the restart: fettle cancel %s\n",
                number.c_str());
   Progress progress;

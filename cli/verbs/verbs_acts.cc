@@ -63,7 +63,8 @@ void add_repairs(CLI::App& app, Chosen& chosen) {
       ->required();
   restart->add_option("--reason", chosen.restart.reason, "for the journal");
   restart->add_flag("--force", chosen.restart.force,
-                    "even the last node in service, or without a load balancer: aborts requests");
+                    "even the last node in service, one that might not start again, or without a "
+                    "load balancer: aborts requests");
   restart->add_flag("--no-wait", chosen.restart.no_wait, "do not wait for it to end");
   restart->callback(
       [&] { chosen.act = [&] { return cli::restart(chosen.common, chosen.restart); }; });

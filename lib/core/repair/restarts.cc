@@ -208,7 +208,14 @@ ClientAnswer restart(Applying& ap, const command::Restart& command) {
                                    .planned = true,
                                    .force = command.force,
                                    .reason = reason});
-  return {.text = "run " + std::to_string(run.value), .number = run.value};
+  std::string text = "run " + std::to_string(run.value);
+  for (const std::string& node : *nodes) {
+    const auto obstacle = start_obstacle(ap.state, node);
+    if (!obstacle) continue;
+    text += " is forced, although " + *obstacle;
+    break;
+  }
+  return {.text = std::move(text), .number = run.value};
 }
 
 bool holds_out(const State& state, const Run& run) {

@@ -44,7 +44,8 @@ TEST(Restart, OfANodeThatMightNotStartAgainNeedsForce) {
   const ClientAnswer refusal = story.tell(command::Restart{{"chat"}, false, "ann", ""});
   EXPECT_FALSE(refusal.ok);
   EXPECT_TRUE(refusal.text.contains("the model /m is missing")) << refusal.text;
-  ASSERT_TRUE(story.tell(command::Restart{{"a"}, true, "ann", ""}).ok);
+  const ClientAnswer forced = story.tell(command::Restart{{"a"}, true, "ann", ""});
+  EXPECT_TRUE(forced.ok && forced.text.contains("the model /m is missing")) << forced.text;
   is_restarted(story, "a");
 }
 
