@@ -21,7 +21,15 @@ DataDisk::DataDisk(io::Loop& loop, std::string member, std::string data_dir,
       data_dir_(std::move(data_dir)),
       reserve_(std::move(reserve)),
       faults_(kDataLimits),
-      call_(loop, data_dir_) {}
+      call_(loop, data_dir_) {
+  take(io::measure_file_system(data_dir_, 0));
+}
+
+void DataDisk::take(const Result<core::FileSystem>& disk) {
+  if (!disk) return;  // the store ends the daemon if its files are out of reach
+  fault_ = faults_.evaluate(*disk);
+  full_ = faults_.is_full(*disk);
+}
 
 void DataDisk::measure() {
   const auto disk = std::make_shared<Result<core::FileSystem>>();
@@ -29,11 +37,7 @@ void DataDisk::measure() {
     reserve->refill();
     *disk = io::measure_file_system(path, 0);
   };
-  call_.start(read, [this, disk] {
-    if (!*disk) return;  // the store ends the daemon if its files are out of reach
-    fault_ = faults_.evaluate(**disk);
-    full_ = faults_.is_full(**disk);
-  });
+  call_.start(read, [this, disk] { take(*disk); });
 }
 
 std::map<std::string, std::string> DataDisk::problems() const {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "base/result.h"
 #include "core/detect/disk_faults.h"
 #include "io/loop/blocking_call.h"
 #include "store/reserve.h"
@@ -14,6 +15,7 @@ namespace fettle::daemon {
 
 class DataDisk {
  public:
+  /// Blocks for a first measurement, so that a restart does not report a problem as solved.
   DataDisk(io::Loop& loop, std::string member, std::string data_dir,
            std::shared_ptr<store::Reserve> reserve);
 
@@ -23,6 +25,8 @@ class DataDisk {
   [[nodiscard]] std::map<std::string, std::string> problems() const;
 
  private:
+  void take(const Result<core::FileSystem>& disk);
+
   std::string member_;
   std::string data_dir_;
   std::shared_ptr<store::Reserve> reserve_;

@@ -97,7 +97,8 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
   resolver_.use(local_hosts);
   observer_.use(local_hosts);
   observer_.keep_baselines_in({loop, parser, config_.data_dir});
-  slow_ = observer_.warnings();
+  warnings_ = observer_.warnings();
+  warnings_.merge(data_disk_.problems());
   directors_.divert_by(diverter_, std::bind_front(&Observer::hurry, &observer_));
 }
 

@@ -91,7 +91,7 @@ class Work final : public api::Backend {
     traffic_.list_requests(query, std::move(done));
   }
   /// Those of the previous start belong in this member's first facts, or they would seem solved.
-  const AtHand::Lacks& slow_warnings() const { return slow_; }
+  const AtHand::Lacks& slow_warnings() const { return warnings_; }
   std::string ca_pin() const override;
   std::string api_address() const override { return config_.api_address; }
   Result<io::KeyAndCertificate> authority() const override;
