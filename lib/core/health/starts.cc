@@ -109,7 +109,8 @@ void confirm_loading(const State& state, const ServiceSpec& service, NodeState& 
     start.phase = Phase::Over;
   } else if (shows_loading(node)) {
     start.phase = Phase::Loading;
-    if (state.now > start.began && !start.ordered) take_turn(service, start);
+    // It has given its turn away while it seemed to serve.
+    if (node.verdict != Verdict::Down) take_turn(service, start);
   }
 }
 

@@ -170,6 +170,11 @@ TEST(Parts, OfANodeThatLeavesTheSpecMeanwhileEndTheRun) {
 
 TEST(Parts, OfWhichOneCannotStartAreNotRestartedForEver) {
   EngineStory story = with_half_a_group();
+  if (EngineStory::level >= kGateKeepTrying) {
+    Spec spec = story.engine.state().spec;
+    spec.services[0].keep_trying = false;
+    ASSERT_TRUE(story.tell(command::ApplySpec{.spec = spec, .by = "test"}).ok);
+  }
   for (int i = 0; i < 2; ++i) part_is_done(story);
   story.answers(TaskState::Failed, "worker.service ended 3 times while it started");
   if (EngineStory::level >= kGateNoDeadEnd) {

@@ -62,9 +62,9 @@ class Host : public ToldStory {
     start.idle = start.memory_kill = false;
     reports(name, stop);
   }
-  void crashes(const std::string& name = "a") {
+  void crashes(const std::string& name = "a", StopSign stop = StopSign::None) {
     lives_[name] = 0;
-    reports(name);
+    reports(name, stop);
     dies(name);
   }
   void idles() {
@@ -288,6 +288,7 @@ TEST(HungStart, AnIdleWrapperOrAnIdleNodeThatServesIsNone) {
 
 TEST(HungStart, AnOperatorsStartThatHangsBehind503IsRestartedToo) {
   Host host(slow_starters({"a"}));
+  host.crashes("a", StopSign::Stopped);
   host.spawns("a", StopSign::Starting);
   for (const std::string& observer : Names(host.node("a").observers)) {
     host.says(observer, "a",
