@@ -120,8 +120,13 @@ const STATES = {
   },
   embeddings_nan: {
     comment: 'A BERT with NaN in its weights is loaded.',
-    options: serves({ embeds: true, fault: 'nan' }),
-    record: asks([...EMBED, ...ABOUT]),
+    options: serves({ embeds: true }),
+    async record(server, capture) {
+      // Newer releases refuse to create such a model, so its file is damaged afterwards.
+      const { modelfile } = JSON.parse((await server.ask('/api/show', { model: MODEL })).body);
+      writeModel(modelfile.match(/^FROM (.*)$/m)[1], { embeds: true, fault: 'nan' });
+      await capture.ask(server, [...EMBED, ...ABOUT]);
+    },
   },
 };
 
