@@ -124,6 +124,10 @@ boot() {
   if [ -n "$shared" ]; then
     mkdir -p "$root/opt/shared"
     mount --bind -o ro "$shared" "$root/opt/shared"
+    if [ ! -e "$root$shared" ]; then # it is on another file system, and its programs may name their own path
+      mkdir -p "$root$(dirname "$shared")"
+      ln -s /opt/shared "$root$shared"
+    fi
   fi
   quiet_services "$root"
   settings "$root" "$name"
