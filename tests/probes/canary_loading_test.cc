@@ -159,6 +159,7 @@ TEST_F(CanaryLoading, OllamaIsAskedWithTheContextThatItLoaded) {
 
 TEST_F(CanaryLoading, OllamaIsNotAskedIfItsContextMayBeAnyLargerOne) {
   Node& ollama = node("ollama", "embeddings");
+  ollama.on("GET /api/version", {200, R"({"version":"0.24.0"})"});
   EXPECT_TRUE(rests(ollama));
   ollama.on("GET /api/version", {200, R"({"version":"0.30.1"})"});
   EXPECT_TRUE(ends(ollama, Outcome::Pass));
