@@ -174,8 +174,9 @@ void CanarySpeed::time_tokens(Node& node, Sample sample) {
   if (timing.load) node.timed_at = sample.at;
   if (!passed || timing.times_at_load >= kSlowAt || node.spell.is_slow()) return;
   // A decline raises the load, and must not become the baseline of each new load on its way.
-  constexpr double kNewLoadCosts = 1.5;
-  if (load > 0.0) step.took = std::min(step.took, in_duration(kNewLoadCosts * usual_at(*load)));
+  // More users differ from a decline in that the node writes more tokens in all.
+  const bool writes_more = load >= kSlowAt * timing.times;
+  if (load > 0.0 && !writes_more) step.took = std::min(step.took, in_duration(usual_at(*load)));
   node.usual.learn(step, batch_load(load.value_or(0)));
 }
 

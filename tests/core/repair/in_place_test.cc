@@ -35,11 +35,12 @@ class InPlace : public ::testing::Test {
 };
 
 TEST_F(InPlace, ServesUntilAnIdleMomentAndIsNoIncident) {
+  const auto incidents = state().incidents.size();
   story.pass(minutes(4));
   EXPECT_TRUE(story.performed.empty());
   EXPECT_TRUE(director_watches(state(), "m1").at(0).unfit.contains("a"));
   stops();
-  story.pass(seconds(90));
+  story.pass(seconds(50));
   EXPECT_TRUE(gateway().recovering);
   EXPECT_TRUE(gateway().planned_start);
   story.answers(TaskState::Done, "started");
@@ -48,7 +49,7 @@ TEST_F(InPlace, ServesUntilAnIdleMomentAndIsNoIncident) {
   story.pass(minutes(10));
   EXPECT_EQ(story.last_run().state, RunState::Succeeded) << story.last_run().reason;
   EXPECT_FALSE(gateway().planned_start);
-  EXPECT_TRUE(state().incidents.empty());
+  EXPECT_EQ(state().incidents.size(), incidents);
   EXPECT_TRUE(story.due_alerts.empty());
 }
 
@@ -106,13 +107,14 @@ TEST(InPlaceLimits, WithoutTrafficItNeedsForceAndIsNoIncident) {
   Spec spec = unit_spec({"a"});
   spec.services[0].traffic = {};
   EngineStory story = units_healthy(spec);
+  const auto incidents = story.engine.state().incidents.size();
   EXPECT_FALSE(story.tell(command::Restart{{"a"}, false, "ann", ""}).ok);
   EXPECT_TRUE(story.tell(command::Restart{{"a"}, true, "ann", ""}).ok);
   story.all_say("a", Verdict::Down, Outcome::Refused);
   story.answers(TaskState::Done, "started");
   story.all_say("a", Verdict::Healthy);
   EXPECT_EQ(story.last_run().state, RunState::Succeeded);
-  EXPECT_TRUE(story.engine.state().incidents.empty());
+  EXPECT_EQ(story.engine.state().incidents.size(), incidents);
 }
 
 }  // namespace fettle::core::in_place_test

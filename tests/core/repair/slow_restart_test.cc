@@ -52,9 +52,10 @@ bool warns(const EngineStory& story, const std::string& words) {
 
 TEST(SlowRestart, ComesAtMostOnceADay) {
   EngineStory story = slow_story();
+  const IncidentId warning = story.last_incident().id;
   restarts(story);
   is_slow(story, false);
-  EXPECT_EQ(story.engine.state().incidents.size(), 1U);
+  EXPECT_EQ(story.last_incident().id, warning);
   EXPECT_TRUE(story.last_incident().resolved_at);
   story.pass(hours(23));
   is_slow(story);
@@ -66,11 +67,12 @@ TEST(SlowRestart, ComesAtMostOnceADay) {
 
 TEST(SlowRestart, ThatDidNotHelpIsNotRepeatedAndTheWarningStays) {
   EngineStory story = slow_story();
+  const IncidentId warning = story.last_incident().id;
   restarts(story);
   is_slow(story);
   story.pass(hours(50));
   EXPECT_EQ(story.engine.state().runs.size(), 1U);
-  EXPECT_EQ(story.engine.state().incidents.size(), 1U);
+  EXPECT_EQ(story.last_incident().id, warning);
   EXPECT_TRUE(warns(story, "has had its one restart"));
 }
 

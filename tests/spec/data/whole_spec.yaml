@@ -1,4 +1,4 @@
-version: 1
+version: 2
 services:
   - name: chat
     engine: vllm                    # profile: endpoints, metric names, identity. generic|vllm|sglang|triton|tgi|llamacpp|ollama
