@@ -424,7 +424,7 @@ GroupUsage ProcessGroup::read(bool with_details) const {
   // A process that was left out may be the one that works.
   if (!found.complete || usage.hidden_container) usage.details.reset();
   usage.at = Loop::now();
-  usage.contention = read_contention(usage);
+  if (!usage.hidden_container) usage.contention = read_contention(usage);
   return usage;
 }
 
