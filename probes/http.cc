@@ -54,7 +54,11 @@ class HttpProbe final : public Probe {
   }
 
   void look(core::Duration timeout, Done done) override {
-    asker_.begin(timeout, std::move(done), [this] {
+    const auto ended = [done = std::move(done)](Look look) {
+      if (look.outcome == core::Outcome::WrongModel) look.host.text = look.detail;  // for alerts
+      done(std::move(look));
+    };
+    asker_.begin(timeout, ended, [this] {
       asker_.ask({.path = path_}, [this](const io::HttpAnswer& answer) { judge(answer); });
     });
   }

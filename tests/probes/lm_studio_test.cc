@@ -61,7 +61,9 @@ TEST_F(LmStudio, AnHttpProbeThatReadsTheFirstModelNamesAnEmptyList) {
   EXPECT_TRUE(ends(node("lmstudio", "empty", "http"), Outcome::Pass));
   options_["json"] = core::Texts{{"model", "/data/0/id"}};
   EXPECT_TRUE(ends(node("lmstudio", "ready", "http"), Outcome::Pass));
-  EXPECT_TRUE(ends(node("lmstudio", "empty", "http"), Outcome::WrongModel, "lists no model"));
+  const Look empty = probe(node("lmstudio", "empty", "http"));
+  EXPECT_EQ(empty.outcome, Outcome::WrongModel);
+  EXPECT_EQ(empty.host.text, "it lists no model");
 }
 
 TEST_F(LmStudio, TheGatewayLearnsWhichModelIsLoaded) {
