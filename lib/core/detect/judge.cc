@@ -317,6 +317,15 @@ bool Judge::count(ProbeState& probe, const Sample& sample, Outcome seen, Outcome
   const bool full = outcome == Outcome::Full;
   if (full && !probe.full_since) probe.full_since = sample.at;
   if (!full) probe.full_since.reset();
+  // The counters moved while this canary waited, so the earlier timeouts were no hang either.
+  if (full && sample.outcome == Outcome::Timeout && probe.latest == Outcome::Timeout) {
+    probe.hard_failures = 0;
+    if (probe.grade == Verdict::Down && probe.outcome == Outcome::Timeout) {
+      probe.grade = Verdict::Degraded;
+      probe.outcome = Outcome::Full;
+      return true;
+    }
+  }
   const bool briefly = full && (may_be_full || sample.at - *probe.full_since < kFullMax);
   if (briefly && probe.grade != Verdict::Unknown) return false;
   const bool nothing = outcome == Outcome::Nothing || briefly;

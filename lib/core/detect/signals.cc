@@ -53,7 +53,8 @@ Outcome Signals::outcome(const std::string& service, const Question& question, c
     if (engine != engines_.end()) engine->second.health_late = sample.at + sample.latency;
   }
   const bool gone = is_death(seen);
-  if (gone || (is_canary(question) && seen != Outcome::Timeout)) {
+  // The queue of a hung engine fills up, so a refusal is no good news.
+  if (gone || (is_canary(question) && seen != Outcome::Timeout && seen != Outcome::Full)) {
     const auto engine = engines_.find(sample.node);
     if (engine != engines_.end()) {
       engine->second.stood = engine->second.owes_canary = false;
@@ -84,10 +85,10 @@ Outcome Signals::canary(const std::string& service, const Sample& sample, Outcom
   if (const auto engine = engines_.find(sample.node); engine != engines_.end()) {
     engine->second.owes_canary = engine->second.moves_since < sample.at;
   }
-  if (waits_for_slot(sample)) return Outcome::Full;
   if (!moves(sample)) return seen;
-  // Behind other requests it shows nothing of the node's speed.
-  const bool queued = engines_.at(sample.node).waiting > 1;
+  // Behind other requests it shows nothing of the node's speed. Slots do not show their queue.
+  const Engine& engine = engines_.at(sample.node);
+  const bool queued = engine.waiting > 1 || engine.steps.has_slots();
   return !queued && speeds_[service].crawls(sample) ? Outcome::Crawls : Outcome::Full;
 }
 
@@ -261,23 +262,15 @@ bool Signals::sleeps(const std::string& node) const {
   return engine != engines_.end() && engine->second.asleep;
 }
 
-/// Its slots are busy, and their step is not overdue. They do not show how long their queue is.
-bool Signals::waits_for_slot(const Sample& canary) const {
-  const auto found = engines_.find(canary.node);
-  if (found == engines_.end()) return false;
-  const Engine& engine = found->second;
-  if (engine.steps.is_silent() && engine.moves_since < canary.at) return false;
-  return engine.steps.has_slots() && engine.steps.is_fresh(canary.at + canary.latency) &&
-         engine.counters.running > 0.0 && !engine.stood;
-}
-
 /// Its counters moved between two looks after the canary had been sent, and have not stood for long
 /// since: the newest looks may both fall into one step.
 bool Signals::moves(const Sample& canary) const {
   const auto found = engines_.find(canary.node);
   if (found == engines_.end() || !found->second.moves_since) return false;
   const Engine& engine = found->second;
-  return *engine.moves_since >= canary.at && engine.looked - *engine.moved < kStill / 4;
+  const bool in_step =
+      engine.steps.has_slots() ? !engine.stood : engine.looked - *engine.moved < kStill / 4;
+  return *engine.moves_since >= canary.at && in_step;
 }
 
 std::map<std::string, std::string> Signals::warnings() const {

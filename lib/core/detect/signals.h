@@ -102,7 +102,6 @@ class Signals {
   Outcome progress(const Sample& sample);
   void counters_unread(const Sample& sample);
   Outcome canary(const std::string& service, const Sample& sample, Outcome seen);
-  bool waits_for_slot(const Sample& canary) const;
   bool still_stands(const std::string& node) const;
   static void follow_ranks(Engine& engine, const Sample& sample);
   static bool a_rank_stands(const Engine& engine, Duration length);

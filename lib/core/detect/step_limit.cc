@@ -19,9 +19,12 @@ void StepLimit::canary(const Sample& sample) {
   constexpr std::size_t kCanariesKept = 4;
   if (!step_.model) return;
   speed_.prompts.canary(sample);
-  std::deque<Duration>& times = speed_.first_tokens;
-  times.push_back(reading_in<Duration>(sample.readings, "ttft").value_or(sample.latency));
-  if (times.size() > kCanariesKept) times.pop_front();
+  const Duration first = reading_in<Duration>(sample.readings, "ttft").value_or(sample.latency);
+  const Duration next = reading_in<Duration>(sample.readings, "tpot").value_or(first);
+  // Tokens that follow each other sooner may have come through a buffer.
+  constexpr Duration kTokenMin = std::chrono::milliseconds(5);
+  speed_.canaries.push_back({first, next < kTokenMin ? first : next});
+  if (speed_.canaries.size() > kCanariesKept) speed_.canaries.pop_front();
 }
 
 void StepLimit::host(const Sample& sample) {
@@ -69,10 +72,13 @@ std::optional<Duration> StepLimit::estimated() const {
   // One token takes seconds at most, and observed() has such steps.
   if (step_.from_slots && step_.prompt_tokens == 0) return Duration{0};
   if (FETTLE_MUTANT(judge_any_step_is_quick)) return Duration{0};
-  if (speed_.first_tokens.empty()) return std::nullopt;
+  if (speed_.canaries.empty()) return std::nullopt;
   if (!step_.from_slots) return in_duration(speed_.prompts.explains(std::nullopt, has_memory_));
-  // The slower canaries have waited in a queue.
-  const double token = seconds_in(std::ranges::min(speed_.first_tokens)) / kCanaryTokens;
+  // A late first token may have waited in a queue. No token is read slower than one is written.
+  const auto quickest = std::ranges::min(speed_.canaries, {}, &CanaryTimes::first_token);
+  const auto slowest = std::ranges::max(speed_.canaries, {}, &CanaryTimes::next_token);
+  const double token =
+      std::min(seconds_in(quickest.first_token) / kCanaryTokens, seconds_in(slowest.next_token));
   const double seconds = token * step_.prompt_tokens * (1 + (step_.depth / kDoublesAtDepth));
   return in_duration(std::min(seconds, kStepSecondsMax));
 }

@@ -45,7 +45,6 @@ class StepLimit {
   /// A standstill of this length is a stall. It is `least`, unless slots show a longer step.
   [[nodiscard]] Duration stalls_after(Duration least) const;
   [[nodiscard]] bool is_fresh(Time now) const { return now - read_at_ <= kFreshFor; }
-  [[nodiscard]] bool is_silent() const { return step_.silent; }
   [[nodiscard]] bool has_slots() const { return step_.from_slots; }
 
  private:
@@ -59,10 +58,13 @@ class StepLimit {
     Duration length{0};
     Time ended;
   };
+  struct CanaryTimes {
+    Duration first_token, next_token;
+  };
   struct Speed {
-    PromptTime prompts;                 // for an engine without slots
-    std::deque<Duration> first_tokens;  // of the newest canaries
-    std::array<Longest, 2> longest;     // by whether slots show a prompt
+    PromptTime prompts;                // for an engine without slots
+    std::deque<CanaryTimes> canaries;  // the newest
+    std::array<Longest, 2> longest;    // by whether slots show a prompt
   };
 
   static bool goes_by_steps(const Options& options);

@@ -60,6 +60,16 @@ TEST_F(Finds, ARankThatStandsStillBesideOneThatMoves) {
   EXPECT_EQ(of(kProgress).grade, Verdict::Healthy);
 }
 
+TEST_F(Finds, NoHangOnceCountersMoveBehindAWaitingCanary) {
+  reads(1, 1);
+  sees({.probe = "canary", .outcome = Outcome::Timeout});
+  EXPECT_EQ(of(kCanary).grade, Verdict::Down);
+  reads(2, 2);
+  reads(3, 3);
+  sees({.probe = "canary", .outcome = Outcome::Timeout, .latency = seconds(10)}, seconds(-10));
+  EXPECT_EQ(of(kCanary).grade, Verdict::Degraded);
+}
+
 TEST_F(Finds, NothingAtARankWithoutWork) {
   for (int i = 0; i < 20; ++i) reads(7, i);
   EXPECT_EQ(of(kProgress).grade, Verdict::Healthy);

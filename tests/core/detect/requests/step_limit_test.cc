@@ -81,8 +81,14 @@ TEST_F(Steps, APromptGetsFiveBatchesAtItsDepth) {
   slot = kReading;
   EXPECT_EQ(hung_within(80), kNot);
   EXPECT_EQ(progress, Outcome::Pass);
-  EXPECT_EQ(canary(Outcome::Timeout), Outcome::Full);
+  EXPECT_EQ(canary(Outcome::Timeout), Outcome::Timeout) << "so `hang_after` stays a bound";
   EXPECT_EQ(hung_within(600), 205 - 80);
+}
+
+TEST_F(Steps, ACanaryThatWaitedInAQueueBoundsAStepByItsOtherTokens) {
+  learn(seconds(50));
+  slot = kReading;
+  EXPECT_EQ(hung_within(600), 205);
 }
 
 TEST_F(Steps, ALongStepThatEndedLengthensTheLimit) {
@@ -174,6 +180,7 @@ TEST_F(Steps, AGaugeIsWorkOnlyOnceACanaryTimesOut) {
   learn(milliseconds(30));
   EXPECT_EQ(hung_within(45), kNot);
   canary(Outcome::Timeout);
+  canary(Outcome::Full);
   EXPECT_EQ(hung_within(1), 0);
 }
 
