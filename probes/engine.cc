@@ -96,6 +96,7 @@ class EngineProbe final : public Probe {
                             : slots_ ? slots_->has_multimodal_runner()
                                      : gets_media_;
     const double running = core::EngineCounters::in(look.readings).running.value_or(0);
+    if (running > 0) node_.record().seen_running = io::Loop::now() - look.latency;
     // A canary runs beside others, unless it may wait for a slot.
     const double own = node_.record().canary_waits && !look.step.from_slots ? 1 : 0;
     look.step.may_prepare = core::may_prepare(look.step, users, multimodal, running - own);

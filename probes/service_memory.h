@@ -61,6 +61,7 @@ struct NodeRecord {
   bool canary_in_doubt = false;
   bool canary_waits = false;       // its request is sent, and the response is not complete
   core::Time canary_responded;     // when a part of a response last came
+  core::Time seen_running;         // when the engine's gauges last showed a request
   core::CpuFallback cpu_fallback;  // of an Ollama
   std::optional<PassedCanary> passed_canary;  // the latest canary
   bool canary_runs = false;                   // from its first request to its end, or it is next

@@ -88,7 +88,8 @@ void OllamaChooser::choose(ModelList on_disk, const io::HttpAnswer& running, Cho
     if (context > 0) last_.load_options.emplace("num_ctx", context);
   }
   // So short that the canaries of several observers cannot take each other for users.
-  watch_ends_ = io::Loop::now() + std::min({kUseWatchMax, interval_ / 3, client_.timeout() / 4});
+  watch_began_ = io::Loop::now();
+  watch_ends_ = watch_began_ + std::min({kUseWatchMax, interval_ / 3, client_.timeout() / 4});
   watch(running);
 }
 
@@ -175,7 +176,8 @@ void OllamaChooser::watch(const io::HttpAnswer& running) {
       std::ranges::find_if(models, [&](const auto& model) { return is_in_use(model, now); });
   if (used != models.end()) return describe(*used, /*loads=*/false);
   // A user's open request holds the only model anyway, and its expiry shows that only afterwards.
-  const bool held = models.size() == 1 && node_.users().running > 0;
+  const bool runs = node_.users().running > 0 || node_.record().seen_running > watch_began_;
+  const bool held = models.size() == 1 && runs;
   if (held) return describe(models.front(), /*loads=*/false);
   if (io::Loop::now() >= watch_ends_) {
     return client_.rest("nobody uses the loaded model now, and a canary would keep it loaded");

@@ -82,6 +82,7 @@ class OllamaChooser {
   std::set<std::string> new_;                  // loaded since the previous probe, or loading still
   std::set<std::string> new_before_;           // the same at the previous probe
   std::map<std::string, std::string> expiry_;  // by model, when the watch began
+  core::Time watch_began_;
   core::Time watch_ends_;
   core::Duration describing_took_{0};
 };
