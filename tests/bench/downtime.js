@@ -3,6 +3,7 @@
 'use strict';
 
 const fs = require('node:fs');
+const { isDeepStrictEqual } = require('node:util');
 const { CASES, GROUPS } = require('./downtime/cases.js');
 const { ENGINES } = require('./downtime/engines.js');
 const { GUARDS } = require('./downtime/guards.js');
@@ -16,7 +17,7 @@ const { playScene } = require('./lib/scenes.js');
  * @typedef {import('./downtime/cases.js').Cell} Cell
  * @typedef {import('./downtime/report.js').Run} Run
  * @typedef {{cases: string[], engines: string[], guards: string[], starts?: number[], runs: number, jobs: number, limit: number,
- *   append?: string, report?: string, keep?: string, json: boolean}} Options
+ *   append?: string, resume?: boolean, report?: string, keep?: string, json: boolean}} Options
  */
 
 const START_MAX = 240; // Ollama gives up a load after 5 minutes
@@ -30,6 +31,7 @@ const USAGE = `usage: ./dev bench downtime [OPTIONS]
   --limit S            a fault is not cured if it lasts so long, plus two starts (360)
   --jobs N             hosts at a time (30)
   --append FILE        add each run to this file, as a line of JSON
+  --resume             with --append: skip the runs that the file has, and report them too
   --report FILE        run nothing, and report the runs of this file that the filters select
   --keep FOLDER        keep each run's journal, events, alerts and lost requests there
   --output json        the last line of stdout is one JSON object with all figures`;
@@ -54,16 +56,16 @@ function commandLine() {
     usage: USAGE,
     cases: { ...CASES, ...GROUPS },
     own: {
-      engines: text, guards: text, start: text, append: text, report: text, keep: text,
+      engines: text, guards: text, start: text, append: text, report: text, keep: text, resume: { type: 'boolean' },
       runs: { ...text, default: '3' }, jobs: { ...text, default: '30' }, limit: { ...text, default: '360' },
     },
-    take: ({ engines, guards, start, append, report, keep }, whole) => ({
+    take: ({ engines, guards, start, append, resume, report, keep }, whole) => ({
       engines: namesOf('engines', ENGINES, engines),
       guards: namesOf('guards', GUARDS, guards),
       starts: start?.split(',').map(startOf),
       jobs: whole('jobs', 1, 200),
       limit: whole('limit', 10, 3600),
-      append, report, keep,
+      append, resume, report, keep,
     }),
   });
   return { ...options, cases: [...new Set(options.cases.flatMap((name) => GROUPS[name] ?? name))] };
@@ -81,11 +83,12 @@ function cellsOf({ cases, engines, guards, starts = [0], runs, limit }) {
   return cells.sort((a, b) => length(b) - length(a));
 }
 
-/** Hosts are set up one after the other, so that they disturb the running cases little. @type {(options: Options) => Promise<Run[]>} */
-const measure = (options) => playScene(async (/** @type {import('../support/js/scene.js').Scene} */ scene) => {
+/**
+ * Hosts are set up one after the other, so that they disturb the running cases little.
+ * @type {(cells: Cell[], options: Options) => Promise<Run[]>}
+ */
+const measure = (cells, { jobs, keep, append }) => playScene(async (/** @type {import('../support/js/scene.js').Scene} */ scene) => {
   if (process.getuid?.() !== 0) throw new Error('the benchmark needs root, to boot hosts in namespaces');
-  const { jobs, keep, append } = options;
-  const cells = cellsOf(options);
   if (keep) fs.mkdirSync(keep, { recursive: true });
   if (append) fs.appendFileSync(append, '');
   await share(scene.folder, cells);
@@ -117,7 +120,7 @@ const measure = (options) => playScene(async (/** @type {import('../support/js/s
 
 /** @type {(file: string, options: Options) => Run[]} */
 function readRuns(file, { cases, engines, guards, starts }) {
-  const runs = fs.readFileSync(file, 'utf8').split('\n').flatMap((line, index) => {
+  return fs.readFileSync(file, 'utf8').split('\n').flatMap((line, index) => {
     if (line === '') return [];
     try {
       const run = JSON.parse(line);
@@ -128,13 +131,22 @@ function readRuns(file, { cases, engines, guards, starts }) {
     }
     throw new Error(`${file}:${index + 1}: this is not a run that --append wrote`);
   }).filter((run) => cases.includes(run.case) && engines.includes(run.engine) && guards.includes(run.guard) && (starts?.includes(run.start) ?? true));
-  if (runs.length === 0) throw new Error(`${file} has no run that the filters select`);
-  return runs;
+}
+
+/** @type {(options: Options) => Promise<Run[]>} */
+async function runsOf(options) {
+  const { report, resume, append = '' } = options;
+  if (report) return readRuns(report, options);
+  if (resume && !append) throw new Error('--resume needs --append FILE');
+  const made = resume && fs.existsSync(append) ? readRuns(append, options) : [];
+  const isMade = (/** @type {Cell} */ cell) => made.some((run) => isDeepStrictEqual({ ...run, ...cell }, run));
+  return [...made, ...await measure(cellsOf(options).filter((cell) => !isMade(cell)), options)];
 }
 
 async function main() {
   const options = commandLine();
-  const runs = options.report ? readRuns(options.report, options) : await measure(options);
+  const runs = await runsOf(options);
+  if (runs.length === 0) throw new Error(`${options.report} has no run that the filters select`);
   const { text, ...figures } = reportOf(runs);
   console.log(text);
   if (options.json) console.log(JSON.stringify({ bench: 'downtime', runs, ...figures }));
