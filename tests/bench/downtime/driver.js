@@ -77,13 +77,21 @@ async function setUp() {
   return start;
 }
 
+/** The gateway continues no stream before its proof. Waiting for whole intervals keeps the phase. */
+async function awaitProof() {
+  const isOpen = async () => /the proof (goes on|begins|for its engine has not ended)/.test(await sh('fettle doctor || true'));
+  for (const end = now() + SET_UP; now() < end && await isOpen();) await sleep(guard.interval);
+}
+
 async function warmUp() {
   // Fettle is more patient with a start once it has seen a long one.
   if (guard.isFettle && cell.case === 'start_hangs' && cell.start > 0) await sleep(STAYS_UP).then(() => restartEngine(cell.start));
   const before = starts();
   users.begin(machine.every);
   const learning = baseline ? WARM_FOR_BASELINE : WARM;
-  await sleep((guard.isFettle ? learning : 0) + cell.phase * guard.interval);
+  if (guard.isFettle) await sleep(learning);
+  if (rule && cell.guard === 'gateway') await awaitProof();
+  await sleep(cell.phase * guard.interval);
   if (starts() > before) throw new Error('the healthy engine was restarted before the case began');
 }
 

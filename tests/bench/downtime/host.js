@@ -20,6 +20,8 @@ const PROGRAMS = ['/usr/bin/fettle', '/usr/sbin/fettled', '/usr/sbin/fettle-gate
 const SOURCES = ['bench/downtime', 'bench/lib', 'bench/traffic', 'support/js', 'engines/tiny_model.js', 'engines/gguf.js'];
 const SET_UP_MS = 400_000;
 const BEYOND_LIMIT_MS = 1_800_000;
+// An engine that waited for the other hosts' processes would have a busy neighbour in every case.
+const PRIORITY = 'echo -15 >/proc/self/autogroup; renice -n -15 -p $$ >/dev/null';
 const EVIDENCE = `cat /run/setup.log /run/users.log; fettle events; fettle nodes; fettle doctor
 journalctl --no-pager -o short-monotonic -n 1000 _PID=1 + _SYSTEMD_UNIT=fettled.service + _SYSTEMD_UNIT=fettle-gateway.service + _SYSTEMD_UNIT=guard.service
 journalctl --no-pager -o short-monotonic -n 2000 -u engine`;
@@ -60,6 +62,7 @@ printf . >>/run/engine.starts
 echo $$ >/run/engine.pid
 [ -e /run/no_start ] && { echo "CUDA error: out of memory" >&2; exit 1; }
 rm /run/start_hangs 2>/dev/null && exec sleep infinity
+${CASES[cell.case].disturbs ? '' : PRIORITY}
 exec env ${engine.command(engineProgram(cell.engine), CASES[cell.case].machine)}
 `,
     '/etc/systemd/system/engine.service': `[Service]\nExecStart=/srv/start\nTimeoutStopSec=20\n${guard.restart ?? 'Restart=on-failure'}
