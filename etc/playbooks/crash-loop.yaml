@@ -1,5 +1,5 @@
 # A restart has not helped: the node is down again, or still.
-# Fettle by itself only restarts it again, and then alerts. This goes on by steps, each within its limits: reset
+# Fettle by itself only restarts it again and again, and alerts. This goes on by steps, each within its limits: reset
 # the GPU, then reboot the machine, once an operator has said yes: fettle approve RUN. If that does not help, the node
 # stays out of traffic, and an operator checks it.
 # Needs: `host` and `unit` at each node, `allow: {units, exec}` there, your two programs, one node a machine, and a

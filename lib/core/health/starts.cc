@@ -232,6 +232,13 @@ bool has_no_process(const NodeState& node) {
          });
 }
 
+bool runtime_reports_exit(const State& state, const NodeState& node) {
+  return state.level >= kGateKeepTrying &&
+         starts::any_host_says(node, [](const ClassOpinion& said) {
+           return said.host.life == 0 && said.host.stop == StopSign::ByItself;
+         });
+}
+
 bool is_port_taken(const NodeState& node) {
   const auto taken = [](const ClassOpinion& said) { return said.host.start.port_taken; };
   return node.start.sight == Sight::Port && starts::any_host_says(node, taken);

@@ -26,6 +26,9 @@ bool is_loading(const NodeState& node);
 bool start_may_hang(const State& state, const NodeState& node);
 /// A host that can see the node's process reports that it has ended, and has no successor.
 bool has_no_process(const NodeState& node);
+/// A host sees no process of the node, and its runtime says that one has ended by itself. That is
+/// also true for the first kPlannedGrace of a successor that the host cannot see.
+bool runtime_reports_exit(const State& state, const NodeState& node);
 /// The node has no process, and something else accepts connections at the port that it owned.
 bool is_port_taken(const NodeState& node);
 

@@ -232,6 +232,8 @@ bool differs_anew(const State& state, const NodeState& node, Time since) {
 
 /// After a restart, no report about the old process is older than this.
 constexpr Duration kOldFaultEndsWithin = std::chrono::seconds(30);
+/// The same for StopSign::ByItself.
+constexpr Duration kOldSignEndsWithin = kPlannedGrace + std::chrono::seconds(5);
 
 /// No start that still goes on explains that.
 bool has_ended_or_hangs(const State& state, const std::string& name) {
@@ -290,8 +292,10 @@ Wait health_wait(const State& state, const Run& run) {
     Wait wait{.reason = "waits until " + name + " is healthy",
               .late = name + " was not healthy within " + to_string(step.timeout) +
                       (node.reason.empty() ? "" : ": " + node.reason)};
-    if (!is_own || !has_ended_or_hangs(state, name)) return wait;
-    wait.again = step.began + kOldFaultEndsWithin;
+    if (!is_own) return wait;
+    const bool seen = has_ended_or_hangs(state, name);
+    if (!seen && !runtime_reports_exit(state, node)) return wait;
+    wait.again = step.began + (seen ? kOldFaultEndsWithin : kOldSignEndsWithin);
     const bool new_one_ended =
         !node.start.ordered && has_no_process(node) && spec_of(state, name)->parts.empty();
     wait.in_vain = wait.again <= state.now || new_one_ended;

@@ -176,7 +176,7 @@ void note_own_restart_failed(State& state, const Run& run) {
   NodeState& node = state.nodes.at(run.node);
   OwnRestarts& own = incident->own_restarts;
   own.failed = state.now;
-  own.exited = own.exited || has_no_process(node);
+  own.exited = own.exited || has_no_process(node) || runtime_reports_exit(state, node);
   if (own.exited) node.start_until = Time{};
 }
 
@@ -202,6 +202,9 @@ Time fault_began(const State& state, const Incident& incident) {
   const Time began = incident.turned - std::chrono::milliseconds(incident.mttd_ms);
   if (restarts_in_vain(incident) == 0 || FETTLE_MUTANT(core_second_restart_does_nothing))
     return began;
+  // After an exit, whatever is loading is a later start, such as a supervisor's.
+  if (incident.own_restarts.exited && state.nodes.at(incident.node).cause_of.from == From::Each)
+    return began;
   const Run* in_vain = newest_run(state, incident, [](const Run& run) {
     const auto restarted = [](const StepProgress& step) {
       return step.means.does == Does::Restart && step.attempt > 0;
@@ -209,12 +212,7 @@ Time fault_began(const State& state, const Incident& incident) {
     return run.origin == Origin::Repair && has_failed(run.state) &&
            std::ranges::any_of(run.steps, restarted);
   });
-  const Time failed = in_vain == nullptr ? began : std::max(began, in_vain->finished);
-  // A supervisor may have made another start shortly before that run failed of an exit.
-  const NodeState& node = state.nodes.at(incident.node);
-  const bool is_young =
-      is_loading(node) && node.cause_of.from == From::Each && incident.own_restarts.exited;
-  return is_young ? std::min(failed, node.start.began) : failed;
+  return in_vain == nullptr ? began : std::max(began, in_vain->finished);
 }
 
 }  // namespace fettle::core

@@ -35,13 +35,15 @@ Spec neighbours(const std::map<std::string, Names>& gpus) {
 /// m2 reports on the nodes' processes. A restart stays open until the story ends it.
 class Host : public ToldStory {
  public:
-  explicit Host(const Spec& spec, Sight sight = Sight::Port)
-      : ToldStory(spec), start{.boot = 1, .sight = sight} {
+  /// Without `sight`, m2 sees no process at all.
+  explicit Host(const Spec& spec, std::optional<Sight> sight = Sight::Port)
+      : ToldStory(spec), start{.boot = 1, .sight = sight.value_or(Sight::None)} {
     MemberFacts facts = engine.state().members.at("m2");
     facts.allow["units"] = {"*.service"};
     meets(facts);
     acts[kRestartUnit] = TaskState::Open;
     for (const ServiceSpec& service : spec.services) {
+      if (!sight) break;
       for (const NodeSpec& one : service.nodes) spawns(one.name);
     }
     live(minutes(20));
@@ -311,6 +313,20 @@ TEST(HungStart, WhatItsHostSawBeforeARebootStillCounts) {
   host.dies("a");
   host.idles();
   EXPECT_TRUE(flag_option(host.performed.back().input, "start_hangs"));
+}
+
+TEST(KeepTrying, AnExitCountsAlsoWhereOnlyTheRuntimeShowsIt) {
+  Host host(slow_starters({"a"}), std::nullopt);
+  host.dies("a");
+  host.restart_ends("a", {TaskState::Done, "", {}});
+  host.says(
+      "m2", "a",
+      {.question = kProcess, .outcome = Outcome::Nothing, .host = {.stop = StopSign::ByItself}});
+  EXPECT_EQ(host.until_restart(), 100);
+  const Task& task = host.performed.back();
+  EXPECT_GE(std::get<Duration>(task.input.at("fault_age")) - (task.deadline - host.now),
+            seconds(100))
+      << "else its host would replace a successor that is loading";
 }
 
 TEST(KeepTrying, ASupervisorsLateStartGetsAWholeStartPeriod) {
