@@ -330,6 +330,12 @@ void Work::get_ready() {
 }
 
 void Work::read(api::Question question, bool linearizable, api::ReadDone done) {
+  // No verdict can change meanwhile, so a dead node would still be shown as healthy.
+  if (linearizable && config_.votes && config_.reserve->is_awaited()) {
+    const std::string why = "the disk of " + config_.data_dir + " is full, so " + config_.self +
+                            " records and repairs nothing. To do: free some space";
+    return loop_.post_always([why, done = std::move(done)] { done(fail(Code::Io, why)); });
+  }
   group_->read(std::move(question), linearizable, std::move(done));
 }
 

@@ -58,9 +58,14 @@ bool Reserve::release() {
   return true;
 }
 
+bool Reserve::is_awaited() const {
+  return std::chrono::steady_clock::now() < awaited_until_.load();
+}
+
 bool Reserve::make_room() {
   if (release()) return true;
   if (!waits_) return false;
+  awaited_until_ = std::chrono::steady_clock::now() + 5 * kRetryEvery;
   std::this_thread::sleep_for(kRetryEvery);
   return true;
 }

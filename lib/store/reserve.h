@@ -37,6 +37,8 @@ class Reserve {
 
   /// A write has found the disk full since the reserve was last whole.
   [[nodiscard]] bool is_needed() const { return needed_; }
+  /// A write waits for room just now.
+  [[nodiscard]] bool is_awaited() const;
   [[nodiscard]] bool is_empty() const { return bytes_ == 0; }
 
  private:
@@ -46,6 +48,7 @@ class Reserve {
   std::mutex mutex_;  // for changes of the file
   std::atomic<std::int64_t> bytes_{0};
   std::atomic<bool> needed_{false};
+  std::atomic<std::chrono::steady_clock::time_point> awaited_until_;
   std::atomic<bool> waits_{false};
 };
 

@@ -112,6 +112,14 @@ void update_host_troubles(Applying& ap, const MemberFacts& member, Lacks& lacks)
   if (!obstacles.empty()) keep("obstacles/" + member.name, obstacles, Severity::Warning);
 }
 
+/// The text of a host's trouble ends with what Fettle does meanwhile, which is over then.
+std::string solved_text(const State& state, const Concern& about) {
+  const std::string text = words_of(state, about);
+  const bool of_host =
+      about.thing.starts_with(disk_key("")) || about.thing.starts_with("obstacles/");
+  return "Solved: " + (of_host ? text.substr(0, text.rfind(". Fettle ")) : text);
+}
+
 }  // namespace
 
 NeededThings needed_at(const State& state, const std::string& member) {
@@ -195,8 +203,7 @@ void tell_lacks(Applying& ap) {
     if (!same) over.push_back(about);
   }
   for (const Concern& about : recovered) close_trouble(ap, about, end_of_slow_warning(about.thing));
-  for (const Concern& about : over)
-    close_trouble(ap, about, "Solved: " + words_of(ap.state, about));
+  for (const Concern& about : over) close_trouble(ap, about, solved_text(ap.state, about));
   for (const auto& [about, said] : lacks) open_trouble(ap, about, said.front());
 }
 

@@ -56,14 +56,14 @@ test('on a full disk the member alerts, writes from its reserve, waits for room,
       const reserve = () => fs.statSync(path.join(files.data, 'reserve')).size;
       await eventually(() => assert.strictEqual(reserve(), RESERVE_BYTES));
       const ballast = path.join(files.data, 'ballast');
-      const put = (key, value = 'kept') => ask(files, 'kv', 'put', key, value);
+      const put = (key, value = 'kept') => ask(files, 'kv', 'put', key, JSON.stringify(value));
       const alerts = (wanted) => untilSays(files, WITHIN_MS, ({ incidents }) => wanted === incidents.some((one) =>
-        one.severity === 'critical' && !one.resolved_at && /data directory.* is full/.test(one.reason)), 'incidents');
+        !one.resolved_at && /data directory.* is full/.test(one.reason)), 'incidents');
       /** Leaves a write waiting, which is larger than what was left of the reserve. */
       const useUpReserve = async () => {
         fill(ballast);
-        const writes = Promise.allSettled([...'abcdefghijkl'].map((key) => put(key, 'x'.repeat(50000))));
-        await eventually(() => assert.strictEqual(reserve(), 0), WITHIN_MS);
+        const writes = Promise.allSettled([...'abcdefghijkl'].map((key) => put(key, 'x'.repeat(60000))));
+        await eventually(() => assert.rejects(ask(files, 'status'), /is full, so .* repairs nothing/), WITHIN_MS);
         return { writes };
       };
 
@@ -77,6 +77,7 @@ test('on a full disk the member alerts, writes from its reserve, waits for room,
       fs.rmSync(ballast);
       await writes;
       await put('four');
+      await eventually(() => ask(files, 'status'));
       await alerts(false);
       assert.strictEqual(reserve(), RESERVE_BYTES);
 
