@@ -268,6 +268,8 @@ bool Signals::moves(const Sample& canary) const {
   const auto found = engines_.find(canary.node);
   if (found == engines_.end() || !found->second.moves_since) return false;
   const Engine& engine = found->second;
+  // Few canaries see a long step end, and none of them may be missed.
+  if (engine.steps.observed() >= kStill && engine.moved >= canary.at && !engine.stood) return true;
   const bool in_step =
       engine.steps.has_slots() ? !engine.stood : engine.looked - *engine.moved < kStill / 4;
   return *engine.moves_since >= canary.at && in_step;

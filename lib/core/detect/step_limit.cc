@@ -96,9 +96,13 @@ AppliedLimit StepLimit::limit_in_spec(const Options& options) const {
 }
 
 Duration StepLimit::time_of_steps(const Options& options) const {
-  Duration steps = kStepsOfAHang * estimated().value_or(Duration{0});
-  // Without slots the size of a batch is a guess, which must not lengthen the spec's limit.
-  if (!step_.from_slots) steps = std::min(steps, limit_in_spec(options).length);
+  const Duration step = estimated().value_or(Duration{0});
+  // Without slots the estimate is of a GPU's batch, which is several of a slow machine's. So it
+  // counts only once beyond the spec's limit, and only at an engine that reads prompts in batches.
+  const Duration guess_max =
+      std::max(limit_in_spec(options).length, has_memory_ ? step : Duration{0});
+  const Duration steps =
+      step_.from_slots ? kStepsOfAHang * step : std::min(kStepsOfAHang * step, guess_max);
   return std::chrono::ceil<std::chrono::seconds>(std::max(steps, kStepsOfAHang * observed()));
 }
 

@@ -45,6 +45,8 @@ class StepLimit {
   /// A standstill of this length is a stall. It is `least`, unless slots show a longer step.
   [[nodiscard]] Duration stalls_after(Duration least) const;
   [[nodiscard]] bool is_fresh(Time now) const { return now - read_at_ <= kFreshFor; }
+  /// The longest recent standstill that ended by itself, in a step like the present one.
+  [[nodiscard]] Duration observed() const;
   [[nodiscard]] bool has_slots() const { return step_.from_slots; }
 
  private:
@@ -70,7 +72,6 @@ class StepLimit {
   static bool goes_by_steps(const Options& options);
   [[nodiscard]] AppliedLimit limit_in_spec(const Options& options) const;
   [[nodiscard]] Duration time_of_steps(const Options& options) const;
-  [[nodiscard]] Duration observed() const;
   /// Nothing: the speed is not known.
   [[nodiscard]] std::optional<Duration> estimated() const;
 

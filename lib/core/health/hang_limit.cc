@@ -32,7 +32,8 @@ AppliedLimit hang_limit_of(const State& state, const std::string& name) {
   const AppliedLimit silence{HangLimit::Silence, hang_after_of(service)};
   if (is_preparing(state, service, node)) return silence;
   if (const auto reported = reported_limit(node)) {
-    return reported->row == HangLimit::Silence ? silence : *reported;
+    return reported->row == HangLimit::Silence || reported->length > silence.length ? silence
+                                                                                    : *reported;
   }
   if (answer_to(node, kProgress).verdict != Verdict::Unknown) {
     return {HangLimit::Counters, longest_prefill_of(service).value_or(kHangsAfterNoProgress)};

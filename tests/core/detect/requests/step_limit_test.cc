@@ -184,6 +184,18 @@ TEST_F(Steps, AGaugeIsWorkOnlyOnceACanaryTimesOut) {
   EXPECT_EQ(hung_within(1), 0);
 }
 
+TEST_F(Steps, ASlowEngineWithoutSlotsGetsMoreThanTwoMinutesForItsFirstBatch) {
+  slot.reset();
+  metrics = {{kHeartbeat, 7.0}, {kRunning, 1.0}, {kMemory, 0.1}};
+  learn(seconds(1));
+  canary(Outcome::Timeout);
+  EXPECT_EQ(hung_within(300), kNot);
+  EXPECT_FALSE(signals.frozen("a", {}).frozen);
+  metrics[kMemory] = 0.2;
+  hung_within(1);
+  EXPECT_EQ(canary(Outcome::Timeout), Outcome::Full);
+}
+
 TEST(SlotCounters, AModelThatWorksHidesNoneThatHangs) {
   SlotProgress hung, working;
   SlotCounters counters;
