@@ -203,6 +203,17 @@ TEST_F(CanaryLoading, OllamaIsAskedWhileAUsersRequestIsOpenOrAnotherObserverDoub
   EXPECT_TRUE(ends(ollama, Outcome::Pass));
 }
 
+TEST_F(CanaryLoading, OllamaIsAskedWhileItsRunnerShowsARequest) {
+  Node& ollama = node("ollama", "ready");
+  ollama.on("POST /api/chat", ollama_chat(1));
+  ollama.on("GET /api/ps", running(kInFiveMinutes));
+  const auto record = context_.memory->join("chat", ollama.name);
+  record->seen_running = core::kNever;  // later than the canary's start
+  EXPECT_TRUE(ends(ollama, Outcome::Pass));
+  record->seen_running = io::Loop::now();
+  EXPECT_TRUE(rests(ollama)) << "that may have been the previous canary";
+}
+
 TEST_F(CanaryLoading, AReloadThatTheCanaryCausedIsNotRepeated) {
   Node& ollama = node("ollama", "ready");
   ollama.on("GET /api/ps", running(kNever));
