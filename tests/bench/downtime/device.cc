@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
 #include <fstream>
 #include <mutex>
 #include <string>
@@ -42,12 +43,19 @@ DeviceState read_device() {
   return state;
 }
 
+DeviceSeconds thread_cpu_time() {
+  timespec used{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec);
+}
+
 /// Returns `duration` after `began`, and polls for `cpu_share` of that time, as a driver does.
 void wait_for_device(DeviceClock::time_point began, DeviceSeconds duration, double cpu_share) {
   for (auto now = DeviceClock::now(); now - began < duration; now = DeviceClock::now()) {
     const DeviceSeconds left = duration - (now - began);
     const DeviceSeconds slice = cpu_share > 0 ? std::min(left, kDeviceSlice) : left;
-    while (DeviceClock::now() - now < slice * cpu_share) {
+    const DeviceSeconds enough = thread_cpu_time() + slice * cpu_share;
+    while (thread_cpu_time() < enough && DeviceClock::now() - now < slice) {
     }
     std::this_thread::sleep_for(slice - (DeviceClock::now() - now));
   }

@@ -11,12 +11,15 @@ const { ENGINES, ENGINE_PORT } = require('./engines.js');
 
 const SLICE_MS = 200;
 
+const cpuMs = () => Object.values(process.cpuUsage()).reduce((sum, one) => sum + one) / 1000;
+
 /** Each message asks for so many milliseconds of CPU. */
 function runCore() {
   process.title = 'VLLM::EngineCore';
   process.on('SIGTERM', () => {}); // it ends with its parent
   process.on('message', (ms) => {
-    for (const end = performance.now() + Number(ms); performance.now() < end;);
+    const [enough, end] = [cpuMs() + Number(ms), performance.now() + SLICE_MS];
+    while (cpuMs() < enough && performance.now() < end);
   });
 }
 
