@@ -8,9 +8,11 @@
 namespace fettle::probes {
 namespace {
 
-std::string name_option_in(const std::vector<std::string>& arguments) {
+/// What follows the image belongs to the engine.
+std::string name_option_in(const std::vector<std::string>& arguments, const std::string& image) {
   for (std::size_t i = 1; i < arguments.size(); ++i) {
     if (arguments[i - 1] == "--name") return arguments[i];
+    if (arguments[i] == image) break;
     if (arguments[i].starts_with("--name=")) return arguments[i].substr(arguments[i].find('=') + 1);
   }
   return "";
@@ -23,12 +25,12 @@ std::string container_of_client(const ContainerClient& client,
   const auto has = [&](const std::string& word) {
     return std::ranges::count(client.arguments, word) > 0;
   };
-  const std::string name = name_option_in(client.arguments);
   const bool creates = has("run") || has("up");
   std::vector<std::string> certain;
   std::vector<std::string> by_image;
   for (const io::ListedContainer& one : containers) {
     if (one.status != "running") continue;
+    const std::string name = name_option_in(client.arguments, one.image);
     if (!creates || !name.empty()) {
       if (creates ? one.name == name : has(one.name)) certain.push_back(one.id);
     } else if (std::ranges::count(one.published_ports, client.port) > 0) {

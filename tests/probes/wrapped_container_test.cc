@@ -28,6 +28,7 @@ TEST(WrappedContainer, ANameDecides) {
 
 TEST(WrappedContainer, WithoutANameThePortOrTheImageMustFitExactlyOne) {
   EXPECT_EQ(behind({"docker", "run", "vllm"}, 8000), "published");
+  EXPECT_EQ(behind({"docker", "run", "vllm", "--name", "a"}, 8000), "published");
   EXPECT_EQ(behind({"docker", "compose", "up"}, 8000), "published");
   EXPECT_EQ(behind({"docker", "run", "vllm"}), "late");
   EXPECT_EQ(behind({"docker", "run", "vllm"}, 1, 10), "");

@@ -86,6 +86,10 @@ for (const Runtime of Object.values(RUNTIMES)) {
       Scene.play(async (scene) => {
         const host = await HealHost.boot(scene, onlyWatched({ ...UNITS, furnish: Runtime.furnish, shared: Runtime.shared }));
         const runtime = await Runtime.start(host.systemd);
+        // Without users, only a service with a canary is known to have work for a stopped process.
+        await host.run('sed', '-i', 's/^    nodes:/    probes: [{name: canary, kind: inference, affects: none}]\\n&/',
+          '/etc/fettle/conf.d/chat.yaml');
+        await host.run('systemctl', 'reload', 'fettled');
         await restartWith(host, A, `ExecStart=/usr/bin/env ${runtime.program} run --rm -p 127.0.0.1:${A.port}:8000 ` +
           `localhost/engine --host 0.0.0.0 --port 8000 --name ${A.port}`);
         await eventually(() => host.run('curl', '-sf', '--noproxy', '*', `127.0.0.1:${A.port}/health`), WITHIN_MS);
