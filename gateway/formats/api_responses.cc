@@ -179,7 +179,9 @@ class ResponsesSplice final : public BlockSplice {
       const BlockKind kind = item_kind(spans::member(item, "type"));
       const bool is_own = may_be_own && (kind == own.back().kind || kind == BlockKind::Reasoning);
       may_be_own = is_own && kind != own.back().kind;
-      if (!is_own) items.append(items.empty() ? "" : ",").append(item);
+      // Ollama 0.33 lists its message after the calls that followed it.
+      if (is_own || is_continued(spans::member(item, "id"))) return;
+      items.append(items.empty() ? "" : ",").append(item);
     });
     return spans::filled("[$]", items);
   }

@@ -41,6 +41,12 @@ std::optional<std::string> BlockSplice::rewrite(const EventParts& parts) {
   return std::move(events.bytes);
 }
 
+bool BlockSplice::is_continued(std::string_view id) const {
+  return !id.empty() && std::ranges::any_of(blocks_, [&](const PeerBlock& block) {
+    return block.is == PeerBlock::Is::Continued && block.name.id == id;
+  });
+}
+
 void BlockSplice::start_block(const EventParts& parts, NamedEvents& events) {
   PeerBlock block{.name = {std::string(parts.block_index), std::string(parts.block_id)},
                   .index = joint.transcript.blocks.size()};

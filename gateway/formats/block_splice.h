@@ -44,6 +44,8 @@ class BlockSplice : public Splice {
   virtual void end_block(const Block& block, NamedEvents& events) const = 0;
   /// The data of an event that ends the answer.
   [[nodiscard]] virtual std::string ending(const EventParts& parts) const = 0;
+  /// True if the peer has continued the client's last block under this ID, which is JSON.
+  [[nodiscard]] bool is_continued(std::string_view id) const;
 
   const Joint joint;
   const std::size_t inherited;  // so many blocks the client had

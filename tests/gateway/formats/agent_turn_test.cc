@@ -247,6 +247,21 @@ TEST(AgentTurn, LlamaCppsEndsOfBlocksThatItNeverStartedAreDropped) {
   }
 }
 
+// Ollama 0.33 does so.
+TEST(AgentTurn, AMessageThatThePeerListsAfterItsCallsIsNotRepeated) {
+  const Script script(Api::Responses, "llamacpp_responses_two_calls.sse");
+  Events peer = script.of_peer;
+  Json last = data_of(peer.back());
+  Json& output = last["response"]["output"];
+  ASSERT_EQ(output.at(1)["type"], "message");
+  output.push_back(Json(output[1]));
+  output.erase(1);
+  peer.back() = "event: response.completed\ndata: " + last.dump() + "\n\n";
+  CutTurn turn(script, script.first_with(&View::text) + 2);
+  turn.rescue(peer);
+  turn.expect_whole();
+}
+
 TEST(AgentTurn, ASummaryOfReasoningBeginsAnewAndIsContinuedOnlyIfItIsAllOfIt) {
   Script script(Api::Responses, "ollama_responses_text.sse");
   CutTurn in_summary(script, 8, {"reasoning", "in_reasoning", "tools"});
