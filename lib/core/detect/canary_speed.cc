@@ -129,7 +129,7 @@ void CanarySpeed::observe(const Question& question, const Sample& sample) {
   const bool starts = question.from == From::Each &&
                       (sample.outcome == Outcome::Refused || sample.outcome == Outcome::BadStatus);
   if (replaced || starts || reading_in<double>(sample.readings, kAsleep) > 0.0) {
-    node.spell.interrupt();
+    node.spell.begin_anew();
     node.stuck = {};
   }
   if (question == kProcess) node.spell.conclude(node.conditions, sample.at);

@@ -68,11 +68,22 @@ void SlowSpell::conclude(const NodeConditions& conditions, Time now) {
   if (cause_ != HostCause::None) {
     confirmations_ -= std::min(confirmations_, 1U);
     due_ = false;
-  } else if (since_ && canary.times_alone >= kSlowRestartsAt) {
-    confirmations_ = std::min(confirmations_ + 1, kCanaries);
-    confirmed_at_ = now;
-    due_ = confirmations_ == kCanaries && now - *since_ >= kSlowRestartsAfter;
+    return;
   }
+  if (!since_) return;
+  if (canary.times_alone >= kSlowRestartsAt) {
+    confirmations_ = std::min(confirmations_ + 1, kConfirmations);
+    confirmed_at_ = now;
+  }
+  // A slow node is seldom free, so the newest confirmation may be a little older.
+  if (now - confirmed_at_ > kSlowRestartsAfter / 2) return;
+  due_ = confirmations_ == kConfirmations && now - *since_ >= kSlowRestartsAfter;
+}
+
+void SlowSpell::begin_anew() {
+  interrupt();
+  score_ = std::min(score_, 1U);
+  cause_ = HostCause::Unseen;
 }
 
 void SlowSpell::interrupt() {

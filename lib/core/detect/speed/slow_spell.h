@@ -27,9 +27,11 @@ struct CanaryTiming {
 class SlowSpell {
  public:
   static constexpr double kWarnsAt = 3;
-  /// A warning needs so many slow canaries over kWarnsAfter, and a restart so many that confirm it.
+  /// A warning needs so many slow canaries over kWarnsAfter.
   static constexpr std::uint32_t kCanaries = 3;
   static constexpr Duration kWarnsAfter = std::chrono::seconds(30);
+  /// A restart needs so many that ran alone. Each one with a cause on the host takes one back.
+  static constexpr std::uint32_t kConfirmations = 2;
   /// At the beginning of a spell, canaries follow each other closely for so long.
   static constexpr Duration kExaminedFor = std::chrono::minutes(5);
   /// What a canary has shown is out of date after this time.
@@ -38,8 +40,8 @@ class SlowSpell {
   void timed(const CanaryTiming& canary);
   /// Judges the newest canary, once the host's readings cover it.
   void conclude(const NodeConditions& conditions, Time now);
-  /// The node restarts, loads or sleeps. The warning stays until a canary is quick.
-  void interrupt();
+  /// The node restarts, loads or sleeps. The warning stays until one canary is quick.
+  void begin_anew();
   /// The model was not asked, and may be unloaded.
   void rest() { due_ = false; }
 
@@ -61,6 +63,7 @@ class SlowSpell {
   }
 
  private:
+  void interrupt();
   void count_for_warning(const CanaryTiming& canary);
   void count_for_restart(const CanaryTiming& canary);
 

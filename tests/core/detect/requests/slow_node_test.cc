@@ -138,6 +138,23 @@ TEST_F(SlowNode, AnOverloadOrALongPromptBringsNoRestart) {
   EXPECT_FALSE(ever_asked);
 }
 
+TEST_F(SlowNode, ALongPromptDoesNotProlongABriefSlowness) {
+  slower = 10;
+  live(40s);
+  users = 1;
+  live(10min);
+  EXPECT_FALSE(ever_asked);
+}
+
+TEST_F(SlowNode, OneQuickCanaryOfANewProcessEndsTheWarning) {
+  slower = 10;
+  live(3min);
+  ++life;
+  slower = 1;
+  live(1s);
+  EXPECT_EQ(warning(), "");
+}
+
 TEST_F(SlowNode, AnUnseenQueueAtOneSlotIsNoSlowness) {
   queue = 40s;
   live(20min);
