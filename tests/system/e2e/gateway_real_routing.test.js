@@ -82,7 +82,7 @@ story('two Ollamas with room for one of two models swap none', 'ollama', async (
     servers.push(server);
   }
   await servers[1].create('extra', path.join(servers[1].home, 'code.gguf'));
-  const loads = () => servers.map((server) => server.log().match(/runner started in/g).length);
+  const loads = () => servers.map((server) => server.log().match(/msg="loaded runners"/g).length);
   const before = loads();
   const { ask, says } = await up(scene, servers);
   await says(/lacks models that a peer lists: extra:latest/);
