@@ -11,6 +11,7 @@
 #include "core/health/host_reports.h"
 #include "core/health/liveness.h"
 #include "core/health/standing.h"
+#include "core/health/starts.h"
 #include "core/health/verdicts.h"
 #include "core/health/votes.h"
 #include "core/model/host_probes.h"
@@ -247,6 +248,7 @@ std::map<std::string, std::vector<Watch>> watches_of(const State& state,
         watch.version = version_of(state, service, spec);
         watch.turn = turn_of(state, node, member);
         if (has_canary(service)) watch.hints = hints_for(state, spec.name);
+        if (needs_start_reports(node)) watch.hints.must_prove = true;
         if (std::ranges::count(node.observers, member) > 0) {
           watch.agreement = results.hints(spec.name);
         }

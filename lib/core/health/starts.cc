@@ -244,6 +244,11 @@ bool is_port_taken(const NodeState& node) {
   return node.start.sight == Sight::Port && starts::any_host_says(node, taken);
 }
 
+bool needs_start_reports(const NodeState& node) {
+  return node.verdict == Verdict::Down && node.start.life != 0 &&
+         (node.start.phase == NodeStart::Phase::Loading || node.cause != Outcome::Timeout);
+}
+
 void end_gpu_turn(Applying& ap, NodeState& node) {
   node.start.ordered = false;
   if (std::exchange(node.start.turn_until, Time{}) <= ap.state.now) return;

@@ -32,6 +32,10 @@ bool runtime_reports_exit(const State& state, const NodeState& node);
 /// The node has no process, and something else accepts connections at the port that it owned.
 bool is_port_taken(const NodeState& node);
 
+/// The node is down, and its host is to follow its start and its port closely. The host learns that
+/// from CanaryHints::must_prove, also at a service without a canary.
+bool needs_start_reports(const NodeState& node);
+
 /// Lets the starts go on that wait for the node's GPUs.
 void end_gpu_turn(Applying& ap, NodeState& node);
 

@@ -335,6 +335,7 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   ap.news.nodes.insert(name);
   const bool asked = has_canary(service);
   const CanaryHints hints = asked ? hints_for(ap.state, name) : CanaryHints{};
+  const bool start_reports = needs_start_reports(node);
   const bool was_stalled = is_stalled(node);
   const bool was_down = node.verdict == Verdict::Down;
   watch_silence(ap.state, service, node);
@@ -398,6 +399,7 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   if (same_verdict && (new_remedy || now_differs)) fault_changed(ap, name);
   count_canary_death(ap, service, name);
   if (asked && hints_for(ap.state, name) != hints) ap.watches_changed = true;
+  if (!asked && needs_start_reports(node) != start_reports) ap.watches_changed = true;
   if (was_down != (node.verdict == Verdict::Down) && compares_results(ap.state, service)) {
     ap.watches_changed = true;
   }

@@ -300,6 +300,8 @@ TEST(HungStart, AnOperatorsStartThatHangsBehind503IsRestartedToo) {
                .findings = {.unavailable = true}});
   }
   host.waits(kIdleStartFor);
+  EXPECT_TRUE(host.engine.watches("m2").at(0).hints.must_prove)
+      << "else m2 does not read the start";
   EXPECT_FALSE(host.node("a").incident);
   host.start.idle = true;
   host.reports("a", StopSign::Starting);
