@@ -146,6 +146,10 @@ void Scheduler::finished(const Target& target, core::Time began, Look look) {
   if (is_interruption(judgement.seen, target.spec.from)) {
     context_.memory->interrupt(services_[target.id], target.node);
   }
+  if (canary) {
+    context_.memory->join(services_[target.id], target.node)->canary_needs_quiet =
+        judgement.speed_check.canary_in > core::Duration{0};
+  }
   times_.finished(target, judgement, now());
   arm();
 }

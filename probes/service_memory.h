@@ -66,6 +66,7 @@ struct NodeRecord {
   std::optional<PassedCanary> passed_canary;  // the latest canary
   bool canary_runs = false;                   // from its first request to its end, or it is next
   bool slot_lent = false;                     // to a FollowUp, so the next canary waits
+  bool canary_needs_quiet = false;            // it is to confirm slowness, so no FollowUp begins
   /// Grows with each sign that the node may have restarted, or loaded its model anew.
   std::uint32_t interruptions = 0;
   /// By its metrics, the engine has served a longer prompt than this. Nothing: they do not tell.

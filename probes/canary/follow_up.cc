@@ -25,7 +25,7 @@ std::string with_load_options(const std::string& path, const std::string& body,
 std::optional<PassedCanary> FollowUp::ready(const core::Watch& watch, ProbeContext& context) {
   const ProbedNode node({.node = watch.node, .service = watch.service}, context);
   const NodeRecord& record = node.record();
-  if (!record.passed_canary) return std::nullopt;
+  if (!record.passed_canary || record.canary_needs_quiet) return std::nullopt;
   const PassedCanary& canary = *record.passed_canary;
   const core::CanaryHints hints = node.hints();
   const bool fresh =

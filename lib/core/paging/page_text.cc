@@ -10,6 +10,7 @@
 #include "core/health/incidents.h"
 #include "core/health/planned_stops.h"
 #include "core/health/serving.h"
+#include "core/model/spec/versioned_keys.h"
 #include "core/paging/alert_subject.h"
 #include "core/paging/node_text.h"
 #include "core/paging/released/released_text.h"
@@ -221,6 +222,12 @@ std::string outage_advice(const State& state, const AlertSubject& subject) {
                     "Fettle does not repair planned work. To do: finish it, or start a server.",
                     "Fettle does not repair planned work. To do: finish it, or start a node.");
   const bool unexplained = subject.nodes.empty() && !subject.outages.front()->resolved_at;
+  const ServiceSpec* service =
+      unexplained ? find_service(state.spec, subject.outages.front()->service) : nullptr;
+  if (service != nullptr && service->restart_slow && could_restart_slow_nodes(*service)) {
+    return "Fettle finds no node to repair yet. One that is idle and gives only 503 for 2 minutes "
+           "may get a restart. To do: run `fettle doctor`.";
+  }
   return unexplained
              ? reworded(state, "Fettle finds no server to repair. To do: run `fettle doctor`.",
                         "Fettle finds no node to repair. To do: run `fettle doctor`.")
