@@ -49,7 +49,12 @@ class Processes {
   kill(name, signal = 'SIGKILL') {
     const one = this.started.get(name);
     one.asked = true;
-    if (!one.ended) process.kill(one.pid, signal);
+    try {
+      if (!one.ended) process.kill(one.pid, signal);
+    } catch (error) {
+      // Node reaps all children that have ended before it reports the first of them.
+      if (error.code !== 'ESRCH') throw error;
+    }
     return one;
   }
 

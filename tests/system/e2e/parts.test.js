@@ -182,9 +182,8 @@ test(
       const maint = await bus.until('maint is seen', 5000, () =>
         watch.changeTo('a', 'maint', killed),
       );
-      await bus.pass(1000);
+      await bus.until('more requests end', READY_MS, () => load.started(maint.at).length > 30);
       const after = load.started(maint.at);
-      assert.ok(after.length > 30);
       assert.ok(after.every((one) => one.ok && one.server === 'b'));
     }),
 );
