@@ -58,21 +58,21 @@ class EngineProbe final : public Probe {
     reads ? slots_->read_runners(timeout, finish) : slots_->skip(finish);
   }
 
-  /// The metrics follow, for the length of the queue. Both paths block together.
+  /// The metrics follow, for the length of the queue. If they block, the last ones stand.
   void read_slots(core::Time end, const Done& done, const std::string& query) {
     const bool reads =
         slots_->has_work() || !slots_->are_known() || !metrics_.empty() || query != query_;
     const core::Time began = io::Loop::now();
     const auto finish = [=, this](Look metrics) {
       const bool are_off = metrics.cause.obstacle == core::Obstacle::NoMetrics;
-      const bool failed = metrics.outcome != core::Outcome::Pass && !are_off;
-      if (failed || !slots_->are_known()) return done(std::move(metrics));
-      metrics_ = std::move(metrics.readings);
+      if (!slots_->are_known()) return done(std::move(metrics));
+      if (metrics.outcome == core::Outcome::Pass || are_off) metrics_ = std::move(metrics.readings);
       done(with_slots(reads, began));
     };
     const auto read_metrics = [=, this] {
       if (slots_->is_silent()) return done(with_slots(true, began));
-      read(end - io::Loop::now(), finish, query);
+      const core::Duration left = end - io::Loop::now();
+      read(slots_->are_known() ? std::min(left, SlotReader::kPatience) : left, finish, query);
     };
     reads ? slots_->read_node(query, end - began, read_metrics) : read_metrics();
   }

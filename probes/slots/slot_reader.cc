@@ -49,7 +49,7 @@ SlotReader::SlotReader(const Target& target, ProbeContext& context, std::string 
 
 void SlotReader::read(core::Duration timeout, std::function<void()> done, io::Descriptor socket) {
   done_ = std::move(done);
-  patience_.start(std::min<core::Duration>(timeout / 2, std::chrono::seconds(2)), [this] {
+  patience_.start(std::min(timeout / 2, kPatience), [this] {
     progress_.unanswered();
     finish();
   });

@@ -19,10 +19,12 @@ std::vector<core::Slot> parse_slots(std::string_view body);
 
 class SlotReader {
  public:
+  static constexpr core::Duration kPatience = std::chrono::seconds(2);
+
   SlotReader(const Target& target, ProbeContext& context, std::string path,
              double batch_tokens = core::SlotProgress::kBatchTokens);
 
-  /// Calls `done` after the response, or after half of `timeout` and at most 2 s; never from
+  /// Calls `done` after the response, or after half of `timeout` and at most kPatience; never from
   /// within. A new request connects with `socket`, if that is open.
   void read(core::Duration timeout, std::function<void()> done,
             io::Descriptor socket = io::Descriptor());

@@ -53,6 +53,12 @@ TEST_F(Slots, OneRequestWaitsAtAServerThatDoesNotRespond) {
   EXPECT_EQ(slot_requests(one), 2);
 }
 
+TEST_F(Slots, CountAlsoIfTheMetricsDoNotRespond) {
+  Node& one = node("llamacpp_newest", "writing", "engine");
+  one.on("GET /metrics", {FakeEngine::kSilence});
+  EXPECT_TRUE(probe(one).readings.contains("heartbeat"));
+}
+
 TEST(ParseSlots, TakesNothingElseForSlots) {
   for (const char* body : {"", "{}", "[]", "[1]", R"([{"is_processing":1}])", "<html>"}) {
     EXPECT_TRUE(parse_slots(body).empty()) << body;
