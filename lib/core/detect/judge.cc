@@ -318,7 +318,8 @@ bool Judge::count(ProbeState& probe, const Sample& sample, Outcome seen, Outcome
   if (full && !probe.full_since) probe.full_since = sample.at;
   if (!full) probe.full_since.reset();
   // The counters moved while this canary waited, so the earlier timeouts were no hang either.
-  if (full && sample.outcome == Outcome::Timeout && probe.latest == Outcome::Timeout) {
+  if (full && sample.outcome == Outcome::Timeout && probe.latest == Outcome::Timeout &&
+      !signals_.still_stands(sample.node)) {
     probe.hard_failures = 0;
     if (probe.grade == Verdict::Down && probe.outcome == Outcome::Timeout) {
       probe.grade = Verdict::Degraded;

@@ -161,8 +161,8 @@ class Judge {
   static bool note_unanswered(NodeState& node, const ProbeState& probe, const Sample& sample,
                               Outcome outcome);
   static bool forget_canaries(NodeState& node, const ProbeState& health);
-  static bool count(ProbeState& probe, const Sample& sample, Outcome seen, Outcome outcome,
-                    bool may_be_full);
+  bool count(ProbeState& probe, const Sample& sample, Outcome seen, Outcome outcome,
+             bool may_be_full);
   static bool count_nothing(ProbeState& probe);
   static bool count_pass(ProbeState& probe, const Sample& sample);
   static bool count_failure(ProbeState& probe, const Sample& sample, Outcome outcome);

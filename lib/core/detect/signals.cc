@@ -270,9 +270,8 @@ bool Signals::moves(const Sample& canary) const {
   const Engine& engine = found->second;
   // Few canaries see a long step end, and none of them may be missed.
   if (engine.steps.observed() >= kStill && engine.moved >= canary.at && !engine.stood) return true;
-  const bool in_step =
-      engine.steps.has_slots() ? !engine.stood : engine.looked - *engine.moved < kStill / 4;
-  return *engine.moves_since >= canary.at && in_step;
+  const Duration step = engine.steps.has_slots() && !engine.stood ? kStill : kStill / 4;
+  return *engine.moves_since >= canary.at && engine.looked - *engine.moved < step;
 }
 
 std::map<std::string, std::string> Signals::warnings() const {

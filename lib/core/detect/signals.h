@@ -67,6 +67,8 @@ class Signals {
   /// The figures behind Crawls or NoProgress. The key is one of the probe that has these options.
   std::optional<Measurement> measurement(const std::string& service, const std::string& node,
                                          Outcome outcome, const Options& options) const;
+  /// It or one of its ranks makes no progress, and it has a canary that could refute that.
+  bool still_stands(const std::string& node) const;
   /// Its heartbeat has moved within kWorksFor.
   bool works(const std::string& node, Time at) const;
   /// See CanarySpeed::warnings() and restarts(); by slow_key() and slow_restart_key().
@@ -102,7 +104,6 @@ class Signals {
   Outcome progress(const Sample& sample);
   void counters_unread(const Sample& sample);
   Outcome canary(const std::string& service, const Sample& sample, Outcome seen);
-  bool still_stands(const std::string& node) const;
   static void follow_ranks(Engine& engine, const Sample& sample);
   static bool a_rank_stands(const Engine& engine, Duration length);
   bool asked_in_vain(const std::string& node) const;
