@@ -85,6 +85,11 @@ void Attempt::note_first_token() {
   end_as_copy();
 }
 
+bool Attempt::may_be_in_prefill(Time now) const {
+  constexpr double kEstimateErrsBy = 1.5;
+  return job_ && !has_moved() && seconds_of(now - began) < kEstimateErrsBy * job_->prefill;
+}
+
 void Attempt::hold(std::string_view first_bytes, std::uint64_t check) {
   held_since = outside_.now();
   awaits_check = check;

@@ -38,6 +38,8 @@ class Attempt final : public ServerEvents {
 
   /// It may still serve the request.
   [[nodiscard]] bool is_live() const { return port && !held_since; }
+  /// It has no token yet, and a healthy server may need this long for its prompt.
+  [[nodiscard]] bool may_be_in_prefill(Time now) const;
   /// It has had a token, or a part of a response that is no stream.
   [[nodiscard]] bool has_moved() const { return report_.first_token != Duration{0}; }
   [[nodiscard]] bool is_copy() const { return is_copy_; }

@@ -86,8 +86,8 @@ inline constexpr core::Duration kBlocksWithin = std::chrono::seconds(2);
 inline constexpr core::Duration kBlockerWaitsFor = std::chrono::seconds(10);
 /// If it has a picture or a video, all work that would begin anew waits for so long.
 inline constexpr core::Duration kPreparingMayTake = std::chrono::seconds(30);
-/// At any other stall, a stream that would repeat its reasoning waits for so long, since a long
-/// step of a healthy engine can look like one.
+/// At any other stall, a stream that would repeat its reasoning or has a picture waits for so long,
+/// since a long step of a healthy engine can look like one.
 inline constexpr core::Duration kLongStepMayTake = std::chrono::seconds(6);
 /// A server is checked when all its requests have been silent for this long, and then as often.
 inline constexpr core::Duration kCheckedAfter = std::chrono::seconds(1);

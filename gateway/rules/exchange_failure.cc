@@ -57,7 +57,7 @@ void Exchange::give_up(Attempt& attempt, Cause cause) {
   if (cause == Cause::Unfit) no_rest_ = Lost::NotContinuable;
   if (cause == Cause::NoModel) without_model_.push_back(server);
   if (cause == Cause::Yields) ++yields_;
-  if (cause == Cause::Yields) count_silence(attempt);
+  if (cause == Cause::Yields || cause == Cause::Queued) count_silence(attempt);
   if (has_run) ++ran_;
   if (has_run) waits_since_ = paced_since_ = std::nullopt;
   // An attempt that was held has reported its end already.
@@ -300,13 +300,19 @@ bool Exchange::would_harm(Time now) const {
                        !FETTLE_MUTANT(gateway_reasoning_repeats);
   return std::ranges::any_of(attempts_, [&](const auto& attempt) {
     const Server& server = *attempt->server;
+    // A long prompt makes a healthy server look slow or leave traffic, and would do so at a peer.
+    if (!server.is_stalled() && attempt->may_be_in_prefill(now)) return true;
     if (server.vacates) return false;
     // A server that buffers a call is silent about it while it works.
     const Duration silence = now - std::max(attempt->moved_at, server.worked_at());
     const bool may_live = server.is_reachable() && !server.judged().dead;
     const bool may_go_on = !server.is_stalled() || (may_live && silence < kLongStepMayTake);
     const bool doubles = (!has_tokens() || repeats) && server.may_prepare_beside(*attempt);
-    return server.may_be_blocked_by(*attempt) || doubles || (repeats && may_go_on);
+    // A peer prepares a picture or a video anew, which may block its web server.
+    const bool has_tried_peer = attempt->needs_preparing && !tried_.empty();
+    if (has_tried_peer && may_live && silence < kPreparingMayTake) return true;
+    const bool is_costly = repeats || (attempt->needs_preparing && server.is_stalled());
+    return server.may_be_blocked_by(*attempt) || doubles || (is_costly && may_go_on);
   });
 }
 
@@ -321,6 +327,7 @@ void Exchange::leave_queue_at(Attempt& attempt, Time now) {
   }
   const double cache_saves = Estimate(service_.pool.servers, demand_, now).saved_at(server);
   if (seconds_of(now - attempt.began) < cache_saves) return;
+  if (!server.has_shown_all_slots() && attempt.may_be_in_prefill(now)) return;
   Need elsewhere = need();
   elsewhere.is = Need::Is::New;
   elsewhere.harmless = elsewhere.free_slot = true;

@@ -44,6 +44,7 @@ double Workload::overdue(Time now) const {
 
 Workload::Job Workload::begin(const Plan& plan, Time now) {
   Job job{.plan = plan, .id = ++jobs_begun_, .began = now, .ahead = backlog(now)};
+  job.prefill = plan.reads_for;
   const bool is_guess = reading.weight < plan.bytes / 4;
   if (!plan.streams) {
     job.plan.reads_for =

@@ -52,6 +52,7 @@ class Workload {
     std::uint64_t id = 0;
     Time began;
     double ahead = 0;      // the backlog that it found
+    double prefill = 0;    // Plan::reads_for, without the cap for a response that is no stream
     double sent_upto = 0;  // the reading times of all jobs up to this one
     std::optional<Time> first_token;
     std::uint32_t events = 0;  // after the first, until its pace is noted

@@ -91,6 +91,52 @@ TEST(GatewaySilence, AStreamThatOnlyQueuesBehindASilenceGoesToAFreePeer) {
   EXPECT_TRUE(gateway.rescues.empty()) << "nothing had failed";
 }
 
+TEST(GatewaySilence, ALongPromptThatMayHaveASlotStaysForItsReadingTime) {
+  Rig gateway({"a", "b"});
+  gateway.ask_at("a", chat("long", false));
+  gateway.ask_at("a", chat(std::string(400'000, 'x')));
+  gateway.pass(seconds(20));
+  EXPECT_TRUE(gateway.open_at("b").empty());
+  gateway.pass(seconds(15));
+  EXPECT_EQ(gateway.open_at("b").size(), 1U);
+}
+
+TEST(GatewaySilence, ALongPromptAtASlowServerGetsNoCopyWithinItsReadingTime) {
+  Rig gateway({"a", "b"});
+  gateway.ask_at("a", chat(std::string(400'000, 'x')));
+  int waited = 0;
+  for (; gateway.open_at("b").empty() && waited < 60; ++waited) {
+    gateway.order(Suspicions{.service = "s", .slow = {"a"}});
+    gateway.pass(seconds(1));
+  }
+  EXPECT_NEAR(waited, 30, 2);
+}
+
+TEST(GatewayStall, ARequestThatLeftASilentQueueAndStallsAPeerReachesNoThirdServer) {
+  Rig gateway;
+  gateway.ask_at("a", with(chat("long", false), {{"conversation", "c"}}));
+  gateway.ask_at("a", chat("fatal"));
+  gateway.pass(kSilentAfter + kTick);
+  const std::string second = gateway.calls.at(2).server;
+  gateway.hang({second});
+  gateway.pass(seconds(2));
+  EXPECT_TRUE(gateway.open_at(second == "b" ? "c" : "b").empty());
+}
+
+TEST(GatewayStall, AStreamWithAPictureGetsNoCopyForOneLongStep) {
+  Rig gateway({"a", "b"});
+  gateway.ask_at("a", R"({"model":"m","stream":true,"messages":[{"role":"user","content":)"
+                      R"([{"type":"image_url","image_url":{"url":"data:;base64,AA"}}]}]})");
+  gateway.calls.back().begin_stream();
+  gateway.calls.back().token(" one");
+  int waited = 0;
+  for (; gateway.open_at("b").empty() && waited < 20; ++waited) {
+    gateway.hang({"a"});
+    gateway.pass(seconds(1));
+  }
+  EXPECT_EQ(seconds(waited), kLongStepMayTake);
+}
+
 TEST(GatewayStall, TwoStallsRefuseNoBodyButKeepItFromAThirdServerUntilTheyAreDecided) {
   for (const bool proven : {false, true}) {
     Rig gateway({"a", "b", "c", "d", "e"});
