@@ -76,7 +76,9 @@ bool IdleProcesses::works_slowly(Time now) const {
 /// What others say is void once this member's canary has got a response: a request may only wait
 /// for a slow client, and a report may be out of date.
 bool IdleProcesses::finds_work(const ProcessSample& sample) {
-  track_since(requests_wait_since_, sample.requests_wait, sample.at);
+  // A long prompt excuses a silent request, but not at a process that is stopped.
+  const bool requests_wait = sample.requests_wait || (sample.stopped && sample.requests_run);
+  track_since(requests_wait_since_, requests_wait, sample.at);
   track_since(reported_since_, sample.work_reported, sample.at);
   const auto stands = [&](Time since) {
     return since != kNever && since > sample.canary_responded;

@@ -78,6 +78,8 @@ void Signals::counters_unread(const Sample& sample) {
 }
 
 Outcome Signals::canary(const std::string& service, const Sample& sample, Outcome seen) {
+  // A queue that is full while the counters stand only spares the canary its timeout.
+  if (seen == Outcome::Full && still_stands(sample.node)) seen = Outcome::Timeout;
   in_vain_[sample.node] = seen == Outcome::Timeout;
   if (seen == Outcome::Pass) return speeds_[service].crawls(sample) ? Outcome::Crawls : seen;
   if (seen != Outcome::CannotProbe && sleeps(sample.node)) return Outcome::Nothing;

@@ -292,7 +292,7 @@ Wait health_wait(const State& state, const Run& run) {
     Wait wait{.reason = "waits until " + name + " is healthy",
               .late = name + " was not healthy within " + to_string(step.timeout) +
                       (node.reason.empty() ? "" : ": " + node.reason)};
-    if (!is_own) return wait;
+    if (!is_own && !is_slow_restart(state, run)) return wait;
     const bool seen = has_ended_or_hangs(state, name);
     if (!seen && !runtime_reports_exit(state, node)) return wait;
     wait.again = step.began + (seen ? kOldFaultEndsWithin : kOldSignEndsWithin);
