@@ -31,8 +31,9 @@ add_library(fettle_noise OBJECT ${noise_sources})
 target_link_libraries(fettle_noise PRIVATE fettle_core_mutants)
 
 file(GLOB fleets_sources CONFIGURE_DEPENDS fleets/*.cc)
-list(APPEND fleets_sources ${CMAKE_SOURCE_DIR}/directors/gateway/service_list.cc
-  ${CMAKE_SOURCE_DIR}/directors/gateway/status_reader.cc)
+foreach(file drain_deadlines repair_outlook service_list status_reader)
+  list(APPEND fleets_sources ${CMAKE_SOURCE_DIR}/directors/gateway/${file}.cc)
+endforeach()
 add_library(fettle_fleets OBJECT ${fleets_sources})
 target_link_libraries(fettle_fleets PRIVATE fettle_gateway_mutants)
 

@@ -5,13 +5,6 @@
 #include "tests/sim/fleets/wire.h"
 
 namespace fettle::sim::fleets {
-namespace {
-
-constexpr std::uint32_t kCanaryTokens = 8;
-/// The profiles' `start_period`.
-constexpr Instant kLoadWithin = minutes(15);
-
-}  // namespace
 
 class Canary::Question final : public gateway::ServerEvents {
  public:
@@ -37,7 +30,8 @@ class Canary::Question final : public gateway::ServerEvents {
     canary_.responded_at_ = canary_.play_.clock.now();
     is_whole_ = !request_.stream ||
                 (wire::has_final_event(request_, bytes) && !bytes.contains(wire::kOfNode));
-    if (request_.stream && wire::next_tokens(bytes)) canary_.heard_token();
+    if (!request_.stream) return;
+    while (const auto tokens = wire::next_tokens(bytes)) canary_.heard_tokens(*tokens);
   }
   void end() override {
     using core::Outcome;
@@ -61,7 +55,7 @@ Canary::Canary(Play& play, Node& node, UsersSay users)
     ways.fill({.api = embeds ? Api::Embeddings : Api::Chat,
                .stream = false,
                .model = model++,
-               .prompt = 30,
+               .prompt = kCanaryPrompt,
                .text = embeds ? 0 : kCanaryTokens});
     ways[1].stream = !embeds;
   }
@@ -90,8 +84,9 @@ void Canary::look(Instant timeout, Done done) {
   loads_ = false;
   first_token_at_.reset();
   readings_.clear();
+  sent_.reset();
+  gap_ = {};
   set_deadline(timeout);
-  if (!node_.listens()) loaded_.reset();
   if (!node_.listens()) return after(kHop, [this] { finish(core::Outcome::Refused); });
   node_.get_health([this, look = look_](std::uint16_t status) {
     if (look != look_) return;
@@ -104,18 +99,19 @@ void Canary::look(Instant timeout, Done done) {
   });
 }
 
+bool Canary::is_suspect() const {
+  const core::UsersSay users = users_();
+  return in_doubt_ || hints.in_doubt || hints.must_prove || users.unanswered > 0 ||
+         users.outcome == core::Outcome::Crawls;
+}
+
 void Canary::choose_model(bool is_new, Instant used_before, Instant until) {
   began_ = play_.clock.now();
   model_ = node_.model().value_or(model_);
   loads_ = !node_.model();
-  loaded_.emplace();
-  if (!loads_) loaded_->emplace_back(wire::kModels.at(static_cast<std::size_t>(model_)));
   if (hints.must_prove) return ask(true);
-  const core::UsersSay users = users_();
-  const bool is_suspect =
-      in_doubt_ || hints.in_doubt || users.unanswered > 0 || users.outcome == core::Outcome::Crawls;
-  if (loads_ || (is_new && !is_suspect)) return finish(core::Outcome::Nothing);
-  if (is_suspect || users.running > 0 || node_.used_at() != used_before) return ask(true);
+  if (loads_ || (is_new && !is_suspect())) return finish(core::Outcome::Nothing);
+  if (is_suspect() || users_().running > 0 || node_.used_at() != used_before) return ask(true);
   if (began_ >= until) return finish(core::Outcome::Nothing);
   after(seconds(1), [=, this] { choose_model(is_new, used_before, until); });
 }
@@ -123,17 +119,24 @@ void Canary::choose_model(bool is_new, Instant used_before, Instant until) {
 void Canary::ask(bool stream) {
   in_doubt_ = true;
   asked_at_ = play_.clock.now();
-  if (loads_) set_deadline(kLoadWithin);
+  if (stream) sent_ = play_.now();
+  if (loads_) set_deadline(kStartPeriod);
   const Request& request = requests_.at(static_cast<std::size_t>(model_)).at(stream ? 1 : 0);
   question_ = std::make_unique<Question>(*this, request);
 }
 
 /// A stream that stands still for half the timeout crawls.
-void Canary::heard_token() {
+void Canary::heard_tokens(const wire::Tokens& tokens) {
   const Instant now = play_.clock.now();
   first_token_at_ = first_token_at_.value_or(now);
   readings_["ttft"] = core::Duration(*first_token_at_ - asked_at_);
-  readings_["tpot"] = core::Duration((now - *first_token_at_) / (kCanaryTokens - 1));
+  if (tokens.from > 0) {
+    gap_ = std::max(gap_, (now - token_at_) / (tokens.to - tokens.from));
+    readings_["tpot"] = core::Duration((now - *first_token_at_) / (tokens.to - 1));
+  }
+  token_at_ = now;
+  readings_["gap"] = gap_;
+  readings_["tokens"] = static_cast<double>(tokens.to);
   after(timeout_ / 2, [this, now] {
     if (responded_at_ == now && question_->is_stream()) finish(core::Outcome::Crawls);
   });
@@ -162,7 +165,11 @@ void Canary::finish(core::Outcome outcome) {
   const bool has_one_slot = scenario.is_ollama() || scenario.machines.front().slots == 1;
   core::Sample sample{
       .outcome = outcome, .latency = play_.clock.now() - began_, .pace = has_one_slot ? 0 : kPace};
+  sample.sent = sent_;
+  if (sent_) readings_["model"] = std::string(wire::kModels.at(static_cast<std::size_t>(model_)));
   if (outcome == core::Outcome::Pass) sample.readings = readings_;
+  if (outcome == core::Outcome::Timeout) sample.partial = readings_;
+  if (outcome == core::Outcome::Full) sample.cause.status = gateway::status::kUnavailable;
   if (outcome == core::Outcome::Nothing) sample.cause.obstacle = core::Obstacle::Resting;
   std::exchange(done_, nullptr)(std::move(sample));
 }

@@ -9,12 +9,13 @@
 #include "core/detect/requests/users_say.h"
 #include "core/model/sample.h"
 #include "tests/sim/fleets/node.h"
+#include "tests/sim/fleets/wire.h"
 
 namespace fettle::sim::fleets {
 
 class Canary {
  public:
-  /// Of the sample, it sets the outcome, latency, readings, pace and cause.
+  /// Of the sample, it sets what the probe itself measures.
   using Done = std::function<void(core::Sample)>;
   using UsersSay = std::function<core::UsersSay()>;
 
@@ -26,8 +27,8 @@ class Canary {
   void look(Instant timeout, Done done);
   [[nodiscard]] bool waits() const { return question_ != nullptr; }
   [[nodiscard]] Instant responded_at() const { return responded_at_; }
-  /// What Ollama's `/api/ps` listed last. Nothing: it has not responded, or is another engine.
-  [[nodiscard]] const std::optional<std::vector<std::string>>& loaded() const { return loaded_; }
+  /// The node may have failed, so probes do not let it rest.
+  [[nodiscard]] bool is_suspect() const;
 
   core::CanaryHints hints;
 
@@ -36,7 +37,7 @@ class Canary {
 
   void choose_model(bool is_new, Instant used_before, Instant until);
   void ask(bool stream);
-  void heard_token();
+  void heard_tokens(const wire::Tokens& tokens);
   void answered(core::Outcome outcome);
   void finish(core::Outcome outcome);
   void set_deadline(Instant within);
@@ -57,12 +58,14 @@ class Canary {
   int model_ = 0;
   bool loads_ = false;
   std::optional<Instant> first_token_at_;
+  std::optional<core::Time> sent_;  // the request that `readings_` time
+  Instant token_at_{0};
+  Instant gap_{0};
   core::Values readings_;
   std::unique_ptr<Question> question_;
 
   std::unique_ptr<Question> lingering_;  // at Ollama, which would abort a load if it were closed
   std::optional<int> model_before_;
-  std::optional<std::vector<std::string>> loaded_;
   bool in_doubt_ = false;
   Instant responded_at_{0};
 };

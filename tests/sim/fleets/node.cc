@@ -1,4 +1,4 @@
-// The half of Node that is its process, its web server and its faults.
+// The part of Node that is its web server and its faults.
 #include "tests/sim/fleets/node.h"
 
 #include <algorithm>
@@ -41,7 +41,13 @@ class Node::Port final : public gateway::ServerPort {
     });
   }
   [[nodiscard]] std::size_t backlog() const override { return 0; }
-  void hold_response(bool /*held*/) override {}
+  void hold_response(bool held) override {
+    if (!std::exchange(link_->is_held, held) || held) return;
+    node_.play_.clock.after(kHop, [&node = node_, link = link_] {
+      node.unsent_.push_back(link);
+      node.flush();
+    });
+  }
 
  private:
   Node& node_;
@@ -110,8 +116,16 @@ void Node::get_metrics(Responded responded) {
     if (!lives) return responded(0);
     if (!scenario_.has_counters()) return responded(status::kNotImplemented);
     if (scenario_.is_vllm()) return responded(status::kOk);
-    if (stands() || in_round_) return after_step_.push_back(responded);
-    responded(health());
+    get_slots(responded);
+  });
+}
+
+void Node::get_slots(Responded responded) {
+  in_web_server([this, responded = std::move(responded)](bool lives) {
+    if (!lives) return responded(0);
+    const bool waits = scenario_.slots != Slots::AtOnce && (stands() || in_round_);
+    if (waits) return after_step_.push_back(responded);
+    responded(loading_ ? status::kUnavailable : health());
   });
 }
 
@@ -162,6 +176,7 @@ void Node::prepare(const Link& link) {
   set_busy(true);
   after(takes, [this, link, blocks] {
     if (blocks) blocked_ = false;
+    if (stands()) halt();
     submit(link);
     resume_web_server();
   });
@@ -195,6 +210,7 @@ void Node::fail(const Link& link, std::string_view message) {
 void Node::flush() {
   if (web_server_stands()) return;
   for (const Link& link : std::exchange(unsent_, {})) {
+    if (link->is_held) continue;
     if (link->events != nullptr && link->head) link->events->head(*std::exchange(link->head, {}));
     if (link->events != nullptr && !link->bytes.empty()) {
       link->events->body(std::exchange(link->bytes, {}));
@@ -216,31 +232,38 @@ void Node::after(Instant delay, std::function<void()> task) {
   });
 }
 
-void Node::strike(Fault fault) {
+void Node::strike() {
+  const Fault fault = scenario_.fault;
   if (process_ != Process::Serving) return;
   play_.note(name_, std::string("FAULT: ") + kFaultNames.at(static_cast<std::size_t>(fault)));
   has_had_fault_ = true;
   struck_at_ = play_.clock.now();
-  const bool crashes = fault == Fault::Kill || fault == Fault::FatalCrash;
-  if (fault == Fault::RunnerDeath || (fault == Fault::FatalCrash && scenario_.is_ollama())) {
+  if (scenario_.crashes()) return kill();
+  if (fault == Fault::Restart) return restart();
+  if (fault == Fault::RunnerDeath || fault == Fault::FatalCrash) {
     sound_from_ = play_.clock.now() + seconds(5);
     lose_engine(kRunnerDead);
     return;
   }
-  if (crashes) {
-    exit();
-    awaited_ = scenario_.returns == Return::ByItself;
-  } else {
-    fault_ = fault;
-  }
+  fault_ = fault;
   if (fault == Fault::DeadEngine) lose_engine(kEngineDead);
+  // Ollama goes on listing the model of a runner that hangs while it loads.
+  if (stands() && std::exchange(loading_, false)) {
+    used_at_ = play_.clock.now();
+    admit();
+  }
   if (stands()) halt();
+  had_picture_ = std::ranges::any_of(connections_, [](const auto& one) {
+    const Connection& open = *one.second;
+    return open.request != nullptr && open.request->picture_bytes > 0 && !open.has_head;
+  });
   if (scenario_.returns != Return::ByItself) return;
   after(scenario_.returns_after, [this] { return_by_itself(); });
 }
 
 void Node::return_by_itself() {
-  if (!has_process() || fault_ == Fault::DeadEngine || fault_ == Fault::FatalHang) return restart();
+  if (has_job_) return;
+  if (fault_ == Fault::DeadEngine || fault_ == Fault::FatalHang) return kill();
   play_.note(name_, "its fault has ended");
   fault_ = Fault::None;
   sound_from_ = play_.clock.now() + kFaultShowsFor;
@@ -263,6 +286,7 @@ void Node::lose_engine(std::string_view message) {
 
 void Node::exit() {
   ++life_;
+  if (is_starting()) --play_.starting;
   process_ = Process::Gone;
   fault_ = Fault::None;
   blocked_ = awaited_ = false;
@@ -284,33 +308,11 @@ void Node::exit() {
   flush();
   for (const auto& task : std::exchange(web_tasks_, {})) task(false);
   for (const Responded& responded : std::exchange(after_step_, {})) responded(0);
-  if (on_exit) on_exit();
-}
-
-void Node::restart() {
-  exit();
-  if (has_had_fault_ && scenario_.returns == Return::Never) return;
-  awaited_ = true;
-  after(milliseconds(100), [this] { start(); });
-}
-
-void Node::start() {
-  play_.note(name_, "starts");
-  ++life_;
-  awaited_ = false;
-  process_ = Process::Starting;
-  started_at_ = play_.clock.now();
-  set_busy(true);
-  after(scenario_.start_takes, [this] {
-    play_.note(name_, "serves");
-    set_busy(false);
-    process_ = Process::Serving;
-    sound_from_ = play_.clock.now();
-  });
 }
 
 bool Node::is_sound() const {
-  return process_ == Process::Serving && fault_ == Fault::None && play_.clock.now() >= sound_from_;
+  return process_ == Process::Serving && fault_ == Fault::None && !has_job_ &&
+         play_.clock.now() >= sound_from_;
 }
 
 bool Node::is_stalled() const {
@@ -324,7 +326,12 @@ bool Node::is_stalled() const {
                                                       play_.clock.now() > struck_at_ + minutes(5));
   // Until then, a prompt of several chunks explains why its streams pause.
   const auto is_long = [this](const Job& job) { return job.unread > machine_.chunk; };
-  const bool may_read = scenario_.has_counters() && std::ranges::any_of(running_, is_long);
+  // So does a picture, unless the slots show that the step only writes.
+  const bool may_read = std::ranges::any_of(running_, is_long) ||
+                        (had_picture_ && !(scenario_.slots == Slots::AtOnce && only_writes()));
+  // Without counters, only a canary shows how long any prompt may take.
+  if (!scenario_.shows_progress() && !has_passed_canary_ && !(only_writes() && waiting_.empty()))
+    return false;
   return stands() && (counters_stand || (!may_read && std::ranges::any_of(running_, shows)));
 }
 

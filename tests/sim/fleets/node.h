@@ -1,5 +1,5 @@
-// Node: one inference server: its process and web server (node.cc), and its engine
-// (node_engine.cc). Proxies and canaries reach it by the gateway's own ports.
+// Node: one inference server: its web server and faults (node.cc), its engine (node_engine.cc),
+// and its systemd unit (node_unit.cc). Proxies and canaries reach it by the gateway's own ports.
 //
 // Each step of the engine writes one token of every running response and reads a chunk of the new
 // prompts, so a prompt pauses all streams. Steps without a prompt are taken together as a round.
@@ -12,6 +12,9 @@
 #include <optional>
 #include <vector>
 
+#include "core/act/unit_work.h"
+#include "core/detect/slot_progress.h"
+#include "core/detect/stop_judge.h"
 #include "core/model/value.h"
 #include "gateway/rules/ports.h"
 #include "tests/sim/fleets/play.h"
@@ -31,10 +34,14 @@ class Node {
   std::unique_ptr<gateway::ServerPort> open(const Request* request, bool fresh,
                                             gateway::ServerEvents& events);
   [[nodiscard]] bool listens() const;
-  /// These two may call back at once.
+  /// These three may call back at once.
   void get_health(Responded responded);
   void get_metrics(Responded responded);
+  void get_slots(Responded responded);
   [[nodiscard]] core::Values counters() const;
+  [[nodiscard]] std::vector<core::Slot> slots() const;
+  /// The number of Ollama's runner. Each load of a model starts another.
+  [[nodiscard]] std::uint64_t runner() const { return runner_; }
   /// The model that Ollama lists as loaded, which it does while it loads too.
   [[nodiscard]] std::optional<int> model() const;
   /// When Ollama's last request ended.
@@ -44,24 +51,45 @@ class Node {
   [[nodiscard]] bool has_process() const { return process_ != Process::Gone; }
   [[nodiscard]] std::uint64_t life() const { return life_; }
   [[nodiscard]] Instant started_at() const { return started_at_; }
-  /// Its supervisor is about to start it.
-  [[nodiscard]] bool is_awaited() const { return awaited_; }
+  [[nodiscard]] core::UnitFacts unit_facts() const;
+  [[nodiscard]] core::RunFacts run_facts() const;
+  /// Another program takes its processors.
+  [[nodiscard]] bool has_neighbour() const;
   [[nodiscard]] bool is_frozen() const { return fault_ == Fault::Freeze; }
   [[nodiscard]] bool reads_disk() const { return loading_ && !stands(); }
   /// For how long its processes have computed.
   [[nodiscard]] Instant busy_for() const;
-  /// Ends the process, and starts another unless the fault is one without return.
+  /// These three are systemctl's `restart`, `kill -s KILL` and `reset-failed`.
   void restart();
-  void strike(Fault fault);
-  /// Called when the process ends, and with it the connections that probes keep.
-  std::function<void()> on_exit;
+  void kill();
+  void reset_failed() { recent_starts_.clear(); }
+  /// Begins the scenario's fault.
+  void strike();
+  /// Called when its unit starts, is told to stop, or has ended.
+  std::function<void()> on_change = [] {};
 
   // For the checks.
   [[nodiscard]] const std::string& name() const { return name_; }
   /// Its process serves, and has had no fault lately.
   [[nodiscard]] bool is_sound() const;
-  /// It shows no work where it should, as rule 5 has it.
+  /// It shows no work where it should.
   [[nodiscard]] bool is_stalled() const;
+  [[nodiscard]] bool is_starting() const { return process_ == Process::Starting; }
+  /// It is starting, and will serve if it is left alone.
+  [[nodiscard]] bool start_works() const { return is_starting() && start_works_; }
+  /// Of the present process.
+  [[nodiscard]] Fault fault() const { return fault_; }
+  /// Its engine hangs.
+  [[nodiscard]] bool stands() const;
+  /// Its engine has a request whose connection is open.
+  [[nodiscard]] bool has_work() const;
+  /// Requests run, and each has its first token.
+  [[nodiscard]] bool only_writes() const;
+  /// A canary has run alone there before its fault, and another one since.
+  [[nodiscard]] bool canaries_show_fault() const { return served_canary_[0] && served_canary_[1]; }
+  [[nodiscard]] std::uint32_t starts() const { return starts_; }
+  /// systemd is stopping it, or is about to start it.
+  [[nodiscard]] bool is_restarting() const { return has_job_ || awaited_; }
   [[nodiscard]] bool has_had_fault() const { return has_had_fault_; }
   [[nodiscard]] std::string state() const;
 
@@ -75,6 +103,7 @@ class Node {
     bool connected = false;
     std::uint32_t has_text = 0;  // tokens, in a request for a continuation
     bool has_head = false;
+    bool is_held = false;  // its proxy reads nothing now
     // Not sent yet.
     std::optional<gateway::ResponseHead> head;
     std::string bytes;
@@ -114,13 +143,16 @@ class Node {
   void flush();
   void lose_engine(std::string_view message);
   void exit();
-  void start();
   void return_by_itself();
   /// `task` runs unless the process ends first.
   void after(Instant delay, std::function<void()> task);
 
+  // node_unit.cc
+  void start();
+  void load_or_fail();
+
   // node_engine.cc
-  [[nodiscard]] bool stands() const;
+  [[nodiscard]] double slowdown() const;
   void submit(const Link& link);
   void enqueue(Job job);
   void admit();
@@ -148,7 +180,12 @@ class Node {
   Process process_ = Process::Serving;
   std::uint64_t life_ = 0;
   Instant started_at_ = -minutes(60);
-  bool awaited_ = false;
+  std::uint32_t starts_ = 0;
+  std::uint32_t supervised_starts_ = 0;  // since the last one on an order
+  std::deque<Instant> recent_starts_;    // for systemd's start limit
+  bool has_job_ = false;                 // an order to restart it is under way
+  bool awaited_ = false;                 // its supervisor is about to start it
+  bool start_works_ = false;
   Fault fault_ = Fault::None;
   bool has_had_fault_ = false;
   Instant struck_at_{0};
@@ -167,7 +204,11 @@ class Node {
   std::deque<Job> waiting_;
   std::vector<Job> running_;
   PrefixCache prefixes_{scenario_, machine_};
-  std::uint64_t round_ = 0;  // numbers rounds and loads: an older one is void
+  std::uint64_t round_ = 0;              // numbers rounds and loads: an older one is void
+  std::uint32_t tasks_ = 0;              // jobs that have got a slot
+  std::array<bool, 2> served_canary_{};  // by whether it had a fault then
+  bool had_picture_ = false;             // without a first token, when its engine hung
+  bool has_passed_canary_ = false;
   bool in_round_ = false;
   Instant began_{0};  // the round or the load
   Instant step_{0};
@@ -177,6 +218,7 @@ class Node {
   } gauges_;
 
   std::optional<int> model_;
+  std::uint64_t runner_ = 1;
   bool loading_ = false;
   Instant used_at_{0};
   std::array<Instant, 2> cached_{};  // by model: what aborted loads have left in the page cache

@@ -1,4 +1,4 @@
-// The half of Node that is its engine: the queue, the model, and the steps.
+// The part of Node that is its engine: the queue, the model, and the steps.
 #include <algorithm>
 #include <numeric>
 #include <utility>
@@ -24,7 +24,19 @@ std::uint32_t Node::Job::stop() const {
 }
 
 bool Node::stands() const {
-  return fault_ == Fault::Hang || fault_ == Fault::FatalHang || fault_ == Fault::Freeze;
+  return fault_ == Fault::Hang || fault_ == Fault::FatalHang || fault_ == Fault::Freeze ||
+         fault_ == Fault::Spin;
+}
+
+bool Node::has_neighbour() const {
+  const Instant since = play_.clock.now() - scenario_.fault_at;
+  return scenario_.look_alike == LookAlike::Neighbour && index_ == 0 && since >= Instant{0} &&
+         since < scenario_.trouble_lasts;
+}
+
+double Node::slowdown() const {
+  const bool is_slow = fault_ == Fault::Slow || fault_ == Fault::StaysSlow || has_neighbour();
+  return is_slow ? scenario_.severity : 1;
 }
 
 /// vLLM's gauges change only when a step has ended.
@@ -38,6 +50,33 @@ core::Values Node::counters() const {
           {core::kRunning, gauges_.running},
           {core::kWaiting, gauges_.waiting},
           {core::kMemory, gauges_.memory}};
+}
+
+/// The releases that respond only between steps do not count the tokens of a prompt.
+std::vector<core::Slot> Node::slots() const {
+  constexpr double kContext = 65'536;
+  std::vector<core::Slot> all(machine_.slots,
+                              {.task = static_cast<double>(tasks_), .context = kContext});
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    const Job job = i < running_.size() ? running_[i] : Job{};
+    const std::uint32_t written = job.unread > 0 ? 0 : job.written;
+    all[i].busy = job.link != nullptr;
+    all[i].written = written;
+    if (scenario_.slots != Slots::AtOnce) continue;
+    all[i].read = job.held - written;
+    all[i].held = job.held + std::min(job.reading, job.unread);
+  }
+  return all;
+}
+
+bool Node::has_work() const {
+  const auto is_open = [](const Job& job) { return job.link->events != nullptr; };
+  return std::ranges::any_of(running_, is_open) || std::ranges::any_of(waiting_, is_open);
+}
+
+bool Node::only_writes() const {
+  return !running_.empty() &&
+         std::ranges::all_of(running_, [](const Job& job) { return job.unread == 0; });
 }
 
 std::optional<int> Node::model() const {
@@ -90,13 +129,14 @@ void Node::admit() {
   while (!waiting_.empty() && running_.size() < machine_.slots) {
     const Job& next = waiting_.front();
     if (scenario_.is_ollama() && model() != next.request().model) {
-      if (running_.empty()) load(next.request());
+      if (running_.empty() && !stands()) load(next.request());
       return;
     }
     reserve(next.request());
     if (machine_.memory > 0 && reserved > machine_.memory && !running_.empty()) return;
     running_.push_back(std::move(waiting_.front()));
     waiting_.pop_front();
+    ++tasks_;
   }
 }
 
@@ -110,6 +150,7 @@ void Node::load(const Request& request) {
     }
   }
   ++play_.tally.loads;
+  ++runner_;
   prefixes_.clear();
   model_ = request.model;
   loading_ = true;
@@ -142,6 +183,9 @@ void Node::halt() {
 }
 
 void Node::begin_round() {
+  // An idle engine hangs in its next step, for which a request has taken a slot.
+  if (stands() && running_.empty() && (scenario_.slots == Slots::AtOnce || scenario_.is_ollama()))
+    admit();
   if (in_round_ || loading_ || stands()) return;
   std::erase_if(waiting_, [](const Job& job) { return job.link->events == nullptr; });
   admit();
@@ -158,7 +202,7 @@ void Node::begin_round() {
       in_round_ = true;
       steps_ = 0;
       step_ = kRound;
-      return after(milliseconds(20), [this] { strike(scenario_.fault); });
+      return after(milliseconds(20), [this] { strike(); });
     }
     if (job.unread > 0) continue;
     ++writers;
@@ -166,7 +210,7 @@ void Node::begin_round() {
   }
   const double takes =
       machine_.step_for(std::max<std::size_t>(writers, 1)) + reads / machine_.reads;
-  step_ = from_seconds(takes * (fault_ == Fault::Slow ? scenario_.severity : 1));
+  step_ = from_seconds(takes * slowdown());
   steps_ = std::max(reads > 0 ? 1 : std::min(static_cast<std::uint32_t>(kRound / step_), left), 1U);
   began_ = play_.clock.now();
   in_round_ = true;
@@ -217,8 +261,9 @@ void Node::end_round() {
   prefixes_.make_room(held);
   std::erase_if(waiting_, [](const Job& job) { return job.link->events == nullptr; });
   if (wrote || !scenario_.is_vllm()) gauges_.steps += steps_;
-  gauges_.running = static_cast<double>(running_.size());
-  gauges_.waiting = static_cast<double>(waiting_.size());
+  // At vLLM a request runs only once a step has had room for a part of its prompt.
+  gauges_.running = static_cast<double>(std::ranges::count_if(running_, &Job::has_begun));
+  gauges_.waiting = static_cast<double>(running_.size() + waiting_.size()) - gauges_.running;
   gauges_.memory = static_cast<double>(held + shared) / std::max(machine_.memory, 1U);
   flush();
   for (const Responded& responded : std::exchange(after_step_, {})) responded(gateway::status::kOk);
@@ -241,6 +286,10 @@ bool Node::conclude(Job& job) {
   const bool is_due = stops || !job.sent_at || play_.clock.now() >= *job.sent_at + kEventGap;
   if (request.stream && is_due) send_tokens(job);
   if (!stops) return false;
+  const bool ends_canary = !request.is_of_user() && !request.stream;
+  has_passed_canary_ = has_passed_canary_ || ends_canary;
+  if (ends_canary && request.model == 0 && running_.size() == 1)
+    served_canary_.at(has_had_fault_ ? 1 : 0) = true;
   if (job.written < request.output()) {
     run_tool(job);
   } else if (request.stream) {

@@ -34,7 +34,8 @@ inline std::string request_name(const Request& request) {
 
 struct Play {
   struct Fate {
-    bool got_call = false;    // or a part of one that took too long to hold
+    bool got_call = false;  // or a part of one that took too long to hold
+    bool got_tokens = false;
     std::uint32_t tries = 0;  // by its client
     bool open = false;
     Instant asked_at{0};    // its first try
@@ -73,8 +74,9 @@ struct Play {
   bool tracing;
   bool behind_fettle = false;
   Clockwork clock;
-  std::vector<Fate> fates;  // by Request::id
-  Instant served_at{0};     // the newest whole response
+  std::vector<Fate> fates;   // by Request::id
+  Instant served_at{0};      // the newest whole response
+  std::size_t starting = 0;  // nodes
   Tally tally;
   Counts counts;
   std::uint64_t hash = 0;

@@ -46,7 +46,7 @@ std::uint32_t PrefixCache::take_slot(const Request& request) {
   for (auto other = slot; other != idle_slots_.end(); ++other) {
     if (other->common_with(request) >= slot->common_with(request)) slot = other;
   }
-  if (!scenario_.is_ollama() && slot->common_with(request) <= request.prompt / 10) {
+  if (scenario_.runs_llama_server && slot->common_with(request) <= request.prompt / 10) {
     slot = idle_slots_.begin();
   }
   const Prefix before = *slot;

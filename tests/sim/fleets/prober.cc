@@ -11,8 +11,12 @@ Prober::Prober(Play& play, Nodes& nodes, Hooks hooks) : play_(play), hooks_(std:
   for (const auto& node : nodes) {
     const auto users = [this, name = node->name()] { return hooks_.users_say(name); };
     nodes_.push_back({.node = node.get(), .canary = std::make_unique<Canary>(play, *node, users)});
-    node->on_exit = [this, name = node->name()] {
-      times_.alarm(name, {play_.now()});
+    nodes_.back().progress =
+        std::make_unique<ProgressProbe>(play, *node, *nodes_.back().canary, users);
+    nodes_.back().stops.heard(play.now(), node->run_facts());
+    node->on_change = [this, &node = *node] {
+      nodes_[node_index(node.name())].stops.heard(play_.now(), node.run_facts());
+      times_.alarm(node.name(), {play_.now()});
       arm();
     };
   }
@@ -40,14 +44,6 @@ void Prober::watch(const std::vector<core::Watch>& watches) {
 void Prober::hurry(const std::string& node, core::Duration gap, core::Question which) {
   times_.hurry(node, gap, {play_.now()}, which);
   arm();
-}
-
-std::map<std::string, std::vector<std::string>> Prober::loaded() const {
-  std::map<std::string, std::vector<std::string>> by_node;
-  for (const Probed& one : nodes_) {
-    if (const auto& models = one.canary->loaded()) by_node[one.node->name()] = *models;
-  }
-  return by_node;
 }
 
 void Prober::arm() {
@@ -81,7 +77,7 @@ std::function<void(core::Sample)> Prober::await(const Target& target, core::Outc
 /// One more pass leaves all as it is, once the judge has found the node healthy by this probe.
 void Prober::pass(const Target& target) {
   if (probes_[target.id].passes < target.spec.rise) {
-    return finish(target, {.outcome = core::Outcome::Pass});
+    return finish(target, {.outcome = core::Outcome::Pass, .running = probed(target).running});
   }
   times_.finished(target, {.counted = core::Outcome::Pass}, {play_.now()});
 }
@@ -105,27 +101,16 @@ void Prober::look_at_health(const Target& target) {
 
 void Prober::look_at_users(const Target& target) {
   core::UsersSay users = hooks_.users_say(target.node);
-  if (users.outcome == core::Outcome::Pass) return pass(target);
-  core::Sample sample{.outcome = users.outcome, .detail = std::move(users.why)};
+  const auto running = users.counts_running ? std::optional(users.running) : std::nullopt;
+  const bool is_same = std::exchange(probed(target).running, running) == running;
+  if (users.outcome == core::Outcome::Pass && is_same) return pass(target);
+  core::Sample sample{.outcome = users.outcome, .detail = std::move(users.why), .running = running};
   if (users.waited > core::Duration{0}) sample.readings[core::kWaited] = users.waited;
   finish(target, std::move(sample));
 }
 
 void Prober::look_at_counters(const Target& target) {
-  using core::Outcome;
-  Node& node = *probed(target).node;
-  if (!node.listens()) return finish(target, {.outcome = Outcome::Nothing});
-  node.get_metrics([this, &node, end = await(target, Outcome::Nothing)](std::uint16_t status) {
-    core::Sample sample{.outcome = Outcome::Nothing, .cause = {.status = status}};
-    if (status == gateway::status::kNotImplemented)
-      sample.cause.obstacle = core::Obstacle::NoMetrics;
-    if (status != gateway::status::kOk) return end(sample);
-    sample.outcome = Outcome::Pass;
-    sample.readings = node.counters();
-    const std::uint64_t given = hooks_.users_say(node.name()).unanswered;
-    if (given > 0) sample.readings[core::kGiven] = static_cast<double>(given);
-    end(sample);
-  });
+  probed(target).progress->read(await(target, core::Outcome::Nothing));
 }
 
 void Prober::ask_canary(const Target& target) {
@@ -137,23 +122,34 @@ void Prober::ask_canary(const Target& target) {
 /// As probes/process.cc does it.
 void Prober::look_at_process(const Target& target) {
   using core::Outcome;
-  if (!play_.scenario.sees_processes) return finish(target, {.outcome = Outcome::Nothing});
+  const Node& node = *probed(target).node;
+  const core::StopSign stop = probed(target).stops.sign(play_.now());
+  if (!play_.scenario.sees_processes) {
+    return finish(target, {.outcome = Outcome::Nothing, .host = {.stop = stop}});
+  }
+  core::Sample sample{.outcome = Outcome::Exited,
+                      .host = {.text = "its process has ended", .remedy = core::Remedy::Restart}};
+  if (node.has_process() && stop != core::StopSign::Stopped) sample = sample_process(target);
+  sample.host.stop = stop;
+  sample.host.start.boot = 1;
+  sample.host.start.sight = core::Sight::Port;
+  sample.host.life = node.has_process() ? node.life() + 1 : 0;
+  finish(target, std::move(sample));
+}
+
+core::Sample Prober::sample_process(const Target& target) {
+  using core::Outcome;
   Probed& known = probed(target);
   const Node& node = *known.node;
-  if (!node.has_process()) {
-    return finish(target, {.outcome = Outcome::Exited,
-                           .host = {.text = "its process has ended",
-                                    .remedy = core::Remedy::Restart,
-                                    .stop = core::StopSign::ByItself}});
-  }
   if (std::exchange(known.life, node.life()) != node.life()) {
     known.idle.begin_anew();
+    known.start = {};
     known.preparation = {};
   }
   if (node.reads_disk()) known.disk_reads += core::Preparation::kLoadingBytes;
   const core::UsersSay users = hooks_.users_say(target.node);
   const core::CanaryHints& hints = known.canary->hints;
-  const core::ProcessSample used{
+  core::ProcessSample used{
       .at = play_.now(),
       .cpu = node.busy_for(),
       .disk_reads = known.disk_reads,
@@ -166,6 +162,8 @@ void Prober::look_at_process(const Target& target) {
       .requests_run = users.running > 0,
       .requests_wait = users.unanswered > 0,
       .work_reported = hints.has_work || (node.is_frozen() && hints.must_prove)};
+  if (!node.listens() || hints.must_prove) used.io = 0;  // a start shows its work by the CPU alone
+  known.start.take(used);
   if (known.idle.take(used)) times_.hurry(target.node, core::Duration{0}, {play_.now()});
   known.preparation.take(used, known.idle.has_work());
   core::Sample sample{.outcome = Outcome::Pass};
@@ -173,9 +171,16 @@ void Prober::look_at_process(const Target& target) {
     sample = {.outcome = Outcome::NoProgress,
               .host = {.text = "its processes are idle", .remedy = core::Remedy::Restart}};
   }
-  sample.readings = {{core::kWaited, std::chrono::floor<seconds>(known.idle.waited())},
-                     {core::kPreparing, known.preparation.explains_waiting()}};
-  finish(target, std::move(sample));
+  sample.readings = {
+      {core::kWaited, std::chrono::floor<seconds>(known.idle.waited())},
+      {core::kPreparing, known.preparation.explains_waiting()},
+      {core::kHindered, known.preparation.hinders()},
+      {core::kContention,
+       node.has_neighbour() ? known.idle.cores() * (1 - (1 / play_.scenario.severity)) : 0},
+      {"cpu", known.idle.cores()},
+      {"idle", known.idle.idle_for()}};
+  sample.host.start.idle = known.start.is_idle();
+  return sample;
 }
 
 void Prober::finish(const Target& target, core::Sample sample) {

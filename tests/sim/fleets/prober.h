@@ -7,10 +7,12 @@
 #include <vector>
 
 #include "core/detect/idle_processes.h"
+#include "core/detect/idle_start.h"
 #include "core/detect/judge.h"
 #include "core/detect/look_times.h"
 #include "core/detect/preparation.h"
 #include "tests/sim/fleets/canary.h"
+#include "tests/sim/fleets/progress_probe.h"
 
 namespace fettle::sim::fleets {
 
@@ -27,8 +29,6 @@ class Prober {
   void watch(const std::vector<core::Watch>& watches);
   void hurry(const std::string& node, core::Duration gap, core::Question which);
   [[nodiscard]] std::map<std::string, std::string> warnings() const { return judge_.warnings(); }
-  /// For Suspicions::loaded.
-  [[nodiscard]] std::map<std::string, std::vector<std::string>> loaded() const;
 
  private:
   using Target = core::LookTimes::Target;
@@ -43,8 +43,12 @@ class Prober {
   struct Probed {
     Node* node = nullptr;
     std::unique_ptr<Canary> canary;
+    std::unique_ptr<ProgressProbe> progress;
+    std::optional<std::uint64_t> running;  // in the newest sample of users' requests
     std::uint64_t life = 0;
+    core::StopJudge stops{Play::time_of({}), kStartPeriod};
     core::IdleProcesses idle;
+    core::IdleStart start;
     core::Preparation preparation;
     std::uint64_t disk_reads = 0;
   };
@@ -56,6 +60,7 @@ class Prober {
   void look_at_users(const Target& target);
   void look_at_counters(const Target& target);
   void look_at_process(const Target& target);
+  core::Sample sample_process(const Target& target);
   void ask_canary(const Target& target);
   /// Gives what ends the look, unless its timeout has done so with `late`.
   std::function<void(core::Sample)> await(const Target& target, core::Outcome late);

@@ -12,16 +12,32 @@ constexpr std::size_t kMinute = 60;
 /// lasted.
 constexpr std::size_t kRecent = 30;
 constexpr int kFailedMin = 3;
+/// The gateway lets a request wait so long for a repair.
+constexpr Instant kHeldFor = minutes(15);
 
 }  // namespace
 
+bool Promises::can_be_rescued(const Request& request) const {
+  const Scenario& scenario = play_.scenario;
+  const Play::Fate& fate = play_.fates[request.id];
+  return scenario.fault != Fault::Errors && scenario.waiting_max == 0 &&
+         (scenario.proven || !fate.got_tokens) && request.api != Api::Responses && !fate.got_call;
+}
+
 /// A chat outlives the death or hang of one node, if it has a peer with room.
 bool Promises::must_be_saved(const Request& request) const {
+  return play_.scenario.faulty.size() == 1 && nodes_.size() > 1 && can_be_rescued(request);
+}
+
+/// Without such a peer, a request waits for the repair. The gateway cannot tell a fatal request
+/// from another that was at two nodes when they failed.
+bool Promises::must_be_held(const Request& request, const std::string& error) const {
   const Scenario& scenario = play_.scenario;
-  const bool ends_node = scenario.fault != Fault::Slow && scenario.fault != Fault::Errors;
-  return ends_node && scenario.faulty.size() == 1 && nodes_.size() > 1 && scenario.proven &&
-         scenario.waiting_max == 0 && request.api != Api::Responses &&
-         !play_.fates[request.id].got_call;
+  const bool may_fail_twice =
+      scenario.has_fatal_request() || (scenario.faulty.size() > 1 && !scenario.crashes());
+  if (may_fail_twice && error.contains("Two nodes failed")) return false;
+  return scenario.returns != Return::Never && !request.fatal &&
+         play_.clock.now() < play_.fates[request.id].asked_at + kHeldFor && can_be_rescued(request);
 }
 
 void Promises::try_ended(const Request& request, TryEnd end, const std::string& error) {
@@ -37,7 +53,20 @@ void Promises::try_ended(const Request& request, TryEnd end, const std::string& 
     play_.violate("no harm: the gateway fails a request of a healthy fleet: " + which);
   } else if (must_be_saved(request)) {
     play_.violate("rescue: a request is lost beside a healthy peer: " + which);
+  } else if (must_be_held(request, error)) {
+    play_.violate("rescue: a request is lost although its node can be repaired: " + which);
   }
+}
+
+/// A slow node may take any time for its queue.
+void Promises::still_waits(const Request& request) {
+  const Scenario& scenario = play_.scenario;
+  const bool is_slow = scenario.fault == Fault::Slow || scenario.fault == Fault::StaysSlow;
+  if (!play_.behind_fettle || is_slow || scenario.returns == Return::Never) return;
+  if (play_.clock.now() < play_.fates[request.id].asked_at + kHeldFor ||
+      scenario.has_fatal_request())
+    return;
+  play_.violate("rescue: a request never ends: " + request_name(request));
 }
 
 /// After a fault, a response that has only reasoned begins anew.
@@ -50,7 +79,7 @@ void Promises::got_twice(const Request& request, bool only_reasoning) {
 
 void Promises::harmed(const Node& node, const std::string& how) {
   if (!node.is_sound()) return;
-  play_.violate((node.has_had_fault() ? "rule 9: a recovered node " : "no harm: a healthy node ") +
+  play_.violate((node.has_had_fault() ? "no harm: a recovered node " : "no harm: a healthy node ") +
                 how + "; " + node.state());
 }
 
@@ -63,6 +92,11 @@ void Promises::called_down(const std::string& node, const std::string& reason) {
 /// A process that was rightly called down may be restarted, even if its fault has ended unseen.
 void Promises::restarts(const std::string& node, const std::string& reason) {
   const Node& restarted = *nodes_.at(node_index(node));
+  const Scenario& scenario = play_.scenario;
+  const bool is_ordered =
+      scenario.fault == Fault::Restart && std::ranges::count(scenario.faulty, node_index(node)) > 0;
+  if (restarted_.insert(node).second && is_ordered) return;
+  if (restarted.start_works()) play_.violate("no harm: a start that works is aborted: " + reason);
   const auto down = down_in_life_.find(node);
   if (down != down_in_life_.end() && down->second == restarted.life()) return;
   harmed(restarted, "is restarted: " + reason);
@@ -111,7 +145,8 @@ void Promises::check(const core::State& state) {
   const Open open = open_requests();
   const Second minute = last(kMinute);
   const int troubled = minute.failed + minute.impatient + open.stuck;
-  if (troubled > 0 && troubled >= minute.served) {
+  const bool is_starved = minute.served == 0 && nodes_.front()->has_neighbour();
+  if ((troubled > 0 && troubled >= minute.served) || is_starved) {
     may_alert_until_ = play_.clock.now() + seconds(kRecent);
   }
   check_told(state, open);
@@ -129,11 +164,20 @@ void Promises::check_told(const core::State& state, const Open& open) {
   }
   outage_since_ = outage_since_.value_or(play_.clock.now());
   is_told_ = is_told_ || !critical_pages_.empty();
-  if (play_.clock.now() < *outage_since_ + seconds(kMinute + kRecent)) return;
+  // The promise allows 130 s. Only a hang in a slot's prompt needs all of that.
+  const auto hangs_in_prompt = [](const auto& node) {
+    return node->stands() && !node->only_writes();
+  };
+  const bool is_late =
+      play_.scenario.slots != Slots::Never && std::ranges::any_of(nodes_, hangs_in_prompt);
+  if (play_.clock.now() < *outage_since_ + seconds(is_late ? 130 : kMinute + kRecent)) return;
   // Its failures are still recent when it is over, and its alert resolved.
-  if (is_told_ && std::ranges::all_of(nodes_, &Node::is_sound)) return;
+  const bool serves_again = recent.served > 0 && std::ranges::any_of(nodes_, [](const auto& node) {
+                              return node->has_had_fault() && node->is_sound();
+                            });
+  if (is_told_ && (serves_again || std::ranges::all_of(nodes_, &Node::is_sound))) return;
   // What is left at a hung node is most only because the scenario has run out of users.
-  const bool users_gone = play_.clock.now() > play_.scenario.requests.back().at + seconds(kMinute);
+  const bool users_gone = play_.clock.now() > play_.scenario.last_request_at + seconds(kMinute);
   if (users_gone && std::ranges::any_of(nodes_, &Node::is_sound)) return;
   const std::string& service = state.spec.services.front().name;
   if (critical_pages_.empty()) {
@@ -144,10 +188,9 @@ void Promises::check_told(const core::State& state, const Open& open) {
 }
 
 void Promises::check_fatal() {
-  const Fault fault = play_.scenario.fault;
-  if (fault != Fault::FatalCrash && fault != Fault::FatalHang) return;
+  if (!play_.scenario.has_fatal_request()) return;
   if (std::ranges::count_if(nodes_, &Node::has_had_fault) > 2) {
-    play_.violate("rule 6: a fatal request has ended three nodes");
+    play_.violate("fatal request: it has ended three nodes");
   }
 }
 

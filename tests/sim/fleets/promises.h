@@ -1,5 +1,5 @@
-// Promises: checks promises 1 and 4 and rules 6 and 9 against what really happened. Users and the
-// member tell it; promise 2 is core::DeadEnds. It has nothing to say behind the plain proxy.
+// Promises: checks "told", "no harm" and the rescue against what really happened. Users and the
+// member notify it; "no dead end" is core::DeadEnds. It has nothing to say behind the plain proxy.
 #pragma once
 
 #include <deque>
@@ -28,6 +28,8 @@ class Promises {
 
   // From the users.
   void try_ended(const Request& request, TryEnd end, const std::string& error);
+  /// The play is over, and the request is still open.
+  void still_waits(const Request& request);
   void got_twice(const Request& request, bool only_reasoning);
 
   // From the member.
@@ -53,6 +55,8 @@ class Promises {
   [[nodiscard]] Open open_requests() const;
   [[nodiscard]] Second last(std::size_t count) const;
   [[nodiscard]] bool must_be_saved(const Request& request) const;
+  [[nodiscard]] bool must_be_held(const Request& request, const std::string& error) const;
+  [[nodiscard]] bool can_be_rescued(const Request& request) const;
   void check_told(const core::State& state, const Open& open);
   void check_fatal();
   void harmed(const Node& node, const std::string& how);
@@ -62,6 +66,7 @@ class Promises {
   std::deque<Second> seconds_{1};  // the newest first
   std::optional<Instant> outage_since_;
   bool is_told_ = false;  // that outage
+  std::set<std::string> restarted_;
   Instant may_alert_until_{0};
   std::map<std::string, std::uint64_t> down_in_life_;   // by node: of its newest verdict `down`
   std::set<std::optional<IncidentId>> critical_pages_;  // that were sent, and are not resolved

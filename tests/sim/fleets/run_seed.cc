@@ -6,8 +6,8 @@
 namespace fettle::sim::fleets {
 namespace {
 
-/// After the last request and response, longer than an SDK's default timeout and than `hang_after`.
-constexpr Instant kEndsWithin = minutes(12);
+/// After the last request and response, longer than any repair or wait for one.
+constexpr Instant kEndsWithin = minutes(20);
 /// Fettle is watched for so long after all is over, since a wrong verdict may come late.
 constexpr Instant kAftermath = seconds(15);
 
@@ -17,9 +17,10 @@ Nodes nodes_of(Play& play) {
   for (std::size_t i = 0; i < scenario.machines.size(); ++i) {
     nodes.push_back(std::make_unique<Node>(play, i));
   }
+  // There the operator gives the order to Fettle, and not to systemd.
+  if (play.behind_fettle && scenario.fault == Fault::Restart) return nodes;
   for (const std::size_t i : scenario.faulty) {
-    play.clock.at(scenario.fault_at,
-                  [&node = *nodes[i], &scenario] { node.strike(scenario.fault); });
+    play.clock.at(scenario.fault_at, [&node = *nodes[i]] { node.strike(); });
   }
   return nodes;
 }
@@ -30,7 +31,7 @@ void run_for(Play& play, Instant length) {
 }
 
 void run_until(Play& play, const std::function<bool()>& is_over) {
-  const Instant last = play.scenario.requests.back().at;
+  const Instant last = play.scenario.last_request_at;
   while (play.clock.now() < std::max(last, play.served_at) + kEndsWithin && !is_over())
     run_for(play, seconds(5));
 }
@@ -87,6 +88,7 @@ Outcome run_seed(std::uint64_t seed, bool tracing, Score& score) {
            .fault = static_cast<std::uint8_t>(scenario.fault),
            .is_light = scenario.load <= 0.3,
            .is_vllm = scenario.is_vllm(),
+           .has_one_model = std::ranges::max(scenario.requests, {}, &Request::model).model == 0,
            .fettle = fettle.tally,
            .plain = plain.tally,
            .sticky = sticky.tally};

@@ -17,6 +17,8 @@ namespace {
 constexpr double kCalmSeconds = 10;
 /// No prompt or output takes longer alone, so that promise 4 needs none of its exceptions.
 constexpr double kAloneSecondsMax = 130;
+/// In tokens. The default of `--cache-ram` is 8 GiB, and a token of an 8B model takes 128 KiB.
+constexpr std::uint32_t kHostCache = 65'536;
 
 class Drawing {
  public:
@@ -27,10 +29,15 @@ class Drawing {
   void draw() {
     drawn_.engine = static_cast<EngineKind>(drawn_.seed % kEngineNames.size());
     drawn_.traffic = static_cast<Traffic>(drawn_.seed / kEngineNames.size() % kTrafficNames.size());
+    if (is_healthy(drawn_.seed) && rng_.chance(20)) {
+      drawn_.look_alike = one_of({LookAlike::LongPrompt, LookAlike::Neighbour});
+    }
     draw_machines();
     draw_habits();
     draw_requests();
     if (!is_healthy(drawn_.seed)) draw_fault();
+    if (drawn_.look_alike == LookAlike::LongPrompt) add_long_prompt();
+    if (drawn_.look_alike == LookAlike::Neighbour) add_neighbour();
   }
 
  private:
@@ -49,7 +56,9 @@ class Drawing {
 
   /// A power of 0 is a CPU, and one of 1 a large GPU.
   Machine draw_machine() {
-    const double power = drawn_.is_vllm() ? uniform(0.4, 1) : std::max(uniform(-0.15, 0.8), 0.0);
+    double power = drawn_.is_vllm() ? uniform(0.4, 1) : std::max(uniform(-0.15, 0.8), 0.0);
+    // At a faster machine, no context holds a prompt of ten minutes.
+    if (drawn_.look_alike == LookAlike::LongPrompt) power /= 4;
     Machine machine{.reads = 100 * std::pow(150, power), .step = 0.12 / std::pow(8, power)};
     if (drawn_.is_vllm()) {
       machine.slots = one_of({8U, 32U, 64U, 256U});
@@ -61,15 +70,15 @@ class Drawing {
     machine.slots = drawn_.is_ollama() ? one_of({1U, 1U, 4U}) : one_of({1U, 2U, 4U, 8U});
     machine.knee = 4;
     machine.chunk = drawn_.is_ollama() ? 512 : 2048;
-    // The default of `--cache-ram` is 8 GiB, and a token of an 8B model takes 128 KiB.
-    if (!drawn_.is_ollama()) machine.host_cache = one_of({0U, 65'536U, 65'536U});
+    if (!drawn_.is_ollama()) machine.host_cache = one_of({0U, kHostCache, kHostCache});
     return machine;
   }
 
   void draw_machines() {
     const Machine best = draw_machine();
     const bool equal = rng_.chance(60);
-    drawn_.machines.assign(one_of({1U, 2U, 2U, 2U, 3U, 3U, 4U, 5U}), best);
+    drawn_.machines.assign(has_one_node(drawn_.seed) ? 1 : one_of({2U, 2U, 2U, 3U, 3U, 4U, 5U}),
+                           best);
     weakest_ = best;
     for (Machine& machine : drawn_.machines) {
       const double slower = std::min(equal ? 1 : spread(1, 4), best.reads / 100);
@@ -77,13 +86,26 @@ class Drawing {
       machine.step *= slower;
       if (machine.reads < weakest_.reads) weakest_ = machine;
     }
-    drawn_.start_takes = from_seconds(drawn_.is_ollama() ? 2 : spread(8, 90));
+    drawn_.start_takes = from_seconds(drawn_.is_ollama() ? 2 : std::min(spread(8, 150), 90.0));
     drawn_.load_takes = from_seconds(spread(3, 40));
     drawn_.starts_cold = drawn_.is_ollama() && rng_.chance(50);
     drawn_.buffers_calls = drawn_.is_ollama() || (drawn_.is_vllm() && rng_.chance(50));
     if (drawn_.is_vllm() && rng_.chance(15)) drawn_.waiting_max = rng_.between(4, 32);
     drawn_.proven = rng_.chance(85);
-    drawn_.sees_processes = rng_.chance(50);
+    drawn_.sees_processes = rng_.chance(70) || drawn_.look_alike == LookAlike::Neighbour;
+    if (!drawn_.is_vllm()) draw_release();
+  }
+
+  /// One in five is an old Ollama, or a llama.cpp with `--no-slots`.
+  void draw_release() {
+    const bool has_slots = !rng_.chance(20);
+    drawn_.runs_llama_server = has_slots || !drawn_.is_ollama();
+    if (!has_slots) return;
+    if (drawn_.is_ollama()) {
+      for (Machine& machine : drawn_.machines) machine.host_cache = kHostCache;
+    }
+    if (!drawn_.is_ollama()) drawn_.slots = rng_.chance(70) ? Slots::AtOnce : Slots::BetweenSteps;
+    if (drawn_.is_ollama() && drawn_.sees_processes) drawn_.slots = Slots::AtOnce;
   }
 
   void draw_habits() {
@@ -283,6 +305,42 @@ class Drawing {
     }
   }
 
+  /// Without a sign of progress, Fettle waits for only ten minutes, also for a request's queue.
+  void add_long_prompt() {
+    const double takes = uniform(200, drawn_.shows_progress() ? 600 : 400);
+    drawn_.requests.push_back({.id = static_cast<std::uint32_t>(drawn_.requests.size()),
+                               .at = drawn_.fault_at,
+                               .stream = rng_.chance(70),
+                               .prompt = static_cast<std::uint32_t>(takes * weakest_.reads),
+                               .text = 50});
+  }
+
+  void add_neighbour() {
+    drawn_.severity = spread(3, 10);
+    drawn_.trouble_lasts = from_seconds(uniform(150, 300));
+    leave_time_for_baseline();
+  }
+
+  void leave_time_for_baseline() {
+    constexpr Instant kBaselineTakes = seconds(90);
+    for (Request& request : drawn_.requests) request.at += kBaselineTakes;
+    drawn_.fault_at += kBaselineTakes;
+  }
+
+  /// The faults that test the repair of a node, and not only the rescue of its requests.
+  void draw_repair_fault() {
+    const Fault shared = drawn_.machines.size() > 1 ? Fault::SharedGpu : Fault::Restart;
+    drawn_.fault = one_of({Fault::Spin, Fault::Spin, Fault::StaysSlow, Fault::FailingStarts,
+                           Fault::HungStart, Fault::SlowStart, Fault::Restart, shared});
+    const bool may_be_supervised = drawn_.crashes() && drawn_.fault != Fault::SharedGpu;
+    drawn_.returns = may_be_supervised && rng_.chance(50) ? Return::ByItself : Return::ByRestart;
+    drawn_.trouble_lasts = from_seconds(uniform(100, 300));
+    drawn_.sees_processes = true;
+    if (drawn_.fault != Fault::StaysSlow) return;
+    drawn_.severity = spread(7, 20);
+    leave_time_for_baseline();
+  }
+
   void draw_fault() {
     const Fault own = drawn_.is_vllm()     ? Fault::DeadEngine
                       : drawn_.is_ollama() ? Fault::RunnerDeath
@@ -290,11 +348,13 @@ class Drawing {
     drawn_.fault = one_of({Fault::Kill, own, own, Fault::Hang, Fault::Hang, Fault::Freeze,
                            Fault::Slow, Fault::Errors, Fault::FatalCrash, Fault::FatalHang});
     drawn_.returns = one_of({Return::ByItself, Return::ByItself, Return::ByRestart, Return::Never});
-    const bool ends = drawn_.fault == Fault::Kill || drawn_.fault == Fault::FatalCrash;
-    drawn_.returns_after = from_seconds(ends ? spread(0.5, 10) : spread(10, 120));
     drawn_.severity = drawn_.fault == Fault::Slow ? spread(5, 30) : one_of({0.3, 1.0, 1.0});
-    drawn_.spins = rng_.chance(50);
-    if (drawn_.fault == Fault::FatalCrash || drawn_.fault == Fault::FatalHang) {
+    if (rng_.chance(40)) draw_repair_fault();
+    drawn_.returns_after = from_seconds(drawn_.crashes() ? spread(0.1, 10) : spread(10, 120));
+    drawn_.start_fails_after = from_seconds(spread(0.5, in_seconds(drawn_.start_takes) / 2));
+    drawn_.spins = rng_.chance(50) || drawn_.fault == Fault::Spin;
+    drawn_.ignores_stop = rng_.chance(30);
+    if (drawn_.has_fatal_request()) {
       const auto next =
           std::ranges::lower_bound(drawn_.requests, drawn_.fault_at, {}, &Request::at);
       Request& fatal = next == drawn_.requests.end() ? drawn_.requests.back() : *next;
@@ -302,14 +362,16 @@ class Drawing {
       drawn_.fault_at = fatal.at;
       return;
     }
-    const bool all = rng_.chance(12);
+    const bool all = rng_.chance(12) || drawn_.fault == Fault::SharedGpu;
     const std::size_t one = rng_.between(0, drawn_.machines.size() - 1);
     for (std::size_t i = 0; i < drawn_.machines.size(); ++i) {
       if (all || i == one) drawn_.faulty.push_back(i);
     }
     drawn_.lost_member = rng_.chance(30);
     const std::size_t count = drawn_.machines.size();
-    if (!all && count > 2 && rng_.chance(50)) drawn_.drained = (one + 1) % count;
+    // Beside a drained node, `max_isolated` holds a planned restart back.
+    const bool is_planned = drawn_.fault == Fault::StaysSlow || drawn_.fault == Fault::Restart;
+    if (!all && !is_planned && count > 2 && rng_.chance(50)) drawn_.drained = (one + 1) % count;
   }
 
   Scenario& drawn_;
@@ -326,7 +388,10 @@ class Drawing {
 
 }  // namespace
 
-Scenario::Scenario(std::uint64_t drawn_from) : seed(drawn_from) { Drawing(*this).draw(); }
+Scenario::Scenario(std::uint64_t drawn_from) : seed(drawn_from) {
+  Drawing(*this).draw();
+  last_request_at = std::ranges::max(requests, {}, &Request::at).at;
+}
 
 std::string to_string(const Request& request) {
   constexpr std::array kApis{"chat", "ollama chat", "responses", "embeddings"};
@@ -351,6 +416,7 @@ std::string to_string(const Request& request) {
 
 std::string to_string(const Scenario& scenario) {
   constexpr std::array kReturns{"by itself", "by a restart", "never"};
+  constexpr std::array kSlots{"", "; /slots between steps", "; /slots"};
   constexpr std::array kShared{"", ", same instructions", ", same first message",
                                ", same first turn"};
   std::ostringstream out;
@@ -361,10 +427,13 @@ std::string to_string(const Scenario& scenario) {
     out << " " << std::lround(machine.reads) << "/" << std::lround(1 / machine.step);
   }
   out << (scenario.proven ? "" : "; unproven")
+      << kSlots.at(static_cast<std::size_t>(scenario.slots))
       << (scenario.sees_processes ? "; processes seen" : "") << "; " << scenario.requests.size()
       << " requests of " << kTrafficNames.at(static_cast<std::size_t>(scenario.traffic))
       << " at load " << scenario.load << kShared.at(static_cast<std::size_t>(scenario.sharing))
       << "; fault: " << kFaultNames.at(static_cast<std::size_t>(scenario.fault));
+  if (scenario.look_alike == LookAlike::LongPrompt) out << ", but a long prompt";
+  if (scenario.look_alike == LookAlike::Neighbour) out << ", but a busy neighbour";
   if (scenario.fault == Fault::None) return out.str();
   if (scenario.faulty.size() > 1) out << " of all";
   out << " at " << in_seconds(scenario.fault_at) << " s, back "

@@ -17,6 +17,12 @@ using std::chrono::seconds;
 inline Instant from_seconds(double time) { return Instant(static_cast<std::int64_t>(time * 1e9)); }
 inline double in_seconds(Instant time) { return static_cast<double>(time.count()) / 1e9; }
 
+/// The `start_period` of the engines' profiles.
+inline constexpr Instant kStartPeriod = minutes(15);
+
+/// The lengths of a canary's prompt and response, in tokens.
+inline constexpr std::uint32_t kCanaryPrompt = 30, kCanaryTokens = 8;
+
 enum class EngineKind : std::uint8_t {
   Vllm,
   Blocking,   // a vLLM that prepares videos in its web server's only thread
@@ -39,14 +45,32 @@ enum class Fault : std::uint8_t {
   Slow,
   Errors,
   FatalCrash,  // one request ends each node that reads it
-  FatalHang
+  FatalHang,
+  Spin,           // a hang with busy processes, which only a restart ends
+  StaysSlow,      // until a restart
+  FailingStarts,  // a crash, after which no start works for `trouble_lasts`
+  HungStart,      // a crash, after which the next start does nothing
+  SlowStart,      // a crash, after which a start works for `trouble_lasts`
+  SharedGpu,      // all nodes crash, and a start fails if another is under way
+  Restart         // by an operator
 };
-inline constexpr std::array kFaultNames{"none",        "kill",         "dead_engine", "hang",
-                                        "freeze",      "runner_death", "slow",        "errors",
-                                        "fatal_crash", "fatal_hang"};
+inline constexpr std::array kFaultNames{
+    "none",           "kill",       "dead_engine", "hang",       "freeze", "runner_death",
+    "slow",           "errors",     "fatal_crash", "fatal_hang", "spin",   "stays_slow",
+    "failing_starts", "hung_start", "slow_start",  "shared_gpu", "restart"};
 
-/// How a faulty node comes back.
+/// What resembles a fault in a healthy fleet.
+enum class LookAlike : std::uint8_t {
+  None,
+  LongPrompt,  // it takes up to ten minutes
+  Neighbour    // another program slows the first node down for `trouble_lasts`
+};
+
+/// How a faulty node comes back. ByItself: its fault ends, or its unit has `Restart=`.
 enum class Return : std::uint8_t { ByItself, ByRestart, Never };
+
+/// When llama-server, alone or as Ollama's runner, responds at /slots.
+enum class Slots : std::uint8_t { Never, BetweenSteps, AtOnce };
 
 enum class Api : std::uint8_t { Chat, OllamaChat, Responses, Embeddings };
 
@@ -125,23 +149,30 @@ struct Scenario {
   EngineKind engine = EngineKind::Vllm;
   std::vector<Machine> machines;
   Instant start_takes{0};
-  Instant load_takes{0};        // Ollama
-  bool starts_cold = false;     // the same: no model is loaded
-  bool buffers_calls = false;   // a tool call leaves when it is whole
-  std::size_t waiting_max = 0;  // a longer queue gets 503; 0: it has no bound
-  bool proven = true;           // the engine has passed the gateway's proof
-  bool sees_processes = false;  // the member can read the nodes' processes
+  Instant load_takes{0};           // Ollama
+  bool starts_cold = false;        // the same: no model is loaded
+  bool buffers_calls = false;      // a tool call leaves when it is whole
+  std::size_t waiting_max = 0;     // a longer queue gets 503; 0: it has no bound
+  bool proven = true;              // the engine has passed the gateway's proof
+  bool sees_processes = false;     // the member can read the nodes' processes
+  bool runs_llama_server = false;  // llama.cpp, and Ollama since 0.30
+  Slots slots = Slots::Never;
 
   Traffic traffic = Traffic::Chat;
   double load = 0;  // times what the fleet can do
   Sharing sharing = Sharing::Nothing;
   std::vector<Request> requests;
+  Instant last_request_at{0};
 
+  LookAlike look_alike = LookAlike::None;
   Fault fault = Fault::None;
   Instant fault_at{0};
   std::vector<std::size_t> faulty;  // none for a fatal request
   Return returns = Return::ByItself;
   Instant returns_after{0};
+  Instant trouble_lasts{0};
+  Instant start_fails_after{0};
+  bool ignores_stop = false;           // a hung process ends only by SIGKILL
   double severity = 0;                 // times as slow, or the share of errors
   bool spins = false;                  // a hung engine keeps its processor busy
   bool lost_member = false;            // the group has a second member, which is lost
@@ -152,6 +183,19 @@ struct Scenario {
   }
   [[nodiscard]] bool is_ollama() const { return engine == EngineKind::Ollama; }
   [[nodiscard]] bool has_counters() const { return is_vllm() || engine == EngineKind::Llama; }
+  [[nodiscard]] bool shows_progress() const { return has_counters() || slots != Slots::Never; }
+  [[nodiscard]] bool has_pictures() const {
+    return traffic == Traffic::Pictures || engine == EngineKind::Blocking;
+  }
+  [[nodiscard]] bool has_fatal_request() const {
+    return fault == Fault::FatalCrash || fault == Fault::FatalHang;
+  }
+  /// The fault begins with the end of the process. A fatal request ends only Ollama's runner.
+  [[nodiscard]] bool crashes() const {
+    return fault == Fault::Kill || (fault == Fault::FatalCrash && !is_ollama()) ||
+           fault == Fault::FailingStarts || fault == Fault::HungStart ||
+           fault == Fault::SlowStart || fault == Fault::SharedGpu;
+  }
   /// The tokens of its prompt that the turn before it had too.
   [[nodiscard]] std::uint32_t repeated(const Request& request) const {
     return request.previous ? requests.at(*request.previous).prompt : 0;

@@ -2,6 +2,7 @@
 #include "tests/sim/fleets/score.h"
 
 #include <algorithm>
+#include <cmath>
 #include <functional>
 
 #include "tests/sim/fleets/scenario.h"
@@ -15,6 +16,12 @@ constexpr double kExtraWaitShare = 0.1, kExtraWaitSeconds = 0.2;
 constexpr double kP90 = 0.9;
 /// In a smaller pool one seed's routing outweighs that. A run of 50 seeds judges only their sum.
 constexpr std::size_t kSeedsOfKindMin = 100, kSeedsInAllMin = 25;
+/// Two plain proxies that only break ties in another order differ by chance in the requests that
+/// they lose. This is the standard deviation of that difference in one seed, as measured over 1,000
+/// healthy ones.
+constexpr double kLossDeviation = 0.76;
+constexpr double kLossDeviationsMax = 3;
+constexpr std::size_t kSeedsForLossesMin = 10;
 constexpr const char* kAll = "all";
 constexpr const char* kLight = "light load";
 /// Mean waits and loads that are so much worse are listed.
@@ -95,6 +102,18 @@ struct Group {
     }
     return text;
   }
+  /// The extra losses that chance explains. Seeds are independent, so it grows with their root.
+  [[nodiscard]] double loss_margin() const {
+    return std::floor(kLossDeviationsMax * kLossDeviation *
+                      std::sqrt(static_cast<double>(scores.size())));
+  }
+  void check_losses(const char* who, double margin, std::vector<std::string>& failures) const {
+    const double extra = static_cast<double>(fettle.lost) - static_cast<double>(plain.lost);
+    if (scores.size() < kSeedsForLossesMin || extra <= margin) return;
+    failures.push_back(printed("%s: %s lose %lu requests, against %lu and a margin of %.0f%s",
+                               name.c_str(), who, fettle.lost, plain.lost, margin,
+                               worst(extra_losses).c_str()));
+  }
   [[nodiscard]] double better_p90() const { return std::min(plain.p90(), sticky.p90()); }
   /// It names the seeds that add most requests beyond the better proxy's p90.
   [[nodiscard]] std::string waits_in_words() const {
@@ -148,10 +167,15 @@ std::vector<Group> groups_of(const std::vector<Score>& scores, bool faulty) {
   if (!faulty) {
     // In the other groups, slow and overloaded fleets set the p90.
     add_one(kLight, &Score::is_light);
+    // What routing gains with two models would hide a loss with one.
+    add_one("ollama with one model", [](const Score& score) {
+      return score.has_one_model && static_cast<EngineKind>(score.engine) == EngineKind::Ollama;
+    });
     add_one("agents at vllm", [](const Score& score) {
       return score.is_vllm && static_cast<Traffic>(score.traffic) == Traffic::Agents;
     });
   }
+  add_one("one node", [](const Score& score) { return has_one_node(score.seed); });
   add_one(kAll, [](const Score&) { return true; });
   return groups;
 }
@@ -201,6 +225,7 @@ Pooled pool(std::vector<Score> scores) {
   std::string listed;
   for (const Group& group : healthy) {
     listed += for_routing(group);
+    group.check_losses("healthy fleets", group.loss_margin(), pooled.failures);
     if (!group.is_judged()) continue;
     if (is_too_long(group.fettle.p90(), group.better_p90())) {
       pooled.failures.push_back(group.waits_in_words());
@@ -217,10 +242,9 @@ Pooled pool(std::vector<Score> scores) {
   }
   for (const Group& group : faulty) {
     const bool is_by_fault = std::ranges::find(kFaultNames, group.name) != kFaultNames.end();
-    if (is_by_fault || !group.is_judged() || group.fettle.lost <= group.plain.lost) continue;
-    pooled.failures.push_back(printed("%s: faults lose %lu requests, against %lu%s",
-                                      group.name.c_str(), group.fettle.lost, group.plain.lost,
-                                      group.worst(extra_losses).c_str()));
+    // A large pool of mixed faults needs no margin, since repairs gain far more than chance.
+    const double margin = is_by_fault || !group.is_judged() ? group.loss_margin() : 0;
+    group.check_losses("faults", margin, pooled.failures);
   }
   if (!listed.empty()) pooled.tables += "For better routing, on healthy seeds:\n" + listed + "\n";
   return pooled;

@@ -32,12 +32,14 @@ struct Score {
   std::uint8_t fault = 0;
   bool is_light = false;  // its load is at most 0.3
   bool is_vllm = false;
+  bool has_one_model = true;
   Tally fettle;
   Tally plain;   // least connections
   Tally sticky;  // only without a fault
 };
 
 inline bool is_healthy(std::uint64_t seed) { return seed % 2 == 0; }
+inline bool has_one_node(std::uint64_t seed) { return seed % 3 == 0; }
 
 /// Plays the seed behind the plain proxies and behind Fettle.
 Outcome run_seed(std::uint64_t seed, bool tracing, Score& score);

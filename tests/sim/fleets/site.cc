@@ -16,12 +16,13 @@ constexpr Instant kCommitTakes = milliseconds(3);
 
 core::Spec spec_of(const Scenario& scenario) {
   const char* profile = scenario.is_vllm() ? "vllm" : scenario.is_ollama() ? "ollama" : "llamacpp";
-  std::string text = std::string("version: 1\nservices:\n  - name: ") + kService +
+  std::string text = std::string("version: 2\nservices:\n  - name: ") + kService +
                      "\n    engine: " + profile + "\n    model: {id: m}\n    nodes:\n";
   for (std::size_t i = 0; i < scenario.machines.size(); ++i) {
     text += "      - {name: " + node_name(i) +
             ", address: \"127.0.0.1:" + std::to_string(8000 + i) + "\", host: " + kMember +
-            ", unit: " + node_name(i) + ".service}\n";
+            ", unit: " + node_name(i) + ".service" +
+            (scenario.fault == Fault::SharedGpu ? ", gpus: [0]}\n" : "}\n");
   }
   text += std::string("    traffic: {kind: gateway, host: ") + kMember + ", listen: \"" +
           GatewayProxy::kListen +
@@ -48,10 +49,9 @@ Site::Site(Play& play, Nodes& nodes, GatewayProxy& gateway, Promises& promises)
                    [this](core::Opinion opinion) {
                      propose(core::command::Heard({kMember, kIncarnation, {std::move(opinion)}}));
                    }}),
-      watcher_(play, gateway,
+      watcher_(play, nodes, gateway,
                {.hurry = [this](const std::string& node, core::Duration gap,
                                 core::Question which) { prober_.hurry(node, gap, which); },
-                .loaded = [this] { return prober_.loaded(); },
                 .report =
                     [this](core::DirectorView view) {
                       auto news =
@@ -78,15 +78,25 @@ Site::Site(Play& play, Nodes& nodes, GatewayProxy& gateway, Promises& promises)
       apply(core::command::Isolate{.node = node, .by = "fleets", .force = true});
     });
   }
+  if (play.scenario.fault == Fault::Restart) {
+    play.clock.at(play.scenario.fault_at, [this] { restart_as_operator(); });
+  }
   each_second();
 }
 
 bool Site::is_settled() const {
+  if (!engine_.state().open.empty()) return false;
   return std::ranges::all_of(nodes_, [this](const auto& node) {
     const core::NodeState& known = engine_.state().nodes.at(node->name());
     if (kept_out_by_person(known)) return true;
+    // Such a node is restarted for ever. These starts show that, and that the pauses grow.
+    constexpr std::uint32_t kStartsInVain = 4;
+    if (play_.scenario.returns == Return::Never && node->starts() >= kStartsInVain) return true;
     if (node->is_sound()) return known.admin == core::Admin::InService && !is_bad(known.verdict);
-    return next_act(engine_.state(), node->name()).what == core::NextAct::What::Operator;
+    if (repair_times_.awaits(*node)) return false;
+    // Nothing shows the fault of an Ollama that nobody uses.
+    return (play_.scenario.is_ollama() && !is_bad(known.verdict) && !node->has_work()) ||
+           next_act(engine_.state(), node->name()).what == core::NextAct::What::Operator;
   });
 }
 
@@ -161,6 +171,7 @@ void Site::each_second() {
     propose(core::command::UpdateMembers{.facts = {std::move(facts)}});
   }
   promises_.check(engine_.state());
+  repair_times_.check();
   play_.clock.after(seconds(1), [this] { each_second(); });
 }
 
@@ -193,28 +204,21 @@ void Site::steer(const core::Task& task, bool out) {
                                {"set", std::string(out ? "maint" : "ready")}}});
 }
 
-/// A process that has started since the fault is left to start, as core::UnitWork does it.
 void Site::restart(const core::Task& task) {
   Node& node = *nodes_.at(node_index(core::text_option(task.input, "unit")));
-  const auto age = task.input.find("fault_age");  // at the task's deadline
-  const bool is_new = age != task.input.end() && node.has_process() &&
-                      Play::time_of(node.started_at()) + seconds(1) >
-                          task.deadline - std::get<core::Duration>(age->second);
-  if (!is_new && !node.is_awaited()) {
-    play_.note("member", "restarts " + node.name());
-    ++play_.counts[Count::Restarts];
-    promises_.restarts(node.name(), task.reason);
-    node.restart();
-  }
-  await_port(task.key, node);
+  follow(task.key, std::make_shared<RestartTask>(play_, node, promises_, task));
 }
 
-void Site::await_port(const core::TaskKey& key, const Node& node) {
-  play_.clock.after(milliseconds(500), [this, key, &node] {
-    if (node.listens()) return answer(key, {.state = core::TaskState::Done});
-    if (node.has_process() || node.is_awaited()) return await_port(key, node);
-    answer(key, {.state = core::TaskState::Failed, .text = "it ends at each start"});
-  });
+void Site::follow(const core::TaskKey& key, const std::shared_ptr<RestartTask>& task) {
+  if (!open_tasks_.contains(key)) return;
+  if (const auto result = task->poll()) return answer(key, *result);
+  play_.clock.after(RestartTask::kPollEvery, [this, key, task] { follow(key, task); });
+}
+
+void Site::restart_as_operator() {
+  core::command::Restart order{.by = "fleets"};
+  for (const std::size_t i : play_.scenario.faulty) order.names.push_back(node_name(i));
+  apply(std::move(order));
 }
 
 void Site::answer(const core::TaskKey& key, core::TaskResult result) {

@@ -2,13 +2,15 @@
 // engine's real profile, carries out its tasks, and delivers its alerts.
 #pragma once
 
-#include <map>
+#include <memory>
 #include <set>
 #include <string>
 
 #include "core/engine/engine.h"
 #include "tests/sim/fleets/prober.h"
 #include "tests/sim/fleets/promises.h"
+#include "tests/sim/fleets/repair_times.h"
+#include "tests/sim/fleets/restart_task.h"
 #include "tests/sim/fleets/watcher.h"
 #include "tests/support/dead_ends.h"
 
@@ -18,7 +20,7 @@ class Site {
  public:
   Site(Play& play, Nodes& nodes, GatewayProxy& gateway, Promises& promises);
 
-  /// Each node is healthy and in traffic, or else it is gone and left to an operator.
+  /// Each node is healthy and in traffic, or else no repair can be expected.
   [[nodiscard]] bool is_settled() const;
 
  private:
@@ -32,7 +34,8 @@ class Site {
   void perform(const core::Task& task);
   void steer(const core::Task& task, bool out);
   void restart(const core::Task& task);
-  void await_port(const core::TaskKey& key, const Node& node);
+  void follow(const core::TaskKey& key, const std::shared_ptr<RestartTask>& task);
+  void restart_as_operator();
   void answer(const core::TaskKey& key, core::TaskResult result);
 
   Play& play_;
@@ -44,6 +47,7 @@ class Site {
   core::Time woken_at_ = core::kNever;
   bool watches_changed_ = false;
   core::DeadEnds dead_ends_;
+  RepairTimes repair_times_{play_, nodes_, engine_};
   std::set<std::string> down_;
   std::set<core::TaskKey> open_tasks_;
   Prober prober_;

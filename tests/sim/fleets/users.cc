@@ -85,6 +85,7 @@ class Users::Try final : public gateway::ClientPort {
   }
   void take(const wire::Tokens& tokens) {
     heard(true);
+    users_.play_.fates[request_.id].got_tokens = true;
     if (tokens.part == wire::Part::Call) users_.play_.fates[request_.id].got_call = true;
     const bool is_reasoning = tokens.part == wire::Part::Reasoning;
     std::uint32_t& has = is_reasoning                      ? reasoning_
@@ -119,6 +120,7 @@ Users::Users(Play& play, Proxy& proxy, Promises& promises)
 Users::~Users() {
   for (const auto& [id, one] : open_) {
     play_.trace(request_name(play_.scenario.requests[id]), "still waits: LOST");
+    promises_.still_waits(play_.scenario.requests[id]);
     count_wait_of_lost(play_.scenario.requests[id]);
     one->call.reset();
   }

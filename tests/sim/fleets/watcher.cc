@@ -31,10 +31,24 @@ gateway::Continuation all_proven() {
 
 }  // namespace
 
-Watcher::Watcher(Play& play, GatewayProxy& gateway, Hooks hooks)
+Watcher::Watcher(Play& play, Nodes& nodes, GatewayProxy& gateway, Hooks hooks)
     : play_(play), gateway_(gateway), hooks_(std::move(hooks)) {
   if (play.scenario.proven) list_.continuation = all_proven();
   gateway.on_report = [this](const gateway::Report& report) { heard(report); };
+  if (!play.scenario.is_ollama()) return;
+  for (const auto& node : nodes) read_models(*node);
+}
+
+/// Ollama's /api/ps, as daemon/work/gateway/model_watcher.h reads it.
+void Watcher::read_models(Node& node) {
+  constexpr Instant kLoadedEvery = seconds(2);
+  list_.loaded.erase(node.name());
+  if (node.listens() && !node.is_frozen()) {
+    auto& loaded = list_.loaded[node.name()];
+    if (node.model())
+      loaded.emplace_back(wire::kModels.at(static_cast<std::size_t>(*node.model())));
+  }
+  play_.clock.after(kLoadedEvery, [this, &node] { read_models(node); });
 }
 
 void Watcher::watch(core::DirectorWatch watch, Index applied) {
@@ -47,6 +61,7 @@ void Watcher::watch(core::DirectorWatch watch, Index applied) {
   outages_.keep({nodes.begin(), nodes.end()});
   requests_.watch(watch_, play_.now());
   deaths_.watch(watch_, play_.now());
+  outlook_.watch(watch_.gateway, kStartPeriod, play_.now());
   list_.options = watch_.options;
   list_.servers = watch_.servers;
   list_.watch = watch_.gateway;
@@ -91,8 +106,14 @@ void Watcher::poll() {
   deaths_.watch(watch_, now);
   const bool lists = requests_.needs_requests(now) || outages_.needs_requests(now);
   const bool closely = watch_.closely || requests_.suspects();
-  core::DirectorLook look = directors::survey_of(
-      gateway_.carry_out(gateway::Survey{.service = config_.name, .requests = lists}));
+  const gateway::Reply reply =
+      gateway_.carry_out(gateway::Survey{.service = config_.name, .requests = lists});
+  drains_.polled(reply, now);
+  if (const auto drain = drains_.take_due(watch_.drain_timeout, now)) {
+    gateway_.carry_out(
+        gateway::SetServer{.service = config_.name, .server = drain->server, .vacate = true});
+  }
+  core::DirectorLook look = directors::survey_of(reply);
   divert(look);
   core::DirectorView view = requests_.take(look, {.path = "gateway"}, now, now);
   if (const auto node = offers_.polled(watch_, look, now)) {
@@ -137,11 +158,10 @@ void Watcher::divert(core::DirectorLook& look) {
   }
 }
 
-/// Each node has a unit, so none may return unseen. The member has timed an earlier start.
+/// Each node has a unit, so none may return unseen.
 void Watcher::send_suspicions() {
-  list_.loaded = hooks_.loaded();
   gateway::Suspicions order = list_.suspicions(requests_.suspicions(), false);
-  if (order.recovering) order.repair_takes = play_.scenario.start_takes;
+  order.repair_takes = outlook_.takes(play_.now());
   gateway_.carry_out(order);
   if (!play_.tracing) return;
   std::string line = gateway::to_line(gateway::Order(order));

@@ -11,6 +11,8 @@
 #include "core/detect/ends/end_offers.h"
 #include "core/detect/outage/outage_judge.h"
 #include "core/detect/user_requests.h"
+#include "directors/gateway/drain_deadlines.h"
+#include "directors/gateway/repair_outlook.h"
 #include "directors/gateway/service_list.h"
 #include "tests/sim/fleets/gateway_proxy.h"
 
@@ -20,11 +22,10 @@ class Watcher {
  public:
   struct Hooks {
     std::function<void(const std::string& node, core::Duration gap, core::Question which)> hurry;
-    std::function<std::map<std::string, std::vector<std::string>>()> loaded;
     std::function<void(core::DirectorView)> report;
   };
 
-  Watcher(Play& play, GatewayProxy& gateway, Hooks hooks);
+  Watcher(Play& play, Nodes& nodes, GatewayProxy& gateway, Hooks hooks);
 
   /// `applied`: the log index that it is as of.
   void watch(core::DirectorWatch watch, Index applied);
@@ -39,6 +40,7 @@ class Watcher {
   void poll_at(core::Time due);
   void poll();
   void divert(core::DirectorLook& look);
+  void read_models(Node& node);
   void send_suspicions();
   void heard(const gateway::Report& report);
   void call_probes();
@@ -49,6 +51,8 @@ class Watcher {
   core::DirectorWatch watch_;
   Index applied_;
   directors::ServiceList list_;
+  directors::RepairOutlook outlook_;
+  directors::DrainDeadlines drains_;
   gateway::ServiceConfig config_;
   core::UserRequests requests_;
   core::OutageJudge outages_;

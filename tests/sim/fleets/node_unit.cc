@@ -1,0 +1,106 @@
+// The part of Node that is its systemd unit: stops, starts, `Restart=` and the start limit.
+#include <utility>
+
+#include "tests/sim/fleets/node.h"
+
+namespace fettle::sim::fleets {
+namespace {
+
+// The defaults of systemd.
+constexpr Instant kRestartSec = milliseconds(100);
+constexpr Instant kStopTimeout = seconds(90);
+constexpr Instant kStartLimitInterval = seconds(10);
+constexpr std::size_t kStartLimitBurst = 5;
+
+constexpr Instant kStopTakes = milliseconds(100);
+
+}  // namespace
+
+core::UnitFacts Node::unit_facts() const {
+  core::UnitFacts facts{.load = "loaded",
+                        .active = has_job_ ? "deactivating" : "active",
+                        .result = "success",
+                        .invocation = std::to_string(starts_),
+                        .pid = has_process() ? 1000 + starts_ : 0,
+                        .age = play_.clock.now() - started_at_,
+                        .job = has_job_,
+                        .enabled = true,
+                        .restarts = supervised_starts_};
+  if (has_process()) return facts;
+  facts.active = awaited_ ? "activating" : "failed";
+  facts.result = "exit-code";
+  facts.end = "exit code 1";
+  return facts;
+}
+
+core::RunFacts Node::run_facts() const {
+  using Is = core::RunFacts::Is;
+  const Is with_job = has_process() ? Is::Stopped : Is::Queued;
+  const Is without_job = has_process() ? Is::Running : Is::Ended;
+  return {.is = has_job_ ? with_job : without_job,
+          .name = name_,
+          .start = std::to_string(starts_),
+          .age = play_.clock.now() - started_at_,
+          .restarts = supervised_starts_};
+}
+
+void Node::restart() {
+  if (std::exchange(has_job_, true)) return;
+  on_change();
+  after(stands() && scenario_.ignores_stop ? kStopTimeout : kStopTakes, [this] { kill(); });
+}
+
+void Node::kill() {
+  exit();
+  awaited_ = !has_job_ && scenario_.returns == Return::ByItself;
+  on_change();
+  if (!has_job_ && !awaited_) return;
+  after(awaited_ && scenario_.crashes() ? scenario_.returns_after : kRestartSec,
+        [this] { start(); });
+}
+
+void Node::start() {
+  const Instant now = play_.clock.now();
+  ++life_;
+  supervised_starts_ = has_job_ ? 0 : supervised_starts_ + 1;
+  has_job_ = awaited_ = false;
+  std::erase_if(recent_starts_, [now](Instant at) { return now - at >= kStartLimitInterval; });
+  if (recent_starts_.size() < kStartLimitBurst) {
+    play_.note(name_, "starts");
+    recent_starts_.push_back(now);
+    ++starts_;
+    ++play_.starting;
+    process_ = Process::Starting;
+    started_at_ = now;
+    load_or_fail();
+  } else {
+    play_.note(name_, "has reached its start limit");
+  }
+  on_change();
+}
+
+void Node::load_or_fail() {
+  const Fault fault = has_had_fault_ ? scenario_.fault : Fault::None;
+  start_works_ = false;
+  if (fault == Fault::HungStart && starts_ == 1) {
+    fault_ = fault;
+    return;
+  }
+  set_busy(true);
+  const bool collides = fault == Fault::SharedGpu && play_.starting > 1;
+  if (collides) play_.violate("repair: two nodes start at once on one GPU");
+  const bool is_broken =
+      (has_had_fault_ && scenario_.returns == Return::Never) ||
+      (fault == Fault::FailingStarts && started_at_ < struck_at_ + scenario_.trouble_lasts);
+  if (collides || is_broken) return after(scenario_.start_fails_after, [this] { kill(); });
+  start_works_ = true;
+  after(fault == Fault::SlowStart ? scenario_.trouble_lasts : scenario_.start_takes, [this] {
+    play_.note(name_, "serves");
+    set_busy(false);
+    --play_.starting;
+    process_ = Process::Serving;
+    sound_from_ = play_.clock.now();
+  });
+}
+
+}  // namespace fettle::sim::fleets

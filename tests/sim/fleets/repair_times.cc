@@ -1,0 +1,111 @@
+#include "tests/sim/fleets/repair_times.h"
+
+#include <algorithm>
+#include <string>
+
+#include "core/repair/next/restart_policy.h"
+
+namespace fettle::sim::fleets {
+namespace {
+
+/// For probes to notice what a rule needs, and for its order to arrive.
+constexpr Instant kReactsWithin = seconds(20);
+
+}  // namespace
+
+void RepairTimes::check() {
+  // After several nodes have failed, Fettle waits a minute, and then repairs one at a time.
+  const bool take_turns = several_failed();
+  const Instant panic = take_turns ? minutes(1) : Instant{0};
+  const Instant now = play_.clock.now();
+  for (const auto& node : nodes_) {
+    const auto has_turn = [&node](const auto& peer) {
+      return peer != node && (peer->is_starting() || peer->is_restarting() || peer->reads_disk());
+    };
+    const std::optional<Limit> limit = limit_of(*node);
+    Timer& timer = timers_.at(node_index(node->name()));
+    if (!limit || (take_turns && std::ranges::any_of(nodes_, has_turn))) {
+      timer = {};
+    } else if (timer.fault != limit->fault || timer.life != node->life()) {
+      timer = {limit->fault, node->life(), now};
+    } else if (now - timer.since > limit->length + panic) {
+      play_.violate("repair: " + std::string(limit->fault) + " gets no restart within " +
+                    seconds_text(limit->length + panic) + ": " + node->name());
+    }
+  }
+}
+
+std::optional<RepairTimes::Limit> RepairTimes::limit_of(const Node& node) const {
+  if (node.is_restarting()) return std::nullopt;
+  if (!node.has_process()) return limit_of_exit(node);
+  if (node.fault() == Fault::HungStart) return Limit{"a hung start", seconds(60) + kReactsWithin};
+  if (node.stands() && node.has_work()) return limit_of_hang(node);
+  return node.fault() == Fault::StaysSlow ? limit_of_slowness(node) : std::nullopt;
+}
+
+/// Only a canary that runs alone confirms slowness, so this time counts while no user is there.
+std::optional<RepairTimes::Limit> RepairTimes::limit_of_slowness(const Node& node) const {
+  constexpr Instant kCanaryInterval = seconds(30), kSlowCanaryMin = milliseconds(250);
+  const Scenario& scenario = play_.scenario;
+  const Machine& machine = scenario.machines.at(node_index(node.name()));
+  const auto slowed = [&](double time) { return from_seconds(time * scenario.severity); };
+  const double steps = scenario.traffic == Traffic::Embeddings ? 1 : kCanaryTokens;
+  const Instant request = slowed((kCanaryPrompt / machine.reads) + (steps * machine.step));
+  if (request < kSlowCanaryMin || !node.canaries_show_fault() || has_users(node))
+    return std::nullopt;
+  // An Ollama that nobody uses gets no canaries, so that its model can expire.
+  const bool rests = !node.has_work() && play_.clock.now() > node.used_at() + (2 * kCanaryInterval);
+  if (scenario.is_ollama() && rests) return std::nullopt;
+  // The engine first ends the last user's step. Each of three canaries has two requests.
+  const Instant work = slowed(machine.chunk / machine.reads) + (6 * request);
+  return Limit{"a slow node", kCanaryInterval + minutes(2) + work + kReactsWithin};
+}
+
+RepairTimes::Limit RepairTimes::limit_of_hang(const Node& node) const {
+  const Scenario& scenario = play_.scenario;
+  // vLLM does not show whether its step prepares a picture.
+  const bool shows_step =
+      scenario.slots == Slots::AtOnce || (scenario.is_vllm() && !scenario.has_pictures());
+  if (scenario.sees_processes && shows_step && node.only_writes()) {
+    return {"a hang in a response", seconds(40) + kReactsWithin};
+  }
+  // A hung node's web server still decodes pictures.
+  const bool is_idle = node.is_frozen() || (!scenario.spins && !scenario.has_pictures());
+  if (scenario.sees_processes && is_idle) {
+    return {"an idle hang", seconds(40) + kReactsWithin};
+  }
+  // `hang_after` may count only from the second canary that timed out.
+  constexpr Instant kTwoCanaries = seconds(150);
+  return {"a hang", kTwoCanaries + minutes(10) + kReactsWithin};
+}
+
+std::optional<RepairTimes::Limit> RepairTimes::limit_of_exit(const Node& node) const {
+  // Restarts may end after two starts that came with a neighbour's failure.
+  const core::State& state = engine_.state();
+  if (several_failed() && node.starts() >= 2 && state.nodes.at(node.name()).incident &&
+      core::why_no_own_restart(state, node.name()) == core::NoRestart::DidHarm) {
+    return std::nullopt;
+  }
+  const Instant doubled = seconds(30) * (1U << (std::clamp(node.starts(), 2U, 10U) - 2));
+  const auto serves = [](const auto& peer) {
+    return peer->is_sound() || peer->fault() == Fault::Slow || peer->fault() == Fault::Errors;
+  };
+  const Instant longest = std::ranges::any_of(nodes_, serves) ? minutes(60) : minutes(5);
+  // A host that does not see the processes cannot tell for a minute whether another one has begun.
+  const Instant unseen = play_.scenario.sees_processes ? seconds(0) : seconds(65);
+  if (node.starts() == 0)
+    return Limit{"a crash", kReactsWithin + (several_failed() ? unseen : seconds(0))};
+  return Limit{"a failed start", unseen + std::min(doubled, longest) + kReactsWithin};
+}
+
+bool RepairTimes::several_failed() const {
+  return std::ranges::count_if(nodes_, &Node::has_had_fault) > 1;
+}
+
+bool RepairTimes::has_users(const Node& node) const {
+  return std::ranges::any_of(play_.fates, [index = node_index(node.name())](const auto& fate) {
+    return fate.connections.at(index) > 0;
+  });
+}
+
+}  // namespace fettle::sim::fleets
