@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "core/model/gpu_use.h"
+
 namespace fettle::core {
 
 enum class GpuAccess : std::uint8_t { Ok, Lost, NeedsReset, Failed };
@@ -54,14 +56,6 @@ struct GpuRivals {
   /// Another process is there, and the GPU has not rested lately. NVML does not say who works.
   bool contended = false;
   bool hot = false;  // GpuReading::hot
-};
-
-/// Whether some processes use GPU time.
-enum class GpuUse : std::uint8_t {
-  NoGpu,    // the host has none, or none of the processes is on one
-  Busy,     // one of their GPUs has worked in the last seconds, for whichever process
-  Idle,     // none of their GPUs has
-  Unknown,  // the driver does not say: NVML hangs or is released, or MIG is on
 };
 
 }  // namespace fettle::core

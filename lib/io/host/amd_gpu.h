@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "core/detect/gpu_reading.h"
+#include "core/model/gpu_use.h"
 
 namespace fettle::io {
 

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "core/detect/gpu_reading.h"
+#include "core/model/gpu_use.h"
 #include "core/model/time.h"
 #include "io/host/core_wait.h"
 #include "io/host/process_activity.h"
