@@ -39,7 +39,7 @@ struct ProcessSample {
 
   /// During a start: a sum that changes with each use of a file, a log or the network. Nothing: not
   /// all work of this host's parts can be read, that on a GPU included.
-  std::optional<std::uint64_t> io{};
+  std::optional<std::uint64_t> io;
 };
 
 class IdleProcesses {

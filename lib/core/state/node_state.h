@@ -179,7 +179,7 @@ struct NodeState {
   bool death_counted = false;               // it is down, and State::canary_deaths counts that
   Conviction convicted = Conviction::None;  // at one of its load balancers
   RunId slow_restart{0};                    // its newest one (repair/slow_restart.h)
-  std::optional<Time> slow_restart_at{};    // when that began, unless Fettle withdrew it
+  std::optional<Time> slow_restart_at;      // when that began, unless Fettle withdrew it
   /// What the verdict rests on, if a host reported it. It outlasts that host's loss, as by a
   /// reboot.
   HostReport fault{};
