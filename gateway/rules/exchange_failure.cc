@@ -9,6 +9,17 @@
 #include "gateway/rules/service.h"
 
 namespace fettle::gateway {
+namespace {
+
+/// The time of one step of a healthy engine: a batch of 2,048 tokens, at its measured speed.
+Duration long_step_at(const Server& server) {
+  constexpr double kBatchBytes = 8192;
+  const std::chrono::duration<double> batch(kBatchBytes * server.work.reading.with(0, 1));
+  return std::clamp(std::chrono::duration_cast<Duration>(batch), kLongStepMayTake,
+                    kPreparingMayTake);
+}
+
+}  // namespace
 
 /// For the record of a request. docs/reference/api.md lists them.
 std::string_view Exchange::word_for(Cause cause) {
@@ -306,7 +317,7 @@ bool Exchange::would_harm(Time now) const {
     // A server that buffers a call is silent about it while it works.
     const Duration silence = now - std::max(attempt->moved_at, server.worked_at());
     const bool may_live = server.is_reachable() && !server.judged().dead;
-    const bool may_go_on = !server.is_stalled() || (may_live && silence < kLongStepMayTake);
+    const bool may_go_on = !server.is_stalled() || (may_live && silence < long_step_at(server));
     const bool doubles = (!has_tokens() || repeats) && server.may_prepare_beside(*attempt);
     // A peer prepares a picture or a video anew, which may block its web server.
     const bool has_tried_peer = attempt->needs_preparing && !tried_.empty();

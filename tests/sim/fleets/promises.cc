@@ -69,9 +69,11 @@ void Promises::still_waits(const Request& request) {
   play_.violate("rescue: a request never ends: " + request_name(request));
 }
 
-/// After a fault, a response that has only reasoned begins anew.
+/// After a fault, a response that has only reasoned begins anew. So it may at a node that suddenly
+/// reads far slower, which counts as stalled.
 void Promises::got_twice(const Request& request, bool only_reasoning) {
-  if (only_reasoning && play_.scenario.fault != Fault::None) return;
+  const bool may_stall = play_.scenario.fault != Fault::None || nodes_.front()->has_neighbour();
+  if (only_reasoning && may_stall) return;
   play_.violate(std::string("no harm: a client gets ") +
                 (only_reasoning ? "its reasoning twice: " : "text twice, or with a gap: ") +
                 request_name(request));
@@ -86,6 +88,8 @@ void Promises::harmed(const Node& node, const std::string& how) {
 void Promises::called_down(const std::string& node, const std::string& reason) {
   const Node& called = *nodes_.at(node_index(node));
   down_in_life_[node] = called.life();
+  // The manual states this exception.
+  if (called.has_neighbour() && reason.contains("ten times slower than its peers")) return;
   harmed(called, "is called down: " + reason);
 }
 
