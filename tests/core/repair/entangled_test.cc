@@ -124,7 +124,8 @@ TEST(Entangled, ARunThatAPersonCancelsTakesNothingBack) {
 TEST(Entangled, PlannedWorkThatWaitsHoldsUpNoRepair) {
   EngineStory story = units_healthy(unit_spec({"a"}));
   ASSERT_TRUE(story.tell(command::Restart{{"a"}, false, "ann", ""}).ok);
-  story.pass(minutes(10));
+  // A restart in place waits for an idle moment, but only for `drain_timeout`.
+  story.pass(std::chrono::seconds(EngineStory::level < kGateRestartInPlace ? 600 : 10));
   ASSERT_EQ(story.acted_on(kIsolate), Names{}) << "it is the last node";
   story.requests_fail("a");
   story.all_say("a", Verdict::Down, Outcome::Refused);
