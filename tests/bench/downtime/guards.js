@@ -38,7 +38,7 @@ done
  * @type {(engine: Engine) => string}
  */
 const monitCheck = (engine) => `#!/bin/sh
-${askForTokens(engine, 29)} | grep -qF '${/\w+/.exec(engine.response('hi', 4))}' && exec touch /run/served
+${askForTokens(engine, 29)} | grep -qF '${JSON.stringify(engine.response('hi', 4)).slice(1, -1)}' && exec touch /run/served
 [ /run/engine.pid -nt /run/served ] && [ $(($(date +%s) - $(stat -c %Y /run/engine.pid))) -lt 120 ]
 `;
 
