@@ -87,7 +87,8 @@ const runCell = (cell, { shared, keep, onSetUp }) => playScene(async (/** @type 
   const host = await SystemdHost.boot(scene, (/** @type {string} */ tree) => writeTree(tree, cell), shared);
   // Setup would otherwise find the HAProxy that the machine has for other tests.
   await host.run('sh', '-c', 'rm -rf /etc/haproxy; systemctl enable engine');
-  const driver = host.spawn(process.execPath, `${SHARED}/tests/bench/downtime/driver.js`, JSON.stringify(cell), engineProgram(cell.engine));
+  // Linux shares the CPU out by session, so the users of all hosts must not be in one.
+  const driver = host.spawn('setsid', '--wait', process.execPath, `${SHARED}/tests/bench/downtime/driver.js`, JSON.stringify(cell), engineProgram(cell.engine));
   let [output, ended] = ['', false];
   driver.stdout.on('data', (text) => {
     output += text;

@@ -16,7 +16,7 @@ const TOOLS = [{ type: 'function', function: { name: 'edit', description: 'edits
  * @property {boolean} [waits] the client never gives up
  * @property {boolean} [counts] false for a request that only measures
  * @property {number} [port]
- * @property {() => void} [onText] called for each part of a stream that has text
+ * @property {() => void} [onText] called for each event of a stream that has text
  *
  * @typedef {object} Request
  * @property {number} sent
@@ -86,7 +86,7 @@ class Users {
       });
       for await (const part of response.setEncoding('utf8')) {
         body += part;
-        if (/"content":"[^"]/.test(part)) onText?.();
+        part.match(/"content":"[^"]/g)?.forEach(() => onText?.());
       }
       request.result = resultOf(body, stream, this.engine.response(content, tokens));
     } catch (error) {
