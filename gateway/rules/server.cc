@@ -73,12 +73,14 @@ bool Server::would_evict_for(std::string_view model, Time now) const {
 }
 
 void Server::judge(const Judged& judged) {
+  may_still_hang_ = (judged.lapsed && judged_.dead) || (may_still_hang_ && !running.empty());
   judged_ = judged;
   review(outside_.now());
 }
 
 std::shared_ptr<const Fault> Server::died_in_attempt() {
   if (!FETTLE_MUTANT(gateway_death_counts_twice)) check_after_death_ = want_check();
+  may_still_hang_ = false;
   return died();
 }
 
@@ -115,7 +117,7 @@ void Server::review(Time now) {
   const bool stalled = judged_.stalled || judged_.dead || blocks || (!is_reachable() && is_quiet) ||
                        (FETTLE_MUTANT(gateway_silence_is_stall) && is_silent(now));
   const bool begins = stalled && !is_stalled_;
-  if (fault_ && fault_->is == Fault::Is::Death && !is_dead) fault_.reset();
+  if (fault_ && fault_->is == Fault::Is::Death && !is_dead && !may_still_hang_) fault_.reset();
   if (stalled && !fault_) begin_stall(now);
   if (begins && fault_->is == Fault::Is::Stall) fault_->found = now;
   if (begins) find_blocker();
@@ -123,7 +125,8 @@ void Server::review(Time now) {
   if (!fault_) return;
   if (is_dead || FETTLE_MUTANT(gateway_stall_is_death)) {
     died();
-  } else if (!stalled && worked_at_ > fault_->found && !FETTLE_MUTANT(gateway_stall_stays)) {
+  } else if (!stalled && !may_still_hang_ && worked_at_ > fault_->found &&
+             !FETTLE_MUTANT(gateway_stall_stays)) {
     std::exchange(fault_, nullptr)->is = Fault::Is::Refuted;
   }
 }
@@ -219,6 +222,7 @@ void Server::broken(const Break& why) {
 
 void Server::set_health(Health health) {
   if (health == Health::Unreachable && is_reachable()) just_lost_ = true;
+  if (health == Health::Ended) may_still_hang_ = false;
   health_ = health;
 }
 

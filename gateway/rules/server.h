@@ -40,6 +40,7 @@ class Server final : public ServerEvents {
     std::optional<std::vector<std::string>> loaded;  // nothing: it is not known to load on demand
     bool avoided = false;
     bool spare = false;
+    bool lapsed = false;  // fettled has withdrawn nothing, but has said nothing for too long
   };
   /// Stands for the prefix cache of one process.
   struct Cache {};
@@ -119,6 +120,7 @@ class Server final : public ServerEvents {
   /// It has delivered tokens or a response.
   void worked(Time now) {
     quiet_since_ = worked_at_ = now;
+    may_still_hang_ = false;
     if (health_ == Health::Blocks) health_ = Health::Responds;
     if (silence_ && now >= silence_shows_by_) {
       std::exchange(silence_, nullptr)->is = Fault::Is::Refuted;
@@ -178,6 +180,9 @@ class Server final : public ServerEvents {
   Time worked_at_;
   bool is_stalled_ = false;
   std::shared_ptr<Fault> fault_;  // a stall stays here until it is decided
+  /// The proof of its hang has lapsed, so it gets requests again. Until it works or ends, they meet
+  /// the same death, which counts once against them.
+  bool may_still_hang_ = false;
   std::shared_ptr<Fault> silence_;
   Time silence_shows_by_;
 

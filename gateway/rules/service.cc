@@ -46,7 +46,7 @@ void Service::configure(ServiceConfig config) {
   wake();
 }
 
-void Service::suspect(const Suspicions& suspicions) {
+void Service::suspect(const Suspicions& suspicions, bool lapsed) {
   const auto set_of = [](const auto& names) { return std::set(names.begin(), names.end()); };
   const auto stalled = set_of(suspicions.stalled);
   const auto dead = set_of(suspicions.dead);
@@ -69,7 +69,8 @@ void Service::suspect(const Suspicions& suspicions) {
                      .loaded = loaded == suspicions.loaded.end() ? std::nullopt
                                                                  : std::optional(loaded->second),
                      .avoided = avoided.contains(name),
-                     .spare = spare.contains(name)});
+                     .spare = spare.contains(name),
+                     .lapsed = lapsed});
     }
   }
   recovering_ = suspicions.recovering;
@@ -124,7 +125,7 @@ std::shared_ptr<Exchange> Service::take(Request request, std::shared_ptr<Trace> 
 
 void Service::tick() {
   if (suspicions_until_ && outside_.now() >= *suspicions_until_) {
-    suspect({});
+    suspect({}, true);
     suspicions_until_.reset();
   }
   std::erase_if(former_, [](const auto& server) { return server.use_count() == 1; });

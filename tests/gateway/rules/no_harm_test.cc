@@ -188,6 +188,19 @@ TEST(GatewayStall, ARequestThatCameAfterAHangDidNotCauseIt) {
   EXPECT_EQ(client.status, 0) << "it ran at one death that it may have caused";
 }
 
+TEST(GatewayStall, AHangWhoseProofLapsesBeforeTheKillIsOneDeath) {
+  Rig gateway({"a"});
+  const Client& client = gateway.ask(chat("q"));
+  gateway.order(Suspicions{.service = "s", .dead = {"a"}});
+  gateway.pass(seconds(1));
+  gateway.order(EndAttempts{"s", "a"});
+  gateway.pass(Suspicions::kValidFor + seconds(1));
+  ASSERT_EQ(gateway.calls.size(), 2U) << "it is back at the hung process";
+  gateway.kill("a");
+  gateway.pass(seconds(3));
+  EXPECT_EQ(client.status, 0);
+}
+
 TEST(GatewayStall, ASecondAttemptYieldsTheLastSlotUnlessTheFirstIsDead) {
   for (const bool dead : {false, true}) {
     Rig gateway({"a", "b"});
