@@ -51,7 +51,7 @@ class EngineProbe final : public Probe {
 
  private:
   void read_runners(core::Duration timeout, const Done& done) {
-    const bool reads = slots_->has_work() || !slots_->are_known();
+    const bool reads = slots_->needs_reading();
     const auto finish = [this, done, reads, began = io::Loop::now()] {
       done(slots_->are_known() ? with_slots(reads, began) : slots_->why_unknown());
     };
@@ -60,8 +60,7 @@ class EngineProbe final : public Probe {
 
   /// The metrics follow, for the length of the queue. If they block, the last ones stand.
   void read_slots(core::Time end, const Done& done, const std::string& query) {
-    const bool reads =
-        slots_->has_work() || !slots_->are_known() || !metrics_.empty() || query != query_;
+    const bool reads = slots_->needs_reading() || !metrics_.empty() || query != query_;
     const core::Time began = io::Loop::now();
     const auto finish = [=, this](Look metrics) {
       const bool are_off = metrics.cause.obstacle == core::Obstacle::NoMetrics;

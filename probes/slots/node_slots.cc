@@ -15,10 +15,10 @@ NodeSlots::NodeSlots(const Target& target, ProbeContext& context)
   }
 }
 
-bool NodeSlots::has_work() {
+bool NodeSlots::needs_reading() {
   const auto is_busy = [](const auto& one) { return one.second.progress().running() > 0; };
   return processes_work() || node_.users().running > 0 || node_.is_suspect() ||
-         node_.record().canary_waits || readers_.empty() || std::ranges::any_of(readers_, is_busy);
+         node_.record().canary_waits || !are_known() || std::ranges::any_of(readers_, is_busy);
 }
 
 bool NodeSlots::processes_work() {

@@ -1,6 +1,6 @@
 // NodeSlots: the slots of one node, for its probe `engine`: those of llama-server itself, or those
 // of Ollama's runners. A request for /slots keeps a server from sleeping, so the probe sends one
-// only while has_work().
+// only while needs_reading().
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,7 @@ class NodeSlots {
 
   /// A user or a canary waits there, its processes compute or have changed, or the last reading did
   /// not find it idle. Call it once for each probe.
-  [[nodiscard]] bool has_work();
+  [[nodiscard]] bool needs_reading();
   /// Each of these calls `done` once within `timeout`, never from within. `query` names a router's
   /// model, or is empty.
   void read_node(const std::string& query, core::Duration timeout, Done done);

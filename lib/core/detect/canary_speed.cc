@@ -105,7 +105,16 @@ bool CanarySpeed::crawls(const Sample& sample) {
   }
   node.judged = {Measurement::Of::Slowdown, times, 1, node.crawls ? kSlowAt : kCrawlsAt};
   node.crawls = theirs && sample.latency >= kCrawlsFrom && times >= node.judged.limit;
+  const NodeConditions::Span span{sample.at - NodeConditions::kHostLag, sample.at + sample.latency};
+  if (theirs && sample.latency >= kCrawlsFrom && times >= kSlowAt &&
+      node.conditions.host_cause(span) >= HostCause::CpuNeighbour) {
+    node.host_cause_until = span.to + kSlowRestartsAfter;
+  }
   return node.crawls;
+}
+
+bool CanarySpeed::has_host_cause(const std::string& node) const {
+  return newest_ < nodes_.at(node).host_cause_until;
 }
 
 std::optional<Measurement> CanarySpeed::measurement(const std::string& node) const {

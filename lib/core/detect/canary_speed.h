@@ -44,6 +44,8 @@ class CanarySpeed {
   }
   /// A canary that passed, or timed out while the engine worked. True: it crawls.
   bool crawls(const Sample& sample);
+  /// Findings::host_cause. It outlasts the cause, since observers see a recovery one by one.
+  [[nodiscard]] bool has_host_cause(const std::string& node) const;
   /// Of the newest canary, if the node crawls.
   [[nodiscard]] std::optional<Measurement> measurement(const std::string& node) const;
   /// Every sample of every probe, before crawls().
@@ -73,6 +75,7 @@ class CanarySpeed {
     std::uint32_t passed = 0;
     double fastest = 0;  // seconds
     NodeConditions conditions;
+    Time host_cause_until;
     SlowSpell spell;
     StuckState stuck;
     std::uint64_t life = 0;        // HostReport::life

@@ -164,12 +164,12 @@ bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& samp
   if (outcome == Outcome::CannotProbe) return false;
   Findings now;
   if (outcome == Outcome::NoProgress && is_progress(probe.spec.question())) {
-    now = signals_.frozen(sample.node, probe.spec.options);
+    now = signals_.frozen(sample.node);
   }
   if (is_progress(probe.spec.question())) now.limit = signals_.limit(sample.node);
-  // Idle processes fail this probe too, and have no measurement.
   if (probe.spec.kind == "process")
-    now.frozen = outcome == Outcome::NoProgress && sample.measurement;
+    now.frozen = outcome == Outcome::NoProgress && signals_.hangs_by_steps(sample.node);
+  now.host_cause = canary && speeds().at(node.service).has_host_cause(sample.node);
   const auto status = sample.readings.find("status");
   now.unavailable = outcome == Outcome::BadStatus && status != sample.readings.end() &&
                     status->second == Value(kUnavailable);
@@ -202,7 +202,7 @@ void Judge::measure(const NodeState& node, ProbeState& probe, const Sample& samp
   std::optional<Measurement>& found = probe.measurement = std::nullopt;
   if (!is_bad(probe.grade)) return;
   found = sample.measurement;
-  if (!found) found = signals_.measurement(node.service, sample.node, probe.outcome, spec.options);
+  if (!found) found = signals_.measurement(node.service, sample.node, probe.outcome);
   // A timer may end a little early. A much shorter timeout is one of the connection.
   const bool used_up = sample.latency + std::chrono::milliseconds(5) >= spec.timeout;
   if (!found && probe.outcome == Outcome::Timeout && used_up) {
@@ -435,6 +435,7 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
                                              : Findings{.queued = probe.findings.queued,
                                                         .preparing = probe.findings.preparing,
                                                         .accepted = probe.findings.accepted,
+                                                        .host_cause = probe.findings.host_cause,
                                                         .limit = probe.findings.limit};
       opinion.measurement = probe.measurement;
       opinion.host.text = probe.host.text;

@@ -176,14 +176,24 @@ bool Signals::a_rank_stands(const Engine& engine, Duration length) {
   });
 }
 
-Findings Signals::frozen(const std::string& node, const Options& options) const {
+const Options& Signals::options_of(const std::string& node) const {
+  static const Options kDefaults;
+  return options_.contains(node) ? options_.at(node) : kDefaults;
+}
+
+Findings Signals::frozen(const std::string& node) const {
   const auto found = engines_.find(node);
   if (found == engines_.end()) return {};
   const Engine& engine = found->second;
-  const auto [row, prefill] = engine.steps.fixed_limit(options);
+  const auto [row, prefill] = engine.steps.fixed_limit(options_of(node));
   if (row == HangLimit::Silence) return {};
   return {.frozen = engine.still_since && engine.looked - *engine.still_since >= prefill,
           .rank_frozen = a_rank_stands(engine, prefill)};
+}
+
+bool Signals::hangs_by_steps(const std::string& node) const {
+  const auto engine = engines_.find(node);
+  return engine != engines_.end() && engine->second.hung;
 }
 
 std::optional<AppliedLimit> Signals::limit(const std::string& node) const {
@@ -226,7 +236,7 @@ std::optional<Sample> Signals::processes(const Sample& sample) {
 }
 
 std::optional<Measurement> Signals::measurement(const std::string& service, const std::string& node,
-                                                Outcome outcome, const Options& options) const {
+                                                Outcome outcome) const {
   if (outcome == Outcome::Crawls && speeds_.contains(service)) {
     return speeds_.at(service).measurement(node);
   }
@@ -234,8 +244,8 @@ std::optional<Measurement> Signals::measurement(const std::string& service, cons
   if (outcome != Outcome::NoProgress || found == engines_.end()) return std::nullopt;
   const Engine& engine = found->second;
   if (!engine.still_since || engine.looked - *engine.still_since < kStill) return std::nullopt;
-  const bool hangs = frozen(node, options).frozen;
-  const Duration prefill = engine.steps.fixed_limit(options).length;
+  const bool hangs = frozen(node).frozen;
+  const Duration prefill = engine.steps.fixed_limit(options_of(node)).length;
   return Measurement{.of = Measurement::Of::Pause,
                      .measured = seconds_in(engine.looked - *engine.still_since),
                      .limit = seconds_in(hangs ? prefill : engine.steps.stalls_after(kStill)),

@@ -11,9 +11,8 @@
 //   read any more, is no good news.
 //
 // - Frozen: no progress for the limit that StepLimit chooses. Where an engine counts each rank
-// apart,
-//   one that stands still beside others that move counts too. The row `steps` needs sight of the
-//   node's processes, so its host reports that hang by their probe, as it does idle ones.
+//   apart, one that stands still beside others that move counts too. The row `steps` needs sight of
+//   the node's processes, so its host reports that hang by their probe, as it does idle ones.
 //
 // - Full: a canary was not answered in time, but the heartbeat moved meanwhile. That says nothing
 //   against the node, unless neither a queue nor its load explains that: then it crawls. It takes
@@ -57,16 +56,18 @@ class Signals {
   /// What the look counts as; `seen`: what it is by itself.
   Outcome outcome(const std::string& service, const Question& question, const Sample& sample,
                   Outcome seen);
-  /// What the newest counters of the node prove, for a probe with these options.
-  Findings frozen(const std::string& node, const Options& options) const;
+  /// What the newest counters of the node prove.
+  Findings frozen(const std::string& node) const;
+  /// Its standstill has reached the row `steps`.
+  bool hangs_by_steps(const std::string& node) const;
   /// Findings::limit.
   std::optional<AppliedLimit> limit(const std::string& node) const;
   /// Takes a sample of the node's processes. Returns the failed one to count in its place, if the
   /// counters have reached the row `steps`.
   std::optional<Sample> processes(const Sample& sample);
-  /// The figures behind Crawls or NoProgress. The key is one of the probe that has these options.
+  /// The figures behind Crawls or NoProgress.
   std::optional<Measurement> measurement(const std::string& service, const std::string& node,
-                                         Outcome outcome, const Options& options) const;
+                                         Outcome outcome) const;
   /// It or one of its ranks makes no progress, and it has a canary that could refute that.
   bool still_stands(const std::string& node) const;
   /// Its heartbeat has moved within kWorksFor.
@@ -106,6 +107,7 @@ class Signals {
   Outcome canary(const std::string& service, const Sample& sample, Outcome seen);
   static void follow_ranks(Engine& engine, const Sample& sample);
   static bool a_rank_stands(const Engine& engine, Duration length);
+  const Options& options_of(const std::string& node) const;
   bool asked_in_vain(const std::string& node) const;
   bool sleeps(const std::string& node) const;
   bool moves(const Sample& canary) const;

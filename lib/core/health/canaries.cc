@@ -235,7 +235,10 @@ Answer beside_others(const State& state, const ServiceSpec& service, const std::
     const bool unfit = state.level >= kGateNoHarm ? is_unfit(node) : node.verdict == Verdict::Down;
     const bool stays = state.level >= kGateFindings && unfit && node.cause == Outcome::Crawls &&
                        node.admin != Admin::InService;
-    const bool down = stays || (both && others_have_room(state, service, name));
+    // A restart cures no neighbour and no heat. A diversion spares such a node's users.
+    const bool has_host_cause =
+        state.level >= kGateStepTimes && count_finding(node, kCanary, &Findings::host_cause) > 0;
+    const bool down = stays || (both && !has_host_cause && others_have_room(state, service, name));
     canary.verdict = down ? Verdict::Down : Verdict::Degraded;
     return canary;
   }

@@ -181,7 +181,11 @@ std::string proof_of_hang(const State& state, const ServiceSpec& service, const 
     return "its heartbeat stands still while it has work";
   }
   if (node.start.hangs) return "its start shows no work";
-  if (has_idle_processes(node)) return "its processes have work, and use neither CPU nor GPU";
+  if (has_idle_processes(node)) {
+    return count_finding(node, kProcess, &Findings::frozen) > 0
+               ? "it has work, and its counters have stopped"
+               : "its processes have work, and use neither CPU nor GPU";
+  }
   if (FETTLE_MUTANT(core_hung_requests_prove_nothing) && node.hung_at > state.now) return "";
   if (node.hung_at <= state.now) return "nothing has moved there for `hang_after`";
   if (prepares || pending_at(state, name) != Pending::Hung) return "";

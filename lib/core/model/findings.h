@@ -27,6 +27,7 @@ struct Findings {
   bool has_served = false;    // with `unavailable`: the same process has passed this probe before
   bool preparing = false;     // work waits while the node's processes compile or load from disk
   bool accepted = false;      // a health probe timed out, although its connection was accepted
+  bool host_cause = false;    // a recent canary was slow, and the host showed a neighbour or heat
   /// Of the probe `progress`: when its counters confirm a hang. Silence, with no length: never.
   std::optional<AppliedLimit> limit;
   friend bool operator==(const Findings&, const Findings&) = default;
@@ -37,7 +38,7 @@ void fields(Archive& ar, Findings& v) {
   ar(v.unavailable, v.bad_response, v.queued, v.frozen, v.rank_frozen, v.after_canary);
   since(ar, kGateNoDeadEnd, v.has_served, v.preparing);
   since(ar, kGateNoHarm, v.accepted);
-  since(ar, kGateStepTimes, v.limit);
+  since(ar, kGateStepTimes, v.limit, v.host_cause);
 }
 
 }  // namespace fettle::core

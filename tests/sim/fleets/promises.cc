@@ -88,8 +88,6 @@ void Promises::harmed(const Node& node, const std::string& how) {
 void Promises::called_down(const std::string& node, const std::string& reason) {
   const Node& called = *nodes_.at(node_index(node));
   down_in_life_[node] = called.life();
-  // The manual states this exception.
-  if (called.has_neighbour() && reason.contains("ten times slower than its peers")) return;
   harmed(called, "is called down: " + reason);
 }
 

@@ -15,7 +15,7 @@ enum class HostCause : std::uint8_t {
   Unseen,  // this member does not read the node's processes
   None,
   Loading,
-  CpuNeighbour,
+  CpuNeighbour,  // a restart cures neither this cause nor the following ones
   GpuNeighbour,
   Heat
 };

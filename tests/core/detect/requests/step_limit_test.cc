@@ -105,7 +105,7 @@ TEST_F(Steps, TheSpeedOfAnotherModelCountsForNothing) {
   slot = kReading;
   EXPECT_EQ(hung_within(600), kNot);
   EXPECT_EQ(signals.limit("a"), AppliedLimit{HangLimit::Silence});
-  EXPECT_FALSE(signals.frozen("a", {}).frozen);
+  EXPECT_FALSE(signals.frozen("a").frozen);
 }
 
 TEST_F(Steps, SlotsThatDoNotRespondMayBeReadingAWholeBatch) {
@@ -169,9 +169,9 @@ TEST_F(Steps, AnOperatorsLongestPrefillWins) {
   watch(options);
   slot = kWriting;
   EXPECT_EQ(hung_within(180), kNot);
-  EXPECT_FALSE(signals.frozen("a", options).frozen);
+  EXPECT_FALSE(signals.frozen("a").frozen);
   hung_within(1);
-  EXPECT_TRUE(signals.frozen("a", options).frozen);
+  EXPECT_TRUE(signals.frozen("a").frozen);
 }
 
 TEST_F(Steps, AGaugeIsWorkOnlyOnceACanaryTimesOut) {
@@ -190,7 +190,7 @@ TEST_F(Steps, ASlowEngineWithoutSlotsGetsMoreThanTwoMinutesForItsFirstBatch) {
   learn(seconds(1));
   canary(Outcome::Timeout);
   EXPECT_EQ(hung_within(300), kNot);
-  EXPECT_FALSE(signals.frozen("a", {}).frozen);
+  EXPECT_FALSE(signals.frozen("a").frozen);
   metrics[kMemory] = 0.2;
   hung_within(1);
   EXPECT_EQ(canary(Outcome::Timeout), Outcome::Full);
