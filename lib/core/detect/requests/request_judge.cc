@@ -93,8 +93,13 @@ void RequestJudge::spare_peers(JudgedNode& node, Time at) const {
   CircuitBreaker& breaker = node.breaker();
   const bool only_slow =
       breaker.cause() == DivertCause::Slow || breaker.cause() == DivertCause::Waiting;
-  const bool serves = node.found().served_at > breaker.since() &&
-                      node.found().canary_says() != CanaryRecord::Says::Wrong;
+  // A slow node completes few requests, and a short diversion may see none of them.
+  constexpr Duration kServedWithin = std::chrono::seconds(30);
+  const Time since = breaker.cause() == DivertCause::Slow
+                         ? std::min(breaker.since(), at - kServedWithin)
+                         : breaker.since();
+  const bool serves =
+      node.found().served_at > since && node.found().canary_says() != CanaryRecord::Says::Wrong;
   if (only_slow && serves && node.found().diverted && overload_ >= kOverloaded &&
       overload_at_ > breaker.since()) {
     breaker.suspend(kPauseAfterOverload, at);
