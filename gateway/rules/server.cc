@@ -73,14 +73,22 @@ bool Server::would_evict_for(std::string_view model, Time now) const {
 }
 
 void Server::judge(const Judged& judged) {
-  may_still_hang_ = (judged.lapsed && judged_.dead) || (may_still_hang_ && !running.empty());
   judged_ = judged;
   review(outside_.now());
 }
 
 std::shared_ptr<const Fault> Server::died_in_attempt() {
   if (!FETTLE_MUTANT(gateway_death_counts_twice)) check_after_death_ = want_check();
-  may_still_hang_ = false;
+  hung_at_.reset();
+  return died();
+}
+
+/// The restart between two hangs may have been too quick for any check.
+std::shared_ptr<const Fault> Server::hung() {
+  const Time now = outside_.now();
+  if (hung_at_ && now - *hung_at_ > kSameHangWithin)
+    fault_ = std::make_shared<Fault>(config.name, Fault::Is::Death, now);
+  hung_at_ = now;
   return died();
 }
 
@@ -117,15 +125,19 @@ void Server::review(Time now) {
   const bool stalled = judged_.stalled || judged_.dead || blocks || (!is_reachable() && is_quiet) ||
                        (FETTLE_MUTANT(gateway_silence_is_stall) && is_silent(now));
   const bool begins = stalled && !is_stalled_;
-  if (fault_ && fault_->is == Fault::Is::Death && !is_dead && !may_still_hang_) fault_.reset();
+  if (hung_at_ && (health_ == Health::Ended || now - *hung_at_ > kHungKilledWithin))
+    hung_at_.reset();
+  if (fault_ && fault_->is == Fault::Is::Death && !is_dead && !hung_at_) fault_.reset();
   if (stalled && !fault_) begin_stall(now);
   if (begins && fault_->is == Fault::Is::Stall) fault_->found = now;
   if (begins) find_blocker();
   is_stalled_ = stalled;
   if (!fault_) return;
-  if (is_dead || FETTLE_MUTANT(gateway_stall_is_death)) {
+  if (judged_.dead && health_ != Health::Ended) {
+    hung();
+  } else if (is_dead || FETTLE_MUTANT(gateway_stall_is_death)) {
     died();
-  } else if (!stalled && !may_still_hang_ && worked_at_ > fault_->found &&
+  } else if (!stalled && !hung_at_ && worked_at_ > fault_->found &&
              !FETTLE_MUTANT(gateway_stall_stays)) {
     std::exchange(fault_, nullptr)->is = Fault::Is::Refuted;
   }
@@ -222,7 +234,6 @@ void Server::broken(const Break& why) {
 
 void Server::set_health(Health health) {
   if (health == Health::Unreachable && is_reachable()) just_lost_ = true;
-  if (health == Health::Ended) may_still_hang_ = false;
   health_ = health;
 }
 

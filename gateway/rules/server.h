@@ -40,7 +40,6 @@ class Server final : public ServerEvents {
     std::optional<std::vector<std::string>> loaded;  // nothing: it is not known to load on demand
     bool avoided = false;
     bool spare = false;
-    bool lapsed = false;  // fettled has withdrawn nothing, but has said nothing for too long
   };
   /// Stands for the prefix cache of one process.
   struct Cache {};
@@ -102,9 +101,10 @@ class Server final : public ServerEvents {
   void cannot_connect(const Break& why);
   /// True once after it has become unreachable: its whole host may be gone.
   bool take_loss() { return std::exchange(just_lost_, false); }
-  /// For a death that no check may show.
-  std::shared_ptr<const Fault> died();
-  /// The same, where an attempt has shown it.
+  /// fettled has proven a hang. The process may take requests again until it is killed, and that
+  /// kill is the same death.
+  std::shared_ptr<const Fault> hung();
+  /// For a death that an attempt has shown, and no check may show.
   std::shared_ptr<const Fault> died_in_attempt();
   /// No check has ended since that. Ollama starts a new runner, but vLLM fails every request until
   /// it exits, which would count as a second death.
@@ -120,7 +120,7 @@ class Server final : public ServerEvents {
   /// It has delivered tokens or a response.
   void worked(Time now) {
     quiet_since_ = worked_at_ = now;
-    may_still_hang_ = false;
+    hung_at_.reset();
     if (health_ == Health::Blocks) health_ = Health::Responds;
     if (silence_ && now >= silence_shows_by_) {
       std::exchange(silence_, nullptr)->is = Fault::Is::Refuted;
@@ -168,6 +168,7 @@ class Server final : public ServerEvents {
   void set_health(Health health);
   void end_check(Health health, std::string failure = "");
   [[nodiscard]] std::vector<std::string> in_memory() const;
+  std::shared_ptr<const Fault> died();
   void find_blocker();
   void begin_stall(Time now);
   void review(Time now);
@@ -180,9 +181,7 @@ class Server final : public ServerEvents {
   Time worked_at_;
   bool is_stalled_ = false;
   std::shared_ptr<Fault> fault_;  // a stall stays here until it is decided
-  /// The proof of its hang has lapsed, so it gets requests again. Until it works or ends, they meet
-  /// the same death, which counts once against them.
-  bool may_still_hang_ = false;
+  std::optional<Time> hung_at_;   // the newest hung(), until the process works or ends
   std::shared_ptr<Fault> silence_;
   Time silence_shows_by_;
 

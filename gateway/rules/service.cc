@@ -46,7 +46,7 @@ void Service::configure(ServiceConfig config) {
   wake();
 }
 
-void Service::suspect(const Suspicions& suspicions, bool lapsed) {
+void Service::suspect(const Suspicions& suspicions) {
   const auto set_of = [](const auto& names) { return std::set(names.begin(), names.end()); };
   const auto stalled = set_of(suspicions.stalled);
   const auto dead = set_of(suspicions.dead);
@@ -69,8 +69,7 @@ void Service::suspect(const Suspicions& suspicions, bool lapsed) {
                      .loaded = loaded == suspicions.loaded.end() ? std::nullopt
                                                                  : std::optional(loaded->second),
                      .avoided = avoided.contains(name),
-                     .spare = spare.contains(name),
-                     .lapsed = lapsed});
+                     .spare = spare.contains(name)});
     }
   }
   recovering_ = suspicions.recovering;
@@ -88,7 +87,7 @@ std::vector<std::shared_ptr<Exchange>> Service::all() const {
 }
 
 void Service::end_attempts_at(const Server& server) {
-  const auto death = pool.find(server.config.name)->died();
+  const auto death = pool.find(server.config.name)->hung();
   for (const auto& exchange : all()) exchange->end_attempts_at(server, death);
 }
 
@@ -125,7 +124,7 @@ std::shared_ptr<Exchange> Service::take(Request request, std::shared_ptr<Trace> 
 
 void Service::tick() {
   if (suspicions_until_ && outside_.now() >= *suspicions_until_) {
-    suspect({}, true);
+    suspect({});
     suspicions_until_.reset();
   }
   std::erase_if(former_, [](const auto& server) { return server.use_count() == 1; });

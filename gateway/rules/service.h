@@ -21,7 +21,7 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   Service(Outside& outside, std::uint64_t& attempt_ids);
 
   void configure(ServiceConfig config);
-  void suspect(const Suspicions& suspicions, bool lapsed = false);
+  void suspect(const Suspicions& suspicions);
   void end_attempts_at(const Server& server);
   void fail_all(Lost why);
   /// Without its running attempts.

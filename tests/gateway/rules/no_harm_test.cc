@@ -188,17 +188,30 @@ TEST(GatewayStall, ARequestThatCameAfterAHangDidNotCauseIt) {
   EXPECT_EQ(client.status, 0) << "it ran at one death that it may have caused";
 }
 
-TEST(GatewayStall, AHangWhoseProofLapsesBeforeTheKillIsOneDeath) {
+TEST(GatewayStall, AHangAndTheKillThatEndsItAreOneDeath) {
+  for (const bool is_told : {false, true}) {  // the stop may begin before fettled's next Suspicions
+    Rig gateway({"a"});
+    const Client& client = gateway.ask(chat("q"));
+    if (is_told) gateway.order(Suspicions{.service = "s", .dead = {"a"}});
+    gateway.pass(seconds(1));
+    gateway.order(EndAttempts{"s", "a"});
+    gateway.hang({});
+    gateway.pass(seconds(5));
+    ASSERT_EQ(gateway.calls.size(), 2U) << "it is back at the hung process";
+    gateway.kill("a");
+    gateway.pass(seconds(3));
+    EXPECT_EQ(client.status, 0);
+  }
+}
+
+TEST(GatewayStall, TwoHangsAreTwoDeathsAlsoIfNoCheckSawTheRestart) {
   Rig gateway({"a"});
   const Client& client = gateway.ask(chat("q"));
-  gateway.order(Suspicions{.service = "s", .dead = {"a"}});
-  gateway.pass(seconds(1));
-  gateway.order(EndAttempts{"s", "a"});
-  gateway.pass(Suspicions::kValidFor + seconds(1));
-  ASSERT_EQ(gateway.calls.size(), 2U) << "it is back at the hung process";
-  gateway.kill("a");
-  gateway.pass(seconds(3));
-  EXPECT_EQ(client.status, 0);
+  for (int hangs = 0; hangs < 2; ++hangs) {
+    gateway.pass(seconds(20));
+    gateway.order(EndAttempts{"s", "a"});
+  }
+  EXPECT_EQ(client.status, 422);
 }
 
 TEST(GatewayStall, ASecondAttemptYieldsTheLastSlotUnlessTheFirstIsDead) {
