@@ -14,10 +14,17 @@ constexpr Instant kReactsWithin = seconds(20);
 }  // namespace
 
 void RepairTimes::check() {
-  // After several nodes have failed, Fettle waits a minute, and then repairs one at a time.
+  // After several nodes have failed, Fettle waits for a minute without a new failure, and then
+  // repairs one at a time.
   const bool take_turns = several_failed();
   const Instant panic = take_turns ? minutes(1) : Instant{0};
   const Instant now = play_.clock.now();
+  for (const auto& node : nodes_) {
+    const bool is_down = engine_.state().nodes.contains(node->name()) &&
+                         engine_.state().nodes.at(node->name()).verdict == core::Verdict::Down;
+    if (is_down && fallen_.insert(node->name()).second) fell_at_ = now;
+  }
+  const bool is_calm = fallen_.size() < 2 || now - fell_at_ > panic + kReactsWithin;
   for (const auto& node : nodes_) {
     const auto has_turn = [&node](const auto& peer) {
       return peer != node && (peer->is_starting() || peer->is_restarting() || peer->reads_disk());
@@ -28,7 +35,7 @@ void RepairTimes::check() {
       timer = {};
     } else if (timer.fault != limit->fault || timer.life != node->life()) {
       timer = {limit->fault, node->life(), now};
-    } else if (now - timer.since > limit->length + panic) {
+    } else if (now - timer.since > limit->length + panic && is_calm) {
       play_.violate("repair: " + std::string(limit->fault) + " gets no restart within " +
                     seconds_text(limit->length + panic) + ": " + node->name());
     }

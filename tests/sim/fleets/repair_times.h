@@ -4,6 +4,8 @@
 
 #include <array>
 #include <optional>
+#include <set>
+#include <string>
 #include <string_view>
 
 #include "core/engine/engine.h"
@@ -43,6 +45,8 @@ class RepairTimes {
   const Nodes& nodes_;
   const core::Engine& engine_;
   std::array<Timer, kNodesMax> timers_{};
+  std::set<std::string> fallen_;  // the nodes that have been down
+  Instant fell_at_{0};            // the last of them
 };
 
 }  // namespace fettle::sim::fleets
