@@ -82,8 +82,10 @@ std::optional<Hold> back_off_hold(const State& state, const Incident& incident) 
   if (ordered_start_hangs(node)) return std::nullopt;  // the wait for that verdict was its back-off
   const bool is_released = state.level < kGateKeepTrying;
   if (!is_released && restarts_in_vain(incident) > 0) return retry_hold(state, incident);
+  // The tries that one repair needed are no sign of a crash loop.
+  const std::size_t retries = is_released ? 0 : std::max(own.in_a_row, 1U) - 1;
   const std::size_t made =
-      own.all - std::min<std::size_t>(idle_restarts_of(state, incident), own.all);
+      own.all - std::min<std::size_t>(idle_restarts_of(state, incident) + retries, own.all);
   if (made == 0 || FETTLE_MUTANT(core_restart_without_back_off)) return std::nullopt;
   Duration wait = doubled(kRestartBackOff, made - 1,
                           longest_back_off(is_released || somebody_serves(state, node.service)));

@@ -163,6 +163,19 @@ TEST(KeepTrying, ThePauseGrowsToAnHourOnlyWhileAPeerServes) {
   EXPECT_EQ(host.until_restart(), 240);
 }
 
+TEST(KeepTrying, TheTriesOfOneRepairDoNotDelayTheNext) {
+  Host host(slow_starters({"a"}));
+  host.crashes();
+  for (int tries = 0; tries < 3; ++tries) {
+    host.start_fails();
+    host.until_restart();
+  }
+  host.start_succeeds("a", seconds(10));
+  host.waits(seconds(10));
+  host.crashes();
+  EXPECT_EQ(host.until_restart(), 10);
+}
+
 TEST(KeepTrying, ThreeBrokenNodesSuspendNobodysRestart) {
   Host host(neighbours({{"a", {}}, {"b", {}}, {"c", {}}, {"d", {}}}));
   for (const char* name : {"a", "b", "c", "d"}) {
