@@ -366,6 +366,7 @@ class InferenceProbe final : public Probe {
       if (too_slow && !loops) look = {Outcome::Pass, "", readings_};
       if (look.outcome == Outcome::Pass) look.latency = *suspected_after_;
     }
+    const bool rests = look.outcome == Outcome::Nothing;
     look = check_.conclude(std::move(look));
     const bool lost = look.outcome == Outcome::Reset || look.outcome == Outcome::Refused;
     if (lost && search_ && !record().passed.contains(asked_.kind)) {
@@ -382,7 +383,14 @@ class InferenceProbe final : public Probe {
     look.pace = pace();
     chooser_.ollama().add_cpu_fallback(look);
     node_.record().canary_runs = false;
-    node_.record().passed_canary = as_passed(look);
+    // A canary that rests for lack of users must not cut the gateway's proof short. That checks
+    // before each request whether its model is still loaded.
+    std::optional<PassedCanary>& passed = node_.record().passed_canary;
+    if (rests && passed && passed->on_demand) {
+      ++passed->interruptions;  // as ResultCheck has counted this rest
+    } else {
+      passed = as_passed(look);
+    }
     return look;
   }
 

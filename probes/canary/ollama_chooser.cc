@@ -74,6 +74,8 @@ void OllamaChooser::choose(ModelList on_disk, const io::HttpAnswer& running, Cho
     loaded.insert(model.name);
     expiry_[model.name] = model.expires_at;
     if (loaded_before_ && !loaded_before_->contains(model.name)) new_.insert(model.name);
+    // A user may have loaded it just before the first probe, as after `fettle up`.
+    if (!loaded_before_ && node_.has_users()) new_before_.insert(model.name);
   }
   loaded_before_ = node_.record().served = loaded;
   if (models.empty()) {
