@@ -6,7 +6,7 @@
 
 #include "actions/unit_visits.h"
 #include "base/text.h"
-#include "core/model/container_name.h"
+#include "core/model/unit_name.h"
 #include "io/loop/one_answer.h"
 #include "io/net/address.h"
 

@@ -10,7 +10,7 @@
 
 #include "actions/unit_visits.h"
 #include "core/act/confidences.h"
-#include "core/model/container_name.h"
+#include "core/model/unit_name.h"
 #include "io/loop/files.h"
 #include "io/loop/one_answer.h"
 
@@ -98,6 +98,10 @@ std::optional<std::string> why_not(const core::AllowList& allow,
   return std::nullopt;
 }
 
+std::optional<core::Address> host_and_port(const std::optional<io::SockAddress>& address) {
+  return address ? core::parse_address(io::to_string(*address)) : std::nullopt;
+}
+
 class Program final : public Door::Visit {
  public:
   Program(io::Loop& loop, io::Worker& files, io::Processes& processes, RunProgram request)
@@ -164,10 +168,19 @@ std::unique_ptr<Door::Visit> Door::ask(Request request, Done done) {
   return std::visit([&](auto& one) { return begin(std::move(one), std::move(done)); }, request);
 }
 
-std::unique_ptr<Runtime> Door::runtime_of(const std::string& unit) {
-  if (!core::is_container(unit)) return systemd_runtime(loop_, files_, unit);
-  return container_runtime(loop_, files_, container_socket_, core::container_of(unit),
-                           kept_events_);
+std::unique_ptr<Runtime> Door::runtime_of(const std::string& unit,
+                                          const std::optional<core::Address>& address) {
+  switch (core::unit_kind(unit)) {
+    case core::UnitKind::Container:
+      return container_runtime(loop_, files_, container_socket_, core::container_of(unit),
+                               kept_events_);
+    case core::UnitKind::Command:
+      return command_runtime(loop_, files_, processes_, unit, address.value_or(core::Address{}));
+    case core::UnitKind::Up:
+      return up_runtime(loop_, files_);
+    default:
+      return systemd_runtime(loop_, files_, unit);
+  }
 }
 
 std::unique_ptr<Door::Visit> Door::begin(RunProgram request, Done done) {
@@ -177,12 +190,12 @@ std::unique_ptr<Door::Visit> Door::begin(RunProgram request, Done done) {
 }
 
 std::unique_ptr<Door::Visit> Door::begin(OrderUnit request, Done done) {
-  auto runtime = runtime_of(request.order.unit);
+  auto runtime = runtime_of(request.order.unit, host_and_port(request.address));
   return order_unit(loop_, files_, allow_, std::move(runtime), std::move(request), std::move(done));
 }
 
 std::unique_ptr<Door::Visit> Door::begin(ExplainUnit request, Done done) {
-  auto runtime = runtime_of(request.unit);
+  auto runtime = runtime_of(request.unit, host_and_port(request.address));
   return explain_unit(loop_, files_, processes_, allow_, std::move(runtime), std::move(request),
                       std::move(done));
 }

@@ -76,8 +76,9 @@ class Door {
   /// was done, and the text says which rule forbids it.
   std::unique_ptr<Visit> ask(Request request, Done done);
 
-  /// The systemd unit or the container, to read its state.
-  std::unique_ptr<Runtime> runtime_of(const std::string& unit);
+  /// To read the unit's state. `address`: its node's, if that is known.
+  std::unique_ptr<Runtime> runtime_of(const std::string& unit,
+                                      const std::optional<core::Address>& address = std::nullopt);
   /// Empty: Docker's and Podman's defaults. It applies to the requests from now on.
   void use_container_socket(std::string path) { container_socket_ = std::move(path); }
   const std::string& container_socket() const { return container_socket_; }

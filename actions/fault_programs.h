@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/model/faults.h"
+#include "io/host/accounts.h"
 
 namespace fettle::actions {
 
@@ -14,6 +15,13 @@ inline constexpr const char* kSystemctl = "/usr/bin/systemctl";
 inline constexpr const char* kHostNetwork = "127.0.0.1";
 
 using Argv = std::vector<std::string>;
+
+/// The beginning of a command that has systemd run a program as this user. fettled's sandbox does
+/// not let it change its own user.
+inline Argv systemd_run_as(const io::Account& user) {
+  return {"/usr/bin/systemd-run", "--quiet", "--uid=" + std::to_string(user.uid),
+          "--setenv=XDG_RUNTIME_DIR=" + user.runtime_folder()};
+}
 
 /// Commands that act on one unit or container from outside. An empty one is not possible now.
 struct UnitCommands {

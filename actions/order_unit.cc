@@ -7,8 +7,8 @@
 #include "actions/unit_visits.h"
 #include "base/text.h"
 #include "core/act/confidences.h"
-#include "core/model/container_name.h"
 #include "core/model/model.h"
+#include "core/model/unit_name.h"
 #include "io/host/unit_processes.h"
 #include "io/loop/one_answer.h"
 #include "io/net/held_knock.h"
@@ -156,11 +156,10 @@ class UnitVisit final : public Door::Visit {
 }  // namespace
 
 std::string why_not_unit(const core::AllowList& allow, const std::string& unit) {
-  if (!core::is_unit(unit) && !core::is_container_name(core::container_of(unit))) {
-    return "'" + unit + "' is not a valid name of a unit";
-  }
-  const auto [word, value] = core::allow_entry("units", unit);
-  if (core::allows(allow, word, value)) return "";
+  if (!core::is_valid_unit(unit)) return "'" + unit + "' is not a valid name of a unit";
+  const auto missing = core::missing_entry(allow, "units", unit);
+  if (!missing) return "";
+  const auto& [word, value] = *missing;
   return "this host's allow-list (allow." + word + ") does not hold " + value;
 }
 

@@ -1,5 +1,5 @@
-// Runtime: what runs one node's processes, either systemd or a container runtime. An object serves
-// one action on one unit or container. Callbacks come on the loop, never from within a call, and
+// Runtime: what runs one node's processes, of any kind in core/model/unit_name.h. An object serves
+// one action on one unit. Callbacks come on the loop, never from within a call, and
 // never after the object is destroyed. They must not destroy it.
 #pragma once
 
@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "core/act/unit_work.h"
 #include "io/clients/container_answers.h"
+#include "io/host/process.h"
 #include "io/host/unit_processes.h"
 #include "io/loop/loop.h"
 #include "io/loop/worker.h"
@@ -60,6 +61,16 @@ using KeptEvents = std::function<io::ContainerEvents(const std::string& id)>;
 std::unique_ptr<Runtime> container_runtime(io::Loop& loop, io::Worker& files,
                                            const std::string& socket, const std::string& name,
                                            KeptEvents kept);
+
+std::unique_ptr<Runtime> up_runtime(io::Loop& loop, io::Worker& files);
+/// `address`: the node's. `processes` outlives the result too.
+std::unique_ptr<Runtime> command_runtime(io::Loop& loop, io::Worker& files,
+                                         io::Processes& processes, const std::string& unit,
+                                         const core::Address& address);
+
+inline UnitCommands no_drill_commands() {
+  return {.why_missing = "a drill needs a systemd unit or a container"};
+}
 
 /// How long a runtime waits for the `files` thread. The action's own deadline is usually earlier.
 inline constexpr core::Duration kReadWithin = std::chrono::minutes(1);

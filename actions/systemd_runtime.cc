@@ -10,6 +10,27 @@
 namespace fettle::actions {
 namespace {
 
+Result<UnitCommands> systemctl_commands(const std::string& unit) {
+  const core::SystemdUnit named = core::systemd_unit_of(unit);
+  Argv systemctl{kSystemctl};
+  if (!named.user.empty()) {
+    FETTLE_TRY(const io::Account user, io::find_account(named.user));
+    systemctl = systemd_run_as(user);
+    systemctl.insert(systemctl.end(),
+                     {"--collect", "--service-type=oneshot", kSystemctl, "--user"});
+  }
+  const auto command = [&](const char* verb, const char* option) {
+    Argv argv = systemctl;
+    argv.insert(argv.end(), {verb, option, named.name});
+    return argv;
+  };
+  return UnitCommands{.stop = command("stop", "--no-block"),
+                      .start = command("start", "--no-block"),
+                      .kill = command("kill", "--signal=KILL"),
+                      .freeze = command("kill", "--signal=STOP"),
+                      .thaw = command("kill", "--signal=CONT")};
+}
+
 class SystemdRuntime final : public Runtime {
  public:
   SystemdRuntime(io::Loop& loop, io::Worker& files, std::string name)
@@ -18,14 +39,17 @@ class SystemdRuntime final : public Runtime {
         name_(std::move(name)),
         journal_(loop),
         reading_(loop),
-        soon_(loop) {}
+        commands_(loop) {}
 
   void watch(Done<core::UnitFacts> report) override {
     report_ = std::move(report);
     unit_ = std::make_unique<io::Unit>(loop_, name_, [this](Result<core::UnitFacts> facts) {
       if (!facts) return report_(facts);
-      facts->how_to_start = "systemctl start " + name_;
-      facts->how_to_inspect = "systemctl status " + name_;
+      const auto [user, name] = core::systemd_unit_of(name_);
+      const std::string systemctl =
+          user.empty() ? "systemctl" : "systemctl --user -M " + user + "@";
+      facts->how_to_start = systemctl + " start " + name;
+      facts->how_to_inspect = systemctl + " status " + name;
       if (facts->forgotten && !asked_) return ask_journal(*facts);
       report_(facts);
     });
@@ -49,13 +73,9 @@ class SystemdRuntime final : public Runtime {
   }
 
   void commands(Done<UnitCommands> done) override {
-    soon_.start(core::Duration{0}, [this, done = std::move(done)] {
-      done(UnitCommands{.stop = {kSystemctl, "stop", "--no-block", name_},
-                        .start = {kSystemctl, "start", "--no-block", name_},
-                        .kill = {kSystemctl, "kill", "--signal=KILL", name_},
-                        .freeze = {kSystemctl, "kill", "--signal=STOP", name_},
-                        .thaw = {kSystemctl, "kill", "--signal=CONT", name_}});
-    });
+    commands_.begin(kReadWithin, std::move(done), host_is_busy);
+    commands_.answer_from(
+        files_, loop_, [name = name_] { return systemctl_commands(name); }, host_is_busy());
   }
 
  private:
@@ -77,7 +97,7 @@ class SystemdRuntime final : public Runtime {
   std::unique_ptr<io::Unit> unit_;
   io::OneAnswer<Result<core::UnitFacts>> journal_;
   io::OneAnswer<Result<UnitReading>> reading_;
-  io::Timer soon_;
+  io::OneAnswer<Result<UnitCommands>> commands_;
   bool asked_ = false;
 };
 

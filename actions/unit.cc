@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "actions/action.h"
-#include "core/model/container_name.h"
 #include "core/model/spec_keys.h"
+#include "core/model/unit_name.h"
 #include "io/loop/timer.h"
 
 namespace fettle::actions {
@@ -101,8 +101,9 @@ class UnitAction final : public Action {
     late_.start(kInspectTimeout + stopping, [this] {
       tell(core::Finding::CannotTell, "its runtime does not tell whether it was done");
     });
-    runtime_ = context_.door.runtime_of(unit);
-    runtime_->watch([this, ago, container, asked = io::Loop::now(),
+    runtime_ = context_.door.runtime_of(
+        unit, core::parse_address(core::text_option(entry.input, "node_address")));
+    runtime_->watch([this, ago, container, unit, asked = io::Loop::now(),
                      what = what_of(what_, entry.input)](Result<core::UnitFacts> facts) {
       if (!facts) return tell(core::Finding::CannotTell, facts.error().what);
       // A container runtime goes on with an order whose sender has died, and would
@@ -113,6 +114,9 @@ class UnitAction final : public Action {
                         : what == What::Start ? up
                                               : (up || facts->restarting) &&
                                                     facts->age < ago + (io::Loop::now() - asked);
+      // Such a command may still run, or its server may load behind a closed port.
+      if (!done && core::unit_kind(unit) == core::UnitKind::Command)
+        return tell(core::Finding::CannotTell, "its `restart_command` may have run");
       tell(done ? core::Finding::WasDone : core::Finding::NotDone, facts->active);
     });
   }

@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "base/text.h"
+#include "core/model/unit_name.h"
 
 namespace fettle::cli {
 namespace {
@@ -64,6 +65,9 @@ void print_agreement(const ordered_json& node) {
 std::string runs_as(const ordered_json& node) {
   const std::string container = node.value("container", "");
   const std::string unit = node.value("unit", "");
+  if (node.contains("restart_program"))
+    return "a process that " + cell(node["restart_program"]) + " restarts";
+  if (unit == core::kUpUnit) return core::unit_in_words(unit);
   if (container.empty() && unit.empty()) return "";
   const std::string host = node.value("host", "");
   return printable((container.empty() ? "unit " + unit : "container " + container) +

@@ -7,6 +7,7 @@
 #include "cli/commands/commands.h"
 #include "core/model/drill_keys.h"
 #include "core/model/rollout_keys.h"
+#include "spec/common_keys.h"
 #include "spec/old_forms.h"
 #include "spec/parse.h"
 
@@ -341,6 +342,8 @@ int print_schema() {
               {"engines", {{"type", "array"}, {"items", engine}}},
               {"tests", of_tests()}},
              ordered_json::array());
+  const ordered_json of_service = schema["properties"]["services"]["items"]["properties"];
+  for (const char* key : spec::kCommonKeyNames) schema["properties"][key] = of_service.at(key);
   add_old_forms(schema["properties"]["services"]["items"]["properties"]);
   add_spellings(schema);
   schema["patternProperties"]["^x-"] = {{"description", "holds anchors; Fettle ignores it"}};

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <utility>
 
+#include "io/host/accounts.h"
 #include "io/loop/files.h"
 #include "io/net/system_ca.h"
 
@@ -17,6 +18,17 @@ std::string why_not_started(const core::AllowList& allow, const std::string& pro
   if (!core::allows(allow, "exec", program)) return "this host's allow.exec does not hold it";
   if (access(program.c_str(), X_OK) != 0) return std::strerror(errno);
   return io::who_could_change(program);
+}
+
+/// Empty: there is none. The state machine checks the allow-list for a restart command.
+std::string lack_of_program(const core::AllowList& allow, const std::string& program) {
+  if (const core::RestartCommand command = core::restart_command_of(program);
+      !command.argv.empty()) {
+    const auto user = io::account_to_run(command);
+    return user ? "" : "could not run a `restart_command` now: " + user.error().what;
+  }
+  const std::string why = why_not_started(allow, program);
+  return why.empty() ? "" : "could not run " + program + " now: " + why;
 }
 
 }  // namespace
@@ -69,9 +81,8 @@ void AtHand::look_at_files(const core::NeededThings& needed, const std::shared_p
       loop_,
       [found, needed, allow = allow_] {
         for (const std::string& program : needed.programs) {
-          const std::string why = why_not_started(allow, program);
-          if (why.empty()) continue;
-          found->emplace("program" + program, "could not run " + program + " now: " + why);
+          const std::string lack = lack_of_program(allow, program);
+          if (!lack.empty()) found->emplace("program" + program, lack);
         }
         for (const std::string& file : needed.files) {
           if (access(io::local_ca_path(file).c_str(), R_OK) == 0) continue;

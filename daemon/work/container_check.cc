@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "actions/container_facts.h"
-#include "core/model/container_name.h"
+#include "core/model/unit_name.h"
 #include "core/repair/at_hand.h"
 
 namespace fettle::daemon {
@@ -38,7 +38,7 @@ void ContainerCheck::begin_round() {
   problems_.clear();
   absent_.clear();
   for (const Part& part : parts_) {
-    const auto [word, name] = core::allow_entry("units", part.unit);
+    const auto [word, name] = core::allow_entries("units", part.unit).front();
     if (!core::allows(allow_, word, name)) continue;  // the engine reports that
     requests_.emplace_back(loop_, sockets, core::container_of(part.unit))
         .inspect([this, part](const Result<io::Container>& found) { take(part, found); });

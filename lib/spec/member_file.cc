@@ -6,9 +6,9 @@
 #include <string_view>
 
 #include "core/model/allow.h"
-#include "core/model/container_name.h"
 #include "core/model/ip_range.h"
 #include "core/model/ports.h"
+#include "core/model/unit_name.h"
 #include "spec/key_places.h"
 #include "spec/old_forms.h"
 #include "spec/parse.h"
@@ -281,6 +281,9 @@ void parse_allow(Report& report, const Value& value, MemberFile& member) {
       "containers", is_container_pattern,
       "names of containers, or Compose's PROJECT/SERVICE; * and ? stand for what varies");
   if (!containers.empty()) member.allow["containers"] = std::move(containers);
+  std::vector<std::string> users = reader.texts_that(
+      "users", core::is_user_name, "login names or user IDs, as in `restart_user`");
+  if (!users.empty()) member.allow["users"] = std::move(users);
   if (reader.word_or("nftables", "false", {"true", "false"}) == "true") {
     member.allow["nftables"] = {"*"};
   }

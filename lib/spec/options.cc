@@ -7,8 +7,8 @@
 #include "base/duration.h"
 #include "base/text.h"
 #include "core/model/allow.h"
-#include "core/model/container_name.h"
 #include "core/model/metric.h"
+#include "core/model/unit_name.h"
 #include "spec/causes.h"
 #include "spec/list_items.h"
 #include "spec/reader.h"
@@ -102,7 +102,7 @@ Shape shape_of(OptionType type) {
       return {is_server_name,
               "a name at the load balancer: letters, digits, '.', '_', '-' and ':'"};
     case OptionType::Unit:
-      return {core::is_unit, "a unit with its ending, such as vllm@chat.service"};
+      return {core::is_unit_option, "a unit with its ending, such as vllm@chat.service"};
     case OptionType::Container:
       return {core::is_container_name,
               "a container's name, or a Compose service as PROJECT/SERVICE"};

@@ -8,6 +8,7 @@
 #include "core/model/spec/versioned_keys.h"
 #include "core/state/state.h"
 #include "spec/causes.h"
+#include "spec/common_keys.h"
 #include "spec/old_forms.h"
 #include "spec/sections.h"
 #include "spec/text.h"
@@ -84,7 +85,7 @@ void parse_file(Section section, const Document& document) {
   }
   reader.take("engines");  // read before
   reader.each("services", [&](const Value& item, const std::string& path) {
-    parse_service(section, item, path);
+    parse_service(section, with_common_keys(section, item), path);
   });
   reader.each("playbooks", [&](const Value& item, const std::string& path) {
     parse_playbook(section, item, path);
@@ -216,19 +217,27 @@ Parsed parse_all(std::vector<core::SourceFile> files, Strictness strictness, Tes
   Names names;
   References references;
   Engines engines = builtin_engines();
+  std::vector<CommonKeys> common_keys;
   const auto section = [&](Report& report) {
-    return Section{report, spec, names, references, engines, tests};
+    return Section{report, spec, names, references, engines, tests, 1, common_keys};
   };
   std::vector<Document> documents = read_all(files, parsed.diagnostics);
-  for (const Document& document : documents) {  // services of any file may be of any engine
+  for (Document& document : documents) {  // services of any file may be of any engine
     Report report{document.file, strictness, parsed.diagnostics, &parsed.warnings};
     parse_engines(section(report), document.root);
+    CommonKeys common = take_common_keys(section(report), document.root);
+    if (!common.root.map.empty()) common_keys.push_back(std::move(common));
   }
   for (Document& document : documents) {
     if (parsed.diagnostics.size() >= kDiagnosticsMax) break;
     Report report{document.file, strictness, parsed.diagnostics, &parsed.warnings};
     translate_spec_file(report, document.root);
     parse_file(section(report), document);
+  }
+  if (spec.services.empty()) {  // `fettle validate` may get such a file alone
+    Report report{"", strictness, parsed.diagnostics, &parsed.warnings};
+    std::vector<core::ProbeSpec> usual = engines.at("vllm").probes;
+    parse_common_probes(section(report), usual);
   }
   check_references(references.services, names.services, "service", parsed.diagnostics);
   check_references(references.receivers, names.receivers, "receiver", parsed.diagnostics);

@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 
 #include "spec/engines.h"
@@ -73,6 +74,12 @@ struct Tests {
   std::vector<Sight> sights;
 };
 
+/// A document without `services` whose top level has keys of a service. Every service gets them.
+struct CommonKeys {
+  std::string file;
+  Value root;  // with only those keys
+};
+
 struct Section {
   Report& report;
   core::Spec& spec;
@@ -81,6 +88,7 @@ struct Section {
   Engines& engines;
   Tests* tests = nullptr;  // null: nobody asks for them
   int version = 1;         // of the document that is being read
+  std::span<const CommonKeys> common_keys;
 };
 
 void parse_engine(Section& section, const Value& item, const std::string& path);

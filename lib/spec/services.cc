@@ -10,6 +10,8 @@
 #include "core/model/declared.h"
 #include "core/model/spec/gateway_watch.h"
 #include "core/model/spec/versioned_keys.h"
+#include "core/model/unit_name.h"
+#include "spec/common_keys.h"
 #include "spec/discover.h"
 #include "spec/gateway_keys.h"
 #include "spec/keys.h"
@@ -54,6 +56,25 @@ void parse_parts(Section& section, Reader& reader, core::NodeSpec& node) {
   node.unit = node.parts.front().unit;
 }
 
+void check_restart_command(Reader& reader, const core::NodeSpec& node) {
+  constexpr const char* kKey = "restart_command";
+  if (!reader.has(kKey) && !reader.has("restart_user")) return;
+  const Value* command = reader.need(kKey, "what `restart_user` runs");
+  const Value* user = reader.need("restart_user", "who runs `restart_command`, such as root");
+  if (command == nullptr || user == nullptr) return;
+  if (!core::is_user_name(user->text)) {
+    reader.wrong(*user, "restart_user", user->describe() + " does not fit",
+                 "a login name or a user ID");
+  }
+  if (node.unit.size() > core::RestartCommand::kBytesMax) {
+    reader.wrong(*command, kKey, "the command is larger than 1 KiB", "the path of a script");
+  }
+  for (const std::string other : {"unit", "container", "parts"}) {
+    if (reader.has(other))
+      reader.wrong(*command, kKey, "the node has `" + other + "` too", "one of the two");
+  }
+}
+
 /// `address`, or `port` with a container.
 void place_node(Reader& reader, core::NodeSpec& node) {
   if (!reader.has("port")) {
@@ -80,7 +101,8 @@ void parse_node(Section& section, core::ServiceSpec& service, Addresses& taken, 
   take_keys(section, reader, node);
   parse_parts(section, reader, node);
   place_node(reader, node);
-  if (const char* key = unit_key(reader);
+  check_restart_command(reader, node);
+  if (const char* key = reader.has("restart_command") ? "restart_command" : unit_key(reader);
       reader.has(key) && !node.unit.empty() && node.host.empty()) {
     reader.wrong(*reader.take(key), key, "nobody can restart it: '" + node.name + "' has no host",
                  "`host: MEMBER`, the member on the node's machine");
@@ -283,6 +305,7 @@ void parse_service(Section& section, const Value& item, const std::string& path)
                        "more than " + std::to_string(core::kNodesMax) + " nodes");
   }
   if (!replaces_engine_probes(reader)) service.probes = section.engines.at(service.engine).probes;
+  parse_common_probes(section, service.probes);
   parse_probes(section, reader, service.probes);
   if (const Value* traffic = reader.take("traffic")) {
     parse_traffic(section, service, *traffic, path + ".traffic");

@@ -38,7 +38,9 @@ struct NodeProcesses::Registry {
 
 std::shared_ptr<NodeProcesses> NodeProcesses::of(HostContext& host, const Target& target) {
   const auto registry = host.shared<Registry>();
-  const std::pair key(target.node, local_units(host, target));
+  std::pair key(target.node, local_units(host, target));
+  if (!key.second.empty() && core::unit_kind(key.second.front()) == core::UnitKind::Command)
+    key.second.push_back(to_string(target.address));  // its processes are found by that
   if (auto known = registry->nodes[key].lock()) return known;
   std::erase_if(registry->nodes, [](const auto& entry) { return entry.second.expired(); });
   auto made = std::make_shared<NodeProcesses>(host, target);
@@ -50,7 +52,7 @@ NodeProcesses::NodeProcesses(HostContext& host, const Target& target)
     : registry_(host.shared<Registry>()) {
   for (const std::string& unit : local_units(host, target)) {
     parts_.push_back(std::make_unique<PartProcesses>(
-        host, unit, target.address.port, target.start_period, [this] { part_changed(); }));
+        host, unit, target.address, target.start_period, [this] { part_changed(); }));
   }
 }
 

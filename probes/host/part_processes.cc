@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/model/container_name.h"
+#include "core/model/unit_name.h"
 #include "io/clients/container_api.h"
-#include "io/host/unit.h"
+#include "io/host/unit_link.h"
 #include "io/host/unit_processes.h"
 #include "io/loop/poller.h"
 #include "probes/host/host_context.h"
@@ -55,6 +55,13 @@ ExitCause exit_cause(const io::Container& container) {
   return {ExitCause::Kind::Code, code};
 }
 
+/// systemd and a container runtime may have other PIDs than fettled.
+bool is_in_own_namespace(const PartProcesses::Main& main, core::UnitKind kind) {
+  if (kind == core::UnitKind::Container) return io::is_in_container(main.pid, main.group);
+  return kind == core::UnitKind::Up || kind == core::UnitKind::Command ||
+         io::is_in_unit(main.pid, main.group);
+}
+
 }  // namespace
 
 /// Two threads for the host, so that reading a large unit never delays the news of an exit.
@@ -66,11 +73,11 @@ struct PartProcesses::Pollers {
   io::Poller usage;
 };
 
-PartProcesses::PartProcesses(HostContext& host, std::string unit, std::uint16_t port,
+PartProcesses::PartProcesses(HostContext& host, std::string unit, core::Address address,
                              core::Duration start_period, std::function<void()> changed)
     : host_(host),
       unit_(std::move(unit)),
-      port_(port),
+      address_(std::move(address)),
       changed_(std::move(changed)),
       pollers_(host.shared<Pollers>()),
       stops_(io::Loop::now(), start_period),
@@ -87,7 +94,7 @@ PartProcesses::PartProcesses(HostContext& host, std::string unit, std::uint16_t 
 
 PartProcesses::~PartProcesses() = default;
 
-void PartProcesses::ask() { core::is_container(unit_) ? ask_container_runtime() : ask_systemd(); }
+void PartProcesses::ask() { core::is_container(unit_) ? ask_container_runtime() : ask_link(); }
 
 void PartProcesses::ask_later() {
   const core::Duration gap = (io::Loop::now() - unknown_since_) / 4;
@@ -95,13 +102,13 @@ void PartProcesses::ask_later() {
 }
 
 /// The connection stays open, so that a new MainPID is known before the old process ends.
-void PartProcesses::ask_systemd() {
-  if (systemd_) return systemd_->read_again();
-  systemd_ = std::make_unique<io::Unit>(host_.loop(), unit_, [this](Result<core::UnitFacts> unit) {
+void PartProcesses::ask_link() {
+  if (link_) return link_->read_again();
+  link_ = io::link_to_unit(host_.loop(), unit_, address_, [this](Result<core::UnitFacts> unit) {
     take_run_facts(unit ? run_facts_of(*unit) : core::RunFacts{});
     runtime_responded();
     if (!unit) {
-      systemd_.reset();
+      link_.reset();
       return runtime_failed(unit.error());
     }
     command_ = unit->command;
@@ -232,11 +239,9 @@ void PartProcesses::not_known(std::string why, bool blocked) {
 }
 
 void PartProcesses::open(const Main& main) {
-  const auto first_reading = [this, main, container = core::is_container(unit_)]() -> OnLoop {
+  const auto first_reading = [this, main, kind = core::unit_kind(unit_)]() -> OnLoop {
     auto opened = io::MainProcess::open(main.pid);
-    const bool belongs = opened && (container ? io::is_in_container(main.pid, main.group)
-                                              : io::is_in_unit(main.pid, main.group));
-    if (!belongs) {
+    if (!opened || !is_in_own_namespace(main, kind)) {
       return [this] {
         opening_.reset();
         not_known("fettled does not see the main process of " + core::unit_in_words(unit_) +
@@ -244,7 +249,7 @@ void PartProcesses::open(const Main& main) {
       };
     }
     const auto process = std::make_shared<io::MainProcess>(*std::move(opened));
-    const io::ProcessGroup group(main.pid, main.group, container);
+    const io::ProcessGroup group(main.pid, main.group, kind);
     return [this, main, process, group, usage = group.read(false)] {
       watch(main, process, group, usage);
     };
@@ -273,7 +278,7 @@ void PartProcesses::watch(const Main& main, const std::shared_ptr<io::MainProces
 void PartProcesses::sample(io::ProcessGroup group) {
   group.include(included_);
   sampling_ = pollers_->usage.add([this, group, details = details_, activity = activity_,
-                                   port = port_, count = 0U]() mutable -> OnLoop {
+                                   port = address_.port, count = 0U]() mutable -> OnLoop {
     io::GroupUsage reading = group.read(count++ % kDetailsEvery == 0 || *details || *activity);
     if (*activity) reading.activity = io::read_activity(reading.pids, port, reading.container_main);
     return [this, group, usage = std::move(reading)] {
@@ -292,7 +297,7 @@ void PartProcesses::follow_container(const io::ProcessGroup& group) {
   const core::WallTime began{io::Loop::wall_now().ms -
                              (io::Loop::now() - state_.main->began) / std::chrono::milliseconds(1)};
   const io::ContainerProcess found =
-      wrapped_->find({usage.client, port_, began}, !usage.hidden_container);
+      wrapped_->find({usage.client, address_.port, began}, !usage.hidden_container);
   if (std::exchange(included_, found) != found) sample(group);
 }
 

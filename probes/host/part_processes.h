@@ -14,6 +14,7 @@
 
 #include "core/detect/process_exit.h"
 #include "core/detect/stop_judge.h"
+#include "core/model/model.h"
 #include "io/clients/container_answers.h"
 #include "io/host/watched_process.h"
 #include "io/loop/loop.h"
@@ -22,7 +23,7 @@
 namespace fettle::io {
 class ContainerApi;
 class ContainerWatch;
-class Unit;
+class UnitLink;
 }  // namespace fettle::io
 
 namespace fettle::probes {
@@ -54,9 +55,9 @@ class PartProcesses {
     io::GroupUsage::Details devices;  // the newest details that were read
   };
 
-  /// `unit`: as in core::PartSpec. `port`: the node's. `changed` is called after each change of
+  /// `unit`: as in core::PartSpec. `address`: the node's. `changed` is called after each change of
   /// state(), never from within a call. It must not destroy this object.
-  PartProcesses(HostContext& host, std::string unit, std::uint16_t port,
+  PartProcesses(HostContext& host, std::string unit, core::Address address,
                 core::Duration start_period, std::function<void()> changed);
   ~PartProcesses();
   PartProcesses(const PartProcesses&) = delete;
@@ -79,7 +80,7 @@ class PartProcesses {
   [[nodiscard]] bool lives() const { return state_.main && !state_.ended; }
   void ask();
   void ask_later();
-  void ask_systemd();
+  void ask_link();
   void ask_container_runtime();
   void watch_container();
   void check_stop_event();
@@ -100,7 +101,7 @@ class PartProcesses {
 
   HostContext& host_;
   std::string unit_;
-  std::uint16_t port_;
+  core::Address address_;
   std::vector<std::string> command_;
   std::unique_ptr<WrappedContainer> wrapped_;  // null until a client hides its container
   io::ContainerProcess included_;              // in the samples
@@ -108,7 +109,7 @@ class PartProcesses {
   std::shared_ptr<Pollers> pollers_;
   State state_;
   core::ExitCause cause_;  // of the end of the main process, by its runtime
-  std::unique_ptr<io::Unit> systemd_;
+  std::unique_ptr<io::UnitLink> link_;
   std::unique_ptr<io::ContainerApi> container_;
   bool inspecting_ = false;
   bool outdated_ = false;  // something has happened since that inspection began

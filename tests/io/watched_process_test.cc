@@ -160,7 +160,7 @@ step()
 unknown = os.open('/dev/stdin', os.O_PATH | os.O_NOFOLLOW)
 step())");
   ASSERT_TRUE(script.at_step());
-  const ProcessGroup group(script.pid(), "no-such.service", /*is_container=*/false);
+  const ProcessGroup group(script.pid(), "no-such.service", core::UnitKind::System);
   const GroupUsage usage = group.read(/*with_details=*/true);
   EXPECT_EQ(usage.pids.size(), 2U);
   EXPECT_GE(usage.cpu, milliseconds(50));
@@ -177,7 +177,8 @@ step())");
 TEST(ProcessGroup, AnEngineIsKnownByTheNameOfItsProcess) {
   const Script script("ctypes.CDLL(None).prctl(15, b'VLLM::EngineCore')\nstep()");
   ASSERT_TRUE(script.at_step());
-  EXPECT_TRUE(ProcessGroup(script.pid(), "no-such-id", true).read(false).has_engine);
+  EXPECT_TRUE(
+      ProcessGroup(script.pid(), "no-such-id", core::UnitKind::Container).read(false).has_engine);
 }
 
 /// A script that becomes a process with this name and these arguments, which are a Python list.
@@ -190,7 +191,7 @@ std::string running_as(const std::string& name, const std::string& arguments) {
 TEST(ProcessGroup, AClientWithoutItsContainerIsNotKnownToBeIdle) {
   const Script client(running_as("docker", "['run', 'image']"));
   ASSERT_TRUE(client.at_step());
-  ProcessGroup group(client.pid(), "no-such.service", /*is_container=*/false);
+  ProcessGroup group(client.pid(), "no-such.service", core::UnitKind::System);
   group.include({"another-container", getpid()});  // as after the reuse of a PID
   const GroupUsage usage = group.read(/*with_details=*/true);
   EXPECT_TRUE(usage.hidden_container);

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "core/health/hang_limit.h"
-#include "core/model/container_name.h"
+#include "core/model/unit_name.h"
 #include "core/repair/next/next_act.h"
 #include "core/state/hold.h"
 
@@ -62,8 +62,10 @@ bool was_blocked_by(const core::Incident& incident, std::string_view rule) {
 }  // namespace
 
 void add_unit(nlohmann::ordered_json& view, const std::string& unit) {
-  view["unit"] = core::is_container(unit) ? "" : unit;
+  const core::RestartCommand command = core::restart_command_of(unit);
+  view["unit"] = core::is_container(unit) || !command.argv.empty() ? "" : unit;
   view["container"] = core::container_of(unit);
+  if (!command.argv.empty()) view["restart_program"] = command.argv.front();
 }
 
 nlohmann::ordered_json wall_time_view(const core::State& state, core::Time at) {

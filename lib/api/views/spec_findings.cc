@@ -64,6 +64,15 @@ std::vector<SpecFinding> spec_findings(const core::State& state, const core::Ser
     findings.push_back({true, "the gateway itself listens at the address of " + few(nodes) +
                                   ". Give `listen` another port than the inference servers"});
   }
+  std::vector<std::string> bare;
+  for (const core::NodeSpec& node : service.nodes) {
+    if (node.unit.empty() && service.builtin == core::BuiltIn::Restart) bare.push_back(node.name);
+  }
+  if (!bare.empty()) {
+    findings.push_back({false, "Fettle cannot restart " + few(bare) +
+                                   ". Give each a `host` and a `unit`, `container` or "
+                                   "`restart_command`, or set `builtin: isolate`"});
+  }
   for (std::string& warning : core::old_default_warnings(service)) {
     findings.push_back({false, std::move(warning)});
   }

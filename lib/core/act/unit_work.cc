@@ -1,7 +1,7 @@
 #include "core/act/unit_work.h"
 
-#include "core/model/container_name.h"
 #include "core/model/hang_limits.h"
+#include "core/model/unit_name.h"
 
 namespace fettle::core {
 namespace {
@@ -15,6 +15,7 @@ std::string seconds_text(Duration length) {
 }
 
 std::string runtime_of(const std::string& unit) {
+  if (unit_kind(unit) == UnitKind::Up || unit_kind(unit) == UnitKind::Command) return "Fettle";
   return is_container(unit) ? "the container runtime" : "systemd";
 }
 

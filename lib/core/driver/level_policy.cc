@@ -4,23 +4,31 @@
 
 #include "base/check.h"
 #include "core/health/liveness.h"
-#include "core/model/container_name.h"
 #include "core/model/host_probes.h"
 #include "core/model/spec/versioned_keys.h"
+#include "core/model/unit_name.h"
 #include "core/repair/parts.h"
 #include "core/repair/run_steps.h"
 
 namespace fettle::core {
 namespace {
 
-/// The name of a node, playbook or rollout that names a container.
-std::optional<std::string> first_with_container(const Spec& spec) {
-  const auto names_one = [](const StepSpec& step) {
-    return step.input.contains("container") || step.compensate.input.contains("container");
+bool is_newer_kind_of_unit(std::string_view unit) {
+  return unit_kind(unit) != UnitKind::System && unit_kind(unit) != UnitKind::Container;
+}
+
+/// The name of a node, playbook or rollout that names such a unit.
+std::optional<std::string> first_with_unit(const Spec& spec, bool (*is_such)(std::string_view)) {
+  const auto in = [&](const Options& input) {
+    return is_such(input.contains("container") ? unit_of_container("")
+                                               : text_option(input, "unit"));
+  };
+  const auto names_one = [&](const StepSpec& step) {
+    return in(step.input) || in(step.compensate.input);
   };
   for (const ServiceSpec& service : spec.services) {
     for (const NodeSpec& node : service.nodes) {
-      if (std::ranges::any_of(parts_of(node), is_container, &PartSpec::unit)) return node.name;
+      if (std::ranges::any_of(parts_of(node), is_such, &PartSpec::unit)) return node.name;
     }
   }
   for (const PlaybookSpec& playbook : spec.playbooks) {
@@ -72,6 +80,16 @@ Status check_discovery_level(const State& state, const ServiceSpec& service) {
   return needs_level(state, "`port` of " + node->name, kGateDiscovery);
 }
 
+Status check_unit_level(const State& state, const Spec& spec) {
+  if (state.level >= kGateUnitKinds) return {};
+  if (const auto user = first_with_unit(spec, is_newer_kind_of_unit)) {
+    return needs_level(state, "the user's unit or `restart_command` of " + *user, kGateUnitKinds);
+  }
+  const auto user = first_with_unit(spec, is_container);
+  if (state.level >= kGateContainers || !user) return {};
+  return needs_level(state, "`container` of " + *user, kGateContainers);
+}
+
 }  // namespace
 
 std::optional<std::string> why_no_raise(const State& state, std::uint32_t level) {
@@ -103,11 +121,7 @@ Status check_level(const State& state, const Spec& spec) {
   const auto refusal = [&](const std::string& key, const std::string& of, std::uint32_t gate) {
     return needs_level(state, "`" + key + "` of " + of, gate);
   };
-  if (state.level < kGateContainers) {
-    if (const auto user = first_with_container(spec)) {
-      return refusal("container", *user, kGateContainers);
-    }
-  }
+  FETTLE_CHECK(check_unit_level(state, spec));
   for (const PlaybookSpec& playbook : spec.playbooks) {
     const auto step = std::ranges::find_if(playbook.steps, stops_host);
     if (state.level < kGateHostReports && step != playbook.steps.end()) {

@@ -7,7 +7,7 @@
 #include "core/detect/signals.h"
 #include "core/health/canaries.h"
 #include "core/health/verdicts.h"
-#include "core/model/container_name.h"
+#include "core/model/unit_name.h"
 #include "core/paging/outbox.h"
 #include "core/repair/drift.h"
 #include "core/repair/parts.h"
@@ -74,18 +74,21 @@ std::set<std::string> members_of(const Spec& spec) {
 /// An allow-list that holds all that the spec uses on the host.
 std::map<std::string, std::vector<std::string>> used_on(const std::string& host, const Spec& spec) {
   std::map<std::string, std::vector<std::string>> allow;
-  const auto add = [&](const AllowEntry& entry) { allow[entry.word].push_back(entry.value); };
+  const auto add = [&](const std::string& word, const std::string& value) {
+    for (const AllowEntry& entry : allow_entries(word, value))
+      allow[entry.word].push_back(entry.value);
+  };
   for (const ServiceSpec& service : spec.services) {
     for (const NodeSpec& node : service.nodes) {
       for (const PartSpec& part : parts_of(node)) {
-        if (part.host == host && !part.unit.empty()) add(allow_entry("units", part.unit));
+        if (part.host == host && !part.unit.empty()) add("units", part.unit);
       }
     }
   }
   for (const PlaybookSpec& playbook : spec.playbooks) {
     for (const StepSpec& step : playbook.steps) {
       for (const Declared& act : {step.declared, step.compensate.declared}) {
-        if (!act.allow.empty()) add(allow_entry(act.allow, act.uses));
+        if (!act.allow.empty()) add(act.allow, act.uses);
       }
     }
   }

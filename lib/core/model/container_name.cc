@@ -57,15 +57,4 @@ std::string container_of(std::string_view unit) {
   return is_container(unit) ? std::string(unit.substr(kContainerPrefix.size())) : "";
 }
 
-std::string unit_in_words(const std::string& unit) {
-  return is_container(unit) ? "container " + container_of(unit) : unit;
-}
-
-AllowEntry allow_entry(const std::string& word, const std::string& value) {
-  if (word == "units" && is_container(value)) {
-    return {.word = "containers", .value = without_replica(container_of(value))};
-  }
-  return {.word = word, .value = value};
-}
-
 }  // namespace fettle::core

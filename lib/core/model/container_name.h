@@ -1,6 +1,4 @@
-// A node runs as a systemd unit or as a container. The spec and the state keep either in the field
-// `unit`, which the rules only compare: a container is `container/NAME` there. No unit's name has a
-// slash, so the two cannot be confused.
+// The names of containers. The field `unit` has one as `container/NAME` (unit_name.h).
 #pragma once
 
 #include <string>
@@ -24,16 +22,5 @@ std::string unit_of_container(std::string_view name);
 /// The container that `unit` stands for; empty for a systemd unit.
 std::string container_of(std::string_view unit);
 bool is_container(std::string_view unit);
-/// For messages: `vllm.service`, or `container vllm`.
-std::string unit_in_words(const std::string& unit);
-
-/// What a host's allow-list must hold: `allow.WORD` has a pattern for `value`.
-struct AllowEntry {
-  std::string word;
-  std::string value;
-};
-/// For an action that declares this word and uses this value. A container is listed by its name
-/// under `containers`, although the actions declare `units`.
-AllowEntry allow_entry(const std::string& word, const std::string& value);
 
 }  // namespace fettle::core

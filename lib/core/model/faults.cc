@@ -1,6 +1,6 @@
 #include "core/model/faults.h"
 
-#include "core/model/container_name.h"
+#include "core/model/unit_name.h"
 
 namespace fettle::core {
 
@@ -18,9 +18,12 @@ std::string why_not_fault(const AllowList& allow, Fault fault, const std::string
   if (!needs_unit(fault)) {
     return allows(allow, "nftables", "") ? "" : "its allow-list has no `nftables: true`";
   }
-  if (!is_unit(unit) && !is_container_name(container_of(unit))) return "the node has no `unit`";
-  const auto [word, value] = allow_entry("units", unit);
-  if (allows(allow, word, value)) return "";
+  const bool unmanaged = unit_kind(unit) == UnitKind::Command || unit_kind(unit) == UnitKind::Up;
+  if (unmanaged) return "a drill needs a systemd unit or a container";
+  if (!is_valid_unit(unit)) return "the node has no `unit`";
+  const auto missing = missing_entry(allow, "units", unit);
+  if (!missing) return "";
+  const auto& [word, value] = *missing;
   return "its allow-list (allow." + word + ") does not hold " + value;
 }
 

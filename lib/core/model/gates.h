@@ -108,4 +108,7 @@ inline constexpr std::uint32_t kGateRestartInPlace = 5;
 /// No planned restart or drill begins while the node's host knows that it could not start again.
 inline constexpr std::uint32_t kGateStartObstacles = 5;
 
+/// A node may run as a user's unit or under `fettle up`, or have a restart command (unit_name.h).
+inline constexpr std::uint32_t kGateUnitKinds = 5;
+
 }  // namespace fettle::core

@@ -3,25 +3,42 @@
 
 #include <string>
 
-#include "core/model/container_name.h"
 #include "core/model/kind.h"
 #include "core/model/model.h"
+#include "core/model/unit_name.h"
 
 namespace fettle::core {
 
 inline constexpr std::int64_t kPortMax = 65535;
 
-/// `unit` and `container` are two keys for one field (container_name.h).
+/// `unit` and `container` are two keys for one field (unit_name.h).
 template <typename Visitor>
 void describe_unit(Visitor& v, std::string& field) {
   std::string container = container_of(field);
   std::string unit = container.empty() ? field : "";
-  v.key({.name = "unit", .type = OptionType::Unit, .doc = "what Fettle restarts"}, unit);
+  v.key({.name = "unit",
+         .type = OptionType::Unit,
+         .doc = "what Fettle restarts; `USER/UNIT` for a user's unit"},
+        unit);
   v.key({.name = "container",
          .type = OptionType::Container,
          .doc = "instead of `unit`: a name, or Compose's `PROJECT/SERVICE`"},
         container);
   field = container.empty() ? unit : unit_of_container(container);
+}
+
+/// A node has two more keys for that field.
+template <typename Visitor>
+void describe_restart(Visitor& v, std::string& field) {
+  RestartCommand command = restart_command_of(field);
+  if (unit_kind(field) == UnitKind::Command) field.clear();
+  describe_unit(v, field);
+  v.key({.name = "restart_command",
+         .type = OptionType::Argv,
+         .doc = "a program's absolute path and its arguments, instead of `unit`"},
+        command.argv);
+  v.key({.name = "restart_user", .doc = "who runs `restart_command`"}, command.user);
+  if (!command.argv.empty() || !command.user.empty()) field = unit_of_command(command);
 }
 
 template <typename Visitor>
@@ -54,7 +71,7 @@ void describe(Visitor& v, NodeSpec& node) {
          .type = OptionType::ServerName,
          .doc = "its name at the load balancer; default: `name` for HAProxy, else `address`"},
         node.server);
-  describe_unit(v, node.unit);
+  describe_restart(v, node.unit);
   v.key({.name = "gpus", .doc = "indexes or UUIDs, if its processes do not show them"}, node.gpus);
   v.key({.name = "role", .doc = "a standby is a warm spare", .words = {"active", "standby"}},
         node.role);

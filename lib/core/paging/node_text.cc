@@ -12,7 +12,7 @@
 #include "core/health/observed.h"
 #include "core/health/serving.h"
 #include "core/health/votes.h"
-#include "core/model/container_name.h"
+#include "core/model/unit_name.h"
 #include "core/repair/limits.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/next_act.h"
@@ -135,7 +135,9 @@ std::string state_sentence(const State& state, const std::string& name, const No
 /// The name that `journalctl -u` or `docker logs` needs, and the host to run it on.
 std::string place_sentence(const NodeSpec& spec) {
   const std::string host = spec.host.empty() ? "" : " on " + spec.host;
-  if (spec.unit.empty()) return spec.name + " runs at " + to_string(spec.address) + host + ".";
+  if (unit_kind(spec.unit) == UnitKind::Up) return spec.name + " runs under `fettle up`.";
+  if (spec.unit.empty() || unit_kind(spec.unit) == UnitKind::Command)
+    return spec.name + " runs at " + to_string(spec.address) + host + ".";
   const std::string parts =
       spec.parts.size() < 2 ? "" : ", the first of " + std::to_string(spec.parts.size()) + " parts";
   return spec.name + " runs as " + unit_in_words(spec.unit) + host + parts + ".";

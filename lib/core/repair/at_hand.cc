@@ -8,7 +8,7 @@
 #include "core/health/liveness.h"
 #include "core/health/troubles.h"
 #include "core/model/allow.h"
-#include "core/model/container_name.h"
+#include "core/model/unit_name.h"
 #include "core/repair/parts.h"
 #include "core/repair/restarts.h"
 #include "core/repair/slow_restart.h"
@@ -42,6 +42,18 @@ std::set<std::string> things_of(const NeededThings& needed) {
   for (const std::string& file : needed.files) things.insert("file" + file);
   for (const std::string& zone : needed.zones) things.insert("zone/" + zone);
   return things;
+}
+
+/// Each as a unit of its user and program alone, since an argument may be a secret.
+void add_restart_programs(const State& state, const std::string& member,
+                          std::set<std::string>& programs) {
+  for (const ServiceSpec& service : state.spec.services) {
+    for (const NodeSpec& node : service.nodes) {
+      const RestartCommand command = restart_command_of(node.unit);
+      if (node.host != member || command.argv.empty()) continue;
+      programs.insert(unit_of_command({command.user, {command.argv.front()}}));
+    }
+  }
 }
 
 /// Level 1 has no containers.
@@ -148,6 +160,7 @@ NeededThings needed_at(const State& state, const std::string& member) {
     add(step.declared, step.input);
     add(step.compensate.declared, step.compensate.input);
   }
+  add_restart_programs(state, member, programs);
   needed.programs.assign(programs.begin(), programs.end());
   add_access(state, member, std::move(secrets), needed);
   const auto facts = state.members.find(member);

@@ -13,7 +13,7 @@ namespace fettle::core {
 
 struct NeededThings {
   std::vector<ReceiverSpec> receivers;
-  std::vector<std::string> programs;  // that a playbook may start on the member
+  std::vector<std::string> programs;  // that a playbook or a `restart_command` may start there
   std::vector<std::string> secrets;   // that it shows the nodes at which it looks
   std::vector<std::string> files;     // certificates and keys, for the same
   std::vector<std::string> zones;     // locations of maintenance windows; for who may lead

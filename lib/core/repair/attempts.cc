@@ -6,8 +6,8 @@
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
 #include "core/model/allow.h"
-#include "core/model/container_name.h"
 #include "core/model/template.h"
+#include "core/model/unit_name.h"
 #include "core/model/urls.h"
 #include "core/repair/next/restart_policy.h"
 #include "core/repair/next/start_steps.h"
@@ -193,8 +193,9 @@ Result<std::vector<Share>> member_shares(const Applying& ap, const Run& run, con
 
 Status check_allowed(const MemberFacts& host, const Declared& act) {
   const bool plain = act.what != Uses::Program || is_plain_path(act.uses);
-  const auto [word, value] = allow_entry(act.allow, act.uses);
-  if (word.empty() || (plain && allows(host.allow, word, value))) return {};
+  const auto missing = missing_entry(host.allow, act.allow, act.uses);
+  if (act.allow.empty() || (plain && !missing)) return {};
+  const auto [word, value] = missing.value_or(AllowEntry{act.allow, act.uses});
   return fail(Code::Refused,
               "the allow-list of " + host.name + " (allow." + word + ") does not hold " + value);
 }

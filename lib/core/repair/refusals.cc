@@ -1,8 +1,8 @@
 #include "core/repair/refusals.h"
 
 #include "core/model/allow.h"
-#include "core/model/container_name.h"
 #include "core/model/expression.h"
+#include "core/model/unit_name.h"
 #include "core/repair/playbook_values.h"
 
 namespace fettle::core {
@@ -21,8 +21,8 @@ std::string correction_of(const State& state, const NodeSpec& node, const StepSp
   const auto host = state.members.find(step.on.empty() ? node.host : step.on);
   const bool listed = act.what == Uses::Program || act.what == Uses::Unit;
   if (!listed || uses.empty() || host == state.members.end()) return "";
-  if (const auto [word, value] = allow_entry(act.allow, uses);
-      !allows(host->second.allow, word, value)) {
+  if (const auto missing = missing_entry(host->second.allow, act.allow, uses)) {
+    const auto& [word, value] = *missing;
     return ", or add " + value + " to allow." + word + " on " + host->first;
   }
   const auto lack = host->second.lacks.find("program" + uses);

@@ -10,7 +10,7 @@
 #include "core/health/hangs.h"
 #include "core/health/liveness.h"
 #include "core/model/allow.h"
-#include "core/model/container_name.h"
+#include "core/model/unit_name.h"
 #include "core/repair/maintenance.h"
 #include "core/repair/next/restart_policy.h"
 #include "core/repair/node_version.h"
@@ -145,8 +145,8 @@ std::optional<Error> why_no_restart(const State& state, const std::string& node)
     if (host == state.members.end()) {
       return error(Code::Conflict, part.host + ", the host of " + node + ", is not a member");
     }
-    const auto [word, value] = allow_entry("units", part.unit);
-    if (!allows(host->second.allow, word, value)) {
+    if (const auto missing = missing_entry(host->second.allow, "units", part.unit)) {
+      const auto& [word, value] = *missing;
       return error(Code::Refused, "the allow-list of " + part.host + " does not hold " + value +
                                       ": add it there, as allow: {" + word + ": [\"" + value +
                                       "\"]}");

@@ -10,6 +10,8 @@
 #include <memory>
 #include <string_view>
 
+#include "io/host/accounts.h"
+
 namespace fettle::io {
 namespace {
 
@@ -48,11 +50,21 @@ std::string this_boot() {
   return std::string("_BOOT_ID=") + sd_id128_to_string(boot, number.data());
 }
 
+/// Of a user's unit. No entry has the ID of an unknown user.
+std::string uid_in_journal(const std::string& user) {
+  const auto account = find_account(user);
+  return account ? std::to_string(account->uid) : "unknown";
+}
+
 }  // namespace
 
 std::vector<std::string> journal_tail(const std::string& unit, std::size_t lines_max) {
   std::vector<std::string> lines;
-  const Journal journal = open_journal({"_SYSTEMD_UNIT=" + unit});
+  const auto [user, name] = core::systemd_unit_of(unit);
+  const Journal journal = user.empty()
+                              ? open_journal({"_SYSTEMD_UNIT=" + unit})
+                              : open_journal({"_SYSTEMD_USER_UNIT=" + name,
+                                              "_SYSTEMD_OWNER_UID=" + uid_in_journal(user)});
   while (journal && lines.size() < lines_max && sd_journal_previous(journal.get()) > 0) {
     std::string line = message_of(journal.get());
     if (!line.empty()) lines.push_back(std::move(line));
@@ -90,7 +102,10 @@ std::optional<bool> was_stopped(const std::string& unit) {
   const std::string stopping = "MESSAGE_ID=de5b426a63be47a7b6ac3eaac82e2f6f";
   const std::string boot = this_boot();
   if (boot.empty()) return std::nullopt;
-  const Journal journal = open_journal({"UNIT=" + unit, "_PID=1", boot, started, stopping});
+  const auto [user, name] = core::systemd_unit_of(unit);
+  const Journal journal = open_journal({(user.empty() ? "UNIT=" : "USER_UNIT=") + name,
+                                        user.empty() ? "_PID=1" : "_UID=" + uid_in_journal(user),
+                                        boot, started, stopping});
   if (!journal || sd_journal_previous(journal.get()) <= 0) return std::nullopt;
   const void* bytes = nullptr;
   std::size_t size = 0;

@@ -25,4 +25,10 @@ std::vector<std::string> arguments_of(pid_t pid);
 /// Those of its main thread.
 std::vector<pid_t> children_of(pid_t pid);
 
+std::vector<pid_t> all_processes();
+/// 0 if the process cannot be read.
+pid_t parent_of(pid_t pid);
+/// All descendants, each after its parent; none for 0. It reads every process of the host.
+std::vector<pid_t> processes_below(pid_t root);
+
 }  // namespace fettle::io

@@ -1,6 +1,7 @@
 #include "io/host/unit.h"
 
 #include <poll.h>
+#include <sys/socket.h>
 #include <systemd/sd-bus.h>
 
 #include <array>
@@ -8,6 +9,8 @@
 #include <cstring>
 #include <utility>
 
+#include "io/host/accounts.h"
+#include "io/loop/blocking_call.h"
 #include "io/loop/descriptor.h"
 #include "io/loop/timer.h"
 
@@ -146,13 +149,14 @@ Result<core::UnitFacts> facts_in(sd_bus_message* reply) {
 
 class Unit::Bus {
  public:
-  Bus(Loop& loop, std::string name, Heard heard, std::string address)
+  Bus(Loop& loop, const core::SystemdUnit& unit, Heard heard, std::string address)
       : loop_(loop),
-        name_(std::move(name)),
+        name_(unit.name),
         address_(std::move(address)),
         heard_(std::move(heard)),
         soon_(loop) {
-    soon_.start(core::Duration{0}, [this] { open(); });
+    soon_.start(core::Duration{0},
+                [this, user = unit.user] { user.empty() ? open() : find_user(user); });
   }
   ~Bus() {
     poll_.reset();
@@ -254,10 +258,37 @@ class Unit::Bus {
     return 0;
   }
 
+  void find_user(const std::string& user) {
+    const auto found = std::make_shared<Result<Account>>();
+    const auto connect = [this, found] {
+      if (!*found) return tell_now(std::unexpected(found->error()));
+      user_ = **found;
+      address_ = "unix:path=" + user_->runtime_folder() + "/systemd/private";
+      open();
+    };
+    lookup_.emplace(loop_, BlockingCall::unique_key());
+    if (!lookup_->start([found, user] { *found = find_account(user); }, connect))
+      fail_soon("this host is too busy");
+  }
+
+  /// The user owns the socket's folder, and could link it to the system's systemd.
+  [[nodiscard]] bool peer_is_user() const {
+    ucred peer{};
+    socklen_t size = sizeof peer;
+    return getsockopt(sd_bus_get_fd(bus_), SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 &&
+           peer.uid == user_->uid;
+  }
+
   void open() {
     int made = sd_bus_new(&bus_);
     if (made >= 0) made = sd_bus_set_address(bus_, address_.c_str());
     if (made >= 0) made = sd_bus_start(bus_);
+    if (user_ && made != -EACCES && (made < 0 || !peer_is_user())) {
+      return tell_now(
+          fail(Code::Unreachable, "the systemd of " + user_->name +
+                                      " does not run. To keep it running: loginctl enable-linger " +
+                                      user_->name));
+    }
     if (made < 0) return tell_now(fail(Code::Unreachable, "no systemd here: " + error_of(made)));
     auto poll = std::make_unique<uv_poll_t>();
     FETTLE_ASSERT(uv_poll_init(loop_.raw(), poll.get(), sd_bus_get_fd(bus_)) == 0);
@@ -322,6 +353,8 @@ class Unit::Bus {
   std::string address_;
   Heard heard_;
   Timer soon_;
+  std::optional<BlockingCall> lookup_;
+  std::optional<Account> user_;  // nothing: the unit is the system's
   sd_bus* bus_ = nullptr;
   Handle<uv_poll_t> poll_;
   std::string path_;
@@ -331,8 +364,9 @@ class Unit::Bus {
   std::optional<Result<core::UnitFacts>> told_;
 };
 
-Unit::Unit(Loop& loop, std::string name, Heard heard, std::string address)
-    : bus_(std::make_unique<Bus>(loop, std::move(name), std::move(heard), std::move(address))) {}
+Unit::Unit(Loop& loop, const std::string& name, Heard heard, std::string address)
+    : bus_(std::make_unique<Bus>(loop, core::systemd_unit_of(name), std::move(heard),
+                                 std::move(address))) {}
 Unit::~Unit() = default;
 void Unit::ask(core::UnitWork::Ask order) { bus_->ask(order); }
 void Unit::reset_failed() { bus_->reset_failed(); }

@@ -9,20 +9,19 @@
 
 #include "base/result.h"
 #include "core/act/unit_work.h"
+#include "io/host/unit_link.h"
 #include "io/loop/loop.h"
 
 namespace fettle::io {
 
-class Unit {
+class Unit final : public UnitLink {
  public:
-  /// Called on the loop, never from within; it may destroy the unit.
-  using Heard = std::function<void(Result<core::UnitFacts>)>;
-
   /// Root speaks to systemd itself, so that a message bus that hangs stops no repair.
   static constexpr const char* kDirect = "unix:path=/run/systemd/private";
 
-  Unit(Loop& loop, std::string name, Heard heard, std::string address = kDirect);
-  ~Unit();
+  /// `name` may be `USER/UNIT`. Then it connects to that user's systemd instead.
+  Unit(Loop& loop, const std::string& name, Heard heard, std::string address = kDirect);
+  ~Unit() override;
   Unit(const Unit&) = delete;
   Unit& operator=(const Unit&) = delete;
 
@@ -31,7 +30,7 @@ class Unit {
   /// Clears its failed state and its start limit, before the next order.
   void reset_failed();
   /// Reports the state once more. A unit that systemd had unloaded may start without a signal.
-  void read_again();
+  void read_again() override;
 
  private:
   class Bus;

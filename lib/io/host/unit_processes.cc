@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
-#include <charconv>
 #include <chrono>
 #include <condition_variable>
 #include <filesystem>
@@ -24,6 +23,8 @@
 #include <utility>
 
 #include "base/text.h"
+#include "io/host/accounts.h"
+#include "io/host/proc_files.h"
 #include "io/loop/descriptor.h"
 #include "io/loop/files.h"
 
@@ -46,22 +47,26 @@ std::string proc(pid_t pid, const char* file) {
   return "/proc/" + std::to_string(pid) + "/" + file;
 }
 
-std::vector<pid_t> all_processes() {
-  std::vector<pid_t> pids;
-  std::error_code ignored;
-  for (std::filesystem::directory_iterator entry("/proc", ignored), end; entry != end;
-       entry.increment(ignored)) {
-    const std::string name = entry->path().filename();
-    pid_t pid = 0;
-    const auto [rest, error] = std::from_chars(name.data(), name.data() + name.size(), pid);
-    if (error == std::errc() && rest == name.data() + name.size()) pids.push_back(pid);
-  }
-  return pids;
+struct UnitGroup {
+  std::string manager;  // the control group of a user's systemd; empty: it is the system's
+  std::string unit;
+};
+
+std::optional<UnitGroup> group_of_unit(const std::string& unit) {
+  const auto [user, name] = core::systemd_unit_of(unit);
+  if (user.empty()) return UnitGroup{.unit = name};
+  const auto account = find_account(user);
+  if (!account) return std::nullopt;
+  const std::string id = std::to_string(account->uid);
+  return UnitGroup{"/user.slice/user-" + id + ".slice/user@" + id + ".service", name};
 }
 
 /// The path of a control group is of the unit, or below it. Above a unit of the host there are only
 /// slices: others may call a group of theirs by its name, further down.
-bool is_of_unit(std::string_view path, std::string_view unit) {
+bool is_of_unit(std::string_view path, const UnitGroup& group) {
+  const auto& [manager, unit] = group;
+  if (!path.starts_with(manager)) return false;
+  path.remove_prefix(manager.size());
   while (path.starts_with('/')) {
     path.remove_prefix(1);
     const std::string_view part = path.substr(0, path.find('/'));
@@ -225,10 +230,8 @@ std::vector<std::string> remove_unused(SharedFiles files) {
   return removed;
 }
 
-}  // namespace
-
 /// Each line of /proc/PID/cgroup is `number:controllers:path`.
-bool is_in_unit(pid_t pid, const std::string& unit) {
+bool is_in_group(pid_t pid, const UnitGroup& unit) {
   std::istringstream lines(read_file(proc(pid, "cgroup"), kStatBytesMax).value_or(""));
   for (std::string line; std::getline(lines, line);) {
     const std::size_t path = line.find(':', line.find(':') + 1);
@@ -237,6 +240,13 @@ bool is_in_unit(pid_t pid, const std::string& unit) {
     }
   }
   return false;
+}
+
+}  // namespace
+
+bool is_in_unit(pid_t pid, const std::string& unit) {
+  const auto group = group_of_unit(unit);
+  return group && is_in_group(pid, *group);
 }
 
 bool is_in_container(pid_t pid, const std::string& id) {
@@ -248,22 +258,16 @@ bool is_in_container(pid_t pid, const std::string& id) {
 
 std::vector<UnitProcess> processes_of(const std::string& unit) {
   std::vector<pid_t> pids = all_processes();
-  std::erase_if(pids, [&](pid_t pid) { return !is_in_unit(pid, unit); });
+  const auto group = group_of_unit(unit);
+  std::erase_if(pids, [&](pid_t pid) { return !group || !is_in_group(pid, *group); });
   if (pids.size() > kUnitProcessesMax) pids.resize(kUnitProcessesMax);
   return look_at(pids);
 }
 
 std::vector<UnitProcess> processes_of_container(pid_t first, const std::string& id) {
   if (!is_in_container(first, id)) return {};
-  std::multimap<pid_t, pid_t> children;
-  for (const pid_t pid : all_processes()) {
-    if (const auto process = process_at(pid)) children.emplace(process->parent, pid);
-  }
-  std::vector<pid_t> pids{first};
-  for (std::size_t i = 0; i < pids.size() && pids.size() < kUnitProcessesMax; ++i) {
-    const auto [begin, end] = children.equal_range(pids[i]);
-    for (auto child = begin; child != end; ++child) pids.push_back(child->second);
-  }
+  std::vector<pid_t> pids = processes_below(first);
+  pids.insert(pids.begin(), first);
   if (pids.size() > kUnitProcessesMax) pids.resize(kUnitProcessesMax);
   return look_at(pids);
 }

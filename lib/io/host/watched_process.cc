@@ -321,13 +321,16 @@ MainProcess::Life MainProcess::poll() {
   return life_;
 }
 
-ProcessGroup::ProcessGroup(pid_t main, const std::string& name, bool is_container)
-    : main_(main), is_container_(is_container) {
+ProcessGroup::ProcessGroup(pid_t main, const std::string& name, core::UnitKind kind)
+    : main_(main),
+      root_(kind == core::UnitKind::Up ? parent_of(main) : main),
+      is_container_(kind == core::UnitKind::Container) {
+  if (kind == core::UnitKind::Up || kind == core::UnitKind::Command) return;
   const std::string lines =
       read_file(proc_folder(main) + "/cgroup", kProcFileBytesMax).value_or("");
   for (const std::string_view line : split_at(lines, '\n')) {  // number:controllers:path
     const std::size_t path = line.find(":/");
-    const std::size_t named = line.find(name, path);
+    const std::size_t named = line.find(core::systemd_unit_of(name).name, path);
     if (named == std::string_view::npos) continue;
     const std::string group(line.substr(0, line.find('/', named)).substr(path + 1));
     for (const char* root : kGroupRoots) {
@@ -370,8 +373,9 @@ struct ProcessGroup::Members {
 };
 
 ProcessGroup::Members ProcessGroup::members() const {
-  const std::vector<pid_t> pids = folder_.empty() ? descendants_of(main_) : members_of(folder_);
+  std::vector<pid_t> pids = folder_.empty() ? descendants_of(root_) : members_of(folder_);
   Members found{.complete = pids.size() < kUnitProcessesMax};
+  if (root_ != main_) std::erase(pids, root_);
   for (const pid_t pid : pids) {
     const auto stat = read_stat(AT_FDCWD, proc_folder(pid) + "/stat");
     if (stat) found.stats.emplace(pid, *stat);
@@ -395,7 +399,7 @@ void ProcessGroup::add_container(Members& members, GroupUsage& usage) const {
   }
   if (containers.empty() && is_in_container(wrapped_.pid, wrapped_.id)) containers = {wrapped_};
   for (const ContainerProcess& container : containers) {
-    Members inside = ProcessGroup(container.pid, container.id, /*is_container=*/true).members();
+    Members inside = ProcessGroup(container.pid, container.id, core::UnitKind::Container).members();
     if (inside.stats.empty()) continue;
     usage.container_main = container.pid;
     if (inside.stats.size() > 1) members.container_front = container.pid;

@@ -13,6 +13,7 @@
 
 #include "core/model/gpu_use.h"
 #include "core/model/time.h"
+#include "core/model/unit_name.h"
 #include "io/host/core_wait.h"
 #include "io/host/process_activity.h"
 #include "io/loop/descriptor.h"
@@ -98,8 +99,9 @@ struct ContainerProcess {
 /// is no such group: the main process and its descendants. At most kUnitProcessesMax.
 class ProcessGroup {
  public:
-  /// A container's visitors are left out.
-  ProcessGroup(pid_t main, const std::string& name, bool is_container);
+  /// A container's visitors are left out. Under `fettle up` the group is all that the main
+  /// process's parent has below it, which includes workers whose own parent has ended.
+  ProcessGroup(pid_t main, const std::string& name, core::UnitKind kind);
 
   /// Has read() include a container that the unit wraps. It finds Podman's by itself, as the child
   /// of the monitor that stays in the unit.
@@ -114,6 +116,7 @@ class ProcessGroup {
 
   ContainerProcess wrapped_;
   pid_t main_;
+  pid_t root_;  // of the tree, where there is no control group
   bool is_container_;
   std::string folder_;  // of the control group; empty: there is none
 

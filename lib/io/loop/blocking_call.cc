@@ -1,5 +1,6 @@
 #include "io/loop/blocking_call.h"
 
+#include <atomic>
 #include <mutex>
 #include <set>
 #include <thread>
@@ -64,6 +65,11 @@ bool BlockingCall::start(std::function<void()> work, std::function<void()> done)
   };
   std::thread(std::move(run)).detach();
   return true;
+}
+
+std::string BlockingCall::unique_key() {
+  static std::atomic<std::uint64_t> made = 0;
+  return "#" + std::to_string(++made);
 }
 
 }  // namespace fettle::io

@@ -17,6 +17,9 @@ class BlockingCall {
   /// In the whole process.
   static constexpr std::size_t kThreadsMax = 256;
 
+  /// For a caller whose calls need not wait for those of an earlier object.
+  static std::string unique_key();
+
   BlockingCall(Loop& loop, std::string key);
   /// Does not wait. `done` is not called any more.
   ~BlockingCall();

@@ -49,7 +49,7 @@ Status write_file_atomic(const std::string& path, std::string_view bytes, mode_t
   return {};
 }
 
-std::string who_could_change(const std::string& path) {
+std::string who_could_change(const std::string& path, uid_t trusted) {
   constexpr int kLinksMax = 40;
   constexpr std::size_t kTargetBytesMax = 4096;
   std::string at;  // as far as it is known to be safe
@@ -66,7 +66,7 @@ std::string who_could_change(const std::string& path) {
     if (lstat(next.c_str(), &found) != 0) {
       return anybodys ? "anybody could put " + next + " there" : "";
     }
-    if (found.st_uid != 0 && found.st_uid != geteuid()) {
+    if (found.st_uid != 0 && found.st_uid != geteuid() && found.st_uid != trusted) {
       return next + " belongs to the user " + std::to_string(found.st_uid);
     }
     if (S_ISLNK(found.st_mode)) {

@@ -19,7 +19,8 @@ Result<std::string> read_file(const std::string& path, std::size_t bytes_max);
 Status write_file_atomic(const std::string& path, std::string_view bytes, mode_t mode);
 /// Who else than root, or whoever runs this process, could put something else there: the file, a
 /// folder above it or a link on the way is theirs, or they may write it. Empty: nobody could.
-std::string who_could_change(const std::string& path);
+/// `trusted`: one more user who may.
+std::string who_could_change(const std::string& path, uid_t trusted = 0);
 /// The paths that match, sorted; `*` and `?` in the last part only. A path without them is itself.
 std::vector<std::string> glob(const std::string& pattern);
 

@@ -1,0 +1,41 @@
+#include "io/host/accounts.h"
+
+#include <pwd.h>
+
+#include <charconv>
+#include <vector>
+
+#include "io/loop/descriptor.h"
+#include "io/loop/files.h"
+
+namespace fettle::io {
+
+Result<Account> find_account(const std::string& user) {
+  constexpr std::size_t kEntryBytesMax = 16384;
+  std::vector<char> bytes(kEntryBytesMax);
+  passwd entry{};
+  passwd* found = nullptr;
+  uid_t uid = 0;
+  const auto [end, error] = std::from_chars(user.data(), user.data() + user.size(), uid);
+  if (error == std::errc() && *end == '\0') {
+    getpwuid_r(uid, &entry, bytes.data(), bytes.size(), &found);
+  } else {
+    getpwnam_r(user.c_str(), &entry, bytes.data(), bytes.size(), &found);
+  }
+  if (found == nullptr) return fail(Code::NotFound, "there is no user " + user + " on this host");
+  return Account{entry.pw_name, entry.pw_uid, entry.pw_gid, entry.pw_dir};
+}
+
+Result<Account> account_to_run(const core::RestartCommand& command) {
+  FETTLE_TRY(Account user, find_account(command.user));
+  if (geteuid() != 0 && geteuid() != user.uid) {
+    return fail(Code::Refused, "only root can run a command as " + user.name);
+  }
+  const std::string& program = command.argv.at(0);
+  if (access(program.c_str(), X_OK) != 0) return system_error(program);
+  const std::string changer = who_could_change(program, user.uid);
+  if (changer.empty()) return user;
+  return fail(Code::Refused, "not safe to run as " + user.name + ": " + changer);
+}
+
+}  // namespace fettle::io
