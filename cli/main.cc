@@ -56,7 +56,7 @@ int main(int argc, char** argv) {
   add_manuals(app, chosen);
   fettle::cli::arrange_help(app);
   try {
-    app.parse(argc, argv);
+    app.parse(take_command_of_up(app, {argv, argv + argc}, chosen), argv);
   } catch (const CLI::ParseError& error) {
     const bool unknown = app.get_subcommands().empty() && app.remaining_size() > 0;
     if (unknown && error.get_exit_code() != 0) {

@@ -135,7 +135,7 @@ _fettle() {
     ['fettle test']='--timeline'
     ['fettle token create']='--role --for'
     ['fettle unfreeze']='--service'
-    ['fettle up']='--listen --api-key-file --tls-ca --path --ui-port --ui-listen --gateway-memory --access-log --verbose'
+    ['fettle up']='--receiver --receiver-kind --file --listen --api-key-file --tls-ca --path --ui-port --ui-listen --gateway-memory --access-log --verbose'
     ['fettle validate']='-f --file --syntax'
   )
   local -A values=(
@@ -241,6 +241,9 @@ _fettle() {
     ['fettle token create --role']='viewer operator admin'
     ['fettle token create --for']='@none'
     ['fettle unfreeze --service']='@none'
+    ['fettle up --receiver']='@none'
+    ['fettle up --receiver-kind']='@none'
+    ['fettle up --file']='@files'
     ['fettle up --listen']='@none'
     ['fettle up --api-key-file']='@files'
     ['fettle up --tls-ca']='@files'

@@ -63,15 +63,25 @@ struct Options {
   std::string listen_flag() const { return one_listener ? "--listen" : "--gateway"; }
 };
 
+/// A local server that has no unit or container of its own.
+struct BareProcess {
+  Words arguments;
+  std::string program;  // its absolute path
+  std::string folder;
+  std::string user;
+};
+
 /// A server that was asked what it is.
 struct Asked {
   Identity identity;
-  bool local = false;         // it listens on this host
-  std::string unit;           // that exists to run it
-  std::string other_unit;     // that it merely runs in
-  std::string container;      // as the spec names it; empty if a unit wraps it
-  std::string no_restart;     // why what it runs in is not proposed, as a clause
-  bool auto_removed = false;  // its container is removed when it ends
+  bool local = false;            // it listens on this host
+  std::string unit;              // that exists to run it
+  std::string other_unit;        // that it merely runs in
+  std::string container;         // as the spec names it; empty if a unit wraps it
+  std::string no_restart;        // why what it runs in is not proposed, as a clause
+  bool auto_removed = false;     // its container is removed when it ends
+  bool lacks_lingering = false;  // `unit` is of a user whose systemd ends at the last logout
+  std::optional<BareProcess> bare;
 
   /// What Fettle would restart, for messages. Empty: nothing.
   std::string restarts() const { return container.empty() ? unit : "container " + container; }

@@ -6,7 +6,7 @@
 #include <charconv>
 
 #include "base/text.h"
-#include "core/model/allow.h"
+#include "core/model/unit_name.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -66,7 +66,9 @@ bool is_proxy(const std::string& command) {
 bool is_runtime_unit(const std::string& unit) {
   const Words names{"docker",     "podman",     "podman-restart", "podman-auto-update",
                     "containerd", "cri-docker", "crio",           "snap.docker.dockerd"};
-  return std::ranges::any_of(names, [&](const auto& name) { return unit == name + ".service"; });
+  return std::ranges::any_of(names, [&](const auto& name) {
+    return core::systemd_unit_of(unit).name == name + ".service";
+  });
 }
 
 bool is_container_client(const Words& arguments) {
@@ -107,6 +109,19 @@ std::string unit_in(std::string_view cgroup) {
   return "";
 }
 
+std::string user_unit_in(std::string_view cgroup) {
+  for (const std::string& line : split(cgroup, "\n")) {
+    if (!line.starts_with("0::/") && !line.contains(":name=systemd:/")) continue;
+    const Words parts = split(line.substr(line.find('/')), "/");
+    if (parts.size() < 4 || parts[0] != "user.slice") continue;
+    const Words manager = split(parts[2], "@.");  // user@1000.service
+    const std::string unit = unit_in("0::/" + joined({parts.begin() + 3, parts.end()}, "/"));
+    if (manager.size() == 3 && manager[0] == "user" && !unit.empty())
+      return manager[1] + "/" + unit;
+  }
+  return "";
+}
+
 const Listener* listener_at(const std::vector<Listener>& listeners, const core::Address& own) {
   const char* any = own.host.contains(':') ? "::" : "0.0.0.0";
   for (const std::string& host : Words{own.host, "::ffff:" + own.host, any, "::"}) {
@@ -133,7 +148,8 @@ bool owns_unit(const Listener& listener, const std::string& main_pid,
   if (forwards_port(split(listener.command, " "))) {  // the unit may run further containers
     return has(listener.pids, main_pid) || is_container_client(main);
   }
-  return has(listener.pids, main_pid) || names_engine(listener.unit) || names_engine(main_command);
+  return has(listener.pids, main_pid) || names_engine(core::systemd_unit_of(listener.unit).name) ||
+         names_engine(main_command);
 }
 
 std::string gpu_model_in(std::string_view information) {

@@ -13,10 +13,11 @@ struct Listener {
   core::Address address;  // `0.0.0.0` and `::` stand for every address
   Words pids;             // of the processes that hold the socket
   std::string command;    // of the one that opened it, with blanks between the arguments
-  std::string unit;       // the system service that it runs in; empty: none
+  std::string unit;       // the service that it runs in, as the spec names it; empty: none
   std::string container;  // the ID of the container that it runs in; empty: none
   Words ancestors;        // the pids of its parent, that one's parent, and so on
   std::uint16_t configured_port = 0;  // in the engine's configuration file; 0: none
+  std::string opener;                 // the pid of the process that opened it
 };
 
 /// The listening sockets in /proc/net/tcp or tcp6, by inode.
@@ -24,6 +25,9 @@ std::map<std::string, core::Address> parse_listening(std::string_view table);
 
 /// The system service in /proc/PID/cgroup. Empty for a login session, a container or a user's unit.
 std::string unit_in(std::string_view cgroup);
+
+/// A service of a user's systemd in that file, as `UID/UNIT`. Empty: it is none.
+std::string user_unit_in(std::string_view cgroup);
 
 /// The listener that gets connections to `own`, an address of this host. Null: none.
 const Listener* listener_at(const std::vector<Listener>& listeners, const core::Address& own);

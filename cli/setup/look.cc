@@ -15,9 +15,11 @@
 #include "cli/setup/first_balancer.h"
 #include "cli/setup/listeners.h"
 #include "cli/setup/pools.h"
+#include "cli/setup/process_owner.h"
 #include "cli/setup/running_haproxy.h"
 #include "cli/setup/services.h"
 #include "core/model/ip_range.h"
+#include "core/model/unit_name.h"
 #include "io/loop/descriptor.h"
 #include "io/loop/files.h"
 #include "io/loop/service.h"
@@ -139,6 +141,8 @@ std::vector<Listener> find_listeners(const Containers& containers, const Process
       listener.ancestors = ancestors_of(processes, pid_of(process));
       listener.configured_port = configured_port_of(process, listener.command);
       listener.unit = unit_in(read_proc(process + "/cgroup"));
+      if (listener.unit.empty()) listener.unit = user_unit_of(process);
+      listener.opener = listener.pids.back();
       const Container* container = container_of(containers, processes, pid_of(process));
       if (container != nullptr) listener.container = container->id;
     }
@@ -161,12 +165,17 @@ void take_listener(const Listener& listener, Asked& asked) {
   identify_by_command(listener.command, asked.identity);
   const std::string key = key_source_in(listener.command, {});
   if (!key.empty()) asked.identity.key_source = key + " of the server's command";
-  if (is_runtime_unit(listener.unit)) {
+  if (runs_under_up(listener)) {
+    asked.no_restart = "`fettle up` runs it, and restarts it itself";
+  } else if (is_runtime_unit(listener.unit)) {
     asked.no_restart =
         "it runs in a container that setup could not identify. Add `container` "
         "here and to `allow.containers` in fettled.yaml";
   } else {
     (is_own_unit(listener) ? asked.unit : asked.other_unit) = listener.unit;
+    const std::string user = core::systemd_unit_of(asked.unit).user;
+    asked.lacks_lingering = !user.empty() && !lingers(user);
+    if (asked.unit.empty() && !is_proxy(listener.command)) asked.bare = read_bare_process(listener);
   }
 }
 
@@ -304,7 +313,8 @@ Status look_at_servers(const Options& options, const std::vector<Listener>& list
     const auto container = std::ranges::find(found.containers, listener->container, &Container::id);
     if (container != found.containers.end() && container->is_swapped) continue;
     // Any user can listen, and could then page people.
-    if (options.yes && listener->unit.empty() && listener->container.empty()) {
+    const bool is_of_system = core::is_unit(listener->unit);
+    if (options.yes && !is_of_system && listener->container.empty()) {
       found.notes.push_back(to_string(at) + " is not a system service. To watch it, pass --node.");
       continue;
     }
@@ -344,6 +354,13 @@ std::map<std::string, core::Address> read_listening(const std::string& process) 
   return parse_listening(read_proc(process + "/net/tcp") + read_proc(process + "/net/tcp6"));
 }
 
+std::vector<Listener> listeners_below(int pid) {
+  std::vector<Listener> all = find_listeners({}, read_processes());
+  std::erase_if(all,
+                [pid](const Listener& one) { return !has(one.ancestors, std::to_string(pid)); });
+  return all;
+}
+
 Words arguments_of(const std::string& process) {
   constexpr std::size_t kCommandBytesMax = 16U * 1024;  // each socket of the process gets a copy
   return split(io::read_file(process + "/cmdline", kCommandBytesMax).value_or(""),
@@ -355,6 +372,7 @@ int pid_of(const std::string& process) {
 }
 
 std::optional<int> main_pid_of(const std::string& unit) {
+  if (core::unit_kind(unit) == core::UnitKind::User) return main_pid_of_user_unit(unit);
   const auto pid =
       run_system_program({"systemctl", "show", "-p", "MainPID", "--value", "--", unit});
   return pid ? std::optional(pid_of("/" + *pid)) : std::nullopt;

@@ -26,4 +26,7 @@ std::optional<int> main_pid_of(const std::string& unit);
 /// The listening TCP sockets in the network namespace of `/proc/PID`, by inode.
 std::map<std::string, core::Address> read_listening(const std::string& process);
 
+/// The listeners of that process's descendants.
+std::vector<Listener> listeners_below(int pid);
+
 }  // namespace fettle::cli::setup

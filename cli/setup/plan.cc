@@ -5,6 +5,7 @@
 #include "cli/setup/first_balancer.h"
 #include "cli/setup/gateway.h"
 #include "cli/setup/pools.h"
+#include "cli/setup/restart_advice.h"
 #include "cli/setup/yaml.h"
 #include "core/model/container_name.h"
 #include "spec/addresses.h"
@@ -151,6 +152,7 @@ Status take_services(const Found& found, const Options& options, Plan& plan) {
   }
   plan.services = choose_services(found, options, plan.notes);
   add_pools(found, options, plan);
+  plan.restart_changes = restart_advice(plan.services);
   Words backends;
   std::set<std::uint16_t> ports = found.ports;
   for (const Service& service : plan.services) {
@@ -348,6 +350,19 @@ Result<Plan> make_plan(const Found& found, const Options& options) {
   }
   check_nodes_are_open(found, options, *plan);
   return plan;
+}
+
+std::string kind_of_receiver(const Options& options) {
+  static const std::map<std::string, std::string> kKinds{{"hooks.slack.com", "slack"},
+                                                         {"open.feishu.cn", "feishu"},
+                                                         {"open.larksuite.com", "feishu"},
+                                                         {"oapi.dingtalk.com", "dingtalk"},
+                                                         {"qyapi.weixin.qq.com", "wecom"}};
+  if (!options.receiver_kind.empty()) return options.receiver_kind;
+  for (const auto& [host, kind] : kKinds) {
+    if (options.receiver.starts_with("https://" + host + "/")) return kind;
+  }
+  return "webhook";
 }
 
 }  // namespace fettle::cli::setup

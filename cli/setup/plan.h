@@ -17,6 +17,7 @@ struct Plan {
   Words advice;                     // for HAProxy's configuration
   std::vector<Balancer> balancers;  // with the pools that became services, and all changes
   std::vector<Change> container_changes;
+  std::vector<Change> restart_changes;
   std::optional<Connection> connection;  // absent: setup leaves nginx and its files alone
   Words notes;
   std::string obstacle;          // why the plan can only be shown; empty: it can be carried out
@@ -40,6 +41,9 @@ struct Plan {
 
 /// The words that --receiver-kind takes: `webhook, slack or …`.
 std::string choice_of_receiver_kinds();
+
+/// By --receiver-kind, or else by the URL.
+std::string kind_of_receiver(const Options& options);
 
 /// Invalid: names the option that is wrong.
 Status check_options(const Options& options);

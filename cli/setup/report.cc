@@ -195,6 +195,7 @@ void print_plan(const Plan& plan, const std::vector<Death>& deaths) {
   print_items("Change this in HAProxy's configuration (setup never edits it)", plan.advice);
   for (const Balancer& balancer : plan.balancers) print_changes(balancer);
   print_changes("Change this at your containers (required)", plan.container_changes);
+  print_changes("For restarts", plan.restart_changes);
   print_changes("Bring the traffic to Fettle's gateway, once it runs", plan.gateway_changes);
   if (!plan.gateway_offer.empty()) print_items("Optional", {plan.gateway_offer});
   print_items("Please note", plan.notes);
@@ -252,6 +253,7 @@ ordered_json document_of(const Found& found, const Plan& plan, const std::vector
            {{"files", found.haproxy_files}, {"socket", found.socket}, {"advice", plan.advice}}},
           {"balancers", balancers_document(plan)},
           {"container_changes", changes_document(plan.container_changes)},
+          {"restart_changes", changes_document(plan.restart_changes)},
           {"gateway",
            {{"listen", plan.gateway_addresses()},
             {"changes", changes_document(plan.gateway_changes)},

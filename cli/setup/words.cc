@@ -49,4 +49,15 @@ std::string wrapped(const std::string& prefix, const std::string& text) {
   return lines + prefix + line + "\n";
 }
 
+std::string shell_word(const std::string& text) {
+  const bool plain = std::ranges::all_of(text, [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
+           std::string_view("0123456789/:._-").contains(c);
+  });
+  if (plain && !text.empty()) return text;
+  std::string quoted = "'";
+  for (const char c : printable(text)) quoted += c == '\'' ? "'\\''" : std::string(1, c);
+  return quoted + "'";
+}
+
 }  // namespace fettle::cli::setup

@@ -30,4 +30,7 @@ std::string name_from(std::string_view text);
 /// `text` in lines of at most 100 columns, each after `prefix`. A longer word is not cut.
 std::string wrapped(const std::string& prefix, const std::string& text);
 
+/// Quoted for a shell, where that is needed.
+std::string shell_word(const std::string& text);
+
 }  // namespace fettle::cli::setup

@@ -175,19 +175,6 @@ std::string service_yaml(const std::string& member, const Service& service, cons
          (pool != nullptr ? pool_yaml(*balancer, *pool) : traffic_yaml(service)) + mode_yaml(plan);
 }
 
-std::string kind_of_receiver(const Options& options) {
-  static const std::map<std::string, std::string> kKinds{{"hooks.slack.com", "slack"},
-                                                         {"open.feishu.cn", "feishu"},
-                                                         {"open.larksuite.com", "feishu"},
-                                                         {"oapi.dingtalk.com", "dingtalk"},
-                                                         {"qyapi.weixin.qq.com", "wecom"}};
-  if (!options.receiver_kind.empty()) return options.receiver_kind;
-  for (const auto& [host, kind] : kKinds) {
-    if (options.receiver.starts_with("https://" + host + "/")) return kind;
-  }
-  return "webhook";
-}
-
 std::string receiver_yaml(const Options& options) {
   if (options.receiver.empty()) {
     return "# No --receiver was given. To get alerts, uncomment these lines and set the URL.\n"

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "cli/setup/model_list.h"
 #include "cli/setup/services.h"
+#include "core/model/unit_name.h"
 #include "spec/parse.h"
 
 namespace fettle::cli::up {
@@ -94,6 +95,16 @@ ordered_json service_document(const Service& service, const Settings& settings) 
   for (const Server& server : service.servers) {
     document["nodes"].push_back({{"name", server.name}, {"address", to_string(server.address)}});
   }
+  if (!settings.command.empty()) {
+    document["name"] = kEngineService;
+    document["builtin"] = "restart";
+    document["nodes"][0]["unit"] = core::kUpUnit;
+  }
+  // A playbook's step runs on its node's host.
+  for (std::size_t i = 0; i < service.servers.size(); ++i) {
+    const bool is_local = settings.file && core::is_loopback(service.servers[i].numeric.host);
+    if (is_local || !settings.command.empty()) document["nodes"][i]["host"] = kMemberName;
+  }
   document["traffic"] = {{"kind", "gateway"}, {"listen", to_string(settings.listen)}};
   if (!settings.more_paths.empty()) document["traffic"]["paths"] = settings.more_paths;
   return document;
@@ -102,6 +113,33 @@ ordered_json service_document(const Service& service, const Settings& settings) 
 /// JSON is YAML, and needs no rules for quoting.
 std::string file_text(const ordered_json& document) {
   return kHeading + document.dump(2, ' ', false, ordered_json::error_handler_t::replace) + "\n";
+}
+
+bool has_own_route(const Settings& settings) {
+  if (!settings.file) return false;
+  std::vector<spec::Diagnostic> ignored;
+  spec::AliasBudget budget;
+  return std::ranges::any_of(
+      spec::read_documents("", settings.file->text, ignored, budget), [](const spec::Value& root) {
+        return std::ranges::count(root.map, "route", &spec::Value::Entry::key) > 0;
+      });
+}
+
+/// The generated file comes first.
+std::vector<core::SourceFile> spec_files(const std::vector<Service>& services,
+                                         const Settings& settings) {
+  ordered_json document{{"version", 2}, {"services", ordered_json::array()}};
+  for (const Service& service : services) {
+    document["services"].push_back(service_document(service, settings));
+  }
+  if (!settings.receiver_url.empty()) {
+    document["receivers"].push_back(
+        {{"name", "oncall"}, {"kind", settings.receiver_kind}, {"url_secret", kReceiverSecret}});
+    if (!has_own_route(settings)) document["route"] = {{"receiver", "oncall"}};
+  }
+  std::vector<core::SourceFile> files{{"the spec", file_text(document)}};
+  if (settings.file) files.push_back(*settings.file);
+  return files;
 }
 
 }  // namespace
@@ -132,7 +170,30 @@ Result<std::vector<Service>> services_of(const std::vector<Server>& servers) {
                   "servers of each model one name, as by --served-model-name or --alias.");
 }
 
-std::string member_text(const Settings& settings) {
+bool Settings::alerts() const { return !receiver_url.empty() || has_own_route(*this); }
+
+Status check_own_spec(const Settings& settings) {
+  if (!settings.file) return {};
+  Service expected{.name = kEngineService, .servers = named_servers(settings.urls)};
+  if (!settings.command.empty()) expected.servers = {{settings.engine_node, {"127.0.0.1", 1}}};
+  for (Server& server : expected.servers) server.numeric.host = "127.0.0.1";
+  expected.identity.engine = "vllm";
+  expected.identity.model = "any";
+  const spec::Parsed parsed =
+      spec::parse(spec_files({expected}, settings), spec::Strictness::Apply);
+  std::vector<std::string> lines;
+  for (const spec::Diagnostic& one : parsed.diagnostics) {
+    // Without a command, the services are named after their models.
+    const bool may_come =
+        settings.command.empty() && one.message.starts_with("there is no service");
+    if (!may_come) lines.push_back(to_string(one));
+  }
+  if (lines.empty()) return {};
+  return fail(Code::Invalid, joined(lines, "\n"));
+}
+
+std::string member_text(const Settings& settings,
+                        const std::vector<core::PlaybookSpec>& playbooks) {
   const Paths& paths = settings.paths;
   ordered_json document(
       {{"name", kMemberName},
@@ -142,20 +203,27 @@ std::string member_text(const Settings& settings) {
        {"listen", {{"api", to_string(settings.web_ui)}, {"socket", paths.socket()}}},
        {"gateway_socket", paths.gateway_socket()},
        {"allow", {{"gateway", ordered_json::array({to_string(settings.listen)})}}}});
+  if (!settings.command.empty()) document["allow"]["units"].push_back(core::kUpUnit);
+  if (settings.file) document["spec"].push_back(paths.own_spec());
+  // The user who wrote the playbooks also runs them, so each may do what it says.
+  for (const core::PlaybookSpec& playbook : playbooks) {
+    for (const core::StepSpec& step : playbook.steps) {
+      for (const core::Declared& act : {step.declared, step.compensate.declared}) {
+        if (act.what == core::Uses::Program) document["allow"]["exec"].push_back(act.uses);
+        if (act.what == core::Uses::Url)
+          document["allow"]["http"] = ordered_json::array({"0.0.0.0/0", "::/0"});
+      }
+    }
+  }
   if (settings.web_ui_has_tls()) {
     document["tls"] = {{"ca", paths.ca()}, {"cert", paths.certificate()}, {"key", paths.key()}};
   }
   return file_text(document);
 }
 
-Result<std::string> spec_text(const std::vector<Service>& services, const Settings& settings) {
-  ordered_json document{{"version", 2}, {"services", ordered_json::array()}};
-  for (const Service& service : services) {
-    document["services"].push_back(service_document(service, settings));
-  }
-  std::string text = file_text(document);
-  const spec::Parsed parsed = spec::parse({{"the spec", text}}, spec::Strictness::Apply);
-  if (parsed.spec) return text;
+Result<core::Spec> spec_of(const std::vector<Service>& services, const Settings& settings) {
+  spec::Parsed parsed = spec::parse(spec_files(services, settings), spec::Strictness::Apply);
+  if (parsed.spec) return *std::move(parsed.spec);
   return fail(Code::Invalid,
               "fettled would refuse these servers: " + to_string(parsed.diagnostics.front()));
 }

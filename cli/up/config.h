@@ -12,6 +12,8 @@
 namespace fettle::cli::up {
 
 inline constexpr const char* kMemberName = "fettle-up";
+/// The service of `fettle up -- COMMAND`. A file can name it before the model is known.
+inline constexpr const char* kEngineService = "inference";
 
 struct Settings {
   Paths paths;
@@ -24,7 +26,14 @@ struct Settings {
   std::string access_log;               // an absolute path; empty: none
   std::string api_key_file;             // an absolute path; empty: the key is from the environment
   std::vector<spec::ServerUrl> urls;
+  std::vector<std::string> command;  // of the engine; empty: it only watches `urls`
+  std::string engine_node;           // the name of that engine's node
+  std::string receiver_url;          // empty: none
+  std::string receiver_kind;
+  std::optional<core::SourceFile> file;  // --file
 
+  /// The spec has a route.
+  [[nodiscard]] bool alerts() const;
   /// fettled demands that beyond loopback, and a token with it.
   [[nodiscard]] bool web_ui_has_tls() const { return !core::is_loopback(web_ui.host); }
 };
@@ -39,9 +48,14 @@ struct Service {
 /// Invalid: the gateway could not serve these together.
 Result<std::vector<Service>> services_of(const std::vector<Server>& servers);
 
-std::string member_text(const Settings& settings);
+/// Checks `file` before any server is known.
+Status check_own_spec(const Settings& settings);
 
-/// It names the key's file, and does not hold the key. Invalid: fettled would refuse it.
-Result<std::string> spec_text(const std::vector<Service>& services, const Settings& settings);
+std::string member_text(const Settings& settings,
+                        const std::vector<core::PlaybookSpec>& playbooks = {});
+
+/// Its first source is the generated file, which names the key's file, and does not hold the key.
+/// Invalid: fettled would refuse it.
+Result<core::Spec> spec_of(const std::vector<Service>& services, const Settings& settings);
 
 }  // namespace fettle::cli::up

@@ -6,6 +6,7 @@
 namespace fettle::cli::up {
 
 inline constexpr const char* kKeySecret = "api_key";
+inline constexpr const char* kReceiverSecret = "oncall_url";
 
 struct Paths {
   std::string folder;
@@ -15,6 +16,11 @@ struct Paths {
   [[nodiscard]] std::string run() const { return folder + "/run"; }
   [[nodiscard]] std::string member() const { return run() + "/fettled.yaml"; }
   [[nodiscard]] std::string spec() const { return run() + "/services.yaml"; }
+  /// A copy of --file.
+  [[nodiscard]] std::string own_spec() const { return run() + "/file.yaml"; }
+  [[nodiscard]] std::string engine_socket() const { return run() + "/engine.sock"; }
+  /// Exists once the engine of `fettle up -- COMMAND` has been healthy.
+  [[nodiscard]] std::string was_healthy() const { return run() + "/was-healthy"; }
   [[nodiscard]] std::string data() const { return run() + "/data"; }
   [[nodiscard]] std::string secrets() const { return run() + "/secrets"; }
   [[nodiscard]] std::string socket() const { return run() + "/fettled.sock"; }

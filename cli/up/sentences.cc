@@ -9,6 +9,10 @@
 namespace fettle::cli::up {
 namespace {
 
+using setup::shell_word;
+
+constexpr const char* kNoAlerts = "`fettle up` sends no alert without `--receiver URL`.";
+
 std::string text_at(const nlohmann::ordered_json& object, const char* key) {
   const auto found = object.find(key);
   return found != object.end() && found->is_string() ? found->get<std::string>() : "";
@@ -26,6 +30,11 @@ std::string what_happened(const nlohmann::ordered_json& event) {
   if (kind == "node.diverted") return node + " is diverted, so it gets no new requests for now";
   if (kind == "node.diversion_ended") return node + " is no longer diverted";
   if (kind == "node.requests_ended") return node + " hangs";
+  if (kind == "run.started" && !value.starts_with("builtin-"))
+    return "The playbook " + value + " runs for " + node;
+  if (kind == "run.finished" && value == "failed") return "A run for " + node + " has failed";
+  if (kind == "alert.sent") return "An alert was sent to " + value;
+  if (kind == "alert.failed") return "An alert did not reach " + value;
   const auto incident = event.find("incident");
   if (incident == event.end() || !incident->is_number()) return "";
   const std::string start =
@@ -75,17 +84,6 @@ const char* clause_of(gateway::Lost why) {
   return "";
 }
 
-std::string shell_word(const std::string& text) {
-  const bool plain = std::ranges::all_of(text, [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-           std::string_view("0123456789/:._-").contains(c);
-  });
-  if (plain) return text;
-  std::string quoted = "'";
-  for (const char c : printable(text)) quoted += c == '\'' ? "'\\''" : std::string(1, c);
-  return quoted + "'";
-}
-
 /// Nobody can connect to a wildcard from another host, and browsers refuse it.
 std::string where_to_connect(const char* scheme, core::Address at, const char* path) {
   if (!spec::is_wildcard(at.host)) return scheme + to_string(at) + path;
@@ -107,6 +105,22 @@ std::string setup_command(const Settings& settings) {
   for (const std::string& path : settings.more_paths) add(" --path", path);
   for (const spec::ServerUrl& server : settings.urls) add("", server.url());
   return command;
+}
+
+std::vector<std::string> about_limits(const Settings& settings) {
+  std::vector<std::string> lines;
+  if (!settings.alerts()) lines.emplace_back(kNoAlerts);
+  if (!settings.receiver_url.empty())
+    lines.emplace_back("To test alerts    fettle alert test oncall");
+  if (!settings.command.empty()) {
+    lines.emplace_back("Fettle restarts the engine if it fails. Ctrl-C stops both.");
+    return lines;
+  }
+  lines.insert(lines.end(),
+               {"`fettle up` restarts no node unless it has started it: fettle up -- COMMAND",
+                "To keep this set-up, stop it, install the package, and add `--receiver URL` to:",
+                "  " + setup_command(settings), "Ctrl-C stops."});
+  return lines;
 }
 
 std::vector<std::string> about_addresses(const Settings& settings) {
@@ -170,9 +184,13 @@ std::vector<std::string> about_peers(const Server& server, const std::vector<Ser
 
 std::string event_sentence(const nlohmann::ordered_json& event) {
   const std::string what = what_happened(event);
-  const std::string reason = text_at(event, "reason");
+  const std::string reason = text_at(event, "kind") == "alert.sent" ? "" : text_at(event, "reason");
   const bool repeats_verdict = reason.starts_with(text_at(event, "node") + " is ");
   return printable(what.empty() || reason.empty() || repeats_verdict ? what : what + ": " + reason);
+}
+
+bool says_healthy(const nlohmann::ordered_json& event) {
+  return text_at(event, "kind") == "verdict.changed" && text_at(event, "value") == "healthy";
 }
 
 void RescueTally::add(const gateway::RescueReport& report) {
@@ -226,7 +244,7 @@ void adapt_checks(nlohmann::ordered_json& doctor) {
   for (nlohmann::ordered_json& check : doctor["checks"]) {
     if (text_at(check, "cause") == "no_route") {
       check["well"] = nullptr;
-      check["text"] = kLimits;
+      check["text"] = kNoAlerts;
     }
     well = well && check["well"] != false;
   }

@@ -13,9 +13,8 @@
 
 namespace fettle::cli::up {
 
-/// What it cannot do. It is printed once, and `fettle doctor` has it too.
-inline constexpr const char* kLimits =
-    "`fettle up` restarts no node and sends no alert. For that, use `fettle setup`.";
+/// What it does and does not do about a fault, and how to stop it.
+std::vector<std::string> about_limits(const Settings& settings);
 
 /// The command that sets the same servers and listener up for good, quoted for a shell.
 std::string setup_command(const Settings& settings);
@@ -31,6 +30,8 @@ std::vector<std::string> about_peers(const Server& server, const std::vector<Ser
 
 /// For an event of GET /v1/events. Empty: it is not worth a line.
 std::string event_sentence(const nlohmann::ordered_json& event);
+
+bool says_healthy(const nlohmann::ordered_json& event);
 
 /// Counts rescues, so that the many requests of one fault share a line.
 class RescueTally {

@@ -4,6 +4,9 @@
 // again, and a server that cannot be used is left out.
 #include "cli/up/session.h"
 
+#include <sys/resource.h>
+#include <sys/stat.h>
+
 #include <array>
 #include <csignal>
 #include <cstdio>
@@ -15,6 +18,7 @@
 #include "cli/up/child.h"
 #include "cli/up/feeds.h"
 #include "cli/up/sentences.h"
+#include "cli/up/supervisor.h"
 #include "gateway/formats/proof.h"
 #include "gateway/protocol/json_lines.h"
 #include "gateway/protocol/model_differences.h"
@@ -35,14 +39,6 @@ constexpr core::Duration kAskAgainAfter = std::chrono::seconds(1);
 constexpr core::Duration kListensWithin = std::chrono::seconds(60);
 constexpr core::Duration kStopsWithin = std::chrono::seconds(35);  // the gateway takes up to 30 s
 constexpr core::Duration kStopsAtOnceWithin = std::chrono::seconds(1);
-
-/// Under nohup, SIGHUP stays ignored.
-std::vector<int> stop_signals() {
-  struct sigaction hangup{};
-  sigaction(SIGHUP, nullptr, &hangup);
-  if (hangup.sa_handler == SIG_IGN) return {SIGINT, SIGTERM, SIGQUIT};
-  return {SIGINT, SIGTERM, SIGQUIT, SIGHUP};
-}
 
 std::string time_of_day() {
   const std::time_t now = std::time(nullptr);
@@ -83,7 +79,7 @@ class Session {
         signals_(loop_, stop_signals(), [this](int number) { take_signal(number); }) {}
 
   Status run() {
-    ask();
+    waiting_.empty() ? resume() : ask();
     loop_.run();
     print_rescues();
     return result_;
@@ -100,7 +96,20 @@ class Session {
     };
     printer_.submit(loop_, write, [] {});
   }
-  void note(const std::string& line) { print(time_of_day() + "  " + line); }
+  void note(const std::string& line) {
+    print((settings_.command.empty() ? "" : "fettle: ") + time_of_day() + "  " + line);
+  }
+
+  /// After the crash of an earlier session, whose files stand. The engine may be in any state.
+  void resume() {
+    note("The session of `fettle up` has crashed. Starting fettled and the gateway again.");
+    phase_ = Phase::Serving;
+    services_ = {kEngineService};
+    poll_.start_repeating(kPollEvery, [this] { poll(); });
+    skips_events_ = true;
+    gateway_.start();
+    fettled_.start();
+  }
 
   Child::Events child_events(bool print_logs) {
     return {.on_log =
@@ -151,9 +160,10 @@ class Session {
     std::vector<Server> all = up_;
     all.push_back(server);
     FETTLE_TRY(const std::vector<Service> services, services_of(all));
-    FETTLE_TRY(spec_, spec_text(services, settings_));
+    FETTLE_TRY(spec_, spec_of(services, settings_));
     up_ = std::move(all);
-    if (services.size() > services_.size()) services_.push_back(services.back().name);
+    if (services.size() > services_.size())
+      services_.push_back(spec_.services.at(services.size() - 1).name);
     for (const std::string& line : about_server(server, !settings_.api_key.empty())) note(line);
     for (const std::string& line : about_peers(server, services)) note(line);
     return {};
@@ -161,7 +171,10 @@ class Session {
 
   void apply_spec() {
     constexpr mode_t kMode = 0600;
-    const Status written = io::write_file_atomic(settings_.paths.spec(), spec_, kMode);
+    const Paths& paths = settings_.paths;
+    Status written =
+        io::write_file_atomic(paths.member(), member_text(settings_, spec_.playbooks), kMode);
+    if (written) written = io::write_file_atomic(paths.spec(), spec_.sources.front().text, kMode);
     if (!written && phase_ == Phase::Serving) return note(written.error().what);
     if (!written) return stop(written);
     if (phase_ != Phase::NoServerYet) {
@@ -200,8 +213,11 @@ class Session {
     // SIGHUP would end a fettled that has only just started. This one has responded.
     if (reload_due_ && fettled_.signal(SIGHUP)) reload_due_ = false;
     for (const nlohmann::ordered_json& event : events) {
-      if (const std::string line = event_sentence(event); !line.empty()) note(line);
+      if (says_healthy(event)) mknod(settings_.paths.was_healthy().c_str(), S_IFREG, 0);
+      if (const std::string line = event_sentence(event); !line.empty() && !skips_events_)
+        note(line);
     }
+    if (events.empty()) skips_events_ = false;
   }
 
   bool take_survey(std::string_view line) {
@@ -251,9 +267,7 @@ class Session {
     deadline_.stop();
     print("\n" + joined(about_addresses(settings_), "\n") + "\n" +
           "In another shell  fettle status, fettle requests, fettle incidents, fettle doctor\n" +
-          kLimits +
-          "\nTo keep this set-up, stop it, install the package, and add `--receiver URL` to:\n  " +
-          setup_command(settings_) + "\nCtrl-C stops.\n");
+          joined(about_limits(settings_), "\n") + "\n");
   }
 
   bool take_report(std::string_view line) {
@@ -297,7 +311,7 @@ class Session {
   const Settings& settings_;
   std::vector<Server> waiting_;
   std::vector<Server> up_;  // in the order in which they came up
-  std::string spec_;
+  core::Spec spec_;
   std::vector<std::string> services_;
   std::map<std::string, std::vector<std::string>> tables_;  // by service, as printed last
   std::set<std::string> proven_;                            // services whose proof has a result
@@ -307,6 +321,7 @@ class Session {
   Phase phase_ = Phase::NoServerYet;
   bool asked_once_ = false;
   bool reload_due_ = false;
+  bool skips_events_ = false;  // an earlier session has printed them
   Status result_;
   RescueTally rescues_;
   RefusalTally refusals_;
@@ -328,6 +343,8 @@ class Session {
 
 Status run_session(const Settings& settings, const Programs& programs,
                    std::vector<Server> servers) {
+  const rlimit no_core{0, 0};  // the children inherit it, and a core would hold users' text
+  setrlimit(RLIMIT_CORE, &no_core);
   return Session(settings, programs, std::move(servers)).run();
 }
 

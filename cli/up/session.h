@@ -17,6 +17,7 @@ struct Programs {
 };
 
 /// Returns when both programs have ended. A thread that asks a silent server may still run then.
+/// Without `servers` it goes on with the files of an earlier session.
 Status run_session(const Settings& settings, const Programs& programs, std::vector<Server> servers);
 
 }  // namespace fettle::cli::up

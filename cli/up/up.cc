@@ -1,95 +1,25 @@
 #include "cli/up/up.h"
 
-#include <fcntl.h>
-#include <sys/resource.h>
-#include <sys/un.h>
-
-#include <algorithm>
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
 
-#include "base/text.h"
 #include "cli/setup/named_servers.h"
+#include "cli/up/first_start.h"
 #include "cli/up/folder.h"
+#include "cli/up/port_claims.h"
+#include "cli/up/read_options.h"
 #include "cli/up/session.h"
+#include "cli/up/supervisor.h"
+#include "io/host/engine_link.h"
 #include "io/loop/descriptor.h"
 #include "io/loop/files.h"
-#include "io/net/address.h"
 #include "io/net/certificates.h"
 
 namespace fettle::cli::up {
 namespace {
 
 using setup::kKeyVariable;
-
-/// The errno of a bind there, or 0.
-int try_to_bind(const core::Address& at) {
-  const auto address = io::parse_numeric(at.host, at.port);
-  if (!address) return EINVAL;
-  const io::Descriptor probe(socket(address->storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  const int on = 1;
-  const bool bound = probe.get() >= 0 &&
-                     setsockopt(probe.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
-                     bind(probe.get(), address->raw(), sizeof address->storage) == 0;
-  return bound ? 0 : errno;
-}
-
-/// The programs bind their ports only once a server is up. Until then, only this tells the `fettle
-/// up` of any user that a port is taken. It is a name in the abstract socket namespace, which needs
-/// no file and ends with the process.
-class PortClaims {
- public:
-  /// The errno of a bind there, or 0: then the address is claimed.
-  int claim(const core::Address& at) {
-    if (const int code = try_to_bind(at); code != 0) return code;
-    const std::string name = "fettle-up/" + to_string(at);
-    sockaddr_un address{};
-    address.sun_family = AF_UNIX;
-    name.copy(&address.sun_path[1], sizeof address.sun_path - 1);
-    io::Descriptor held(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    const auto* raw = reinterpret_cast<const sockaddr*>(&address);
-    if (bind(held.get(), raw, sizeof address) != 0 && errno == EADDRINUSE) return EADDRINUSE;
-    held_.push_back(std::move(held));
-    return 0;
-  }
-
- private:
-  std::vector<io::Descriptor> held_;
-};
-
-Status claim_port(PortClaims& claims, const core::Address& at, const std::string& option) {
-  const int code = claims.claim(at);
-  if (code == 0) return {};
-  std::string why = std::strerror(code);
-  if (code == EADDRINUSE) why = "the port is in use";
-  if (code == EADDRNOTAVAIL) why = "it is no address of this host";
-  if (code == EACCES) why = "only root may use that port";
-  return fail(
-      code == EADDRINUSE ? Code::Conflict : Code::Invalid,
-      "Cannot listen on " + to_string(at) + ": " + why + ". Choose another with " + option + ".");
-}
-
-Result<core::Address> choose_web_ui(PortClaims& claims, const Options& options,
-                                    const core::Address& listen) {
-  constexpr int kPortsTried = 80;
-  if (!options.ui_listen.empty()) {
-    FETTLE_TRY(core::Address named,
-               spec::read_listen_option("--ui-listen", options.ui_listen, kFirstUiPort));
-    if (named.port == listen.port)
-      return fail(Code::Invalid, "--ui-listen has the port of --listen.");
-    FETTLE_CHECK(claim_port(claims, named, "--ui-listen"));
-    return named;
-  }
-  const std::uint16_t wanted = options.ui_port;
-  core::Address at{"127.0.0.1", wanted == 0 ? kFirstUiPort : wanted};
-  for (int i = 0; wanted == 0 && i < kPortsTried; ++i, ++at.port) {
-    if (at.port != listen.port && claims.claim(at) == 0) return at;
-  }
-  if (at.port == listen.port) return fail(Code::Invalid, "--ui-port is the port of --listen.");
-  FETTLE_CHECK(claim_port(claims, at, "--ui-port"));
-  return at;
-}
 
 /// Only beside this program, as a build and an installation have them: one from PATH could be of
 /// another release.
@@ -131,64 +61,83 @@ Status write_certificates(const Settings& settings) {
   return io::write_file_atomic(settings.paths.key(), own.key_pem, kMode);
 }
 
+/// From the folder `secrets` beside --file. fettled reports one that it needs and lacks.
+Status copy_secrets(const Settings& settings) {
+  constexpr std::size_t kSecretBytesMax = 65536;
+  const auto folder = std::filesystem::path(settings.file->name).parent_path() / "secrets";
+  for (const std::filesystem::path path : io::glob(folder / "*")) {
+    const std::string name = path.filename();
+    if (!settings.file->text.contains(name)) continue;
+    const auto secret = io::read_file(path, kSecretBytesMax);
+    if (secret)
+      FETTLE_CHECK(io::write_file_atomic(settings.paths.secrets() + "/" + name, *secret, kMode));
+  }
+  return {};
+}
+
 Status write_first_files(const Settings& settings) {
   const Paths& paths = settings.paths;
   if (settings.web_ui_has_tls()) FETTLE_CHECK(write_certificates(settings));
-  FETTLE_CHECK(io::write_file_atomic(paths.member(), member_text(settings), kMode));
+  if (settings.file) {
+    FETTLE_CHECK(io::write_file_atomic(paths.own_spec(), settings.file->text, kMode));
+    FETTLE_CHECK(copy_secrets(settings));
+  }
+  if (!settings.receiver_url.empty()) {
+    FETTLE_CHECK(io::write_file_atomic(paths.secrets() + "/" + kReceiverSecret,
+                                       settings.receiver_url, kMode));
+  }
   if (settings.api_key.empty()) return {};
   return io::write_file_atomic(paths.secrets() + "/" + kKeySecret, settings.api_key, kMode);
 }
 
-/// The gateway would only log that it cannot write there.
-Result<std::string> open_access_log(const std::string& path) {
-  if (path.empty()) return path;
-  const int flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK;
-  const io::Descriptor file(open(path.c_str(), flags, kMode));
-  if (file.get() < 0) {
-    return fail(Code::Invalid, io::system_error("--access-log " + printable(path)).error().what);
+/// The engine has the first choice of a port: llama.cpp's default is the gateway's too.
+Status run_beside_engine(Settings settings, Programs programs, bool chooses_port, pid_t guard) {
+  programs.environment.insert(
+      programs.environment.begin(),
+      io::EngineLink::kSocketVariable + ("=" + settings.paths.engine_socket()));
+  if (access(settings.paths.spec().c_str(), F_OK) == 0) return run_session(settings, programs, {});
+  const Server engine = await_engine(settings, guard);
+  PortClaims claims;
+  if (chooses_port) {
+    FETTLE_TRY(settings.listen, claim_free_port(claims, settings.listen, "--listen"));
+  } else if (try_to_bind(settings.listen) != 0) {
+    return claim_port(claims, settings.listen, "--listen");
   }
-  std::error_code ignored;
-  return std::filesystem::absolute(path, ignored).string();
+  return run_session(settings, programs, {engine});
 }
 
-Status serve(const Common& common, const Options& options) {
+/// Returns the exit code.
+Result<int> serve(const Common& common, const Options& options) {
   if (common.format != Format::Table) {
     return fail(Code::Invalid,
                 "`fettle up` prints text. Beside it, run: fettle events --follow --output json");
   }
-  Settings settings{.paths = paths_of_user(),
-                    .more_paths = options.paths,
-                    .gateway_memory = options.gateway_memory};
-  FETTLE_TRY(settings.listen, spec::read_listen_option("--listen", options.listen));
-  FETTLE_TRY(auto urls, spec::read_server_urls(options.urls));
-  FETTLE_TRY(settings.api_key, setup::read_api_key(options.api_key_file));
-  FETTLE_TRY(settings.tls_ca, setup::absolute_ca(options.tls_ca));
-  FETTLE_TRY(urls, setup::resolve_servers(urls, settings.listen));
-  std::error_code ignored;
-  if (!options.api_key_file.empty()) {
-    settings.api_key_file = std::filesystem::absolute(options.api_key_file, ignored);
-  }
-  FETTLE_TRY(settings.access_log, open_access_log(options.access_log));
-  settings.urls = urls;
+  FETTLE_TRY(Settings settings, settings_of(options));
   Programs programs{.environment = environment_for_children(), .print_logs = options.verbose};
   FETTLE_TRY(programs.fettled, find_program("fettled"));
   FETTLE_TRY(programs.gateway, find_program("fettle-gateway"));
   FETTLE_TRY(const auto folder, Folder::take(settings.paths));
   PortClaims claims;
-  FETTLE_CHECK(claim_port(claims, settings.listen, "--listen"));
+  const bool chooses_port = !settings.command.empty() && !options.listen_is_given;
+  if (!chooses_port) FETTLE_CHECK(claim_port(claims, settings.listen, "--listen"));
   FETTLE_TRY(settings.web_ui, choose_web_ui(claims, options, settings.listen));
   FETTLE_CHECK(write_first_files(settings));
-  return run_session(settings, programs, named_servers(urls));
+  if (settings.command.empty()) {
+    FETTLE_CHECK(run_session(settings, programs, named_servers(settings.urls)));
+    return 0;
+  }
+  return supervise(settings, [&](pid_t guard) {
+    const Status ran = run_beside_engine(settings, programs, chooses_port, guard);
+    return ran ? 0 : say(ran.error());
+  });
 }
 
 }  // namespace
 
 void run(const Common& common, const Options& options) {
   std::signal(SIGPIPE, SIG_IGN);
-  const rlimit no_core{0, 0};  // the children inherit it, and a core would hold users' text
-  setrlimit(RLIMIT_CORE, &no_core);
-  const Status served = serve(common, options);
-  const int code = served ? 0 : say(served.error());
+  const Result<int> served = serve(common, options);
+  const int code = served ? *served : say(served.error());
   std::fflush(nullptr);
   std::_Exit(code);  // a thread that still asks a server must not see static objects destroyed
 }

@@ -1,5 +1,6 @@
-// `fettle up`: checks its options (servers.h), takes the user's folder (folder.h), and runs fettled
-// and the gateway in the foreground (session.h).
+// `fettle up`: checks its options (read_options.h), takes the user's folder (folder.h), and runs
+// fettled and the gateway in the foreground (session.h), with the engine if it is given a command
+// (supervisor.h).
 #pragma once
 
 #include <cstdint>
@@ -14,7 +15,12 @@ namespace fettle::cli::up {
 /// docs/reference/commands.md explains each option.
 struct Options {
   std::string listen = "127.0.0.1:8080";
+  bool listen_is_given = false;
   std::vector<std::string> urls;
+  std::vector<std::string> after_dashes;  // the engine's command, or more URLs
+  std::string receiver;
+  std::string receiver_kind;
+  std::string file;
   std::vector<std::string> paths;
   std::string api_key_file;
   std::string tls_ca;

@@ -18,6 +18,7 @@ namespace fettle::cli {
 struct Chosen {
   Common common;
   std::function<int()> act;
+  std::vector<std::string> after_dashes;  // of `fettle up`
   std::string id;
   bool check = false;
   SpecOptions spec;
@@ -81,6 +82,10 @@ void add_setup(CLI::App& app, Chosen& chosen);
 
 // verbs_up.cc
 void add_up(CLI::App& app, Chosen& chosen);
+/// Sets Chosen::after_dashes, and returns the number of arguments that are left for the parser.
+/// That would split a word such as `[1,2]`.
+int take_command_of_up(const CLI::App& app, const std::vector<std::string>& arguments,
+                       Chosen& chosen);
 /// After the parse: without --socket and --server, a command means the user's `fettle up`.
 void prefer_member_of_up(const CLI::App& app, Chosen& chosen);
 

@@ -21,6 +21,7 @@ constexpr std::pair<const char*, const char*> kHelpSections[] = {
 
 /// Each one is shown by the command and the subcommand that it begins with.
 constexpr const char* kHelpExamples[] = {
+    "up --receiver https://hooks.example/oncall -- vllm serve Qwen/Qwen3-8B",
     "up http://gpu1:8000 http://gpu2:8000",
     "setup --dry-run",
     "setup http://127.0.0.1:8000 --receiver https://hooks.example/oncall",

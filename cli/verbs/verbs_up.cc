@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "cli/setup/plan.h"
 #include "cli/up/folder.h"
 #include "cli/up/up.h"
 #include "cli/verbs/verbs.h"
@@ -23,10 +24,19 @@ std::string rewrite_size(std::string& text) {
 void add_up(CLI::App& app, Chosen& chosen) {
   const auto options = std::make_shared<up::Options>();  // shared by the parser and the act
   auto* verb = app.add_subcommand(
-      "up", "run the gateway and fettled in the foreground, without files or root");
-  verb->add_option("url", options->urls, "the inference servers, such as http://gpu1:8000")
-      ->required();
-  verb->add_option("--listen", options->listen, "where clients send requests: IP:PORT, or PORT")
+      "up", "heal one engine or watch several, in the foreground and without files or root");
+  verb->add_option(
+      "url", options->urls,
+      "the inference servers, such as http://gpu1:8000; or `--` and the command that starts one");
+  verb->add_option("--receiver", options->receiver, "where alerts go")->type_name("URL");
+  verb->add_option("--receiver-kind", options->receiver_kind,
+                   setup::choice_of_receiver_kinds() + "; default: by the URL")
+      ->type_name("KIND");
+  verb->add_option("--file", options->file, "a spec file with playbooks, probes or receivers")
+      ->type_name("FILE");
+  verb->add_option("--listen", options->listen,
+                   "where clients send requests: IP:PORT, or PORT; with a command, the default "
+                   "gives way to a port in use")
       ->type_name("ADDR")
       ->capture_default_str();
   verb->add_option("--api-key-file", options->api_key_file,
@@ -57,9 +67,23 @@ void add_up(CLI::App& app, Chosen& chosen) {
   verb->add_option("--access-log", options->access_log, "append a line of JSON for each request")
       ->type_name("FILE");
   verb->add_flag("--verbose", options->verbose, "also print the logs of both programs");
-  verb->callback([&chosen, options] {
+  verb->callback([&chosen, options, verb] {
+    options->listen_is_given = verb->count("--listen") > 0;
+    options->after_dashes = chosen.after_dashes;
     chosen.act = [&chosen, options]() -> int { up::run(chosen.common, *options); };
   });
+}
+
+int take_command_of_up(const CLI::App& app, const std::vector<std::string>& arguments,
+                       Chosen& chosen) {
+  const auto is_verb = [&](const std::string& word) {
+    return !app.get_subcommands([&](const CLI::App* one) { return one->check_name(word); }).empty();
+  };
+  const auto dashes = std::ranges::find(arguments, "--");
+  const auto verb = std::find_if(arguments.begin(), dashes, is_verb);
+  if (dashes == arguments.end() || *verb != "up") return static_cast<int>(arguments.size());
+  chosen.after_dashes = {dashes + 1, arguments.end()};
+  return static_cast<int>(dashes - arguments.begin());
 }
 
 void prefer_member_of_up(const CLI::App& app, Chosen& chosen) {
@@ -73,6 +97,9 @@ void prefer_member_of_up(const CLI::App& app, Chosen& chosen) {
   if (!up::holder_of(paths)) return;
   const std::string system = std::exchange(chosen.common.socket, paths.socket());
   struct stat entry{};
+  if (stat(paths.spec().c_str(), &entry) != 0)
+    std::fputs("Your `fettle up` still waits for its engine, and starts fettled only then.\n",
+               stderr);
   if (stat(system.c_str(), &entry) != 0) return;
   std::fprintf(stderr,
                "This is the member of your `fettle up`. For the system's fettled: --socket %s\n",

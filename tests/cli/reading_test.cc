@@ -188,6 +188,9 @@ TEST(SetupListeners, AnExactAddressWinsOverEveryAddress) {
 TEST(SetupListeners, OnlySystemServicesAreUnits) {
   EXPECT_EQ(unit_in("1:cpu:/\n0::/system.slice/a.slice/vllm@a.service/x\n"), "vllm@a.service");
   EXPECT_EQ(unit_in("0::/user.slice/user-1.slice/user@1.service/app.slice/vllm.service\n"), "");
+  EXPECT_EQ(user_unit_in("0::/user.slice/user-1.slice/user@1.service/app.slice/vllm.service\n"),
+            "1/vllm.service");
+  EXPECT_EQ(user_unit_in("0::/user.slice/user-1.slice/user@1.service/tmux-spawn-1.scope\n"), "");
   EXPECT_EQ(unit_in("0::/system.slice/docker-1.scope/system.slice/vllm.service\n"), "");
 }
 

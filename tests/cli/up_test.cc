@@ -2,7 +2,9 @@
 #include <gtest/gtest.h>
 
 #include "base/text.h"
+#include "cli/up/engine_command.h"
 #include "cli/up/sentences.h"
+#include "core/model/unit_name.h"
 #include "site.h"
 #include "spec/parse.h"
 
@@ -28,9 +30,9 @@ Server serving(const std::string& url, const Words& models, const std::string& o
 }
 
 core::Spec spec_for(const std::vector<Server>& servers, const Settings& settings = kSettings) {
-  const auto text = spec_text(services_of(servers).value(), settings);
-  EXPECT_TRUE(text) << text.error().what;
-  return spec::parse({{"up", text.value()}}, spec::Strictness::Apply).spec.value();
+  const auto spec = spec_of(services_of(servers).value(), settings);
+  EXPECT_TRUE(spec) << spec.error().what;
+  return spec.value();
 }
 
 TEST(UpUrls, AreReadAsClientsWriteThem) {
@@ -161,7 +163,7 @@ TEST(UpFiles, AreValidAndDoNotHoldTheKey) {
   Settings settings = kSettings;
   settings.api_key = "sk-secret";
   const auto services = services_of({serving("https://a:1", {R"(say "hi": {x})"})}).value();
-  const std::string text = spec_text(services, settings).value();
+  const std::string text = spec_of(services, settings).value().sources.front().text;
   EXPECT_TRUE(text.contains("bearer") && text.contains("ca-certificates.crt"));
   EXPECT_FALSE((text + member_text(settings)).contains("sk-secret"));
   const auto member = spec::parse_member({"up", member_text(settings)}, "host").member.value();
@@ -235,6 +237,53 @@ TEST(UpDoctor, ExcusesOnlyTheMissingReceiver) {
   doctor["checks"].push_back({{"well", false}, {"text", "it is down"}});
   adapt_checks(doctor);
   EXPECT_EQ(doctor["well"], false);
+}
+
+std::string asked_of(const std::vector<setup::Listener>& listeners) {
+  std::string text;
+  for (const core::Address& at : addresses_to_ask(listeners)) text += to_string(at) + " ";
+  return text;
+}
+
+TEST(UpCommand, OnlyThePortOfTheApiIsAsked) {
+  const setup::Listener worker{
+      .address = {"::", 20123}, .pids = {"3"}, .command = "VLLM::EngineCore", .ancestors = {"2"}};
+  EXPECT_EQ(asked_of({worker}), "");
+  EXPECT_EQ(asked_of({worker, {{"0.0.0.0", 8000}, {"2"}, "python3 /bin/vllm serve m"}}),
+            "127.0.0.1:8000 ");
+  const setup::Listener runner{.address = {"127.0.0.1", 4000},
+                               .pids = {"3"},
+                               .command = "llama-server -m a",
+                               .ancestors = {"2"}};
+  EXPECT_EQ(asked_of({runner, {{"::", 11434}, {"2"}, "ollama serve"}}),
+            "127.0.0.1:11434 [::1]:11434 ");
+  EXPECT_EQ(asked_of({{{"0.0.0.0", 29500}, {"2"}, "python own.py"},
+                      {{"10.0.0.1", 5001}, {"2"}, "python own.py"}}),
+            "10.0.0.1:5001 ");
+}
+
+TEST(UpCommand, AFileChangesTheProbesAndMayBringItsOwnRoute) {
+  Settings settings = kSettings;
+  settings.command = {"vllm"};
+  settings.engine_node = "engine-a";
+  settings.receiver_url = "https://example.com/secret";
+  settings.receiver_kind = "webhook";
+  settings.file = {"own.yaml",
+                   "version: 2\nkeep_trying: false\nprobes: [{name: canary, interval: "
+                   "77s}]\nroute: {receiver: oncall, "
+                   "warn_after: 5s}\n"};
+  ASSERT_TRUE(check_own_spec(settings));
+  Server engine{.name = "engine-a", .address = {"127.0.0.1", 8000}};
+  engine.identity.engine = "vllm";
+  engine.identity.answers = true;
+  const core::Spec spec = spec_for({engine}, settings);
+  const core::ServiceSpec& service = spec.services.at(0);
+  EXPECT_EQ(service.nodes.at(0).unit, core::kUpUnit);
+  EXPECT_EQ(
+      std::ranges::count(service.probes, std::chrono::seconds(77), &core::ProbeSpec::interval), 1);
+  EXPECT_FALSE(service.keep_trying);
+  EXPECT_EQ(spec.route.warn_after, std::chrono::seconds(5));
+  EXPECT_FALSE(spec.sources.front().text.contains("example.com"));
 }
 
 }  // namespace fettle::cli::up::up_test

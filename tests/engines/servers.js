@@ -212,6 +212,7 @@ class LlamaServer extends EngineServer {
       throw new Error(`${fs.readFileSync(holder.log, 'utf8').trim()}. This host forbids ptrace: ` +
         'run as root, or set kernel.yama.ptrace_scope to 0');
     });
+    holder.asked = true; // it also ends when Fettle restarts the server
     return {
       how: `ptrace holds the main thread of llama-server (pid ${pid})`,
       release: () => processes.kill(holder.name).exit,

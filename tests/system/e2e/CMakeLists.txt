@@ -34,14 +34,14 @@ set(slow agents agreement alertmanager_restart compaction containers cut_off det
   other_balancers package page playbook_tests process real_engines receiver_faults restart rollout setup_podman
   soak systemd trained_models trial_nginx tutorial tutorial_containers wan warning_signs)
 list(APPEND slow gateway_engines gateway_no_harm gateway_unit trial_gateway)
-list(APPEND slow keepalived two_boxes)
+list(APPEND slow keepalived two_boxes up_engines)
 list(APPEND slow gateway_real_routing setup_compose)
 
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
   # A sanitizer keeps freed memory, which is what the soak measures, its runtime does not start in the
   # service's sandbox, and it must come before anything preloaded.
-  if(FETTLE_SANITIZE AND name MATCHES "^(containers|gateway_unit|heal|nginx_host|one_slot|process|proxy|restart|rollout|second_host|setup_haproxy|setup_compose|setup_podman|soak|systemd|package|limping|sandbox|two_boxes|upgrade|tutorial.*)$")
+  if(FETTLE_SANITIZE AND name MATCHES "^(containers|gateway_unit|heal|nginx_host|one_slot|process|proxy|restart|rollout|second_host|setup_haproxy|setup_compose|setup_podman|soak|systemd|package|limping|sandbox|two_boxes|unit_kinds|upgrade|tutorial.*)$")
     continue()
   endif()
   set(alone "")
@@ -75,7 +75,7 @@ quick_part(two_boxes "^an agent's operator")
 quick_part(warning_signs "^the probe system|^a full disk")
 
 # The same tests at the engines of `./dev engines --newest`. Without those they are skipped.
-foreach(name gateway_engines gateway_no_harm gateway_real_routing one_slot real_engines)
+foreach(name gateway_engines gateway_no_harm gateway_real_routing one_slot real_engines up_engines)
   if(TEST e2e_${name})
     fettle_node_test(e2e_${name}_newest ${name}.test.js SERIAL TIMEOUT 3000 ENVIRONMENT FETTLE_NEWEST=1)
     fettle_slow(e2e_${name}_newest)
@@ -100,6 +100,6 @@ fettle_slow(e2e_killed_moments_repair)
 if(TEST e2e_tutorial_containers) # two hosts, each with many steps
   set_tests_properties(e2e_tutorial e2e_tutorial_containers PROPERTIES TIMEOUT 3000)
 endif()
-set_tests_properties(e2e_gateway_engines PROPERTIES TIMEOUT 3000) # three engines, one after another
+set_tests_properties(e2e_gateway_engines e2e_up_engines PROPERTIES TIMEOUT 3000) # three engines, one after another
 fettle_slow(fettle-slow-sync)
 set_tests_properties(e2e_gateway_real_routing PROPERTIES TIMEOUT 1200) # a restart takes five minutes

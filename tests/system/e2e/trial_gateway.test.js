@@ -12,7 +12,9 @@ const STORY_MS = 300000;
 test('./dev run --once: an answer outlives its server', { timeout: STORY_MS }, async () => {
   const args = [path.join(ROOT, 'tests/system/trial/trial.js'), '--once', '--output', 'json', '--bin', BIN];
   const said = await runToEnd(process.execPath, args, STORY_MS);
-  const { why, control, saved } = JSON.parse(said.trimEnd().split('\n').at(-1));
+  const { why, healed, control, saved } = JSON.parse(said.trimEnd().split('\n').at(-1));
   assert.deepStrictEqual([why, control.whole, saved.whole, saved.equals_uncut], [[], false, true, true]);
+  assert.ok(healed.equals_uncut);
+  assert.match(healed.alert, /engine-/);
   assert.ok(saved.words_before_kill > 0 && saved.words > saved.words_before_kill);
 });

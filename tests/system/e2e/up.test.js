@@ -3,118 +3,14 @@
 'use strict';
 
 const assert = require('node:assert');
-const { spawn } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
-const { ChatStream } = require('../../support/js/chat_stream.js');
 const { eventually } = require('../../support/js/eventually.js');
 const { request } = require('../../support/js/http.js');
 const { runToEnd } = require('../../support/js/processes.js');
-const { RecitingServer, TEXT, HELD_AT } = require('../../support/js/reciting_server.js');
 const { BIN, Scene, freePort } = require('../../support/js/scene.js');
-
-const WAIT_MS = 60000;
-const LIMIT = { timeout: 5 * WAIT_MS };
-const NOBODY = 65534;
-const AS_USER = process.getuid() === 0 ? [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'] : [];
-
-class User {
-  /** The programs are linked or copied, because the build may lie where that user cannot read. */
-  constructor(scene) {
-    this.scene = scene;
-    fs.chmodSync(scene.folder, 0o755);
-    this.bin = path.join(scene.folder, 'bin');
-    const home = path.join(scene.folder, 'home');
-    for (const folder of [this.bin, home]) fs.mkdirSync(folder, { mode: 0o755 });
-    if (AS_USER.length > 0) fs.chownSync(home, NOBODY, NOBODY);
-    for (const name of ['fettle', 'fettled', 'fettle-gateway']) {
-      const [from, to] = [fs.realpathSync(path.join(BIN, name)), path.join(this.bin, name)];
-      try {
-        fs.linkSync(from, to);
-      } catch {
-        fs.copyFileSync(from, to);
-      }
-    }
-    this.folder = path.join(home, 'up');
-    this.env = { PATH: process.env.PATH, FETTLE_UP_DIR: this.folder };
-  }
-
-  start(args, env = {}) {
-    const { bus } = this.scene;
-    const command = [...AS_USER, '--pdeathsig', 'KILL', path.join(this.bin, 'fettle'), ...args];
-    const child = spawn('setpriv', command, { env: { ...this.env, ...env }, cwd: '/', detached: true });
-    const run = { pid: child.pid, output: '', end: undefined };
-    for (const stream of [child.stdout, child.stderr]) {
-      stream.on('data', (part) => {
-        run.output += part;
-        bus.changed();
-      });
-    }
-    child.on('close', (code, signal) => {
-      run.end = code ?? signal;
-      bus.changed();
-    });
-    this.scene.atEnd(() => child.kill('SIGKILL'));
-    const until = (what, look) => bus.until(what, WAIT_MS, look).catch((error) => {
-      throw new Error(`${error.message}\n${run.output}`);
-    });
-    run.says = (pattern) => until(`it prints ${pattern}`, () => pattern.exec(run.output));
-    run.ended = () => until('it ends', () => run.end !== undefined).then(() => run);
-    return run;
-  }
-
-  /** A command that ends with this code. Returns its output. */
-  async fettle(code, args, env) {
-    const { end, output } = await this.start(args, env).ended();
-    assert.strictEqual(end, code, output);
-    return output;
-  }
-
-  async server(options) {
-    const server = new RecitingServer(await freePort(), options);
-    server.url = `${options?.tls ? 'https://localhost' : 'http://127.0.0.1'}:${server.port}`;
-    this.scene.atEnd(() => server.die());
-    if (!options?.later) await server.start();
-    return server;
-  }
-
-  async up(args, env) {
-    this.port ??= await freePort();
-    this.uiPort ??= await freePort();
-    return this.start(['up', '--listen', String(this.port), '--ui-port', String(this.uiPort), ...args], env);
-  }
-
-  /** The processes of the user's programs whose arguments name the folder. */
-  children(name = '') {
-    return fs.readdirSync('/proc').filter((pid) => {
-      try {
-        const words = fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
-        return words[0].endsWith(name) && words.some((word) => word.startsWith(this.folder));
-      } catch {
-        return false;
-      }
-    }).map(Number);
-  }
-
-  chat(content, { model = 'reciter', headers } = {}) {
-    return new ChatStream(this.scene.bus, this.port, { model, messages: [{ role: 'user', content }] }, headers);
-  }
-
-  async heldChat() {
-    const chat = this.chat('hold');
-    await this.scene.bus.until('the answer begins', WAIT_MS, () => chat.text === HELD_AT || chat.ended);
-    assert.strictEqual(chat.text, HELD_AT, chat.body);
-    return chat;
-  }
-
-  async isWhole(chat) {
-    await this.scene.bus.until('the answer ends', WAIT_MS, () => chat.ended);
-    assert.deepStrictEqual([chat.text, chat.whole], [TEXT, true], chat.body);
-  }
-}
-
-const story = (title, body) => test(title, LIMIT, () => Scene.play((scene) => body(new User(scene))));
+const { AS_USER, LIMIT, WAIT_MS, story } = require('../../support/js/up_user.js');
 
 story('an answer goes on when its server dies, and the other commands find the member', async (user) => {
   const servers = [await user.server(), await user.server()];

@@ -1,5 +1,5 @@
-// The default trial: `fettle up` in front of two model servers. One is killed in the middle of an
-// answer, first without the gateway and then with it.
+// The default trial. First `fettle up --` runs one model server, which hangs in a response. Then `fettle up`
+// is in front of two, and one is killed in a response, first without the gateway and then with it.
 'use strict';
 
 const fs = require('node:fs');
@@ -7,7 +7,8 @@ const path = require('node:path');
 const { ChatStream } = require('../../../support/js/chat_stream.js');
 const { request } = require('../../../support/js/http.js');
 const { freePort } = require('../../../support/js/ports.js');
-const { Trial } = require('./trial.js');
+const { childrenOf } = require('../../../support/js/threads.js');
+const { MODEL_SERVER, Trial } = require('./trial.js');
 
 const WAIT_MS = 120000;
 const LOOK_MS = 20;
@@ -20,12 +21,14 @@ const QUESTION = {
   messages: [{ role: 'user', content: 'int main(void) { return 0; }' }],
 };
 
-/** @typedef {{ok: boolean, control: object | null, saved: object | null, duration_s: number, why: string[]}} Result */
+/** @typedef {{ok: boolean, healed: object | null, control: object | null, saved: object | null, duration_s: number, why: string[]}} Result */
 
 /** @type {(text: string) => string[]} */
 const wordsOf = (text) => text.split(/\s+/).filter(Boolean);
 /** @type {(text: string) => string} */
 const quoted = (text) => `"${wordsOf(text).join(' ')}"`;
+/** @type {(pid: number) => number[]} */
+const serverBelow = (pid) => (fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(MODEL_SERVER) ? [pid] : childrenOf(pid).flatMap(serverBelow));
 
 class GatewayTrial extends Trial {
   /** @type {{name: string, port: number}[]} */
@@ -36,29 +39,78 @@ class GatewayTrial extends Trial {
 
   /** @returns {Result} */
   static emptyResult() {
-    return { ok: false, control: null, saved: null, duration_s: 0, why: [] };
+    return { ok: false, healed: null, control: null, saved: null, duration_s: 0, why: [] };
   }
 
   async start() {
     this.timeline.say('trial', this.folder, 'dim');
+    this.receiverPort = await freePort();
+    await this.receiver.listen(this.receiverPort);
+  }
+
+  /** Returns once the gateway continues responses. @param {string} name @param {string[]} more its last arguments */
+  async #up(name, more) {
+    const since = this.printed.length;
+    this.port = await freePort();
+    const args = ['up', '--listen', `127.0.0.1:${this.port}`, '--ui-port', String(await freePort()), ...more];
+    const folder = `FETTLE_UP_DIR=${path.join(this.folder, name)}`;
+    this.timeline.say('trial', `${folder} fettle ${args.join(' ')}`, 'bold');
+    this.#follow(this.processes.start(name, 'env', [folder, this.binaries.fettle, ...args]).log);
+    await this.#untilPrints(/now go on if their node crashes/, since);
+  }
+
+  /** @param {Result} result @returns {Promise<ChatStream>} an uncut response */
+  async #healOnlyNode(result) {
+    const { bus, timeline } = this;
+    const port = await freePort();
+    this.servers = [{ name: 'only', port }];
+    this.receiver.secret = ''; // `fettle up` signs no alert
+    await this.#up('up-one', ['--receiver', `http://127.0.0.1:${this.receiverPort}/hook`, '--',
+      process.execPath, MODEL_SERVER, '--port', String(port), '--faults']);
+    const uncut = new ChatStream(bus, this.port, QUESTION);
+    await bus.until('the first response ends', WAIT_MS, () => uncut.ended);
+    if (!uncut.whole) throw new Error(`the first response failed: ${uncut.body}`);
+    timeline.say('client', `the whole response is ${quoted(uncut.text)}`);
+
+    const chat = await this.#beginResponse(this.port);
+    timeline.say('client', `the only node has written ${quoted(chat.text)}`);
+    process.kill(serverBelow(this.processes.started.get('up-one').pid)[0], 'SIGSTOP');
+    timeline.kill(performance.now());
+    timeline.say('trial', 'SIGSTOP: it hangs now. Fettle makes sure of that before it restarts the node', 'bold');
+    await bus.until('the response ends', WAIT_MS, () => chat.ended);
+    const equal = chat.whole && chat.text === uncut.text;
+    if (!equal) throw new Error(`the response did not outlive the hang: ${chat.body.slice(-300)}`);
+    timeline.say('client', `the response went on, and is whole: ${quoted(chat.text)}`, 'green');
+    await this.#untilPrints(/Starting the engine again/, 0);
+    const { deliveries } = this.receiver;
+    await bus.until('an alert arrives, and its all-clear', WAIT_MS, () => deliveries.some((one) => one.status === 'resolved'));
+    result.healed = { equals_uncut: equal, longest_pause_ms: Math.round(chat.longestPauseMs), alert: deliveries[0].text };
+    timeline.calm();
+    await this.processes.kill('up-one', 'SIGTERM').exit;
+    return uncut;
+  }
+
+  /** Returns after its first words. @param {number} port */
+  async #beginResponse(port) {
+    await this.#pace(TOKEN_MS);
+    const chat = new ChatStream(this.bus, port, QUESTION);
+    await this.bus.until('the response begins', WAIT_MS, () => wordsOf(chat.text).length >= KILL_AFTER_WORDS || chat.ended);
+    if (chat.ended) throw new Error(`the response ended before the fault: ${chat.body.slice(-300)}`);
+    return chat;
+  }
+
+  async #startPeers() {
+    this.timeline.say('trial', 'with a second node, a response need not wait for the restart', 'bold');
+    this.servers = [];
     for (const name of this.serverNames) this.servers.push({ name, port: await freePort() });
     await Promise.all(this.servers.map(({ name }) => this.startServer(name)));
-    this.port = await freePort();
-    const urls = this.servers.map(({ port }) => `http://127.0.0.1:${port}`);
-    const args = ['up', '--listen', `127.0.0.1:${this.port}`, '--ui-port', String(await freePort()), ...urls];
-    const folder = `FETTLE_UP_DIR=${path.join(this.folder, 'up')}`;
-    this.timeline.say('trial', `${folder} fettle ${args.join(' ')}`, 'bold');
-    this.#follow(this.processes.start('up', 'env', [folder, this.binaries.fettle, ...args]).log);
-    await this.#untilPrints(/now go on if their node crashes/, 0);
+    await this.#up('up', this.servers.map(({ port }) => `http://127.0.0.1:${port}`));
   }
 
   /** Fills `result`, and adds what did not hold to its `why`. @param {Result} result */
   async tell(result) {
-    const uncut = new ChatStream(this.bus, this.port, QUESTION);
-    await this.bus.until('the first response ends', WAIT_MS, () => uncut.ended);
-    if (!uncut.whole) throw new Error(`the first response failed: ${uncut.body}`);
-    this.timeline.say('client', `the whole response is ${quoted(uncut.text)}`);
-
+    const uncut = await this.#healOnlyNode(result);
+    await this.#startPeers();
     this.timeline.say('trial', 'control: straight at a node, a kill must cut the response', 'bold');
     const { chat: cut } = await this.killInAnswer(this.servers[0].port);
     result.control = { whole: cut.whole, words: wordsOf(cut.text).length };
@@ -82,11 +134,8 @@ class GatewayTrial extends Trial {
   /** Asks at `port`, kills the server that answers, and returns when that is in traffic again. */
   async killInAnswer(port = this.port) {
     const { bus, timeline } = this;
-    await this.#pace(TOKEN_MS);
     const since = this.printed.length;
-    const chat = new ChatStream(bus, port, QUESTION);
-    await bus.until('the response begins', WAIT_MS, () => wordsOf(chat.text).length >= KILL_AFTER_WORDS || chat.ended);
-    if (chat.ended) throw new Error(`the response ended before the kill: ${chat.body.slice(-300)}`);
+    const chat = await this.#beginResponse(port);
     const before = chat.text;
     const writer = this.servers.find(({ name }) => name === chat.headers['x-served-by']) ?? this.servers[0];
     timeline.say('client', `${writer.name} has written ${quoted(before)}`);
@@ -113,11 +162,13 @@ class GatewayTrial extends Trial {
 
   /** @param {string} log */
   #follow(log) {
+    let taken = 0;
     setInterval(() => {
       const lines = fs.existsSync(log) ? fs.readFileSync(log, 'utf8').split('\n').slice(0, -1) : [];
-      for (const line of lines.slice(this.printed.length)) {
+      for (const line of lines.slice(taken)) {
+        taken += 1;
         this.printed.push(line);
-        if (line) this.timeline.say('fettle up', line.replace(/^\d\d:\d\d:\d\d +/, ''), 'cyan');
+        if (line) this.timeline.say('fettle up', line.replace(/^(fettle: )?(\d\d:\d\d:\d\d +)?/, ''), 'cyan');
       }
       this.bus.changed();
     }, LOOK_MS).unref();

@@ -191,4 +191,4 @@ async function freePorts(count) {
   return ports;
 }
 
-module.exports = { Trial, MEMBERS };
+module.exports = { MODEL_SERVER, Trial, MEMBERS };

@@ -1,0 +1,14 @@
+// What setup advises for a local node that Fettle could not restart as it runs now. Pure.
+#pragma once
+
+#include <vector>
+
+#include "cli/setup/services.h"
+
+namespace fettle::cli::setup {
+
+/// For a process that neither a unit nor a container runs: the `fettle up --` line, and a unit. For
+/// a user's unit: lingering, if that is off. The value of a key or token is not shown.
+std::vector<Change> restart_advice(const std::vector<Service>& services);
+
+}  // namespace fettle::cli::setup

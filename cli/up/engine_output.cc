@@ -1,0 +1,108 @@
+#include "cli/up/engine_output.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <pty.h>
+
+#include <utility>
+
+#include "io/host/engine_link.h"
+
+namespace fettle::cli::up {
+namespace {
+
+/// The ends for reading and for writing.
+Result<std::array<int, 2>> channel_like(int own) {
+  std::array<int, 2> ends{};
+  winsize size{};
+  termios raw{};
+  const bool is_terminal = tcgetattr(own, &raw) == 0 && ioctl(own, TIOCGWINSZ, &size) == 0;
+  cfmakeraw(&raw);
+  const bool opened = is_terminal && openpty(ends.data(), &ends[1], nullptr, &raw, &size) == 0;
+  if (!opened && pipe(ends.data()) != 0) return io::system_error("pipe");
+  for (const int end : ends) fcntl(end, F_SETFD, FD_CLOEXEC);
+  return ends;
+}
+
+void write_whole(int to, std::string_view bytes) {
+  while (!bytes.empty()) {
+    pollfd room{to, POLLOUT, 0};  // another program may have made the descriptor non-blocking
+    poll(&room, 1, -1);
+    const ssize_t count = write(to, bytes.data(), bytes.size());
+    if (count < 0 && errno != EINTR && errno != EAGAIN) return;
+    if (count > 0) bytes.remove_prefix(static_cast<std::size_t>(count));
+  }
+}
+
+/// Without sequences such as `ESC [ 1;31 m`.
+std::string without_colours(std::string line) {
+  for (auto at = line.find("\x1b["); at != std::string::npos; at = line.find("\x1b[", at)) {
+    line.erase(at, std::min(line.find_first_not_of("0123456789;?", at + 2), line.size()) + 1 - at);
+  }
+  return line;
+}
+
+}  // namespace
+
+Status EngineOutput::open() {
+  int number = STDOUT_FILENO;
+  for (Stream& stream : streams_) {
+    stream.number = number++;
+    FETTLE_TRY(const auto ends, channel_like(stream.number));
+    stream.engines_end = io::Descriptor(ends[1]);
+    stream.own_end.emplace(loop_, io::Descriptor(ends[0]), [this, &stream] { read_from(stream); });
+  }
+  return {};
+}
+
+void EngineOutput::attach() const {
+  for (const Stream& stream : streams_) dup2(stream.engines_end.get(), stream.number);
+}
+
+void EngineOutput::drain() {
+  constexpr int kReadsMax = 64;
+  for (Stream& stream : streams_) {
+    for (int i = 0; i < kReadsMax && read_from(stream); ++i) {
+    }
+    end_line(stream);
+  }
+}
+
+bool EngineOutput::read_from(Stream& stream) {
+  constexpr std::size_t kReadBytes = 16384, kLineBytesMax = 1024;
+  std::array<char, kReadBytes> buffer{};
+  const ssize_t count = read(stream.own_end->fd(), buffer.data(), buffer.size());
+  if (count <= 0) return false;
+  std::string bytes(buffer.data(), static_cast<std::size_t>(count));
+  for (const char c : bytes) {
+    const bool overwrites = std::exchange(stream.overwrites, c == '\r');
+    if (c == '\n') end_line(stream);
+    if (c == '\n' || c == '\r') continue;
+    if (overwrites) stream.line.clear();
+    if (stream.line.size() < kLineBytesMax) stream.line += c;
+  }
+  pass_on(stream.number, std::move(bytes));
+  return true;
+}
+
+void EngineOutput::end_line(Stream& stream) {
+  std::string line = without_colours(std::exchange(stream.line, ""));
+  if (line.empty()) return;
+  log_bytes_ += log_.emplace_back(std::move(line)).size();
+  while (log_bytes_ > io::EngineState::kLogBytesMax ||
+         log_.size() > io::EngineState::kLogLinesMax) {
+    log_bytes_ -= log_.front().size();
+    log_.pop_front();
+  }
+}
+
+void EngineOutput::pass_on(int to, std::string bytes) {
+  const std::size_t size = bytes.size();
+  const bool queued = unwritten_ < kUnwrittenBytesMax &&
+                      writer_.submit(
+                          loop_, [to, bytes = std::move(bytes)] { write_whole(to, bytes); },
+                          [this, size] { unwritten_ -= size; });
+  if (queued) unwritten_ += size;
+}
+
+}  // namespace fettle::cli::up

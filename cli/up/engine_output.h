@@ -1,0 +1,56 @@
+// EngineOutput: passes the engine's stdout and stderr on to this process's, and keeps the newest
+// lines as evidence. A terminal that is paused or gone loses output, and never blocks the engine.
+#pragma once
+
+#include <array>
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "io/loop/descriptor.h"
+#include "io/loop/worker.h"
+
+namespace fettle::cli::up {
+
+class EngineOutput {
+ public:
+  /// The output that may wait for a slow reader.
+  static constexpr std::size_t kUnwrittenBytesMax = std::size_t{4} << 20U;
+
+  explicit EngineOutput(io::Loop& loop) : loop_(loop) {}
+
+  /// Where this process has a terminal, so does the engine: only then does it show its downloads.
+  Status open();
+  /// In the engine's process, before its program runs. It is async-signal-safe.
+  void attach() const;
+  /// Reads what an engine that has ended wrote last.
+  void drain();
+  /// A line of Fettle's own, on stderr.
+  void say(const std::string& line) { pass_on(STDERR_FILENO, "fettle: " + line + "\n"); }
+
+  [[nodiscard]] bool is_written() const { return unwritten_ == 0; }
+  [[nodiscard]] std::vector<std::string> log() const { return {log_.begin(), log_.end()}; }
+
+ private:
+  struct Stream {
+    int number = 0;  // of the descriptor, here and in the engine
+    io::Descriptor engines_end;
+    std::optional<io::Watched> own_end;
+    std::string line;
+    bool overwrites = false;  // a carriage return came last, as in a progress bar
+  };
+
+  bool read_from(Stream& stream);
+  void end_line(Stream& stream);
+  void pass_on(int to, std::string bytes);
+
+  io::Loop& loop_;
+  std::array<Stream, 2> streams_;
+  std::deque<std::string> log_;
+  std::size_t log_bytes_ = 0;
+  std::size_t unwritten_ = 0;
+  io::Worker writer_{"engine-output"};
+};
+
+}  // namespace fettle::cli::up

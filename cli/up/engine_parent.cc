@@ -1,0 +1,270 @@
+// Happy path: start → active → an order → SIGTERM to all → none is left → the next start.
+// Failures: the main process ends by itself, and the others are killed at once; a stop takes too
+// long, and all are killed.
+#include "cli/up/engine_parent.h"
+
+#include <fcntl.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+
+#include <algorithm>
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+#include <list>
+#include <utility>
+
+#include "base/text.h"
+#include "cli/up/engine_output.h"
+#include "io/host/engine_link.h"
+#include "io/host/proc_files.h"
+#include "io/loop/service.h"
+
+namespace fettle::cli::up {
+namespace {
+
+using Ask = core::UnitWork::Ask;
+
+/// As systemd's. fettled orders a kill sooner, by the step's `kill_after`.
+constexpr core::Duration kOrderedStopWithin = std::chrono::seconds(90);
+constexpr core::Duration kLastStopWithin = std::chrono::seconds(10);
+constexpr core::Duration kSweepEvery = std::chrono::milliseconds(100);
+
+/// Runs between fork and exec, so it allocates nothing. `failure` is printed if exec fails.
+[[noreturn]] void become_engine(const std::vector<char*>& argv, const EngineOutput& output,
+                                std::string_view failure) {
+  constexpr int kNotExecutable = 126, kNotFound = 127;
+  setsid();
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
+  output.attach();
+  for (int number = 1; number < NSIG; ++number) std::signal(number, SIG_DFL);
+  sigset_t none;
+  sigemptyset(&none);
+  sigprocmask(SIG_SETMASK, &none, nullptr);
+  execvp(argv.front(), argv.data());
+  const int code = errno;
+  for (const std::string_view part : {failure, {strerrordesc_np(code)}, {"\n"}}) {
+    if (write(STDERR_FILENO, part.data(), part.size()) < 0) break;
+  }
+  _exit(code == ENOENT ? kNotFound : kNotExecutable);
+}
+
+/// UnitFacts::command, by which fettled checks that the program and its model still exist.
+std::vector<std::string> command_for_checks(std::vector<std::string> command) {
+  constexpr std::size_t kBytesMax = 8192;
+  std::error_code ignored;
+  if (command.front().contains('/'))
+    command.front() = std::filesystem::absolute(command.front(), ignored);
+  if (joined(command).size() > kBytesMax) command.clear();
+  return command;
+}
+
+class EngineParent {
+ public:
+  EngineParent(std::vector<std::string> command, Paths paths, io::Descriptor line)
+      : command_(std::move(command)), paths_(std::move(paths)) {
+    line_.emplace(loop_, std::move(line), [this] { read_line(); });
+  }
+
+  /// Returns only if it could not begin.
+  Status run() {
+    FETTLE_CHECK(output_.open());
+    io::Descriptor listener(socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0));
+    const sockaddr_un address = io::unix_socket_at(paths_.engine_socket());
+    if (bind(listener.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
+        listen(listener.get(), kClientsMax) != 0) {
+      return io::system_error(paths_.engine_socket());
+    }
+    listener_.emplace(loop_, std::move(listener), [this] { accept_client(); });
+    start();
+    loop_.run();
+    return {};
+  }
+
+ private:
+  static constexpr int kClientsMax = 64;
+  struct Client {
+    std::optional<io::Watched> socket;
+    std::uint64_t orders = 0;
+  };
+  /// What follows once no process is left.
+  enum class Then : std::uint8_t { Fail, Rest, Start, Exit };
+
+  void accept_client() {
+    io::Descriptor accepted(accept4(listener_->fd(), nullptr, nullptr, SOCK_CLOEXEC));
+    if (accepted.get() < 0 || clients_.size() >= kClientsMax) return;
+    const auto client = clients_.emplace(clients_.end());
+    client->socket.emplace(loop_, std::move(accepted), [this, client] {
+      Ask order = Ask::Nothing;
+      const ssize_t count = recv(client->socket->fd(), &order, sizeof order, 0);
+      if (count < 0 && errno == EAGAIN) return;
+      if (count <= 0) return static_cast<void>(clients_.erase(client));
+      ++client->orders;
+      if (order == Ask::Nothing || then_ == Then::Exit) return report_to(*client);
+      carry_out(order);
+      report();
+    });
+  }
+
+  void carry_out(Ask order) {
+    first_start_.stop();
+    if (order == Ask::Stop) stop(Then::Rest, kOrderedStopWithin);
+    if (order == Ask::Kill && is_stopping()) stop(then_, core::Duration{0});
+    if (order == Ask::Restart || (order == Ask::Start && facts_.active != "active")) {
+      stop(Then::Start, kOrderedStopWithin);
+    }
+  }
+
+  void read_line() {
+    char byte = 0;
+    const bool is_open = read(line_->fd(), &byte, 1) > 0;
+    if (!is_open) line_.reset();
+    first_start_.stop();
+    stop(Then::Exit, is_open ? kLastStopWithin : core::Duration{0});
+  }
+
+  void start() {
+    std::vector<char*> argv;
+    argv.reserve(command_.size() + 1);
+    for (std::string& word : command_) argv.push_back(word.data());
+    argv.push_back(nullptr);
+    const std::string failure = "cannot run " + printable(command_.front()) + ": ";
+    if (starts_ > 0) output_.say("Starting the engine again.");
+    facts_ = {.load = "loaded", .active = "active", .invocation = std::to_string(++starts_)};
+    facts_.how_to_start = "fettle restart NODE";
+    facts_.command = command_for_checks(command_);
+    began_ = io::Loop::now();
+    then_ = Then::Fail;
+    const pid_t pid = _Fork();
+    if (pid == 0) become_engine(argv, output_, failure);
+    if (pid > 0) {
+      facts_.pid = static_cast<std::uint32_t>(pid);
+      return;
+    }
+    output_.say(failure + std::strerror(errno));
+    main_ended(W_EXITCODE(EXIT_FAILURE, 0));
+  }
+
+  [[nodiscard]] bool is_stopping() const { return kill_at_ != core::kNever; }
+
+  void stop(Then then, core::Duration within) {
+    if (!is_stopping()) {
+      signal_descendants(within > core::Duration{0} ? SIGTERM : SIGKILL);
+      signal_descendants(SIGCONT);
+    }
+    then_ = then;
+    facts_.active = "deactivating";
+    facts_.job = then != Then::Fail;
+    kill_at_ = std::min(kill_at_, io::Loop::now() + within);
+    sweep_.start(core::Duration{0}, [this] { sweep(); });
+  }
+
+  /// Reaps children, and goes on with a stop. The kill is repeated, since a process may fork.
+  void sweep() {
+    int status = 0;
+    pid_t ended = 0;
+    while ((ended = waitpid(-1, &status, WNOHANG | __WALL)) > 0) {
+      if (std::cmp_equal(ended, facts_.pid)) main_ended(status);
+    }
+    if (!is_stopping()) return;
+    const bool none_is_left = ended < 0;
+    if (none_is_left || io::Loop::now() >= kill_at_ + kKilledWithin) return stopped();
+    if (io::Loop::now() >= kill_at_) signal_descendants(SIGKILL);
+    sweep_.start(kSweepEvery, [this] { sweep(); });
+  }
+
+  void main_ended(int status) {
+    exit_code_ = exit_code_of(status);
+    facts_.pid = 0;
+    facts_.end = WIFEXITED(status) ? "exit code " + std::to_string(exit_code_)
+                                   : "killed by signal " + std::to_string(WTERMSIG(status));
+    if (!is_stopping()) stop(Then::Fail, core::Duration{0});
+    report();
+  }
+
+  void stopped() {
+    kill_at_ = core::kNever;
+    output_.drain();
+    facts_.pid = 0;
+    facts_.job = false;
+    facts_.told_to_stop = then_ != Then::Fail;
+    facts_.active = facts_.told_to_stop ? "inactive" : "failed";
+    if (then_ == Then::Exit) return exit_with(0);
+    if (then_ == Then::Fail && starts_ == 1) check_first_start();
+    if (then_ == Then::Start) start();
+    report();
+  }
+
+  /// fettled restarts no node that has never been healthy. That verdict may be on its way.
+  void check_first_start() {
+    constexpr core::Duration kVerdictWithin = std::chrono::seconds(3);
+    const bool is_watched = access(paths_.spec().c_str(), F_OK) == 0;
+    first_start_.start(is_watched ? kVerdictWithin : core::Duration{0}, [this] {
+      if (access(paths_.was_healthy().c_str(), F_OK) == 0) return;
+      output_.say("The engine ended before it was healthy: " + facts_.end + "." +
+                  (exit_code_ == 0 ? " The command must stay in the foreground." : ""));
+      exit_with(std::max(exit_code_, EXIT_FAILURE));
+    });
+  }
+
+  void exit_with(int code) {
+    constexpr core::Duration kWritesWithin = std::chrono::seconds(2);
+    then_ = Then::Exit;
+    line_.reset();
+    exit_.start_repeating(kSweepEvery, [this, code, until = io::Loop::now() + kWritesWithin] {
+      if (output_.is_written() || io::Loop::now() >= until) std::_Exit(code);
+    });
+  }
+
+  void report() {
+    for (const Client& client : clients_) report_to(client);
+  }
+
+  /// A client that does not read loses its connection, and so knows that it has missed a change.
+  void report_to(const Client& client) {
+    facts_.age = io::Loop::now() - began_;
+    const std::string message = io::to_message({facts_, output_.log(), client.orders});
+    const int to = client.socket->fd();
+    if (send(to, message.data(), message.size(), MSG_NOSIGNAL) < 0) shutdown(to, SHUT_RDWR);
+  }
+
+  std::vector<std::string> command_;
+  Paths paths_;
+  core::UnitFacts facts_;
+  std::uint64_t starts_ = 0;
+  core::Time began_;
+  int exit_code_ = 0;  // of the last main process
+  Then then_ = Then::Fail;
+  core::Time kill_at_ = core::kNever;  // kNever: no stop is under way
+  io::Loop loop_;
+  EngineOutput output_{loop_};
+  io::Timer sweep_{loop_}, first_start_{loop_}, exit_{loop_};
+  io::Signals children_{loop_, {SIGCHLD}, [this](int /*number*/) { sweep(); }};
+  std::optional<io::Watched> line_, listener_;
+  std::list<Client> clients_;
+};
+
+}  // namespace
+
+void run_engine_parent(const std::vector<std::string>& command, const Paths& paths,
+                       io::Descriptor line) {
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  EngineParent parent(command, paths, std::move(line));
+  const Status ran = parent.run();
+  if (!ran) std::fprintf(stderr, "The engine was not started: %s\n", ran.error().what.c_str());
+  std::_Exit(EXIT_FAILURE);
+}
+
+void signal_descendants(int number) {
+  for (const pid_t pid : io::processes_below(getpid())) kill(pid, number);
+}
+
+int exit_code_of(int wait_status) {
+  constexpr int kSignalled = 128;
+  return WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : kSignalled + WTERMSIG(wait_status);
+}
+
+}  // namespace fettle::cli::up

@@ -1,0 +1,138 @@
+#include "cli/up/read_options.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+
+#include "base/text.h"
+#include "cli/setup/named_servers.h"
+#include "cli/setup/plan.h"
+#include "cli/up/engine_command.h"
+#include "cli/up/folder.h"
+#include "cli/up/port_claims.h"
+#include "io/loop/files.h"
+#include "io/loop/service.h"
+#include "io/net/whereabouts.h"
+#include "spec/document.h"
+
+namespace fettle::cli::up {
+namespace {
+
+/// The gateway would only log that it cannot write there.
+Result<std::string> open_access_log(const std::string& path) {
+  if (path.empty()) return path;
+  const int flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK;
+  const io::Descriptor file(open(path.c_str(), flags, S_IRUSR | S_IWUSR));
+  if (file.get() < 0) {
+    return fail(Code::Invalid, io::system_error("--access-log " + printable(path)).error().what);
+  }
+  std::error_code ignored;
+  return std::filesystem::absolute(path, ignored).string();
+}
+
+bool is_in_path(const std::string& name) {
+  const char* path = std::getenv("PATH");
+  return std::ranges::any_of(
+      setup::split(path == nullptr ? "" : path, ":"),
+      [&](const std::string& folder) { return access((folder + "/" + name).c_str(), X_OK) == 0; });
+}
+
+/// `fettle up -- gpu1:8000` named a server before `--` could begin a command, and still does.
+bool names_server(const std::string& word) {
+  const auto urls = spec::read_server_urls({word});
+  if (!urls || word.contains(':')) return urls.has_value() || word.contains("://");
+  if (word.contains('/') || is_in_path(word)) return false;
+  const std::string& host = urls->front().address.host;
+  return !io::look_up_names({host})[host].empty();
+}
+
+Status read_servers(const Options& options, Settings& settings) {
+  std::vector<std::string> urls = options.urls;
+  const std::vector<std::string>& rest = options.after_dashes;
+  if (urls.empty() && rest.empty()) {
+    return fail(Code::Invalid,
+                "A URL or a command is required: `fettle up http://gpu1:8000`, or `fettle up -- "
+                "vllm serve MODEL`.");
+  }
+  std::ranges::copy(
+      rest,
+      std::back_inserter(!rest.empty() && names_server(rest.front()) ? urls : settings.command));
+  FETTLE_TRY(settings.urls, spec::read_server_urls(urls));
+  if (settings.command.empty()) {
+    FETTLE_TRY(settings.urls, setup::resolve_servers(settings.urls, settings.listen));
+    return {};
+  }
+  const std::string host = io::host_name();
+  settings.engine_node = setup::name_from("engine-" + host.substr(0, host.find('.')));
+  for (const spec::ServerUrl& url : settings.urls) {
+    if (settings.urls.size() > 1 || url.address.port == 0) {
+      return fail(Code::Invalid, "A command takes at most one URL, with the engine's port.");
+    }
+    const std::string ip = url.address.host == "localhost" ? "127.0.0.1" : url.address.host;
+    if (try_to_bind({ip, url.address.port}) == EADDRINUSE) {
+      return fail(Code::Conflict, "Another program listens at " + url.url() + ". Stop it first.");
+    }
+  }
+  if (options.listen_is_given &&
+      value_in_command(settings.command, "--port") == std::to_string(settings.listen.port)) {
+    return fail(Code::Invalid, "--listen has the engine's own port. Give one of the two another.");
+  }
+  return check_command(settings.command);
+}
+
+/// The first key that the engine itself is given. Empty: none is known.
+std::string key_of_engine(const std::vector<std::string>& command) {
+  constexpr std::size_t kKeysBytesMax = 65536;
+  std::string keys = value_in_command(command, "--api-key");
+  if (keys.empty())
+    keys = io::read_file(value_in_command(command, "--api-key-file"), kKeysBytesMax).value_or("");
+  for (const char* name : {"VLLM_API_KEY", "LLAMA_API_KEY"}) {
+    if (const char* value = std::getenv(name); value != nullptr && keys.empty()) keys = value;
+  }
+  return keys.substr(0, keys.find_first_of(",\r\n"));
+}
+
+Status read_own_spec(const Options& options, Settings& settings) {
+  setup::Options receiver{.receiver = options.receiver, .receiver_kind = options.receiver_kind};
+  // With URLs alone, a variable that was set for `fettle setup` must not begin to send alerts.
+  const char* variable = settings.command.empty() ? nullptr : std::getenv("FETTLE_RECEIVER");
+  if (variable != nullptr && receiver.receiver.empty()) receiver.receiver = variable;
+  FETTLE_CHECK(setup::check_options(receiver));
+  settings.receiver_url = receiver.receiver;
+  settings.receiver_kind = setup::kind_of_receiver(receiver);
+  if (options.file.empty()) return {};
+  const auto text = io::read_file(options.file, spec::kFileBytesMax);
+  if (!text) return fail(Code::Invalid, "--file: " + printable(text.error().what));
+  settings.file = {options.file, *text};
+  return check_own_spec(settings);
+}
+
+}  // namespace
+
+Result<Settings> settings_of(const Options& options) {
+  Settings settings{.paths = paths_of_user(),
+                    .more_paths = options.paths,
+                    .gateway_memory = options.gateway_memory};
+  FETTLE_TRY(settings.listen, spec::read_listen_option("--listen", options.listen));
+  FETTLE_TRY(settings.api_key, setup::read_api_key(options.api_key_file));
+  FETTLE_TRY(settings.tls_ca, setup::absolute_ca(options.tls_ca));
+  Status servers = read_servers(options, settings);
+  if (!servers && !options.urls.empty() && !options.urls.front().empty() &&
+      is_in_path(options.urls.front())) {
+    servers.error().what += " If that is a command, put `--` before it.";
+  }
+  FETTLE_CHECK(servers);
+  if (settings.api_key.empty() && !settings.command.empty())
+    settings.api_key = key_of_engine(settings.command);
+  FETTLE_CHECK(read_own_spec(options, settings));
+  std::error_code ignored;
+  if (!options.api_key_file.empty()) {
+    settings.api_key_file = std::filesystem::absolute(options.api_key_file, ignored);
+  }
+  FETTLE_TRY(settings.access_log, open_access_log(options.access_log));
+  return settings;
+}
+
+}  // namespace fettle::cli::up

@@ -1,0 +1,173 @@
+#include "cli/up/supervisor.h"
+
+#include <fcntl.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+
+#include <array>
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+#include <optional>
+#include <thread>
+#include <utility>
+
+#include "cli/up/engine_parent.h"
+#include "io/host/proc_files.h"
+
+namespace fettle::cli::up {
+namespace {
+
+/// Replaces the arguments that `ps` shows. Otherwise `pkill -f vllm` would hit Fettle too, and
+/// every user could read the receiver's URL.
+void set_title(const std::string& title) {
+  std::size_t size = 0;
+  for (const std::string& word : io::arguments_of(getpid())) size += word.size() + 1;
+  if (size == 0) return;
+  std::memset(program_invocation_name, 0, size);
+  title.copy(program_invocation_name, size - 1);
+  prctl(PR_SET_NAME, title.substr(0, title.find(' ')).c_str());
+}
+
+sigset_t set_of_signals(const std::vector<int>& numbers) {
+  sigset_t set;
+  sigemptyset(&set);
+  for (const int number : numbers) sigaddset(&set, number);
+  return set;
+}
+
+/// Its name and the parent's lack "fettle", so that both outlive `pkill -9 fettle` and clean up.
+[[noreturn]] void run_guard(const Settings& settings, io::Descriptor line) {
+  setsid();
+  set_title("engine-guard");
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  const sigset_t children = set_of_signals({SIGCHLD});
+  sigprocmask(SIG_UNBLOCK, &children, nullptr);  // the stop signals stay blocked
+  const pid_t parent = fork();
+  if (parent == 0) {
+    set_title("engine-parent");
+    run_engine_parent(settings.command, settings.paths, std::move(line));
+  }
+  int status = W_EXITCODE(EXIT_FAILURE, 0);
+  if (parent < 0) std::perror("fork");
+  if (parent > 0) waitpid(parent, &status, 0);
+  if (WIFEXITED(status)) std::_Exit(exit_code_of(status));
+  for (const core::Time until = io::Loop::now() + kKilledWithin; io::Loop::now() < until;) {
+    const pid_t ended = waitpid(-1, nullptr, WNOHANG | __WALL);
+    if (ended < 0) break;
+    if (ended > 0) continue;
+    signal_descendants(SIGKILL);
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  }
+  std::fputs("fettle: The engine's parent was killed, and so was the engine.\n", stderr);
+  std::_Exit(exit_code_of(status));
+}
+
+class Supervisor {
+ public:
+  Supervisor(pid_t guard, io::Descriptor line, std::function<int(pid_t)> session)
+      : guard_(guard), line_(std::move(line)), run_session_(std::move(session)) {}
+
+  /// `signals` are blocked.
+  int run(const sigset_t& signals) {
+    while (guard_ != 0 || session_ != 0) {
+      if (session_ == 0 && !exit_code_ && io::Loop::now() >= session_due_) start_session(signals);
+      const timespec second{.tv_sec = 1};
+      const int number = sigtimedwait(&signals, nullptr, session_ == 0 ? &second : nullptr);
+      // A terminal that closes may cause several SIGHUP, and nobody means "at once" by them.
+      if (number > 0 && number != SIGCHLD && (number != SIGHUP || !exit_code_)) {
+        if (exit_code_) line_.reset();
+        stop(0);
+      }
+      reap();
+    }
+    return exit_code_.value_or(0);
+  }
+
+ private:
+  void start_session(const sigset_t& signals) {
+    session_due_ = io::Loop::now() + std::chrono::seconds(1);
+    const pid_t self = getpid();
+    const pid_t pid = fork();
+    session_ = std::max(pid, 0);
+    if (pid != 0) return;
+    setsid();  // or it would get each Ctrl-C twice
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != self) std::_Exit(EXIT_FAILURE);
+    set_title("fettle session");
+    line_.reset();
+    sigprocmask(SIG_UNBLOCK, &signals, nullptr);
+    const int code = run_session_(guard_);
+    std::fflush(nullptr);
+    std::_Exit(code);
+  }
+
+  /// The session ends first, because the gateway lets running requests finish.
+  void stop(int exit_code) {
+    exit_code_ = exit_code_.value_or(exit_code);
+    if (session_ != 0) {
+      kill(session_, SIGTERM);
+    } else if (write(line_.get(), "s", 1) < 0) {
+      line_.reset();
+    }
+  }
+
+  void reap() {
+    int status = 0;
+    for (pid_t ended = 0; (ended = waitpid(-1, &status, WNOHANG)) > 0;) {
+      if (ended == guard_) {
+        guard_ = 0;
+        line_.reset();
+        stop(exit_code_of(status));
+      } else if (ended == session_) {
+        session_ = 0;
+        if (WIFEXITED(status) || exit_code_) stop(exit_code_of(status));
+      }
+    }
+  }
+
+  pid_t guard_;
+  pid_t session_ = 0;
+  io::Descriptor line_;  // to the engine's parent
+  std::function<int(pid_t)> run_session_;
+  core::Time session_due_;
+  std::optional<int> exit_code_;  // nothing: it is not stopping
+};
+
+}  // namespace
+
+std::vector<int> stop_signals() {
+  struct sigaction hangup{};
+  sigaction(SIGHUP, nullptr, &hangup);
+  if (hangup.sa_handler == SIG_IGN) return {SIGINT, SIGTERM, SIGQUIT};
+  return {SIGINT, SIGTERM, SIGQUIT, SIGHUP};
+}
+
+Result<int> supervise(const Settings& settings, const std::function<int(pid_t guard)>& session) {
+  std::error_code failed;
+  if (std::filesystem::read_symlink("/proc/self", failed) != std::to_string(getpid())) {
+    return fail(Code::Io,
+                "/proc is not of this PID namespace, so the engine's processes cannot be told from "
+                "others. Mount it anew.");
+  }
+  set_title("fettle up");
+  std::signal(SIGCHLD, SIG_DFL);
+  sigset_t signals = set_of_signals(stop_signals());
+  sigaddset(&signals, SIGCHLD);
+  sigprocmask(SIG_BLOCK, &signals, nullptr);
+  std::array<int, 2> ends{};
+  if (pipe2(ends.data(), O_CLOEXEC) != 0) return io::system_error("pipe");
+  io::Descriptor parents_end(ends[0]), own_end(ends[1]);
+  std::fflush(nullptr);
+  const pid_t guard = fork();
+  if (guard < 0) return io::system_error("fork");
+  if (guard == 0) {
+    own_end.reset();
+    run_guard(settings, std::move(parents_end));
+  }
+  parents_end.reset();
+  return Supervisor(guard, std::move(own_end), session).run(signals);
+}
+
+}  // namespace fettle::cli::up

@@ -1,0 +1,153 @@
+// `fettle up -- COMMAND`, by a user without root: the engine is restarted with all of its processes, it outlives
+// each fault of Fettle's programs, and it never outlives `fettle up`. up_engines.test.js has real engines.
+'use strict';
+
+const assert = require('node:assert');
+const fs = require('node:fs');
+const path = require('node:path');
+const { eventually } = require('../../support/js/eventually.js');
+const { freePort } = require('../../support/js/scene.js');
+const { AS_USER, story } = require('../../support/js/up_user.js');
+
+const ENGINE = /^\S*node engine\.js/;
+const WORKER = /^sleep 600/;
+/** Its worker has a session of its own, no parent, and ignores SIGTERM. */
+const SCRIPT = `(trap '' TERM; setsid sleep 600 &); echo "in $PWD with $OWN and $2"; exec ${process.execPath} engine.js $1`;
+
+async function commandOf(user, port) {
+  fs.copyFileSync(require.resolve('../../support/js/reciting_server.js'), path.join(user.home, 'engine.js'));
+  return ['--', 'sh', '-c', SCRIPT, 'sh', String(port ?? await freePort()), '[1,2] --help'];
+}
+
+async function serving(user, args = []) {
+  const up = await user.up([...args, ...await commandOf(user)], { OWN: 'mine' });
+  await up.says(/is healthy/);
+  return up;
+}
+
+const noneLeft = (user) => eventually(() => assert.deepStrictEqual(user.processes(), []));
+
+story('a crash is repaired, the response goes on, and the worker ends with its engine', async (user) => {
+  const receiver = await user.receiver();
+  const up = await serving(user, ['--receiver', receiver.url]);
+  assert.ok(up.output.includes(`in ${user.home} with mine and [1,2] --help\n`), up.output);
+  assert.strictEqual(user.processes(/engine\.js|hook/).length, 1, 'only the engine shows its command');
+  await up.says(/now go on/);
+  await eventually(async () => assert.doesNotMatch(await user.fettle(0, ['doctor']), /cannot restart/));
+  await user.fettle(0, ['alert', 'test', 'oncall']);
+  assert.strictEqual(receiver.deliveries.length, 1);
+
+  const [worker] = user.processes(WORKER);
+  const chat = await user.heldChat();
+  process.kill(user.processes(ENGINE)[0], 'SIGKILL');
+  await user.isWhole(chat);
+  assert.deepStrictEqual(user.processes(WORKER).map((pid) => pid === worker), [false]);
+  await up.says(/is resolved/);
+  const [, incident] = /Incident (\d+) of engine-/.exec(up.output);
+  assert.match(await user.fettle(0, ['incidents', incident]), /with mine/, 'the log is evidence');
+
+  process.kill(-up.pid, 'SIGINT');
+  assert.strictEqual((await up.ended()).end, 0);
+  assert.deepStrictEqual(user.processes(), []);
+});
+
+story('the engine outlives fettled, the gateway and the session, and is repaired afterwards', async (user) => {
+  await serving(user);
+  const engine = user.processes(ENGINE);
+  for (const program of [/\/fettled /, /\/fettle-gateway /, /^fettle session/]) {
+    const isKeeper = (pid) => fs.readFileSync(`/proc/${pid}/comm`, 'utf8') === 'fettle-keeper\n';
+    const victim = user.processes(program).find((pid) => !isKeeper(pid));
+    process.kill(victim, 'SIGKILL');
+    await eventually(async () => {
+      assert.ok(user.processes(program).some((pid) => pid !== victim && !isKeeper(pid)));
+      assert.match(await user.fettle(0, ['status']), /inference is healthy/);
+      await user.isWhole(user.chat('hello'));
+    });
+  }
+  assert.deepStrictEqual(user.processes(ENGINE), engine);
+  process.kill(engine[0], 'SIGKILL');
+  await user.isWhole(user.chat('hello'));
+});
+
+story('no process outlives a kill of any process above the engine', async (user) => {
+  for (const victim of [/^fettle up/, /^engine-guard/, /^engine-parent/]) {
+    const up = await serving(user);
+    process.kill(user.processes(victim)[0], 'SIGKILL');
+    assert.notStrictEqual((await up.ended()).end, 0);
+    await noneLeft(user);
+  }
+});
+
+story('a first start says what it waits for, and its failure ends the command', async (user) => {
+  const up = await user.up(['--', 'sh', '-c', 'setsid sleep 600 & until [ -e go ]; do sleep 0.1; done; echo no such model >&2; exit 42']);
+  await up.says(/Waiting for the engine .*no port yet/);
+  fs.writeFileSync(path.join(user.home, 'go'), '');
+  assert.strictEqual((await up.ended()).end, 42);
+  assert.match(up.output, /no such model\nfettle: The engine ended before it was healthy: exit code 42/);
+  assert.deepStrictEqual(user.processes(), []);
+  assert.match(await user.fettle(1, ['up', '--', 'true']), /must stay in the foreground/);
+  assert.match(await user.fettle(127, ['up', '--', './missing']), /cannot run .\/missing: No such file/);
+  assert.match(await user.fettle(2, ['up', '--', '/usr/bin/docker', 'run', 'x']), /could not stop it/);
+  assert.match(await user.fettle(2, ['up', '--', 'A=1', 'vllm']), /Put A=... before `fettle`/);
+  assert.match(await user.fettle(2, ['up', '--receiver', 'nobody', '--', 'true']), /--receiver needs a URL/);
+});
+
+story('a planned restart is refused once the program is gone', async (user) => {
+  const script = path.join(user.home, 'start.sh');
+  fs.writeFileSync(script, '#!/bin/sh\nexec "$@"\n', { mode: 0o755 });
+  const up = await user.up(['--', './start.sh', ...(await commandOf(user)).slice(1)]);
+  const [, node] = await up.says(/(\S+) is healthy/);
+  fs.rmSync(script);
+  await up.says(/start.sh is missing/);
+  assert.match(await user.fettle(4, ['restart', node]), /start.sh is missing/);
+});
+
+story('URLs may still follow the two dashes', async (user) => {
+  const up = await user.up(['--', (await user.server()).url]);
+  await up.says(/restarts no node/);
+});
+
+story('a file adds probes and playbooks, and its mistakes show before the engine starts', async (user) => {
+  const write = (text) => fs.writeFileSync(path.join(user.home, 'own.yaml'), text);
+  write('version: 2\nprobes:\n  - {name: extra, kind: http, paht: /x}\n');
+  assert.match(await user.fettle(2, ['up', '--file', 'own.yaml', '--', 'echo', 'ran']), /^own\.yaml:3:.*paht[^\n]*\n$/);
+  write(`version: 2
+probes:
+  - {name: extra, kind: http, path: /v1/models}
+playbooks:
+  - name: own
+    mode: enforce
+    trigger: {services: [inference], verdict: down}
+    limits: {max_attempts: 3}
+    steps:
+      - {id: mark, action: exec.run, input: {command: [/usr/bin/touch, ${user.home}/ran]}}
+      - {id: restart, action: unit.restart}
+      - {id: well, action: wait.healthy}
+`);
+  const up = await serving(user, ['--file', 'own.yaml']);
+  assert.match(await user.fettle(0, ['nodes', /(\S+) is healthy/.exec(up.output)[1]]), /extra/);
+  process.kill(user.processes(ENGINE)[0], 'SIGKILL');
+  await up.says(/The playbook own runs/);
+  await user.isWhole(user.chat('hello'));
+  assert.ok(fs.existsSync(path.join(user.home, 'ran')));
+});
+
+if (AS_USER.length > 0) {
+  story("as a container's first process it yields port 8080, spares other processes, and ends at SIGTERM", async (user) => {
+    const container = ['unshare', '--pid', '--net', '--mount-proc', '--kill-child', 'sh', '-c',
+      `ip link set lo up; setpriv ${AS_USER.join(' ')} sleep 601 & exec "$@"`, 'sh'];
+    const up = user.start(['up', ...await commandOf(user, 8080)], {}, container);
+    await up.says(/is healthy/);
+    assert.match(up.output, /Send requests to +http:\/\/127.0.0.1:8081\/v1/);
+    process.kill(user.processes(ENGINE)[0], 'SIGKILL');
+    await up.says(/Starting the engine again[^]*is healthy/);
+    const [other] = user.processes(/^sleep 601/);
+    process.kill(other, 'SIGKILL');
+    await eventually(() => assert.ok(!fs.existsSync(`/proc/${other}`), 'it is reaped'));
+    const [first] = user.processes(/^fettle up/);
+    process.kill(first, 'SIGTERM');
+    await up.says(/Stopping/);
+    process.kill(first, 'SIGTERM');
+    assert.strictEqual((await up.ended()).end, 0);
+  });
+}
