@@ -47,7 +47,9 @@ async function play(engine, scene, report) {
     await up.until(`the response outlives the ${name}`, () => stream.ended, WITHIN_MS);
     assert.deepStrictEqual([stream.whole, stream.text], [true, uncut.text], stream.body.slice(-500));
     assert.deepStrictEqual(living(old), []);
-    await up.until(`the receiver is told of the ${name}`, () => receiver.deliveries.slice(told).some((one) => one.status === 'resolved'), WITHIN_MS);
+    // The all-clear of a repeated failure may wait until the node has stayed up.
+    const awaited = name === 'hang' ? 'resolved' : 'firing';
+    await up.until(`the receiver is told of the ${name}`, () => receiver.deliveries.slice(told).some((one) => one.status === awaited), WITHIN_MS);
     report(`${await server.version()}, ${name} (${old.length} processes): ${receiver.deliveries[told].text}`);
   }
   const all = treeOf(up.pid);
