@@ -165,7 +165,7 @@ story('bad input gets a clear error', async (user) => {
   const { url, port } = await user.server();
   const [free, uiPort] = [String(await freePort()), String(await freePort())];
   for (const [code, args, wanted] of [
-    [2, [], /url is required/],
+    [2, [], /A URL or a command is required/],
     [2, [`${url}/engines/v1`], /is not a server's URL: .* cannot reach a server under a prefix/],
     [2, ['--listen', 'gpu1', url], /--listen 'gpu1' is not valid/],
     [2, ['--listen', free, `http://localhost:${free}`], /where the gateway itself would listen/],
