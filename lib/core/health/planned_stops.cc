@@ -111,13 +111,13 @@ void follow_sign(const State& state, const ServiceSpec& service, PlannedStop& st
   stop.until = order ? kNever : state.now + std::max(patience, kPlannedGrace);
 }
 
-/// A node may serve and still be degraded by a script's warning. Its start explains that only
-/// until the probes have caught up, and not for all of `start_period`.
+/// A node may serve and still be degraded by a warning, such as a script's or that of a full disk.
+/// Its start explains that only until the probes have caught up, and not for all of `start_period`.
 void shorten_finished_start(const State& state, NodeState& node, Verdict verdict) {
-  constexpr Question kScript{FaultClass::Quality, From::Host};
   PlannedStop& stop = node.planned_stop;
-  const bool serves = verdict == Verdict::Degraded && node.cause_of == kScript &&
-                      node.start.life != 0 && node.start.phase == NodeStart::Phase::Over;
+  const bool is_warned = node.cause_of.from == From::Host || node.cause == Outcome::Warned;
+  const bool serves = verdict == Verdict::Degraded && is_warned && node.start.life != 0 &&
+                      node.start.phase == NodeStart::Phase::Over;
   if (state.level >= kGateTriggers && stop.starting && serves)
     stop.until = std::min(stop.until, state.now + kPlannedGrace);
 }

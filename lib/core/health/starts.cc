@@ -207,7 +207,7 @@ void follow_start(Applying& ap, const ServiceSpec& service, const std::string& n
   }
   follow_idleness(ap, node, verdict == Verdict::Down && processes.idle);
 
-  const bool wrong = ready && verdict == Verdict::Down && node.cause_of.from != From::Host &&
+  const bool wrong = ready && verdict == Verdict::Down && node.cause_of != kProcess &&
                      is_bad(answer_to(node, node.cause_of).verdict);
   if (!start.ordered && (serves || wrong || !lives || start.hangs)) end_gpu_turn(ap, node);
 }

@@ -405,6 +405,20 @@ TEST(GpuTurn, AGpuOnWhichANodeWasSeenCountsAfterItsExit) {
   EXPECT_EQ(host.restarts(), 1U);
 }
 
+TEST(GpuTurn, ANodeThatHasStartedOnAFaultyGpuGivesItAway) {
+  Host host(neighbours({{"a", {"0"}}, {"b", {"0"}}}));
+  ClassOpinion gpu{.question = kHardware, .grade = Verdict::Down, .outcome = Outcome::GpuFault};
+  gpu.host.remedy = Remedy::Reset;
+  host.says("m2", "a", gpu);
+  host.crashes("a");
+  host.spawns("a");
+  host.crashes("b");
+  EXPECT_EQ(host.restarts(), 0U);
+  host.returns("a");
+  EXPECT_EQ(host.node("a").verdict, Verdict::Down);
+  EXPECT_EQ(units_of(host, kRestartUnit), Names{"b.service"});
+}
+
 TEST(HealthyNode, EndsItsRestartsWaitForTheOldAddress) {
   Spec spec = slow_starters({"a", "b"});
   Host host(spec, std::nullopt);
