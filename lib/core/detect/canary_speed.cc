@@ -77,6 +77,11 @@ std::vector<const CanarySpeed::Node*> CanarySpeed::peers_of(const std::string& n
   return peers;
 }
 
+void CanarySpeed::loaded(const std::string& name, double requests, std::uint32_t observers) {
+  Node& node = nodes_[name];
+  node.load = std::max(0.0, node.slowdown >= kCrawlsAt ? requests - observers : requests);
+}
+
 bool CanarySpeed::crawls(const Sample& sample) {
   Node& node = nodes_[sample.node];
   Timing timing = timing_of(sample);

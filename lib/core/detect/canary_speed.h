@@ -39,10 +39,9 @@ class CanarySpeed {
 
   /// Forgets all other nodes, and the past of those whose number (DirectorWatch::versions) is new.
   void keep(const std::map<std::string, std::uint64_t>& versions);
-  /// The requests that run or wait there, by the engine's gauges.
-  void loaded(const std::string& node, double requests) {
-    nodes_[node].load = std::max(0.0, requests);
-  }
+  /// The requests that run or wait there, by the engine's gauges. A slow node nearly always holds a
+  /// canary of each of its `observers`, and those must not excuse its slowness.
+  void loaded(const std::string& name, double requests, std::uint32_t observers);
   /// A canary that passed, or timed out while the engine worked. True: it crawls.
   bool crawls(const Sample& sample);
   /// Findings::host_cause. It outlasts the cause, since observers see a recovery one by one.

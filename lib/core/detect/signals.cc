@@ -22,10 +22,12 @@ void Signals::watch(const std::vector<Watch>& watches) {
   std::set<std::string> nodes;
   std::map<std::string, std::map<std::string, std::uint64_t>> versions;  // by service and node
   options_.clear();
+  observers_.clear();
   for (const Watch& watch : watches) {
     const auto reader = std::ranges::find(watch.probes, kProgress, &ProbeSpec::question);
     if (reader != watch.probes.end()) options_[watch.node] = reader->options;
     nodes.insert(watch.node);
+    observers_[watch.node] = watch.turn.of;
     versions[watch.service][watch.node] = watch.version;
   }
   std::erase_if(engines_, [&](const auto& engine) { return !nodes.contains(engine.first); });
@@ -39,7 +41,7 @@ Outcome Signals::outcome(const std::string& service, const Question& question, c
   speeds_[service].observe(question, sample);
   if (is_progress(question) && seen == Outcome::Pass) {
     if (const auto counters = EngineCounters::in(sample.readings); counters.running) {
-      speeds_[service].loaded(sample.node, counters.requests());
+      speeds_[service].loaded(sample.node, counters.requests(), observers_[sample.node]);
     }
     return progress(sample);
   }

@@ -116,6 +116,7 @@ class Signals {
   std::map<std::string, Options> options_;     // by node: of the probe that reads its counters
   std::map<std::string, bool> in_vain_;        // by node: its newest canary got no answer in time
   std::map<std::string, CanarySpeed> speeds_;  // by service
+  std::map<std::string, std::uint32_t> observers_;  // by node: how many send canaries
 };
 
 }  // namespace fettle::core

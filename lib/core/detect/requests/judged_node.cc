@@ -106,6 +106,16 @@ bool JudgedNode::time(const Timing& timing, const BalancerSetting& setting) {
   return slowness_.timed(timing, of_peers(&JudgedNode::slowness_), setting.outlier.latency);
 }
 
+/// A canary whose stream stalled names no model. It is compared with those that passed, unless a
+/// user's long prompt may have held it up.
+void JudgedNode::time_canary(const Sample& canary, const BalancerSetting& setting) {
+  Timing timing = timing_of(canary);
+  if (timing.complete) canary_work_ = timing.of;
+  const bool ran_alone = progress_.running() == 0 && !may_run_ && table_.newest_end() < canary.at;
+  if (canary.outcome == Outcome::Crawls && ran_alone) timing.of = canary_work_.value_or(timing.of);
+  time(timing, setting);
+}
+
 std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const BalancerSetting& setting,
                                       ProbeCalls& calls, Time at) {
   const bool stands = found_.silence.level >= TestFinding::Suspect;
@@ -179,8 +189,7 @@ bool JudgedNode::probed(const Sample& sample, Outcome counted, const BalancerSet
   if (counted == Outcome::Pass && port_closed_.erase(sample.probe) > 0) begin_life(at);
   if (!sample.canary) return newly_fails;
   canaries_.take(sample, counted);
-  if (sample.outcome == Outcome::Pass || counted == Outcome::Crawls)
-    time(timing_of(sample), setting);
+  if (sample.outcome == Outcome::Pass || counted == Outcome::Crawls) time_canary(sample, setting);
   const bool fails = canaries_.worst(at)->says > CanaryRecord::Says::Passes;
   return fails || breaker_.is_open() || newly_fails;
 }

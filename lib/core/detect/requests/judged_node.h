@@ -75,6 +75,7 @@ class JudgedNode {
   void follow_standstill(Time now);
   void call_probes(ProbeCalls& calls, Time now) const;
   bool time(const Timing& timing, const BalancerSetting& setting);
+  void time_canary(const Sample& canary, const BalancerSetting& setting);
 
   std::string name_;
   std::uint64_t version_ = 0;   // DirectorWatch::versions
@@ -84,6 +85,7 @@ class JudgedNode {
   RequestTable table_;
   Progress progress_;
   CanaryRecord canaries_;
+  std::optional<Work> canary_work_;  // of the newest canary that passed
   SilenceTest silence_;
   SlownessTest slowness_;
   ResponseWatch responses_;

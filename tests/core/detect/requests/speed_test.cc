@@ -105,7 +105,7 @@ class Canaries : public testing::Test {
   /// `queued`: of its time, so much passes before the first token.
   bool ask(const std::string& node, Duration took, double load = 0, Duration queued = {}) {
     now = now + seconds(5);
-    speed.loaded(node, load);
+    speed.loaded(node, load, 3);
     speed.observe(kProgress, {.node = node, .at = now, .readings = {{"running", load}}});
     const Sample canary{.node = node,
                         .probe = "canary",
@@ -150,6 +150,12 @@ TEST_F(Canaries, ANodeCrawlsAtTenTimesItsPastUntilItIsFaster) {
   EXPECT_TRUE(rounds(100, 15 * kUsual, kUsual));
   EXPECT_TRUE(rounds(1, 5 * kUsual, kUsual));
   EXPECT_FALSE(rounds(1, 2 * kUsual, kUsual));
+}
+
+TEST_F(Canaries, UsersExcuseASlowNodeAndItsObserversCanariesDoNot) {
+  rounds(5, kUsual, kUsual);
+  EXPECT_FALSE(rounds(5, 15 * kUsual, kUsual, 4));
+  EXPECT_TRUE(rounds(1, 15 * kUsual, kUsual, 3));
 }
 
 TEST_F(Canaries, ASlowFirstOneIsNoPartOfThePast) {
