@@ -219,6 +219,10 @@ int check_status(const Common& common) {
     std::printf("UNKNOWN: no quorum has a view yet of%s\n", unknown.c_str());
     return kUnknown;
   }
+  if ((*status)["revision"] == 0) {
+    std::printf("UNKNOWN: no spec has been applied yet\n");
+    return kUnknown;
+  }
   const std::size_t services = (*status)["services"].size();
   std::printf("OK: %zu service%s, no open incident\n", services, services == 1 ? "" : "s");
   return 0;

@@ -70,7 +70,6 @@ async function boot(scene) {
   for (const { address } of NODES) await eventually(() => host.run('curl', '-sf', `${address}/health`));
   await host.run('dpkg', '-i', '/srv/fettle.deb');
   await host.run('systemctl', 'start', 'fettled');
-  await eventually(() => host.run('fettle', 'nodes', 'chat-a')); // a new member is ready before it has applied its spec
   await eventually(() => host.run('fettle', 'status', '--check'));
   return host;
 }
