@@ -12,6 +12,7 @@
 #include "io/loop/secrets.h"
 #include "io/loop/service.h"
 #include "spec/founding.h"
+#include "spec/takeover_files.h"
 
 namespace fettle::daemon {
 namespace {
@@ -67,8 +68,6 @@ core::MemberFacts facts_of(const MemberFiles& files, const std::string& incarnat
 }
 
 std::string fresh_incarnation() { return io::random_hex(16); }
-
-std::string voters_path(const spec::MemberFile& file) { return file.data_dir + "/voters"; }
 
 AgentConfig agent_config(const MemberFiles& files, const std::string& incarnation,
                          std::uint64_t generation, std::uint64_t seed) {
@@ -144,7 +143,7 @@ std::string api_for_others(const spec::MemberFile& file) {
 
 std::vector<wire::Voter> voters_heard_of(const spec::MemberFile& file) {
   constexpr std::size_t kBytesMax = 64U * 1024;
-  const auto bytes = io::read_file(voters_path(file), kBytesMax);
+  const auto bytes = io::read_file(spec::known_voters_path(file.data_dir), kBytesMax);
   if (!bytes) return {};
   return decode<std::vector<wire::Voter>>(*bytes).value_or(std::vector<wire::Voter>());
 }
@@ -236,7 +235,7 @@ void Member::keep_voters(const std::vector<wire::Voter>& voters) {
   auto written = std::make_shared<Status>();
   disk_->submit(
       work_loop_,
-      [written, path = voters_path(file_), bytes = encode(voters)] {
+      [written, path = spec::known_voters_path(file_.data_dir), bytes = encode(voters)] {
         *written = io::write_file_atomic(path, bytes, 0600);
       },
       [written] {

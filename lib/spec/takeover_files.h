@@ -10,6 +10,9 @@ inline std::string takeover_copy_path(const std::string& data_dir) {
   return data_dir + "/takeover-copy";
 }
 
+/// The voters that an agent was last told of: an encoded list of names, each with its address.
+inline std::string known_voters_path(const std::string& data_dir) { return data_dir + "/voters"; }
+
 /// The next host configuration, while a takeover is unfinished.
 inline std::string takeover_draft_path(const std::string& config) { return config + ".takeover"; }
 

@@ -9,7 +9,7 @@ const path = require('node:path');
 const { json } = require('node:stream/consumers');
 const zlib = require('node:zlib');
 const { eventually } = require('../support/js/eventually.js');
-const { BIN, FETTLE, FETTLED, READY_MS } = require('../support/js/scene.js');
+const { CLOCK_SHIM, FETTLE, FETTLED, READY_MS } = require('../support/js/scene.js');
 const { haproxyAnswers, haproxyConfig, startHaproxy } = require('../support/js/haproxy.js');
 const { request, untilAnswers } = require('../support/js/http.js');
 const { runToEnd } = require('../support/js/processes.js');
@@ -70,10 +70,9 @@ class Site {
 
   /** Sets the member's wall clock to `ms`, so that recorded silences and tokens never expire. */
   setClock(ms) {
-    const shim = process.env.FETTLE_CLOCK_SHIM || path.join(BIN, '../lib/libfettle-clock-shim.so');
-    assert.ok(fs.existsSync(shim), `${shim} is missing: ./dev build dev fettle-clock-shim`);
+    assert.ok(fs.existsSync(CLOCK_SHIM), `${CLOCK_SHIM} is missing: ./dev build dev fettle-clock-shim`);
     fs.writeFileSync(`${FOLDER}/clock`, BigInt64Array.of(BigInt(ms - Date.now()) * 1000000n));
-    this.environment = [`LD_PRELOAD=${shim}`, `FETTLE_CLOCK_FILE=${FOLDER}/clock`];
+    this.environment = [`LD_PRELOAD=${CLOCK_SHIM}`, `FETTLE_CLOCK_FILE=${FOLDER}/clock`];
   }
 
   /** The arguments of `env` that run fettled. */

@@ -38,7 +38,7 @@ Status ensure_folder(const std::string& path) {
 std::set<std::string> known_voter_hosts(const spec::MemberFile& member) {
   constexpr std::size_t kListBytesMax = 65'536;
   using Told = std::vector<std::pair<std::string, core::Address>>;
-  const auto bytes = io::read_file(member.data_dir + "/voters", kListBytesMax);
+  const auto bytes = io::read_file(spec::known_voters_path(member.data_dir), kListBytesMax);
   std::set<std::string> hosts;
   for (const auto& [name, address] : decode<Told>(bytes.value_or("")).value_or(Told()))
     hosts.insert(address.host);

@@ -14,6 +14,7 @@ const ROOT = path.join(__dirname, '../../..');
 const BIN = process.env.FETTLE_BIN_DIR || path.join(ROOT, 'build/dev/bin');
 const FETTLE = path.join(BIN, 'fettle');
 const FETTLED = path.join(BIN, 'fettled');
+const CLOCK_SHIM = process.env.FETTLE_CLOCK_SHIM || path.join(BIN, '../lib/libfettle-clock-shim.so');
 const MODEL_SERVER = path.join(ROOT, 'tests/system/trial/model_server.js');
 const READY_MS = 30000;
 const LOG_LINES = 20;
@@ -67,4 +68,4 @@ class Scene {
   }
 }
 
-module.exports = { Scene, ROOT, BIN, FETTLE, FETTLED, READY_MS, freePort, modelServer };
+module.exports = { Scene, ROOT, BIN, CLOCK_SHIM, FETTLE, FETTLED, READY_MS, freePort, modelServer };

@@ -5,7 +5,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { BootedSite } = require('../../support/js/booted_site.js');
 const { COMPLETIONS } = require('../../support/js/client.js');
-const { BIN } = require('../../support/js/scene.js');
+const { CLOCK_SHIM } = require('../../support/js/scene.js');
 const { addTestFiles } = require('../../support/js/systemd_host.js');
 
 /** Eight completions a second from ten addresses, half of them streamed. */
@@ -14,7 +14,6 @@ const USERS = { everyMs: 125, path: COMPLETIONS, addresses: 10, mix: [{}, { stre
 const TOKEN_MS = 12;
 /** In this time Fettle learns the nodes' baselines. */
 const WARM_UP_MS = 20000;
-const CLOCK_SHIM = path.join(BIN, '../lib/libfettle-clock-shim.so');
 
 /** Writes in place, because the shim has mapped the file. */
 const setClockAhead = (file, ms) => fs.writeFileSync(file, BigInt64Array.of(BigInt(ms) * 1_000_000n), { flag: 'r+' });

@@ -7,13 +7,12 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { request } = require('../../support/js/http.js');
 const { runToEnd } = require('../../support/js/processes.js');
-const { BIN } = require('../../support/js/scene.js');
+const { CLOCK_SHIM } = require('../../support/js/scene.js');
 const { SmallGroup } = require('../../support/js/small_group.js');
 const { Membership } = require('./membership.js');
 const { Service } = require('./service.js');
 
 const NETNS = path.join(__dirname, '../../support/netns.sh');
-const CLOCK_SHIM = path.join(BIN, '../lib/libfettle-clock-shim.so');
 const DATA_BYTES = 4 * 2 ** 30;
 const PAGE_BYTES = 4096;
 const FILL_TRIES_MAX = 50;
