@@ -28,6 +28,12 @@ async function assertGoesOn(site, release, recorded) {
   await site.untilOutOfTraffic(['chat-b']); // a person's isolation stays
 }
 
+/** For a release whose recording shows an availability by requests. The leader commits their count once a minute. */
+async function untilRequestsAreCounted(site, release) {
+  if (!fs.readFileSync(path.join(release, 'api.txt'), 'utf8').includes('.by_requests.availability: number')) return;
+  await site.until('/v1/slo/chat', ({ services }) => services[0].by_requests.requests > 0, 90000);
+}
+
 const releases = fs.readdirSync(__dirname, { withFileTypes: true }).filter((entry) => entry.isDirectory());
 assert.ok(releases.length > 0, 'no release is recorded');
 
@@ -56,6 +62,7 @@ for (const { name } of releases) {
       const site = await siteOf(scene, release);
       site.unpackData(path.join(release, 'data'));
       await startAndSettle(site);
+      await untilRequestsAreCounted(site, release);
       assertListKept(release, 'api', await survey.api(site));
       assertListKept(release, 'metrics', await survey.metrics(site));
     }));

@@ -134,12 +134,12 @@ class Site {
     return JSON.parse((await request({ port: API_PORT, path: '/v1/whoami', headers, timeoutMs: ANSWER_MS })).body);
   }
 
-  until(route, wanted) {
+  until(route, wanted, withinMs) {
     return eventually(async () => {
       const said = await this.get(route);
       assert.ok(wanted(said), `${route} is never ${wanted}: ${JSON.stringify(said)}`);
       return said;
-    });
+    }, withinMs);
   }
 
   /** The first body with this status that the webhook receiver got. */
