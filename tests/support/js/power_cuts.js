@@ -66,8 +66,9 @@ class Box {
     const { host } = this;
     const mac = (await host.run('cat', '/sys/class/net/eth0/address')).trim();
     await survivor.host.run('ip', 'neighbour', 'replace', host.address, 'lladdr', mac, 'dev', 'eth0', 'nud', 'permanent');
+    // A killed scope may be gone before its stop, which systemctl reports with code 5.
     const script = `ip address del ${host.address}/24 dev eth0; date +%s%3N
-      systemctl kill --signal=KILL "$@" 2>/dev/null; systemctl stop "$@"`;
+      systemctl kill --signal=KILL "$@" 2>/dev/null; systemctl stop "$@" || [ $? = 5 ]`;
     return Number(await host.run('sh', '-c', script, 'off', ...this.units, ...this.scopes));
   }
 
