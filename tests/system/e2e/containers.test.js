@@ -128,6 +128,7 @@ data_dir: /var/lib/${name}
 spec: [/${SPEC}]
 ${joins(name, `, api: "127.0.0.1:${7712 + i}", socket: /run/${name}.sock`)}`);
     }
+    fs.mkdirSync(path.join(tree, 'etc/systemd/system'), { recursive: true });
     fs.writeFileSync(path.join(tree, 'etc/systemd/system/member@.service'),
       '[Service]\nExecStart=/usr/sbin/fettled --config /etc/fettle/%i.yaml\n');
   },
