@@ -324,7 +324,8 @@ bool Judge::count(ProbeState& probe, const Sample& sample, Outcome seen, Outcome
     probe.hard_failures = 0;
     if (probe.grade == Verdict::Down && probe.outcome == Outcome::Timeout) {
       probe.grade = Verdict::Degraded;
-      probe.outcome = Outcome::Full;
+      // A timeout that the peers share counts as load (Findings::queued), and Full would not.
+      if (!may_be_full) probe.outcome = Outcome::Full;
       return true;
     }
   }
