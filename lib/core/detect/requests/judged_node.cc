@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "core/detect/outage/outage_judge.h"
+#include "core/model/hang_limits.h"
 
 namespace fettle::core {
 namespace {
@@ -335,7 +336,8 @@ void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& se
        .stands_since = peers_.empty() && !breaker_.is_open() ? kNever : stands_since_,
        .given_up_after = progress_.clients_gave_up(now) ? setting.given_up_after : Duration{0},
        .setting = setting,
-       .has_peers = !peers_.empty()},
+       .has_peers = !peers_.empty(),
+       .without_work = in_duration(silence_.in_work().seconds)},
       view);
   // Where clients stick, a server may hold their conversations, which a pause is not worth.
   const bool is_pause =
@@ -361,7 +363,13 @@ UserActivity JudgedNode::activity() const {
   activity.is_suspected =
       breaker_.is_open() || has_new_errors || (found_.silence.overdue && !peers_.empty());
   activity.silent_for = in_duration(silence_.for_users().seconds);
-  activity.stands_for = in_duration(silence_.in_work().unexplained());
+  // A picture's bytes may explain hours, but a hang is confirmed in time only with canaries.
+  const SilenceTest::Pause& pause = silence_.in_work();
+  Duration explains_at_most = found_.setting.hang_after / 2;
+  if (progress_.counters().heartbeat)
+    explains_at_most = std::min(explains_at_most, kHangsAfterNoProgress);
+  activity.stands_for =
+      std::max(in_duration(pause.unexplained()), in_duration(pause.seconds) - explains_at_most);
   if (activity.stands_for >= ResponseWatch::kChangeOfModelTakes) activity.next_model.reset();
   return activity;
 }

@@ -10,7 +10,8 @@
 namespace fettle::core {
 
 void PendingRequests::judged(std::optional<Outcome> cause, Time at) {
-  if (std::exchange(cause_, cause) != cause) cause_since_ = at;
+  const bool goes_on = cause_ == Outcome::NoProgress && cause == Outcome::Timeout;
+  if (std::exchange(cause_, cause) != cause && !goes_on) cause_since_ = at;
 }
 
 void PendingRequests::restarted(Time at) {
@@ -64,7 +65,8 @@ Pending PendingRequests::pending(const Poll& poll, bool may_run) const {
     return Pending::Hung;
   if (!poll.runs && !may_run && is_confirmed(poll)) return Pending::None;
   if (lately(missed_at) && !lately(poll.served_at)) return Pending::Unknown;
-  Time silent_since = std::min(cause_since_, poll.stands_since);
+  Time silent_since =
+      std::min({cause_since_, poll.stands_since, at - poll.without_work + kCanaryFailsWithin});
   for (const auto& [probe, row] : timeouts_) silent_since = std::min(silent_since, row.first);
   const Time still = std::max({silent_since, poll.served_at, missed_at});
   const Time until = had_time(at) ? at : ran_.value_or(at);

@@ -29,6 +29,8 @@ class PendingRequests {
   static constexpr Duration kOthersAskWithin = std::chrono::minutes(2);
   /// An engine notices only between two steps that a client has left, and a CPU's step is long.
   static constexpr Duration kDropsWorkWithin = std::chrono::seconds(20);
+  /// `hang_after` counts from a canary's timeout, but no later than this after the last work.
+  static constexpr Duration kCanaryFailsWithin = std::chrono::seconds(90);
   /// For so long after a poll that missed requests, nothing is known of those that do not move.
   static constexpr Duration kUnseenFor = std::chrono::seconds(10);
   /// A request that was sent just before the node left may take so long to reach the gauges.
@@ -45,7 +47,8 @@ class PendingRequests {
     Time stands_since = kNever;  // its requests have stood still since then
     Duration given_up_after{0};  // DirectorWatch's, if clients give up; else zero
     BalancerSetting setting;
-    bool has_peers = false;  // in traffic
+    bool has_peers = false;    // in traffic
+    Duration without_work{0};  // its requests have waited so long for any sign of work
   };
 
   /// The fault for which the group wants to know (DirectorWatch::unfit). Nothing: it does not.
