@@ -230,6 +230,8 @@ bool is_only_full(const State& state, IncidentId id) {
   const std::string& name = state.incidents.at(id).node;
   if (!state.nodes.contains(name)) return false;
   const NodeState& node = state.nodes.at(name);
+  // A recent response may have come just before another hang.
+  if (answer_to(node, kProgress).cause == Outcome::NoProgress) return false;
   return node.verdict == Verdict::Degraded && (node.cause == Outcome::Full || node.busy) &&
          (witness_of(state, name).answers || answer_to(node, kUsers).verdict == Verdict::Healthy);
 }

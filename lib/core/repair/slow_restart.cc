@@ -207,11 +207,13 @@ std::string slow_restart_outlook(const State& state, const std::string& name) {
     return "Its planned restart is under way or waits: `fettle runs " +
            std::to_string(run->id.value) + "`.";
   }
+  const NodeState& node = state.nodes.at(name);
+  if (node.verdict == Verdict::Down)
+    return "It is down now. For its repair: `fettle why " + name + "`.";
   if (const auto hold = slow_restart::why_not(state, name)) {
     return "Fettle does not restart it: " + hold->reason +
            ". To do: check its load and its log, or restart it.";
   }
-  const NodeState& node = state.nodes.at(name);
   const Outcome cause = is_bad(node.verdict) ? node.cause : Outcome::Pass;
   const char* condition = cause == Outcome::Full ? "it is five times slower, or idle with only 503,"
                           : cause == Outcome::Warned

@@ -57,7 +57,9 @@ void Forecasts::check(const core::State& state) {
       const Node& node = *nodes_.at(node_index(forecast.node));
       const bool made_progress =
           forecast.text.contains("unless it makes progress") && !node.stands();
-      if (node.is_sound() || made_progress || is_being_restarted(state, forecast.node))
+      const bool recovered = forecast.text.contains("unless it recovers") &&
+                             state.nodes.at(forecast.node).verdict != core::Verdict::Down;
+      if (node.is_sound() || made_progress || recovered || is_being_restarted(state, forecast.node))
         forecast.broken_at = core::kNever;
     }
     if (play_.now() < forecast.broken_at) continue;

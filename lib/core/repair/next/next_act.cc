@@ -273,7 +273,7 @@ NextAct of_intent(const State& state, const std::string& name, const Intent& rep
     case Rule::LastAnswers:
       return {What::Repair, hold.until,
               does + " once its requests have ended or a hang is proven, by " +
-                  time_of(state, hold.until) + " at the latest.",
+                  time_of(state, hold.until) + " at the latest, unless it recovers.",
               hold.until == node.hung_at ? "hang_after" : "drain_timeout"};
     case Rule::BackOff:
       return of_idle_start(state, node, hold.until).value_or(of_back_off(state, node, hold.until));
