@@ -26,7 +26,8 @@ class Sick {
                        .stands_since = stands_since,
                        .given_up_after = clients_give_up ? minutes(2) : minutes(0),
                        .setting = {.missed_at = missed, .hang_after = hang_after_},
-                       .has_peers = has_peers},
+                       .has_peers = has_peers,
+                       .without_work = now - std::min(now, last_work)},
                       view);
     return view.pending;
   }
@@ -38,6 +39,7 @@ class Sick {
   PendingRequests requests;
   Time moved, missed;
   Time stands_since = kNever;
+  Time last_work = kNever;
   bool clients_give_up = false;
   bool has_peers = false;
   Time now{Duration(minutes(60)).count()};
@@ -55,6 +57,20 @@ TEST(PendingRequests, ACanaryThatWaitedBehindAResponseProvesNothingOnceThatHasEn
   EXPECT_EQ(node.look(false), Pending::Running) << "that is of the requests before";
   node.probe(Outcome::Timeout, seconds(10));
   EXPECT_EQ(node.look(false), Pending::None);
+}
+
+TEST(PendingRequests, ACanaryThatCameLateDoesNotPostponeHangAfter) {
+  Sick node(Outcome::Timeout);
+  node.last_work = node.now - minutes(6);
+  EXPECT_EQ(node.look(true, minutes(5)), Pending::Running);
+  EXPECT_EQ(node.look(true, seconds(30)), Pending::Hung);
+}
+
+TEST(PendingRequests, HangAfterGoesOnWhenTheCanaryConfirmsCountersThatStand) {
+  Sick node(Outcome::NoProgress);
+  EXPECT_EQ(node.look(true, minutes(8)), Pending::Running);
+  node.requests.judged(Outcome::Timeout, node.now);
+  EXPECT_EQ(node.look(true, minutes(2)), Pending::Hung);
 }
 
 TEST(PendingRequests, ANodeHasTimeToDropTheWorkOfAClientThatGaveUp) {
