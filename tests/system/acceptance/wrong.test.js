@@ -83,10 +83,12 @@ async function prepareSite(scene, theCase) {
   for (const name of ['a', FAULTY, 'c']) nodes.push(await startNode(scene, name, original, theCase));
   // Long prompts are costly on a CPU, so a site with damaged weights gets no depth check.
   const depth = { interval: `${DEPTH_INTERVAL_S}s`, tokens_per_hour: relay ? 2000000 : 0 };
+  // At these engines the depth check would wait for ten minutes without users.
+  const canary = { name: 'canary', depth, ...(relay && { yields: false }) };
   return Site.prepare(scene, {
     nodes, cluster: {}, traffic: { hosts: ['m1'] },
     balancer: haproxy({ edit: (text) => text.replace(/timeout server \S+/, 'timeout server 10m') }),
-    service: { engine, model: { id: MODEL }, agreement, probes: expected && [{ name: 'canary', depth }] },
+    service: { engine, model: { id: MODEL }, agreement, probes: expected && [canary] },
   });
 }
 
