@@ -39,7 +39,11 @@ const cases = {
     steps: [[3, 'kill', 'a'], [4, 'start', 'a'], [13, 'kill', 'a'], [14, 'start', 'a'], [19.5, 'kill', 'b'], [28, 'start', 'b']],
   },
   polite_stop: { title: 'a node closes its port and finishes its responses', seconds: 18, steps: [[3, 'stop', 'a'], [12, 'start', 'a']] },
-  second_hang: { title: 'a node freezes while another is out', seconds: 38, steps: [[3, 'kill', 'a'], [12, 'freeze', 'b'], [32, 'thaw', 'b']] },
+  // No second node may be diverted, so every setup waits for its checks, and their phase decides a single run.
+  second_hang: {
+    title: 'a node freezes while another is out', seconds: 38, noise: 4,
+    steps: [[3, 'kill', 'a'], [12, 'freeze', 'b'], [32, 'thaw', 'b']],
+  },
   half_silent: { title: 'two of four nodes freeze', seconds: 30, nodes: 'abcd', steps: [[3, 'freeze', 'ab'], [23, 'thaw', 'ab']] },
   busy: { title: '/health of one node times out while it serves', seconds: 38, quiet: true, steps: [[3, 'busy', 'a'], [33, 'free', 'a']] },
   all_busy: { title: '/health of all nodes times out while they serve', seconds: 38, quiet: true, steps: [[3, 'busy', 'abc'], [33, 'free', 'abc']] },

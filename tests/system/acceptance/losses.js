@@ -34,11 +34,15 @@ function countLost(requests, history) {
   return { failed: lost.length - cut, cut, twice: requests.filter(({ takenBy }) => takenBy.length > 1).length };
 }
 
-/** Each run has, by setup, the figures of countLost() and its `messages`. */
-function judgeBeside({ quiet, alert }, runs) {
+/**
+ * Each run has, by setup, the figures of countLost() and its `messages`. `noise`: by how many failed requests two setups
+ * may differ by chance in one run. It grows as the root of the runs, so more runs expose a steady loss.
+ */
+function judgeBeside({ quiet, alert, noise = 0 }, runs) {
   for (const setup of ['fettle', 'both']) {
     for (const figure of ['failed', 'cut', 'twice']) {
-      const [count, allowed] = [total(runs, setup, figure), quiet || figure === 'twice' ? 0 : total(runs, 'alone', figure)];
+      const margin = figure === 'failed' ? Math.round(noise * Math.sqrt(runs.length)) : 0;
+      const [count, allowed] = [total(runs, setup, figure), quiet || figure === 'twice' ? 0 : total(runs, 'alone', figure) + margin];
       assert.ok(count <= allowed, `${setup}: ${count} requests ${figure}, and ${allowed} are allowed`);
     }
     for (const run of runs) {
