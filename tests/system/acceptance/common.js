@@ -5,7 +5,6 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { BootedSite } = require('../../support/js/booted_site.js');
 const { COMPLETIONS } = require('../../support/js/client.js');
-const { CLOCK_SHIM } = require('../../support/js/scene.js');
 const { addTestFiles } = require('../../support/js/systemd_host.js');
 
 /** Eight completions a second from ten addresses, half of them streamed. */
@@ -42,4 +41,4 @@ async function startTraffic(site, options, pollMs) {
   return { users, watch };
 }
 
-module.exports = { CLOCK_SHIM, TOKEN_MS, WARM_UP_MS, logAtEnd, prepareHost, setClockAhead, startTraffic };
+module.exports = { TOKEN_MS, WARM_UP_MS, logAtEnd, prepareHost, setClockAhead, startTraffic };

@@ -11,8 +11,9 @@ const { engineCommand } = require('../../support/js/engine/engine.js');
 const { MODEL, UNFIT } = require('../../support/js/engine/model.js');
 const { Events } = require('../../support/js/events.js');
 const { runToEnd } = require('../../support/js/processes.js');
+const { CLOCK_SHIM } = require('../../support/js/scene.js');
 const { Site } = require('../../support/js/site.js');
-const { CLOCK_SHIM, TOKEN_MS, WARM_UP_MS, logAtEnd, setClockAhead, startTraffic } = require('./common.js');
+const { TOKEN_MS, WARM_UP_MS, logAtEnd, setClockAhead, startTraffic } = require('./common.js');
 const { acceptance } = require('./runner.js');
 
 const FAULTY = 'chat-b';

@@ -7,9 +7,9 @@ const assert = require('node:assert');
 const fs = require('node:fs');
 const { haproxy } = require('../../support/js/balancers.js');
 const { engineCommand } = require('../../support/js/engine/engine.js');
-const { modelServer } = require('../../support/js/scene.js');
+const { CLOCK_SHIM, modelServer } = require('../../support/js/scene.js');
 const { skipWithoutRoot } = require('../../support/js/systemd_host.js');
-const { CLOCK_SHIM, TOKEN_MS, WARM_UP_MS, prepareHost, setClockAhead, startTraffic } = require('./common.js');
+const { TOKEN_MS, WARM_UP_MS, prepareHost, setClockAhead, startTraffic } = require('./common.js');
 const { acceptance } = require('./runner.js');
 
 const FAULTY = 'chat-b';

@@ -281,4 +281,4 @@ class Cluster {
   }
 }
 
-module.exports = { Cluster, CLOCK_SHIM };
+module.exports = { Cluster };
