@@ -337,8 +337,7 @@ void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& se
        .given_up_after = progress_.clients_gave_up(now) ? setting.given_up_after : Duration{0},
        .setting = setting,
        .has_peers = !peers_.empty(),
-       .without_work =
-           std::min(in_duration(silence_.in_work().seconds), now - progress_.newest().work)},
+       .without_work = in_duration(silence_.in_work().seconds)},
       view);
   // Where clients stick, a server may hold their conversations, which a pause is not worth.
   const bool is_pause =

@@ -65,7 +65,8 @@ Pending PendingRequests::pending(const Poll& poll, bool may_run) const {
     return Pending::Hung;
   if (!poll.runs && !may_run && is_confirmed(poll)) return Pending::None;
   if (lately(missed_at) && !lately(poll.served_at)) return Pending::Unknown;
-  Time silent_since = std::min(cause_since_, poll.stands_since);
+  Time silent_since =
+      std::min({cause_since_, poll.stands_since, at - poll.without_work + kCanaryFailsWithin});
   for (const auto& [probe, row] : timeouts_) silent_since = std::min(silent_since, row.first);
   const Time still = std::max({silent_since, poll.served_at, missed_at});
   const Time until = had_time(at) ? at : ran_.value_or(at);
@@ -91,7 +92,6 @@ void PendingRequests::describe(const Poll& poll, ServerView& view) {
   std::erase_if(timeouts_, [at](const auto& probe) {
     return at - probe.second.newest >= ProbeCheck::kProbeGoneAfter;
   });
-  cause_since_ = std::min(cause_since_, at - poll.without_work + kCanaryFailsWithin);
   view.pending = cause_ ? pending(poll, may_run) : Pending::Unknown;
   hung_ = view.pending == Pending::Hung;
 }

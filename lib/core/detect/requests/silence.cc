@@ -35,7 +35,7 @@ void SilenceTest::update(const Progress& node, Time now) {
   const double longest = std::max(work_.seconds, streams_.seconds);
   const Duration waited = std::max(waits.longest, unanswered.longest);
   follow(work_, waits.requests > 0 || left, newest.work, std::max(waited, unanswered.canaries));
-  in_all_ += waits.requests > 0 || left ? step : 0;
+  if (waits.requests > 0 || left) count_wait(step, now);
   in_all_ = std::max(std::min(in_all_, seconds_in(now - newest.work)), work_.seconds);
   follow(users_, waits.requests > 0 || left, newest.served, waited);
   // Neither a canary nor the engine's counters show that the tokens of a stream reach its client.
@@ -45,10 +45,18 @@ void SilenceTest::update(const Progress& node, Time now) {
   if (left || std::max(work_.seconds, streams_.seconds) < longest) limit_ = left ? 0 : HUGE_VAL;
 }
 
+/// Adds a wait of `seconds` to `in_all_`, without the part that it shares with earlier waits.
+void SilenceTest::count_wait(double seconds, Time until) {
+  if (until > counted_until_)
+    in_all_ += std::min(seconds, seconds_in(until - std::exchange(counted_until_, until)));
+}
+
 void SilenceTest::probed(const Sample& sample, Outcome counted, const Progress& node) {
   const Time at = sample.at + sample.latency;
   prepares_ = reading_in<bool>(sample.readings, kPreparing).value_or(prepares_);
   if (sample.canary && counted == Outcome::Nothing) rested_at_ = at;
+  if (sample.canary && counted == Outcome::Timeout && sample.at > node.newest().work)
+    count_wait(seconds_in(sample.latency), at);
   if (sample.from != From::Turn || sample.canary) return;
   readable_ = EngineCounters::of(sample).heartbeat.has_value();
   if (!sample.step.silent) counters_due_ = kNever;

@@ -64,13 +64,16 @@ class SilenceTest {
   [[nodiscard]] const Pause& for_users() const { return users_; }
 
  private:
+  void count_wait(double seconds, Time until);
   [[nodiscard]] bool shows_stall(const Progress& node, double step, bool sized, bool canary,
                                  Time now) const;
 
   Pause work_;  // the node's clock, which any work sets back
   Pause users_, streams_;
-  double in_all_ = 0;  // the seconds of `work_`, with those before Progress::excuse()
-  Time updated_;
+  /// The seconds since the last work in which a request or a canary waited. Unlike `work_`, it
+  /// outlasts Progress::excuse().
+  double in_all_ = 0;
+  Time counted_until_, updated_;
   /// The present pause has reached this limit. It is learned as no longer, or one hang would make
   /// the node patient. Zero: requests have left in a stall.
   double limit_ = HUGE_VAL;
