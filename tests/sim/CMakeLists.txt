@@ -48,6 +48,9 @@ add_executable(fettle-sim ${sim_sources} ${borrowed}
   $<TARGET_OBJECTS:fettle_store>)
 target_link_libraries(fettle-sim PRIVATE fettle_group_mutants fettle_gateway_mutants
   CLI11::CLI11 nlohmann_json::nlohmann_json SQLite::SQLite3 yaml-cpp)
+# The linker takes the first copy of a template, and those of fettle_spec are less optimised.
+target_link_options(fettle-sim PRIVATE
+  LINKER:--whole-archive,$<TARGET_FILE:fettle_core_mutants>,--no-whole-archive)
 
 # With little inlining, a debug build of these takes a little over half as long as with -O2.
 set(optimised $<$<CONFIG:Debug>:-O1>
