@@ -218,7 +218,8 @@ class Survivor {
     FETTLE_CHECK(recover());
     FETTLE_CHECK(io::rewrite_file(options_.config, new_.source.text));
     unlink(draft().c_str());
-    return set_aside(member().data_dir, {io::name_in_folder(copy_path()), "voters", "watches"});
+    const std::string voters = io::name_in_folder(spec::known_voters_path(member().data_dir));
+    return set_aside(member().data_dir, {io::name_in_folder(copy_path()), voters, "watches"});
   }
 
   Status keep_former_certificate() const {
