@@ -289,6 +289,37 @@ TEST(Stall, AFrozenNodeWhoseStreamTheGatewayHasMovedDoesNotStayBusy) {
   }
 }
 
+TEST(Stall, WaitsOfUsersAndCanariesAddUpAndCountOnceWhereTheyOverlap) {
+  Progress node;
+  SilenceTest silence;
+  Time now = Time{} + minutes(1);
+  node.worked(now);
+  const auto waited_after_canary = [&](std::uint64_t users) {
+    Sample canary;
+    canary.at = now;
+    canary.latency = minutes(1);
+    canary.canary = true;
+    canary.outcome = Outcome::Timeout;
+    ServerLook server;
+    server.running = users;
+    while (now < canary.at + canary.latency) {
+      now = now + seconds(1);
+      node.counted({}, server, now);
+      node.not_listed();
+      silence.update(node, now);
+    }
+    silence.probed(canary, canary.outcome, node);
+    node.probed(canary);
+    silence.update(node, now);
+    return silence.find(node, {}, 0, {}, true, now).in_all;
+  };
+  silence.update(node, now = now + seconds(1));
+  EXPECT_NEAR(waited_after_canary(1), 60, 0.5);
+  node.excuse();
+  now = now + minutes(10);
+  EXPECT_NEAR(waited_after_canary(0), 120, 0.5) << "idle time is no wait";
+}
+
 TEST(Stall, AnAttemptThatIsOvertakenBesideOtherWorkHasFailed) {
   RequestTable table;
   for (const bool works : {true, false}) {
