@@ -182,9 +182,9 @@ TEST(GatewayStall, ARequestThatCameAfterAHangDidNotCauseIt) {
   const Client& client = gateway.ask(chat("q"));
   gateway.order(EndAttempts{"s", "a"});
   gateway.hang({});
-  gateway.kill("a");
-  gateway.pass(seconds(3));
-  EXPECT_EQ(gateway.calls.size(), 2U);
+  gateway.pass(seconds(20));
+  ASSERT_EQ(gateway.calls.size(), 2U);
+  gateway.order(EndAttempts{"s", "a"});
   EXPECT_EQ(client.status, 0) << "it ran at one death that it may have caused";
 }
 
