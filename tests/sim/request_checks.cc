@@ -75,11 +75,21 @@ bool is_down_for_blocking(const core::NodeState& node) {
   });
 }
 
-/// The engine takes the results of its tasks first, and may begin a step before it reads opinions.
-bool has_results_and_opinions(const core::LogEntry* entry) {
+/// The engine takes the results of its tasks first, and may begin a step before it reads the rest.
+bool has_results_and_reports(const core::LogEntry* entry) {
   const auto* heard =
       entry == nullptr ? nullptr : std::get_if<core::command::Heard>(&entry->command);
-  return heard != nullptr && !heard->answers.empty() && !heard->opinions.empty();
+  return heard != nullptr && !heard->answers.empty() &&
+         !(heard->opinions.empty() && heard->directors.empty());
+}
+
+/// One report of the entry finds the node's port closed. A later one may find it open again.
+bool falls_by_refusal(const core::Applied& applied, const std::string& name) {
+  return std::ranges::any_of(applied.effects, [&](const core::Effect& effect) {
+    const auto* told = std::get_if<core::effect::Happened>(&effect);
+    return told != nullptr && told->event.node == name && told->event.kind == "verdict.changed" &&
+           told->event.value == "down" && told->event.reason.starts_with("connection refused");
+  });
 }
 
 /// Its restart waits for its requests.
@@ -160,7 +170,7 @@ void RequestChecks::applied(const core::Engine& engine, const core::Applied& app
   check_weights(engine, applied, diverted);
   for (const auto& [name, node] : state.nodes) {
     check_conviction(state, name);
-    check_hang(state, name);
+    check_hang(state, applied, name);
   }
   for (const core::Effect& effect : applied.effects) {
     const auto* perform = std::get_if<core::effect::Perform>(&effect);
@@ -168,8 +178,11 @@ void RequestChecks::applied(const core::Engine& engine, const core::Applied& app
     if (perform != nullptr && perform->task.action == "unit.restart") {
       const RunId run = perform->task.key.run;
       const std::string& node = state.runs.at(run).node;
-      const bool refused = has_results_and_opinions(entry) && past_.at(node).refused;
-      if (!retried_.contains(run) && !refused) check_restart(state, node);
+      const bool was_allowed = has_results_and_reports(entry) && past_.at(node).may_restart;
+      if (!retried_.contains(run) && !was_allowed && !may_restart(state, node)) {
+        broken(node + " is restarted without proof of a hang, while a request " +
+               (reports_.at(node).running ? "runs there" : "may run there"));
+      }
     } else if (told != nullptr && told->event.kind == "run.started") {
       check_repair(state, state.runs.at(told->event.run.value()));
     }
@@ -178,6 +191,7 @@ void RequestChecks::applied(const core::Engine& engine, const core::Applied& app
   for (const auto& [name, node] : state.nodes) {
     past_.at(name).verdict = node.verdict;
     past_.at(name).refused = refuses(node);
+    past_.at(name).may_restart = may_restart(state, name);
   }
 }
 
@@ -303,7 +317,8 @@ bool RequestChecks::has_proof_of_hang(const core::State& state, const std::strin
   return reports_.at(name).hung || (times_out && state.now - past_.at(name).waits_since >= needed);
 }
 
-void RequestChecks::check_hang(const core::State& state, const std::string& name) {
+void RequestChecks::check_hang(const core::State& state, const core::Applied& applied,
+                               const std::string& name) {
   const core::NodeState& node = state.nodes.at(name);
   const Reports& said = reports_.at(name);
   Past& past = past_.at(name);
@@ -311,7 +326,8 @@ void RequestChecks::check_hang(const core::State& state, const std::string& name
   if (!std::exchange(past.stalled, stalled) && stalled) ++counts_[Count::Stalls];
   const bool down = node.verdict == core::Verdict::Down;
   const bool by_users = node.cause_of == core::kUsers && node.cause == core::Outcome::NoProgress;
-  if (down && by_users && past.verdict != core::Verdict::Down && !said.hung) {
+  if (down && by_users && past.verdict != core::Verdict::Down && !said.hung &&
+      !falls_by_refusal(applied, name)) {
     broken(name + " is down because its users wait, without proof of a hang");
   }
   const bool passes = node.canary.how == core::CanaryStand::How::Passes;
@@ -338,18 +354,16 @@ void RequestChecks::check_hang(const core::State& state, const std::string& name
   if (drains && said.hung) broken(name + " is proven to hang, and its restart waits for requests");
 }
 
-void RequestChecks::check_restart(const core::State& state, const std::string& name) {
+bool RequestChecks::may_restart(const core::State& state, const std::string& name) const {
   const core::NodeState& node = state.nodes.at(name);
   const Reports& said = reports_.at(name);
   const bool down = node.verdict == core::Verdict::Down;
-  if (refuses(node) || has_proof_of_hang(state, name)) return;
+  if (refuses(node) || has_proof_of_hang(state, name)) return true;
   const bool in_traffic = node.admin == core::Admin::InService;
-  if (!said.running && (in_traffic ? said.counted : said.idle)) return;
+  if (!said.running && (in_traffic ? said.counted : said.idle)) return true;
   const bool may_be_writing = in_traffic && node.cause == core::Outcome::Timeout;
   const core::Time drained = past_.at(name).down_since + only_service(state).traffic.drain_timeout;
-  if (down && !may_be_writing && drained <= state.now) return;
-  broken(name + " is restarted without proof of a hang, while a request " +
-         (said.running ? "runs there" : "may run there"));
+  return down && !may_be_writing && drained <= state.now;
 }
 
 void RequestChecks::check_repair(const core::State& state, const core::Run& run) {

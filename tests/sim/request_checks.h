@@ -44,6 +44,7 @@ class RequestChecks {
     core::Time waits_since;  // it was last healthy, or a request ran there
     core::Time spared_until;
     bool refused = false;  // it was down, and its port or its process was gone
+    bool may_restart = false;
     bool convicted = false;
     bool overruled = false;  // convicted, but it serves another load balancer
     bool stalled = false;
@@ -61,8 +62,8 @@ class RequestChecks {
   void check_weights(const core::Engine& engine, const core::Applied& applied,
                      const Names& diverted);
   void check_conviction(const core::State& state, const std::string& name);
-  void check_hang(const core::State& state, const std::string& name);
-  void check_restart(const core::State& state, const std::string& name);
+  void check_hang(const core::State& state, const core::Applied& applied, const std::string& name);
+  bool may_restart(const core::State& state, const std::string& name) const;
   void check_repair(const core::State& state, const core::Run& run);
   bool has_proof_of_hang(const core::State& state, const std::string& name) const;
 
