@@ -136,7 +136,12 @@ std::size_t character_size(std::string_view text) {
   for (std::size_t i = 1; i < size; ++i) {
     if ((static_cast<unsigned char>(text[i]) & 0xc0U) != 0x80U) return 0;
   }
-  return size;
+  if (size < 3) return size;
+  // RFC 3629 forbids overlong forms, surrogates, and code points beyond U+10FFFF.
+  const auto second = static_cast<unsigned char>(text[1]);
+  const bool forbidden = (lead == 0xe0U && second < 0xa0U) || (lead == 0xf0U && second < 0x90U) ||
+                         (lead == 0xedU && second > 0x9fU) || (lead == 0xf4U && second > 0x8fU);
+  return forbidden ? 0 : size;
 }
 
 std::string json_part(std::string_view text) {
