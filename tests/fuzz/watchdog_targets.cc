@@ -1,4 +1,5 @@
 // Fuzz targets for an engine's log and slots, and for the commands and bodies of its repair.
+#include <algorithm>
 #include <array>
 #include <cmath>
 #include <nlohmann/json.hpp>
@@ -54,7 +55,10 @@ bool run_slots(std::string_view input) {
     progress.take(slots, now);
     const core::Time moved = progress.moved_at();
     progress.take(slots, now + std::chrono::seconds(1));
-    FETTLE_ASSERT(progress.moved_at() == moved);
+    // An old release counts no prompt tokens, and responds only when a step has ended.
+    const bool is_old =
+        std::ranges::any_of(slots, [](const core::Slot& slot) { return slot.busy && !slot.read; });
+    FETTLE_ASSERT((progress.moved_at() != moved) == is_old);
     core::Values readings;
     counters.add(std::array<const core::SlotProgress*, 1>{&progress}, readings);
     for (const auto& [name, value] : readings) {
