@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/text.h"
 #include "core/model/urls.h"
 
 namespace fettle::spec {
@@ -13,29 +14,6 @@ namespace {
 bool is_control(char c) {
   constexpr char kDelete = 0x7f;
   return (c >= 0 && c < ' ') || c == kDelete;
-}
-
-/// How many bytes the character at the head of `text` has; 0 if it is not UTF-8 (RFC 3629: also
-/// overlong forms, surrogates and what is beyond U+10FFFF).
-std::size_t character_bytes(std::string_view text) {
-  const auto byte = [&](std::size_t i) {
-    return i < text.size() ? static_cast<unsigned char>(text[i]) : 0U;
-  };
-  const auto continues = [&](std::size_t i) { return (byte(i) & 0xc0U) == 0x80U; };
-  const unsigned first = byte(0);
-  if (first < 0x80) return 1;
-  if (first >= 0xc2 && first < 0xe0) return continues(1) ? 2 : 0;
-  if (first >= 0xe0 && first < 0xf0) {
-    const bool overlong = first == 0xe0 && byte(1) < 0xa0;
-    const bool surrogate = first == 0xed && byte(1) >= 0xa0;
-    return !overlong && !surrogate && continues(1) && continues(2) ? 3 : 0;
-  }
-  if (first >= 0xf0 && first < 0xf5) {
-    const bool overlong = first == 0xf0 && byte(1) < 0x90;
-    const bool beyond = first == 0xf4 && byte(1) >= 0x90;
-    return !overlong && !beyond && continues(1) && continues(2) && continues(3) ? 4 : 0;
-  }
-  return 0;
 }
 
 std::string hex(char c) {
@@ -130,7 +108,7 @@ std::optional<BadText> bad_text(std::string_view text) {
     if (is_control(c) && c != '\n' && c != '\r' && c != '\t') {
       return BadText{at, "the control character 0x" + hex(c)};
     }
-    const std::size_t bytes = character_bytes(text);
+    const std::size_t bytes = character_size(text);
     if (bytes == 0) return BadText{at, "the byte 0x" + hex(c) + ": the file is not UTF-8"};
     text.remove_prefix(bytes);
     if (c == '\n') {
@@ -149,7 +127,7 @@ std::string shown(std::string_view whole) {
   std::string_view text = masked;
   std::string out;
   while (!text.empty()) {
-    const std::size_t bytes = std::max<std::size_t>(1, character_bytes(text));
+    const std::size_t bytes = std::max<std::size_t>(1, character_size(text));
     const bool control = is_control(text.front());
     const std::string piece =
         control ? "\\x" + hex(text.front()) : std::string(text.substr(0, bytes));
