@@ -22,7 +22,6 @@ set(serial
   receiver_faults  # an alert arrives within 5 s
   restart          # no request is lost under load
   soak             # detection times under load
-  trained_models   # the depth check shortens its prompt at a slow engine
   trial            # no request is lost under load
   trial_nginx      # likewise
   tutorial         # new requests succeed within 5 s of a power cut

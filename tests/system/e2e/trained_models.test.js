@@ -23,8 +23,9 @@ class Watched {
    * @param {Scene} scene
    * @param {string} engine
    * @param {Kind} kind
+   * @param {string} keys further keys of the service, each with its comma
    */
-  async start(scene, engine, kind) {
+  async start(scene, engine, kind, keys) {
     const port = await freePort();
     const model = copyModel(kind, path.join(scene.folder, 'model.gguf'));
     const flags = kind === 'rerank' ? ['--reranking'] : [];
@@ -39,7 +40,7 @@ class Watched {
       await server.ask('/api/embed', { model: MODEL, input: 'hi' });
     };
     const spec = `version: 1
-services: [{name: trained, engine: ${engine}, nodes: [{name: a, address: "127.0.0.1:${port}"}]}]\n`;
+services: [{name: trained, engine: ${engine}, ${keys} nodes: [{name: a, address: "127.0.0.1:${port}"}]}]\n`;
     this.group = await SmallGroup.make(scene, { spec, names: [MEMBER] });
     await this.group.start(MEMBER);
   }
@@ -77,12 +78,13 @@ services: [{name: trained, engine: ${engine}, nodes: [{name: a, address: "127.0.
  * @param {string} engine
  * @param {Kind} kind
  * @param {(watched: Watched) => Promise<void>} body
+ * @param {string} [keys] as for Watched.start()
  */
-function story(name, engine, kind, body) {
+function story(name, engine, kind, body, keys = '') {
   test(`${engine}: ${name}`, { timeout: 3 * WITHIN_MS, skip: unavailable(engine) || missingModel(kind) }, () =>
     Scene.play(async (/** @type {Scene} */ scene) => {
       const watched = new Watched();
-      await watched.start(scene, engine, kind);
+      await watched.start(scene, engine, kind, keys);
       await body(watched);
     }));
 }
@@ -102,10 +104,11 @@ for (const engine of ['llamacpp', 'ollama']) {
 }
 
 // The depth check waits for a node that has room. conda-forge's llama.cpp is too slow for that on a busy machine.
+// Its prompt may take an eighth of the canary's timeout, and one thread needs 10 s for 1,024 tokens.
 story('an instruction model recalls the number of the depth check', 'ollama', 'chat', async (watched) => {
   await watched.until(({ agreement }) => assert.ok(agreement.models[0]?.recalled_tokens >= 1024, JSON.stringify(agreement)));
   await watched.assertHealthy();
-});
+}, 'probes: [{name: canary, timeout: 4m}],');
 
 story('a reranker is recognised and healthy, and NaN is found', 'llamacpp', 'rerank', async (watched) => {
   await watched.assertHealthy();
