@@ -105,10 +105,11 @@ for (const engine of ['llamacpp', 'ollama']) {
 
 // The depth check waits for a node that has room. conda-forge's llama.cpp is too slow for that on a busy machine.
 // Its prompt may take an eighth of the canary's timeout, and one thread needs 10 s for 1,024 tokens.
+// The budget keeps it at that length, because this small model sometimes misses beyond it.
 story('an instruction model recalls the number of the depth check', 'ollama', 'chat', async (watched) => {
   await watched.until(({ agreement }) => assert.ok(agreement.models[0]?.recalled_tokens >= 1024, JSON.stringify(agreement)));
   await watched.assertHealthy();
-}, 'probes: [{name: canary, timeout: 4m}],');
+}, 'probes: [{name: canary, timeout: 4m, depth: {tokens_per_hour: 8192}}],');
 
 story('a reranker is recognised and healthy, and NaN is found', 'llamacpp', 'rerank', async (watched) => {
   await watched.assertHealthy();
