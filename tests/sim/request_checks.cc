@@ -361,6 +361,8 @@ bool RequestChecks::may_restart(const core::State& state, const std::string& nam
   if (refuses(node) || has_proof_of_hang(state, name)) return true;
   const bool in_traffic = node.admin == core::Admin::InService;
   if (!said.running && (in_traffic ? said.counted : said.idle)) return true;
+  // A run may outlast its verdict. Beside `idle`, Running only means that a probe is still awaited.
+  if (!down && !in_traffic && said.idle) return true;
   const bool may_be_writing = in_traffic && node.cause == core::Outcome::Timeout;
   const core::Time drained = past_.at(name).down_since + only_service(state).traffic.drain_timeout;
   return down && !may_be_writing && drained <= state.now;
