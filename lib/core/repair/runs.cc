@@ -498,9 +498,10 @@ void continue_run(Applying& ap, RunId id) {
     return closed ? attempt_closed(ap, run) : abandon_vain_start(ap, run);
   }
   if (run.cancelling && !is_halfway(run)) return finish_cancelled(ap, run);
-  const StepProgress& step = run.steps[run.step];
-  const bool retry_pending = step.state == StepState::Waiting && step.attempt > 0 &&
-                             step.next_attempt != kNever && step.next_attempt > ap.state.now;
+  const StepProgress* step = step_of(run);  // none once a dry run has passed over the last one
+  const bool retry_pending = step != nullptr && step->state == StepState::Waiting &&
+                             step->attempt > 0 && step->next_attempt != kNever &&
+                             step->next_attempt > ap.state.now;
   if (!retry_pending) advance(ap, run);
 }
 
