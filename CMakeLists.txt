@@ -69,6 +69,8 @@ elseif(FETTLE_SANITIZE STREQUAL "fuzzer")
   add_compile_options(-fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all
     -fno-sanitize=null,alignment,vptr,function,object-size,pointer-overflow -D_GLIBCXX_ASSERTIONS -O1)
   add_link_options(-fsanitize=address,undefined)
+elseif(CMAKE_BUILD_TYPE STREQUAL "Debug")
+  add_compile_options(-D_GLIBCXX_ASSERTIONS) # so that the tests fail where a release would abort
 endif()
 include(package/hardening.cmake)
 
