@@ -134,7 +134,8 @@ class Users {
   }
 
   assertNoneFailed() {
-    const failed = this.failed().map(({ server, said }) => `${server} ${said}`);
+    const failed = this.failed().map(({ server, said, at, end }) =>
+      `${server} ${said} (sent at ${new Date(performance.timeOrigin + at).toISOString()}, took ${Math.round(end - at)} ms)`);
     assert.ok(failed.length === 0, `${failed.length} of ${this.requests.length} requests failed:\n${failed.slice(0, 5).join('\n')}`);
   }
 }

@@ -19,6 +19,7 @@ async function restartUnderLoad(site, streamMs) {
   assert.strictEqual(run.state, 'succeeded', run.reason);
   for (const users of [short, streams]) {
     await users.finish();
+    if (users.failed().length > 0) console.error(await site.systemd.journal());
     users.assertNoneFailed();
   }
   const longestMs = Math.max(...streams.requests.map((one) => one.end - one.at));
