@@ -50,6 +50,15 @@ class Podman extends ContainerRuntime {
     return podman;
   }
 
+  /**
+   * Also fixes the bridge's MAC address, as newer versions of netavark do. Otherwise it changes when a container starts or
+   * stops, and the other containers lose the packets that are under way.
+   */
+  async startEngine(name, port, options) {
+    await super.startEngine(name, port, options);
+    await this.host.run('sh', '-ec', 'ip -brief link show type bridge | while read name _ mac _; do ip link set "$name" address "$mac"; done');
+  }
+
   /** How often the container was started, by Podman's own events. */
   async starts(name) {
     const events = await this.run('events', '--stream=false', '--filter', `container=${name}`,
