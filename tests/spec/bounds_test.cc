@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <ctime>
 #include <functional>
 
 #include "tests/spec/spec_files.h"
@@ -17,14 +18,14 @@ std::string times(std::size_t count, const std::function<std::string(std::size_t
 }
 
 /// Far above what it takes (also under a sanitizer), far below what quadratic work would take.
-constexpr std::chrono::seconds kSlow(40);
+constexpr std::clock_t kSlow = 40 * CLOCKS_PER_SEC;  // of CPU time
 
 class Bounds : public ::testing::Test {
  protected:
-  void TearDown() override { EXPECT_LT(std::chrono::steady_clock::now() - began_, kSlow); }
+  void TearDown() override { EXPECT_LT(std::clock() - began_, kSlow); }
 
  private:
-  std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
+  std::clock_t began_ = std::clock();
 };
 
 std::string nested(std::size_t depth) {
