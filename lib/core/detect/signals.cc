@@ -22,15 +22,17 @@ void Signals::watch(const std::vector<Watch>& watches) {
   std::set<std::string> nodes;
   std::map<std::string, std::map<std::string, std::uint64_t>> versions;  // by service and node
   options_.clear();
-  observers_.clear();
   for (const Watch& watch : watches) {
     const auto reader = std::ranges::find(watch.probes, kProgress, &ProbeSpec::question);
     if (reader != watch.probes.end()) options_[watch.node] = reader->options;
     nodes.insert(watch.node);
-    observers_[watch.node] = watch.turn.of;
+    // While a node is in doubt its observers take no turns, so the watch lacks their number.
+    std::uint32_t& observers = observers_[watch.node];
+    observers = watch.turn.called ? std::max(observers, watch.turn.of) : watch.turn.of;
     versions[watch.service][watch.node] = watch.version;
   }
   std::erase_if(engines_, [&](const auto& engine) { return !nodes.contains(engine.first); });
+  std::erase_if(observers_, [&](const auto& node) { return !nodes.contains(node.first); });
   std::erase_if(in_vain_, [&](const auto& canary) { return !nodes.contains(canary.first); });
   std::erase_if(speeds_, [&](const auto& speed) { return !versions.contains(speed.first); });
   for (const auto& [service, of_nodes] : versions) speeds_[service].keep(of_nodes);

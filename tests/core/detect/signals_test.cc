@@ -187,6 +187,23 @@ TEST(Signals, AFullEngineCrawlsIfItsLoadDoesNotExplainTheWait) {
   EXPECT_EQ(story.asks("a", seconds(20), Outcome::Timeout), Outcome::Crawls);
 }
 
+TEST(Signals, ObserversCanariesDoNotExcuseASlowNodeWhileTheyTakeNoTurns) {
+  Story story;
+  const auto watch_with = [&](Turn turn) {
+    std::vector<Watch> watches;
+    for (const char* node : {"a", "b", "c"})
+      watches.push_back({.service = "chat", .node = node, .turn = turn});
+    story.signals.watch(watches);
+  };
+  watch_with({.of = 3});
+  for (const char* node : {"a", "b", "c"}) story.asks(node, milliseconds(200));
+  watch_with({.called = true});
+  story.reads(engine(1, 3));
+  EXPECT_EQ(story.asks("a", seconds(4)), Outcome::Pass) << "they may be users' requests";
+  story.reads(engine(2, 3));
+  EXPECT_EQ(story.asks("a", seconds(4)), Outcome::Crawls);
+}
+
 TEST(Signals, ACanaryBehindLongPromptsFoundAFullEngineAlsoIfTwoLooksFellIntoOneStep) {
   Story story;
   for (const char* node : {"a", "b", "c"}) story.asks(node, milliseconds(100));
