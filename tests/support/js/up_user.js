@@ -9,6 +9,7 @@ const { test } = require('node:test');
 const { Request } = require('./client.js');
 const { ENGINE_PROGRAM, Engine } = require('./engine/engine.js');
 const { HELD_AT, HOLD, TEXT } = require('./engine/model.js');
+const { eventually } = require('./eventually.js');
 const { startReceiver } = require('./receiver.js');
 const { BIN, Scene, freePort } = require('./scene.js');
 
@@ -38,6 +39,11 @@ class User {
     this.home = home;
     this.folder = path.join(home, 'up');
     this.env = { PATH: process.env.PATH, FETTLE_UP_DIR: this.folder };
+    // The programs of a killed `fettle up` take a moment to end, and would write to the folder while it is removed.
+    scene.atEnd(() => eventually(() => {
+      for (const pid of this.children()) process.kill(pid, 'SIGKILL');
+      assert.deepStrictEqual(this.children(), []);
+    }));
   }
 
   /** `wrapper`: a command of root's that runs it. */
