@@ -83,7 +83,10 @@ const cases = {
     command: (node) => engineCommand({ ...node, tokenMs: TOKEN_MS }),
     fault: ({ site }) => site.scene.processes.signal(FAULTY, 'SIGSTOP'),
   },
-  slow: { title: 'a node that takes 20 times as long leaves', expected: 'out', seconds: 120, fault: ({ node }) => (node.speed /= 20) },
+  slow: {
+    title: 'a node that takes 20 times as long leaves', expected: 'out', seconds: 120, fault: ({ node }) => (node.speed /= 20),
+    warmUpMs: 60000, // the first canaries are slow while all sites start, and each observer needs a later one as its baseline
+  },
   stall: { title: 'a node whose streams stall leaves', expected: 'out', seconds: 120, fault: setFault('stall') },
   truncated: { title: 'a node whose responses break off leaves', expected: 'out', seconds: 60, fault: setFault('truncated') },
   // A trial or a canary may meet a burst by chance.
@@ -145,7 +148,7 @@ async function playRecovery({ site, users, watch, events }) {
 }
 
 async function play(scene, theCase, run) {
-  const { command, wrapper, story = playFault } = theCase;
+  const { command, wrapper, story = playFault, warmUpMs = WARM_UP_MS } = theCase;
   const site = await Site.prepare(scene, {
     command, engine: { tokenMs: TOKEN_MS }, balancer: haproxy({ shipped: true }),
     cluster: {}, traffic: { hosts: ['m1'] }, service: { engine: 'vllm', model: { id: MODEL } },
@@ -157,7 +160,7 @@ async function play(scene, theCase, run) {
   scene.atEnd(() => events.close());
   for (const { name, apiPort } of site.group.members) events.follow(name, apiPort);
   const traffic = await startTraffic(site);
-  await scene.bus.pass(WARM_UP_MS);
+  await scene.bus.pass(warmUpMs);
   await story({ site, node: site.node(FAULTY), events, ...traffic }, theCase, run);
 }
 
