@@ -123,8 +123,6 @@ endforeach()
 set(seeds 1000)
 if(FETTLE_SEEDS)
   set(seeds ${FETTLE_SEEDS})
-elseif(FETTLE_SANITIZE)
-  set(seeds 100) # a sanitizer looks for memory errors, and needs no statistics
 endif()
 add_test(NAME sim_fleets COMMAND fettle-sim-plain --output json --profile fleets --seeds 50)
 set_tests_properties(sim_fleets PROPERTIES LABELS sim TIMEOUT 900 COST 100)
