@@ -60,17 +60,15 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   list(APPEND FETTLE_ASAN_OPTIONS -fno-sanitize=null,alignment,vptr,function,object-size)
 endif()
 if(FETTLE_SANITIZE STREQUAL "address")
-  add_compile_options(${FETTLE_ASAN_OPTIONS} -D_GLIBCXX_ASSERTIONS)
+  add_compile_options(${FETTLE_ASAN_OPTIONS})
   add_link_options(-fsanitize=address,undefined)
 elseif(FETTLE_SANITIZE STREQUAL "thread")
   add_compile_options(-fsanitize=thread -O1)
   add_link_options(-fsanitize=thread)
 elseif(FETTLE_SANITIZE STREQUAL "fuzzer")
   add_compile_options(-fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all
-    -fno-sanitize=null,alignment,vptr,function,object-size,pointer-overflow -D_GLIBCXX_ASSERTIONS -O1)
+    -fno-sanitize=null,alignment,vptr,function,object-size,pointer-overflow -O1)
   add_link_options(-fsanitize=address,undefined)
-elseif(CMAKE_BUILD_TYPE STREQUAL "Debug")
-  add_compile_options(-D_GLIBCXX_ASSERTIONS) # so that the tests fail where a release would abort
 endif()
 include(package/hardening.cmake)
 
@@ -271,9 +269,9 @@ function(fettle_sanitize name)
   if(FETTLE_SANITIZE OR NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
     return()
   endif()
-  # The assertions find an index beyond a container's size, but within its capacity. Annotated vectors
-  # would too, but they need an instrumented GoogleTest.
-  target_compile_options(${name}_code PUBLIC ${FETTLE_ASAN_OPTIONS} -D_GLIBCXX_ASSERTIONS)
+  # The library's assertions find an index beyond a container's size, but within its capacity. Annotated
+  # vectors would too, but they need an instrumented GoogleTest.
+  target_compile_options(${name}_code PUBLIC ${FETTLE_ASAN_OPTIONS})
   target_link_options(${name} PRIVATE -fsanitize=address,undefined)
 endfunction()
 

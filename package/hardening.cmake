@@ -1,5 +1,6 @@
 # The compiler's usual protections, for every build but Debug. check_hardening.sh checks the result.
 if(CMAKE_BUILD_TYPE STREQUAL "Debug" OR FETTLE_SANITIZE)
+  add_compile_options(-D_GLIBCXX_ASSERTIONS) # so that the tests fail where a release would abort
   return()
 endif()
 set(FETTLE_HARDENED ON)
