@@ -337,13 +337,23 @@ bool Judge::count(ProbeState& probe, const Sample& sample, Outcome seen, Outcome
   const bool called = calls(probe);
   probe.looked = sample.at;
   probe.blind = 0;
+  probe.clear_since = is_failure(outcome) ? kNever : std::min(probe.clear_since, sample.at);
   const bool changed = nothing                    ? count_nothing(probe)
                        : outcome == Outcome::Pass ? count_pass(probe, sample)
                                                   : count_failure(probe, sample, outcome);
   return changed || was_blind || is_late(probe) != was_late || calls(probe) != called;
 }
 
+/// A process that was down stays so for most of the time that `rise` scheduled probes take. At a
+/// restart, alarms bring as many samples within milliseconds, while the other probes still have the
+/// good grades of the old process.
+bool Judge::rises_too_soon(const ProbeState& probe) {
+  return probe.grade == Verdict::Down && probe.spec.kind == "process" &&
+         probe.looked - probe.clear_since < probe.spec.interval * (probe.spec.rise - 1) * 3 / 4;
+}
+
 bool Judge::count_nothing(ProbeState& probe) {
+  if (rises_too_soon(probe)) return false;
   probe.passes = probe.failures = probe.hard_failures = probe.same = 0;
   probe.looks_bad = false;
   probe.grade = Verdict::Unknown;
@@ -361,7 +371,8 @@ bool Judge::count_pass(ProbeState& probe, const Sample& sample) {
   constexpr double kWeight = 0.2;
   const double seconds = seconds_in(sample.latency);
   probe.usual_seconds = std::lerp(probe.usual_seconds.value_or(seconds), seconds, kWeight);
-  if (probe.grade == Verdict::Healthy || probe.passes < probe.spec.rise) return first;
+  if (probe.grade == Verdict::Healthy || probe.passes < probe.spec.rise || rises_too_soon(probe))
+    return first;
   probe.grade = Verdict::Healthy;
   probe.outcome = Outcome::Pass;
   probe.grade_began = probe.streak_began;

@@ -119,6 +119,7 @@ class Judge {
     Time streak_began;               // first sample of the current streak of passes or failures
     Time grade_began;                // first sample of the streak that led to the grade
     Time doubts_began;               // users' requests have stood still since then, if `doubts`
+    Time clear_since = kNever;       // its first sample after the newest failure
     std::optional<Time> passed;      // its newest sample that did
     bool ever_passed = false;
     bool process_passed = false;  // since the node was last seen dead
@@ -166,6 +167,7 @@ class Judge {
   static bool forget_canaries(NodeState& node, const ProbeState& health);
   bool count(ProbeState& probe, const Sample& sample, Outcome seen, Outcome outcome,
              bool may_be_full);
+  static bool rises_too_soon(const ProbeState& probe);
   static bool count_nothing(ProbeState& probe);
   static bool count_pass(ProbeState& probe, const Sample& sample);
   static bool count_failure(ProbeState& probe, const Sample& sample, Outcome outcome);

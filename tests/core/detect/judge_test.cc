@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "core/model/host_probes.h"
+
 namespace fettle::core {
 namespace judge_test {
 
@@ -77,6 +79,21 @@ Verdict grade_of(const std::optional<Opinion>& opinion, FaultClass fault_class) 
     if (c.question.fault_class == fault_class) return c.grade;
   }
   return Verdict::Unknown;
+}
+
+TEST(Judge, ANewProcessIsNotHealthyBeforeItsPortWasProbed) {
+  // While the old process ends, its probe may have nothing to see.
+  for (const Outcome meanwhile : {Outcome::Exited, Outcome::Nothing}) {
+    Observer observer({default_host_probes().front()});
+    const auto grade_after = [&](Outcome outcome) {
+      observer.sees(outcome, "process");
+      return grade_of(observer.judge().table(observer.now()).at(0), kProcess.fault_class);
+    };
+    for (const Outcome outcome : {Outcome::NoProgress, meanwhile, Outcome::Pass, Outcome::Pass})
+      EXPECT_EQ(grade_after(outcome), Verdict::Down);
+    observer.wait(milliseconds(700));
+    EXPECT_EQ(grade_after(Outcome::Pass), Verdict::Healthy);
+  }
 }
 
 TEST(Judge, NamesTheProbeWhoseLooksLedToABadGrade) {

@@ -51,6 +51,7 @@ async function play(engine, scene, report) {
     assert.deepStrictEqual(living(old), []);
     // A bridged crash gets only a notice.
     await up.until(`the receiver is told that the ${name} is over`, () => receiver.deliveries.slice(told).some((one) => one.severity === 'info'), WITHIN_MS);
+    if (name === 'hang') assert.doesNotMatch(up.output, /Starting the engine again.*is healthy.*is down/s, 'the node counted as healthy during its restart');
     report(`${await server.version()}, ${name} (${old.length} processes): ${receiver.deliveries[told].text}`);
   }
   const all = treeOf(up.pid);
