@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cli/up/up.h"
+#include "core/model/model.h"
 #include "io/loop/descriptor.h"
 
 namespace fettle::cli::up {

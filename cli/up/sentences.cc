@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "cli/setup/words.h"
 #include "core/model/metrics_flag.h"
 
 namespace fettle::cli::up {

@@ -130,8 +130,8 @@ inline constexpr std::int64_t kOpinionTokens = 16;
 inline constexpr core::Duration kFinishWithin = std::chrono::seconds(30);
 
 /// The end of a process so soon after the proof of its hang is no second death.
-inline constexpr Duration kHungKilledWithin = std::chrono::minutes(1);
+inline constexpr core::Duration kHungKilledWithin = std::chrono::minutes(1);
 /// No new hang can be proven so soon after the last.
-inline constexpr Duration kSameHangWithin = std::chrono::seconds(10);
+inline constexpr core::Duration kSameHangWithin = std::chrono::seconds(10);
 
 }  // namespace fettle::gateway
