@@ -5,6 +5,7 @@ const assert = require('node:assert');
 const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
+const { eventually } = require('../support/js/eventually.js');
 const { Scene } = require('../support/js/scene.js');
 const { runToEnd } = require('../support/js/processes.js');
 const { LIST, assertServesByList, surveyGateway } = require('./gateway.js');
@@ -16,6 +17,8 @@ const survey = require('./survey.js');
 
 const LIMIT = { timeout: 180000 };
 const RECOVERY_GAP = 1000000;
+/** qemu-user lacks NETLINK_SOCK_DIAG, by which fettled finds the processes of a node without a unit. */
+const UNSEEN_METRICS = process.env.QEMU_LD_PREFIX ? ['fettle_node_cpu_cores{node}', 'fettle_node_resident_bytes{node}'] : [];
 
 /** The recorded state is there, its token is accepted, and a repair that the release began is finished. */
 async function assertGoesOn(site, release, recorded) {
@@ -64,7 +67,8 @@ for (const { name } of releases) {
       await startAndSettle(site);
       await untilRequestsAreCounted(site, release);
       assertListKept(release, 'api', await survey.api(site));
-      assertListKept(release, 'metrics', await survey.metrics(site));
+      // A node's CPU and memory appear once its processes were found.
+      await eventually(async () => assertListKept(release, 'metrics', [...await survey.metrics(site), ...UNSEEN_METRICS]));
     }));
 
   test(`${name}: a member goes on from its data directory, also after a second start`, LIMIT, () =>
