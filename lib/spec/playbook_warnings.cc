@@ -1,5 +1,7 @@
 #include "spec/playbook_warnings.h"
 
+#include <algorithm>
+
 #include "base/text.h"
 #include "core/model/expression.h"
 #include "core/model/host_report.h"

@@ -2,6 +2,7 @@
 
 #include <ranges>
 
+#include "core/health/observed.h"
 #include "core/model/playbook_traits.h"
 #include "core/repair/limits.h"
 #include "core/repair/matching.h"

@@ -1,5 +1,6 @@
 #include "core/repair/triggers.h"
 
+#include "core/health/observed.h"
 #include "core/health/panic.h"
 #include "core/model/playbook_traits.h"
 #include "core/repair/failures.h"
