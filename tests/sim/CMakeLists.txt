@@ -136,7 +136,7 @@ endif()
 fettle_sim_test(sim_noise --profile noise --seeds 2)
 math(EXPR other_days "${node_days} - 2")
 fettle_sim_test(sim_noise_more --profile noise --first-seed 3 --seeds ${other_days})
-set_tests_properties(sim_noise_more PROPERTIES TIMEOUT 14400) # 1,100 take 100 minutes of one core
+set_tests_properties(sim_noise_more PROPERTIES TIMEOUT 14400) # 1,100 take up to 160 minutes of one core
 
 # Below its fleet's capacity a healthy node is hardly ever `degraded`.
 foreach(load 0.5 0.8)

@@ -2,6 +2,8 @@
 // text of a file to the acts of the engine.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "core/driver/rehearsal.h"
 #include "core/model/line_pattern.h"
 #include "tests/spec/spec_files.h"
