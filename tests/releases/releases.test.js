@@ -5,7 +5,6 @@ const assert = require('node:assert');
 const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
-const { eventually } = require('../support/js/eventually.js');
 const { Scene } = require('../support/js/scene.js');
 const { runToEnd } = require('../support/js/processes.js');
 const { LIST, assertServesByList, surveyGateway } = require('./gateway.js');
@@ -67,8 +66,7 @@ for (const { name } of releases) {
       await startAndSettle(site);
       await untilRequestsAreCounted(site, release);
       assertListKept(release, 'api', await survey.api(site));
-      // A node's CPU and memory appear once its processes were found.
-      await eventually(async () => assertListKept(release, 'metrics', [...await survey.metrics(site), ...UNSEEN_METRICS]));
+      assertListKept(release, 'metrics', [...await survey.metrics(site), ...UNSEEN_METRICS]);
     }));
 
   test(`${name}: a member goes on from its data directory, also after a second start`, LIMIT, () =>

@@ -6,7 +6,8 @@
 // Degraded as the probe affects; Slow, Warned, Crawls, Full and Asleep never count towards Down.
 // CannotProbe counts neither way and ends no streak. A probe that affects nothing (Affects::None)
 // has no part in any opinion. What a look means beside others of the same node is for
-// core/detect/signals.h.
+// core/detect/signals.h. After Down, the passes of a `process` probe must also span some time
+// (rises_too_soon).
 //
 // Nothing takes back the grade: there is nothing to say. Full counts neither way, until the node
 // has given nothing else for kFullMax: then it is a failure, which degrades. That a director sees

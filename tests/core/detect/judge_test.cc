@@ -81,7 +81,7 @@ Verdict grade_of(const std::optional<Opinion>& opinion, FaultClass fault_class) 
   return Verdict::Unknown;
 }
 
-TEST(Judge, ANewProcessIsNotHealthyBeforeItsPortWasProbed) {
+TEST(Judge, ABurstOfPassesDoesNotMakeANewProcessHealthy) {
   // While the old process ends, its probe may have nothing to see.
   for (const Outcome meanwhile : {Outcome::Exited, Outcome::Nothing}) {
     Observer observer({default_host_probes().front()});
