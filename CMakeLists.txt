@@ -163,7 +163,7 @@ fettle_precompile(fettle_headers <filesystem> <nlohmann/json.hpp>)
 fettle_precompile(fettle_state_headers <filesystem> <nlohmann/json.hpp> OURS ${FETTLE_STATE_HEADERS})
 if(BUILD_TESTING)
   fettle_precompile(fettle_test_headers <filesystem> <nlohmann/json.hpp> <gtest/gtest.h>
-    OURS ${FETTLE_STATE_HEADERS})
+    OURS ${CMAKE_SOURCE_DIR}/tests/support/common_templates.h ${FETTLE_STATE_HEADERS})
   target_link_libraries(fettle_test_headers PRIVATE GTest::gtest)
 endif()
 
