@@ -162,6 +162,8 @@ set(FETTLE_STATE_HEADERS ${CMAKE_SOURCE_DIR}/lib/core/state/applying.h
 fettle_precompile(fettle_headers <filesystem> <nlohmann/json.hpp>)
 fettle_precompile(fettle_state_headers <filesystem> <nlohmann/json.hpp> OURS ${FETTLE_STATE_HEADERS})
 if(BUILD_TESTING)
+  # Put a new header first in its list. CMake gives the generated header the time of the first file,
+  # so existing build folders would miss one that is appended.
   fettle_precompile(fettle_test_headers <filesystem> <nlohmann/json.hpp> <gtest/gtest.h>
     OURS ${CMAKE_SOURCE_DIR}/tests/support/common_templates.h ${FETTLE_STATE_HEADERS})
   target_link_libraries(fettle_test_headers PRIVATE GTest::gtest)
