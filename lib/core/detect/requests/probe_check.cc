@@ -5,6 +5,19 @@
 #include "base/check.h"
 
 namespace fettle::core {
+namespace {
+
+/// The engine has just shown work, and no stream has stopped. So its slots may all be writing long
+/// unstreamed responses.
+bool works_silently(const Progress& progress, const SilenceTest& silence, Time now) {
+  const Progress::Waits& waits = progress.waits();
+  const Time worked = progress.newest().engine;
+  if (worked == Time{} || (waits.begun && waits.streams > 0)) return false;
+  return seconds_in(now - worked) <
+         std::max(SilenceTest::kPatienceSeconds, 2 * silence.in_work().longest.at(now));
+}
+
+}  // namespace
 
 bool ProbeCheck::probed(const std::string& probe, Outcome counted, Time at) {
   const bool passes = counted == Outcome::Pass || counted == Outcome::Nothing;
@@ -54,6 +67,7 @@ Evidence ProbeCheck::evidence(const Progress& progress, const SilenceTest& silen
   if (broke && (!served_new || newest.broke > newest.served)) return Evidence::Fails;
   if (usual_pause && !refuses_ && !FETTLE_MUTANT(judge_no_pause_explained))
     return Evidence::Answers;
+  if (works_silently(progress, silence, now)) return Evidence::None;
   const bool peer_served = seconds_in(now - peer_served_at) < pause.seconds;
   return progress.waits().requests > 0 && peer_served && pause.seconds >= patience ? Evidence::Waits
                                                                                    : Evidence::None;

@@ -33,7 +33,7 @@ class ProbesFail : public testing::Test {
                   .probe = "progress",
                   .outcome = Outcome::Pass,
                   .at = now,
-                  .readings = {{kHeartbeat, 7.0}, {kRunning, 1.0}, {kMemory, 0.5}},
+                  .readings = {{kHeartbeat, heartbeat}, {kRunning, 1.0}, {kMemory, 0.5}},
                   .from = From::Turn},
                  Outcome::Pass);
   }
@@ -43,7 +43,8 @@ class ProbesFail : public testing::Test {
     for (const Time end = now + length; now < end;) {
       now = now + milliseconds(200);
       for (const char node : serving) complete({node});
-      if (counters_stand) read_counters();
+      if (counters_move) ++heartbeat;
+      if (counters_stand || counters_move) read_counters();
       view = judge.polled(look, true, now).at("a");
     }
     return view;
@@ -54,7 +55,8 @@ class ProbesFail : public testing::Test {
   DirectorLook look{.process = "7", .requests = RequestsLook{}};
   Time now{Duration(minutes(60)).count()};
   std::uint64_t ids = 0;
-  bool counters_stand = false;  // of the first node
+  bool counters_stand = false, counters_move = false;  // of the first node
+  double heartbeat = 7;
 };
 
 TEST_F(ProbesFail, ThereIsEvidenceOnlyWhileTheyDo) {
@@ -71,6 +73,29 @@ TEST_F(ProbesFail, ANodeThatHangsAnswersForFiveSecondsAndThenWaits) {
   begin("a");
   EXPECT_EQ(after(seconds(4), "bc").evidence, Evidence::Answers);
   EXPECT_EQ(after(seconds(2), "bc").evidence, Evidence::Waits);
+}
+
+TEST_F(ProbesFail, AnUnstreamedResponseWaitsOnlyOnceTheCountersStop) {
+  counters_move = true;
+  after(seconds(10), "abc");
+  probe(Outcome::Timeout);
+  begin("a");
+  EXPECT_EQ(after(minutes(3), "bc").evidence, Evidence::None);
+  counters_move = false;
+  counters_stand = true;
+  EXPECT_EQ(after(seconds(6), "bc").evidence, Evidence::Waits);
+}
+
+TEST_F(ProbesFail, AStreamThatStopsWaitsAlthoughTheCountersMove) {
+  counters_move = true;
+  after(seconds(10), "abc");
+  begin("a");
+  for (int i = 0; i < 10; ++i) {
+    look.requests->running.back().answered += 1000;
+    after(milliseconds(200), "bc");
+  }
+  probe(Outcome::Timeout);
+  EXPECT_EQ(after(seconds(6), "bc").evidence, Evidence::Waits);
 }
 
 TEST_F(ProbesFail, WithoutAPeerThatServesAWaitProvesNothing) {
