@@ -13,7 +13,7 @@
 namespace fettle::daemon::released_files_test {
 namespace {
 
-constexpr const char* kFolder = "tests/releases/0.5.0/host_files";
+constexpr const char* kFolder = "tests/releases/b09fa649/host_files";
 
 std::string bytes_of(const std::string& path) { return io::read_file(path, 1U << 20U).value(); }
 

@@ -92,7 +92,7 @@ inline constexpr std::uint32_t kGateLeaderless = 4;
 /// Reasons and alerts say "node", "respond", "cluster" and "operator" (state/wording.h).
 inline constexpr std::uint32_t kGateVocabulary = 4;
 
-// Level 5: release 0.5.0.
+// Level 5: release 0.5.0, at commit b09fa649.
 /// Counters confirm a hang sooner where the time of a step is known (model/hang_limits.h).
 inline constexpr std::uint32_t kGateStepTimes = 5;
 
