@@ -144,7 +144,7 @@ class ProcessProbe final : public Probe {
     bool whole = true;
     bool nvidia = false;
     GpuUse amd = GpuUse::NoGpu;
-    memory_bytes_ = 0;
+    memory_bytes_ = mapped_bytes_ = 0;
     wraps_container_ = false;
     for (const auto& part : processes_->parts()) {
       const io::GroupUsage& usage = part->state().usage;
@@ -158,6 +158,7 @@ class ProcessProbe final : public Probe {
       sample.is_engine = sample.is_engine || usage.has_engine;
       sample.compiles = sample.compiles || usage.compiles;
       memory_bytes_ += usage.memory_bytes;
+      mapped_bytes_ += usage.mapped_bytes;
       wraps_container_ = wraps_container_ || usage.container_main != 0;
       if (!usage.details) continue;
       if (amd != GpuUse::Busy && usage.details->amd != GpuUse::NoGpu) amd = usage.details->amd;
@@ -321,6 +322,7 @@ class ProcessProbe final : public Probe {
     look.readings = {{"cpu", std::round(idle_.cores() * kSteps) / kSteps},
                      {"processes", static_cast<double>(processes_->pids().size())},
                      {"memory", static_cast<double>(memory_bytes_)},
+                     {"anonymous_memory", static_cast<double>(memory_bytes_ - mapped_bytes_)},
                      {"idle", std::chrono::floor<std::chrono::seconds>(idle_.idle_for())},
                      {core::kWaited, std::chrono::floor<std::chrono::seconds>(idle_.waited())},
                      {core::kPreparing, preparation_.explains_waiting()},
@@ -378,6 +380,7 @@ class ProcessProbe final : public Probe {
   core::Preparation preparation_;
   core::Time sampled_at_ = core::kNever;
   std::uint64_t memory_bytes_ = 0;
+  std::uint64_t mapped_bytes_ = 0;
   bool wraps_container_ = false;  // which may outlive the main process
   GpuUse gpu_use_ = GpuUse::Unknown;
 

@@ -250,6 +250,14 @@ std::uint64_t resident_bytes(const TaskStat& stat) {
   return stat.pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
+/// The part of the resident bytes that is backed by files or shared memory, such as mapped weights.
+std::uint64_t mapped_bytes(pid_t pid) {
+  constexpr std::size_t kStatmBytesMax = 256;
+  const std::string line = read_file(proc_folder(pid) + "/statm", kStatmBytesMax).value_or("");
+  const std::vector<std::string_view> pages = split_at(line, ' ');
+  return pages.size() > 2 ? resident_bytes({.pages = leading_number(pages[2])}) : UINT64_MAX;
+}
+
 void drop_visitors(std::map<pid_t, TaskStat>& stats, pid_t main) {
   std::map<pid_t, GroupMember> members;
   for (const auto& [pid, stat] : stats) members[pid] = {stat.parent, resident_bytes(stat)};
@@ -419,6 +427,7 @@ GroupUsage ProcessGroup::read(bool with_details) const {
     if (pid == main_ || pid == found.container_front) usage.main_cpu += from_ticks(stat.cpu_ticks);
     usage.disk_reads += stat.major_faults + bytes_read_from_disk(pid);
     usage.memory_bytes += resident_bytes(stat);
+    usage.mapped_bytes += std::min(mapped_bytes(pid), resident_bytes(stat));
     usage.stopped = usage.stopped || stat.state == 'T';
     usage.has_engine = usage.has_engine || (stat.is_engine && stat.state != 'Z');
     usage.compiles = usage.compiles || (stat.is_compiler && stat.state != 'Z');

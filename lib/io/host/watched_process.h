@@ -67,6 +67,7 @@ struct GroupUsage {
   core::Duration main_cpu{0};    // the part of the main process
   std::uint64_t disk_reads = 0;  // a sum that changes with each read from disk and major fault
   std::uint64_t memory_bytes = 0;
+  std::uint64_t mapped_bytes = 0;  // of those: files and shared memory
   bool stopped = false;     // a process is in state T
   bool compiles = false;    // a process is a compiler or a build tool
   bool has_engine = false;  // a process is one in which a known inference engine computes
