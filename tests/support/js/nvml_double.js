@@ -9,6 +9,8 @@ const { BIN } = require('./scene.js');
 
 const FOLDER = path.join(BIN, '../lib/nvml-double');
 const LIBRARY = path.join(FOLDER, 'libnvidia-ml.so.1');
+/** For keys such as `list_error`. */
+const NOT_SUPPORTED = 3;
 
 /** The reason to skip a test that needs the double, or false. */
 const missing = () =>
@@ -43,6 +45,21 @@ class NvmlDouble {
     this.write();
   }
 
+  /**
+   * Replaces a GPU's processes, and sets further `keys`. Each process is `{pid, kind, mib, percent}`, where `kind` is
+   * `compute` (the default), `graphics` or `mps`, and a `mib` of null is unknown. The GPU's load and memory are their sums.
+   */
+  setProcesses(index, processes, keys = {}) {
+    const list = (wanted) => processes.filter(({ kind = 'compute' }) => kind === wanted)
+      .map(({ pid, mib = 1024, percent = 0 }) => `${pid}:${mib ?? '-'}:${percent}`).join(',');
+    this.set(index, { pids: list('compute'), graphics: list('graphics'), mps: list('mps'), ...keys });
+  }
+
+  /** Sends an Xid as an event of NVML, and not to the kernel's log. */
+  xidEvent(index, code) {
+    this.set(index, { xids: [...(this.gpus[index].xids ?? []), code] });
+  }
+
   setLibrary(keys) {
     Object.assign(this.library, keys);
     this.write();
@@ -61,4 +78,4 @@ class NvmlDouble {
   }
 }
 
-module.exports = { NvmlDouble, LIBRARY, missing };
+module.exports = { NvmlDouble, LIBRARY, NOT_SUPPORTED, missing };
