@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "core/detect/gpu_judge.h"
+#include "core/detect/gpu_load.h"
 #include "io/loop/files.h"
 #include "io/loop/listeners.h"
 #include "io/loop/timer.h"
@@ -116,9 +117,10 @@ class Gpus::Reader {
            KernelLog::now() > patient_until_;
   }
 
-  [[nodiscard]] GpuUse use_of(const std::vector<pid_t>& pids) const {
-    if (has_driver() && child_ == nullptr) return GpuUse::Unknown;
-    return has_driver() ? known_.inventory.use_of(pids, KernelLog::now()) : GpuUse::NoGpu;
+  [[nodiscard]] GpuUse use_of(const std::vector<pid_t>& pids, bool holds_device) const {
+    if (!has_driver() && !holds_device) return GpuUse::NoGpu;
+    if (child_ == nullptr) return GpuUse::Unknown;
+    return core::gpu_use_of(known_.inventory, pids, holds_device, KernelLog::now());
   }
 
   [[nodiscard]] bool driver_mismatches() const { return mismatch_; }
@@ -135,8 +137,8 @@ class Gpus::Reader {
     return joined(obstacles, "; ");
   }
 
-  [[nodiscard]] core::GpuRivals rivals_of(const std::vector<pid_t>& pids) const {
-    return known_.inventory.rivals_of(pids, KernelLog::now());
+  [[nodiscard]] core::GpuRivals rivals_of(const std::vector<pid_t>& pids, bool holds_device) const {
+    return core::gpu_rivals_of(known_.inventory, pids, holds_device, KernelLog::now());
   }
 
   [[nodiscard]] std::vector<GpuHolder> holders_of(const std::vector<std::string>& gpus) const {
@@ -145,10 +147,11 @@ class Gpus::Reader {
       const auto is_it = [&](const std::string& name) {
         return name == std::to_string(gpu.last.index) || name == gpu.last.uuid;
       };
-      const auto holder = holders_.find(gpu.last.index);
-      if (holder != holders_.end() && holder->second.pid != 0 &&
-          (gpus.empty() || std::ranges::any_of(gpus, is_it)))
-        found.push_back(holder->second);
+      if (!gpu.last.processes || (!gpus.empty() && std::ranges::none_of(gpus, is_it))) continue;
+      const auto most = std::ranges::max_element(*gpu.last.processes, {}, &core::GpuProcess::bytes);
+      if (most != gpu.last.processes->end() && most->pid != 0 && most->bytes > 0U) {
+        found.push_back({gpu.last.index, most->pid, most->bytes.value_or(0)});
+      }
     }
     std::ranges::sort(found, std::greater{}, &GpuHolder::bytes);
     return found;
@@ -274,10 +277,6 @@ class Gpus::Reader {
 
   void receive(const NvmlMessage& message) {
     if (std::holds_alternative<NvmlReplaced>(message)) return try_new_library();
-    if (const auto* holder = std::get_if<GpuHolder>(&message)) {
-      holders_[holder->gpu] = *holder;
-      return;
-    }
     heard_at_ = KernelLog::now();
     if (const auto* start = std::get_if<NvmlStart>(&message)) {
       started_ = true;
@@ -320,7 +319,6 @@ class Gpus::Reader {
 
   HostContext& host_;
   GpuFile known_;
-  std::map<std::uint32_t, GpuHolder> holders_;  // by GPU
   std::string saved_;
   bool saving_ = false;
   std::unique_ptr<io::Worker> disk_;  // null without a driver
@@ -353,13 +351,15 @@ Gpus::~Gpus() = default;
 
 bool Gpus::has_driver() const { return reader_->has_driver(); }
 bool Gpus::is_settled() const { return reader_->is_settled(); }
-GpuUse Gpus::use_of(const std::vector<pid_t>& pids) const { return reader_->use_of(pids); }
+GpuUse Gpus::use_of(const std::vector<pid_t>& pids, bool holds_device) const {
+  return reader_->use_of(pids, holds_device);
+}
 bool Gpus::driver_mismatches() const { return reader_->driver_mismatches(); }
 std::string Gpus::reset_obstacles() const { return reader_->reset_obstacles(); }
 core::GpuFinding Gpus::evaluate(const core::GpuNode& node) { return reader_->evaluate(node); }
 
-core::GpuRivals Gpus::rivals_of(const std::vector<pid_t>& pids) const {
-  return reader_->rivals_of(pids);
+core::GpuRivals Gpus::rivals_of(const std::vector<pid_t>& pids, bool holds_device) const {
+  return reader_->rivals_of(pids, holds_device);
 }
 
 std::shared_ptr<void> Gpus::subscribe(std::function<void()> changed) {

@@ -25,6 +25,13 @@ class HostContext;
 
 using core::GpuUse;
 
+/// The process with the most memory on a GPU.
+struct GpuHolder {
+  std::uint32_t gpu = 0;
+  std::int32_t pid = 0;
+  std::uint64_t bytes = 0;
+};
+
 class Gpus {
  public:
   /// How long release() waits for the child to end.
@@ -42,9 +49,9 @@ class Gpus {
   /// False in the first moments with a driver, until each source has spoken or failed.
   [[nodiscard]] bool is_settled() const;
 
-  [[nodiscard]] GpuUse use_of(const std::vector<pid_t>& pids) const;
-
-  [[nodiscard]] core::GpuRivals rivals_of(const std::vector<pid_t>& pids) const;
+  /// `holds_device`: one of the processes has a device of NVIDIA's driver open.
+  [[nodiscard]] GpuUse use_of(const std::vector<pid_t>& pids, bool holds_device) const;
+  [[nodiscard]] core::GpuRivals rivals_of(const std::vector<pid_t>& pids, bool holds_device) const;
 
   /// Of these GPUs, by number or UUID; none stands for all. The largest comes first.
   [[nodiscard]] std::vector<GpuHolder> holders_of(const std::vector<std::string>& gpus) const;

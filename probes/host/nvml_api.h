@@ -59,6 +59,15 @@ struct ProcessInfo {
   unsigned compute_instance;
 };
 
+struct ProcessSample {
+  unsigned pid;
+  unsigned long long timestamp;  // microseconds of the wall clock
+  unsigned compute;              // this and the rest in percent
+  unsigned memory;
+  unsigned encoder;
+  unsigned decoder;
+};
+
 struct FieldValue {
   unsigned field;
   unsigned scope;
@@ -90,6 +99,8 @@ using ListProcesses = Return(Device, unsigned*, ProcessInfo*);
   X(nvmlDeviceGetTotalEccErrors, Return(Device, unsigned, unsigned, unsigned long long*))  \
   X(nvmlDeviceGetRemappedRows, Return(Device, unsigned*, unsigned*, unsigned*, unsigned*)) \
   X(nvmlDeviceGetFieldValues, Return(Device, int, FieldValue*))                            \
+  X(nvmlDeviceGetProcessUtilization,                                                       \
+    Return(Device, ProcessSample*, unsigned*, unsigned long long))                         \
   X(nvmlDeviceGetComputeRunningProcesses_v2, ListProcesses)                                \
   X(nvmlDeviceGetComputeRunningProcesses_v3, ListProcesses)                                \
   X(nvmlDeviceGetGraphicsRunningProcesses_v3, ListProcesses)                               \

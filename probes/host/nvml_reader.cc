@@ -10,11 +10,13 @@
 #include <algorithm>
 #include <csignal>
 #include <cstring>
+#include <map>
 #include <thread>
 #include <utility>
 
 #include "base/bytes.h"
 #include "core/detect/gpu_inventory.h"
+#include "io/loop/files.h"
 #include "probes/host/nvml_api.h"
 
 namespace fettle::probes {
@@ -42,6 +44,29 @@ std::string nvml_error(const nvml::Functions& api, nvml::Return code) {
   return (text == nullptr ? "error" : text) + (" (" + std::to_string(code) + ")");
 }
 
+using NvmlProcesses = std::map<unsigned, core::GpuProcess>;
+
+/// Adds what NVML does not say. An MPS server is known by its name, or as the only compute process
+/// beside clients.
+std::vector<core::GpuProcess> identify_gpu_processes(const NvmlProcesses& listed) {
+  using enum core::GpuProcess::Kind;
+  constexpr std::size_t kNameBytesMax = 128;
+  std::vector<core::GpuProcess> all;
+  for (auto [pid, process] : listed) {
+    const auto name = io::read_file("/proc/" + std::to_string(pid) + "/comm", kNameBytesMax);
+    process.visible = name.has_value();
+    if (name && name->starts_with("nvidia-cuda-mps")) process.kind = MpsServer;
+    all.push_back(process);
+  }
+  const auto count = [&](auto kind) {
+    return std::ranges::count(all, kind, &core::GpuProcess::kind);
+  };
+  if (count(MpsClient) > 0 && count(MpsServer) == 0 && count(Compute) == 1) {
+    std::ranges::find(all, Compute, &core::GpuProcess::kind)->kind = MpsServer;
+  }
+  return all;
+}
+
 class NvmlGpuReader {
  public:
   NvmlGpuReader(const nvml::Functions& api, std::uint32_t index) : api_(api), index_(index) {}
@@ -53,7 +78,6 @@ class NvmlGpuReader {
       if (checks_left == 0 || reading_.access != sent) {
         if (reading_.access == core::GpuAccess::Ok) read_the_rest();
         send_to_daemon(reading_);
-        send_to_daemon(holder_);
         sent = reading_.access;
         reading_.utilization.reset();
         checks_left = kNvmlChecksPerReading;
@@ -138,6 +162,7 @@ class NvmlGpuReader {
     }
     read_memory_errors();
     read_processes();
+    read_process_loads();
   }
 
   void read_memory_errors() {
@@ -160,31 +185,53 @@ class NvmlGpuReader {
     }
   }
 
+  bool add_processes(nvml::ListProcesses* list, core::GpuProcess::Kind kind, NvmlProcesses& all) {
+    // Twice the room: a library whose entries are larger must not write past the end.
+    std::vector<nvml::ProcessInfo> entries(2 * kNvmlProcessesMax);
+    unsigned count = kNvmlProcessesMax;
+    if (!get(list, &count, entries.data())) return false;
+    entries.resize(std::min<std::size_t>(count, kNvmlProcessesMax));
+    for (const nvml::ProcessInfo& entry : entries) {
+      const core::GpuProcess fresh{.pid = static_cast<std::int32_t>(entry.pid), .kind = kind};
+      core::GpuProcess& process = all.try_emplace(entry.pid, fresh).first->second;
+      process.kind = std::max(process.kind, kind);
+      if (entry.used_memory == ~0ULL) continue;  // it is not known
+      process.bytes = std::max<std::uint64_t>(process.bytes.value_or(0), entry.used_memory);
+    }
+    return true;
+  }
+
   /// An engine may use Vulkan, which counts as graphics, or be a client of MPS.
   void read_processes() {
-    std::vector<std::int32_t> pids;
-    holder_ = {.gpu = index_};
-    const auto add = [&](nvml::ListProcesses* list) {
-      // Twice the room: a library whose entries are larger must not write past the end.
-      std::vector<nvml::ProcessInfo> entries(2 * kNvmlProcessesMax);
-      unsigned count = kNvmlProcessesMax;
-      if (!get(list, &count, entries.data())) return false;
-      entries.resize(std::min<std::size_t>(count, kNvmlProcessesMax));
-      for (const auto& entry : entries) {
-        pids.push_back(static_cast<std::int32_t>(entry.pid));
-        const bool is_known = entry.used_memory != ~0ULL;
-        if (is_known && entry.used_memory > holder_.bytes)
-          holder_ = {index_, pids.back(), entry.used_memory};
-      }
-      return true;
-    };
-    if (!add(api_.nvmlDeviceGetComputeRunningProcesses_v3) &&
-        !add(api_.nvmlDeviceGetComputeRunningProcesses_v2)) {
+    using enum core::GpuProcess::Kind;
+    NvmlProcesses all;
+    if (!add_processes(api_.nvmlDeviceGetComputeRunningProcesses_v3, Compute, all) &&
+        !add_processes(api_.nvmlDeviceGetComputeRunningProcesses_v2, Compute, all)) {
       return;
     }
-    add(api_.nvmlDeviceGetGraphicsRunningProcesses_v3);
-    add(api_.nvmlDeviceGetMPSComputeRunningProcesses_v3);
-    reading_.pids = std::move(pids);
+    add_processes(api_.nvmlDeviceGetGraphicsRunningProcesses_v3, Graphics, all);
+    add_processes(api_.nvmlDeviceGetMPSComputeRunningProcesses_v3, MpsClient, all);
+    reading_.processes = identify_gpu_processes(all);
+  }
+
+  void read_process_loads() {
+    constexpr unsigned long long kOldestMicroseconds = 3'000'000;
+    if (reading_.utilization == 0U) return;
+    const auto now = static_cast<unsigned long long>(
+        std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1));
+    // The driver averages over all that it has since then, and the clock may have been set back.
+    sampled_until_ = std::clamp(sampled_until_, now - std::min(now, kOldestMicroseconds), now);
+    std::vector<nvml::ProcessSample> samples(kNvmlProcessesMax);
+    unsigned count = kNvmlProcessesMax;
+    if (!get(api_.nvmlDeviceGetProcessUtilization, samples.data(), &count, sampled_until_)) return;
+    samples.resize(std::min<std::size_t>(count, kNvmlProcessesMax));
+    for (const nvml::ProcessSample& sample : samples) {
+      // Some drivers count entries that they have not filled.
+      if (sample.compute == 0 || sample.compute > 100) continue;
+      sampled_until_ = std::max(sampled_until_, sample.timestamp);
+      std::uint32_t& percent = reading_.process_loads[static_cast<std::int32_t>(sample.pid)];
+      percent = std::max(percent, sample.compute);
+    }
   }
 
   nvml::Functions api_;
@@ -192,7 +239,7 @@ class NvmlGpuReader {
   nvml::Device device_ = nullptr;
   nvml::Return code_ = nvml::kSuccess;  // of the last call
   core::GpuReading reading_;
-  GpuHolder holder_{.gpu = index_};
+  unsigned long long sampled_until_ = 0;  // nvml::ProcessSample::timestamp
 };
 
 NvmlStart start_nvml(nvml::Functions& api) {

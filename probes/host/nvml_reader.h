@@ -15,7 +15,7 @@ namespace fettle::probes {
 inline constexpr std::string_view kNvmlReaderArgument = "--internal-nvml-reader";
 /// The descriptor on which the child sends each message as one packet.
 inline constexpr int kNvmlReaderSocket = 3;
-inline constexpr std::size_t kNvmlMessageBytesMax = std::size_t{16} * 1024;
+inline constexpr std::size_t kNvmlMessageBytesMax = std::size_t{80} * 1024;
 
 /// The first message.
 struct NvmlStart {
@@ -39,19 +39,7 @@ struct NvmlReplaced {};
 template <typename Archive>
 void fields(Archive& /*ar*/, NvmlReplaced& /*v*/) {}
 
-/// The process with the most memory on a GPU. It comes with each reading.
-struct GpuHolder {
-  std::uint32_t gpu = 0;
-  std::int32_t pid = 0;  // 0: there is none
-  std::uint64_t bytes = 0;
-};
-
-template <typename Archive>
-void fields(Archive& ar, GpuHolder& v) {
-  ar(v.gpu, v.pid, v.bytes);
-}
-
-using NvmlMessage = std::variant<NvmlStart, core::GpuReading, NvmlReplaced, GpuHolder>;
+using NvmlMessage = std::variant<NvmlStart, core::GpuReading, NvmlReplaced>;
 
 /// Reads each GPU on a thread of its own, so that one whose calls hang hides no other. It ends the
 /// process if there is nothing to read, or when the daemon is gone.

@@ -7,15 +7,19 @@
 namespace fettle::core {
 namespace {
 
-/// Two readings: whoever asks every second misses no work.
-constexpr Duration kGpuBusyFor = std::chrono::seconds(2);
+void note_gpu_load(KnownGpu& gpu, const GpuReading& reading, Duration now) {
+  std::erase_if(gpu.loads,
+                [&](const GpuLoad& load) { return now - load.at >= GpuInventory::kLoadsKeptFor; });
+  gpu.loads.push_back({now, reading.utilization.value_or(0), reading.process_loads});
+  if (reading.utilization && *reading.utilization < kGpuComputesFromPercent) gpu.rested_at = now;
+}
 
-void note_gpu_processes(KnownGpu& gpu, const std::vector<std::int32_t>& pids, Duration now) {
+void note_gpu_processes(KnownGpu& gpu, const std::vector<GpuProcess>& processes, Duration now) {
   std::map<std::int32_t, Duration> arrivals;
-  for (const std::int32_t pid : pids) {
-    const auto known = gpu.arrivals.find(pid);
+  for (const GpuProcess& process : processes) {
+    const auto known = gpu.arrivals.find(process.pid);
     const Duration fresh = gpu.has_arrivals ? now : Duration{0};
-    arrivals[pid] = known == gpu.arrivals.end() ? fresh : known->second;
+    arrivals[process.pid] = known == gpu.arrivals.end() ? fresh : known->second;
   }
   gpu.arrivals = std::move(arrivals);
   gpu.has_arrivals = true;
@@ -103,10 +107,8 @@ void GpuInventory::read(const GpuReading& reading, Duration now) {
     gpu->remap_failed = reading.remap_failed.value_or(gpu->remap_failed);
     if (reading.recovery.value_or(gpu->recovery) != gpu->recovery) gpu->recovery_since = now;
     gpu->recovery = reading.recovery.value_or(gpu->recovery);
-    if (reading.utilization.value_or(0) > 0) gpu->busy_at = now;
-    constexpr std::uint32_t kRestsBelow = 20;  // percent
-    if (reading.utilization.value_or(kRestsBelow) < kRestsBelow) gpu->rested_at = now;
-    if (reading.pids) note_gpu_processes(*gpu, *reading.pids, now);
+    note_gpu_load(*gpu, reading, now);
+    if (reading.processes) note_gpu_processes(*gpu, *reading.processes, now);
     if (reading.ecc_errors) note_ecc_errors(*gpu, *reading.ecc_errors, now);
     note_gpu_heat(*gpu, reading.hot, now);
   }
@@ -146,41 +148,6 @@ void GpuInventory::was_reset(const std::string& uuid, Duration now) {
   std::erase_if(events_, [&](const XidEvent& event) {
     return !event.xid.of_switch && event.xid.pci == gpu->key;
   });
-}
-
-GpuRivals GpuInventory::rivals_of(const std::vector<std::int32_t>& pids, Duration now) const {
-  constexpr Duration kLately = std::chrono::seconds(20);
-  constexpr std::uint64_t kDesktopPart = 5;  // a desktop takes less than a fifth of the memory
-  const auto is_theirs = [&](const KnownGpu& gpu) { return has_any_of(gpu, pids); };
-  const auto is_other = [&](std::int32_t pid) { return std::ranges::count(pids, pid) == 0; };
-  const bool on_some = std::ranges::any_of(gpus_, is_theirs);
-  GpuRivals rivals;
-  for (const KnownGpu& gpu : gpus_) {
-    if (on_some && !is_theirs(gpu)) continue;
-    const GpuReading& last = gpu.last;
-    if (last.hot) rivals.hot = true;
-    if (!last.pids || std::ranges::none_of(*last.pids, is_other)) continue;
-    if (!last.memory_used || *last.memory_used * kDesktopPart >= last.memory_total)
-      rivals.shared = true;
-    if (!gpu.rested_at || now - *gpu.rested_at > kLately) rivals.contended = true;
-  }
-  return rivals;
-}
-
-GpuUse GpuInventory::use_of(const std::vector<std::int32_t>& pids, Duration now) const {
-  bool unknown = !is_complete();
-  bool idle = false;
-  for (const KnownGpu& gpu : gpus_) {
-    if (!gpu.index || is_lost(gpu)) continue;
-    if (!is_fresh(gpu, now) || !gpu.last.pids) {
-      unknown = true;
-    } else if (has_any_of(gpu, pids)) {
-      if (gpu.busy_at && now - *gpu.busy_at <= kGpuBusyFor) return GpuUse::Busy;
-      (gpu.last.utilization ? idle : unknown) = true;
-    }
-  }
-  if (unknown) return GpuUse::Unknown;
-  return idle ? GpuUse::Idle : GpuUse::NoGpu;
 }
 
 }  // namespace fettle::core

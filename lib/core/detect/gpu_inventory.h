@@ -1,6 +1,6 @@
 // GpuInventory: what NVML and the kernel's log have said of this host's GPUs in this boot. It knows
-// no nodes (gpu_judge.h). All times are CLOCK_MONOTONIC, as in the kernel's log. What fields()
-// lists outlives a restart of the daemon.
+// no nodes (gpu_judge.h, gpu_load.h). All times are CLOCK_MONOTONIC, as in the kernel's log. What
+// fields() lists outlives a restart of the daemon.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +15,13 @@
 #include "core/model/time.h"
 
 namespace fettle::core {
+
+/// Of one reading.
+struct GpuLoad {
+  Duration at{0};
+  std::uint32_t total = 0;  // percent
+  GpuProcessLoads by_process;
+};
 
 struct KnownGpu {
   /// Its PCI address, or `#INDEX` if it was lost before NVML could say that.
@@ -36,7 +43,7 @@ struct KnownGpu {
   GpuReading last;
   std::optional<Duration> read_at;  // the last reading that did not fail
   Duration recovery_since{0};
-  std::optional<Duration> busy_at;
+  std::vector<GpuLoad> loads;  // oldest first
   std::optional<Duration> rested_at;
   std::optional<Duration> hot_since;
   Duration hot_at{0};
@@ -68,6 +75,7 @@ class GpuInventory {
   static constexpr std::size_t kEventsMax = 128;
   /// A GPU is read every second. After this time without a reading, NVML hangs.
   static constexpr Duration kStaleAfter = std::chrono::seconds(5);
+  static constexpr Duration kLoadsKeptFor = std::chrono::seconds(20);
   /// Thermal throttling is a warning after this time, and a pause of kCoolAfter ends it.
   static constexpr Duration kHotFor = std::chrono::minutes(1);
   static constexpr Duration kCoolAfter = std::chrono::seconds(15);
@@ -83,8 +91,6 @@ class GpuInventory {
   [[nodiscard]] const std::vector<XidEvent>& events() const { return events_; }
   /// Each GPU that NVML counted at its last start has had a reading.
   [[nodiscard]] bool is_complete() const { return awaited_ && awaited_->empty(); }
-  [[nodiscard]] GpuUse use_of(const std::vector<std::int32_t>& pids, Duration now) const;
-  [[nodiscard]] GpuRivals rivals_of(const std::vector<std::int32_t>& pids, Duration now) const;
 
   template <typename Archive>
   friend void fields(Archive& ar, GpuInventory& v) {

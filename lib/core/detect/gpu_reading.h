@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -12,6 +13,25 @@ namespace fettle::core {
 
 enum class GpuAccess : std::uint8_t { Ok, Lost, NeedsReset, Failed };
 constexpr GpuAccess enum_last(GpuAccess /*any*/) { return GpuAccess::Failed; }
+
+struct GpuProcess {
+  /// Of a process that is in several of NVML's lists, the last kind counts.
+  enum class Kind : std::uint8_t { Graphics, Compute, MpsClient, MpsServer };
+  friend constexpr Kind enum_last(Kind /*any*/) { return Kind::MpsServer; }
+
+  std::int32_t pid = 0;
+  Kind kind = Kind::Compute;
+  std::optional<std::uint64_t> bytes;
+  bool visible = false;  // the daemon's PID namespace has a process with this PID
+};
+
+template <typename Archive>
+void fields(Archive& ar, GpuProcess& v) {
+  ar(v.pid, v.kind, v.bytes, v.visible);
+}
+
+/// Percent, at least 1, by PID. A process that is absent may have worked all the same.
+using GpuProcessLoads = std::map<std::int32_t, std::uint32_t>;
 
 struct GpuReading {
   /// Values of `recovery`.
@@ -28,7 +48,8 @@ struct GpuReading {
   std::string uuid;
   std::string name;
   std::string pci;  // as pci_address() writes it
-  std::optional<std::vector<std::int32_t>> pids;
+  std::optional<std::vector<GpuProcess>> processes;
+  GpuProcessLoads process_loads;             // since the last reading
   std::optional<std::uint32_t> utilization;  // percent; the highest since the last reading
   std::optional<std::uint64_t> memory_used;
   std::optional<std::uint64_t> memory_total;
@@ -44,16 +65,16 @@ struct GpuReading {
 
 template <typename Archive>
 void fields(Archive& ar, GpuReading& v) {
-  ar(v.index, v.access, v.error, v.uuid, v.name, v.pci, v.pids, v.utilization, v.memory_used);
+  ar(v.index, v.access, v.error, v.uuid, v.name, v.pci, v.processes, v.utilization, v.memory_used);
   ar(v.memory_total, v.celsius, v.milliwatts, v.ecc_errors, v.remap_pending, v.remap_failed);
-  ar(v.recovery, v.hot, v.persistent);
+  ar(v.recovery, v.hot, v.persistent, v.process_loads);
 }
 
 /// What may slow some processes down at their GPUs. If they are on none, all GPUs count.
 struct GpuRivals {
-  /// Another process is there, and more memory is in use than a desktop takes.
+  /// Other programs hold more memory there than a desktop takes.
   bool shared = false;
-  /// Another process is there, and the GPU has not rested lately. NVML does not say who works.
+  /// Another program has computed there lately, or may own a load that never rests.
   bool contended = false;
   bool hot = false;  // GpuReading::hot
 };

@@ -13,11 +13,17 @@ using std::chrono::minutes;
 using std::chrono::seconds;
 using Pids = std::vector<std::int32_t>;
 
-GpuReading healthy(std::uint32_t index, Pids pids) {
+std::vector<GpuProcess> listed(const Pids& pids) {
+  std::vector<GpuProcess> processes;
+  for (const std::int32_t pid : pids) processes.push_back({.pid = pid});
+  return processes;
+}
+
+GpuReading healthy(std::uint32_t index, const Pids& pids) {
   return {.index = index,
           .uuid = "GPU-" + std::to_string(index) + "abc",
           .pci = pci_address(0, index + 1, 0),
-          .pids = std::move(pids),
+          .processes = listed(pids),
           .utilization = 0,
           .ecc_errors = 0,
           .remap_pending = false,
@@ -79,23 +85,6 @@ class GpuRules : public ::testing::Test {
   GpuJudge judge_;
 };
 
-TEST_F(GpuRules, ANeighbourIsARivalWhileTheGpuHasNoRestOrLittleMemory) {
-  gpus_[0].pids = Pids{10, 77};
-  for (GpuReading& gpu : gpus_) {
-    gpu.memory_used = 1;
-    gpu.memory_total = 24;
-  }
-  pass(seconds(30));
-  EXPECT_FALSE(inventory_.rivals_of({10}, now_).contended);
-  EXPECT_FALSE(inventory_.rivals_of({30}, now_).shared) << "a desktop";
-  gpus_[0].utilization = gpus_[1].utilization = 95;
-  gpus_[0].memory_used = 20;
-  pass(seconds(30));
-  EXPECT_TRUE(inventory_.rivals_of({10}, now_).contended);
-  EXPECT_FALSE(inventory_.rivals_of({20}, now_).contended);
-  EXPECT_TRUE(inventory_.rivals_of({30}, now_).shared);
-}
-
 TEST_F(GpuRules, AHealthyNodeListsItsGpuAndTheKnownReadings) {
   gpus_[1].utilization = 40;
   gpus_[1].milliwatts = 70'500;
@@ -138,7 +127,7 @@ TEST_F(GpuRules, HarmlessXidsAndLinesFromBeforeTheStartDoNothing) {
 }
 
 TEST_F(GpuRules, AnApplicationsXidOnlyWarnsItsOwnNodeForAWhile) {
-  gpus_[0].pids = Pids{10, 20};
+  gpus_[0].processes = listed({10, 20});
   xid(0, 31, 10);
   expect(a_, Outcome::Warned, Remedy::None,
          "GPU 0 of gpu2 reported an error of the engine's process (Xid 31)");
@@ -148,7 +137,7 @@ TEST_F(GpuRules, AnApplicationsXidOnlyWarnsItsOwnNodeForAWhile) {
 }
 
 TEST_F(GpuRules, AContainedErrorNeedsARestartOfThatProcessAlone) {
-  gpus_[0].pids = Pids{10, 20};
+  gpus_[0].processes = listed({10, 20});
   gpus_[0].ecc_errors = 1;
   xid(0, 94, 10);
   expect(a_, Outcome::GpuFault, Remedy::Restart,
@@ -164,7 +153,7 @@ TEST_F(GpuRules, ACrashLoopDoesNotEndAFaultButAGoodStartDoes) {
   xid(0, 119);
   for (std::int32_t pid = 100; pid < 200; ++pid) {
     start(a_, pid);
-    gpus_[0].pids = Pids{pid};
+    gpus_[0].processes = listed({pid});
     pass(seconds(5));
   }
   expect(a_, Outcome::GpuFault, Remedy::Reset, "GPU 0 of gpu2 had a firmware error (Xid 119)");
@@ -176,7 +165,7 @@ TEST_F(GpuRules, AnEngineThatOnlyLoadsHasNotStartedWell) {
   xid(0, 48);
   start(a_, 11);
   a_.starting = true;
-  gpus_[0].pids = Pids{11};
+  gpus_[0].processes = listed({11});
   pass(minutes(10));
   EXPECT_EQ(outcome(a_), Outcome::GpuFault);
   a_.starting = false;
@@ -192,18 +181,18 @@ TEST_F(GpuRules, ALineFromBeforeTheFirstProbeTakesOutNoNodeThatHasRunSince) {
 }
 
 TEST_F(GpuRules, ATimeoutOfAnotherProcessConcernsOnlyThatOne) {
-  gpus_[0].pids = Pids{10, 20};
+  gpus_[0].processes = listed({10, 20});
   xid(0, 109, 20);
   EXPECT_EQ(outcome(a_), Outcome::Pass);
   expect(b_, Outcome::GpuFault, Remedy::Restart, "GPU 0 of gpu2 timed out (Xid 109)");
 }
 
 TEST_F(GpuRules, AStartOnFewerGpusIsGoodOnlyMuchLater) {
-  gpus_[1].pids = Pids{10};
+  gpus_[1].processes = listed({10});
   pass(seconds(1));
   lose(1);
   start(a_, 11);
-  gpus_[0].pids = Pids{11};
+  gpus_[0].processes = listed({11});
   pass(minutes(4));
   EXPECT_EQ(outcome(a_), Outcome::GpuLost);
   pass(minutes(2));
@@ -268,7 +257,7 @@ TEST_F(GpuRules, OnlyARiseOfTheEccCounterIsAFault) {
   pass(seconds(2));
   expect(a_, Outcome::GpuFault, Remedy::Reset, "GPU 0 of gpu2 had an uncorrectable memory error");
   start(a_, 11);
-  gpus_[0].pids = Pids{11};
+  gpus_[0].processes = listed({11});
   pass(seconds(12));
   EXPECT_EQ(outcome(a_), Outcome::Pass);
 }
@@ -280,7 +269,7 @@ TEST_F(GpuRules, AStateStandsThroughGoodStartsAndFailedReadings) {
          "GPU 0 of gpu2 will remap a memory row at its next reset");
   gpus_[0].remap_failed = true;
   start(a_, 11);
-  gpus_[0].pids = Pids{11};
+  gpus_[0].processes = listed({11});
   pass(minutes(1));
   gpus_[0] = {.index = 0, .access = GpuAccess::Failed};
   pass(minutes(1));
@@ -310,7 +299,7 @@ TEST_F(GpuRules, TheSpecNamesTheGpusOfANodeWithUnknownProcesses) {
   }
   a_.declared = {"1"};
   EXPECT_EQ(outcome(a_), Outcome::Pass) << "its processes say otherwise";
-  gpus_[1].pids = Pids{30};
+  gpus_[1].processes = listed({30});
   pass(seconds(12));
   EXPECT_EQ(outcome(other_), Outcome::Pass) << "a new process has stayed on it";
   other_.declared = {"7"};
@@ -331,7 +320,7 @@ TEST_F(GpuRules, ANodeOfUnknownGpusIsDownOnlyIfItCannotHaveAGoodOne) {
 }
 
 TEST_F(GpuRules, ASwitchConcernsNodesOnSeveralGpus) {
-  gpus_[1].pids = Pids{10, 20};
+  gpus_[1].processes = listed({10, 20});
   inventory_.logged({.of_switch = true, .pci = "0000:05:00", .code = 23001, .fatal = true}, now_);
   pass(seconds(1));
   const std::string text = "an NVSwitch of gpu2 had a fatal error (SXid 23001)";
@@ -357,21 +346,6 @@ TEST_F(GpuRules, AGpuThatHangsCannotBeProbedAndNvmlIsEnoughWithoutTheLog) {
   sources_.log_trouble = "no right";
   EXPECT_EQ(outcome(a_), Outcome::Pass);
   EXPECT_EQ(of(a_).detail, "no right");
-}
-
-TEST_F(GpuRules, UseIsIdleOnlyIfNvmlSaysSo) {
-  const auto use = [&](std::int32_t pid) { return inventory_.use_of({pid}, now_); };
-  gpus_[1].utilization = 3;
-  pass(seconds(1));
-  EXPECT_EQ(use(10), GpuUse::Idle);
-  EXPECT_EQ(use(20), GpuUse::Busy);
-  EXPECT_EQ(use(77), GpuUse::NoGpu);
-  gpus_[0].utilization.reset();  // MIG
-  pass(seconds(1));
-  EXPECT_EQ(use(10), GpuUse::Unknown);
-  now_ += seconds(6);
-  EXPECT_EQ(use(20), GpuUse::Unknown);
-  EXPECT_EQ(use(77), GpuUse::Unknown);
 }
 
 }  // namespace
