@@ -16,6 +16,7 @@ std::span<const Target> targets() {
       Target{"commands", run_commands, command_seeds},
       Target{"completions", run_completions},
       Target{"container_api", run_container_api},
+      Target{"drm_usage", run_drm_usage},
       Target{"engine_logs", run_engine_logs},
       Target{"expressions", run_expressions},
       Target{"frames", run_frames, frame_seeds},

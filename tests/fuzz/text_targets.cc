@@ -17,6 +17,7 @@
 #include "directors/haproxy_log.h"
 #include "io/clients/container_answers.h"
 #include "io/clients/smtp_reply.h"
+#include "io/host/drm_usage.h"
 #include "probes/completion.h"
 #include "probes/counters.h"
 #include "probes/host/kernel_record.h"
@@ -340,6 +341,13 @@ bool run_time_zones(std::string_view input) {
     FETTLE_ASSERT(ago >= days(0) && ago < days(4));
   }
   return true;
+}
+
+bool run_drm_usage(std::string_view input) {
+  const io::DrmUsage usage = io::parse_drm_usage(input);
+  FETTLE_ASSERT(usage.engines.size() <= io::DrmUsage::kEnginesMax);
+  for (const auto& [name, engine] : usage.engines) FETTLE_ASSERT(input.contains("-" + name + ":"));
+  return !usage.engines.empty();
 }
 
 bool run_xids(std::string_view input) {
