@@ -65,6 +65,8 @@ class GpuProbe final : public Probe {
     const auto start = processes_->start();
     node_.start = start ? std::optional(start->monotonic) : std::nullopt;
     node_.pids = processes_->pids();
+    node_.holds_device = std::ranges::any_of(
+        processes_->parts(), [](const auto& part) { return part->state().devices.nvidia; });
     node_.starting = probed_.record().starting;
     node_.canary_failed = std::ranges::any_of(probed_.record().models,
                                               [](const auto& one) { return one.second.failed; });

@@ -57,7 +57,9 @@ class GpuEvaluation {
 
   GpuFinding run(const GpuSources& sources) {
     note_start();
+    const bool was_unlisted = memory_.used.erase(GpuJudge::Node::kAnyGpu) > 0;
     note_use();
+    note_unlisted(was_unlisted);
     GpuList own = own_gpus();
     if (!memory_.start) note_good_arrival(own.empty() ? all_gpus() : own);
     std::vector<GpuProblem> problems;
@@ -104,6 +106,21 @@ class GpuEvaluation {
     if (memory_.good_start >= *memory_.start) {
       memory_.used.insert(memory_.used_since_start.begin(), memory_.used_since_start.end());
     }
+  }
+
+  /// Each engine holds the device for a moment of its start before it is listed. The note outlasts
+  /// the process, since the next one may fall back to the CPU.
+  void note_unlisted(bool was_unlisted) {
+    const bool holds = was_unlisted || (node_.holds_device && !node_.starting);
+    if (holds && memory_.used.empty() && memory_.used_since_start.empty()) {
+      memory_.used.insert(GpuJudge::Node::kAnyGpu);
+    }
+  }
+
+  /// Whether NVML would have shown the node's processes on this GPU.
+  [[nodiscard]] bool would_be_listed(const KnownGpu& gpu) const {
+    return memory_.start && gpu.ever_listed_processes &&
+           !memory_.used.contains(GpuJudge::Node::kAnyGpu);
   }
 
   [[nodiscard]] bool has_started_well(std::size_t gpus_present) const {
@@ -276,10 +293,9 @@ class GpuEvaluation {
   }
 
   /// Neither its processes nor the spec name a GPU. Sets `own` if it cannot have a good one.
+  /// Known processes are only warned: an engine that computes on the CPU may hold the device too.
   std::vector<GpuProblem> problems_of_unknown_use(GpuList& own) const {
-    // A node with known processes would have been seen on the others.
-    const GpuList possible = gpus_that(
-        [&](const KnownGpu& gpu) { return !memory_.start || !gpu.ever_listed_processes; });
+    const GpuList possible = gpus_that([&](const KnownGpu& gpu) { return !would_be_listed(gpu); });
     std::vector<GpuProblem> problems;
     for (const KnownGpu* gpu : possible) add_problems_of(*gpu, problems);
     const auto is_faulty = [&](const KnownGpu* gpu) {
@@ -346,8 +362,8 @@ class GpuEvaluation {
                                 GpuFinding& finding) const {
     const GpuList all = all_gpus();
     const bool uses_none =
-        own.empty() && memory_.start && !all.empty() &&
-        std::ranges::all_of(all, [](const KnownGpu* gpu) { return gpu->ever_listed_processes; });
+        own.empty() && !all.empty() &&
+        std::ranges::all_of(all, [this](const KnownGpu* gpu) { return would_be_listed(*gpu); });
     if (uses_none) {
       finding.detail = "its processes use no GPU";
     } else if (auto trouble = trouble_with(own.empty() ? all : own, sources); !trouble.empty()) {

@@ -31,6 +31,7 @@ struct GpuNode {
   XidOverrides overrides;
   bool starting = false;  // its port is not open yet
   bool canary_failed = false;
+  bool holds_device = false;  // one of `pids` has a device of NVIDIA's driver open
 };
 
 struct GpuFinding {
@@ -59,6 +60,9 @@ class GpuJudge {
   static constexpr Duration kWarnsFor = std::chrono::minutes(10);
 
   struct Node {
+    /// The only entry of `used` for a node that has held a device, but was never on a list.
+    static constexpr const char* kAnyGpu = "*";
+
     std::optional<Duration> start;  // the newest that was seen
     Duration good_start{0};         // without a start: when it was first probed
     Duration first_probed{0};

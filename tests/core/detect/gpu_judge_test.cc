@@ -319,6 +319,38 @@ TEST_F(GpuRules, ANodeOfUnknownGpusIsDownOnlyIfItCannotHaveAGoodOne) {
   EXPECT_EQ(outcome(on_cpu), Outcome::Nothing);
 }
 
+TEST_F(GpuRules, AnUnlistedHolderIsWarnedOfEachGpusFaultWithoutARemedy) {
+  const std::string may = ", and the node may use it: set its `gpus`";
+  start(other_, 77);
+  other_.holds_device = true;
+  EXPECT_EQ(outcome(other_), Outcome::Pass);
+  xid(1, 119);
+  expect(other_, Outcome::Warned, Remedy::None,
+         "GPU 1 of gpu2 had a firmware error (Xid 119)" + may);
+  lose(0);
+  lose(1);
+  start(other_, 78);
+  other_.holds_device = false;
+  restart_daemon();
+  pass(minutes(20));
+  expect(other_, Outcome::Warned, Remedy::None, "GPU 0 of gpu2 is lost to the driver" + may);
+  EXPECT_TRUE(of(other_).report.gpus.empty());
+}
+
+TEST_F(GpuRules, AHolderThatStartsOrIsPlacedHearsNothingOfAnotherGpu) {
+  start(other_, 77);
+  other_.holds_device = other_.starting = true;
+  lose(1);
+  EXPECT_EQ(outcome(other_), Outcome::Nothing);
+  other_.starting = false;
+  other_.declared = {"0"};
+  EXPECT_EQ(outcome(other_), Outcome::Pass);
+  other_.declared.clear();
+  gpus_[0].processes = listed({77});
+  pass(seconds(1));
+  EXPECT_EQ(outcome(other_), Outcome::Pass);
+}
+
 TEST_F(GpuRules, ASwitchConcernsNodesOnSeveralGpus) {
   gpus_[1].processes = listed({10, 20});
   inventory_.logged({.of_switch = true, .pci = "0000:05:00", .code = 23001, .fatal = true}, now_);
