@@ -75,7 +75,7 @@ class GpuProbe final : public Probe {
     return finding;
   }
 
-  [[nodiscard]] core::Values obstacles() const {
+  [[nodiscard]] core::Values notes() const {
     core::Values readings;
     if (gpus_ == nullptr) return readings;
     if (gpus_->driver_mismatches()) {
@@ -85,6 +85,7 @@ class GpuProbe final : public Probe {
     }
     const std::string to_reset = gpus_->reset_obstacles();
     if (!to_reset.empty()) readings[core::kResetObstacle] = to_reset;
+    if (gpus_->xids_come_from_nvml()) readings[core::kXidSource] = std::string("NVML");
     return readings;
   }
 
@@ -96,7 +97,7 @@ class GpuProbe final : public Probe {
     report_ = finding.report;
     return {.outcome = finding.outcome,
             .detail = shortened(printable(finding.detail), kDetailBytesMax),
-            .readings = obstacles(),
+            .readings = notes(),
             .ranks = std::move(finding.readings),
             .host = std::move(finding.report)};
   }

@@ -45,7 +45,8 @@ FETTLE_KIND(gpu, .name = "gpu", .doc = "check the node's NVIDIA GPUs, by NVML an
                          .map_of = MapOf::Codes}},
             .from = From::Host, .fault_class = FaultClass::Hardware, .affects = Affects::Down,
             .readings = {{"start_obstacle", ValueType::Text, "the driver mismatches, if it does"},
-                         {"reset_obstacle", ValueType::Text, "what hinders a reset, if anything"}})
+                         {"reset_obstacle", ValueType::Text, "what hinders a reset, if anything"},
+                         {"xid_source", ValueType::Text, "`NVML`, if Xids come only from there"}})
 FETTLE_KIND(engine, .name = "engine",
             .doc = "check the engine's counters for progress",
             .options = {{.name = "path", .type = OptionType::Path, .default_text = "/metrics",

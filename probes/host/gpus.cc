@@ -123,6 +123,13 @@ class Gpus::Reader {
     return core::gpu_use_of(known_.inventory, pids, holds_device, KernelLog::now());
   }
 
+  [[nodiscard]] bool xids_come_from_nvml() const {
+    const auto& gpus = known_.inventory.gpus();
+    const auto sends = [](const core::KnownGpu& gpu) { return gpu.last.xid_events; };
+    return child_ != nullptr && !log_->status() && !gpus.empty() &&
+           std::ranges::all_of(gpus, sends);
+  }
+
   [[nodiscard]] bool driver_mismatches() const { return mismatch_; }
 
   [[nodiscard]] std::string reset_obstacles() const {
@@ -275,8 +282,16 @@ class Gpus::Reader {
     trial_ = NvmlChild::start(host_.loop(), {take, [this] { trial_.reset(); }}).value_or(nullptr);
   }
 
+  /// An event names no process, so an open log says more of a process's Xid.
+  void take_event(const core::Xid& xid) {
+    if (log_->status() && core::rule_for(xid, {}).of_process) return;
+    known_.inventory.logged(xid, KernelLog::now());
+    announce();
+  }
+
   void receive(const NvmlMessage& message) {
     if (std::holds_alternative<NvmlReplaced>(message)) return try_new_library();
+    if (const auto* xid = std::get_if<core::Xid>(&message)) return take_event(*xid);
     heard_at_ = KernelLog::now();
     if (const auto* start = std::get_if<NvmlStart>(&message)) {
       started_ = true;
@@ -354,6 +369,7 @@ bool Gpus::is_settled() const { return reader_->is_settled(); }
 GpuUse Gpus::use_of(const std::vector<pid_t>& pids, bool holds_device) const {
   return reader_->use_of(pids, holds_device);
 }
+bool Gpus::xids_come_from_nvml() const { return reader_->xids_come_from_nvml(); }
 bool Gpus::driver_mismatches() const { return reader_->driver_mismatches(); }
 std::string Gpus::reset_obstacles() const { return reader_->reset_obstacles(); }
 core::GpuFinding Gpus::evaluate(const core::GpuNode& node) { return reader_->evaluate(node); }

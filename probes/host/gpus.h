@@ -56,6 +56,8 @@ class Gpus {
   /// Of these GPUs, by number or UUID; none stands for all. The largest comes first.
   [[nodiscard]] std::vector<GpuHolder> holders_of(const std::vector<std::string>& gpus) const;
 
+  /// The kernel's log is closed, and NVML sends the Xids of each GPU.
+  [[nodiscard]] bool xids_come_from_nvml() const;
   /// A new process cannot use the GPUs, because the driver's libraries were updated.
   [[nodiscard]] bool driver_mismatches() const;
   /// What stands in the way of a reset, for the operator; empty: nothing is known to.

@@ -25,11 +25,23 @@ inline constexpr unsigned kUncorrectedErrors = 1;
 inline constexpr unsigned kVolatileCounter = 0;
 inline constexpr unsigned kMigEnabled = 1;
 inline constexpr unsigned kRecoveryActionField = 230;
+inline constexpr unsigned long long kXidEvent = 8;
 inline constexpr unsigned long long kThermalReasons = 0x20 | 0x40;  // by software, by hardware
 inline constexpr std::size_t kTextBytes = 96;                       // of a UUID or a name
 
 struct DeviceData;
 using Device = DeviceData*;
+
+struct EventSetData;
+using EventSet = EventSetData*;
+
+struct Event {
+  Device device;
+  unsigned long long type;
+  unsigned long long data;  // the Xid
+  unsigned gpu_instance;
+  unsigned compute_instance;
+};
 
 struct PciInfo {
   std::array<char, 16> legacy_bus_id;
@@ -101,6 +113,9 @@ using ListProcesses = Return(Device, unsigned*, ProcessInfo*);
   X(nvmlDeviceGetFieldValues, Return(Device, int, FieldValue*))                            \
   X(nvmlDeviceGetProcessUtilization,                                                       \
     Return(Device, ProcessSample*, unsigned*, unsigned long long))                         \
+  X(nvmlEventSetCreate, Return(EventSet*))                                                 \
+  X(nvmlDeviceRegisterEvents, Return(Device, unsigned long long, EventSet))                \
+  X(nvmlEventSetWait_v2, Return(EventSet, Event*, unsigned))                               \
   X(nvmlDeviceGetComputeRunningProcesses_v2, ListProcesses)                                \
   X(nvmlDeviceGetComputeRunningProcesses_v3, ListProcesses)                                \
   X(nvmlDeviceGetGraphicsRunningProcesses_v3, ListProcesses)                               \

@@ -11,6 +11,7 @@
 #include <csignal>
 #include <cstring>
 #include <map>
+#include <mutex>
 #include <thread>
 #include <utility>
 
@@ -67,9 +68,56 @@ std::vector<core::GpuProcess> identify_gpu_processes(const NvmlProcesses& listed
   return all;
 }
 
+/// Sends the GPUs' Xids to the daemon. Any thread may use it, and it must last until the exit.
+class NvmlXidEvents {
+ public:
+  explicit NvmlXidEvents(const nvml::Functions& api) : api_(api) {}
+
+  /// False if the GPU has no events. It gets a thread for them, because its other calls may hang
+  /// after an Xid.
+  bool watch(nvml::Device device, const std::string& pci) {
+    nvml::EventSet set = nullptr;
+    if (pci.empty() || api_.nvmlEventSetWait_v2 == nullptr ||
+        call_nvml(api_.nvmlEventSetCreate, &set) != nvml::kSuccess ||
+        call_nvml(api_.nvmlDeviceRegisterEvents, device, nvml::kXidEvent, set) != nvml::kSuccess) {
+      return false;
+    }
+    const std::scoped_lock lock(mutex_);
+    addresses_[device] = pci;
+    std::thread([this, set] { forward(set); }).detach();
+    return true;
+  }
+
+ private:
+  [[noreturn]] void forward(nvml::EventSet set) {
+    constexpr unsigned kWaitMs = 5000;
+    constexpr std::chrono::milliseconds kPauseInFlood{10};
+    for (;;) {
+      nvml::Event event{};
+      const bool came = api_.nvmlEventSetWait_v2(set, &event, kWaitMs) == nvml::kSuccess;
+      if (came && event.type == nvml::kXidEvent) send_xid(event);
+      // At a lost GPU, the wait fails at once.
+      std::this_thread::sleep_for(came ? kPauseInFlood : kNvmlCheckEvery);
+    }
+  }
+
+  void send_xid(const nvml::Event& event) {
+    const std::scoped_lock lock(mutex_);
+    const auto address = addresses_.find(event.device);
+    if (address == addresses_.end()) return;
+    send_to_daemon(
+        core::Xid{.pci = address->second, .code = static_cast<std::uint32_t>(event.data)});
+  }
+
+  nvml::Functions api_;
+  std::mutex mutex_;
+  std::map<nvml::Device, std::string> addresses_;
+};
+
 class NvmlGpuReader {
  public:
-  NvmlGpuReader(const nvml::Functions& api, std::uint32_t index) : api_(api), index_(index) {}
+  NvmlGpuReader(const nvml::Functions& api, NvmlXidEvents& events, std::uint32_t index)
+      : api_(api), events_(events), index_(index) {}
 
   [[noreturn]] void run() {
     core::GpuAccess sent = core::GpuAccess::Ok;
@@ -123,7 +171,9 @@ class NvmlGpuReader {
     }
     reading_.name = get_text(api_.nvmlDeviceGetName);
     reading_.uuid = get_text(api_.nvmlDeviceGetUUID);
-    return !reading_.uuid.empty();
+    if (reading_.uuid.empty()) return false;
+    reading_.xid_events = events_.watch(device_, reading_.pci);
+    return true;
   }
 
   void check() {
@@ -131,7 +181,8 @@ class NvmlGpuReader {
                 .uuid = reading_.uuid,
                 .name = reading_.name,
                 .pci = reading_.pci,
-                .utilization = reading_.utilization};
+                .utilization = reading_.utilization,
+                .xid_events = reading_.xid_events};
     if (reading_.uuid.empty() && !identify()) return give_up();
     nvml::Memory memory{};
     if (get(api_.nvmlDeviceGetMemoryInfo, &memory)) {
@@ -235,6 +286,7 @@ class NvmlGpuReader {
   }
 
   nvml::Functions api_;
+  NvmlXidEvents& events_;
   std::uint32_t index_;
   nvml::Device device_ = nullptr;
   nvml::Return code_ = nvml::kSuccess;  // of the last call
@@ -282,8 +334,9 @@ void run_nvml_reader() {
   send_to_daemon(start);
   if (start.count == 0) _exit(0);
   ino_t inode = nvml_inode(api);
+  NvmlXidEvents events(api);
   for (std::uint32_t index = 0; index < start.count; ++index) {
-    std::thread([api, index] { NvmlGpuReader(api, index).run(); }).detach();
+    std::thread([api, &events, index] { NvmlGpuReader(api, events, index).run(); }).detach();
   }
   constexpr int kLibraryCheckEveryMs = 2000;
   while (poll(&daemon, 1, kLibraryCheckEveryMs) <= 0) {

@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "core/detect/gpu_reading.h"
+#include "core/detect/xid.h"
 
 namespace fettle::probes {
 
@@ -39,7 +40,7 @@ struct NvmlReplaced {};
 template <typename Archive>
 void fields(Archive& /*ar*/, NvmlReplaced& /*v*/) {}
 
-using NvmlMessage = std::variant<NvmlStart, core::GpuReading, NvmlReplaced>;
+using NvmlMessage = std::variant<NvmlStart, core::GpuReading, NvmlReplaced, core::Xid>;
 
 /// Reads each GPU on a thread of its own, so that one whose calls hang hides no other. It ends the
 /// process if there is nothing to read, or when the daemon is gone.

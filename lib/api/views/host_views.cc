@@ -203,17 +203,21 @@ std::vector<HostCheck> host_checks(const core::State& state, const std::string& 
 
 std::string with_host_limits(std::string view, const Backend& backend) {
   bool has_own_node = false;
+  std::string unseen = "Xids and kills for memory are not seen on this host: ";
   for (const std::string& node : backend.watched()) {
     for (const core::ProbeLooks& probe : backend.looks(node)) {
       has_own_node = has_own_node || is_default_host_probe(probe.probe);
+      if (!probe.readings.contains(core::kXidSource)) continue;
+      unseen =
+          "Xids come from NVML, which names no process, and kills for memory are not seen on this "
+          "host: ";
     }
   }
   ordered_json document = has_own_node ? ordered_json::parse(view, nullptr, false) : ordered_json();
   if (!document.contains("checks") || !document["checks"].is_array()) return view;
   const auto log = io::open_kernel_log(io::kernel_log_path());
   const std::string text =
-      log ? "the kernel's log can be read on this host"
-          : "Xids and kills for memory are not seen on this host: " + printable(log.error().what);
+      log ? "the kernel's log can be read on this host" : unseen + printable(log.error().what);
   document["checks"].push_back({{"about", core::kOwnService},
                                 {"well", log ? ordered_json(true) : ordered_json()},
                                 {"text", text},

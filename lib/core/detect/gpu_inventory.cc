@@ -40,6 +40,15 @@ void note_gpu_heat(KnownGpu& gpu, bool hot, Duration now) {
   if (!gpu.hot_since) gpu.hot_since = now;
 }
 
+/// The Xids of processes are kept apart, because each concerns another node.
+bool is_same_xid(const XidEvent& known, Xid xid, Duration at) {
+  const bool together = std::chrono::abs(at - known.at) <= GpuInventory::kStaleAfter;
+  if (together && (xid.pid == 0 || known.xid.pid == 0) && !rule_for(xid, {}).of_process) {
+    xid.pid = known.xid.pid;
+  }
+  return xid == known.xid;
+}
+
 }  // namespace
 
 bool is_fresh(const KnownGpu& gpu, Duration now) {
@@ -120,8 +129,10 @@ void GpuInventory::logged(const Xid& xid, Duration at) {
     const KnownGpu* gpu = with_key(xid.pci);
     if (gpu == nullptr || (gpu->reset_at && at <= *gpu->reset_at)) return;
   }
-  const auto same = std::ranges::find(events_, xid, &XidEvent::xid);
+  const auto same = std::ranges::find_if(
+      events_, [&](const XidEvent& event) { return is_same_xid(event, xid, at); });
   if (same != events_.end()) {
+    same->xid.pid = std::max(same->xid.pid, xid.pid);
     same->at = std::max(same->at, at);
     return;
   }

@@ -83,7 +83,7 @@ class GpuInventory {
   /// NVML has started and counts so many GPUs. A reading of each follows.
   void counted(std::uint32_t count);
   void read(const GpuReading& reading, Duration now);
-  /// A line that is given twice counts once.
+  /// A line that is given twice counts once. So do a line and NVML's event, which has no PID.
   void logged(const Xid& xid, Duration at);
   void was_reset(const std::string& uuid, Duration now);
 

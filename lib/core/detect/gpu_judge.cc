@@ -191,7 +191,9 @@ class GpuEvaluation {
     if (rule.action == XidAction::Ignore || event.at < memory_.good_start) return std::nullopt;
     const bool restarted = memory_.start && event.at < *memory_.start;
     if (rule.action <= XidAction::Restart && restarted) return std::nullopt;
-    if (rule.of_process && !names_node(event)) return std::nullopt;
+    // One that needs a restart but names no process may be this node's, and is a warning below.
+    const bool anonymous = event.xid.pid == 0 && rule.action == XidAction::Restart;
+    if (rule.of_process && !anonymous && !names_node(event)) return std::nullopt;
     GpuProblem problem;
     problem.text = title + " " + std::string(rule.what) +
                    (event.xid.of_switch ? " (SXid " : " (Xid ") + std::to_string(event.xid.code) +

@@ -61,13 +61,14 @@ struct GpuReading {
   std::optional<std::uint32_t> recovery;  // the action that the driver asks for; 0: none
   bool hot = false;                       // its clocks are lowered for its temperature
   bool persistent = false;                // persistence mode is on
+  bool xid_events = false;                // NVML sends its Xids
 };
 
 template <typename Archive>
 void fields(Archive& ar, GpuReading& v) {
   ar(v.index, v.access, v.error, v.uuid, v.name, v.pci, v.processes, v.utilization, v.memory_used);
   ar(v.memory_total, v.celsius, v.milliwatts, v.ecc_errors, v.remap_pending, v.remap_failed);
-  ar(v.recovery, v.hot, v.persistent, v.process_loads);
+  ar(v.recovery, v.hot, v.persistent, v.process_loads, v.xid_events);
 }
 
 /// What may slow some processes down at their GPUs. If they are on none, all GPUs count.

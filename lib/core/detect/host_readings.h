@@ -12,6 +12,8 @@ namespace fettle::core {
 inline constexpr const char* kStartObstacle = "start_obstacle";
 /// Of `gpu`: what stands in the way of a reset.
 inline constexpr const char* kResetObstacle = "reset_obstacle";
+/// Of `gpu`: what gives the Xids if the kernel's log does not.
+inline constexpr const char* kXidSource = "xid_source";
 /// Of `process`: why idle processes cannot confirm a hang.
 inline constexpr const char* kIdleUnknown = "idle_unknown";
 

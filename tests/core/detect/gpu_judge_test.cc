@@ -351,6 +351,21 @@ TEST_F(GpuRules, AHolderThatStartsOrIsPlacedHearsNothingOfAnotherGpu) {
   EXPECT_EQ(outcome(other_), Outcome::Pass);
 }
 
+TEST_F(GpuRules, AnEventAndItsLineCountOnce) {
+  xid(0, 119);
+  xid(0, 119, 10);
+  xid(0, 119);
+  ASSERT_EQ(inventory_.events().size(), 1U);
+  EXPECT_EQ(inventory_.events()[0].xid.pid, 10);
+}
+
+TEST_F(GpuRules, AContainedErrorOfNoKnownProcessOnlyWarns) {
+  gpus_[0].ecc_errors = 1;
+  xid(0, 94);
+  expect(a_, Outcome::Warned, Remedy::None, "GPU 0 of gpu2 had a contained memory error (Xid 94)");
+  EXPECT_EQ(outcome(b_), Outcome::Pass);
+}
+
 TEST_F(GpuRules, ASwitchConcernsNodesOnSeveralGpus) {
   gpus_[1].processes = listed({10, 20});
   inventory_.logged({.of_switch = true, .pci = "0000:05:00", .code = 23001, .fatal = true}, now_);

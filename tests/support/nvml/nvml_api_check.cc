@@ -15,6 +15,7 @@ static_assert(kSuccess == NVML_SUCCESS);
 static_assert(kNotSupported == NVML_ERROR_NOT_SUPPORTED);
 static_assert(kNoPermission == NVML_ERROR_NO_PERMISSION);
 static_assert(kDriverNotLoaded == NVML_ERROR_DRIVER_NOT_LOADED);
+static_assert(kXidEvent == nvmlEventTypeXidCriticalError);
 static_assert(kFunctionNotFound == NVML_ERROR_FUNCTION_NOT_FOUND);
 static_assert(kGpuIsLost == NVML_ERROR_GPU_IS_LOST);
 static_assert(kResetRequired == NVML_ERROR_RESET_REQUIRED);
@@ -46,6 +47,8 @@ struct Ours<Result(Arguments...)>
     : std::type_identity<typename Ours<Result>::type(typename Ours<Arguments>::type...)> {};
 template <>
 struct Ours<nvmlDevice_st> : std::type_identity<DeviceData> {};
+template <>
+struct Ours<nvmlEventSet_st> : std::type_identity<EventSetData> {};
 
 #define FETTLE_SAME_STRUCT(ours, theirs)             \
   template <>                                        \
@@ -72,6 +75,10 @@ FETTLE_SAME_STRUCT(ProcessSample, nvmlProcessUtilizationSample_t);
 FETTLE_SAME_FIELD(nvmlProcessUtilizationSample_t, pid, pid);
 FETTLE_SAME_FIELD(nvmlProcessUtilizationSample_t, timestamp, timeStamp);
 FETTLE_SAME_FIELD(nvmlProcessUtilizationSample_t, compute, smUtil);
+FETTLE_SAME_STRUCT(Event, nvmlEventData_t);
+static_assert(offsetof(Event, device) == offsetof(nvmlEventData_t, device));
+FETTLE_SAME_FIELD(nvmlEventData_t, type, eventType);
+FETTLE_SAME_FIELD(nvmlEventData_t, data, eventData);
 FETTLE_SAME_STRUCT(FieldValue, nvmlFieldValue_t);
 FETTLE_SAME_FIELD(nvmlFieldValue_t, field, fieldId);
 FETTLE_SAME_FIELD(nvmlFieldValue_t, result, nvmlReturn);

@@ -6,7 +6,7 @@ const assert = require('node:assert');
 const fs = require('node:fs');
 const { describe, test } = require('node:test');
 const { eventually } = require('../../support/js/eventually.js');
-const { LIBRARY, NvmlDouble, missing } = require('../../support/js/nvml_double.js');
+const { LIBRARY, NOT_SUPPORTED, NvmlDouble, missing } = require('../../support/js/nvml_double.js');
 const { Scene } = require('../../support/js/scene.js');
 const { Site } = require('../../support/js/site.js');
 const { childrenOf, readThreads } = require('../../support/js/threads.js');
@@ -91,6 +91,23 @@ describe('the probe gpu', { concurrency: true }, () => {
     await start();
     await shows('a', 'down', /marked for a reset/); // so the new daemon has spoken
     await shows('b', 'down', /Xid 79/);
+  });
+
+  story("without the kernel's log, Xids come from NVML, also of a GPU that hangs", async ({ nvml, start, shows, site }, scene) => {
+    await start({ ...nvml.env, FETTLE_KERNEL_LOG: `${scene.folder}/absent` });
+    await eventually(async () => assert.match(await site.get('/v1/doctor'), /Xids come from NVML/), WITHIN_MS);
+    nvml.xidEvent(0, 13);
+    nvml.set(1, { hangs: 1 });
+    nvml.xidEvent(1, 120);
+    await shows('b', 'down', /GPU 1 of gpu2 had a firmware error \(Xid 120\)/);
+    await shows('a', 'healthy');
+  });
+
+  story('doctor says when nothing gives the Xids', async ({ nvml, start, reports, site }, scene) => {
+    nvml.set(1, { events_error: NOT_SUPPORTED });
+    await start({ ...nvml.env, FETTLE_KERNEL_LOG: `${scene.folder}/absent` });
+    await reports('b', /NVML double/);
+    assert.match(await site.get('/v1/doctor'), /Xids and kills for memory are not seen/);
   });
 
   story('a GPU that hangs hides no other, and delays no exit', async ({ nvml, start, shows, reports }, scene) => {
