@@ -10,7 +10,7 @@ services:
 playbooks:
   - name: vram-full
     mode: enforce
-    trigger: {when: gpu.memory_percent > 95, for: 1m}
+    trigger: {when: gpu.memory_percent > 95 && gpu.others_memory_percent > 20, for: 1m}
     limits: {max_attempts: 3}
     steps: [{id: stop, action: unit.stop}]
   - name: vram-free
@@ -20,6 +20,12 @@ playbooks:
     steps: [{id: start, action: unit.start}, {id: back, action: wait.healthy}]
 tests:
   - name: the stop holds until there is room
-    readings: {0s: {chat-a: {gpu.memory_percent: 99}}, 10m: {chat-a: {gpu.memory_percent: 5}}}
+    readings: {0s: {chat-a: {gpu.memory_percent: 99, gpu.others_memory_percent: 30}}, 10m: {chat-a: {gpu.memory_percent: 5}}}
     sees: {70s: {chat-a: refused}, 16m: {chat-a: healthy}}
     expect: [{within: 70s, action: unit.stop}, {within: 16m, action: unit.start}, {never: unit.restart}]
+  - name: an engine that fills the GPU by itself goes on
+    readings: {0s: {chat-a: {gpu.memory_percent: 99, gpu.others_memory_percent: 2}}}
+    expect: [{never: unit.stop}]
+  - name: so does one whose share is not known
+    readings: {0s: {chat-a: {gpu.memory_percent: 99}}}
+    expect: [{never: unit.stop}]

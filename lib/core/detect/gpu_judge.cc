@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "base/text.h"
+#include "core/detect/gpu_load.h"
 
 namespace fettle::core {
 namespace {
@@ -35,7 +36,8 @@ bool declares_gpu(const std::string& word, const KnownGpu& gpu) {
   return gpu.index && word.substr(0, word.find(':')) == std::to_string(*gpu.index);
 }
 
-Values readings_of_gpu(const GpuReading& reading) {
+Values readings_of_gpu(const KnownGpu& gpu, const GpuNode& node) {
+  const GpuReading& reading = gpu.last;
   Values values;
   const auto add = [&](const char* name, const auto& value, double unit) {
     if (value) values[name] = static_cast<double>(*value) / unit;
@@ -43,6 +45,7 @@ Values readings_of_gpu(const GpuReading& reading) {
   add("utilization", reading.utilization, 100);
   add("memory_used", reading.memory_used, 1);
   add("memory_total", reading.memory_total, 1);
+  add("others_memory", gpu_memory_of_others(gpu, node.pids), 1);
   add("temperature", reading.celsius, 1);
   add("power", reading.milliwatts, 1000);
   return values;
@@ -333,7 +336,7 @@ class GpuEvaluation {
         return problem.gpu == gpu && problem.remedy != Remedy::None;
       });
       finding.report.gpus.push_back({*gpu->index, gpu->uuid, gpu->name, faulty});
-      Values values = is_fresh(*gpu, now_) ? readings_of_gpu(gpu->last) : Values{};
+      Values values = is_fresh(*gpu, now_) ? readings_of_gpu(*gpu, node_) : Values{};
       if (!values.empty()) finding.readings[std::to_string(*gpu->index)] = std::move(values);
     }
     if (problems.empty()) return finding;

@@ -21,11 +21,15 @@ Values readings_of_gpus(const std::map<std::string, Values>& gpus) {
     if (gpu.contains("temperature")) keep("gpu.temperature", number("temperature"));
     if (gpu.contains("utilization"))
       keep("gpu.busy_percent", std::round(100 * number("utilization")));
+    if (gpu.contains("others_memory")) keep("gpu.others_memory", number("others_memory"));
     if (!gpu.contains("memory_used") || !gpu.contains("memory_total") ||
         number("memory_total") == 0)
       continue;
     keep("gpu.memory", number("memory_used"));
     keep("gpu.memory_percent", std::round(100 * number("memory_used") / number("memory_total")));
+    if (!gpu.contains("others_memory")) continue;
+    keep("gpu.others_memory_percent",
+         std::round(100 * number("others_memory") / number("memory_total")));
   }
   return worst;
 }
@@ -46,6 +50,7 @@ const std::vector<ValueSpec>& derived_readings() {
   static const std::vector<ValueSpec> known{
       {"gpu.temperature", ValueType::Number},    {"gpu.memory", ValueType::Number},
       {"gpu.memory_percent", ValueType::Number}, {"gpu.busy_percent", ValueType::Number},
+      {"gpu.others_memory", ValueType::Number},  {"gpu.others_memory_percent", ValueType::Number},
       {"requests.running", ValueType::Number},   {"requests.idle", ValueType::Span}};
   return known;
 }

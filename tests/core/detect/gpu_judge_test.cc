@@ -92,8 +92,21 @@ TEST_F(GpuRules, AHealthyNodeListsItsGpuAndTheKnownReadings) {
   const GpuFinding finding = of(b_);
   EXPECT_EQ(finding.outcome, Outcome::Pass);
   EXPECT_EQ(finding.report, (HostReport{.gpus = {{.index = 1, .uuid = "GPU-1abc"}}}));
-  const std::map<std::string, Values> readings{{"1", {{"utilization", 0.4}, {"power", 70.5}}}};
+  const std::map<std::string, Values> readings{
+      {"1", {{"utilization", 0.4}, {"power", 70.5}, {"others_memory", 0.0}}}};
   EXPECT_EQ(finding.readings, readings);
+}
+
+TEST_F(GpuRules, TheMemoryOfOthersIsMissingUnlessItCanBeToldFromTheNodes) {
+  const auto with = [&](std::vector<GpuProcess> processes) {
+    gpus_[0].processes = std::move(processes);
+    pass(seconds(1));
+    return of(a_).readings.at("0");
+  };
+  EXPECT_EQ(with({{.pid = 10, .bytes = 90}, {.pid = 77, .bytes = 6}}).at("others_memory"),
+            Value(6.0));
+  EXPECT_FALSE(with({{.pid = 10, .bytes = 90}, {.pid = 77}}).contains("others_memory"));
+  EXPECT_FALSE(with({{.pid = 9010, .bytes = 90}}).contains("others_memory"));
 }
 
 TEST_F(GpuRules, ALostGpuConcernsOnlyItsNodeAlsoAfterARestartOfTheDaemon) {

@@ -48,7 +48,7 @@ const FILES = {
 engines: [{name: moody, probes: [{name: port, kind: tcp, interval: 1s, fall: 2}, {name: traffic, kind: director, interval: 1s},
   {name: canary, kind: inference, interval: 5s, timeout: 20s, fall: 2, rise: 1, start_period: 5m}]}]
 receivers: [{name: oncall, kind: ntfy, url: "http://127.0.0.1:9099/topic"}]\nroute: {receiver: oncall}\n`,
-  'srv/gpus': ON_GPU.map((_, i) => `uuid=GPU-0000000${i}-1111-2222-3333-444444444444 pci=0000:3${i}:00 memory_total=100 memory_used=50 temperature=60 error=0\n`).join(''),
+  'srv/gpus': ON_GPU.map((_, i) => `uuid=GPU-0000000${i}-1111-2222-3333-444444444444 pci=0000:3${i}:00 memory_total=${100 * 2 ** 20} pids= temperature=60 error=0\n`).join(''),
   'srv/models/weights': 'w',
   'usr/bin/virsh': '#!/bin/sh\nexec systemctl start start-vm\n',
   'usr/local/bin/ollama': '#!/bin/sh\nexec curl -s "$OLLAMA_HOST/api/generate" -d "$(id -un) in $HOME: $*"\n',
@@ -93,7 +93,7 @@ class Recipe {
   }
 
   gpu(key, value) {
-    return this.sh(`flock /srv sed -i '${ON_GPU.indexOf(this.name) + 1}s/${key}=[0-9]*/${key}=${value}/' /srv/gpus`);
+    return this.sh(`flock /srv sed -i '${ON_GPU.indexOf(this.name) + 1}s/${key}=[^ ]*/${key}=${value}/' /srv/gpus`);
   }
 
   logs(pattern) {
@@ -147,10 +147,10 @@ const STORIES = {
     assert.strictEqual(await it.pid(), it.first);
   },
   'vram-full': async (it) => {
-    await it.gpu('memory_used', 99);
+    await it.gpu('pids', `${it.first}:60,1:39`);
     await it.shows('cat /srv/alerts', /playbook `vram-full`.*stopped/);
     assert.strictEqual(await it.pid(), 0);
-    await it.gpu('memory_used', 5);
+    await it.gpu('pids', '1:5');
     await it.restartedBy('vram-free');
     assert.doesNotMatch(await it.sh('fettle runs | grep vram-full-a'), /builtin-restart/);
   },
