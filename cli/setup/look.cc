@@ -280,6 +280,17 @@ void drop_children(const Servers& unnamed, const Visited& visited, Found& found)
   }
 }
 
+/// True if its port was visited only at other addresses, where other processes listen.
+bool is_further_server(const Listener& listener, const Visited& visited, const Found& found) {
+  const core::Address& at = listener.address;
+  if (spec::is_wildcard(at.host) || container_at(found.containers, at, true) != nullptr)
+    return false;
+  return std::ranges::none_of(visited.listeners, [&](const auto& one) {
+    const Listener& known = *one.second;
+    return known.address == at || (known.address.port == at.port && known.pids == listener.pids);
+  });
+}
+
 Status look_at_servers(const Options& options, const std::vector<Listener>& listeners,
                        Found& found) {
   Servers servers;
@@ -309,7 +320,8 @@ Status look_at_servers(const Options& options, const std::vector<Listener>& list
   for (const Listener* listener : listeners_to_query(listeners)) {
     core::Address at = listener->address;
     if (servers.size() >= kUnnamedMax) break;
-    if (!visited.ports.insert(at.port).second) continue;
+    if (!visited.ports.insert(at.port).second && !is_further_server(*listener, visited, found))
+      continue;
     const auto container = std::ranges::find(found.containers, listener->container, &Container::id);
     if (container != found.containers.end() && container->is_swapped) continue;
     // Any user can listen, and could then page people.
@@ -321,8 +333,8 @@ Status look_at_servers(const Options& options, const std::vector<Listener>& list
     if (at.host == "0.0.0.0" || at.host == "::") {
       at.host = options.address.empty() ? "127.0.0.1" : options.address;
     }
-    servers.try_emplace(at);
-    found.loose.push_back(at);
+    visited.listeners[at] = listener;
+    if (servers.try_emplace(at).second) found.loose.push_back(at);
   }
   visit(servers, listeners, visited, found);
   drop_children(servers, visited, found);

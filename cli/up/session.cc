@@ -38,11 +38,11 @@ using Responses = std::map<core::Address, setup::Reached>;
 /// llama.cpp's API does not show `--sleep-idle-seconds`, but a local process does. It blocks.
 bool is_set_to_sleep(const core::Address& numeric) {
   if (!core::is_loopback(numeric.host)) return false;
-  return std::ranges::any_of(setup::listeners_below(1), [&](const setup::Listener& listener) {
-    if (listener.address.port != numeric.port || listener.opener.empty()) return false;
-    const int pid = std::stoi(listener.opener);
-    return io::read_engine_flags(pid, {pid}).value_or(io::EngineFlags{}).sleeps;
-  });
+  const std::vector<setup::Listener> all = setup::listeners_below(1);
+  const setup::Listener* listener = setup::listener_at(all, numeric);
+  if (listener == nullptr || listener->opener.empty()) return false;
+  const int pid = std::stoi(listener->opener);
+  return io::read_engine_flags(pid, {pid}).value_or(io::EngineFlags{}).sleeps;
 }
 
 constexpr core::Duration kPollEvery = std::chrono::milliseconds(250);

@@ -42,10 +42,16 @@ TcpConnection connection_in(std::string_view body) {
                std::to_string(ntohs(socket.id.idiag_dport));
   one.local_port = ntohs(socket.id.idiag_sport);
   one.listens = socket.idiag_state == TCP_LISTEN;
+  if (one.listens) {
+    inet_ntop(socket.idiag_family, &socket.id.idiag_src, text.data(), text.size());
+    one.listens_at = text.data();
+  }
   one.unread = socket.idiag_rqueue;
   for (body = after_padded(body, sizeof(socket)); !body.empty();) {
     const auto attribute = value_at<nlattr>(body, 0);
     if (attribute.nla_len < sizeof(nlattr) || attribute.nla_len > body.size()) break;
+    if (attribute.nla_type == INET_DIAG_SKV6ONLY)
+      one.only_ipv6 = value_at<std::uint8_t>(body, sizeof(nlattr)) != 0;
     if (attribute.nla_type == INET_DIAG_INFO) {
       // Offsets in the kernel's `tcp_info`, of which glibc declares only the beginning.
       constexpr std::size_t kLastSent = 44, kLastReceived = 52, kAcked = 120, kReceived = 128;
@@ -60,7 +66,7 @@ TcpConnection connection_in(std::string_view body) {
   return one;
 }
 
-Status visit_family(const Descriptor& kernel, std::uint8_t family,
+Status visit_family(const Descriptor& kernel, std::uint8_t family, std::uint32_t states,
                     const std::function<void(const TcpConnection&)>& take) {
   struct {
     nlmsghdr header;
@@ -72,8 +78,7 @@ Status visit_family(const Descriptor& kernel, std::uint8_t family,
   request.body.sdiag_family = family;
   request.body.sdiag_protocol = IPPROTO_TCP;
   request.body.idiag_ext = 1U << (INET_DIAG_INFO - 1U);
-  request.body.idiag_states =
-      (1U << TCP_ESTABLISHED) | (1U << TCP_SYN_SENT) | (1U << TCP_CLOSE_WAIT) | (1U << TCP_LISTEN);
+  request.body.idiag_states = states;
   if (send(kernel.get(), &request, sizeof(request), 0) < 0) return system_error("ask for sockets");
   constexpr std::size_t kDatagramMax = 32768;
   std::string buffer(kDatagramMax, '\0');
@@ -95,13 +100,58 @@ Status visit_family(const Descriptor& kernel, std::uint8_t family,
   }
 }
 
+Status visit_in_states(int pid, std::uint32_t states,
+                       const std::function<void(const TcpConnection&)>& take) {
+  FETTLE_TRY(const Descriptor kernel,
+             socket_in_network_of(pid, AF_NETLINK, SOCK_DGRAM, NETLINK_SOCK_DIAG));
+  FETTLE_CHECK(visit_family(kernel, AF_INET, states, take));
+  return visit_family(kernel, AF_INET6, states, take);
+}
+
+/// Where a connection to `ip` arrives, spelled as in `listens_at`.
+std::string destination_of(const std::string& ip) {
+  std::string plain = ip.substr(0, ip.find('%'));
+  if (in6_addr bytes{}; inet_pton(AF_INET6, plain.c_str(), &bytes) == 1) {
+    std::array<char, INET6_ADDRSTRLEN> text{};
+    plain = inet_ntop(AF_INET6, &bytes, text.data(), text.size());
+  }
+  if (plain.starts_with("::ffff:") && plain.contains('.')) plain.erase(0, plain.rfind(':') + 1);
+  if (plain == "0.0.0.0") return "127.0.0.1";
+  return plain == "::" ? "::1" : plain;
+}
+
 }  // namespace
 
 Status visit_tcp_connections(int pid, const std::function<void(const TcpConnection&)>& take) {
-  FETTLE_TRY(const Descriptor kernel,
-             socket_in_network_of(pid, AF_NETLINK, SOCK_DGRAM, NETLINK_SOCK_DIAG));
-  FETTLE_CHECK(visit_family(kernel, AF_INET, take));
-  return visit_family(kernel, AF_INET6, take);
+  constexpr std::uint32_t kStates =
+      (1U << TCP_ESTABLISHED) | (1U << TCP_SYN_SENT) | (1U << TCP_CLOSE_WAIT) | (1U << TCP_LISTEN);
+  return visit_in_states(pid, kStates, take);
+}
+
+Result<std::vector<TcpConnection>> tcp_listeners_at(std::uint16_t port) {
+  std::vector<TcpConnection> listeners;
+  const auto take = [&](const TcpConnection& one) {
+    if (one.local_port == port) listeners.push_back(one);
+  };
+  FETTLE_CHECK(visit_in_states(0, 1U << TCP_LISTEN, take));
+  return listeners;
+}
+
+std::set<std::uint64_t> listeners_reached(const std::vector<TcpConnection>& listeners,
+                                          const std::string& ip) {
+  using Hosts = std::vector<std::string>;
+  const std::string to = destination_of(ip);
+  const bool is_ipv6 = to.contains(':');
+  const Hosts best_first =
+      is_ipv6 ? Hosts{to, "::"} : Hosts{to, "::ffff:" + to, "0.0.0.0", "::ffff:0.0.0.0", "::"};
+  std::set<std::uint64_t> inodes;
+  for (const std::string& host : best_first) {
+    for (const TcpConnection& one : listeners) {
+      if (one.listens_at == host && (is_ipv6 || !one.only_ipv6)) inodes.insert(one.inode);
+    }
+    if (!inodes.empty()) break;
+  }
+  return inodes;
 }
 
 }  // namespace fettle::io
