@@ -1,9 +1,6 @@
 // A node with a `restart_command` as a Runtime. Its state is that of the process at its port. A
 // restart counts as a new start once the command has succeeded, or another process has the port.
-// That start has failed if nothing on the host could be the engine that is loading.
-#include <unistd.h>
-
-#include <algorithm>
+// That start has failed if the command has left nothing that could be the loading engine.
 #include <optional>
 #include <utility>
 
@@ -13,29 +10,10 @@
 #include "io/host/journal.h"
 #include "io/host/port_owner.h"
 #include "io/host/proc_files.h"
-#include "io/host/watched_process.h"
-#include "io/loop/files.h"
+#include "io/host/started_processes.h"
 
 namespace fettle::actions {
 namespace {
-
-/// A supervisor starts the engine outside the command's own tree, so any process counts that began
-/// after `since` and has run for a while. Kernel threads and fettled's own children do not.
-bool has_lasting_process(core::Time since) {
-  constexpr core::Duration kLasts = std::chrono::seconds(5),
-                           kClockTick = std::chrono::milliseconds(20);
-  const std::vector<pid_t> own = io::processes_below(getpid());
-  return std::ranges::any_of(io::all_processes(), [&](pid_t pid) {
-    const auto process = io::MainProcess::open(pid);
-    if (!process || process->began() < since - kClockTick) return false;
-    const bool is_kernels = io::read_file("/proc/" + std::to_string(pid) + "/statm", 256)
-                                .value_or("")
-                                .starts_with("0 ");
-    // As a container's first process, fettled adopts the engine.
-    const bool is_own = getpid() != 1 && std::ranges::count(own, pid) > 0;
-    return io::Loop::now() - process->began() >= kLasts && !is_kernels && !is_own;
-  });
-}
 
 class CommandRuntime final : public Runtime {
  public:
@@ -71,6 +49,7 @@ class CommandRuntime final : public Runtime {
     run_.emplace(loop_, files_, processes_, command_, [this](const std::string& failure) {
       failure_ = failure;
       search_at_ = start_seen_at_ = io::Loop::now();
+      started_ = io::StartedProcesses(io::Loop::now());
       report_(during_restart());
     });
   }
@@ -101,14 +80,15 @@ class CommandRuntime final : public Runtime {
     constexpr core::Duration kSearchEvery = std::chrono::seconds(5);
     if (io::Loop::now() < search_at_) return;
     search_at_ = io::Loop::now() + kSearchEvery;
-    const auto take = [this](bool may_start) {
-      if (may_start) start_seen_at_ = io::Loop::now();
+    const auto take = [this](const Result<io::NewProcesses>& found) {
+      if (!found || started_.take(*found, io::Loop::now())) start_seen_at_ = io::Loop::now();
       if (io::Loop::now() - start_seen_at_ >= core::kIdleStartFor)
         failure_ = "the command has succeeded, but left no process running";
     };
-    search_.begin(kSearchEvery, take, [] { return true; });
+    const io::CommandRun run{.began = began_, .mark = run_->mark(), .port = address_.port};
+    search_.begin(kSearchEvery, take, host_is_busy);
     search_.answer_from(
-        files_, loop_, [since = began_] { return has_lasting_process(since); }, true);
+        files_, loop_, [run] { return io::read_new_processes(run); }, host_is_busy());
   }
 
   [[nodiscard]] core::UnitFacts during_restart() const {
@@ -139,7 +119,8 @@ class CommandRuntime final : public Runtime {
   std::optional<std::string> failure_;  // nothing: the command still runs
   io::OneAnswer<Result<UnitReading>> reading_;
   core::Time began_, start_seen_at_, search_at_;
-  io::OneAnswer<bool> search_;
+  io::StartedProcesses started_{core::Time{}};
+  io::OneAnswer<Result<io::NewProcesses>> search_;
   io::Timer soon_;
 };
 

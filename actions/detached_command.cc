@@ -13,12 +13,14 @@
 namespace fettle::actions {
 namespace {
 
-Argv as_transient_unit(const Argv& command, const io::Account& user, const std::string& unit) {
+Argv as_transient_unit(const Argv& command, const io::Account& user, const std::string& unit,
+                       const std::string& mark) {
   Argv argv = systemd_run_as(user);
-  argv.insert(argv.end(),
-              {"--unit=" + unit, "--description=Restart command of a Fettle node",
-               "--property=KillMode=process", "--property=TimeoutStopSec=10s",
-               "--property=OOMPolicy=continue", "--property=WorkingDirectory=-~", "--"});
+  argv.insert(
+      argv.end(),
+      {"--unit=" + unit, "--setenv=" + mark, "--description=Restart command of a Fettle node",
+       "--property=KillMode=process", "--property=TimeoutStopSec=10s",
+       "--property=OOMPolicy=continue", "--property=WorkingDirectory=-~", "--"});
   for (const std::string& word : command) {
     std::string& literal = argv.emplace_back();  // systemd would expand $NAME
     for (const char c : word) literal.append(c == '$' ? 2 : 1, c);
@@ -27,13 +29,14 @@ Argv as_transient_unit(const Argv& command, const io::Account& user, const std::
 }
 
 /// The shell reads no word of the command: they are its positional parameters.
-Argv in_own_session(const Argv& command, const io::Account& user) {
+Argv in_own_session(const Argv& command, const io::Account& user, const std::string& mark) {
   Argv argv{"/usr/bin/setsid", "--fork", "--wait", "/usr/bin/setpriv", "--reset-env"};
   if (user.uid != geteuid()) {
     argv.insert(argv.end(), {"--reuid=" + std::to_string(user.uid),
                              "--regid=" + std::to_string(user.gid), "--init-groups"});
   }
-  argv.insert(argv.end(), {"/bin/sh", "-c", R"(exec >/dev/null 2>&1; cd; exec "$@")", "sh"});
+  argv.insert(argv.end(), {"/usr/bin/env", mark, "/bin/sh", "-c",
+                           R"(exec >/dev/null 2>&1; cd; exec "$@")", "sh"});
   argv.insert(argv.end(), command.begin(), command.end());
   return argv;
 }
@@ -63,8 +66,9 @@ DetachedCommand::DetachedCommand(io::Loop& loop, io::Worker& files, io::Processe
 
 Result<DetachedCommand::Plan> DetachedCommand::plan_for(const core::RestartCommand& command) {
   FETTLE_TRY(const io::Account user, io::account_to_run(command));
+  const std::string mark = "FETTLE_RESTART_ID=" + std::to_string(io::Loop::now().ns);
   if (geteuid() != 0 || access("/run/systemd/system", F_OK) != 0) {
-    return Plan{.programs = {in_own_session(command.argv, user)}};
+    return Plan{.programs = {in_own_session(command.argv, user, mark)}, .mark = mark};
   }
   // A unit keeps its name while a process that it left lives, so each run needs another name. The
   // earlier run is ended first, so that commands that hang or fail do not pile up.
@@ -73,8 +77,9 @@ Result<DetachedCommand::Plan> DetachedCommand::plan_for(const core::RestartComma
   const std::string unit = stem + std::to_string(io::Loop::wall_now().ms) + ".service";
   return Plan{.programs = {{kSystemctl, "stop", stem + "*"},
                            {kSystemctl, "reset-failed", stem + "*"},
-                           as_transient_unit(command.argv, user, unit)},
-              .unit = unit};
+                           as_transient_unit(command.argv, user, unit, mark)},
+              .unit = unit,
+              .mark = mark};
 }
 
 void DetachedCommand::run_next() {

@@ -31,10 +31,14 @@ class DetachedCommand {
   /// The transient unit; empty if there is none.
   [[nodiscard]] const std::string& unit() const { return plan_.unit; }
 
+  /// NAME=value in the command's environment, by which its descendants are known.
+  [[nodiscard]] const std::string& mark() const { return plan_.mark; }
+
  private:
   struct Plan {
     std::vector<Argv> programs;  // to run one after the other
     std::string unit;
+    std::string mark;
   };
   static Result<Plan> plan_for(const core::RestartCommand& command);
   void run_next();

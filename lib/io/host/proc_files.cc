@@ -9,14 +9,11 @@
 #include "io/loop/files.h"
 
 namespace fettle::io {
-namespace {
 
 std::string text_of_process(pid_t pid, const std::string& file) {
   constexpr std::size_t kBytesMax = std::size_t{1} << 20U;
   return read_file("/proc/" + std::to_string(pid) + "/" + file, kBytesMax).value_or("");
 }
-
-}  // namespace
 
 std::vector<std::string> arguments_of(pid_t pid) {
   const std::string text = text_of_process(pid, "cmdline");

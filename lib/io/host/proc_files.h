@@ -20,7 +20,8 @@ inline std::vector<std::string_view> split_at(std::string_view text, char separa
   return parts;
 }
 
-/// Both are empty if the process cannot be read. They can block.
+/// These three are empty if the process cannot be read. They can block. `file` is in /proc/PID.
+std::string text_of_process(pid_t pid, const std::string& file);
 std::vector<std::string> arguments_of(pid_t pid);
 /// Those of its main thread.
 std::vector<pid_t> children_of(pid_t pid);
