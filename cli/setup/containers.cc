@@ -108,8 +108,9 @@ std::optional<std::uint16_t> engine_port(const Container& container) {
       {"triton", 8000},  {"text-generation", 80}, {"sglang", 30000},   {"llama-server", 8080},
       {"ollama", 11434}, {"vllm", 8000},          {"llama-swap", 8080}};
   const std::string text = lower_case(command_and_image(container));
-  const auto engine =
-      std::ranges::find_if(kDefaults, [&](const auto& one) { return text.contains(one.first); });
+  const auto engine = std::ranges::find_if(kDefaults, [&](const auto& one) {
+    return one.first == "llama-server" ? names_llama_server(text) : text.contains(one.first);
+  });
   if (engine == kDefaults.end()) return std::nullopt;
   const Words words = split(text, " =");
   for (std::size_t i = 1; i < words.size(); ++i) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/llama_command.h"
 #include "base/text.h"
 #include "spec/addresses.h"
 
@@ -26,7 +27,7 @@ ServerProgram server_program_of(const Listener& listener) {
   const auto has_any = [&](const Words& wanted) {
     return std::ranges::find_first_of(words, wanted) != words.end();
   };
-  if (name.starts_with("llama-server")) {
+  if (is_llama_server(name, words.size() > 1 ? words[1] : "")) {
     const bool has_model = has_any({"-m", "--model", "-mu", "--model-url", "-hf", "-hfr",
                                     "--hf-repo", "-dr", "--docker-repo"});
     return has_model ? ServerProgram::LlamaServer : ServerProgram::LlamaRouter;

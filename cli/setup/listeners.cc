@@ -5,6 +5,7 @@
 #include <array>
 #include <charconv>
 
+#include "base/llama_command.h"
 #include "base/text.h"
 #include "core/model/unit_name.h"
 
@@ -48,11 +49,18 @@ bool runs_compose(const Words& arguments) {
 
 }  // namespace
 
+bool names_llama_server(const std::string& text) {
+  const Words words = split(text, " \t\n;&\"'");
+  return text.contains("llama-server") ||
+         std::ranges::adjacent_find(words, is_llama_server) != words.end();
+}
+
 bool names_engine(const std::string& text) {
-  const Words names{"vllm",   "sglang",     "triton",   "text-generation", "llama-server",
-                    "ollama", "llama-swap", "lmstudio", "lm-studio",       "llmster"};
+  const Words names{"vllm",       "sglang",   "triton",    "text-generation", "ollama",
+                    "llama-swap", "lmstudio", "lm-studio", "llmster"};
   const std::string lower = lower_case(text);
-  return std::ranges::any_of(names, [&](const std::string& name) { return lower.contains(name); });
+  return names_llama_server(lower) ||
+         std::ranges::any_of(names, [&](const std::string& name) { return lower.contains(name); });
 }
 
 bool is_proxy(const std::string& command) {

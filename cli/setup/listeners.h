@@ -35,6 +35,9 @@ const Listener* listener_at(const std::vector<Listener>& listeners, const core::
 /// True if a process with these arguments is the program `name`, or Python with that script.
 bool runs_program(const Words& arguments, const std::string& name);
 
+/// True if the text has `llama-server` or `llama serve`. The word `llama` alone may be a model.
+bool names_llama_server(const std::string& text);
+
 /// True if the text has the name of a known engine.
 bool names_engine(const std::string& text);
 

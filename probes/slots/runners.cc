@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/llama_command.h"
 #include "io/host/network_of.h"
 #include "io/host/proc_files.h"
 #include "io/loop/files.h"
@@ -24,7 +25,7 @@ std::optional<Runner> parse_runner(std::string_view command) {
   };
   if (words.size() < 2 || !has("--port")) return std::nullopt;
   if (words[1] == "runner") return Runner{};
-  if (!words[0].ends_with("llama-server")) return std::nullopt;
+  if (!is_llama_server(words[0], words[1])) return std::nullopt;
   if (has("--sleep-idle-seconds") || has("--no-slots")) return Runner{};
   Runner runner{.port = number_after("--port"), .multimodal = has("--mmproj")};
   if (const std::uint16_t batch = number_after("-b"); batch > 0) runner.batch_tokens = batch;

@@ -65,6 +65,18 @@ TEST(EnginePorts, AContainerIsQueriedAtThePortWhereItListens) {
   EXPECT_EQ(engine_addresses({one}, one), (std::vector<core::Address>{{"172.18.0.2", 9931}}));
 }
 
+TEST(EnginePorts, LlamaServeIsLlamaServer) {
+  EXPECT_EQ(queried({process(7001, "/bin/llama serve -m a.gguf"), process(8080, "llama server"),
+                     process(40001, "llama serve -m a.gguf", {"8080"}), process(7002, "llama"),
+                     process(7003, "llama cli"), process(3000, "webui --model llama")}),
+            (Ports{7001, 8080}));
+  const Container one{.command = {"sh", "-c", "cd /app; ./llama serve -hf a/b"},
+                      .networks = {{"default", {.ip = "172.18.0.2"}}},
+                      .listening = {9931}};
+  EXPECT_EQ(engine_addresses({one}, one), (std::vector<core::Address>{{"172.18.0.2", 9931}}));
+  EXPECT_FALSE(names_llama_server("ollama serve"));
+}
+
 TEST(EnginePorts, LmStudiosControlPortIsNoSecondNode) {
   EXPECT_EQ(queried({process(1234, "llmster"), process(41343, "llmster")}), Ports{1234});
 }

@@ -93,6 +93,7 @@ TEST(ParseRunner, FindsThePortOfLlamaServerOnly) {
   EXPECT_EQ(runner->batch_tokens, 512);
   EXPECT_TRUE(runner->multimodal);
   EXPECT_FALSE(parse("ollama serve"));
+  EXPECT_EQ(parse("/bin/llama serve --port 41234").value().port, 41234);
   for (const char* command : {"ollama runner --port 41234", "llama-server --port",
                               "llama-server --port 1 --sleep-idle-seconds 5"}) {
     EXPECT_EQ(parse(command).value().port, 0) << command;
