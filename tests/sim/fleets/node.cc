@@ -63,6 +63,7 @@ Node::Node(Play& play, std::size_t index)
       name_(node_name(index)),
       rng_(play.scenario.seed * kNodesMax + index) {
   if (scenario_.is_ollama() && !scenario_.starts_cold) model_ = 0;
+  follow_busy_spells();
 }
 
 std::unique_ptr<gateway::ServerPort> Node::open(const Request* request, bool fresh,
@@ -102,7 +103,8 @@ bool Node::listens() const {
 }
 
 std::uint16_t Node::health() const {
-  const bool serves = process_ == Process::Serving && fault_ != Fault::DeadEngine;
+  const bool serves = process_ == Process::Serving && fault_ != Fault::DeadEngine &&
+                      !compiles_with(Compilation::Health::Unavailable);
   return serves ? status::kOk : status::kUnavailable;
 }
 
@@ -237,6 +239,7 @@ void Node::strike() {
   if (process_ != Process::Serving) return;
   play_.note(name_, std::string("FAULT: ") + kFaultNames.at(static_cast<std::size_t>(fault)));
   has_had_fault_ = true;
+  if (fault == Fault::SpinningStart) earlier_starts_ = starts_;
   struck_at_ = play_.clock.now();
   if (scenario_.crashes()) return kill();
   if (fault == Fault::Restart) return restart();
@@ -289,7 +292,8 @@ void Node::exit() {
   if (is_starting()) --play_.starting;
   process_ = Process::Gone;
   fault_ = Fault::None;
-  blocked_ = awaited_ = false;
+  blocked_ = awaited_ = downloads_ = compiles_ = false;
+  meters_.loaded = {};
   halt();
   running_.clear();
   waiting_.clear();
@@ -313,6 +317,11 @@ void Node::exit() {
 bool Node::is_sound() const {
   return process_ == Process::Serving && fault_ == Fault::None && !has_job_ &&
          play_.clock.now() >= sound_from_;
+}
+
+bool Node::compiled_lately() const {
+  return compiled_from_ &&
+         play_.clock.now() < *compiled_from_ + scenario_.compilation.takes + kFaultShowsFor;
 }
 
 bool Node::is_stalled() const {
@@ -339,7 +348,8 @@ std::string Node::state() const {
   if (process_ != Process::Serving) return name_ + (has_process() ? " starts" : " is gone");
   return name_ + " runs " + std::to_string(running_.size()) + ", queues " +
          std::to_string(waiting_.size()) + (loading_ ? ", loads" : "") +
-         (blocked_ ? ", is blocked" : "") + (stands() ? ", hangs" : "");
+         (compiles_ ? ", compiles" : "") + (blocked_ ? ", is blocked" : "") +
+         (stands() ? ", hangs" : "");
 }
 
 }  // namespace fettle::sim::fleets

@@ -1,5 +1,6 @@
 // Node: one inference server: its web server and faults (node.cc), its engine (node_engine.cc),
-// and its systemd unit (node_unit.cc). Proxies and canaries reach it by the gateway's own ports.
+// its systemd unit (node_unit.cc), and its host (node_host.cc). Proxies and canaries reach it by
+// the gateway's own ports.
 //
 // Each step of the engine writes one token of every running response and reads a chunk of the new
 // prompts, so a prompt pauses all streams. Steps without a prompt are taken together as a round.
@@ -17,6 +18,7 @@
 #include "core/detect/stop_judge.h"
 #include "core/model/value.h"
 #include "gateway/rules/ports.h"
+#include "tests/sim/fleets/host_signs.h"
 #include "tests/sim/fleets/play.h"
 #include "tests/sim/fleets/prefix_cache.h"
 
@@ -53,8 +55,9 @@ class Node {
   [[nodiscard]] Instant started_at() const { return started_at_; }
   [[nodiscard]] core::UnitFacts unit_facts() const;
   [[nodiscard]] core::RunFacts run_facts() const;
+  [[nodiscard]] HostSigns host_signs() const;
   /// Another program takes its processors.
-  [[nodiscard]] bool has_neighbour() const;
+  [[nodiscard]] bool has_neighbour() const { return cpu_slowdown() > 1; }
   [[nodiscard]] bool is_frozen() const { return fault_ == Fault::Freeze; }
   [[nodiscard]] bool reads_disk() const { return loading_ && !stands(); }
   /// For how long its processes have computed.
@@ -77,6 +80,9 @@ class Node {
   [[nodiscard]] bool is_starting() const { return process_ == Process::Starting; }
   /// It is starting, and will serve if it is left alone.
   [[nodiscard]] bool start_works() const { return is_starting() && start_works_; }
+  [[nodiscard]] bool compiles() const { return compiles_; }
+  /// It compiles, or probes and requests may still show that it did.
+  [[nodiscard]] bool compiled_lately() const;
   /// Of the present process.
   [[nodiscard]] Fault fault() const { return fault_; }
   /// Its engine hangs.
@@ -87,7 +93,8 @@ class Node {
   [[nodiscard]] bool only_writes() const;
   /// A canary has run alone there before its fault, and another one since.
   [[nodiscard]] bool canaries_show_fault() const { return served_canary_[0] && served_canary_[1]; }
-  [[nodiscard]] std::uint32_t starts() const { return starts_; }
+  /// Without the good start that precedes Fault::SpinningStart.
+  [[nodiscard]] std::uint32_t starts() const { return starts_ - earlier_starts_; }
   /// systemd is stopping it, or is about to start it.
   [[nodiscard]] bool is_restarting() const { return has_job_ || awaited_; }
   [[nodiscard]] bool has_had_fault() const { return has_had_fault_; }
@@ -127,12 +134,26 @@ class Node {
     [[nodiscard]] std::uint32_t stop() const;
   };
 
+  /// A total that grows at a rate, which is per second.
+  struct Meter {
+    double total = 0, rate = 0;
+    Instant since{0};
+
+    [[nodiscard]] double at(Instant now) const { return total + (rate * in_seconds(now - since)); }
+    void set_rate(Instant now, double next) { *this = {at(now), next, now}; }
+  };
+
   // node.cc
   void connect(const Link& link);
   void closed(std::uint64_t number);
   /// Runs `task` once the web server is free, or with false when the process ends.
   void in_web_server(std::function<void(bool lives)> task);
-  [[nodiscard]] bool web_server_stands() const { return blocked_ || is_frozen(); }
+  [[nodiscard]] bool web_server_stands() const {
+    return blocked_ || is_frozen() || compiles_with(Compilation::Health::TimesOut);
+  }
+  [[nodiscard]] bool compiles_with(Compilation::Health health) const {
+    return compiles_ && scenario_.compilation.health == health;
+  }
   void resume_web_server();
   void handle(const Link& link);
   void prepare(const Link& link);
@@ -150,6 +171,16 @@ class Node {
   // node_unit.cc
   void start();
   void load_or_fail();
+  void serve_after(Instant takes);
+
+  // node_host.cc
+  [[nodiscard]] double cpu_slowdown() const;
+  void follow_busy_spells();
+  /// Call it after each change of what the processes do.
+  void update_meters();
+  [[nodiscard]] double compiler_bytes() const;
+  [[nodiscard]] bool loads_gpu() const;
+  [[nodiscard]] core::GpuUse gpu_use() const;
 
   // node_engine.cc
   [[nodiscard]] double slowdown() const;
@@ -160,6 +191,7 @@ class Node {
   void abort_load();
   void begin_round();
   void begin_job(Job& job);
+  void compile_if_due();
   void arm_round();
   void end_round();
   void advance(Job& job);
@@ -181,6 +213,7 @@ class Node {
   std::uint64_t life_ = 0;
   Instant started_at_ = -minutes(60);
   std::uint32_t starts_ = 0;
+  std::uint32_t earlier_starts_ = 0;
   std::uint32_t supervised_starts_ = 0;  // since the last one on an order
   std::deque<Instant> recent_starts_;    // for systemd's start limit
   bool has_job_ = false;                 // an order to restart it is under way
@@ -192,6 +225,15 @@ class Node {
   Instant sound_from_{0};
   std::optional<Instant> busy_since_;
   Instant busy_for_{0};
+  bool downloads_ = false;
+  bool compiles_ = false;
+  std::optional<Instant> compiled_from_;
+  double round_cpu_slowdown_ = 1;
+  struct {
+    Meter cpu, core_wait;            // seconds
+    Meter loaded, disk, downloaded;  // bytes
+    Meter log_lines;
+  } meters_;
 
   std::uint64_t connections_made_ = 0;
   std::map<std::uint64_t, Link> connections_;

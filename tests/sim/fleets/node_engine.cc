@@ -28,15 +28,9 @@ bool Node::stands() const {
          fault_ == Fault::Spin;
 }
 
-bool Node::has_neighbour() const {
-  const Instant since = play_.clock.now() - scenario_.fault_at;
-  return scenario_.look_alike == LookAlike::Neighbour && index_ == 0 && since >= Instant{0} &&
-         since < scenario_.trouble_lasts;
-}
-
 double Node::slowdown() const {
-  const bool is_slow = fault_ == Fault::Slow || fault_ == Fault::StaysSlow || has_neighbour();
-  return is_slow ? scenario_.severity : 1;
+  const bool is_slow = fault_ == Fault::Slow || fault_ == Fault::StaysSlow;
+  return std::max(is_slow ? scenario_.severity : 1, cpu_slowdown());
 }
 
 /// vLLM's gauges change only when a step has ended.
@@ -87,6 +81,7 @@ std::optional<int> Node::model() const {
 void Node::set_busy(bool busy) {
   busy_for_ = busy_for();
   busy_since_ = busy ? std::optional(play_.clock.now()) : std::nullopt;
+  update_meters();
 }
 
 Instant Node::busy_for() const {
@@ -151,6 +146,7 @@ void Node::load(const Request& request) {
   }
   ++play_.tally.loads;
   ++runner_;
+  meters_.loaded = {};
   prefixes_.clear();
   model_ = request.model;
   loading_ = true;
@@ -214,7 +210,26 @@ void Node::begin_round() {
   steps_ = std::max(reads > 0 ? 1 : std::min(static_cast<std::uint32_t>(kRound / step_), left), 1U);
   began_ = play_.clock.now();
   in_round_ = true;
+  round_cpu_slowdown_ = cpu_slowdown();
+  compile_if_due();
   arm_round();
+}
+
+/// The step that has just begun needs a new kernel.
+void Node::compile_if_due() {
+  if (scenario_.look_alike != LookAlike::Compilation || index_ != 0 || compiled_from_ ||
+      began_ < scenario_.fault_at)
+    return;
+  play_.note(name_, "compiles");
+  compiles_ = true;
+  compiled_from_ = began_;
+  steps_ = 1;
+  step_ += scenario_.compilation.takes;
+  after(scenario_.compilation.takes, [this] {
+    play_.note(name_, "has compiled");
+    compiles_ = false;
+    resume_web_server();
+  });
 }
 
 void Node::begin_job(Job& job) {

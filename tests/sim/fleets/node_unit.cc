@@ -82,9 +82,9 @@ void Node::start() {
 void Node::load_or_fail() {
   const Fault fault = has_had_fault_ ? scenario_.fault : Fault::None;
   start_works_ = false;
-  if (fault == Fault::HungStart && starts_ == 1) {
+  if ((fault == Fault::HungStart || fault == Fault::SpinningStart) && starts() == 1) {
     fault_ = fault;
-    return;
+    return set_busy(fault == Fault::SpinningStart);
   }
   set_busy(true);
   const bool collides = fault == Fault::SharedGpu && play_.starting > 1;
@@ -94,11 +94,23 @@ void Node::load_or_fail() {
       (fault == Fault::FailingStarts && started_at_ < struck_at_ + scenario_.trouble_lasts);
   if (collides || is_broken) return after(scenario_.start_fails_after, [this] { kill(); });
   start_works_ = true;
-  after(fault == Fault::SlowStart ? scenario_.trouble_lasts : scenario_.start_takes, [this] {
+  if (fault != Fault::LongDownload)
+    return serve_after(fault == Fault::SlowStart ? scenario_.trouble_lasts : scenario_.start_takes);
+  downloads_ = true;
+  set_busy(false);
+  after(scenario_.trouble_lasts, [this] {
+    downloads_ = false;
+    serve_after(scenario_.start_takes);
+  });
+}
+
+void Node::serve_after(Instant takes) {
+  set_busy(true);
+  after(takes, [this] {
     play_.note(name_, "serves");
-    set_busy(false);
     --play_.starting;
     process_ = Process::Serving;
+    set_busy(false);
     sound_from_ = play_.clock.now();
   });
 }

@@ -15,6 +15,8 @@ constexpr int kFailedMin = 3;
 /// The gateway lets a request wait so long for a repair.
 constexpr Instant kHeldFor = minutes(15);
 
+bool is_held_up(const Node& node) { return node.has_neighbour() || node.compiled_lately(); }
+
 }  // namespace
 
 bool Promises::can_be_rescued(const Request& request) const {
@@ -72,7 +74,7 @@ void Promises::still_waits(const Request& request) {
 /// After a fault, a response that has only reasoned begins anew. So it may at a node that suddenly
 /// reads far slower, which counts as stalled.
 void Promises::got_twice(const Request& request, bool only_reasoning) {
-  const bool may_stall = play_.scenario.fault != Fault::None || nodes_.front()->has_neighbour();
+  const bool may_stall = play_.scenario.fault != Fault::None || is_held_up(*nodes_.front());
   if (only_reasoning && may_stall) return;
   play_.violate(std::string("no harm: a client gets ") +
                 (only_reasoning ? "its reasoning twice: " : "text twice, or with a gap: ") +
@@ -85,8 +87,14 @@ void Promises::harmed(const Node& node, const std::string& how) {
                 how + "; " + node.state());
 }
 
+/// Such a node may leave traffic, which never excuses its restart.
+bool Promises::fails_health_while_working(const Node& node) const {
+  return node.compiled_lately() && play_.scenario.compilation.health != Compilation::Health::Passes;
+}
+
 void Promises::called_down(const std::string& node, const std::string& reason) {
   const Node& called = *nodes_.at(node_index(node));
+  if (nodes_.size() > 1 && fails_health_while_working(called)) return;
   down_in_life_[node] = called.life();
   harmed(called, "is called down: " + reason);
 }
@@ -100,6 +108,7 @@ void Promises::restarts(const std::string& node, const std::string& reason) {
   if (restarted_.insert(node).second && is_ordered) return;
   forecasts_.restarts(node);
   if (restarted.start_works()) play_.violate("no harm: a start that works is aborted: " + reason);
+  if (restarted.compiles()) play_.violate("no harm: a compilation is aborted: " + reason);
   const auto down = down_in_life_.find(node);
   if (down != down_in_life_.end() && down->second == restarted.life()) return;
   harmed(restarted, "is restarted: " + reason);
@@ -151,7 +160,7 @@ void Promises::check(const core::State& state) {
   const Open open = open_requests();
   const Second minute = last(kMinute);
   const int troubled = minute.failed + minute.impatient + open.stuck;
-  const bool is_starved = (minute.served == 0 && nodes_.front()->has_neighbour()) ||
+  const bool is_starved = (minute.served == 0 && is_held_up(*nodes_.front())) ||
                           open.starved + minute.impatient >= std::max(3, minute.served);
   if ((troubled > 0 && troubled >= minute.served) || is_starved) {
     may_alert_until_ = play_.clock.now() + seconds(kRecent);

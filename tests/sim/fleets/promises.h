@@ -59,6 +59,7 @@ class Promises {
   [[nodiscard]] bool must_be_saved(const Request& request) const;
   [[nodiscard]] bool must_be_held(const Request& request, const std::string& error) const;
   [[nodiscard]] bool can_be_rescued(const Request& request) const;
+  [[nodiscard]] bool fails_health_while_working(const Node& node) const;
   void check_told(const core::State& state, const Open& open);
   void check_fatal();
   void harmed(const Node& node, const std::string& how);

@@ -46,6 +46,7 @@ std::optional<RepairTimes::Limit> RepairTimes::limit_of(const Node& node) const 
   if (node.is_restarting()) return std::nullopt;
   if (!node.has_process()) return limit_of_exit(node);
   if (node.fault() == Fault::HungStart) return Limit{"a hung start", seconds(60) + kReactsWithin};
+  if (node.fault() == Fault::SpinningStart) return limit_of_spinning_start();
   if (node.stands() && node.has_work()) return limit_of_hang(node);
   return node.fault() == Fault::StaysSlow ? limit_of_slowness(node) : std::nullopt;
 }
@@ -54,6 +55,8 @@ std::optional<RepairTimes::Limit> RepairTimes::limit_of(const Node& node) const 
 std::optional<RepairTimes::Limit> RepairTimes::limit_of_slowness(const Node& node) const {
   constexpr Instant kCanaryInterval = seconds(30), kSlowCanaryMin = milliseconds(250);
   const Scenario& scenario = play_.scenario;
+  // Where the host shows another cause, Fettle names that instead.
+  if (node.has_neighbour() || scenario.host == HostKind::SharedGpu) return std::nullopt;
   const Machine& machine = scenario.machines.at(node_index(node.name()));
   const auto slowed = [&](double time) { return from_seconds(time * scenario.severity); };
   const double steps = scenario.traffic == Traffic::Embeddings ? 1 : kCanaryTokens;
@@ -70,20 +73,39 @@ std::optional<RepairTimes::Limit> RepairTimes::limit_of_slowness(const Node& nod
 
 RepairTimes::Limit RepairTimes::limit_of_hang(const Node& node) const {
   const Scenario& scenario = play_.scenario;
+  if (scenario.sees_processes && node.is_frozen()) return {"a stopped process", seconds(30)};
   // vLLM does not show whether its step prepares a picture.
   const bool shows_step =
       scenario.slots == Slots::AtOnce || (scenario.is_vllm() && !scenario.has_pictures());
-  if (scenario.sees_processes && shows_step && node.only_writes()) {
-    return {"a hang in a response", seconds(40) + kReactsWithin};
-  }
   // A hung node's web server still decodes pictures.
-  const bool is_idle = node.is_frozen() || (!scenario.spins && !scenario.has_pictures());
+  const bool is_idle = !scenario.spins && !scenario.has_pictures();
+  // The time of a busy node counts from when the CPUs are free.
+  if (scenario.sees_processes && shows_step && node.only_writes() && !is_idle &&
+      !node.has_neighbour())
+    return limit_of_spin();
   if (scenario.sees_processes && is_idle) {
     return {"an idle hang", seconds(40) + kReactsWithin};
   }
   // `hang_after` may count only from the second canary that timed out.
   constexpr Instant kTwoCanaries = seconds(150);
   return {"a hang", kTwoCanaries + minutes(10) + kReactsWithin};
+}
+
+RepairTimes::Limit RepairTimes::limit_of_spin() const {
+  const Scenario& scenario = play_.scenario;
+  if (scenario.spins_without_gpu) return {"a spin beside an idle GPU", minutes(2) + kReactsWithin};
+  const bool is_unclear = scenario.hides_gpu_owner() || scenario.host == HostKind::UnreadableLoad ||
+                          scenario.host == HostKind::SharedGpu;
+  return {"a hang in a response", is_unclear ? seconds(130) : seconds(40) + kReactsWithin};
+}
+
+/// The good start ended with its first served request, for which Ollama loaded a model.
+RepairTimes::Limit RepairTimes::limit_of_spinning_start() const {
+  const Scenario& scenario = play_.scenario;
+  const Instant good = scenario.start_takes + kReactsWithin +
+                       (scenario.is_ollama() ? scenario.load_takes : Instant{0});
+  const Instant busy = scenario.busy_host.until - scenario.busy_host.from;
+  return {"a spinning start", std::max<Instant>(2 * good, minutes(3)) + busy + kReactsWithin};
 }
 
 std::optional<RepairTimes::Limit> RepairTimes::limit_of_exit(const Node& node) const {

@@ -36,6 +36,8 @@ class RepairTimes {
 
   [[nodiscard]] std::optional<Limit> limit_of(const Node& node) const;
   [[nodiscard]] Limit limit_of_hang(const Node& node) const;
+  [[nodiscard]] Limit limit_of_spin() const;
+  [[nodiscard]] Limit limit_of_spinning_start() const;
   [[nodiscard]] std::optional<Limit> limit_of_exit(const Node& node) const;
   [[nodiscard]] std::optional<Limit> limit_of_slowness(const Node& node) const;
   [[nodiscard]] bool several_failed() const;

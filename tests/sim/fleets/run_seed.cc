@@ -21,6 +21,8 @@ Nodes nodes_of(Play& play) {
   if (play.behind_fettle && scenario.fault == Fault::Restart) return nodes;
   for (const std::size_t i : scenario.faulty) {
     play.clock.at(scenario.fault_at, [&node = *nodes[i]] { node.strike(); });
+    if (scenario.fault == Fault::SpinningStart)
+      play.clock.at(kGoodStartAt, [&node = *nodes[i]] { node.restart(); });
   }
   return nodes;
 }

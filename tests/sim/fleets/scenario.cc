@@ -38,9 +38,20 @@ class Drawing {
     if (!is_healthy(drawn_.seed)) draw_fault();
     if (drawn_.look_alike == LookAlike::LongPrompt) add_long_prompt();
     if (drawn_.look_alike == LookAlike::Neighbour) add_neighbour();
+    use_stream("starts and compilations");
+    draw_start_trouble();
+    const bool compiles = rng_.chance(25);
+    use_stream("hosts");
+    draw_host();
+    const bool is_plain = is_healthy(drawn_.seed) && drawn_.look_alike == LookAlike::None;
+    if (compiles && is_plain && drawn_.sees_processes) add_compilation();
   }
 
  private:
+  /// What follows does not depend on how much was drawn before.
+  void use_stream(std::string_view name) {
+    rng_ = Rng(Rng(drawn_.seed).next() ^ stable_hash(name));
+  }
   double uniform(double low, double high) { return low + (high - low) * noise::chance_of(rng_); }
   /// Each order of magnitude is as likely.
   double spread(double low, double high) { return low * std::pow(high / low, uniform(0, 1)); }
@@ -316,15 +327,54 @@ class Drawing {
   }
 
   void add_neighbour() {
-    drawn_.severity = spread(3, 10);
-    drawn_.trouble_lasts = from_seconds(uniform(150, 300));
     leave_time_for_baseline();
+    const double slowdown = spread(3, 10);
+    drawn_.busy_first_node = {drawn_.fault_at, drawn_.fault_at + from_seconds(uniform(150, 300)),
+                              slowdown};
   }
 
-  void leave_time_for_baseline() {
-    constexpr Instant kBaselineTakes = seconds(90);
-    for (Request& request : drawn_.requests) request.at += kBaselineTakes;
-    drawn_.fault_at += kBaselineTakes;
+  void leave_time_for_baseline() { postpone(seconds(90)); }
+  void postpone(Instant by) {
+    for (Request& request : drawn_.requests) request.at += by;
+    drawn_.fault_at += by;
+  }
+
+  void draw_host() {
+    drawn_.host = static_cast<HostKind>(rng_.between(0, kHostNames.size() - 1));
+    drawn_.spins_without_gpu = rng_.chance(20) && drawn_.spins && drawn_.has_gpu();
+    if (drawn_.host != HostKind::BusyCpus) return;
+    // Five times slower for no visible reason is a fault, and a long prompt must still end in time.
+    const bool is_mild = !drawn_.sees_processes || drawn_.look_alike == LookAlike::LongPrompt;
+    const Instant from = drawn_.fault_at + from_seconds(uniform(-10, 15));
+    const Instant lasts = from_seconds(uniform(30, is_mild ? 90 : 240));
+    drawn_.busy_host = {from, from + lasts, spread(2, is_mild ? 3 : 10)};
+  }
+
+  /// Many small kernels grow the memory steadily, and large ones in bursts, as measured at Numba
+  /// and Mesa. A longer pause than these is a hang by the rules.
+  void add_compilation() {
+    using Health = Compilation::Health;
+    drawn_.look_alike = LookAlike::Compilation;
+    Compilation& plan = drawn_.compilation;
+    plan.takes = from_seconds(uniform(45, 210));
+    const bool is_steady = rng_.chance(50);
+    plan.grows_every = from_seconds(is_steady ? 1 : uniform(10, drawn_.has_gpu() ? 100 : 30));
+    plan.burst_mebibytes = is_steady ? spread(1, 5) : spread(20, 90);
+    if (!is_steady && rng_.chance(50)) plan.peak_mebibytes = 350;
+    if (drawn_.is_vllm())
+      plan.health = one_of({Health::Passes, Health::Unavailable, Health::TimesOut});
+  }
+
+  /// It replaces the start after some of the crashes.
+  void draw_start_trouble() {
+    const Fault old = drawn_.fault;
+    const bool fits = old == Fault::Kill || old == Fault::HungStart || old == Fault::SlowStart;
+    if (!fits || !drawn_.sees_processes || drawn_.returns == Return::Never || !rng_.chance(35))
+      return;
+    drawn_.fault = one_of({Fault::SpinningStart, Fault::LongDownload});
+    drawn_.trouble_lasts = kStartPeriod + from_seconds(uniform(30, 120));
+    if (drawn_.fault == Fault::SpinningStart)
+      postpone(kGoodStartAt + drawn_.start_takes + minutes(1));
   }
 
   /// The faults that test the repair of a node, and not only the rescue of its requests.
@@ -386,6 +436,16 @@ class Drawing {
   double patience_ = 0;
 };
 
+std::string in_words(const Compilation& plan) {
+  constexpr std::array kHealth{"passes", "gives 503", "times out"};
+  std::ostringstream out;
+  out.precision(3);
+  out << "a compilation of " << in_seconds(plan.takes) << " s (" << plan.burst_mebibytes
+      << " MiB every " << in_seconds(plan.grows_every) << " s, health "
+      << kHealth.at(static_cast<std::size_t>(plan.health)) << ")";
+  return out.str();
+}
+
 }  // namespace
 
 Scenario::Scenario(std::uint64_t drawn_from) : seed(drawn_from) {
@@ -431,13 +491,17 @@ std::string to_string(const Scenario& scenario) {
       << (scenario.sees_processes ? "; processes seen" : "") << "; " << scenario.requests.size()
       << " requests of " << kTrafficNames.at(static_cast<std::size_t>(scenario.traffic))
       << " at load " << scenario.load << kShared.at(static_cast<std::size_t>(scenario.sharing))
+      << "; host: " << kHostNames.at(static_cast<std::size_t>(scenario.host))
       << "; fault: " << kFaultNames.at(static_cast<std::size_t>(scenario.fault));
   if (scenario.look_alike == LookAlike::LongPrompt) out << ", but a long prompt";
   if (scenario.look_alike == LookAlike::Neighbour) out << ", but a busy neighbour";
+  if (scenario.look_alike == LookAlike::Compilation)
+    out << ", but " << in_words(scenario.compilation);
   if (scenario.fault == Fault::None) return out.str();
   if (scenario.faulty.size() > 1) out << " of all";
   out << " at " << in_seconds(scenario.fault_at) << " s, back "
       << kReturns.at(static_cast<std::size_t>(scenario.returns));
+  if (scenario.spins_without_gpu) out << "; a spin leaves the GPU idle";
   if (scenario.lost_member) out << "; a member is lost";
   if (scenario.drained) out << "; node " << *scenario.drained << " is drained";
   return out.str();

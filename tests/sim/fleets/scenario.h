@@ -20,6 +20,9 @@ inline double in_seconds(Instant time) { return static_cast<double>(time.count()
 /// The `start_period` of the engines' profiles.
 inline constexpr Instant kStartPeriod = minutes(15);
 
+/// Before Fault::SpinningStart, an operator restarts the unit at this time.
+inline constexpr Instant kGoodStartAt = seconds(20);
+
 /// The lengths of a canary's prompt and response, in tokens.
 inline constexpr std::uint32_t kCanaryPrompt = 30, kCanaryTokens = 8;
 
@@ -52,18 +55,55 @@ enum class Fault : std::uint8_t {
   HungStart,      // a crash, after which the next start does nothing
   SlowStart,      // a crash, after which a start works for `trouble_lasts`
   SharedGpu,      // all nodes crash, and a start fails if another is under way
-  Restart         // by an operator
+  Restart,        // by an operator
+  SpinningStart,  // a good start, later a crash, and then a start that is busy and never ends
+  LongDownload    // a crash, after which a start downloads for `trouble_lasts`
 };
 inline constexpr std::array kFaultNames{
-    "none",           "kill",       "dead_engine", "hang",       "freeze", "runner_death",
-    "slow",           "errors",     "fatal_crash", "fatal_hang", "spin",   "stays_slow",
-    "failing_starts", "hung_start", "slow_start",  "shared_gpu", "restart"};
+    "none",         "kill",       "dead_engine",    "hang",         "freeze",
+    "runner_death", "slow",       "errors",         "fatal_crash",  "fatal_hang",
+    "spin",         "stays_slow", "failing_starts", "hung_start",   "slow_start",
+    "shared_gpu",   "restart",    "spinning_start", "long_download"};
+
+/// Where all nodes of a fleet run.
+enum class HostKind : std::uint8_t {
+  NoGpu,
+  Gpu,
+  Desktop,         // an idle display server is on the GPU
+  HostPids,        // a container, in which the driver lists the host's pids
+  NoProcessList,   // the driver lists no processes
+  UnreadableLoad,  // of the GPU
+  SharedGpu,       // with a program that always computes; the Machine's speed is what it leaves
+  BusyCpus         // for a spell; it has no GPU
+};
+inline constexpr std::array kHostNames{
+    "no_gpu",          "gpu",        "desktop",  "host_pids", "no_process_list",
+    "unreadable_load", "shared_gpu", "busy_cpus"};
+
+/// Other programs take the CPUs.
+struct BusySpell {
+  Instant from{0};
+  Instant until{0};
+  double slowdown = 1;
+};
+
+/// Within the engine's process: its CPU works, its GPU rests, and its memory grows in bursts.
+struct Compilation {
+  enum class Health : std::uint8_t { Passes, Unavailable, TimesOut };
+
+  Instant takes{0};
+  Instant grows_every{0};
+  double burst_mebibytes = 0;
+  double peak_mebibytes = 0;       // a burst needs so much more for a moment
+  Health health = Health::Passes;  // meanwhile
+};
 
 /// What resembles a fault in a healthy fleet.
 enum class LookAlike : std::uint8_t {
   None,
   LongPrompt,  // it takes up to ten minutes
-  Neighbour    // another program slows the first node down for `trouble_lasts`
+  Neighbour,   // another program slows the first node down
+  Compilation  // in the first node's next step from `fault_at` on
 };
 
 /// How a faulty node comes back. ByItself: its fault ends, or its unit has `Restart=`.
@@ -164,7 +204,12 @@ struct Scenario {
   std::vector<Request> requests;
   Instant last_request_at{0};
 
+  HostKind host = HostKind::NoGpu;
+  BusySpell busy_host;
+
   LookAlike look_alike = LookAlike::None;
+  BusySpell busy_first_node;
+  Compilation compilation;
   Fault fault = Fault::None;
   Instant fault_at{0};
   std::vector<std::size_t> faulty;  // none for a fatal request
@@ -175,6 +220,7 @@ struct Scenario {
   bool ignores_stop = false;           // a hung process ends only by SIGKILL
   double severity = 0;                 // times as slow, or the share of errors
   bool spins = false;                  // a hung engine keeps its processor busy
+  bool spins_without_gpu = false;      // and its GPU rests meanwhile
   bool lost_member = false;            // the group has a second member, which is lost
   std::optional<std::size_t> drained;  // an operator keeps this sound node out of traffic
 
@@ -182,6 +228,12 @@ struct Scenario {
     return engine == EngineKind::Vllm || engine == EngineKind::Blocking;
   }
   [[nodiscard]] bool is_ollama() const { return engine == EngineKind::Ollama; }
+  [[nodiscard]] bool has_gpu() const {
+    return host != HostKind::NoGpu && host != HostKind::BusyCpus;
+  }
+  [[nodiscard]] bool hides_gpu_owner() const {
+    return host == HostKind::HostPids || host == HostKind::NoProcessList;
+  }
   [[nodiscard]] bool has_counters() const { return is_vllm() || engine == EngineKind::Llama; }
   [[nodiscard]] bool shows_progress() const { return has_counters() || slots != Slots::Never; }
   [[nodiscard]] bool has_pictures() const {
@@ -194,7 +246,8 @@ struct Scenario {
   [[nodiscard]] bool crashes() const {
     return fault == Fault::Kill || (fault == Fault::FatalCrash && !is_ollama()) ||
            fault == Fault::FailingStarts || fault == Fault::HungStart ||
-           fault == Fault::SlowStart || fault == Fault::SharedGpu;
+           fault == Fault::SlowStart || fault == Fault::SharedGpu ||
+           fault == Fault::SpinningStart || fault == Fault::LongDownload;
   }
   /// The tokens of its prompt that the turn before it had too.
   [[nodiscard]] std::uint32_t repeated(const Request& request) const {

@@ -89,6 +89,7 @@ bool Site::is_settled() const {
   return std::ranges::all_of(nodes_, [this](const auto& node) {
     const core::NodeState& known = engine_.state().nodes.at(node->name());
     if (kept_out_by_person(known)) return true;
+    if (node->compiles()) return false;
     // Such a node is restarted for ever. These starts show that, and that the pauses grow.
     constexpr std::uint32_t kStartsInVain = 4;
     if (play_.scenario.returns == Return::Never && node->starts() >= kStartsInVain) return true;
