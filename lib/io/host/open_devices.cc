@@ -19,7 +19,7 @@ namespace fettle::io {
 namespace {
 
 /// Of one process, and of all other programs together.
-constexpr std::size_t kOpenFilesMax = 65536;
+constexpr std::size_t kDescriptorsReadMax = 65536;
 constexpr std::size_t kDrmNeighbourFilesMax = 256;
 constexpr core::Duration kDrmNeighbourSearchEvery = std::chrono::seconds(30);
 /// Any other device may be an accelerator.
@@ -48,7 +48,7 @@ std::optional<std::vector<int>> numbered_entries(const std::string& folder) {
   const std::unique_ptr<DIR, int (*)(DIR*)> entries(opendir(folder.c_str()), closedir);
   if (!entries) return errno == ENOENT || errno == ESRCH ? std::optional(numbers) : std::nullopt;
   while (const dirent* entry = readdir(entries.get())) {
-    if (numbers.size() == kOpenFilesMax) return std::nullopt;
+    if (numbers.size() == kDescriptorsReadMax) return std::nullopt;
     if (const auto number = number_at_start(&entry->d_name[0])) numbers.push_back(*number);
   }
   return numbers;
@@ -239,7 +239,7 @@ class DeviceReader::State {
   void find_neighbours(const std::vector<pid_t>& pids) {
     DeviceFiles files(root_);
     for (const pid_t pid : numbered_entries(root_ + "/proc").value_or(std::vector<int>{})) {
-      if (files.found().count >= kOpenFilesMax) break;
+      if (files.found().count >= kDescriptorsReadMax) break;
       if (std::ranges::count(pids, pid) == 0) files.add_process(pid);
     }
     neighbours_ = files.found().drm;
