@@ -8,6 +8,7 @@ const { CASES, GROUPS } = require('./downtime/cases.js');
 const { ENGINES } = require('./downtime/engines.js');
 const { GUARDS } = require('./downtime/guards.js');
 const { runCell, share } = require('./downtime/host.js');
+const { HOSTS, hostForRivals } = require('./downtime/host_kinds.js');
 const { reportOf } = require('./downtime/report.js');
 const { round } = require('./lib/figures.js');
 const { readOptions } = require('./lib/options.js');
@@ -16,7 +17,7 @@ const { playScene } = require('./lib/scenes.js');
 /**
  * @typedef {import('./downtime/cases.js').Cell} Cell
  * @typedef {import('./downtime/report.js').Run} Run
- * @typedef {{cases: string[], engines: string[], guards: string[], starts?: number[], runs: number, jobs: number, limit: number,
+ * @typedef {{cases: string[], engines: string[], guards: string[], hosts: string[], starts?: number[], runs: number, jobs: number, limit: number,
  *   append?: string, resume?: boolean, report?: string, keep?: string, json: boolean}} Options
  */
 
@@ -24,8 +25,11 @@ const START_MAX = 240; // Ollama gives up a load after 5 minutes
 const USAGE = `usage: ./dev bench downtime [OPTIONS]
   --only CASE,…        faults: ${GROUPS.faults.join(', ')}
                        healthy: ${GROUPS.healthy.join(', ')}
+                       or a group: ${Object.keys(GROUPS).join(', ')}
   --engines ENGINE,…   ${Object.keys(ENGINES).join(', ')}
-  --guards GUARD,…     gateway (Fettle with it), fettle (without), unit, script, monit
+  --guards GUARD,…     gateway (Fettle with it), fettle (without), up (fettle up -- ENGINE),
+                       up_direct (the same, with users past the gateway), unit, script, monit
+  --hosts HOST,…       ${Object.keys(HOSTS).join(', ')}, or all (quiet; with --report, all)
   --runs N             runs of each fault, at N phases of the guard's interval (3); a healthy case runs once
   --start S,…          the seconds in which the engine loads its model after a fault (0)
   --limit S            a fault is not cured if it lasts so long, plus two starts (360)
@@ -57,12 +61,13 @@ function commandLine() {
     usage: USAGE,
     cases: { ...CASES, ...GROUPS },
     own: {
-      engines: text, guards: text, start: text, append: text, report: text, keep: text, resume: { type: 'boolean' },
+      engines: text, guards: text, hosts: text, start: text, append: text, report: text, keep: text, resume: { type: 'boolean' },
       runs: { ...text, default: '3' }, jobs: { ...text, default: '30' }, limit: { ...text, default: '360' },
     },
-    take: ({ engines, guards, start, append, resume, report, keep }, whole) => ({
+    take: ({ engines, guards, start, append, resume, report, keep, hosts = report ? 'all' : 'quiet' }, whole) => ({
       engines: namesOf('engines', ENGINES, engines),
       guards: namesOf('guards', GUARDS, guards),
+      hosts: namesOf('hosts', HOSTS, hosts === 'all' ? undefined : hosts),
       starts: start?.split(',').map(startOf),
       jobs: whole('jobs', 1, 200),
       limit: whole('limit', 10, 3600),
@@ -72,14 +77,23 @@ function commandLine() {
   return { ...options, cases: [...new Set(options.cases.flatMap((name) => GROUPS[name] ?? name))] };
 }
 
+/** @type {(guard: string, hosts: string[]) => string[]} */
+const hostsOf = (guard, hosts) => (GUARDS[guard].isFettle ? hosts : [...new Set(hosts.map(hostForRivals))]);
+
+/** @type {(cell: Cell) => boolean} */
+function canRun({ case: name, engine, host }) {
+  if (ENGINES[engine].isEmulated && (CASES[name].real || host !== 'quiet')) return false;
+  return !(CASES[name].disturbs && HOSTS[host].busy);
+}
+
 /** The longest come first. @type {(options: Options) => Cell[]} */
-function cellsOf({ cases, engines, guards, starts = [0], runs, limit }) {
+function cellsOf({ cases, engines, guards, hosts, starts = [0], runs, limit }) {
   const cells = cases.flatMap((name) => engines.flatMap((engine) => guards.flatMap((guard) => {
     const isFault = GROUPS.faults.includes(name);
     const phases = isFault && GUARDS[guard].interval > 0 ? runs : 1;
     return (isFault ? starts : [0]).flatMap((start) => Array.from({ length: phases },
       (_, i) => ({ case: name, engine, guard, start, phase: round((i + 0.5) / phases, 2), limit: limit + 2 * start })));
-  })));
+  }))).flatMap((cell) => hostsOf(cell.guard, hosts).map((host) => ({ ...cell, host }))).filter(canRun);
   const length = (/** @type {Cell} */ cell) => CASES[cell.case].seconds + 2 * cell.start;
   return cells.sort((a, b) => length(b) - length(a));
 }
@@ -120,18 +134,19 @@ const measure = (cells, { jobs, keep, append }) => playScene(async (/** @type {i
 });
 
 /** @type {(file: string, options: Options) => Run[]} */
-function readRuns(file, { cases, engines, guards, starts }) {
+function readRuns(file, { cases, engines, guards, hosts, starts }) {
   return fs.readFileSync(file, 'utf8').split('\n').flatMap((line, index) => {
     if (line === '') return [];
     try {
-      const run = JSON.parse(line);
+      const run = { host: 'quiet', ...JSON.parse(line) };
       const figures = ['start', 'restarts', 'lost', 'lost_waiting', ...(CASES[run.case].rule ? ['down_s', 'stop_s', 'start_s'] : [])];
       if (run.error || figures.every((field) => Number.isFinite(run[field]))) return [run];
     } catch {
       // reported below
     }
     throw new Error(`${file}:${index + 1}: this is not a run that --append wrote`);
-  }).filter((run) => cases.includes(run.case) && engines.includes(run.engine) && guards.includes(run.guard) && (starts?.includes(run.start) ?? true));
+  }).filter((run) => cases.includes(run.case) && engines.includes(run.engine) && guards.includes(run.guard) &&
+    hostsOf(run.guard, hosts).includes(run.host) && (starts?.includes(run.start) ?? true));
 }
 
 /** @type {(options: Options) => Promise<Run[]>} */
@@ -139,6 +154,7 @@ async function runsOf(options) {
   const { report, resume, append = '' } = options;
   if (report) return readRuns(report, options);
   if (resume && !append) throw new Error('--resume needs --append FILE');
+  if (cellsOf(options).length === 0) throw new Error('none of these cases runs at such an engine and host; see tests/bench/README.md');
   const made = resume && fs.existsSync(append) ? readRuns(append, options) : [];
   const isMade = (/** @type {Cell} */ cell) => made.some((run) => isDeepStrictEqual({ ...run, ...cell }, run));
   return [...made, ...await measure(cellsOf(options).filter((cell) => !isMade(cell)), options)];

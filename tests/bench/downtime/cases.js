@@ -1,6 +1,9 @@
 // The cases, and the time that Fettle's rules allow for each fault. All times are in seconds.
 'use strict';
 
+const { GUARDS } = require('./guards.js');
+const { HOSTS } = require('./host_kinds.js');
+
 /**
  * @typedef {object} Machine
  * @property {number} step the time of a token
@@ -12,6 +15,7 @@
  * @property {string} case
  * @property {string} engine
  * @property {string} guard
+ * @property {string} host
  * @property {number} start the time in which the engine loads its model
  * @property {number} phase from 0 to 1: where in the guard's interval the fault comes
  * @property {number} limit a fault that lasts so long counts as not cured
@@ -19,8 +23,11 @@
  * @typedef {object} Case
  * @property {Machine} machine
  * @property {number} seconds about how long it takes; long cases begin first
- * @property {(cell: Pick<Cell, 'guard' | 'start'>) => number} [rule] from the fault until the restart that cures it.
+ * @property {(cell: Pick<Cell, 'guard' | 'host' | 'start'>) => number} [rule] from the fault until the restart that cures it.
  *   A healthy case has none
+ * @property {boolean} [includesStop] the rule's time lasts until the faulty process has ended
+ * @property {boolean} [real] it needs a real engine
+ * @property {string} [capture] of the compiler that it replays
  * @property {boolean} [baseline] Fettle first gets time to learn the engine's speed
  * @property {boolean} [disturbs] it takes a whole core, so it runs after all other cases
  */
@@ -39,14 +46,19 @@ const CASES = {
   kill: { machine: FAST, seconds: 5, rule: () => NOTICE },
   term: { machine: FAST, seconds: 5, rule: () => NOTICE },
   // Without the gateway, only a canary may show that the engine has work.
-  hang: { machine: FAST, seconds: 30, rule: ({ guard }) => 20 + POLLS + (guard === 'gateway' ? 0 : CANARY) },
-  spin: { machine: FAST, seconds: 60, rule: () => 60 },
+  hang: { machine: FAST, seconds: 30, rule: ({ guard }) => 20 + POLLS + (GUARDS[guard].port ? 0 : CANARY) },
+  spin: { machine: FAST, seconds: 60, includesStop: true, rule: ({ host }) => HOSTS[host].spin },
+  stop: { machine: FAST, seconds: 30, real: true, includesStop: true, rule: () => 30 },
   garbage: { machine: FAST, seconds: 50, rule: () => 2 * CANARY + POLLS },
   // One canary notices the slowness, and one confirms it.
   slow: { machine: FAST, seconds: 280, baseline: true, rule: () => 120 + 2 * CANARY + POLLS },
   // The intervals double from 30 s, so the one that outlasts the fault is at most 120 s.
   no_start: { machine: FAST, seconds: 200, rule: () => NO_START_SECONDS + 120 + NOTICE },
   start_hangs: { machine: FAST, seconds: 70, rule: ({ start }) => Math.max(60, 2 * start) + POLLS },
+  start_spins: { machine: FAST, seconds: 190, real: true, rule: ({ start }) => Math.max(180, 2 * start) + POLLS },
+  compile_75: { machine: FAST, seconds: 75, real: true, capture: 'numba-long' },
+  compile_flat: { machine: FAST, seconds: 75, real: true, capture: 'mesa-long' },
+  compile_200: { machine: FAST, seconds: 200, real: true, capture: 'numba-many' },
   long_response: { machine: SLOW, seconds: 600 },
   long_prompt: { machine: SLOW, seconds: 600 },
   slow_start: { machine: FAST, seconds: 240 },
@@ -57,6 +69,8 @@ const CASES = {
 const GROUPS = {
   faults: Object.keys(CASES).filter((name) => CASES[name].rule),
   healthy: Object.keys(CASES).filter((name) => !CASES[name].rule),
+  summed: ['kill', 'term', 'hang', 'spin', 'garbage', 'slow', 'no_start', 'start_hangs'],
+  compilations: Object.keys(CASES).filter((name) => CASES[name].capture),
 };
 
 module.exports = { CASES, GROUPS, NO_START_SECONDS };

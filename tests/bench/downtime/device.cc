@@ -2,12 +2,17 @@
 // as on an accelerator with a large model, for little CPU, and it injects that device's faults.
 // device.js describes the files that control it.
 #include <dlfcn.h>
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
 #include <ctime>
 #include <fstream>
 #include <mutex>
@@ -23,7 +28,12 @@ using DeviceSeconds = std::chrono::duration<double>;
 constexpr const char* kDeviceSettings = "/run/device/settings";
 constexpr const char* kDeviceFault = "/run/device/fault";
 constexpr const char* kDeviceLoads = "/run/device/loads";
+constexpr const char* kDevicePid = "/run/device/pid";
+constexpr const char* kDeviceGreedy = "/run/device/greedy";
+constexpr const char* kDeviceLoadSpins = "/run/device/load_spins";
+constexpr const char* kDeviceCompilation = "/run/device/compilation";
 constexpr DeviceSeconds kDeviceSlice{0.1};
+constexpr double kLargeBatchTokens = 256;
 constexpr int kExclamationToken = 3 + '!';  // in tests/engines/tiny_model.js
 constexpr float kWinningLogit = 1000;
 
@@ -49,16 +59,60 @@ DeviceSeconds thread_cpu_time() {
   return std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec);
 }
 
+enum class Gpu : std::uint8_t { Rests, Works };
+
 /// Returns `duration` after `began`, and polls for `cpu_share` of that time, as a driver does.
-void wait_for_device(DeviceClock::time_point began, DeviceSeconds duration, double cpu_share) {
+void pass_time(DeviceClock::time_point began, DeviceSeconds duration, double cpu_share, Gpu gpu) {
   for (auto now = DeviceClock::now(); now - began < duration; now = DeviceClock::now()) {
     const DeviceSeconds left = duration - (now - began);
     const DeviceSeconds slice = cpu_share > 0 ? std::min(left, kDeviceSlice) : left;
-    const DeviceSeconds enough = thread_cpu_time() + slice * cpu_share;
+    if (gpu == Gpu::Works) utimensat(AT_FDCWD, kDevicePid, nullptr, 0);
+    const bool greedy = cpu_share > 0 && access(kDeviceGreedy, F_OK) == 0;
+    const DeviceSeconds enough = thread_cpu_time() + slice * (greedy ? 1 : cpu_share);
     while (thread_cpu_time() < enough && DeviceClock::now() - now < slice) {
     }
     std::this_thread::sleep_for(slice - (DeviceClock::now() - now));
   }
+}
+
+/// Anonymous memory with an exact resident size. Each page that it gains is one minor fault.
+class ResidentMemory {
+ public:
+  ResidentMemory() {
+    if (bytes_ == MAP_FAILED) std::abort();
+    madvise(bytes_, kBytesMax, MADV_NOHUGEPAGE);
+  }
+  ResidentMemory(const ResidentMemory&) = delete;
+  ResidentMemory& operator=(const ResidentMemory&) = delete;
+  ~ResidentMemory() { munmap(bytes_, kBytesMax); }
+
+  void resize(std::size_t kib) {
+    const std::size_t size = std::min(kib * 1024, kBytesMax);
+    if (size > size_) std::memset(bytes_ + size_, 1, size - size_);
+    if (size < size_) madvise(bytes_ + size, size_ - size, MADV_DONTNEED);
+    size_ = size;
+  }
+
+ private:
+  static constexpr std::size_t kBytesMax = std::size_t{1} << 30U;
+
+  char* bytes_ = static_cast<char*>(mmap(nullptr, kBytesMax, PROT_READ | PROT_WRITE,
+                                         MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0));
+  std::size_t size_ = 0;
+};
+
+/// Replays the compilation that is due, if any. It stays due until a process has finished it.
+void compile_kernels(double cpu_share) {
+  std::ifstream sizes(kDeviceCompilation);
+  if (!sizes) return;
+  ResidentMemory memory;
+  const auto began = DeviceClock::now();
+  DeviceSeconds passed{0};
+  for (std::size_t kib = 0; sizes >> kib;) {
+    memory.resize(kib);
+    pass_time(began, ++passed, cpu_share, Gpu::Rests);
+  }
+  std::remove(kDeviceCompilation);
 }
 
 /// Calls ggml's own functions. RTLD_NEXT would miss a backend that the engine loads as a plugin.
@@ -86,21 +140,40 @@ class Ggml {
   void* library_ = nullptr;
 };
 
-/// Ollama also starts runners without a model, to list the devices.
-bool process_has_model() {
+/// Empty for the runners that Ollama starts only to list the devices.
+std::string model_of_process() {
   std::ifstream arguments("/proc/self/cmdline");
   for (std::string word; std::getline(arguments, word, '\0');) {
-    if (word == "--model") return true;
+    if (word == "--model" && std::getline(arguments, word, '\0')) return word;
   }
-  return false;
+  return "";
+}
+
+/// Unlike a start that spins, a load reads data, and its memory grows.
+void read_weights(const std::string& model, const DeviceState& state) {
+  constexpr std::size_t kKibPerSecond = 1024;
+  ResidentMemory memory;
+  const auto began = DeviceClock::now();
+  std::size_t kib = 0;
+  for (DeviceSeconds passed{1}; passed.count() <= state.load; ++passed) {
+    std::ifstream(model).ignore(kKibPerSecond * 1024);
+    memory.resize(kib += kKibPerSecond);
+    pass_time(began, passed, state.cpu_share, Gpu::Rests);
+  }
 }
 
 void load_onto_device() {
-  if (!process_has_model()) return;
+  const std::string model = model_of_process();
+  if (model.empty()) return;
+  for (const char* node : {"/dev/nvidiactl", "/dev/nvidia0"}) open(node, O_RDONLY | O_CLOEXEC);
+  std::ofstream(kDevicePid) << getpid();
   std::remove(kDeviceFault);
   std::ofstream(kDeviceLoads, std::ios::app) << '.';
   const DeviceState state = read_device();
-  wait_for_device(DeviceClock::now(), DeviceSeconds(state.load), state.cpu_share);
+  if (std::remove(kDeviceLoadSpins) == 0) {
+    pass_time(DeviceClock::now(), DeviceSeconds::max(), state.cpu_share, Gpu::Works);
+  }
+  read_weights(model, state);
 }
 
 void spoil_logits(const Ggml& ggml, void* logits) {
@@ -138,7 +211,8 @@ extern "C" int ggml_graph_compute(void* graph, void* plan) {
   if (name(first).contains("embd")) {
     const auto tokens = static_cast<double>(ggml.call<std::int64_t>("ggml_nrows", first));
     const double seconds = std::max(state.step, tokens / state.prefill) * state.slowdown;
-    wait_for_device(began, DeviceSeconds(seconds), state.cpu_share);
+    if (tokens >= kLargeBatchTokens) compile_kernels(state.cpu_share);
+    pass_time(began, DeviceSeconds(seconds), state.cpu_share, Gpu::Works);
   }
   return status;
 }

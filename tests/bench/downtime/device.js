@@ -4,6 +4,9 @@
 const fs = require('node:fs');
 
 const FOLDER = '/run/device';
+/** On a host with a GPU, the process that computes holds these open. */
+const NODES = ['/dev/nvidiactl', '/dev/nvidia0'];
+const LOAD_WINDOW_MS = 1000;
 const CPU_SHARE = 0.03; // of a core, while the device works
 const FOR_EVER = 1e6;
 /** Each fault's factor for the time of a step, its share of a core, and 1 if the device computes nonsense. */
@@ -33,7 +36,33 @@ const fail = (fault) => write('fault', FAULTS[fault]);
 
 const recover = () => fs.rmSync(`${FOLDER}/fault`, { force: true });
 
-function beginLoad() {
+/** While that holds, work and spins ask for a whole core. @type {(greedy: boolean) => void} */
+const setGreedy = (greedy) => (greedy ? write('greedy', []) : fs.rmSync(`${FOLDER}/greedy`, { force: true }));
+
+const spinAtNextLoad = () => write('load_spins', []);
+
+/**
+ * The next large batch first compiles its kernels. The file has the compiler's KiB of memory at each second.
+ * @param {string} capture in compilers/; if it is too short, it repeats and its growth adds up
+ * @param {number} seconds
+ */
+function requireCompilation(capture, seconds) {
+  const rows = fs.readFileSync(`${__dirname}/compilers/${capture}.csv`, 'utf8').trim().split('\n').slice(2);
+  const sizes = rows.map((row) => Math.max(0, Number(row.split(',')[1])));
+  write('compilation', Array.from({ length: seconds }, (_, i) => sizes[i % sizes.length] + Math.floor(i / sizes.length) * sizes[sizes.length - 1]));
+}
+
+const isCompiled = () => !fs.existsSync(`${FOLDER}/compilation`);
+
+/** @returns {number} the process that last took the device, or 0 */
+const pid = () => read('pid')[0] ?? 0;
+
+/** That process touches its file while the device works. @returns {boolean} */
+const works = () => Date.now() - fs.statSync(`${FOLDER}/pid`).mtimeMs < LOAD_WINDOW_MS;
+
+/** @param {number} owner the process that computes */
+function beginLoad(owner) {
+  write('pid', [owner]);
   recover();
   fs.appendFileSync(`${FOLDER}/loads`, '.');
 }
@@ -47,4 +76,6 @@ function state() {
   return { step, prefill, load, slowdown, cpuShare, garbage: garbage === 1, hung: slowdown === FOR_EVER };
 }
 
-module.exports = { FOLDER, beginLoad, configure, fail, loads, recover, state };
+module.exports = {
+  FOLDER, NODES, beginLoad, configure, fail, isCompiled, loads, pid, recover, requireCompilation, setGreedy, spinAtNextLoad, state, works,
+};

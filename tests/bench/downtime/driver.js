@@ -14,6 +14,8 @@ const { CASES, NO_START_SECONDS } = require('./cases.js');
 const device = require('./device.js');
 const { ENGINES, ENGINE_PORT } = require('./engines.js');
 const { GUARDS, NTFY, RECEIVER_PORT } = require('./guards.js');
+const { HOSTS } = require('./host_kinds.js');
+const { attachGpu, cores, crowdCores, enginePids, isAlive, mainPid } = require('./surroundings.js');
 const { PATIENCE_SECONDS, Users, now } = require('./users.js');
 
 // All in seconds.
@@ -25,7 +27,8 @@ const STAYS_UP = 15;
 
 /** @type {import('./cases.js').Cell} */
 const cell = JSON.parse(process.argv[2]);
-const { machine, seconds, rule, baseline } = CASES[cell.case];
+const { machine, seconds, rule, baseline, capture } = CASES[cell.case];
+const { gpu, busy } = HOSTS[cell.host];
 const [engine, guard] = [ENGINES[cell.engine], GUARDS[cell.guard]];
 const users = new Users(engine, guard.port ?? ENGINE_PORT);
 /** @type {{at: number, status: string, text: string}[]} */
@@ -52,10 +55,10 @@ async function receiveAlerts() {
 const sleep = (duration) => sleepMs(1000 * duration);
 /** @type {(command: string) => Promise<string>} */
 const sh = (command) => runToEnd('sh', ['-c', command], 1000 * SET_UP);
-/** @returns {number} how often systemd has started the engine */
+/** @returns {number} how often the engine has been started */
 const starts = () => fs.statSync('/run/engine.starts').size;
 /** @type {(signal: string) => void} */
-const kill = (signal) => void process.kill(Number(fs.readFileSync('/run/engine.pid', 'utf8')), signal);
+const kill = (signal) => void process.kill(mainPid(), signal);
 /** @type {(port?: number) => Promise<boolean>} */
 const serves = async (port) => (await users.ask({ counts: false, port })).result === 'right';
 const allEnded = () => users.requests.every((one) => one.result !== 'open');
@@ -66,10 +69,17 @@ async function becomes(within, holds) {
   return true;
 }
 
-/** An operator's restart. @type {(load: number) => Promise<number>} the seconds from the start until a response */
-async function restartEngine(load) {
+/** An operator's restart. @type {(load: number, byFettle?: boolean) => Promise<number>} the seconds from the start until a response */
+async function restartEngine(load, byFettle = guard.isParent) {
   device.configure(machine, load);
-  await sh('systemctl restart engine');
+  const before = device.pid();
+  await sh(byFettle ? 'fettle restart inference --force --no-wait' : 'systemctl restart engine');
+  if (!await becomes(SET_UP, () => !isAlive(before))) throw new Error("the operator's restart did not end the engine");
+  return awaitEngine(load);
+}
+
+/** @type {(load: number) => Promise<number>} the seconds until a response */
+async function awaitEngine(load) {
   const began = now();
   if (await becomes(load + SET_UP, () => serves(ENGINE_PORT))) return now() - began;
   throw new Error(`the engine does not serve: ${users.requests.at(-1)?.why}`);
@@ -77,17 +87,19 @@ async function restartEngine(load) {
 
 /** @returns {Promise<number>} the seconds of a start without a guard */
 async function setUp() {
+  if (gpu) await attachGpu(gpu);
   const prepare = engine.prepare?.(process.argv[3]);
   if (prepare) {
     await sh('systemctl start engine');
     await becomes(SET_UP, () => sh(prepare).then(() => true, () => false));
   }
-  const start = cell.start + await restartEngine(0);
+  const start = cell.start + await restartEngine(0, false);
   const { sent, ended = 0 } = await users.ask({ counts: false, port: ENGINE_PORT });
   if (device.loads() === 0 || ended - sent < 10 * machine.step) throw new Error('this build of the engine does not use the emulated device');
-  device.configure(machine, cell.start);
   await receiveAlerts();
   fs.writeFileSync('/run/setup.log', await sh(guard.command));
+  if (guard.isParent) await awaitEngine(0);
+  device.configure(machine, cell.start);
   return start;
 }
 
@@ -98,21 +110,28 @@ async function awaitProof() {
 }
 
 async function warmUp() {
-  // Fettle is more patient with a start once it has seen a long one.
-  if (guard.isFettle && cell.case === 'start_hangs' && cell.start > 0) await sleep(STAYS_UP).then(() => restartEngine(cell.start));
+  if (guard.isParent && !await becomes(SET_UP, serves)) throw new Error(`fettle up does not serve: ${users.requests.at(-1)?.why}`);
+  // Fettle judges a start by the good ones that it has seen. As the engine's parent, it has seen a quick one.
+  const needsStart = cell.start > 0 ? ['start_hangs', 'start_spins'].includes(cell.case) : cell.case === 'start_spins' && !guard.isParent;
+  if (guard.isFettle && needsStart) await sleep(STAYS_UP).then(() => restartEngine(cell.start));
   const before = starts();
   users.begin(machine.every);
   const learning = baseline ? WARM_FOR_BASELINE : WARM;
   if (guard.isFettle) await sleep(learning);
-  if (rule && cell.guard === 'gateway') await awaitProof();
+  if (rule && guard.port) await awaitProof();
   await sleep(cell.phase * guard.interval);
   if (starts() > before) throw new Error('the healthy engine was restarted before the case began');
 }
 
-/** The faults that are not the device's. host.js has the start script that reads these files. @type {Record<string, () => void>} */
+/** The faults that begin with a signal. host.js has the start script that reads these files. @type {Record<string, () => void>} */
 const CRASHES = {
   kill: () => kill('SIGKILL'),
   term: () => kill('SIGTERM'),
+  stop: () => void process.kill(device.pid(), 'SIGSTOP'),
+  start_spins() {
+    device.spinAtNextLoad();
+    kill('SIGKILL');
+  },
   no_start() {
     fs.writeFileSync('/run/no_start', '');
     sleep(NO_START_SECONDS).then(() => fs.rmSync('/run/no_start'));
@@ -133,28 +152,46 @@ const beginResponse = () => new Promise((resolve, reject) => {
 
 /** @returns {Promise<number>} the seconds that the unit's last stop took */
 async function lastStop() {
+  if (guard.isParent) return 0;
   const [began, ended] = await Promise.all(['ActiveExit', 'InactiveEnter'].map((name) => sh(`systemctl show -P ${name}TimestampMonotonic engine`)));
   return Math.max(0, (Number(ended) - Number(began)) / 1e6);
+}
+
+/** @returns {Promise<{waited_s?: number}>} once the CPUs are free */
+const busySpell = async () => (busy ? { waited_s: round(await crowdCores(busy).catch(abort)) } : {});
+
+/** Call it just before the fault. @returns {Promise<void>} once the faulty process has ended */
+async function faultyProcessEnds() {
+  const pidOf = cell.case === 'start_hangs' ? mainPid : device.pid;
+  const first = pidOf();
+  if (['start_hangs', 'start_spins'].includes(cell.case)) await becomes(Infinity, () => ![0, first].includes(pidOf()));
+  const faulty = pidOf();
+  await becomes(Infinity, () => !isAlive(faulty));
 }
 
 async function runFault() {
   await beginResponse();
   const [began, loads, before] = [now(), device.loads(), starts()];
+  /** @type {number | null} */
+  let ended = null;
+  faultyProcessEnds().then(() => (ended = round(now() - began)), abort);
   if (CRASHES[cell.case]) CRASHES[cell.case]();
   else device.fail(/** @type {'hang'} */ (cell.case));
+  const spell = busySpell();
   /** When the newest process first served a user, unless it is the faulty one; else Infinity. */
   const servedAt = () => {
     const newest = device.loads();
     return Math.min(...users.requests.filter((one) => one.result === 'right' && newest > loads && one.loads === newest).map((one) => Number(one.ended)));
   };
   // Users come too seldom to show the moment of the cure, so one more client polls after a restart.
-  becomes(Infinity, async () => void (starts() > before && servedAt() === Infinity && await serves()));
+  becomes(Infinity, async () => void ((starts() > before || device.loads() > loads) && servedAt() === Infinity && await serves()));
   await becomes(Infinity, () => now() > (servedAt() === Infinity ? began + cell.limit : servedAt() + STAYS_UP));
+  const figures = { began, ended_s: ended, ...await spell };
   const cured = servedAt() < Infinity;
   const down = cured ? servedAt() - began : cell.limit;
   users.end();
   await becomes(cured ? PATIENCE_SECONDS : STAYS_UP, allEnded);
-  return { began, cured, down_s: round(down), stop_s: round(await lastStop()), restarts: starts() - before };
+  return { ...figures, cured, down_s: round(down), stop_s: round(await lastStop()), restarts: starts() - before };
 }
 
 /** Each returns when its work is over. @type {Record<string, () => Promise<unknown>>} */
@@ -168,8 +205,8 @@ const HEALTHY = {
     return Promise.all(Array.from({ length: (engine.slots * seconds) / each }, ask));
   },
   async neighbour() {
-    const core = /^Cpus_allowed_list:.*?(\d+)$/m.exec(fs.readFileSync('/proc/self/status', 'utf8'))?.[1];
-    await sh(`xargs -n 1 taskset -acp ${core} </sys/fs/cgroup/system.slice/engine.service/cgroup.procs &&
+    const core = cores().last;
+    await sh(`echo ${enginePids().join(' ')} | xargs -n 1 taskset -acp ${core} &&
       systemd-run --unit neighbour taskset -c ${core} sh -c 'while :; do :; done'`);
     device.fail('crowded');
     await sleep(seconds);
@@ -178,17 +215,27 @@ const HEALTHY = {
   },
 };
 
+/** @param {string} name of the capture */
+function compile(name) {
+  device.requireCompilation(name, seconds);
+  return users.ask({ stream: true, prompt: 600 });
+}
+
 /** It ends soon after the first restart. */
 async function runHealthy() {
   const [began, expected] = [now(), starts() + (cell.case === 'slow_start' ? 1 : 0)];
+  const [loads, spell] = [device.loads(), busySpell()];
+  // A compilation is also lost if only Ollama's runner is replaced.
+  const restarts = () => Math.max(starts() - expected, capture ? device.loads() - loads : 0);
   let over = false;
-  HEALTHY[cell.case]().then(() => (over = true), abort);
-  if (!await becomes(2 * seconds, () => over || starts() > expected)) throw new Error(`the work did not end within ${2 * seconds} s`);
+  (capture ? compile(capture) : HEALTHY[cell.case]()).then(() => (over = true), abort);
+  if (!await becomes(2 * seconds, () => over || restarts() > 0)) throw new Error(`the work did not end within ${2 * seconds} s`);
   const took = now() - began;
   await sleep(STAYS_UP);
   users.end();
-  await becomes(SET_UP, () => allEnded() || starts() > expected);
-  return { began, took_s: round(took), restarts: starts() - expected };
+  await becomes(SET_UP, () => allEnded() || restarts() > 0);
+  if (restarts() === 0 && !device.isCompiled()) throw new Error('the long prompt ended without its compilation');
+  return { began, took_s: round(took), restarts: restarts(), ...await spell };
 }
 
 async function main() {

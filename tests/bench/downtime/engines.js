@@ -6,6 +6,8 @@ const emulated = require('../../support/js/engine/model.js');
 
 const SHARED = '/opt/shared'; // where a host sees the files that all hosts have in common
 const ENGINE_PORT = 8001;
+/** An engine that waited for the other hosts' processes would have a busy neighbour in every case. */
+const ENGINE_NICE = -15;
 const GGUF = `${SHARED}/tiny.gguf`;
 const PRELOAD = `LD_PRELOAD=${SHARED}/device.so OMP_NUM_THREADS=1 MKL_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1`;
 const OLLAMA = `HOME=/srv OLLAMA_HOST=127.0.0.1:${ENGINE_PORT} OLLAMA_NO_CLOUD=1`;
@@ -16,6 +18,7 @@ assistant:{{ else }}{{ .Content }}{{ range .ToolCalls }}<call>{{ .Function.Name 
 /**
  * @typedef {object} Engine
  * @property {string} model
+ * @property {boolean} [isEmulated] it runs only on the quiet host, and in the cases that need no real engine
  * @property {number} slots the requests that it runs at once
  * @property {(program: string, machine: import('./cases.js').Machine) => string} command for env(1)
  * @property {(program: string) => string} [prepare] a shell command that must succeed once after the first start
@@ -44,6 +47,7 @@ const ENGINES = {
     prepare: (program) => `${OLLAMA} ${program} create tiny -f ${SHARED}/Modelfile`,
   },
   vllm: {
+    isEmulated: true,
     model: emulated.MODEL,
     slots: 8,
     command: (program) => `${program} ${SHARED}/tests/bench/downtime/vllm.js`,
@@ -52,4 +56,4 @@ const ENGINES = {
   },
 };
 
-module.exports = { ENGINES, ENGINE_PORT, GGUF, OLLAMA_TEMPLATE, SHARED };
+module.exports = { ENGINES, ENGINE_NICE, ENGINE_PORT, GGUF, OLLAMA_TEMPLATE, SHARED };

@@ -8,7 +8,10 @@ const RECEIVER_PORT = 9099;
 const RESTART = 'systemctl reset-failed engine; systemctl restart engine';
 /** It is there if the alerts are to pass a real ntfy. */
 const NTFY = `${SHARED}/ntfy`;
-const SETUP = `systemd-sysusers && fettle setup --yes --receiver http://127.0.0.1:${RECEIVER_PORT}/hook$([ ! -x ${NTFY} ] || echo ' --receiver-kind ntfy')`;
+const RECEIVER = `--receiver http://127.0.0.1:${RECEIVER_PORT}/hook$([ ! -x ${NTFY} ] || echo ' --receiver-kind ntfy')`;
+const SETUP = `systemd-sysusers && fettle setup --yes ${RECEIVER}`;
+const UP = `systemctl disable --now engine &&
+systemd-run --unit guard -p KillMode=mixed -p EnvironmentFile=-/run/nvml.env fettle up ${RECEIVER} --listen 127.0.0.1:${GATEWAY_PORT} -- /srv/start`;
 const HAS_UNIT = 'fettle spec | grep engine.service';
 
 /**
@@ -20,6 +23,7 @@ const HAS_UNIT = 'fettle spec | grep engine.service';
  * @property {string} [restart] the lines of the engine's unit, instead of Restart=on-failure
  * @property {number} [port] for users, instead of the engine's
  * @property {boolean} [isFettle]
+ * @property {boolean} [isParent] it starts the engine itself, instead of the unit
  */
 
 /** @type {(engine: Engine, seconds: number) => string} */
@@ -56,6 +60,8 @@ check program tokens with path /srv/check timeout 40 seconds
 const GUARDS = {
   gateway: { isFettle: true, interval: 30, port: GATEWAY_PORT, command: `${SETUP} --listen 127.0.0.1:${GATEWAY_PORT} && ${HAS_UNIT}` },
   fettle: { isFettle: true, interval: 30, command: `${SETUP} --no-gateway && ${HAS_UNIT}` },
+  up: { isFettle: true, isParent: true, interval: 30, port: GATEWAY_PORT, command: UP },
+  up_direct: { isFettle: true, isParent: true, interval: 30, command: UP },
   unit: { interval: 0, command: 'true', restart: 'Restart=always\nRestartSec=3' },
   script: { interval: 30, command: 'systemd-run --unit guard /srv/script', files: (engine) => ({ '/srv/script': script(engine) }) },
   monit: {

@@ -5,13 +5,15 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { OllamaServer, programOf, unavailable } = require('../../engines/servers.js');
 const { writeModel } = require('../../engines/tiny_model.js');
+const nvml = require('../../support/js/nvml_double.js');
 const { runToEnd } = require('../../support/js/processes.js');
 const { BIN, ROOT } = require('../../support/js/scene.js');
 const { SystemdHost } = require('../../support/js/systemd_host.js');
 const { playScene } = require('../lib/scenes.js');
 const { CASES } = require('./cases.js');
-const { ENGINES, GGUF, OLLAMA_TEMPLATE, SHARED } = require('./engines.js');
+const { ENGINES, ENGINE_NICE, GGUF, OLLAMA_TEMPLATE, SHARED } = require('./engines.js');
 const { GUARDS } = require('./guards.js');
+const { HOSTS } = require('./host_kinds.js');
 
 /** @typedef {import('./cases.js').Cell} Cell */
 
@@ -20,9 +22,8 @@ const PROGRAMS = ['/usr/bin/fettle', '/usr/sbin/fettled', '/usr/sbin/fettle-gate
 const SOURCES = ['bench/downtime', 'bench/lib', 'bench/traffic', 'support/js', 'engines/tiny_model.js', 'engines/gguf.js'];
 const SET_UP_MS = 400_000;
 const BEYOND_LIMIT_MS = 1_800_000;
-// An engine that waited for the other hosts' processes would have a busy neighbour in every case.
-const PRIORITY = 'echo -15 >/proc/self/autogroup; renice -n -15 -p $$ >/dev/null';
-const EVIDENCE = `cat /run/setup.log /run/users.log; fettle events; fettle nodes; fettle doctor
+const PRIORITY = `echo ${ENGINE_NICE} >/proc/self/autogroup; renice -n ${ENGINE_NICE} -p $$ >/dev/null`;
+const EVIDENCE = `cat /run/setup.log /run/users.log /run/nvml.state; fettle events; fettle nodes; fettle incidents 1; fettle doctor
 journalctl --no-pager -o short-monotonic -n 1000 _PID=1 + _SYSTEMD_UNIT=fettled.service + _SYSTEMD_UNIT=fettle-gateway.service + _SYSTEMD_UNIT=guard.service
 journalctl --no-pager -o short-monotonic -n 2000 -u engine`;
 
@@ -36,6 +37,10 @@ async function share(folder, cells) {
   fs.chmodSync(folder, 0o755);
   const programs = cells.some(({ guard }) => GUARDS[guard].isFettle) ? PROGRAMS.map((one) => path.join(BIN, path.basename(one))) : [];
   for (const program of programs) fs.copyFileSync(program, path.join(folder, path.basename(program)));
+  if (cells.some(({ host }) => HOSTS[host].gpu)) {
+    if (nvml.missing()) throw new Error(`a host with a GPU cannot run, because ${nvml.missing()}`);
+    fs.cpSync(nvml.LIBRARY, path.join(folder, 'nvml', path.basename(nvml.LIBRARY)), { dereference: true });
+  }
   if (process.env.FETTLE_NTFY) fs.copyFileSync(process.env.FETTLE_NTFY, path.join(folder, 'ntfy'));
   if (cells.some(({ guard }) => guard === 'monit')) fs.copyFileSync(MONIT, path.join(folder, 'monit'));
   for (const source of SOURCES) fs.cpSync(path.join(ROOT, 'tests', source), path.join(folder, 'tests', source), { recursive: true });
@@ -64,10 +69,11 @@ echo $$ >/run/engine.pid
 [ -e /run/no_start ] && { echo "CUDA error: out of memory" >&2; exit 1; }
 rm /run/start_hangs 2>/dev/null && exec sleep infinity
 ${CASES[cell.case].disturbs ? '' : PRIORITY}
-exec env ${engine.command(engineProgram(cell.engine), CASES[cell.case].machine)}
+exec env -u LD_LIBRARY_PATH ${engine.command(engineProgram(cell.engine), CASES[cell.case].machine)}
 `,
     '/etc/systemd/system/engine.service': `[Service]\nExecStart=/srv/start\nTimeoutStopSec=20\n${guard.restart ?? 'Restart=on-failure'}
 [Install]\nWantedBy=multi-user.target\n`,
+    '/etc/systemd/system/fettled.service.d/nvml.conf': '[Service]\nEnvironmentFile=-/run/nvml.env\n',
     ...guard.files?.(engine),
     ...(guard.isFettle && packagedFiles()),
   };
@@ -103,7 +109,7 @@ const runCell = (cell, { shared, keep, onSetUp }) => playScene(async (/** @type 
   onSetUp();
   await scene.bus.until('the case ends', 1000 * cell.limit + BEYOND_LIMIT_MS, () => ended);
   if (keep) {
-    const name = [cell.case, cell.engine, cell.guard, cell.start, cell.phase].join('-');
+    const name = [cell.case, cell.engine, cell.guard, cell.host, cell.start, cell.phase].join('-');
     fs.writeFileSync(path.join(keep, `${name}.log`), await host.run('sh', '-c', EVIDENCE).catch(String));
   }
   return JSON.parse(/^\{.*/m.exec(output)?.[0] ?? '{"error": "the driver has crashed"}');

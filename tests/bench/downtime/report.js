@@ -6,15 +6,19 @@ const { table } = require('../lib/tables.js');
 const { CASES, GROUPS } = require('./cases.js');
 const { ENGINES } = require('./engines.js');
 const { GUARDS } = require('./guards.js');
+const { HOSTS, hostForRivals } = require('./host_kinds.js');
 
 const RATIO_MAX = 0.5;
 const TIE_SECONDS = 1;
+/** The quiet host's sums that were published for 0.5.0, by guard and engine. @type {Record<string, Record<string, number>>} */
+const RELEASED_TOTALS = { gateway: { llamacpp: 438, ollama: 384, vllm: 392 }, fettle: { llamacpp: 415, ollama: 423, vllm: 418 } };
+const TOTAL_GROWTH_MAX = 1.1;
 
 /**
  * tests/bench/README.md explains the fields.
  * @typedef {import('./cases.js').Cell & {error?: string, cured: boolean, down_s: number, stop_s: number, start_s: number,
- *   restarts: number, requests: number, lost: number, lost_waiting: number, load: number}} Run
- * @typedef {{case: string, engine: string, start: number, by: Record<string, Run[]>}} Row `by`: the guards that have runs
+ *   ended_s?: number | null, restarts: number, requests: number, lost: number, lost_waiting: number, load: number}} Run
+ * @typedef {{case: string, engine: string, host: string, start: number, by: Record<string, Run[]>}} Row `by`: the guards that have runs
  * @typedef {{text: string, judged: number, misses: string[]}} Requirement
  */
 
@@ -24,24 +28,29 @@ const sum = (values) => values.reduce((total, one) => total + one, 0);
 const mean = (runs, field = 'down_s') => sum(runs.map((run) => run[field])) / runs.length;
 /** @type {(runs?: Run[]) => boolean} */
 const cures = (runs) => Boolean(runs?.every((run) => run.cured));
-/** @type {(one: {case?: string, engine: string, guard?: string, start: number}) => string} */
-const nameOf = (one) => [one.case, one.engine, one.guard, one.start > 0 && `start ${one.start} s`].filter(Boolean).join(', ');
+/** @type {(one: {case?: string, engine: string, guard?: string, host?: string, start: number}) => string} */
+const nameOf = (one) => [one.case, one.engine, one.guard, one.host !== 'quiet' && one.host, one.start > 0 && `start ${one.start} s`]
+  .filter(Boolean).join(', ');
 /** @type {(list: {start: number}[]) => number[]} */
 const startsOf = (list) => [...new Set(list.map((one) => one.start))].sort((a, b) => a - b);
 const FETTLES = Object.keys(GUARDS).filter((name) => GUARDS[name].isFettle);
 
-/** A spinning hang's time includes the stop. @type {(run: Run) => number} */
-const allowedFor = (run) => Number(CASES[run.case].rule?.(run)) + run.start_s + (run.case === 'spin' ? 0 : run.stop_s);
+/** @type {(run: Run) => number} */
+const busyFor = (run) => HOSTS[run.host].busy ?? 0;
+/** Until users are served. @type {(run: Run) => number} */
+const allowedFor = (run) => Number(CASES[run.case].rule?.(run)) + busyFor(run) + run.start_s + (CASES[run.case].includesStop ? 0 : run.stop_s);
+/** Until the faulty process has ended. A stopped one waits for no core. @type {(run: Run) => number} */
+const allowedToEnd = (run) => Number(CASES[run.case].rule?.(run)) + (run.case === 'stop' ? 0 : busyFor(run));
 
 /** @type {(runs: Run[], cases: string[]) => Row[]} */
 function rowsOf(runs, cases) {
-  const rows = startsOf(runs).flatMap((start) => cases.flatMap((name) => Object.keys(ENGINES).map((engine) => {
+  return startsOf(runs).flatMap((start) => cases.flatMap((name) => Object.keys(HOSTS).flatMap((host) => Object.keys(ENGINES).flatMap((engine) => {
     /** @type {Row} */
-    const row = { case: name, engine, start, by: {} };
-    for (const run of runs) if (run.case === name && run.engine === engine && run.start === start) (row.by[run.guard] ??= []).push(run);
-    return row;
-  })));
-  return rows.filter((row) => Object.keys(row.by).length > 0);
+    const row = { case: name, engine, host, start, by: {} };
+    const alike = runs.filter((run) => run.case === name && run.engine === engine && run.start === start);
+    for (const run of alike) if (run.host === (GUARDS[run.guard].isFettle ? host : hostForRivals(host))) (row.by[run.guard] ??= []).push(run);
+    return alike.some((run) => run.host === host) ? [row] : [];
+  }))));
 }
 
 /** @type {(runs: Run[]) => string} */
@@ -54,14 +63,24 @@ function downText(runs) {
 }
 
 /** @type {(runs: Run[]) => string} */
+function endedText(runs) {
+  const ends = runs.map((run) => ({ ...run, cured: Number.isFinite(run.ended_s), down_s: Number(run.ended_s) }));
+  const afterFree = Math.round(mean(ends) - busyFor(runs[0]));
+  return `${downText(ends)}${busyFor(runs[0]) > 0 && cures(ends) ? ` [${afterFree}]` : ''}`;
+}
+
+/** @type {(runs: Run[]) => number} */
+const restartedShare = (runs) => runs.filter((run) => run.restarts > 0).length / runs.length;
+
+/** @type {(runs: Run[]) => string} */
 const restartText = (runs) => `${runs.filter((run) => run.restarts > 0).length} of ${runs.length}`;
 
 /** @type {(title: string, rows: Row[], textOf: (runs: Run[]) => string) => string[]} */
 function tableOf(title, rows, textOf) {
   const guards = Object.keys(GUARDS).filter((name) => rows.some((row) => row.by[name]));
   const cell = (/** @type {Run[] | undefined} */ runs) => (runs ? `${textOf(runs)}; ${Math.round(mean(runs, 'lost'))}` : '');
-  const lines = rows.map((row) => [row.case, row.engine, row.start, ...guards.map((name) => cell(row.by[name]))]);
-  return rows.length > 0 ? [`${title}; lost requests in a run\n${table(['case', 'engine', 'start', ...guards], lines)}`] : [];
+  const lines = rows.map((row) => [row.case, row.host, row.engine, row.start, ...guards.map((name) => cell(row.by[name]))]);
+  return rows.length > 0 ? [`${title}; lost requests in a run\n${table(['case', 'host', 'engine', 'start', ...guards], lines)}`] : [];
 }
 
 /** Fettle's downtime and a rival's, over the faults that the rival cures. @param {Row[]} rows @param {string} rival */
@@ -70,7 +89,7 @@ function sumsAgainst(rows, rival) {
     const measured = rows.filter((row) => row.start === start && row.engine === engine && row.by[guard] && row.by[rival]);
     const cured = measured.filter((row) => cures(row.by[rival]));
     const [ours, theirs] = [guard, rival].map((name) => sum(cured.map((row) => mean(row.by[name]))));
-    const complete = measured.length === GROUPS.faults.length;
+    const complete = measured.length === GROUPS.summed.length;
     const exact = cured.every((row) => cures(row.by[guard]));
     return cured.length > 0 ? [{ engine, guard, start, rival, faults: cured.length, complete, exact, ours, theirs, ratio: ours / theirs }] : [];
   })));
@@ -79,6 +98,27 @@ function sumsAgainst(rows, rival) {
 /** @type {(one: ReturnType<typeof sumsAgainst>[number]) => string} */
 const sumText = (one) => `${nameOf(one)}: ${one.exact ? '' : 'over '}${Math.round(one.ours)} s / ${Math.round(one.theirs)} s = \
 ${one.ratio.toFixed(2)}, in ${one.faults} faults that ${one.rival} cures${one.complete ? '' : ' (not all were measured)'}`;
+
+/** Each guard's downtime over all the summed faults, with a quick start. @param {Row[]} rows */
+function totalsOf(rows) {
+  return Object.keys(ENGINES).flatMap((engine) => Object.keys(GUARDS).flatMap((guard) => {
+    const measured = rows.filter((row) => row.start === 0 && row.engine === engine && row.by[guard]).map((row) => row.by[guard]);
+    if (measured.length < GROUPS.summed.length) return [];
+    const seconds = Math.round(sum(measured.map((runs) => mean(runs))));
+    return [{ engine, guard, start: 0, seconds, exact: measured.every(cures), released: RELEASED_TOTALS[guard]?.[engine] }];
+  }));
+}
+
+/** @type {(one: ReturnType<typeof totalsOf>[number]) => string} */
+const totalText = (one) => `${nameOf(one)}: ${one.exact ? '' : 'over '}${one.seconds} s in the quiet host's ${GROUPS.summed.length} faults\
+${one.released ? `; 0.5.0 had ${one.released} s` : ''}`;
+
+/** @type {(rows: Row[]) => string[]} */
+const rivalSpares = (rows) => rows.flatMap((row) => FETTLES.filter((guard) => row.by[guard]).flatMap((guard) => {
+  const winners = Object.entries(row.by).filter(([name, runs]) => !GUARDS[name].isFettle && restartedShare(runs) < restartedShare(row.by[guard]));
+  const theirs = winners.map(([name, runs]) => `${name} ${restartText(runs)}`).join(', ');
+  return theirs ? [`${nameOf({ ...row, guard })}: restarted in ${restartText(row.by[guard])}; ${theirs}`] : [];
+}));
 
 /** @type {(rows: Row[]) => string[]} */
 const rivalWins = (rows) => rows.flatMap((row) => FETTLES.filter((guard) => row.by[guard]).flatMap((guard) => {
@@ -91,19 +131,25 @@ const rivalWins = (rows) => rows.flatMap((row) => FETTLES.filter((guard) => row.
 /** @type {<T>(text: string, judged: T[], missOf: (one: T) => string | false) => Requirement} */
 const requirement = (text, judged, missOf) => ({ text, judged: judged.length, misses: judged.flatMap((one) => missOf(one) || []) });
 
-/** @type {(all: Run[], sums: ReturnType<typeof sumsAgainst>) => Requirement[]} */
-function requirementsOf(all, sums) {
+/** @type {(all: Run[], sums: ReturnType<typeof sumsAgainst>, totals: ReturnType<typeof totalsOf>) => Requirement[]} */
+function requirementsOf(all, sums, totals) {
   const runs = all.filter((run) => !run.error && GUARDS[run.guard].isFettle);
   const late = (/** @type {Run} */ run) => (!run.cured || run.down_s > allowedFor(run)) &&
     `${nameOf(run)}: ${run.cured ? '' : 'over '}${run.down_s} s, allowed ${round(allowedFor(run))} s`;
+  const endsLate = (/** @type {Run} */ run) => (run.ended_s ?? Infinity) > allowedToEnd(run) &&
+    `${nameOf(run)}: ${run.ended_s ?? `over ${run.limit}`} s, allowed ${allowedToEnd(run)} s`;
+  const withEnd = (/** @type {string} */ name) => runs.filter((run) => run.case === name && run.ended_s !== undefined);
   return [
     requirement('each run could be made', all, (run) => Boolean(run.error) && `${nameOf(run)}: ${run.error}`),
-    requirement("each fault is cured within its rule's time, plus the stop and the start", runs.filter((run) => CASES[run.case].rule && run.case !== 'spin'), late),
-    requirement('a spinning hang takes at most 60 s plus the start', runs.filter((run) => run.case === 'spin'), late),
+    requirement("each fault is cured within its rule's time, plus the stop and the start", runs.filter((run) => CASES[run.case].rule), late),
+    requirement('a stopped engine is ended within 30 s', withEnd('stop'), endsLate),
+    requirement("a spinning engine is ended within its host's time", withEnd('spin'), endsLate),
+    requirement(`the quiet host's total is at most ${TOTAL_GROWTH_MAX} times that of 0.5.0`, totals.filter((one) => one.released),
+      (one) => (!one.exact || one.seconds > TOTAL_GROWTH_MAX * one.released) && totalText(one)),
     requirement(`the sum is at most ${RATIO_MAX} of the script's, with a quick start`,
       sums.filter((one) => one.rival === 'script' && one.complete && one.start === 0), (one) => (!one.exact || one.ratio > RATIO_MAX) && sumText(one)),
     requirement('no healthy engine is restarted', runs.filter((run) => !CASES[run.case].rule), (run) => run.restarts > 0 && nameOf(run)),
-    requirement('behind the gateway, no request of a waiting client fails', runs.filter((run) => run.guard === 'gateway'),
+    requirement('behind the gateway, no request of a waiting client fails', runs.filter((run) => GUARDS[run.guard].port),
       (run) => run.lost_waiting > 0 && `${nameOf(run)}: ${run.lost_waiting}`),
   ];
 }
@@ -114,21 +160,27 @@ function verdictLines({ text, judged, misses }) {
   return [`${misses.length > 0 ? 'MISSED' : 'met'} (${misses.length || judged} of ${judged})  ${text}`, ...misses.map((miss) => `    ${miss}`)];
 }
 
-/** @param {Run[]} all */
-function reportOf(all) {
+/** @param {Run[]} given a run without a host is of the quiet one */
+function reportOf(given) {
+  const all = given.map((run) => ({ ...run, host: run.host ?? 'quiet' }));
   const runs = all.filter((run) => !run.error);
-  const faults = rowsOf(runs, GROUPS.faults);
-  const sums = ['script', 'monit'].flatMap((rival) => sumsAgainst(faults, rival));
-  const [wins, requirements, loads] = [rivalWins(faults), requirementsOf(all, sums), runs.map((run) => run.load)];
+  const [faults, healthy] = [rowsOf(runs, GROUPS.faults), rowsOf(runs, GROUPS.healthy)];
+  const summed = rowsOf(runs, GROUPS.summed).filter((row) => row.host === 'quiet');
+  const ends = rowsOf(runs.filter((run) => run.ended_s !== undefined), ['spin', 'stop', 'start_spins']);
+  const sums = ['script', 'monit'].flatMap((rival) => sumsAgainst(summed, rival));
+  const [totals, wins] = [totalsOf(summed), [...rivalWins(faults), ...rivalSpares(healthy)]];
+  const [requirements, loads] = [requirementsOf(all, sums, totals), runs.map((run) => run.load)];
   const text = [
     ...tableOf('Seconds until users are served: mean (range)', faults, downText),
-    ...tableOf('Runs with a restart of the healthy engine', rowsOf(runs, GROUPS.healthy), restartText),
+    ...tableOf('Seconds until the faulty process has ended: mean (range) [after the CPUs are free]', ends, endedText),
+    ...tableOf('Runs with a restart of the healthy engine', healthy, restartText),
     ...wins.map((win) => `a rival wins  ${win}`),
     ...sums.map((one) => `sum  ${sumText(one)}`),
+    ...totals.map((one) => `total  ${totalText(one)}`),
     ...(runs.length > 0 ? [`${runs.length} runs, at load averages from ${Math.min(...loads)} to ${Math.max(...loads)}`] : []),
     ...requirements.flatMap(verdictLines),
   ].join('\n');
-  return { text, sums, rival_wins: wins, requirements, ok: requirements.every((one) => one.misses.length === 0) };
+  return { text, sums, totals, rival_wins: wins, requirements, ok: requirements.every((one) => one.misses.length === 0) };
 }
 
 module.exports = { reportOf };

@@ -7,7 +7,7 @@ const fs = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
 const { Engine } = require('../../support/js/engine/engine.js');
 const device = require('./device.js');
-const { ENGINES, ENGINE_PORT } = require('./engines.js');
+const { ENGINES, ENGINE_PORT, GGUF } = require('./engines.js');
 
 const SLICE_MS = 200;
 
@@ -23,13 +23,23 @@ function runCore() {
   });
 }
 
+/** As in device.cc, a load reads data, and its memory grows. @param {number} seconds */
+async function readWeights(seconds) {
+  const file = fs.openSync(GGUF, 'r');
+  for (const parts = []; parts.length < seconds; await sleep(1000)) {
+    parts.unshift(Buffer.alloc(1 << 20, 1));
+    fs.readSync(file, parts[0], { position: 0 });
+  }
+  fs.closeSync(file);
+}
+
 async function serve() {
   process.title = `vllm serve --port ${ENGINE_PORT}`;
-  device.beginLoad();
+  const core = fork(__filename, ['core']);
+  device.beginLoad(Number(core.pid));
   let state = device.state();
   const { step, prefill, load } = state;
   const server = new Engine({ step, prefill, chunk: 2048, slots: ENGINES.vllm.slots, kv: 500_000 });
-  const core = fork(__filename, ['core']);
   setInterval(() => {
     const works = server.port === 0 || state.hung || server.jobs.length > 0;
     if (works && state.cpuShare > 0) core.send(state.cpuShare * SLICE_MS);
@@ -42,7 +52,7 @@ async function serve() {
   });
   // A hung vLLM closes its port at SIGTERM, and does not exit.
   process.on('SIGTERM', () => (state.hung ? server.http.close() : process.exit(0)));
-  await sleep(1000 * load);
+  await readWeights(load);
   await server.listen(ENGINE_PORT);
 }
 
