@@ -39,7 +39,7 @@ async function serve() {
   device.beginLoad(Number(core.pid));
   let state = device.state();
   const { step, prefill, load } = state;
-  const server = new Engine({ step, prefill, chunk: 2048, slots: ENGINES.vllm.slots, kv: 500_000 });
+  const server = new Engine({ machine: { step, prefill, chunk: 2048, slots: ENGINES.vllm.slots, kv: 500_000 } });
   setInterval(() => {
     const works = server.port === 0 || state.hung || server.jobs.length > 0;
     if (works && state.cpuShare > 0) core.send(state.cpuShare * SLICE_MS);
@@ -47,13 +47,13 @@ async function serve() {
   fs.watch(device.FOLDER, () => {
     state = device.state();
     server.speed = 1 / state.slowdown;
-    if (state.hung) server.fail('hang');
-    if (state.garbage) server.fail('garbage');
+    if (state.hung) server.setFault('hang');
+    if (state.garbage) server.setFault('garbage');
   });
   // A hung vLLM closes its port at SIGTERM, and does not exit.
   process.on('SIGTERM', () => (state.hung ? server.http.close() : process.exit(0)));
   await readWeights(load);
-  await server.listen(ENGINE_PORT);
+  await server.start(ENGINE_PORT);
 }
 
 if (process.argv[2] === 'core') runCore();
