@@ -12,6 +12,7 @@
 #include "probes/host/gpus.h"
 #include "probes/host/host_context.h"
 #include "probes/host/node_processes.h"
+#include "probes/host/process_sum.h"
 #include "probes/probed_node.h"
 
 namespace fettle::probes {
@@ -65,8 +66,7 @@ class GpuProbe final : public Probe {
     const auto start = processes_->start();
     node_.start = start ? std::optional(start->monotonic) : std::nullopt;
     node_.pids = processes_->pids();
-    node_.holds_device = std::ranges::any_of(
-        processes_->parts(), [](const auto& part) { return part->state().devices.nvidia; });
+    node_.holds_device = holds_nvidia_device(*processes_);
     node_.starting = probed_.record().starting;
     node_.canary_failed = std::ranges::any_of(probed_.record().models,
                                               [](const auto& one) { return one.second.failed; });

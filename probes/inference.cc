@@ -163,13 +163,16 @@ class InferenceProbe final : public Probe {
   }
 
   bool take(std::string_view bytes, core::Duration since) {
-    node_.record().canary_responded = io::Loop::now();
     if (!is_text(asked_.kind)) {
+      node_.record().canary_responded = io::Loop::now();
       body_ += bytes;
       return body_.size() <= Completion::kBytesMax;
     }
     const std::size_t before = answer_.tokens();
-    if (!answer_.take(bytes, since)) return false;
+    const bool goes_on = answer_.take(bytes, since);
+    // A hung engine's web server may still send a role, or keep-alive comments.
+    if (!goes_on || answer_.tokens() > before) node_.record().canary_responded = io::Loop::now();
+    if (!goes_on) return false;
     if (answer_.tokens() > before) {
       stall_.start(client_.timeout() / 2, [this] {
         client_.finish(Outcome::Crawls, "its response stalled after the first word");
@@ -179,6 +182,7 @@ class InferenceProbe final : public Probe {
   }
 
   void answered(int status) {
+    if (status == 200) node_.record().canary_responded = io::Loop::now();
     stall_.stop();
     Reply reply = is_text(asked_.kind) ? text_reply(status) : numbers_reply(status);
     if (reply.outcome != Outcome::Pass) return failed(std::move(reply));

@@ -172,9 +172,13 @@ FETTLE_KIND(process, .name = "process",
                          {"idle", ValueType::Span, "time since they last used CPU, GPU or disk"},
                          {"idle_unknown", ValueType::Text, "why `idle` confirms no hang, if so"},
                          {"waited", ValueType::Span, "the part of `idle` in which work has waited"},
-                         {"hindered", ValueType::Flag, "they compile, read from disk or swap"},
+                         {"activity", ValueType::Text,
+                          "while work waits: `progress`, `preparing`, `computing`, `spinning`, "
+                          "`idle` or `stopped`; else `none`"},
+                         {"spin_limit", ValueType::Text, "when a spin is a hang here, and why"},
+                         {"hindered", ValueType::Flag, "they compile, load, download or swap"},
                          {"preparing", ValueType::Flag,
-                          "work waits while they compile kernels or load from disk"}})
+                          "work waits while they do so"}})
 FETTLE_KIND(system, .name = "system",
             .doc = "watch the model cache's disks, and OOM kills",
             .options = {{.name = "paths", .type = OptionType::File, .list = true,

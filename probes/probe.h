@@ -48,8 +48,9 @@ struct Look {
   bool unconnected = false;                        // core::Sample::unconnected
   std::optional<core::Measurement> measurement{};  // with a key of this probe
   core::StepFacts step{};
-  bool skipped = false;  // these two as in core::Sample
+  bool skipped = false;  // these three as in core::Sample
   bool cached = false;
+  std::vector<core::ProcessSample> processes{};
 };
 
 class Probe {
@@ -63,6 +64,8 @@ class Probe {
   /// Called when a kept idle connection is closed by the node's side: a reason to look, no verdict.
   /// A probe on the node's host calls it as soon as it has something new to report.
   void set_on_alarm(std::function<void()> fn) { on_alarm_ = std::move(fn); }
+  /// Whether the next samples need core::ProcessSample::has_details.
+  virtual void want_details(bool /*wanted*/) {}
 
  protected:
   std::function<void()> on_alarm_;
@@ -101,8 +104,6 @@ struct ProbeContext {
   std::function<void(const std::string& node)> doubted{};
   /// For the probes of nodes on this member's own host (probes/host/host_context.h). May be null.
   HostContext* host = nullptr;
-  /// Has this member send its canary to the node now, if it has one.
-  std::function<void(const std::string& node)> send_canary{};
   /// Not set: no results are compared.
   std::function<core::AgreementHints(const std::string& node)> agreement{};
 };

@@ -1,7 +1,8 @@
 // The node's processes on its own host. Happy path: they live → Pass, with what they use.
-// Failures: the main process has ended (core::ProcessExit); the processes are idle while work waits
-// (core::IdleProcesses). Without a unit or container there is nothing to see.
-// A node that is being stopped or is paused fails at once; the report says so (core::StopJudge).
+// Failures: the main process has ended (core::ProcessExit). Whether they hang is for
+// core::NodeActivity, which gets their samples. Without a unit or container there is nothing to
+// see. A node that is being stopped or is paused fails at once; the report says so
+// (core::StopJudge).
 #include <algorithm>
 #include <cmath>
 #include <utility>
@@ -10,8 +11,6 @@
 #include "base/text.h"
 #include "core/detect/engine_reading.h"
 #include "core/detect/host_readings.h"
-#include "core/detect/idle_processes.h"
-#include "core/detect/preparation.h"
 #include "core/model/container_name.h"
 #include "io/host/engine_flags.h"
 #include "io/loop/blocking_call.h"
@@ -24,6 +23,7 @@
 #include "probes/host/kernel_log.h"
 #include "probes/host/node_processes.h"
 #include "probes/host/part_processes.h"
+#include "probes/host/process_sum.h"
 #include "probes/host/start_reporter.h"
 #include "probes/one_look.h"
 #include "probes/probed_node.h"
@@ -35,6 +35,8 @@ using core::Outcome;
 
 constexpr core::Duration kPortAcceptsWithin = std::chrono::seconds(1);
 constexpr core::Duration kProcHangsAfter = std::chrono::seconds(30);
+/// The processes are sampled each second, however long the interval of this probe is.
+constexpr std::size_t kSamplesMax = 600;
 
 /// Empty if it cannot be read.
 const std::string& host_boot_id() {
@@ -55,10 +57,12 @@ class ProcessProbe final : public Probe {
         answer_(context.loop),
         knock_(context.loop),
         held_knock_(context.loop),
-        port_(target.address, context, [this] {
-          knock_.stop();
-          held_knock_.stop();
-        }) {
+        port_(target.address, context,
+              [this] {
+                knock_.stop();
+                held_knock_.stop();
+              }),
+        starts_(context.loop) {
     if (context.host == nullptr) return;
     processes_ = NodeProcesses::of(*context.host, target);
     if (processes_->parts().empty()) return;
@@ -79,8 +83,15 @@ class ProcessProbe final : public Probe {
     Look look = current();
     look.detail = shortened(look.detail, kDetailBytesMax);
     reported_ = look.host;
+    look.processes = std::exchange(samples_, {});
     answer_.begin(timeout, std::move(done), [look] { return look; });
     answer_.answer(std::move(look));
+  }
+
+  void want_details(bool wanted) override {
+    wants_details_ = wanted;
+    if (!on_parts_) return;
+    for (const auto& part : processes_->parts()) part->want_details(wanted || last_.may_start);
   }
 
  private:
@@ -101,9 +112,8 @@ class ProcessProbe final : public Probe {
       served_ = false;
       stopped_ = false;
       port_was_closed_ = false;
-      idle_.begin_anew();
       starts_.begin_anew();
-      preparation_ = {};
+      samples_.clear();
       flags_.reset();
     }
     const auto has_ended = [](const auto& part) { return part->state().ended.has_value(); };
@@ -135,55 +145,27 @@ class ProcessProbe final : public Probe {
   [[nodiscard]] bool is_server() const {
     const bool has_the_port = port_was_closed_ || start_->boot < made_at_ ||
                               io::Loop::now() - start_->boot >= core::ProcessExit::kSurvivesFor;
-    return has_the_port && !wraps_container_ && memory_bytes_ >= core::ProcessExit::kServerBytesMin;
+    return has_the_port && !wraps_container_ &&
+           last_.anonymous_bytes + last_.mapped_bytes >= core::ProcessExit::kServerBytesMin;
   }
 
-  /// The sum over the local parts that live, as of the oldest reading.
   void take_sample() {
-    core::ProcessSample sample{.at = core::kNever, .port_open = served_};
-    bool whole = true;
-    bool nvidia = false;
-    GpuUse amd = GpuUse::NoGpu;
-    memory_bytes_ = mapped_bytes_ = 0;
+    core::ProcessSample sample = sum_of_parts(*processes_, *gpus_);
+    if (sample.at == last_.at || sample.at == core::kNever) return;
+    sample.is_whole = sample.is_whole && all_parts_local_;
+    sample.port_open = served_;
     wraps_container_ = false;
     for (const auto& part : processes_->parts()) {
       const io::GroupUsage& usage = part->state().usage;
-      whole = whole && usage.details && !usage.details->other_device && !usage.pids.empty();
-      if (usage.pids.empty()) continue;
-      sample.at = std::min(sample.at, usage.at);
-      sample.cpu += usage.cpu;
       if (part->unit() == first_unit_ && usage.pids.size() > 1) sample.front_cpu = usage.main_cpu;
-      sample.disk_reads += usage.disk_reads;
-      sample.stopped = sample.stopped || usage.stopped;
-      sample.is_engine = sample.is_engine || usage.has_engine;
-      sample.compiles = sample.compiles || usage.compiles;
-      memory_bytes_ += usage.memory_bytes;
-      mapped_bytes_ += usage.mapped_bytes;
       wraps_container_ = wraps_container_ || usage.container_main != 0;
-      if (!usage.details) continue;
-      if (amd != GpuUse::Busy && usage.details->amd != GpuUse::NoGpu) amd = usage.details->amd;
-      sample.waits_for_disk = sample.waits_for_disk || usage.details->waits_for_disk;
-      sample.runnable = sample.runnable || usage.details->runnable;
-      nvidia = nvidia || usage.details->nvidia;
     }
-    if (std::exchange(sampled_at_, sample.at) == sample.at || sample.at == core::kNever) return;
-
-    gpu_use_ = gpus_->use_of(processes_->pids());
-    sample.is_engine = sample.is_engine || gpu_use_ == GpuUse::Idle;
-    if (amd == GpuUse::Busy || (gpu_use_ == GpuUse::NoGpu && !nvidia)) gpu_use_ = amd;
-    const bool gpu_rests = gpu_use_ == GpuUse::Idle || (gpu_use_ == GpuUse::NoGpu && !nvidia);
-    if (all_parts_local_ && whole && gpu_rests) sample.gpu = core::ProcessSample::Gpu::IdleOrNone;
-    if (gpu_use_ == GpuUse::Busy) sample.gpu = core::ProcessSample::Gpu::Busy;
     add_work(sample);
+    sample.may_start = starts_.take(*processes_, sample, node_.hints().must_prove);
     if (served_ && !flags_) read_flags();
-    if (idle_.take(sample) && context_.send_canary) {
-      node_.policy().call();
-      context_.send_canary(node_.name());
-    }
-    preparation_.take(sample, idle_.has_work());
-    for (const auto& part : processes_->parts()) part->want_details(idle_.needs_details());
-    sample.is_engine = idle_.sees_engine();
-    starts_.take(*processes_, sample, whole && gpu_rests, node_.hints().must_prove);
+    if (samples_.size() == kSamplesMax) samples_.erase(samples_.begin());
+    samples_.push_back(last_ = sample);
+    want_details(wants_details_);
   }
 
   void read_flags() {
@@ -212,21 +194,14 @@ class ProcessProbe final : public Probe {
                "`container_socket`";
       }
       if (state.devices.other_device) return "it has a device open whose load cannot be read";
-      if (gpu_use_ == GpuUse::Unknown || (state.devices.nvidia && gpu_use_ == GpuUse::NoGpu)) {
-        return "NVML does not show whether it uses a GPU";
-      }
     }
-    return idle_.sees_engine() ? "" : "they have not been seen to compute yet, and may be a proxy";
+    return last_.gpu == GpuUse::Unknown ? "the load of its GPU cannot be read" : "";
   }
 
-  /// Only a sample with details shows the load of a device that is not NVIDIA's.
   [[nodiscard]] std::string gpu_in_words() const {
-    if (gpu_use_ == GpuUse::Busy) return "busy";
-    if (gpu_use_ == GpuUse::Idle) return "idle";
-    const bool has_device = std::ranges::any_of(processes_->parts(), [](const auto& part) {
-      return part->state().devices.other_device || part->state().devices.amd != GpuUse::NoGpu;
-    });
-    return gpu_use_ == GpuUse::NoGpu && !has_device ? "none" : "unknown";
+    if (last_.gpu == GpuUse::Busy) return "busy";
+    if (last_.gpu == GpuUse::Idle) return "idle";
+    return last_.gpu == GpuUse::NoGpu ? "none" : "unknown";
   }
 
   void add_work(core::ProcessSample& sample) const {
@@ -235,9 +210,11 @@ class ProcessProbe final : public Probe {
     sample.canary_responded = node_.record().canary_responded;
     sample.requests_run = users.running > 0;
     sample.requests_wait = users.unanswered > 0;
+    sample.served_at = users.activity.served_at;
+    sample.longest_response = users.activity.longest_response;
     // A frozen server fails its health probe, so it gets no canary that could wait there.
     const core::CanaryHints hints = node_.hints();
-    sample.work_reported = hints.has_work || (sample.stopped && hints.must_prove);
+    sample.work_reported = hints.has_work || (sample.stopped_cpu && hints.must_prove);
   }
 
   /// The node is down, and its processes have ended. So whatever has its port is another program.
@@ -295,7 +272,7 @@ class ProcessProbe final : public Probe {
     Look look = of_processes();
     look.host.stop = stop_sign();
     look.host.life = life();
-    look.host.start = starts_.report(*processes_, io::Loop::now());
+    look.host.start = starts_.report(*processes_);
     if (!host_boot_id().empty()) look.host.start.boot = stable_hash(host_boot_id());
     return look;
   }
@@ -310,32 +287,19 @@ class ProcessProbe final : public Probe {
       const bool blocked = !processes_->parts().empty() && processes_->parts()[0]->state().blocked;
       return {blocked ? Outcome::CannotProbe : Outcome::Nothing, processes_->why_unknown()};
     }
-    if (io::Loop::now() - sampled_at_ > kProcHangsAfter) {
+    if (last_.at != core::Time{} && io::Loop::now() - last_.at > kProcHangsAfter) {
       return {Outcome::CannotProbe, "reading its processes in /proc hangs"};
     }
     Look look{.outcome = Outcome::Pass};
-    if (idle_.is_hung()) {
-      look = process_fault(Outcome::NoProgress,
-                           "its processes use neither CPU nor GPU while requests wait");
-    }
-    constexpr double kSteps = 100;
-    look.readings = {{"cpu", std::round(idle_.cores() * kSteps) / kSteps},
-                     {"processes", static_cast<double>(processes_->pids().size())},
-                     {"memory", static_cast<double>(memory_bytes_)},
-                     {"anonymous_memory", static_cast<double>(memory_bytes_ - mapped_bytes_)},
-                     {"idle", std::chrono::floor<std::chrono::seconds>(idle_.idle_for())},
-                     {core::kWaited, std::chrono::floor<std::chrono::seconds>(idle_.waited())},
-                     {core::kPreparing, preparation_.explains_waiting()},
+    look.readings = {{"processes", static_cast<double>(processes_->pids().size())},
+                     {"memory", static_cast<double>(last_.anonymous_bytes + last_.mapped_bytes)},
+                     {"anonymous_memory", static_cast<double>(last_.anonymous_bytes)},
                      {"gpu", gpu_in_words()}};
     if (start_)
       look.readings["age"] =
           std::chrono::floor<std::chrono::seconds>(io::Loop::now() - start_->boot);
     if (const std::string why = why_idle_is_unknown(); !why.empty()) {
       look.readings[core::kIdleUnknown] = why;
-    }
-    // A wrapper's processes show nothing of what hinders the engine.
-    if (all_parts_local_ && idle_.sees_engine()) {
-      look.readings[core::kHindered] = preparation_.hinders();
     }
     add_rivals(look.readings);
     return look;
@@ -350,7 +314,8 @@ class ProcessProbe final : public Probe {
     constexpr double kSteps = 100;
     if (contention) readings[core::kContention] = std::round(*contention * kSteps) / kSteps;
     if (!gpus_->has_driver()) return;
-    const core::GpuRivals rivals = gpus_->rivals_of(processes_->pids());
+    const core::GpuRivals rivals =
+        gpus_->rivals_of(processes_->pids(), holds_nvidia_device(*processes_));
     readings[core::kGpuShared] = rivals.shared;
     readings[core::kGpuContended] = rivals.contended;
     readings[core::kGpuHot] = rivals.hot;
@@ -376,13 +341,10 @@ class ProcessProbe final : public Probe {
   bool stopped_ = false;  // on an order
   std::optional<io::BlockingCall> flags_;
   core::ProcessExit exit_;
-  core::IdleProcesses idle_;
-  core::Preparation preparation_;
-  core::Time sampled_at_ = core::kNever;
-  std::uint64_t memory_bytes_ = 0;
-  std::uint64_t mapped_bytes_ = 0;
+  core::ProcessSample last_;
+  std::vector<core::ProcessSample> samples_;  // that no probe has reported yet
+  bool wants_details_ = false;
   bool wraps_container_ = false;  // which may outlive the main process
-  GpuUse gpu_use_ = GpuUse::Unknown;
 
   std::shared_ptr<NodeProcesses> processes_;
   std::shared_ptr<Gpus> gpus_;

@@ -51,7 +51,6 @@ Scheduler::Scheduler(ProbeContext context, OnSample on_sample)
     const auto found = agreement_.find(node);
     return found == agreement_.end() ? core::AgreementHints{} : found->second;
   };
-  context_.send_canary = [this](const std::string& node) { hurry(node, core::Duration{0}); };
 }
 
 std::vector<std::string> Scheduler::watch(const std::vector<core::Watch>& watches) {
@@ -157,11 +156,13 @@ void Scheduler::finished(const Target& target, core::Time began, Look look) {
                             .measurement = std::move(look.measurement),
                             .step = look.step,
                             .skipped = look.skipped,
-                            .cached = look.cached};
+                            .cached = look.cached,
+                            .processes = std::move(look.processes)};
   const core::Judgement judgement = on_sample_(sample);
   if (is_interruption(judgement.seen, target.spec.from)) {
     context_.memory->interrupt(services_[target.id], target.node);
   }
+  probes_[target.id]->want_details(judgement.needs.details);
   times_.finished(target, judgement, now());
   if (NodeRecord* record = records_[target.id].get()) {
     record->policy.probed(target.spec.question(), sample, judgement, io::Loop::now());

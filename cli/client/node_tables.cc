@@ -83,6 +83,8 @@ std::string next_act_text(const ordered_json& node) {
 
 void print_unit_and_next_act(const ordered_json& node) {
   if (const std::string unit = runs_as(node); !unit.empty()) line("runs as:  " + unit);
+  if (const auto activity = node.value("activity", ordered_json()); activity.is_object())
+    line("activity: " + cell(activity["text"]));
   if (const std::string next = next_act_text(node); !next.empty()) line("next:     " + next);
 }
 

@@ -123,9 +123,10 @@ core::Judgement Observer::take(const core::Sample& sample) {
     if (!obstacle.empty()) start_obstacles_[{sample.node, sample.probe}] = obstacle;
   }
   core::Judgement judgement = judge_.observe(sample, loop_.lag());
-  probed_(sample, judgement);
+  const core::Sample& read = judgement.read ? *judgement.read : sample;
+  probed_(read, judgement);
   if (sample.skipped) return judgement;
-  recent_.took(sample, judgement.seen, judgement.why);
+  recent_.took(read, judgement.seen, judgement.why);
   unsaved_ = unsaved_ || sample.canary;
   if (sample.canary && judgement.opinion) save_at_ = {};
   if (judgement.opinion) report_({numbered(*judgement.opinion)});

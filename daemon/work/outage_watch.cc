@@ -60,7 +60,7 @@ void OutageWatch::keep_judges() {
 }
 
 void OutageWatch::probed(const core::Sample& sample, core::Outcome counted) {
-  if (!sample.canary && sample.from != core::From::Turn && sample.from != core::From::Each) return;
+  if (sample.from == core::From::Director) return;
   const auto service = probed_.find(sample.node);
   if (service != probed_.end()) judges_.at(service->second).probed(sample, counted);
 }

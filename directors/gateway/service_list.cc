@@ -106,6 +106,7 @@ gateway::Suspicions ServiceList::suspicions(const core::Suspicions& judged, bool
                             .failing = judged.failing,
                             .full = judged.full,
                             .batching = judged.batching,
+                            .preparing = judged.preparing,
                             .recovering = watch.recovering || may_return};
   for (const auto& [name, node] : watch.nodes) {
     if (node.hangs) order.dead.push_back(servers.at(name));

@@ -120,8 +120,9 @@ struct Suspicions {
   std::vector<std::string> slow;     // their requests are also started at a peer
   std::vector<std::string> failing;  // their error responses move to a peer
   std::vector<std::string> full;     // they have a queue, and are passed over while a peer has none
-  std::vector<std::string> batching;  // memory limits them, and no number of slots
-  bool recovering = false;            // a restart, a start or a standby is on its way
+  std::vector<std::string> batching;   // memory limits them, and no number of slots
+  std::vector<std::string> preparing;  // they compile or load, so their responses will go on
+  bool recovering = false;             // a restart, a start or a standby is on its way
   /// While `recovering`: how long the whole repair is expected to take. Nothing: it is not known.
   std::optional<Duration> repair_takes;
   /// By server, for those that load models on demand: the ones in memory, or on their way there.

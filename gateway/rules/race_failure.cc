@@ -181,7 +181,7 @@ bool Race::only_unlike_peers() const {
 }
 
 /// For a request that cannot move, and whose attempts all stall: its client does better to repeat
-/// it. A server that compiles or loads is not stalled.
+/// it. But a server that compiles or loads will go on.
 bool Race::waits_in_vain(Time now) const {
   const auto is_dead = [](const auto& attempt) { return attempt->server->judged().dead; };
   if (FETTLE_MUTANT(gateway_stall_holds_client)) return false;
@@ -191,7 +191,8 @@ bool Race::waits_in_vain(Time now) const {
   };
   const auto has_waited = [now](const auto& attempt) {
     const auto fault = attempt->server->fault();
-    return fault && now - std::max(fault->found, attempt->moved_at) >= kStalledAtMost;
+    return fault && !attempt->server->judged().prepares &&
+           now - std::max(fault->found, attempt->moved_at) >= kStalledAtMost;
   };
   return stream_.has_events() && stream_.has_tokens() && !request_.facts.stateful &&
          std::ranges::all_of(attempts_, has_waited) &&

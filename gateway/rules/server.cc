@@ -224,6 +224,7 @@ void Server::head(ResponseHead head) {
   const bool beside_a_request = !running.empty() && check_began_ - quiet_since_ >= kCheckedAfter;
   if (is_quick && beside_a_request) blocks_in_requests_ = false;
   if (head.status < status::kServerError) return end_check(Health::Responds);
+  if (head.status == status::kUnavailable && judged_.prepares) return end_check(Health::Blocks);
   end_check(Health::Ended, "status " + std::to_string(head.status));
 }
 

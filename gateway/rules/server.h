@@ -37,6 +37,7 @@ class Server final : public ServerEvents {
     bool failing = false;
     bool has_queue = false;
     bool batches = false;
+    bool prepares = false;
     std::optional<std::vector<std::string>> loaded;  // nothing: it is not known to load on demand
     bool avoided = false;
     bool spare = false;

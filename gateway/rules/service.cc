@@ -54,6 +54,7 @@ void Service::suspect(const Suspicions& suspicions) {
   const auto failing = set_of(suspicions.failing);
   const auto full = set_of(suspicions.full);
   const auto batching = set_of(suspicions.batching);
+  const auto preparing = set_of(suspicions.preparing);
   const auto avoided = set_of(suspicions.avoided);
   const auto spare = set_of(suspicions.spare);
   for (const Servers* servers : {&pool.servers, &former_}) {
@@ -66,6 +67,7 @@ void Service::suspect(const Suspicions& suspicions) {
                      .failing = failing.contains(name),
                      .has_queue = full.contains(name),
                      .batches = batching.contains(name),
+                     .prepares = preparing.contains(name),
                      .loaded = loaded == suspicions.loaded.end() ? std::nullopt
                                                                  : std::optional(loaded->second),
                      .avoided = avoided.contains(name),

@@ -277,13 +277,15 @@ void PartProcesses::watch(const Main& main, const std::shared_ptr<io::MainProces
 
 void PartProcesses::sample(io::ProcessGroup group) {
   group.include(included_);
-  sampling_ = pollers_->usage.add([this, group, details = details_, activity = activity_,
+  sampling_ = pollers_->usage.add([this, group, details = details_, traffic = io::ActivityReader(),
                                    port = address_.port, count = 0U]() mutable -> OnLoop {
-    io::GroupUsage reading = group.read(count++ % kDetailsEvery == 0 || *details || *activity);
-    if (*activity) reading.activity = io::read_activity(reading.pids, port, reading.container_main);
+    const bool wanted = *details;
+    io::GroupUsage reading = group.read(count++ % kDetailsEvery == 0 || wanted);
+    if (wanted) reading.activity = traffic.read(reading.pids, port, reading.container_main);
+    if (!wanted) traffic = {};
     return [this, group, usage = std::move(reading)] {
       state_.usage = usage;
-      state_.devices = usage.details.value_or(state_.devices);
+      if (usage.details) state_.devices = usage.details->devices;
       follow_container(group);
       changed_();
     };

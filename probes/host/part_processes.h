@@ -48,11 +48,11 @@ class PartProcesses {
     std::optional<Main> main;  // the latest that was seen alive
     std::optional<core::EndedProcess> ended;
     core::Time ended_at;
-    bool failed = false;              // its runtime says so, and does not start it again
-    io::GroupUsage usage;             // without PIDs unless the main process lives
-    std::string why_unknown;          // while there are no PIDs
-    bool blocked = false;             // that is because a right is missing or the runtime hangs
-    io::GroupUsage::Details devices;  // the newest details that were read
+    bool failed = false;      // its runtime says so, and does not start it again
+    io::GroupUsage usage;     // without PIDs unless the main process lives
+    std::string why_unknown;  // while there are no PIDs
+    bool blocked = false;     // that is because a right is missing or the runtime hangs
+    io::OpenDevices devices;  // by the newest details that were read
   };
 
   /// `unit`: as in core::PartSpec. `address`: the node's. `changed` is called after each change of
@@ -70,9 +70,8 @@ class PartProcesses {
   [[nodiscard]] core::StopSign stop_sign() const { return stops_.sign(io::Loop::now()); }
   /// Its process has just ended, and its runtime is about to say whether on an order.
   [[nodiscard]] bool awaits_runtime() const { return awaits_runtime_; }
+  /// Whether the next samples need GroupUsage::details and `activity`.
   void want_details(bool wanted) { *details_ = wanted; }
-  /// Whether the next samples need GroupUsage::activity, which comes with details.
-  void want_activity(bool wanted) { *activity_ = wanted; }
 
  private:
   struct Pollers;
@@ -126,7 +125,6 @@ class PartProcesses {
   core::Time unknown_since_;
   io::Timer ask_;
   std::shared_ptr<std::atomic<bool>> details_ = std::make_shared<std::atomic<bool>>(false);
-  std::shared_ptr<std::atomic<bool>> activity_ = std::make_shared<std::atomic<bool>>(false);
   std::shared_ptr<void> opening_;
   std::shared_ptr<void> polling_;
   std::shared_ptr<void> sampling_;

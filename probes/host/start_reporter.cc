@@ -3,38 +3,53 @@
 #include <algorithm>
 
 #include "core/model/container_name.h"
+#include "io/host/start_recipe.h"
 #include "probes/host/node_processes.h"
 #include "probes/host/part_processes.h"
 
 namespace fettle::probes {
 
 void StartReporter::begin_anew() {
-  const core::Sight sight = sight_;
-  *this = {};
-  sight_ = sight;
+  reading_.reset();
+  recipe_ = {};
+  recipe_due_ = {};
+  open_samples_ = 0;
+  accepts_since_ = core::kNever;
+  port_taken_ = memory_kill_ = false;
 }
 
-void StartReporter::take(const NodeProcesses& processes, core::ProcessSample sample, bool gpu_rests,
+bool StartReporter::take(const NodeProcesses& processes, const core::ProcessSample& sample,
                          bool is_down) {
   // A reading may have begun before the port opened, so its owner is sought in several.
   constexpr int kOwnerSamples = 3;
+  // A script may become the engine at any time until the port opens.
+  constexpr core::Duration kRecipeEvery = std::chrono::seconds(30);
+  if (open_samples_ == 0 && sample.port_open) recipe_due_ = sample.at;
+  if (sample.at >= recipe_due_ && read_recipe(processes))
+    recipe_due_ = sample.port_open ? core::kNever : sample.at + kRecipeEvery;
   if (sample.port_open) open_samples_ = std::min(open_samples_ + 1, kOwnerSamples);
-  const bool may_start = open_samples_ < kOwnerSamples || is_down;
-  bool readable = gpu_rests;
-  std::uint64_t io = 0;
   for (const auto& part : processes.parts()) {
-    part->want_activity(may_start);
     const auto activity = part->state().usage.activity.value_or(io::ProcessActivity{});
-    readable = readable && activity.io && part->stop_sign() < core::StopSign::Paused;
-    io += activity.io.value_or(0);
     if (sample.is_engine || part->state().usage.container_main != 0)
       sight_ = std::max(sight_, core::Sight::Engine);
     // A container's port is published by its runtime, often under another number.
     if (activity.owns_port || core::is_container(part->unit())) sight_ = core::Sight::Port;
   }
-  if (readable) sample.io = io;
-  idle_.take(sample);
-  sampled_at_ = sample.at;
+  return open_samples_ < kOwnerSamples || is_down;
+}
+
+/// False: it must be tried again.
+bool StartReporter::read_recipe(const NodeProcesses& processes) {
+  const PartProcesses& part = *processes.parts().front();
+  const auto& main = part.state().main;
+  if (!main) return false;
+  const auto found = std::make_shared<core::StartRecipe>();
+  return reading_.emplace(loop_, "command of " + part.unit())
+      .start(
+          [found, command = part.command(), pid = main->pid, began = main->began] {
+            *found = io::read_start_recipe(command, pid, io::Loop::now() - began);
+          },
+          [this, found] { recipe_ = *found; });
 }
 
 void StartReporter::port_tried(core::Time at, bool accepts) {
@@ -42,12 +57,12 @@ void StartReporter::port_tried(core::Time at, bool accepts) {
   port_taken_ = accepts && at - accepts_since_ >= core::ProcessExit::kServesFor;
 }
 
-core::StartReport StartReporter::report(const NodeProcesses& processes, core::Time now) const {
+core::StartReport StartReporter::report(const NodeProcesses& processes) const {
   const bool lives = !processes.pids().empty();
   return {.sight = sight_,
-          .idle = lives && idle_.is_idle() && now - sampled_at_ <= core::IdleProcesses::kGapMax,
           .port_taken = !lives && port_taken_,
-          .memory_kill = memory_kill_};
+          .memory_kill = memory_kill_,
+          .recipe = recipe_};
 }
 
 }  // namespace fettle::probes

@@ -24,6 +24,7 @@ fettle_sanitize(request_judge_test lib/base/*.cc lib/core/detect/requests/*.cc l
   lib/core/detect/speed/*.cc lib/core/detect/footprint/*.cc lib/core/detect/depth_check.cc
   lib/core/detect/canary_speed.cc lib/core/detect/counted_requests.cc lib/core/detect/signals.cc
   lib/core/detect/slot_progress.cc lib/core/detect/step_limit.cc
+  lib/core/detect/activity/*.cc lib/core/model/activity.cc
   lib/core/detect/user_requests.cc lib/core/detect/usual_kind.cc lib/core/detect/versions.cc
   lib/core/model/losses.cc lib/core/model/model.cc lib/core/model/time.cc lib/core/model/value.cc
   lib/core/model/words.cc)
@@ -49,9 +50,9 @@ fettle_test(core_stories_test SOURCES stories_main.cc ${stories} LINKS fettle_co
 set_target_properties(core_stories_test PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 set_property(TEST core_stories_test APPEND PROPERTY LABELS slow)
 add_test(NAME engine_stories_recorded COMMAND core_stories_test --gtest_brief=1
-  --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level5/stories.txt)
+  --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level6/stories.txt)
 set(recorded engine_stories_recorded)
-foreach(level 1 2 3 4)
+foreach(level 1 2 3 4 5)
   add_test(NAME engine_stories_level_${level} COMMAND core_stories_test --gtest_brief=1
     --level ${level} --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level${level}/stories.txt)
   list(APPEND recorded engine_stories_level_${level})

@@ -12,8 +12,8 @@
 #include <fstream>
 #include <thread>
 
-#include "io/host/amd_gpu.h"
 #include "io/host/start_files.h"
+#include "io/host/start_recipe.h"
 #include "tests/store/temp_folder.h"
 
 namespace fettle::io::watched_process_test {
@@ -92,7 +92,7 @@ TEST(ProcessActivity, ItShowsWritesAndTcpTrafficButNotTheWorkOfAClient) {
       "step()\nos.write(os.open('/dev/null', os.O_WRONLY), bytes(1000))\n"
       "step()\nclient.send(bytes(1000))\npeer.recv(1000)\n"
       "step()\nctypes.CDLL(None).prctl(15, b'docker')\nstep()\n");
-  const auto io = [&] { return read_activity({script.pid()}, 1, 0).io; };
+  const auto io = [&] { return ActivityReader().read({script.pid()}, 1, 0).io; };
   ASSERT_TRUE(script.at_step());
   for (const char* work : {"a write", "TCP"}) {
     const std::uint64_t before = io().value();
@@ -103,6 +103,54 @@ TEST(ProcessActivity, ItShowsWritesAndTcpTrafficButNotTheWorkOfAClient) {
   script.next();
   ASSERT_TRUE(script.at_step());
   EXPECT_FALSE(io());
+}
+
+TEST(ProcessActivity, WhatComesInAtItsOwnPortIsNoDownload) {
+  const Script script(
+      "import socket\n"
+      "server, remote = [socket.create_server(('127.0.0.1', 0)) for _ in range(2)]\n"
+      "download = socket.create_connection(remote.getsockname())\n"
+      "source = remote.accept()[0]\nremote.close()\nstep()\n"
+      "client = socket.create_connection(server.getsockname())\n"
+      "peer = server.accept()[0]\n"
+      "for a, b, n in (client, peer, 100), (peer, client, 200), (source, download, 400):\n"
+      "  b.recv(a.send(bytes(n)))\nstep()\n");
+  ActivityReader reader;
+  ASSERT_TRUE(script.at_step());
+  reader.read({script.pid()}, 1, 0);
+  script.next();
+  ASSERT_TRUE(script.at_step());
+  const ProcessActivity activity = reader.read({script.pid()}, 1, 0);
+  EXPECT_EQ(activity.new_clients, 1U);
+  EXPECT_EQ(activity.client_bytes, 100U);
+  EXPECT_EQ(activity.loaded_bytes, 400U);
+}
+
+TEST(ProcessGroup, MappedWeightsAreNoAnonymousMemory) {
+  const Script script(
+      "import mmap, tempfile\nfile = tempfile.TemporaryFile()\nfile.truncate(1 << 26)\n"
+      "weights = mmap.mmap(file.fileno(), 0)\nweights.find(b'x')\nstep()");
+  ASSERT_TRUE(script.at_step());
+  const GroupUsage usage = ProcessGroup(script.pid(), "", core::UnitKind::Command).read(false);
+  EXPECT_GT(usage.mapped_bytes, 60U << 20U);
+  EXPECT_LT(usage.memory_bytes - usage.mapped_bytes, 30U << 20U);
+}
+
+TEST(StartRecipe, ItChangesWithAFlagOrTheModelButNotWithALog) {
+  const store::TempFolder folder;
+  const auto recipe = [&](const char* flag, int model_days, int log_seconds) {
+    for (const auto& [name, age] :
+         {std::pair("model", model_days * 86'400), std::pair("log", log_seconds)}) {
+      static const auto kNow = std::filesystem::file_time_type::clock::now();
+      std::ofstream(folder.file(name)) << "text";
+      std::filesystem::last_write_time(folder.file(name), kNow - std::chrono::seconds(age));
+    }
+    return read_start_recipe({flag, "--model=" + folder.file("model"), folder.file("log")},
+                             getpid(), std::chrono::hours(1));
+  };
+  EXPECT_EQ(recipe("-a", 1, 1), recipe("-a", 1, 2));
+  EXPECT_NE(recipe("-a", 1, 1), recipe("-a", 2, 1));
+  EXPECT_NE(recipe("-a", 1, 1), recipe("-b", 1, 1));
 }
 
 TEST(MainProcess, AKillIsSeenAsSoonAsItIsSent) {
@@ -165,13 +213,13 @@ step())");
   EXPECT_EQ(usage.pids.size(), 2U);
   EXPECT_GE(usage.cpu, milliseconds(50));
   EXPECT_GT(usage.memory_bytes, 1'000'000U);
-  EXPECT_TRUE(usage.stopped);
+  EXPECT_TRUE(usage.stopped_cpu);
   EXPECT_FALSE(usage.has_engine);
-  EXPECT_FALSE(usage.details.value().other_device);
+  EXPECT_FALSE(usage.details.value().devices.other_device);
   EXPECT_FALSE(group.read(false).details.has_value());
   script.next();
   ASSERT_TRUE(script.at_step());
-  EXPECT_TRUE(group.read(true).details.value().other_device);
+  EXPECT_TRUE(group.read(true).details.value().devices.other_device);
 }
 
 TEST(ProcessGroup, AnEngineIsKnownByTheNameOfItsProcess) {
@@ -197,21 +245,6 @@ TEST(ProcessGroup, AClientWithoutItsContainerIsNotKnownToBeIdle) {
   EXPECT_TRUE(usage.hidden_container);
   EXPECT_FALSE(usage.details.has_value());
   EXPECT_EQ(usage.pids, std::vector{client.pid()});
-}
-
-TEST(AmdGpu, OnlyAReadableLoadOfZeroOrASuspendedDeviceIsIdle) {
-  using enum core::GpuUse;
-  const store::TempFolder device;
-  std::filesystem::create_directory(device.file("power"));
-  const auto with = [&](const char* file, const char* text) {
-    std::ofstream(device.file(file)) << text;
-    return amd_gpu_use(device.file("."));
-  };
-  EXPECT_EQ(with("power/runtime_status", "active\n"), Unknown);
-  EXPECT_EQ(with("gpu_busy_percent", "0\n"), Idle);
-  EXPECT_EQ(with("gpu_busy_percent", "1\n"), Busy);
-  EXPECT_EQ(with("gpu_busy_percent", ""), Unknown);
-  EXPECT_EQ(with("power/runtime_status", "suspended\n"), Idle);
 }
 
 TEST(StartFiles, AModelIsMissingWhenItsLinkLeadsNowhere) {

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "core/health/hang_limit.h"
+#include "core/health/host_reports.h"
 #include "core/model/unit_name.h"
 #include "core/repair/next/next_act.h"
 #include "core/state/hold.h"
@@ -94,6 +95,14 @@ nlohmann::ordered_json hang_limit_view(const core::State& state, const std::stri
           {"key", row.key}};
 }
 
+nlohmann::ordered_json activity_view(const core::State& state, const std::string& node) {
+  const core::ActivityReport activity = core::activity_of(state, state.nodes.at(node));
+  if (activity == core::ActivityReport{}) return nullptr;
+  auto signs = nlohmann::ordered_json::array();
+  for (const core::ActivitySign sign : activity.signs) signs.push_back(to_string(sign));
+  return {{"is", to_string(activity.is)}, {"signs", signs}, {"text", to_string(activity)}};
+}
+
 std::string meaning_of(core::Rule rule) {
   const std::string name = to_string(rule);
   const auto* found = std::ranges::find(kRuleMeanings, std::string_view(name), &RuleMeaning::rule);
@@ -112,7 +121,9 @@ void add_explanations(nlohmann::ordered_json& view, const core::State& state,
   if (spec == nullptr) return;
   view["host"] = spec->host;
   add_unit(view, spec->unit);
-  if (!incident.resolved_at) view["next_act"] = next_act_view(state, incident.node);
+  if (incident.resolved_at) return;
+  view["next_act"] = next_act_view(state, incident.node);
+  view["activity"] = activity_view(state, incident.node);
 }
 
 bool is_single_host(const core::State& state) { return state.members.size() == 1; }

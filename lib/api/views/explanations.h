@@ -15,6 +15,8 @@ void add_unit(nlohmann::ordered_json& view, const std::string& unit);
 
 /// `{what, at, text, key}` of core::next_act(); `at` is a wall time, or null.
 nlohmann::ordered_json next_act_view(const core::State& state, const std::string& node);
+/// `{is, signs, text}` of the activity that the node's host reports, or null.
+nlohmann::ordered_json activity_view(const core::State& state, const std::string& node);
 /// The row of core::kHangLimits that applies to the node.
 nlohmann::ordered_json hang_limit_view(const core::State& state, const std::string& node);
 

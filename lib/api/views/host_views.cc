@@ -223,6 +223,8 @@ std::string with_host_limits(std::string view, const Backend& backend) {
                                 {"text", text},
                                 {"warning", !log && log.error().code != Code::NotFound},
                                 {"pending", false}});
+  add_notes(document["checks"], backend, core::kSpinLimit, "a spinning hang of ",
+            " is confirmed after ");
   add_notes(document["checks"], backend, core::kIdleUnknown,
             "idle processes cannot confirm a hang of ", ", so that may take minutes: ");
   add_notes(document["checks"], backend, core::kResetObstacle,

@@ -353,6 +353,7 @@ ordered_json why_view(const core::State& state, const std::string& name) {
       {"playbooks", core::trace_at(state, name, plan)},
       {"runs", std::move(open)},
       {"next_act", next_act_view(state, name)},
+      {"activity", activity_view(state, name)},
       {"hang_limit", hang_limit_view(state, name)},
       {"single_host", is_single_host(state)}};
   add_diversion(view, state, name);

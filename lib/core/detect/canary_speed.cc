@@ -112,7 +112,7 @@ bool CanarySpeed::crawls(const Sample& sample) {
   node.crawls = theirs && sample.latency >= kCrawlsFrom && times >= node.judged.limit;
   const NodeConditions::Span span{sample.at - NodeConditions::kHostLag, sample.at + sample.latency};
   if (theirs && sample.latency >= kCrawlsFrom && times >= kSlowAt &&
-      node.conditions.host_cause(span) >= HostCause::CpuNeighbour) {
+      node.conditions.host_cause(span) >= HostCause::Loading) {
     node.host_cause_until = span.to + kSlowRestartsAfter;
   }
   return node.crawls;

@@ -26,9 +26,6 @@ inline constexpr double kContendedFrom = 1.0 / 3;
 inline constexpr const char* kGpuShared = "gpu_shared";
 inline constexpr const char* kGpuContended = "gpu_contended";
 inline constexpr const char* kGpuHot = "gpu_hot";
-/// Of the probe `process`: Preparation::hinders(). Absent unless it sees all of the node's
-/// processes.
-inline constexpr const char* kHindered = "hindered";
 /// Of the probes `process` and `director`: for how long work has waited in vain. The fault that
 /// they report began that much earlier.
 inline constexpr const char* kWaited = "waited";

@@ -16,6 +16,8 @@ inline constexpr const char* kResetObstacle = "reset_obstacle";
 inline constexpr const char* kXidSource = "xid_source";
 /// Of `process`: why idle processes cannot confirm a hang.
 inline constexpr const char* kIdleUnknown = "idle_unknown";
+/// Of `process`: the limit of a spin on this host now, with its reason. Left out if it has none.
+inline constexpr const char* kSpinLimit = "spin_limit";
 
 /// Empty if it is left out.
 inline std::string text_reading(const Values& readings, const char* name) {

@@ -85,11 +85,12 @@ Judgement Judge::observe(const Sample& taken, Duration loop_lag) {
       node.probes, [&](const ProbeState& p) { return p.spec.name == taken.probe; });
   if (probe == node.probes.end()) return {};
   if (taken.skipped) return {.counted = Outcome::Nothing, .seen = Outcome::Nothing};
-  const std::optional<Sample> hung =
-      probe->spec.kind == "process" ? signals_.processes(taken) : std::nullopt;
-  const Sample& sample = hung ? *hung : taken;
+  std::optional<Sample> read;
+  const ActivityNeeds needs =
+      probe->spec.kind == "process" ? signals_.processes(read.emplace(taken)) : ActivityNeeds{};
+  const Sample& sample = read ? *read : taken;
   const Outcome ruled = probe->rules.outcome(sample);
-  const std::string why = hung ? hung->detail : probe->rules.why(sample, ruled);
+  const std::string why = probe->rules.why(sample, ruled);
   if (probe->spec.affects == Affects::None) return {.seen = ruled, .why = why};
   Outcome seen = signals_.outcome(node.service, probe->spec.question(), sample, ruled);
   const bool loaded = is_under_load(node, *probe, sample, seen, loop_lag);
@@ -111,7 +112,7 @@ Judgement Judge::observe(const Sample& taken, Duration loop_lag) {
   const bool suspects_check = note_unanswered(node, *probe, sample, outcome);
   const bool changed = forget_canaries(node, *probe) || counted || found_more || reported_more ||
                        compared || suspects_check;
-  Judgement judgement{.counted = outcome, .seen = seen, .why = why};
+  Judgement judgement{.counted = outcome, .seen = seen, .why = why, .read = read, .needs = needs};
   const bool undecided = probe->failures < probe->spec.fall || may_pass_by(*probe, sample);
   judgement.confirm = (is_failure(outcome) && !probe->doubts && undecided) ||
                       sample.agreement.unanswered.check != ResultTest::None;
@@ -162,14 +163,18 @@ bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& samp
     const bool sent = sample.outcome != Outcome::Refused && sample.outcome != Outcome::Nothing;
     if (sent) node.canary_at = ended(sample);
   }
-  if (outcome == Outcome::CannotProbe) return false;
+  if (outcome == Outcome::CannotProbe)
+    return std::exchange(probe.findings.activity, {}) != ActivityReport{};
   Findings now;
   if (outcome == Outcome::NoProgress && is_progress(probe.spec.question())) {
     now = signals_.frozen(sample.node);
   }
   if (is_progress(probe.spec.question())) now.limit = signals_.limit(sample.node);
-  if (probe.spec.kind == "process")
-    now.frozen = outcome == Outcome::NoProgress && signals_.hangs_by_steps(sample.node);
+  if (probe.spec.kind == "process") {
+    const NodeActivity& activity = signals_.activity(sample.node);
+    now.frozen = outcome == Outcome::NoProgress && activity.hangs_by_counters();
+    now.activity = activity.report();
+  }
   now.host_cause = canary && speeds().at(node.service).has_host_cause(sample.node);
   const auto status = sample.readings.find("status");
   now.unavailable = outcome == Outcome::BadStatus && status != sample.readings.end() &&
@@ -417,6 +422,7 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
                                           Time now) {
   ClassOpinion opinion{.question = question, .grade = Verdict::Healthy};
   Time began;
+  ActivityReport activity;
   bool graded = false;
   bool ungraded = false;
   bool nothing = false;
@@ -460,7 +466,9 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
                                   : std::max(began, probe.grade_began);
     }
     graded = true;
+    if (probe.spec.kind == "process") activity = probe.findings.activity;
   }
+  opinion.findings.activity = std::move(activity);
   // After this member's start, a warning sign must not stand for a fault that is yet to be read.
   const bool early = question.from == From::Host && opinion.grade == Verdict::Degraded &&
                      ungraded && !opinion.blind;

@@ -70,6 +70,9 @@ struct Judgement {
   std::string why{};
   /// Of a canary.
   SpeedCheck speed_check{};
+  /// Of the probe `process`: its sample with the reading of activity, which replaces the one taken.
+  std::optional<Sample> read{};
+  ActivityNeeds needs{};
 };
 
 class Judge {

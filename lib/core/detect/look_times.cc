@@ -252,11 +252,21 @@ void LookTimes::finished(const Target& finished, const Judgement& judgement, con
   if (judgement.confirm || target.again) {
     set_due(target, std::max(now.at, target.began + target.confirm_gap));
   }
+  if (was_fine && !fine && is_health_path(target.spec)) read_activity_first(target.node, now.at);
+  if (judgement.needs.canary) hurry(target.node, Duration{0}, now);
+  if (judgement.needs.counters) hurry(target.node, Duration{0}, now, kProgress);
   const SpeedCheck& check = judgement.speed_check;
   target.gauges_every = check.gauges_every;
   if (check.canary_in > Duration{0})
     set_due(target, std::min(target.due, now.at + check.canary_in));
   if (is_progress(target.spec.question())) read_gauges_beside_canary(target.node, now);
+}
+
+/// The verdict on a failing health path depends on whether the node works.
+void LookTimes::read_activity_first(const std::string& node, Time now) {
+  for (auto& [key, target] : of_node(node)) {
+    if (target.spec.kind == "process" && !target.in_flight) set_due(target, now);
+  }
 }
 
 /// The gauges show whether a slow node's canary runs alone.

@@ -126,6 +126,7 @@ class LookTimes {
   bool may_ask(Target& canary, Time now);
   bool awaits_wakefulness(Target& canary, Time now);
   void send_canaries(const std::string& node, bool following, Time now);
+  void read_activity_first(const std::string& node, Time now);
   void read_gauges_beside_canary(const std::string& node, const Now& now);
 
   std::map<Key, Target> targets_;

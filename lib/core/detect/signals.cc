@@ -26,12 +26,15 @@ void Signals::watch(const std::vector<Watch>& watches) {
     const auto reader = std::ranges::find(watch.probes, kProgress, &ProbeSpec::question);
     if (reader != watch.probes.end()) options_[watch.node] = reader->options;
     nodes.insert(watch.node);
+    if (std::ranges::count(watch.probes, "process", &ProbeSpec::kind) > 0)
+      activities_[watch.node].watch(watch);
     // While a node is in doubt its observers take no turns, so the watch lacks their number.
     std::uint32_t& observers = observers_[watch.node];
     observers = watch.turn.called ? std::max(observers, watch.turn.of) : watch.turn.of;
     versions[watch.service][watch.node] = watch.version;
   }
   std::erase_if(engines_, [&](const auto& engine) { return !nodes.contains(engine.first); });
+  std::erase_if(activities_, [&](const auto& node) { return !nodes.contains(node.first); });
   std::erase_if(observers_, [&](const auto& node) { return !nodes.contains(node.first); });
   std::erase_if(in_vain_, [&](const auto& canary) { return !nodes.contains(canary.first); });
   std::erase_if(speeds_, [&](const auto& speed) { return !versions.contains(speed.first); });
@@ -41,6 +44,8 @@ void Signals::watch(const std::vector<Watch>& watches) {
 Outcome Signals::outcome(const std::string& service, const Question& question, const Sample& sample,
                          Outcome seen) {
   speeds_[service].observe(question, sample);
+  if (const auto local = activities_.find(sample.node); local != activities_.end())
+    local->second.probed(question, sample, seen);
   if (is_progress(question) && seen == Outcome::Pass) {
     if (const auto counters = EngineCounters::in(sample.readings); counters.running) {
       speeds_[service].loaded(sample.node, counters.requests(), observers_[sample.node]);
@@ -130,6 +135,7 @@ Outcome Signals::progress(const Sample& sample) {
     rests = sample.step.from_slots;
   }
   engine.looked = sample.at;
+  engine.read_before = std::exchange(engine.read_at, sample.at);
   engine.waiting = now.waiting.value_or(0);
   follow_ranks(engine, sample);
   engine.asleep = reading_in<double>(sample.readings, kAsleep).value_or(0) > 0;
@@ -195,11 +201,6 @@ Findings Signals::frozen(const std::string& node) const {
           .rank_frozen = a_rank_stands(engine, prefill)};
 }
 
-bool Signals::hangs_by_steps(const std::string& node) const {
-  const auto engine = engines_.find(node);
-  return engine != engines_.end() && engine->second.hung;
-}
-
 std::optional<AppliedLimit> Signals::limit(const std::string& node) const {
   const auto engine = engines_.find(node);
   if (engine == engines_.end() || !options_.contains(node)) return std::nullopt;
@@ -213,30 +214,35 @@ std::optional<AppliedLimit> Signals::limit(const std::string& node) const {
   return limit;
 }
 
-std::optional<Sample> Signals::processes(const Sample& sample) {
+ActivityNeeds Signals::processes(Sample& sample) {
+  NodeActivity& activity = activities_[sample.node];
   const auto found = engines_.find(sample.node);
-  if (found == engines_.end() || !options_.contains(sample.node)) return std::nullopt;
+  if (found == engines_.end() || !options_.contains(sample.node)) return activity.read(sample, {});
   Engine& engine = found->second;
   const std::uint64_t life = sample.host.life != 0 ? sample.host.life : engine.life;
   if (engine.life != 0 && engine.life != life) engine = {};
   engine.life = life;
-  engine.steps.host(sample);
-  const Options& options = options_.at(sample.node);
+  const ActivityNeeds needs = activity.read(sample, facts_of(sample.node, sample.at));
+  engine.steps.host(activity.sees_engine(), activity.excused());
+  engine.hung = activity.hangs_by_counters();
+  return needs;
+}
+
+CounterFacts Signals::facts_of(const std::string& node, Time now) const {
+  const Engine& engine = engines_.at(node);
+  const StepLimit& steps = engine.steps;
+  const Options& options = options_.at(node);
   // A gauge may be out of date, and a grammar holds up only its own request. A canary shows both.
-  const bool has_work =
-      engine.steps.has_slots() ? engine.counters.running > 0.0 : engine.owes_canary;
-  engine.hung = engine.still_since && has_work && engine.steps.is_fresh(sample.at) &&
-                (engine.hung || engine.steps.is_reached(options));
-  if (!engine.hung || sample.outcome != Outcome::Pass) return std::nullopt;
-  const Duration length = engine.steps.limit(options).length;
-  const Duration waited = sample.at - *engine.still_since;
-  Sample hung = sample;
-  hung.outcome = Outcome::NoProgress;
-  hung.detail = hung.host.text = "it hangs: it has work, and its counters have stopped";
-  hung.host.remedy = Remedy::Restart;
-  hung.readings[kWaited] = waited;
-  hung.measurement = {Measurement::Of::Pause, seconds_in(waited), std::nullopt, seconds_in(length)};
-  return hung;
+  return {.exist = engine.counters.heartbeat || steps.has_slots(),
+          .are_fresh = steps.is_fresh(now),
+          .read_at = engine.read_at,
+          .read_before = engine.read_before,
+          .moved_after = engine.moves_since.value_or(Time{}),
+          .still_since = engine.still_since.value_or(kNever),
+          .has_work = steps.has_slots() ? engine.counters.running > 0.0 : engine.owes_canary,
+          .reads_prompt = steps.reads_prompt(),
+          .limit = steps.limit(options),
+          .knows_steps = steps.usual_limit(options).row == HangLimit::Steps};
 }
 
 std::optional<Measurement> Signals::measurement(const std::string& service, const std::string& node,

@@ -11,8 +11,8 @@
 //   read any more, is no good news.
 //
 // - Frozen: no progress for the limit that StepLimit chooses. Where an engine counts each rank
-//   apart, one that stands still beside others that move counts too. The row `steps` needs sight of
-//   the node's processes, so its host reports that hang by their probe, as it does idle ones.
+//   apart, one that stands still beside others that move counts too. The shorter limits need sight
+//   of the node's processes, so its host reports those hangs by their probe (NodeActivity).
 //
 // - Full: a canary was not answered in time, but the heartbeat moved meanwhile. That says nothing
 //   against the node, unless neither a queue nor its load explains that: then it crawls. It takes
@@ -35,6 +35,7 @@
 #include <string>
 #include <vector>
 
+#include "core/detect/activity/node_activity.h"
 #include "core/detect/canary_speed.h"
 #include "core/detect/engine_counters.h"
 #include "core/detect/step_limit.h"
@@ -58,13 +59,12 @@ class Signals {
                   Outcome seen);
   /// What the newest counters of the node prove.
   Findings frozen(const std::string& node) const;
-  /// Its standstill has reached the row `steps`.
-  bool hangs_by_steps(const std::string& node) const;
+  /// The reading of a node on this host, after processes().
+  const NodeActivity& activity(const std::string& node) const { return activities_.at(node); }
   /// Findings::limit.
   std::optional<AppliedLimit> limit(const std::string& node) const;
-  /// Takes a sample of the node's processes. Returns the failed one to count in its place, if the
-  /// counters have reached the row `steps`.
-  std::optional<Sample> processes(const Sample& sample);
+  /// See NodeActivity::read().
+  ActivityNeeds processes(Sample& sample);
   /// The figures behind Crawls or NoProgress.
   std::optional<Measurement> measurement(const std::string& service, const std::string& node,
                                          Outcome outcome) const;
@@ -87,6 +87,7 @@ class Signals {
     EngineCounters counters;  // the newest with a heartbeat
     double waiting = 0;
     Time looked;
+    Time read_at, read_before;        // the newest two samples that passed
     std::optional<Time> moves_since;  // the look before the newest that found it moved
     std::optional<Time> still_since;  // with work
     std::optional<Time> stuck_since;
@@ -99,7 +100,7 @@ class Signals {
     std::map<std::string, Rank> ranks;
     StepLimit steps;
     std::uint64_t life = 0;  // HostReport::life
-    bool hung = false;       // by the row `steps`, until the standstill ends
+    bool hung = false;       // NodeActivity::hangs_by_counters()
   };
 
   Outcome progress(const Sample& sample);
@@ -107,13 +108,15 @@ class Signals {
   Outcome canary(const std::string& service, const Sample& sample, Outcome seen);
   static void follow_ranks(Engine& engine, const Sample& sample);
   static bool a_rank_stands(const Engine& engine, Duration length);
+  CounterFacts facts_of(const std::string& node, Time now) const;
   const Options& options_of(const std::string& node) const;
   bool asked_in_vain(const std::string& node) const;
   bool sleeps(const std::string& node) const;
   bool moves(const Sample& canary) const;
 
-  std::map<std::string, Engine> engines_;      // by node
-  std::map<std::string, Options> options_;     // by node: of the probe that reads its counters
+  std::map<std::string, Engine> engines_;           // by node
+  std::map<std::string, NodeActivity> activities_;  // by node on this host
+  std::map<std::string, Options> options_;          // by node: of the probe that reads its counters
   std::map<std::string, bool> in_vain_;        // by node: its newest canary got no answer in time
   std::map<std::string, CanarySpeed> speeds_;  // by service
   std::map<std::string, std::uint32_t> observers_;  // by node: how many send canaries

@@ -27,15 +27,9 @@ void StepLimit::canary(const Sample& sample) {
   if (speed_.canaries.size() > kCanariesKept) speed_.canaries.pop_front();
 }
 
-void StepLimit::host(const Sample& sample) {
-  hindered_ = reading_in<bool>(sample.readings, kHindered);
-  const bool contended = reading_in<double>(sample.readings, kContention) >= kContendedFrom ||
-                         reading_in<bool>(sample.readings, kGpuContended) == true;
-  const Time before = std::exchange(host_at_, sample.at);
-  // After a longer gap the whole host may have been suspended, and the engine with it.
-  const bool clear = hindered_ == false && !contended && sample.at - before <= kFreshFor / 2;
-  if (!standstill_ || clear || FETTLE_MUTANT(judge_hindered_step_is_a_hang)) return;
-  standstill_->explained += std::max(sample.at - std::max(before, standstill_->since), Duration{0});
+void StepLimit::host(bool sees_engine, Duration excused) {
+  sees_engine_ = sees_engine;
+  if (standstill_) standstill_->explained = excused;
 }
 
 void StepLimit::counters(const Sample& sample, std::optional<Time> still_since) {
@@ -83,11 +77,6 @@ std::optional<Duration> StepLimit::estimated() const {
   return in_duration(std::min(seconds, kStepSecondsMax));
 }
 
-bool StepLimit::goes_by_steps(const Options& options) {
-  return options.contains("by_steps") ? flag_option(options, "by_steps")
-                                      : !longest_prefill_in(options);
-}
-
 /// Slots alone get no default: a CPU can take more than minutes for a batch or a picture.
 AppliedLimit StepLimit::limit_in_spec(const Options& options) const {
   const std::optional<Duration> given = longest_prefill_in(options);
@@ -114,26 +103,16 @@ AppliedLimit StepLimit::fixed_limit(const Options& options) const {
 
 AppliedLimit StepLimit::usual_limit(const Options& options) const {
   const bool knows_speed = step_.from_slots || estimated();
-  if (!goes_by_steps(options) || !hindered_.has_value() || !knows_speed)
-    return limit_in_spec(options);
+  if (!goes_by_steps(options) || !sees_engine_ || !knows_speed) return limit_in_spec(options);
   return {HangLimit::Steps, row_of(HangLimit::Steps).length};
 }
 
 AppliedLimit StepLimit::limit(const Options& options) const {
   const AppliedLimit usual = usual_limit(options);
   const Duration length = std::max(usual.length, time_of_steps(options));
-  // A cause that has lasted for the whole limit makes the speed unknown.
-  const bool has_cause =
-      standstill_ && (standstill_->may_prepare || standstill_->explained >= length);
+  const bool has_cause = standstill_ && standstill_->may_prepare;
   if (usual.row != HangLimit::Steps || !estimated() || has_cause) return fixed_limit(options);
   return {HangLimit::Steps, length};
-}
-
-bool StepLimit::is_reached(const Options& options) const {
-  if (!standstill_) return false;
-  const AppliedLimit applied = limit(options);
-  return applied.row == HangLimit::Steps &&
-         read_at_ - standstill_->since - standstill_->explained >= applied.length;
 }
 
 Duration StepLimit::stalls_after(Duration least) const {

@@ -28,26 +28,24 @@ class StepLimit {
 
   /// A canary that has passed.
   void canary(const Sample& sample);
-  /// A sample of the node's processes, which only its own host has.
-  void host(const Sample& sample);
+  /// What the node's own host knows: NodeActivity::sees_engine() and excused().
+  void host(bool sees_engine, Duration excused);
   /// A reading of the counters. `still_since`: they have stood with work since then.
   void counters(const Sample& sample, std::optional<Time> still_since);
 
   /// The limit of the present step. `options`: of the probe that reads the counters.
   [[nodiscard]] AppliedLimit limit(const Options& options) const;
-  /// The same without the row `steps`. It also holds while the host sees a cause.
+  /// The same without the row `steps`.
   [[nodiscard]] AppliedLimit fixed_limit(const Options& options) const;
   /// The row for a hang within a response, at its least length.
   [[nodiscard]] AppliedLimit usual_limit(const Options& options) const;
-  /// The row `steps` applies, and the standstill has reached it. Time in which the host saw a
-  /// cause, or saw nothing, does not count.
-  [[nodiscard]] bool is_reached(const Options& options) const;
   /// A standstill of this length is a stall. It is `least`, unless slots show a longer step.
   [[nodiscard]] Duration stalls_after(Duration least) const;
   [[nodiscard]] bool is_fresh(Time now) const { return now - read_at_ <= kFreshFor; }
   /// The longest recent standstill that ended by itself, in a step like the present one.
   [[nodiscard]] Duration observed() const;
   [[nodiscard]] bool has_slots() const { return step_.from_slots; }
+  [[nodiscard]] bool reads_prompt() const { return step_.prompt_tokens > 0; }
 
  private:
   struct Standstill {
@@ -69,7 +67,6 @@ class StepLimit {
     std::array<Longest, 2> longest;    // by whether slots show a prompt
   };
 
-  static bool goes_by_steps(const Options& options);
   [[nodiscard]] AppliedLimit limit_in_spec(const Options& options) const;
   [[nodiscard]] Duration time_of_steps(const Options& options) const;
   /// Nothing: the speed is not known.
@@ -80,8 +77,7 @@ class StepLimit {
   bool has_metrics_ = true, has_memory_ = false;
   Time read_at_;
   std::optional<Standstill> standstill_;
-  Time host_at_;
-  std::optional<bool> hindered_;  // nothing: this member does not see all of the node's processes
+  bool sees_engine_ = false;
 };
 
 }  // namespace fettle::core

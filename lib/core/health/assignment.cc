@@ -8,6 +8,7 @@
 #include "core/health/canaries.h"
 #include "core/health/canary_hints.h"
 #include "core/health/director_hosts.h"
+#include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/liveness.h"
 #include "core/health/standing.h"
@@ -266,6 +267,7 @@ std::map<std::string, std::vector<Watch>> watches_of(const State& state,
           if (spec.parts.empty()) watch.parts = {{spec.host, spec.unit, spec.gpus}};
         }
         watch.errors = service.errors;
+        watch.hangs = {hang_after_of(service), has_canary(service)};
         watch.triggers = triggers_at(state, spec, member);
         watch.follows_container = spec.follows_container;
         watch.version = version_of(state, service, spec);

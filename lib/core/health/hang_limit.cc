@@ -23,14 +23,18 @@ std::optional<AppliedLimit> reported_limit(const NodeState& node) {
 AppliedLimit hang_limit_of(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   const ServiceSpec& service = *find_service(state.spec, node.service);
+  if (node.start.spins) return {HangLimit::SpinningStart, spinning_start_limit(node.start)};
   if (start_may_hang(state, node)) {
     return {HangLimit::IdleStart, start_patience(kIdleStartFor, node.start.hung_restarts)};
   }
+  const ActivityReport activity = activity_of(state, node);
+  const bool overruled = activity.works && !is_working(state, service, node);
+  if (activity.limit && !overruled) return *activity.limit;
   if (has_idle_processes(node) && count_finding(node, kProcess, &Findings::frozen) == 0) {
     return {HangLimit::Idle, row_of(HangLimit::Idle).length};
   }
   const AppliedLimit silence{HangLimit::Silence, hang_after_of(service)};
-  if (is_preparing(state, service, node)) return silence;
+  if (is_working(state, service, node)) return silence;
   if (const auto reported = reported_limit(node)) {
     return reported->row == HangLimit::Silence || reported->length > silence.length ? silence
                                                                                     : *reported;

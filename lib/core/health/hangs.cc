@@ -93,7 +93,18 @@ bool health_path_waits(const State& state, const ServiceSpec& service, const std
   const bool requests_run = pending == Pending::Unknown
                                 ? is_stalled(node) || witness_of(state, name).waits
                                 : pending != Pending::None;
-  return (requests_run || is_preparing(state, service, node)) && only_blocks(state, service, node);
+  return (requests_run || is_working(state, service, node)) && only_blocks(state, service, node);
+}
+
+/// A process that has served gives 503 at its health path, or blocks there in turn, while its host
+/// sees it work.
+bool works_behind_503(const State& state, const ServiceSpec& service, const NodeState& node) {
+  const Question& health = node.cause_of;
+  if (!node.start.served || health.from != From::Each || !is_working(state, service, node))
+    return false;
+  const std::size_t lives = count_finding(node, health, &Findings::unavailable) +
+                            count_finding(node, health, &Findings::accepted);
+  return lives >= quorum_of(state, service, node, health);
 }
 
 /// Its canary times out or crawls, and other work of the engine may be the cause.
@@ -101,6 +112,10 @@ bool canary_waits(const State& state, const ServiceSpec& service, const NodeStat
                   Outcome cause, Pending pending) {
   const bool no_harm = state.level >= kGateNoHarm;
   if (cause == Outcome::Crawls) {
+    // The first canary after a compilation has waited for it.
+    if (state.level >= kGateActivity && is_working(state, service, node) &&
+        count_finding(node, kCanary, &Findings::host_cause) > 0)
+      return true;
     // A long prompt slows the canary down. Only users' responses show the node's own speed.
     const bool users_silent = no_harm && answer_to(node, kUsers).cause != Outcome::Crawls &&
                               !FETTLE_MUTANT(core_long_prompt_is_a_crawl);
@@ -109,7 +124,7 @@ bool canary_waits(const State& state, const ServiceSpec& service, const NodeStat
   // Counters that move show a request that passed by the load balancer.
   const bool works = answer_to(node, kProgress).verdict == Verdict::Healthy;
   const bool loads =
-      no_harm && is_preparing(state, service, node) && !FETTLE_MUTANT(core_abandoned_load_is_down);
+      no_harm && is_working(state, service, node) && !FETTLE_MUTANT(core_abandoned_load_is_down);
   return cause == Outcome::Timeout && (pending != Pending::None || works || loads) &&
          !FETTLE_MUTANT(core_waiting_is_a_hang);
 }
@@ -123,7 +138,7 @@ bool probes_wait(const State& state, const ServiceSpec& service, const std::stri
   const bool waits = is_canary(question)
                          ? canary_waits(state, service, node, cause, pending)
                          : blocks && health_path_waits(state, service, name, pending);
-  return waits && !is_hung(state, service, name);
+  return (waits || works_behind_503(state, service, node)) && !is_hung(state, service, name);
 }
 
 }  // namespace
@@ -137,17 +152,29 @@ Duration hang_after_of(const ServiceSpec& service) {
   return service.hang_after > Duration{0} ? service.hang_after : kHangAfter;
 }
 
-bool is_preparing(const State& state, const ServiceSpec& service, const NodeState& node) {
-  return state.level >= kGateNoDeadEnd && !longest_prefill_of(service) &&
-         count_finding(node, kProcess, &Findings::preparing) > 0 &&
-         !FETTLE_MUTANT(core_compilation_is_a_hang);
+bool is_working(const State& state, const ServiceSpec& service, const NodeState& node) {
+  if (state.level < kGateNoDeadEnd || FETTLE_MUTANT(core_compilation_is_a_hang)) return false;
+  const bool prepares = count_finding(node, kProcess, &Findings::preparing) > 0;
+  if (state.level < kGateActivity) return prepares && !longest_prefill_of(service);
+  const ActivityReport activity = activity_of(state, node);
+  if (!prepares && !activity.works) return false;
+  const auto probe = std::ranges::find(service.probes, kProgress, &ProbeSpec::question);
+  return activity.is == Activity::Progress || !longest_prefill_of(service) ||
+         goes_by_steps(probe->options);
 }
 
 Patience patience_with(const State& state, const ServiceSpec& service, const NodeState& node) {
   // An observer needs a canary's timeout and a reading of the counters before it begins to count.
   constexpr Duration kCountsAfter = std::chrono::seconds(20);
   const Patience longest{hang_after_of(service), "hang_after"};
-  if (is_preparing(state, service, node)) return longest;
+  if (is_working(state, service, node)) {
+    const ActivityReport activity = activity_of(state, node);
+    const std::optional<AppliedLimit>& limit = activity.limit;
+    // Nobody knows when busy CPUs will be free.
+    const bool sooner = limit && limit->length + kCountsAfter < longest.length &&
+                        !activity.signs.contains(ActivitySign::CpuNeighbour);
+    return sooner ? Patience{limit->length + kCountsAfter, "longest_prefill"} : longest;
+  }
   if (answer_to(node, kProgress).cause == Outcome::NoProgress) {
     Duration prefill = longest_prefill_of(service).value_or(kHangsAfterNoProgress) + kCountsAfter;
     if (const auto limit = state.level >= kGateStepTimes ? reported_limit(node) : std::nullopt) {
@@ -176,19 +203,22 @@ bool is_gone(const NodeState& node) {
 
 std::string proof_of_hang(const State& state, const ServiceSpec& service, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
-  const bool prepares = is_preparing(state, service, node);
-  if (!prepares && quorum_finds(state, service, node, kProgress, &Findings::frozen)) {
+  const bool works = is_working(state, service, node);
+  if (!works && quorum_finds(state, service, node, kProgress, &Findings::frozen)) {
     return "its heartbeat stands still while it has work";
   }
-  if (node.start.hangs) return "its start shows no work";
+  if (node.start.hangs)
+    return node.start.spins ? "its start loads nothing more" : "its start shows no work";
   if (has_idle_processes(node)) {
+    if (const ActivityReport activity = activity_of(state, node); activity.is != Activity::None)
+      return "it has work, and makes no progress (" + to_string(activity) + ")";
     return count_finding(node, kProcess, &Findings::frozen) > 0
                ? "it has work, and its counters have stopped"
                : "its processes have work, and use neither CPU nor GPU";
   }
   if (FETTLE_MUTANT(core_hung_requests_prove_nothing) && node.hung_at > state.now) return "";
   if (node.hung_at <= state.now) return "nothing has moved there for `hang_after`";
-  if (prepares || pending_at(state, name) != Pending::Hung) return "";
+  if (works || pending_at(state, name) != Pending::Hung) return "";
   return state.level >= kGateNoDeadEnd ? "its requests have stood still for too long"
                                        : "nothing has moved there for `hang_after`";
 }
@@ -200,7 +230,7 @@ Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string
   const bool down = worst.verdict == Verdict::Down;
   const bool silent = down && worst.cause == Outcome::Timeout;
   const Pending pending = down ? pending_at(state, name) : Pending::Unknown;
-  if (!silent ||
+  if (!silent || activity_of(state, node).is == Activity::Progress ||
       (pending == Pending::Running && !FETTLE_MUTANT(core_hang_timer_ignores_requests))) {
     node.hung_at = kNever;
   } else if (node.hung_at == kNever) {
@@ -275,15 +305,17 @@ bool may_be_loading(const State& state, const NodeState& node) {
   if (is_convicted(node) && FETTLE_MUTANT(core_unavailable_node_restarted)) return false;
   if (is_convicted(node)) return node.convicted == Conviction::Unavailable;
   if (answer_to(node, node.cause_of).verdict == Verdict::Healthy) return true;
-  const bool has_served =
+  const bool has_passed =
       state.level >= kGateNoDeadEnd &&
       quorum_finds(state, *service, node, node.cause_of, &Findings::has_served) &&
       !FETTLE_MUTANT(core_503_is_always_loading);
-  return says_503(state, *service, node) && !has_served;
+  return says_503(state, *service, node) && !has_passed && !node.start.served;
 }
 
 bool may_only_pause(const State& state, const ServiceSpec& service, const NodeState& node) {
-  return (is_canary(node.cause_of) && node.cause == Outcome::Timeout) ||
+  const bool blocks = state.level >= kGateActivity && is_working(state, service, node) &&
+                      node.cause_of.from == From::Each;
+  return ((is_canary(node.cause_of) || blocks) && node.cause == Outcome::Timeout) ||
          says_503(state, service, node);
 }
 

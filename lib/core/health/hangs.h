@@ -4,8 +4,8 @@
 // A node whose canary times out is stalled: degraded, and taken out of traffic. It is down once no
 // response can still come: its heartbeat is frozen, its processes are idle, no user's request runs
 // there, or none has moved for `hang_after`. The same proofs hold where only users' requests show
-// the stall. While its host sees it compile or load, only `hang_after` counts. A node that is down
-// without a proof is drained before its restart.
+// the stall. While its host sees it work, only that host's limit and `hang_after` count. A node
+// that is down without a proof is drained before its restart.
 //
 // A health path that blocks while users' requests run there is a stall too, if the node still
 // accepts connections. So is a canary that crawls while those requests are only silent.
@@ -45,8 +45,9 @@ bool is_gone(const NodeState& node);
 /// What proves that the node hangs, for people; empty: nothing does.
 std::string proof_of_hang(const State& state, const ServiceSpec& service, const std::string& name);
 
-/// Its host sees it compile kernels or load a model, and the spec has no `longest_prefill`.
-bool is_preparing(const State& state, const ServiceSpec& service, const NodeState& node);
+/// Its host sees it work within the limit of its activity, and no `longest_prefill` of an operator
+/// overrules that. Below kGateActivity, only a compilation or a load is such work.
+bool is_working(const State& state, const ServiceSpec& service, const NodeState& node);
 std::optional<Duration> longest_prefill_of(const ServiceSpec& service);
 Duration hang_after_of(const ServiceSpec& service);
 /// A time that the spec gives for a proof of a hang, and its key.
@@ -68,8 +69,8 @@ Time quiet_until(const NodeState& node, const Incident& incident);
 /// It is down, and may only be loading: its health path says 503 and has never passed with this
 /// process, or its fault is over and it waits for its canary.
 bool may_be_loading(const State& state, const NodeState& node);
-/// It is down only because a canary waits, or its health path says 503. A compilation does that
-/// too.
+/// It is down only because a canary waits, or its health path says 503 or blocks while it works. A
+/// compilation does that too.
 bool may_only_pause(const State& state, const ServiceSpec& service, const NodeState& node);
 /// Users' requests stand still or fail there, and it still gets new ones.
 bool fails_users_in_traffic(const State& state, const std::string& name);

@@ -100,6 +100,15 @@ bool update_fault(const State& state, NodeState& node, const Question& question,
 
 bool needs_more_than_restart(const NodeState& node) { return node.fault.remedy > Remedy::Restart; }
 
+ActivityReport activity_of(const State& state, const NodeState& node) {
+  if (state.level < kGateActivity) return {};
+  const ClassOpinion* said = first_opinion(
+      node, kProcess, [](const ClassOpinion& one) { return one.findings.activity.works; });
+  if (said == nullptr)
+    said = first_opinion(node, kProcess, [](const ClassOpinion& /*any*/) { return true; });
+  return said == nullptr ? ActivityReport{} : said->findings.activity;
+}
+
 bool has_idle_processes(const NodeState& node) {
   return answer_to(node, kProcess) == HeldAnswer{Verdict::Down, Outcome::NoProgress};
 }

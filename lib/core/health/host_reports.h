@@ -33,7 +33,9 @@ Answer weigh_warning(const State& state, const ServiceSpec& service, const NodeS
 bool update_fault(const State& state, NodeState& node, const Question& question, Verdict verdict);
 /// A fault of its hardware stands that no restart ends.
 bool needs_more_than_restart(const NodeState& node);
-/// Its processes have work, and use neither CPU nor GPU.
+/// The activity that the node's hosts report. Of several parts, one that works counts.
+ActivityReport activity_of(const State& state, const NodeState& node);
+/// Its host has confirmed a hang (detect/activity/node_activity.h).
 bool has_idle_processes(const NodeState& node);
 
 /// Opens or closes the trouble for the node's warning sign. If most of three or more hosts of its

@@ -1,6 +1,7 @@
 #include "core/health/starts.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <utility>
 
@@ -44,6 +45,9 @@ struct Processes {
   std::uint64_t life = 0;  // 0: a part has no process, or its host is silent
   Sight sight = Sight::None;
   bool idle = false;
+  bool served = false, advances = false;
+  Duration took{0}, spun{0};
+  StartRecipe recipe;
 };
 
 Processes processes_of(const NodeState& node, const NodeSpec& spec) {
@@ -52,6 +56,13 @@ Processes processes_of(const NodeState& node, const NodeSpec& spec) {
   for (const std::string& host : hosts_of(spec)) {
     const ClassOpinion* said = said_by(node, host, kProcess);
     if (said == nullptr || said->host.life == 0) return {};
+    const StartReport& start = said->host.start;
+    all.spun = all.life == 0 ? start.spun : std::min(all.spun, start.spun);
+    all.took = std::max(all.took, start.took);
+    all.served = all.served || start.served;
+    all.advances = all.advances || start.advances;
+    all.recipe.command += start.recipe.command;
+    all.recipe.arguments += start.recipe.arguments;
     all.life += said->host.life;
     all.idle = all.idle && said->host.start.idle;
     all.sight = std::max(all.sight, said->host.start.sight);
@@ -97,7 +108,8 @@ void begin(Applying& ap, const ServiceSpec& service, NodeState& node, std::uint6
   start.life = life;
   start.began = ap.state.now;
   start.idle_since = kNever;
-  start.hangs = start.memory_kill = false;
+  start.hangs = start.memory_kill = start.served = false;
+  start.advanced_at = start.settles_at = Time{};
   end_gpu_turn(ap, node);
   if (!follows_failure) take_turn(service, start);
 }
@@ -138,23 +150,82 @@ void note_service(const State& state, const ServiceSpec& service, NodeState& nod
   start.hung_restarts = 0;
 }
 
-void follow_idleness(Applying& ap, NodeState& node, bool idle) {
+/// A start ends with its first served request, even if the verdict has not changed by then.
+void follow_headway(const State& state, const ServiceSpec& service, NodeState& node,
+                    const Processes& processes) {
+  NodeStart& start = node.start;
+  if (state.level < kGateActivity) return;
+  start.advanced_at = processes.advances ? kNever : std::min(start.advanced_at, state.now);
+  if (processes.served && !start.served) {
+    if (node.verdict == Verdict::Down) start.settles_at = state.now + kProbesNoticeWithin;
+    note_service(state, service, node);
+    start.phase = Phase::Over;
+    start.good_took = processes.took;
+    if (!start.ordered) node.start_until = Time{};
+  }
+  start.served = processes.life != 0 && (start.served || processes.served);
+  if (processes.served && processes.recipe != StartRecipe{}) start.good_recipe = processes.recipe;
+}
+
+/// A new version has not served before, and an operator's work may hold a start up on purpose.
+bool is_usual_start(const State& state, const NodeState& node) {
+  const bool seen = node.start.sight != Sight::None || FETTLE_MUTANT(core_unseen_start_hangs);
+  return node.proven && seen && !node.work && !needs_more_than_restart(node) &&
+         open_rollout(state, node.service) == nullptr;
+}
+
+/// A start script may spin before it has started the engine, whose arguments are then unknown.
+bool is_same_recipe(const StartRecipe& now, const StartRecipe& good) {
+  return now != StartRecipe{} && now.command == good.command &&
+         (now.arguments == 0 || now.arguments == good.arguments);
+}
+
+/// The node has not served yet. Ollama's health path passes before it loads a model, so a canary
+/// that waits counts too.
+bool awaits_first_response(const NodeState& node) {
+  const HeldAnswer canary = answer_to(node, kCanary);
+  return node.start.phase == Phase::Loading && !has_no_process(node) &&
+         (is_unready(node) || canary.verdict == Verdict::Unknown ||
+          canary.cause == Outcome::Timeout);
+}
+
+/// When the start counts as hung if it goes on spinning; kNever: that limit does not apply.
+Time spin_ends_at(const State& state, const NodeState& node, const Processes& processes) {
+  // The host reports a longer spin every 10 s at first, and only its report confirms the hang.
+  constexpr Duration kNextReportIn = std::chrono::seconds(10);
+  const NodeStart& start = node.start;
+  if (state.level < kGateActivity || processes.spun == Duration{0} ||
+      !is_usual_start(state, node) || !awaits_first_response(node) ||
+      !is_same_recipe(processes.recipe, start.good_recipe))
+    return kNever;
+  const Duration left = spinning_start_limit(start) - processes.spun;
+  if (left > kRestartBackOffMax) return kNever;  // an old process says nothing of its start
+  return left <= Duration{0} ? state.now : state.now + std::max(left, kNextReportIn);
+}
+
+/// `processes` is empty unless the node is down.
+void follow_hang(Applying& ap, NodeState& node, const Processes& processes) {
   NodeStart& start = node.start;
   const Time now = ap.state.now;
-  if (!idle || !start_may_hang(ap.state, node)) {
-    start.idle_since = start.hangs_at = kNever;
-    start.hangs = false;
-    return;
+  const bool idle = processes.idle && start_may_hang(ap.state, node);
+  const Time spin_ends = spin_ends_at(ap.state, node, processes);
+  if (!idle) start.idle_since = kNever;
+  if (start.hangs && (start.spins ? spin_ends != kNever : idle)) return;
+  Time idle_ends = kNever;
+  if (idle) {
+    start.idle_since = std::min(start.idle_since, now - kIdleStartFor);
+    const Duration longest = FETTLE_MUTANT(core_good_start_forgotten) ? Duration{0} : start.longest;
+    idle_ends =
+        std::max(now, start_hangs_at(start.began, start.idle_since, longest, start.hung_restarts));
   }
-  if (start.hangs) return;
-  start.idle_since = std::min(start.idle_since, now - kIdleStartFor);
-  const Duration longest = FETTLE_MUTANT(core_good_start_forgotten) ? Duration{0} : start.longest;
-  start.hangs_at =
-      std::max(now, start_hangs_at(start.began, start.idle_since, longest, start.hung_restarts));
+  start.spins = spin_ends < idle_ends;
+  start.hangs_at = std::min(spin_ends, idle_ends);
   start.hangs = start.hangs_at == now;
   if (!start.hangs) return;
   node.start_until = Time{};
-  node.fault = {.text = "its start showed no work for " + in_words(now - start.idle_since),
+  node.fault = {.text = start.spins
+                            ? "its start loaded nothing more for " + in_words(processes.spun)
+                            : "its start showed no work for " + in_words(now - start.idle_since),
                 .remedy = Remedy::Restart};
   if (node.incident) note(ap, *node.incident, "verdict.changed", node.fault.text);
 }
@@ -205,7 +276,8 @@ void follow_start(Applying& ap, const ServiceSpec& service, const std::string& n
     if (lives && (start.phase == Phase::Over || processes.sight > start.sight))
       start.sight = processes.sight;
   }
-  follow_idleness(ap, node, verdict == Verdict::Down && processes.idle);
+  follow_headway(ap.state, service, node, processes);
+  follow_hang(ap, node, verdict == Verdict::Down ? processes : Processes{});
 
   const bool wrong = ready && verdict == Verdict::Down && node.cause_of != kProcess &&
                      is_bad(answer_to(node, node.cause_of).verdict);
@@ -217,11 +289,27 @@ bool is_loading(const NodeState& node) {
          !has_no_process(node);
 }
 
-/// A new version has not served before, and an operator's work may hold a start up on purpose.
 bool start_may_hang(const State& state, const NodeState& node) {
-  const bool seen = node.start.sight != Sight::None || FETTLE_MUTANT(core_unseen_start_hangs);
-  return node.proven && seen && is_loading(node) && !node.work && !needs_more_than_restart(node) &&
-         open_rollout(state, node.service) == nullptr;
+  return is_loading(node) && starts::is_usual_start(state, node);
+}
+
+Duration spinning_start_limit(const NodeStart& start) {
+  const Duration twice =
+      std::chrono::ceil<std::chrono::seconds>(2 * std::max(start.longest, start.good_took));
+  return start_patience(std::max(row_of(HangLimit::SpinningStart).length, twice),
+                        start.hung_restarts);
+}
+
+Time start_outlasts_until(const State& state, const NodeState& node) {
+  constexpr Duration kStartMax = std::chrono::hours(24);
+  // The spec does not record who wrote a value. These are the ones that the profiles have.
+  constexpr std::array<Duration, 2> kDefaults{std::chrono::seconds(30), std::chrono::minutes(15)};
+  const NodeStart& start = node.start;
+  if (start.advanced_at == Time{} || start.hangs || !starts::awaits_first_response(node)) return {};
+  const Duration period = start_period_of(*find_service(state.spec, node.service));
+  if (std::ranges::count(kDefaults, period) == 0 || state.now < start.began + period) return {};
+  // A model that has been downloaded must still be loaded.
+  return std::min(start.advanced_at, start.began + kStartMax - period) + period;
 }
 
 bool has_no_process(const NodeState& node) {

@@ -2,8 +2,8 @@
 // long a good start takes, confirms that one hangs, and notes harm that comes with a restart. Steps
 // of apply(); they do nothing below kGateKeepTrying.
 //
-// A host only reports that a start is idle (detect/idle_start.h). The cluster decides, because it
-// knows the other parts, the health probes, and what the node did before a reboot.
+// A host only reports that a start is idle, spins or advances (StartReport). The cluster decides,
+// because it knows the other parts, the health probes, and what the node did before a reboot.
 #pragma once
 
 #include <string>
@@ -24,6 +24,15 @@ inline Time start_due(const NodeState& node) {
 bool is_loading(const NodeState& node);
 /// The node is loading, and idle processes would confirm that its start hangs.
 bool start_may_hang(const State& state, const NodeState& node);
+/// The node's process began after `time`, and has served. So its start explains no later failure.
+inline bool has_served_since(const NodeState& node, Time time) {
+  return node.start.served && node.start.began >= time;
+}
+/// The length of HangLimit::SpinningStart at this node.
+Duration spinning_start_limit(const NodeStart& start);
+/// Until when a start that has outlasted the default `start_period` is spared, because it has gone
+/// on loading. A time in the past: it is not.
+Time start_outlasts_until(const State& state, const NodeState& node);
 /// A host that can see the node's process reports that it has ended, and has no successor.
 bool has_no_process(const NodeState& node);
 /// A host sees no process of the node, and its runtime says that one has ended by itself. That is

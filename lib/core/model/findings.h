@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/bytes.h"
+#include "core/model/activity.h"
 #include "core/model/gates.h"
 #include "core/model/model.h"
 #include "core/model/time.h"
@@ -17,6 +18,12 @@ inline std::optional<Duration> longest_prefill_in(const Options& options) {
   return time == nullptr ? std::nullopt : std::optional(*time);
 }
 
+/// Those options leave the limit to Fettle. Else an operator's `longest_prefill` is the limit.
+inline bool goes_by_steps(const Options& options) {
+  return options.contains("by_steps") ? flag_option(options, "by_steps")
+                                      : !longest_prefill_in(options);
+}
+
 struct Findings {
   bool unavailable = false;   // the response was 503, as while a model loads
   bool bad_response = false;  // a canary got status 200 with an error or with nothing in it
@@ -27,9 +34,10 @@ struct Findings {
   bool has_served = false;    // with `unavailable`: the same process has passed this probe before
   bool preparing = false;     // work waits while the node's processes compile or load from disk
   bool accepted = false;      // a health probe timed out, although its connection was accepted
-  bool host_cause = false;    // a recent canary was slow, and the host showed a neighbour or heat
+  bool host_cause = false;    // a recent canary was slow, and the host showed a cause
   /// Of the probe `progress`: when its counters confirm a hang. Silence, with no length: never.
   std::optional<AppliedLimit> limit;
+  ActivityReport activity{};  // of the probe `process`
   friend bool operator==(const Findings&, const Findings&) = default;
 };
 
@@ -39,6 +47,7 @@ void fields(Archive& ar, Findings& v) {
   since(ar, kGateNoDeadEnd, v.has_served, v.preparing);
   since(ar, kGateNoHarm, v.accepted);
   since(ar, kGateStepTimes, v.limit, v.host_cause);
+  since(ar, kGateActivity, v.activity);
 }
 
 }  // namespace fettle::core

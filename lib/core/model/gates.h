@@ -11,7 +11,7 @@
 namespace fettle::core {
 
 /// The highest engine level that this version supports (cluster/level.h).
-inline constexpr std::uint32_t kEngineLevel = 5;
+inline constexpr std::uint32_t kEngineLevel = 6;
 
 // Level 1: the release at commit d0984e1. It has no gates.
 
@@ -130,5 +130,10 @@ inline constexpr std::uint32_t kGateLostHost = 5;
 inline constexpr std::uint32_t kGateHealthEndsWait = 5;
 /// An agent can become a voter, or take over from its only voter.
 inline constexpr std::uint32_t kGateRoleChanges = 5;
+
+// Level 6: it has no release yet.
+/// A node's host reports its activity, which holds back restarts of a node that works, and ends a
+/// start that spins (model/activity.h).
+inline constexpr std::uint32_t kGateActivity = 6;
 
 }  // namespace fettle::core

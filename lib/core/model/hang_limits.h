@@ -12,8 +12,19 @@
 namespace fettle::core {
 
 /// The rows of kHangLimits. Opinions store them, so append only.
-enum class HangLimit : std::uint8_t { Silence, NoClient, Counters, Steps, Idle, IdleStart };
-constexpr HangLimit enum_last(HangLimit /*any*/) { return HangLimit::IdleStart; }
+enum class HangLimit : std::uint8_t {
+  Silence,
+  NoClient,
+  Counters,
+  Steps,
+  Idle,
+  IdleStart,
+  SharedGpu,
+  Computing,
+  Preparing,
+  SpinningStart
+};
+constexpr HangLimit enum_last(HangLimit /*any*/) { return HangLimit::SpinningStart; }
 
 struct HangLimitRow {
   std::string_view name;      // in the API and the manual
@@ -28,14 +39,21 @@ inline constexpr auto kHangLimits = std::to_array<HangLimitRow>({
     // Measured by detect/requests/pending.h and repair/next/restart_policy.h.
     {"no_client", std::chrono::minutes(2), "hang_after",
      "nothing completes, and no client still waits"},
-    // These two are measured by detect/signals.h, and last for at least kStepsOfAHang steps.
+    // Measured by detect/signals.h. Each row about counters lasts for at least kStepsOfAHang steps.
     {"counters", std::chrono::minutes(2), "longest_prefill",
      "it has work, and its counters do not move"},
+    // All further rows are measured on the node's host (detect/activity/node_activity.h).
     {"steps", std::chrono::seconds(40), "longest_prefill",
      "it has work, its counters do not move, and its host sees no cause"},
-    // These two are measured on the node's host, from a ProcessSample (detect/idle_processes.h).
-    {"idle", std::chrono::seconds(20), "", "it has work, and its processes are idle"},
+    {"idle", std::chrono::seconds(20), "", "it has work, and its processes are idle or stopped"},
     {"idle_start", std::chrono::seconds(60), "", "its start shows no work"},
+    {"shared_gpu", std::chrono::seconds(100), "longest_prefill",
+     "it has work, its counters do not move, and a neighbour may be using its GPU"},
+    {"computing", std::chrono::minutes(2), "longest_prefill",
+     "it has work, makes no progress, and may be compiling"},
+    {"preparing", std::chrono::minutes(10), "hang_after",
+     "it has work, and only compiles, loads or downloads"},
+    {"spinning_start", std::chrono::minutes(3), "", "its start loads nothing more"},
 });
 inline constexpr int kStepsOfAHang = 5;
 
@@ -58,6 +76,17 @@ struct AppliedLimit {
 template <typename Archive>
 void fields(Archive& archive, AppliedLimit& limit) {
   archive(limit.row, limit.length);
+}
+
+/// What a node's host needs to know of the service to apply these limits.
+struct HangSettings {
+  Duration hang_after = kHangAfter;
+  bool has_canary = true;
+};
+
+template <typename Archive>
+void fields(Archive& archive, HangSettings& settings) {
+  archive(settings.hang_after, settings.has_canary);
 }
 
 }  // namespace fettle::core

@@ -54,18 +54,35 @@ enum class Sight : std::uint8_t {
 };
 constexpr Sight enum_last(Sight /*any*/) { return Sight::Port; }
 
+/// Hashes of what a node starts, each with the dates of the files that it names. 0: not known.
+struct StartRecipe {
+  std::uint64_t command = 0;    // of its unit
+  std::uint64_t arguments = 0;  // of the engine, or of what a start script runs
+  friend bool operator==(const StartRecipe&, const StartRecipe&) = default;
+};
+template <typename Archive>
+void fields(Archive& ar, StartRecipe& v) {
+  ar(v.command, v.arguments);
+}
+
 /// What a host knows of a node's newest start (health/starts.h).
 struct StartReport {
   std::uint64_t boot = 0;  // it differs after each boot of the host; 0: not known
   Sight sight = Sight::None;
-  bool idle = false;         // by detect/idle_start.h
+  bool idle = false;         // it has shown no work at all for kIdleStartFor
   bool port_taken = false;   // the node has no process, yet its port accepts connections
   bool memory_kill = false;  // a process of the host was killed for memory during the start
+  bool served = false;       // it has served a request, or without a canary its health path
+  Duration took{0};       // its age when it was first seen to serve, so its start took at most this
+  bool advances = false;  // it has loaded, downloaded or compiled within kIdleStartFor
+  Duration spun{0};       // for how long it has not, rounded down; zero below kIdleStartFor
+  StartRecipe recipe{};
   friend bool operator==(const StartReport&, const StartReport&) = default;
 };
 template <typename Archive>
 void fields(Archive& ar, StartReport& v) {
   ar(v.boot, v.sight, v.idle, v.port_taken, v.memory_kill);
+  since(ar, kGateActivity, v.served, v.took, v.advances, v.spun, v.recipe);
 }
 
 struct HostReport {

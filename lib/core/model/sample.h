@@ -16,6 +16,7 @@
 #include "core/model/firing.h"
 #include "core/model/host_report.h"
 #include "core/model/model.h"
+#include "core/model/process_sample.h"
 #include "core/model/request_kind.h"
 #include "core/model/spec/gateway_watch.h"
 #include "core/model/step_facts.h"
@@ -75,6 +76,7 @@ struct Sample {
   /// Of a canary with the outcome Nothing: it was not needed, and its last result still holds.
   bool skipped = false;
   bool cached = false;  // of a canary: its prompt may have been in the engine's cache
+  std::vector<ProcessSample> processes{};  // of the probe `process`: those since its last sample
 };
 
 /// One observer's answer to one question about one node.
@@ -132,6 +134,7 @@ struct Watch {
   bool follows_container = false;  // as NodeSpec has it; the first of `parts` is that container
   TriggerWatches triggers{};
   Texts errors{};  // as ServiceSpec has them
+  HangSettings hangs{};
 
   /// From one look of this member to its next.
   Duration interval_of(const ProbeSpec& probe) const {

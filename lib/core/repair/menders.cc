@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "core/health/panic.h"
+#include "core/health/starts.h"
 #include "core/health/verdicts.h"
 #include "core/repair/next/next_act.h"
 #include "core/repair/next/restart_policy.h"
@@ -137,6 +138,8 @@ Mender mender_of(const State& state, const Incident& incident) {
   if (asking_run(state, incident) != nullptr) return Mender::Asked;
   if (!is_bad(node->second.verdict)) return Mender::Fettle;  // its traffic returns by itself
   if (is_held_stopped(node->second)) return Mender::Person;
+  // Fettle only waits for such a start, perhaps for hours.
+  if (start_outlasts_until(state, node->second) > state.now) return Mender::Person;
   if (keeps_trying(state, incident)) {
     const bool goes_on = next_act(state, incident.node).what != NextAct::What::Operator;
     return goes_on ? Mender::Both : Mender::Person;

@@ -241,7 +241,9 @@ bool has_ended_or_hangs(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   const ServiceSpec* service = find_service(state.spec, node.service);
   if (node.verdict != Verdict::Down || service == nullptr) return false;
-  const bool waits = node.cause_of.from != From::Each && is_slowness(node.cause);
+  const bool waits = node.cause_of.from == From::Each
+                         ? has_served_since(node, node.start.ordered_at)
+                         : is_slowness(node.cause);
   return node.cause == Outcome::Exited || has_no_process(node) ||
          (waits && is_hung(state, *service, name));
 }

@@ -275,6 +275,7 @@ void fields(Archive& ar, Watch& v) {
   since(ar, kGateCauses, v.errors);
   since(ar, kGateTriggers, v.triggers);
   since(ar, kGateDiscovery, v.follows_container);
+  since(ar, kGateActivity, v.hangs);
 }
 template <typename Archive>
 void fields(Archive& ar, Outlier& v) {

@@ -35,6 +35,13 @@ struct NodeStart {
   Sight sight = Sight::None;        // of its hosts, when it last served
   std::set<std::string> gpus;       // that it used then: `HOST/INDEX` and `HOST/UUID`
   std::map<std::string, std::uint64_t> boots;  // StartReport::boot, by host
+
+  bool served = false;      // its host has seen this process serve
+  Time settles_at;          // until then, the verdict of a start that has served may be out of date
+  bool spins = false;       // `hangs_at` is by HangLimit::SpinningStart
+  Time advanced_at;         // when it last loaded or downloaded; kNever: it still does
+  StartRecipe good_recipe;  // of the newest process that has served
+  Duration good_took{0};    // its StartReport::took; `longest` has only watched starts
 };
 constexpr NodeStart::Phase enum_last(NodeStart::Phase /*any*/) { return NodeStart::Phase::Loading; }
 
@@ -42,6 +49,8 @@ template <typename Archive>
 void fields(Archive& ar, NodeStart& v) {
   ar(v.phase, v.life, v.began, v.idle_since, v.hangs_at, v.hangs, v.memory_kill, v.ordered_at,
      v.ordered, v.turn_until, v.longest, v.hung_restarts, v.sight, v.gpus, v.boots);
+  since(ar, kGateActivity, v.served, v.settles_at, v.spins, v.advanced_at, v.good_took,
+        v.good_recipe);
 }
 
 }  // namespace fettle::core

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "core/model/time.h"
 
@@ -29,6 +30,7 @@ class CoreWait {
     using Seconds = std::chrono::duration<double>;
     Threads before = std::exchange(threads_, std::move(threads));
     const Seconds passed = at - std::exchange(at_, at);
+    busy_.clear();
     if (before.empty() || threads_.empty() || passed <= Seconds{0}) return std::nullopt;
     Seconds busiest = kComputesFrom;
     Seconds longest{0};
@@ -37,6 +39,7 @@ class CoreWait {
       const Thread& was = before[id];
       const Seconds ran = std::max(now.ran - was.ran, core::Duration{0});
       const Seconds waited = std::max(now.waited - was.waited, core::Duration{0});
+      if (ran + waited >= passed * kBusyFrom) busy_.push_back(id);
       busiest = std::max(busiest, ran);
       longest = std::max(longest, waited);
       weighted += waited.count() * ran.count();
@@ -45,10 +48,14 @@ class CoreWait {
   }
   /// No reading was made. The waits until now count for the next one, in full.
   void skip(core::Time at) { at_ = at; }
+  /// The threads that hardly slept between the last two readings.
+  [[nodiscard]] const std::vector<pid_t>& busy_threads() const { return busy_; }
 
  private:
   static constexpr core::Duration kComputesFrom = std::chrono::milliseconds(20);
+  static constexpr double kBusyFrom = 0.8;
 
+  std::vector<pid_t> busy_;
   Threads threads_;
   core::Time at_;
 };

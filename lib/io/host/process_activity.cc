@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "io/host/proc_files.h"
 #include "io/host/tcp_table.h"
@@ -35,13 +36,15 @@ std::uint64_t number_behind(std::string_view text, char mark) {
 }
 
 /// False: the process's counters cannot be read, or do not show its work.
-bool add_file_io(const std::string& process, bool sees_container, std::uint64_t& sum) {
+bool add_file_io(const std::string& process, bool sees_container, std::uint64_t& sum,
+                 std::uint64_t& read_bytes) {
   const auto name = read_file(process + "/comm", kActivityFileBytesMax);
   const auto counters = read_file(process + "/io", kActivityFileBytesMax);
   if (!name || !counters) return false;
   for (const std::string_view line : split_at(*counters, '\n')) {
     // The lines `syscr` and `syscw` also count calls that have moved nothing.
     if (!line.starts_with("sysc")) sum += number_behind(line, ' ');
+    if (line.starts_with("rchar")) read_bytes += number_behind(line, ' ');
   }
   return sees_container ||
          std::ranges::count(kRemoteWorkClients, name->substr(0, name->find('\n'))) == 0;
@@ -63,19 +66,46 @@ bool add_socket_inodes(const std::string& process, std::set<std::uint64_t>& inod
 
 }  // namespace
 
-ProcessActivity read_activity(const std::vector<pid_t>& pids, std::uint16_t port,
-                              pid_t container_main) {
+/// Whatever comes in at a port of these processes is a client's, or their own. The rest is a
+/// download. The first reading knows no history, so it counts nothing.
+void ActivityReader::add_traffic(const std::vector<TcpConnection>& sockets,
+                                 ProcessActivity& activity) {
+  std::set<std::uint64_t> ports;
+  for (const TcpConnection& one : sockets) {
+    if (one.listens) ports.insert(one.local_port);
+  }
+  auto before = std::exchange(received_, {});
+  for (const TcpConnection& one : sockets) {
+    if (one.listens) continue;
+    received_[one.inode] = one.received;
+    if (!read_bytes_) continue;
+    const bool is_new = !before.contains(one.inode);
+    const std::uint64_t bytes = one.received - std::min(one.received, before[one.inode]);
+    if (ports.contains(one.local_port)) {
+      activity.client_bytes += bytes;
+      activity.new_clients += is_new ? 1 : 0;
+    } else if (!ports.contains(number_behind(one.remote.substr(one.remote.rfind(':')), ':'))) {
+      activity.loaded_bytes += bytes;
+    }
+  }
+}
+
+ProcessActivity ActivityReader::read(const std::vector<pid_t>& pids, std::uint16_t port,
+                                     pid_t container_main) {
   bool whole = !pids.empty();
   std::uint64_t sum = 0;
+  std::uint64_t read_bytes = 0;
   std::set<std::uint64_t> sockets;
   for (const pid_t pid : pids) {
     const std::string process = "/proc/" + std::to_string(pid);
-    whole = add_file_io(process, container_main != 0, sum) && whole;
+    whole = add_file_io(process, container_main != 0, sum, read_bytes) && whole;
     whole = add_socket_inodes(process, sockets) && whole;
   }
   ProcessActivity activity;
+  std::vector<TcpConnection> own;
   const auto add_connection = [&](const TcpConnection& one) {
     if (!sockets.contains(one.inode)) return;
+    own.push_back(one);
     if (one.local_port != port) sum += one.inode + one.sent + one.received;
     if (one.local_port == port && one.listens && container_main == 0) activity.owns_port = true;
   };
@@ -84,6 +114,12 @@ ProcessActivity read_activity(const std::vector<pid_t>& pids, std::uint16_t port
     whole = visit_tcp_connections(in_network, add_connection).has_value() && whole;
   }
   if (whole) activity.io = sum;
+  add_traffic(own, activity);
+  // A server reads its requests, and some files for each page of metrics. A load reads far more.
+  constexpr std::uint64_t kBulkBytes = std::uint64_t{8} << 20U;
+  const std::uint64_t usual = std::exchange(read_bytes_, read_bytes).value_or(read_bytes) +
+                              (2 * activity.client_bytes) + kBulkBytes;
+  activity.loaded_bytes += read_bytes - std::min(read_bytes, usual);
   return activity;
 }
 

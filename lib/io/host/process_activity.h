@@ -5,8 +5,11 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
+
+#include "io/host/tcp_table.h"
 
 namespace fettle::io {
 
@@ -16,11 +19,24 @@ struct ProcessActivity {
   /// elsewhere.
   std::optional<std::uint64_t> io;
   bool owns_port = false;  // one of them listens at the node's port
+
+  // Since the previous reading, as in core::ProcessSample.
+  std::uint64_t loaded_bytes = 0;
+  std::uint64_t client_bytes = 0;
+  std::uint64_t new_clients = 0;
 };
 
-/// `port` is the node's own. Connections to it are left out, because probes make them.
-/// `container_main`: the first process of a container that they wrap and include; else 0.
-ProcessActivity read_activity(const std::vector<pid_t>& pids, std::uint16_t port,
-                              pid_t container_main);
+class ActivityReader {
+ public:
+  /// `port` is the node's own. Connections to it are left out of `io`, because probes make them.
+  /// `container_main`: the first process of a container that they wrap and include; else 0.
+  ProcessActivity read(const std::vector<pid_t>& pids, std::uint16_t port, pid_t container_main);
+
+ private:
+  void add_traffic(const std::vector<TcpConnection>& sockets, ProcessActivity& activity);
+
+  std::map<std::uint64_t, std::uint64_t> received_;  // bytes, by the inode of an open connection
+  std::optional<std::uint64_t> read_bytes_;          // nothing: there was no reading yet
+};
 
 }  // namespace fettle::io

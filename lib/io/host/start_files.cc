@@ -96,7 +96,7 @@ std::vector<StartFile> start_files_of(const RunningService& service) {
     const std::string name = program_name(running);
     // The paths in a client's arguments are those of its container.
     if (name == "docker" || name == "podman") continue;
-    if (std::ranges::count(kLaunchers, name) > 0) {
+    if (is_launcher(running)) {
       std::ranges::copy(children_of(pids[i]), std::back_inserter(pids));
       continue;
     }
@@ -113,6 +113,10 @@ std::vector<StartFile> start_files_of(const RunningService& service) {
 }
 
 }  // namespace
+
+bool is_launcher(const std::vector<std::string>& command) {
+  return std::ranges::count(kLaunchers, program_name(command)) > 0;
+}
 
 std::optional<std::string> missing_start_file(const RunningService& service) {
   constexpr std::size_t kPathBytesMax = 160;

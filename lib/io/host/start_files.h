@@ -19,6 +19,9 @@ struct RunningService {
   std::vector<pid_t> pids;
 };
 
+/// The command is a shell or an init, which runs the engine as its child.
+bool is_launcher(const std::vector<std::string>& command);
+
 /// `the model /srv/a.gguf is missing`. Empty: no file is known to be missing. Nothing: the
 /// processes cannot be read.
 ///

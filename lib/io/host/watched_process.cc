@@ -2,8 +2,6 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
 
 #include <algorithm>
 #include <array>
@@ -13,7 +11,6 @@
 #include <ranges>
 #include <string_view>
 
-#include "io/host/amd_gpu.h"
 #include "io/host/proc_files.h"
 #include "io/host/unit_processes.h"
 #include "io/loop/files.h"
@@ -29,17 +26,13 @@ constexpr std::size_t kSubgroupsMax = 64;
 /// Where control groups are mounted: version 2, version 2 beside version 1, and version 1.
 constexpr std::array<const char*, 3> kGroupRoots{"/sys/fs/cgroup", "/sys/fs/cgroup/unified",
                                                  "/sys/fs/cgroup/systemd"};
-/// Any other device may be an accelerator.
-constexpr std::array<std::string_view, 11> kPlainDevices{"null",    "zero", "full",   "random",
-                                                         "urandom", "tty",  "pts/",   "ptmx",
-                                                         "console", "shm/", "mqueue/"};
 /// What engines start to compile kernels while they serve, as /proc names it.
 constexpr std::array<std::string_view, 16> kCompilers{
     "ninja", "nvcc",    "cicc", "ptxas", "cudafe++", "fatbinary", "nvlink",  "hipcc",
     "cc1",   "cc1plus", "gcc",  "g++",   "c++",      "clang",     "clang++", "neuronx-cc"};
 /// The processes in which engines compute, as /proc names them: in at most 15 characters.
-constexpr std::array<std::string_view, 3> kEnginePrograms{"llama-server", "VLLM::EngineCor",
-                                                          "sglang::schedul"};
+constexpr std::array<std::string_view, 4> kEnginePrograms{"llama-server", "llama",
+                                                          "VLLM::EngineCor", "sglang::schedul"};
 constexpr std::array<std::string_view, 4> kContainerClients{"docker", "docker-compose", "podman",
                                                             "nerdctl"};
 /// The commands with which a client stays for as long as its container runs.
@@ -68,6 +61,7 @@ struct TaskStat {
   bool is_client = false;
   bool is_monitor = false;  // of a container of Podman
   pid_t parent = 0;
+  std::uint64_t minor_faults = 0;
   std::uint64_t major_faults = 0;
   std::uint64_t cpu_ticks = 0;
   std::uint64_t threads = 0;
@@ -109,6 +103,7 @@ Result<TaskStat> read_stat(const Descriptor& file) {
       .is_client = std::ranges::count(kContainerClients, name) > 0,
       .is_monitor = name == "conmon",
       .parent = static_cast<pid_t>(field(4)),
+      .minor_faults = field(10),
       .major_faults = field(12),
       .cpu_ticks = field(14) + field(15) + field(16) + field(17),
       .threads = field(20),
@@ -183,79 +178,48 @@ std::vector<pid_t> descendants_of(pid_t main) {
   return pids;
 }
 
-std::uint64_t bytes_read_from_disk(pid_t pid) {
-  constexpr std::string_view kKey = "\nread_bytes: ";
+void add_disk_bytes(pid_t pid, GroupUsage& usage) {
   const std::string text = read_file(proc_folder(pid) + "/io", kProcFileBytesMax).value_or("");
-  const std::size_t at = text.find(kKey);
-  return at == std::string::npos ? 0
-                                 : leading_number(std::string_view(text).substr(at + kKey.size()));
-}
-
-/// `file` is open at /dev/dri/`name`. Its number counts first, since a container may rename it.
-void add_graphics_device(const std::string& file, std::string_view name,
-                         GroupUsage::Details& details) {
-  std::string folder = "/sys/class/drm/" + std::string(name);
-  if (struct stat device{}; stat(file.c_str(), &device) == 0 && S_ISCHR(device.st_mode)) {
-    folder = "/sys/dev/char/" + std::to_string(major(device.st_rdev)) + ":" +
-             std::to_string(minor(device.st_rdev));
-  }
-  const core::GpuUse use = amd_gpu_use(folder + "/device");
-  if (use == core::GpuUse::Unknown) {
-    details.other_device = true;
-  } else if (details.amd != core::GpuUse::Busy) {
-    details.amd = use;
+  for (const std::string_view line : split_at(text, '\n')) {
+    const std::uint64_t bytes = leading_number(line.substr(line.find(' ') + 1));
+    if (line.starts_with("read_bytes")) usage.disk_reads += bytes;
+    if (line.starts_with("write_bytes")) usage.disk_writes += bytes;
   }
 }
 
-void add_details(pid_t pid, GroupUsage::Details& details) {
+void add_thread_states(pid_t pid, GroupUsage::Details& details) {
   for (const std::string& file : paths_in(proc_folder(pid) + "/task", "/stat", DT_DIR)) {
     const auto thread = read_stat(AT_FDCWD, file);
     if (thread && thread->state == 'D') details.waits_for_disk = true;
     if (thread && thread->state == 'R') details.runnable = true;
   }
-  const std::string folder = proc_folder(pid) + "/fd/";
-  const auto files = entries_of(AT_FDCWD, folder);
-  if (!files) {
-    details.other_device = details.other_device || files.error().code != Code::NotFound;
-    return;
-  }
-  bool rocm = false;
-  for (const std::string& file : *files) {
-    constexpr std::string_view kDevices = "/dev/";
-    std::array<char, 64> bytes{};  // its beginning is enough
-    if (readlink((folder + file).c_str(), bytes.data(), bytes.size() - 1) < 0) {
-      details.other_device = details.other_device || errno != ENOENT;
-      continue;
-    }
-    const std::string_view target(bytes.data());
-    if (!target.starts_with(kDevices)) continue;
-    const auto is = [&](std::string_view name) {
-      return target.substr(kDevices.size()).starts_with(name);
-    };
-    if (is("nvidia")) {
-      details.nvidia = true;
-    } else if (is("kfd")) {
-      rocm = true;
-    } else if (is("dri/")) {
-      add_graphics_device(folder + file, target.substr(target.rfind('/') + 1), details);
-    } else if (std::ranges::none_of(kPlainDevices, is)) {
-      details.other_device = true;
-    }
-  }
-  // ROCm also opens each of its GPUs in /dev/dri.
-  if (rocm && details.amd == core::GpuUse::NoGpu) details.other_device = true;
 }
 
-std::uint64_t resident_bytes(const TaskStat& stat) {
-  return stat.pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+std::uint64_t bytes_of_pages(std::uint64_t pages) {
+  return pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
 }
+
+std::uint64_t resident_bytes(const TaskStat& stat) { return bytes_of_pages(stat.pages); }
 
 /// The part of the resident bytes that is backed by files or shared memory, such as mapped weights.
 std::uint64_t mapped_bytes(pid_t pid) {
   constexpr std::size_t kStatmBytesMax = 256;
   const std::string line = read_file(proc_folder(pid) + "/statm", kStatmBytesMax).value_or("");
   const std::vector<std::string_view> pages = split_at(line, ' ');
-  return pages.size() > 2 ? resident_bytes({.pages = leading_number(pages[2])}) : UINT64_MAX;
+  return pages.size() > 2 ? bytes_of_pages(leading_number(pages[2])) : UINT64_MAX;
+}
+
+std::optional<core::Duration> cpu_of_stopped(const std::map<pid_t, TaskStat>& stats) {
+  constexpr std::uint64_t kToolBytesMax = std::uint64_t{16} << 20U;
+  std::uint64_t largest = 0;
+  for (const auto& [pid, stat] : stats) largest = std::max(largest, resident_bytes(stat));
+  std::optional<core::Duration> cpu;
+  for (const auto& [pid, stat] : stats) {
+    if (stat.state == 'T' &&
+        (stat.is_engine || resident_bytes(stat) >= std::min(kToolBytesMax, largest / 4)))
+      cpu = cpu.value_or(core::Duration{0}) + from_ticks(stat.cpu_ticks);
+  }
+  return cpu;
 }
 
 void drop_visitors(std::map<pid_t, TaskStat>& stats, pid_t main) {
@@ -353,9 +317,9 @@ ProcessGroup::ProcessGroup(pid_t main, const std::string& name, core::UnitKind k
 std::optional<double> ProcessGroup::read_contention(const GroupUsage& usage) const {
   // Each thread costs a read, so a large group is skipped while it uses no CPU at all.
   constexpr std::size_t kFewThreads = 64, kThreadsMax = 4096, kSchedstatBytesMax = 128;
-  const bool rests = std::exchange(waits_->cpu, usage.cpu) == usage.cpu;
-  if (rests && waits_->count > kFewThreads) {
-    waits_->threads.skip(usage.at);
+  const bool rests = std::exchange(previous_->cpu, usage.cpu) == usage.cpu;
+  if (rests && previous_->count > kFewThreads) {
+    previous_->threads.skip(usage.at);
     return std::nullopt;
   }
   CoreWait::Threads threads;
@@ -370,8 +334,23 @@ std::optional<double> ProcessGroup::read_contention(const GroupUsage& usage) con
           core::Duration(leading_number(counts[0])), core::Duration(leading_number(counts[1]))};
     }
   }
-  waits_->count = threads.size();
-  return waits_->threads.take(std::move(threads), usage.at);
+  previous_->count = threads.size();
+  return previous_->threads.take(std::move(threads), usage.at);
+}
+
+/// All faults of a thread that has just become busy count, since it was not read before.
+std::uint64_t ProcessGroup::read_faulted_bytes() const {
+  constexpr std::uint64_t kHugePageBytes = std::uint64_t{2} << 20U;
+  auto before = std::exchange(previous_->faults, {});
+  std::uint64_t faults = 0;
+  for (const pid_t id : previous_->threads.busy_threads()) {
+    const auto stat =
+        read_stat(AT_FDCWD, proc_folder(id) + "/task/" + std::to_string(id) + "/stat");
+    if (!stat) continue;
+    previous_->faults[id] = stat->minor_faults;
+    faults += stat->minor_faults - std::min(stat->minor_faults, before[id]);
+  }
+  return faults * kHugePageBytes;
 }
 
 struct ProcessGroup::Members {
@@ -418,26 +397,32 @@ void ProcessGroup::add_container(Members& members, GroupUsage& usage) const {
 
 GroupUsage ProcessGroup::read(bool with_details) const {
   GroupUsage usage;
-  if (with_details) usage.details = GroupUsage::Details{};
+  std::vector<pid_t> living;
   Members found = members();
   if (!is_container_) add_container(found, usage);
   for (const auto& [pid, stat] : found.stats) {
     usage.pids.push_back(pid);
     usage.cpu += from_ticks(stat.cpu_ticks);
     if (pid == main_ || pid == found.container_front) usage.main_cpu += from_ticks(stat.cpu_ticks);
-    usage.disk_reads += stat.major_faults + bytes_read_from_disk(pid);
+    usage.disk_reads += bytes_of_pages(stat.major_faults);
+    add_disk_bytes(pid, usage);
     usage.memory_bytes += resident_bytes(stat);
     usage.mapped_bytes += std::min(mapped_bytes(pid), resident_bytes(stat));
-    usage.stopped = usage.stopped || stat.state == 'T';
     usage.has_engine = usage.has_engine || (stat.is_engine && stat.state != 'Z');
     usage.compiles = usage.compiles || (stat.is_compiler && stat.state != 'Z');
-    if (with_details && (stat.state != 'Z' || stat.threads > 1)) add_details(pid, *usage.details);
+    if (stat.state != 'Z' || stat.threads > 1) living.push_back(pid);
   }
+  usage.stopped_cpu = cpu_of_stopped(found.stats);
   usage.hidden_container = !usage.client.empty() && usage.container_main == 0 && !usage.has_engine;
   // A process that was left out may be the one that works.
-  if (!found.complete || usage.hidden_container) usage.details.reset();
+  usage.is_whole = found.complete && !usage.hidden_container;
+  if (with_details && usage.is_whole) {
+    usage.details = GroupUsage::Details{.devices = previous_->devices.read(living, Loop::now())};
+    for (const pid_t pid : living) add_thread_states(pid, *usage.details);
+  }
   usage.at = Loop::now();
   if (!usage.hidden_container) usage.contention = read_contention(usage);
+  if (usage.contention) usage.faulted_bytes = read_faulted_bytes();
   return usage;
 }
 

@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
-#include "core/model/gpu_use.h"
 #include "core/model/time.h"
 #include "core/model/unit_name.h"
 #include "io/host/core_wait.h"
+#include "io/host/open_devices.h"
 #include "io/host/process_activity.h"
 #include "io/loop/descriptor.h"
 
@@ -56,29 +56,31 @@ struct GroupUsage {
   struct Details {
     bool waits_for_disk = false;  // a thread is in state D
     bool runnable = false;        // one is in state R: it runs, or waits for a core
-    bool nvidia = false;          // a device of NVIDIA's driver is open
-    bool other_device = false;    // one that may compute is open, or the files cannot be read
-    core::GpuUse amd = core::GpuUse::NoGpu;  // of AMD's GPUs that are open; never Unknown
+    OpenDevices devices;
   };
 
   core::Time at;
   std::vector<pid_t> pids;  // sorted
   core::Duration cpu{0};    // with that of reaped children; it falls if a process leaves the group
   core::Duration main_cpu{0};    // the part of the main process
-  std::uint64_t disk_reads = 0;  // a sum that changes with each read from disk and major fault
+  std::uint64_t disk_reads = 0;  // bytes, with a page for each major fault
+  std::uint64_t disk_writes = 0;
   std::uint64_t memory_bytes = 0;
   std::uint64_t mapped_bytes = 0;  // of those: files and shared memory
-  bool stopped = false;     // a process is in state T
+  /// The CPU time of the processes in state T, if any. A shell beside an engine does not count.
+  std::optional<core::Duration> stopped_cpu;
   bool compiles = false;    // a process is a compiler or a build tool
   bool has_engine = false;  // a process is one in which a known inference engine computes
   /// The arguments of a container's client among a unit's processes, such as `docker run`.
   std::vector<std::string> client;
   pid_t container_main = 0;  // of the container that the unit wraps; its processes are included
   bool hidden_container = false;  // there is a client, but neither its container nor an engine
+  bool is_whole = false;          // no process was left out
   std::optional<Details> details;
   std::optional<ProcessActivity> activity;  // added by a caller that needs it
   /// CoreWait's result since the previous reading. Nothing: it was not read.
   std::optional<double> contention;
+  std::uint64_t faulted_bytes = 0;  // as in core::ProcessSample
 };
 
 struct GroupMember {
@@ -121,14 +123,17 @@ class ProcessGroup {
   bool is_container_;
   std::string folder_;  // of the control group; empty: there is none
 
-  /// What read() keeps for `contention`. Copies share it, so only one thread may read them.
-  struct Waits {
+  /// What read() keeps of its previous reading. Copies share it, so only one thread may read them.
+  struct Previous {
     CoreWait threads;
     core::Duration cpu{0};
-    std::size_t count = 0;  // of threads
+    std::size_t count = 0;                  // of threads
+    std::map<pid_t, std::uint64_t> faults;  // of those that were busy
+    DeviceReader devices;
   };
   [[nodiscard]] std::optional<double> read_contention(const GroupUsage& usage) const;
-  std::shared_ptr<Waits> waits_ = std::make_shared<Waits>();
+  [[nodiscard]] std::uint64_t read_faulted_bytes() const;
+  std::shared_ptr<Previous> previous_ = std::make_shared<Previous>();
 };
 
 }  // namespace fettle::io

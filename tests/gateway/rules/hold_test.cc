@@ -150,6 +150,18 @@ TEST(GatewayHardEnd, ComesBesideAPeerThatIsKnownToDifferButNotBesideOneThatIsUnr
   }
 }
 
+TEST(GatewayHardEnd, DoesNotComeAtAServerThatCompiles) {
+  Rig gateway;
+  const Client& client = unsavable(gateway);
+  for (Duration passed{0}; passed < 2 * kStalledAtMost; passed += seconds(1)) {
+    gateway.order(Suspicions{.service = "s", .stalled = {"a"}, .preparing = {"a"}});
+    gateway.pass(seconds(1));
+  }
+  EXPECT_FALSE(client.ended);
+  stall(gateway, {"a"}, seconds(2));
+  EXPECT_TRUE(client.aborted);
+}
+
 TEST(GatewayHardEnd, DoesNotComeWithoutAPeerOrDuringAServersTool) {
   Rig alone({"a"});
   const Client& first = unsavable(alone);

@@ -40,7 +40,10 @@ void Forecasts::delivered(const core::Alert& alert) {
       "does not repair|makes no|restarts no|not restart it|restart w* not help|no node to repair.",
       alert.text);
   const core::Time by = promised_in(alert.text, play_.now());
-  if (by != core::kNever && !forecast.node.empty()) forecast.broken_at = by + kForecastSlack;
+  if (by == core::kNever || forecast.node.empty()) return;
+  // A restart that is under way may have failed again before the next check().
+  const bool is_true = by == play_.now() && nodes_.at(node_index(forecast.node))->is_starting();
+  if (!is_true) forecast.broken_at = by + kForecastSlack;
 }
 
 void Forecasts::restarts(const std::string& node) {

@@ -13,6 +13,7 @@ struct HostSigns {
   core::Duration cpu{0};              // total
   core::Duration core_wait{0};        // total time in which its threads waited for a CPU
   std::uint64_t anonymous_bytes = 0;  // now; each waiting client adds a little
+  std::uint64_t clients = 0;          // that have a request there now
   std::uint64_t disk_bytes = 0;       // total read from disk
   std::uint64_t io_bytes = 0;         // total of downloads and periodic log lines
   core::GpuUse gpu = core::GpuUse::NoGpu;

@@ -325,7 +325,7 @@ bool Node::compiled_lately() const {
 }
 
 bool Node::is_stalled() const {
-  if (web_server_stands()) return true;
+  if (web_server_stands() || compiles_) return true;
   const auto shows = [](const Job& job) {
     return job.link->events != nullptr && job.request().is_plain_stream();
   };

@@ -57,6 +57,7 @@ HostSigns Node::host_signs() const {
   return {.cpu = from_seconds(meters_.cpu.at(now)),
           .core_wait = from_seconds(meters_.core_wait.at(now)),
           .anonymous_bytes = has_process() ? static_cast<std::uint64_t>(memory) : 0,
+          .clients = running_.size() + waiting_.size(),
           .disk_bytes = static_cast<std::uint64_t>(meters_.disk.at(now)),
           .io_bytes = static_cast<std::uint64_t>(meters_.downloaded.at(now) + logged),
           .gpu = gpu_use(),

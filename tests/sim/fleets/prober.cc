@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "core/detect/engine_reading.h"
+#include "core/detect/host_readings.h"
 
 namespace fettle::sim::fleets {
 
@@ -143,52 +144,50 @@ void Prober::look_at_process(const Target& target) {
   finish(target, std::move(sample));
 }
 
+/// The processes are read once a second, however often their probe runs.
 core::Sample Prober::sample_process(const Target& target) {
-  using core::Outcome;
   Probed& known = probed(target);
   const Node& node = *known.node;
-  if (std::exchange(known.life, node.life()) != node.life()) {
-    known.idle.begin_anew();
-    known.start = {};
-    known.preparation = {};
-  }
-  if (node.reads_disk()) known.disk_reads += core::Preparation::kLoadingBytes;
+  core::Sample sample{.outcome = core::Outcome::Pass};
+  sample.host.start.recipe = {.command = 1};
+  sample.readings["age"] = core::Duration(play_.clock.now() - node.started_at());
+  if (play_.now() - known.sampled_at < milliseconds(500)) return sample;
+  const double passed =
+      core::seconds_in(play_.now() - std::exchange(known.sampled_at, play_.now()));
+  const HostSigns before = std::exchange(known.signs, node.host_signs());
+  const HostSigns& signs = known.signs;
   const core::UsersSay users = hooks_.users_say(target.node);
   const core::CanaryHints& hints = known.canary->hints;
-  core::ProcessSample used{
-      .at = play_.now(),
-      .cpu = node.busy_for(),
-      .disk_reads = known.disk_reads,
-      .gpu = core::ProcessSample::Gpu::IdleOrNone,
-      .stopped = node.is_frozen(),
-      .is_engine = true,
-      .port_open = node.listens(),
-      .canary_waits = known.canary->waits(),
-      .canary_responded = Play::time_of(known.canary->responded_at()),
-      .requests_run = users.running > 0,
-      .requests_wait = users.unanswered > 0,
-      .work_reported = hints.has_work || (node.is_frozen() && hints.must_prove)};
-  if (!node.listens() || hints.must_prove) used.io = 0;  // a start shows its work by the CPU alone
-  known.start.take(used);
-  if (known.idle.take(used)) {
-    known.canary->policy.call();
-    times_.hurry(target.node, core::Duration{0}, {play_.now()});
-  }
-  known.preparation.take(used, known.idle.has_work());
-  core::Sample sample{.outcome = Outcome::Pass};
-  if (known.idle.is_hung()) {
-    sample = {.outcome = Outcome::NoProgress,
-              .host = {.text = "its processes are idle", .remedy = core::Remedy::Restart}};
-  }
-  sample.readings = {
-      {core::kWaited, std::chrono::floor<seconds>(known.idle.waited())},
-      {core::kPreparing, known.preparation.explains_waiting()},
-      {core::kHindered, known.preparation.hinders()},
-      {core::kContention,
-       node.has_neighbour() ? known.idle.cores() * (1 - (1 / play_.scenario.severity)) : 0},
-      {"cpu", known.idle.cores()},
-      {"idle", known.idle.idle_for()}};
-  sample.host.start.idle = known.start.is_idle();
+  const bool may_start = !node.listens() || hints.must_prove;
+  const bool has_details = may_start || known.wants_details;
+  const bool allocates = node.compiles() || node.start_works() || node.reads_disk();
+  const double core_wait = core::seconds_in(signs.core_wait - before.core_wait) / passed;
+  sample.processes = {
+      {.at = play_.now(),
+       .has_details = has_details,
+       .cpu = signs.cpu,
+       .stopped_cpu = node.is_frozen() ? std::optional(signs.cpu) : std::nullopt,
+       .disk_reads = signs.disk_bytes,
+       .io = has_details ? std::optional(signs.io_bytes) : std::nullopt,
+       .core_wait = core_wait,
+       .faulted_bytes = allocates ? signs.anonymous_bytes : 0,
+       .loaded_bytes = has_details ? signs.io_bytes - before.io_bytes : 0,
+       .new_clients = has_details ? signs.clients - std::min(signs.clients, before.clients) : 0,
+       .anonymous_bytes = signs.anonymous_bytes,
+       .gpu = signs.gpu,
+       .gpu_neighbour = signs.gpu_neighbour,
+       .is_engine = true,
+       .port_open = node.listens(),
+       .may_start = may_start,
+       .canary_waits = known.canary->waits(),
+       .canary_responded = Play::time_of(known.canary->responded_at()),
+       .requests_run = users.running > 0,
+       .requests_wait = users.unanswered > 0,
+       .served_at = users.activity.served_at,
+       .longest_response = users.activity.longest_response,
+       .work_reported = hints.has_work || (node.is_frozen() && hints.must_prove)}};
+  sample.readings[core::kContention] = core_wait;
+  sample.readings[core::kGpuContended] = signs.gpu_neighbour;
   return sample;
 }
 
@@ -202,6 +201,13 @@ void Prober::finish(const Target& target, core::Sample sample) {
   sample.from = target.spec.from;
   sample.canary = is_canary(target.spec.question()) && target.spec.affects == core::Affects::Down;
   const core::Judgement judgement = judge_.observe(sample, core::Duration{0});
+  if (judgement.read) {
+    sample = *judgement.read;
+    probed(target).wants_details = judgement.needs.details;
+    if (play_.tracing && judgement.opinion)
+      play_.trace("probe", "activity at " + sample.node + ": " +
+                               core::text_reading(sample.readings, "activity"));
+  }
   const bool is_news = std::exchange(probe.last, judgement.counted) != judgement.counted;
   if (play_.tracing && (is_news || sample.canary)) {
     play_.trace("probe", sample.probe + " at " + sample.node + ": " +

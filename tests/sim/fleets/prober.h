@@ -6,11 +6,8 @@
 #include <memory>
 #include <vector>
 
-#include "core/detect/idle_processes.h"
-#include "core/detect/idle_start.h"
 #include "core/detect/judge.h"
 #include "core/detect/look_times.h"
-#include "core/detect/preparation.h"
 #include "tests/sim/fleets/canary.h"
 #include "tests/sim/fleets/progress_probe.h"
 
@@ -45,12 +42,10 @@ class Prober {
     std::unique_ptr<Canary> canary;
     std::unique_ptr<ProgressProbe> progress;
     std::optional<std::uint64_t> running;  // in the newest sample of users' requests
-    std::uint64_t life = 0;
     core::StopJudge stops{Play::time_of({}), kStartPeriod};
-    core::IdleProcesses idle;
-    core::IdleStart start;
-    core::Preparation preparation;
-    std::uint64_t disk_reads = 0;
+    HostSigns signs;  // of the newest sample
+    core::Time sampled_at;
+    bool wants_details = false;
   };
 
   Probed& probed(const Target& target) { return nodes_[node_index(target.node)]; }

@@ -45,7 +45,11 @@ void RepairTimes::check() {
 std::optional<RepairTimes::Limit> RepairTimes::limit_of(const Node& node) const {
   if (node.is_restarting()) return std::nullopt;
   if (!node.has_process()) return limit_of_exit(node);
-  if (node.fault() == Fault::HungStart) return Limit{"a hung start", seconds(60) + kReactsWithin};
+  if (node.fault() == Fault::HungStart) {
+    // A GPU that cannot be read may be working, so such a start keeps its `start_period`.
+    const bool is_read = play_.scenario.host != HostKind::UnreadableLoad;
+    return Limit{"a hung start", (is_read ? seconds(60) : minutes(18)) + kReactsWithin};
+  }
   if (node.fault() == Fault::SpinningStart) return limit_of_spinning_start();
   if (node.stands() && node.has_work()) return limit_of_hang(node);
   return node.fault() == Fault::StaysSlow ? limit_of_slowness(node) : std::nullopt;
@@ -78,7 +82,8 @@ RepairTimes::Limit RepairTimes::limit_of_hang(const Node& node) const {
   const bool shows_step =
       scenario.slots == Slots::AtOnce || (scenario.is_vllm() && !scenario.has_pictures());
   // A hung node's web server still decodes pictures.
-  const bool is_idle = !scenario.spins && !scenario.has_pictures();
+  const bool is_idle =
+      !scenario.spins && !scenario.has_pictures() && scenario.host != HostKind::UnreadableLoad;
   // The time of a busy node counts from when the CPUs are free.
   if (scenario.sees_processes && shows_step && node.only_writes() && !is_idle &&
       !node.has_neighbour())

@@ -80,8 +80,7 @@ void Watcher::watch(core::DirectorWatch watch, Index applied) {
 void Watcher::probed(const core::Sample& sample, core::Outcome counted) {
   if (requests_.probed(sample, counted)) poll_at(play_.now());
   if (sample.skipped) return;
-  if (sample.from == core::From::Turn || sample.from == core::From::Each)
-    outages_.probed(sample, counted);
+  if (sample.from != core::From::Director) outages_.probed(sample, counted);
 }
 
 std::map<std::string, std::string> Watcher::outage_reports() {

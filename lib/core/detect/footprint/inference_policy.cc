@@ -174,7 +174,8 @@ void InferencePolicy::probed(const Question& question, const Sample& sample,
       question.from == From::Each &&
       (judgement.counted == Outcome::Timeout || judgement.counted == Outcome::BadStatus) &&
       !judgement.confirm;
-  if (health_fails || is_death(judgement.counted) || judgement.counted == Outcome::NoProgress)
+  if (health_fails || is_death(judgement.counted) || judgement.counted == Outcome::NoProgress ||
+      judgement.needs.canary)
     call();
   if (is_progress(question) && sample.outcome == Outcome::Pass) read_counters(sample);
 }

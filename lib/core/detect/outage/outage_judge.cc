@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "core/detect/engine_reading.h"
 
 namespace fettle::core {
 namespace {
@@ -94,6 +95,8 @@ OutageJudge::Node* OutageJudge::node_at(const std::string& server) {
 void OutageJudge::probed(const Sample& sample, Outcome counted) {
   const auto node = nodes_.find(sample.node);
   if (node == nodes_.end()) return;
+  if (const auto prepares = reading_in<bool>(sample.readings, kPreparing))
+    node->second.prepares = *prepares;
   if (!sample.canary && sample.from == From::Each)
     return take_health(node->second, sample, counted);
   if (!sample.canary) return take_counters(node->second, sample);
@@ -300,7 +303,9 @@ OutageJudge::Tally OutageJudge::tally(Time now) const {
     if (!node.stands_still(now) || spared) continue;
     const Duration silent_for = now - node.silent_since.value_or(now);
     all.still_for = std::min(all.still_for.value_or(silent_for), silent_for);
-    const bool hung = node.hangs(now, hang_after_);
+    const bool holds_all_up =
+        node.prepares && silent_for >= RecentCount::kWindow && all.served == 0;
+    const bool hung = holds_all_up || node.hangs(now, hang_after_);
     if (hung) all.still += node.waiting;
     if (hung || !node.first || node.first->empty()) all.still += node.given_up.count(now);
     if (canaries_count) all.still += node.late_canaries.count(now);

@@ -84,6 +84,7 @@ class OutageJudge {
     std::int64_t running = 0;
     std::int64_t waiting = 0;     // of these, for the engine and not for their client
     std::optional<bool> stalled;  // at the gateway
+    bool prepares = false;        // by its host: it compiles or loads, and so writes no response
     std::optional<ServerCounts> counts;
     Time used_at;         // by a user, or else first polled
     RecentCount headers;  // responses that began well, where no log says how they ended

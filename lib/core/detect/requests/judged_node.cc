@@ -266,6 +266,7 @@ void JudgedNode::suspect(Suspicions& all, const std::string& server, Time now) c
   if (breaker_.cause() == DivertCause::Failures || canary_fails) all.failing.push_back(server);
   if (now < queue_until_) all.full.push_back(server);
   if (progress_.counters().memory) all.batching.push_back(server);
+  if (silence_.prepares()) all.preparing.push_back(server);
 }
 
 /// If the peers' requests time out too, that may be an overload. Without peers it takes more
@@ -362,6 +363,8 @@ UserActivity JudgedNode::activity() const {
   // Without a peer to move to, a stall of a few seconds is not worth a user's cache.
   activity.is_suspected =
       breaker_.is_open() || has_new_errors || (found_.silence.overdue && !peers_.empty());
+  activity.served_at = progress_.newest().served;
+  activity.longest_response = progress_.longest_response();
   activity.silent_for = in_duration(silence_.for_users().seconds);
   // A picture's bytes may explain hours, but a hang is confirmed in time only with canaries.
   const SilenceTest::Pause& pause = silence_.in_work();

@@ -172,7 +172,10 @@ void Progress::ended(const EndedRequest& request, Time at) {
   if (request.due == TokensDue::FromStart)
     prompts_.first_token(bytes, unread_bytes_, began, began + request.first_token);
   if (!request.streamed || !counters_.memory) prompts_.is_free(at);
-  if (request.ending == Ending::Whole) served(request.streamed, began, request.model, at);
+  if (request.ending == Ending::Whole) {
+    served(request.streamed, began, request.model, at);
+    longest_response_ = std::max(longest_response_, request.took);
+  }
   if (request.ending != Ending::Left || FETTLE_MUTANT(judge_abandoned_is_no_work)) return;
   ++unanswered_.abandoned;
   if (request.overtaken && request.streamed && request.bytes > 0) ++unanswered_.moved_streams;

@@ -74,6 +74,7 @@ class Progress {
   [[nodiscard]] const Waits& waits() const { return waits_; }
   [[nodiscard]] const Unanswered& unanswered() const { return unanswered_; }
   [[nodiscard]] const Newest& newest() const { return newest_; }
+  [[nodiscard]] Duration longest_response() const { return longest_response_; }
   [[nodiscard]] const EngineCounters& counters() const { return counters_; }
   [[nodiscard]] bool counters_stand() const {
     return newest_.read > std::max(newest_.moved, newest_.work);
@@ -125,6 +126,7 @@ class Progress {
   Waits waits_;
   Unanswered unanswered_;
   Newest newest_;
+  Duration longest_response_{0};  // of those that completed
   EngineCounters counters_;
   std::uint64_t batch_bytes_ = 0;  // of the prompts that its slots are reading
   PromptTime prompts_;

@@ -53,7 +53,8 @@ void SilenceTest::count_wait(double seconds, Time until) {
 
 void SilenceTest::probed(const Sample& sample, Outcome counted, const Progress& node) {
   const Time at = sample.at + sample.latency;
-  prepares_ = reading_in<bool>(sample.readings, kPreparing).value_or(prepares_);
+  prepares_ = reading_in<bool>(sample.readings, kPreparing).value_or(prepares_) &&
+              !is_death(sample.outcome);
   if (sample.canary && counted == Outcome::Nothing) rested_at_ = at;
   if (sample.canary && counted == Outcome::Timeout && sample.at > node.newest().work)
     count_wait(seconds_in(sample.latency), at);

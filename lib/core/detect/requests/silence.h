@@ -62,6 +62,7 @@ class SilenceTest {
   [[nodiscard]] const Pause& in_work() const { return work_; }
   /// The pause in what users receive. Counters and canaries do not end it.
   [[nodiscard]] const Pause& for_users() const { return users_; }
+  [[nodiscard]] bool prepares() const { return prepares_; }
 
  private:
   void count_wait(double seconds, Time until);

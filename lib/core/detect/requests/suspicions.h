@@ -8,11 +8,12 @@ namespace fettle::core {
 
 /// Names of servers, sorted.
 struct Suspicions {
-  std::vector<std::string> stalled;   // they show no work where they should. Silence is not enough
-  std::vector<std::string> slow;      // they are judged slow
-  std::vector<std::string> failing;   // their error responses should move to a peer
-  std::vector<std::string> full;      // they have a queue
-  std::vector<std::string> batching;  // their counters show that memory limits them, and no slots
+  std::vector<std::string> stalled;    // they show no work where they should. Silence is not enough
+  std::vector<std::string> slow;       // they are judged slow
+  std::vector<std::string> failing;    // their error responses should move to a peer
+  std::vector<std::string> full;       // they have a queue
+  std::vector<std::string> batching;   // their counters show that memory limits them, and no slots
+  std::vector<std::string> preparing;  // their host sees them compile or load
   friend bool operator==(const Suspicions&, const Suspicions&) = default;
 };
 

@@ -21,6 +21,8 @@ struct UserActivity {
   Duration stands_for{0};     // the node has shown no work, beyond the time of its prompts
   /// A hash of the model that a recent request waits for, unless the node served that one last.
   std::optional<std::uint64_t> next_model;
+  Time served_at;                // a response last grew or completed
+  Duration longest_response{0};  // of those that completed
 };
 
 /// How a node serves its users, by their requests: as the result of a probe.

@@ -4,8 +4,8 @@
 #include <ranges>
 
 #include "base/check.h"
+#include "core/detect/activity/usage_meter.h"
 #include "core/detect/engine_counters.h"
-#include "core/detect/idle_processes.h"
 #include "core/detect/requests/usual.h"
 
 namespace fettle::core {
@@ -54,8 +54,8 @@ void NodeConditions::take_process(const Sample& sample) {
   if (flag(kPreparing)) host.other = HostCause::Loading;
   append_reading(host_, host);
   if (cores && *cores < kRestsBelowCores) rested_at_ = sample.at;
-  works_ = cores >= IdleProcesses::kBusyCores || gpu == "busy" || flag(kPreparing);
-  long_idle_ = reading_in<Duration>(readings, "idle") >= IdleProcesses::kIdleFor;
+  works_ = cores >= UsageMeter::kBusyCores || gpu == "busy" || flag(kPreparing);
+  long_idle_ = reading_in<Duration>(readings, "idle") >= UsageMeter::kIdleFor;
   gpu_shared_ = flag(kGpuShared);
 }
 

@@ -10,6 +10,7 @@
 #include "core/health/observed.h"
 #include "core/health/planned_stops.h"
 #include "core/health/standing.h"
+#include "core/health/starts.h"
 #include "core/repair/limits.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/restart_policy.h"
@@ -98,9 +99,21 @@ std::optional<NextAct> of_held_restart(const State& state, const Run& run) {
 /// The node's start shows no work, and counts as hung before `otherwise`.
 std::optional<NextAct> of_idle_start(const State& state, const NodeState& node, Time otherwise) {
   if (node.start.hangs || node.start.hangs_at >= otherwise) return std::nullopt;
-  return NextAct{What::Wait, node.start.hangs_at,
-                 "Its start shows no work. It counts as hung at " +
-                     time_of(state, node.start.hangs_at) + ", unless that changes."};
+  return NextAct{
+      What::Wait, node.start.hangs_at,
+      std::string(node.start.spins ? "Its start loads nothing more" : "Its start shows no work") +
+          ". It counts as hung at " + time_of(state, node.start.hangs_at) +
+          ", unless that changes."};
+}
+
+/// The node's start has outlasted `start_period`, and has made headway within that time.
+NextAct of_long_start(const State& state, const NodeState& node, Time until) {
+  return of_idle_start(state, node, until)
+      .value_or(NextAct{What::Wait, until,
+                        "Its start takes long, but has gone on loading or downloading. So Fettle "
+                        "waits for it, at most until " +
+                            time_of(state, until) + ".",
+                        "start_period"});
 }
 
 std::string harm_in_words(StartHarm harm) {
@@ -202,7 +215,12 @@ NextAct of_stall(const State& state, const ServiceSpec& service, const std::stri
   Time at = since + patience.length;
   const bool by_timer =
       state.level >= kGateOneStory && std::string_view(patience.key) == "hang_after";
-  if (!counted || at < state.now || by_timer) {
+  // Nodes that fail together are repaired later, and one at a time.
+  const bool with_peers =
+      state.level >= kGateActivity && std::ranges::any_of(service.nodes, [&](const NodeSpec& peer) {
+        return peer.name != name && is_bad(state.nodes.at(peer.name).verdict);
+      });
+  if (!counted || at < state.now || by_timer || with_peers) {
     patience = {hang_after_of(service), "hang_after"};
     const Time from = state.level >= kGateOneStory ? std::max(since, node.stalled_at) : since;
     at = node.hung_at != kNever ? node.hung_at : from + patience.length;
@@ -220,7 +238,8 @@ NextAct of_stall(const State& state, const ServiceSpec& service, const std::stri
       why_not || service.observes
           ? "It counts as hung by " + time + ", unless it makes progress. Then restart it by hand."
           : "Fettle restarts it by " + time + ", unless it makes progress.";
-  if (is_preparing(state, service, node)) text = "It is compiling or loading. " + text;
+  if (is_working(state, service, node) && count_finding(node, kProcess, &Findings::preparing) > 0)
+    text = "It is compiling or loading. " + text;
   return {What::Wait, at, std::move(text), patience.key, !why_not && !service.observes};
 }
 
@@ -268,6 +287,8 @@ NextAct of_intent(const State& state, const std::string& name, const Intent& rep
   const std::string then = does + " at " + time_of(state, hold.until);
   switch (hold.rule) {
     case Rule::Busy:
+      if (hold.until == start_outlasts_until(state, node))
+        return of_long_start(state, node, hold.until);
       return {What::Repair, hold.until, then + ", unless it makes progress.",
               patience_with(state, *find_service(state.spec, node.service), node).key};
     case Rule::LastAnswers:

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "core/health/hangs.h"
+#include "core/health/host_reports.h"
 #include "core/health/serving.h"
 #include "core/health/standing.h"
 #include "core/health/starts.h"
@@ -77,8 +78,8 @@ std::optional<Hold> retry_hold(const State& state, const Incident& incident) {
                 to_string(pause),
             std::max(own.newest, own.failed) + pause};
   const Time loaded = loads_until(state, incident);
-  const bool may_load =
-      node.cause_of.from == From::Each && !own.exited && !node.start.hangs && !has_no_process(node);
+  const bool may_load = node.cause_of.from == From::Each && !own.exited && !node.start.hangs &&
+                        !has_no_process(node) && !has_served_since(node, own.newest);
   if (may_load && loaded > hold.until)
     hold = {Rule::BackOff, incident.node + " may still be loading", loaded};
   return hold.until > state.now ? std::optional(hold) : std::nullopt;
@@ -112,9 +113,23 @@ std::optional<Hold> pause_hold(const State& state, const std::string& name) {
   if (!may_only_pause(state, service, node) || is_hung(state, service, name)) return std::nullopt;
   if (node.cause == Outcome::BadStatus && witness_of(state, name).answers)
     return Hold{Rule::Busy, name + " returns 503 at its health path, but serves its users"};
-  const Time until = node.unfit_since + patience_with(state, service, node).length;
+  Time until = node.unfit_since + patience_with(state, service, node).length;
+  if (state.level >= kGateActivity && is_working(state, service, node)) {
+    // Its host counts from its last progress, which may be later than its verdict.
+    const Duration length = hang_after_of(service);
+    if (until <= state.now) until = until + length * (1 + (state.now - until) / length);
+  }
   if (until <= state.now || FETTLE_MUTANT(core_pause_is_a_hang)) return std::nullopt;
   return Hold{Rule::Busy, name + " may be compiling kernels or loading a model", until};
+}
+
+std::optional<Hold> start_hold(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  if (node.start.served && node.start.settles_at > state.now && node.cause_of.from == From::Each)
+    return Hold{Rule::Busy, name + " has just begun to serve", node.start.settles_at};
+  const Time until = start_outlasts_until(state, node);
+  if (until <= state.now) return std::nullopt;
+  return Hold{Rule::Busy, "the start of " + name + " has gone on loading or downloading", until};
 }
 
 }  // namespace
@@ -147,8 +162,12 @@ PlaybookSpec own_restart_playbook(const State& state, const std::string& name) {
   if (!is_hung(state, service, name) && !may_only_pause(state, service, node) &&
       standing_of(node) != Standing::Silent)
     return playbook;
+  // The order to stop wakes a stopped process, which would first finish responses that nobody
+  // reads.
+  const bool stopped = activity_of(state, node).is == Activity::Stopped;
+  const Duration grace = stopped ? std::chrono::seconds(2) : kHungKilledAfter;
   for (StepSpec& step : playbook.steps) {
-    if (step.declared.means.does == Does::Restart) step.input["kill_after"] = kHungKilledAfter;
+    if (step.declared.means.does == Does::Restart) step.input["kill_after"] = grace;
   }
   return playbook;
 }
@@ -157,8 +176,8 @@ std::vector<Hold> own_restart_holds(const State& state, const std::string& name)
   const NodeState& node = state.nodes.at(name);
   std::vector<Hold> holds;
   if (state.level < kGateNoDeadEnd || node.halted) return holds;
-  for (auto hold :
-       {pause_hold(state, name), back_off_hold(state, state.incidents.at(node.incident.value()))}) {
+  for (auto hold : {pause_hold(state, name), start_hold(state, name),
+                    back_off_hold(state, state.incidents.at(node.incident.value()))}) {
     if (hold) holds.push_back(*std::move(hold));
   }
   return holds;

@@ -46,16 +46,19 @@ class Steps : public ::testing::Test {
       sample.step.model = model;
       sample.step.may_prepare = may_prepare(sample.step, users, multimodal, 1);
       if (readable) progress = signals.outcome("chat", kProgress, sample, Outcome::Pass);
-      sample.readings = host;
+      host.at = now;
+      host.cpu += seconds(1);
+      sample.processes = {host};
       sample.host.life = life;
-      if (signals.processes(sample)) return second;
+      signals.processes(sample);
+      if (sample.outcome == Outcome::NoProgress) return second;
     }
     return kNot;
   }
 
   std::optional<Slot> slot = Slot{.read = 0};
   Values metrics;
-  Values host{{kHindered, false}};
+  ProcessSample host{.gpu = GpuUse::NoGpu, .is_engine = true, .port_open = true};
   UsersSay users;
   std::uint64_t life = 1, model = 0;
   bool silent = false, readable = true, multimodal = false;
@@ -127,19 +130,20 @@ TEST_F(Steps, IdleSlotsConfirmNothingWhileACanaryWaitsForALoad) {
   EXPECT_EQ(progress, Outcome::Nothing);
 }
 
-TEST_F(Steps, TheHostMustSeeThatNothingHindersTheEngine) {
+TEST_F(Steps, TheHostMustSeeTheEngine) {
   slot = kWriting;
-  for (const Values& seen :
-       {Values{}, Values{{kHindered, true}}, Values{{kHindered, false}, {kContention, 0.5}},
-        Values{{kHindered, false}, {kGpuContended, true}}}) {
-    ++slot->task;
-    host = seen;
-    EXPECT_EQ(hung_within(300), kNot);
-  }
+  host.is_whole = false;
+  EXPECT_EQ(hung_within(300), kNot);
+}
+
+TEST_F(Steps, ACompilationThatHasEndedIsNoLongStep) {
+  slot = kWriting;
+  host.compiles = true;
+  EXPECT_EQ(hung_within(300), kNot);
+  host.compiles = false;
+  hung_within(1);
   ++slot->task;
-  hung_within(4);
-  host = {{kHindered, false}};
-  EXPECT_EQ(hung_within(100), 39) << "a short cause only delays it";
+  EXPECT_EQ(hung_within(100), 40);
 }
 
 TEST_F(Steps, OldReadingsConfirmNothing) {

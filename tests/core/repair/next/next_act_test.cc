@@ -62,6 +62,16 @@ class Site : public ToldStory {
           .findings = {.preparing = does}});
     live(Duration{0});
   }
+  /// m2 sees this of a process that has served.
+  void shows_activity(Activity is, bool works, std::uint64_t life = 1) {
+    says("m2", "a",
+         {.question = kProcess,
+          .grade = Verdict::Healthy,
+          .outcome = Outcome::Pass,
+          .findings = {.activity = {.is = is, .works = works}},
+          .host = {.life = life, .start = {.served = true}}});
+    live(Duration{0});
+  }
   void reports(const std::string& name, ServerView view) {
     if (engine.state().spec.services.front().traffic.kind.empty()) return;
     view.idle = view.pending == Pending::None && node(name).admin != Admin::InService;
@@ -193,6 +203,39 @@ TEST(RestartPolicy, ALongestPrefillInTheSpecWinsOverACompilation) {
   site.stalls("a");
   site.freezes("a");
   EXPECT_EQ(site.restarts(), 1U);
+}
+
+TEST(WorkingNode, AFailingHealthPathRestartsItOnlyOnceItsHostSeesNoWork) {
+  for (const Outcome outcome : {Outcome::Timeout, Outcome::BadStatus}) {
+    Site site({"a"}, [](ServiceSpec& service) {
+      service.probes.at(1).options = {{"longest_prefill", Duration(minutes(5))},
+                                      {"by_steps", true}};
+    });
+    site.shows_activity(Activity::Preparing, true);
+    site.finds("a", kHealth, Verdict::Down, outcome,
+               {.unavailable = true, .has_served = true, .accepted = true});
+    site.reports("a", {.pending = Pending::None});
+    site.freezes("a");
+    site.live(minutes(9));
+    site.shows_activity(Activity::Progress, true);
+    site.live(hours(1));
+    EXPECT_EQ(site.node("a").verdict, Verdict::Degraded);
+    EXPECT_EQ(site.restarts(), 0U);
+    site.shows_activity(Activity::Idle, false);
+    EXPECT_EQ(site.restarts(), 1U);
+  }
+}
+
+TEST(WorkingNode, AHangAfterTheFirstServedRequestIsNoStart) {
+  Site site({"a"}, [](ServiceSpec& service) { service.probes[0].start_period = minutes(15); });
+  site.live(minutes(20));
+  site.shows_activity(Activity::None, false);
+  site.dies("a");
+  ASSERT_EQ(site.restarts(), 1U);
+  site.shows_activity(Activity::None, false, 2);
+  site.finds("a", kHealth, Verdict::Down, Outcome::BadStatus, {.unavailable = true});
+  site.freezes("a");
+  EXPECT_EQ(site.until_restart(), minutes(1));
 }
 
 TEST(RestartPolicy, Status503OfAProcessThatHasServedIsNoLoading) {

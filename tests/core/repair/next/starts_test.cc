@@ -288,6 +288,70 @@ TEST(HungStart, WorkThatResumesKeepsTheStartPeriod) {
   EXPECT_EQ(host.restarts(), 2U);
 }
 
+/// Crashes node `a`, whose process was first seen to serve at this age.
+void crash_after_good_start(Host& host, Duration age) {
+  host.start.recipe = {.command = 1, .arguments = 2};
+  host.start.served = true;
+  host.start.took = age;
+  host.reports();
+  host.start.served = false;
+  host.crashes();
+}
+
+/// The seconds for which a new process spins until it is restarted, up to 14 minutes.
+int spin_until_restart(Host& host) {
+  host.start.spun = {};
+  host.spawns();
+  for (const std::size_t before = host.restarts();
+       host.restarts() == before && host.start.spun < minutes(14);) {
+    host.waits(seconds(20));
+    host.start.spun += seconds(20);
+    host.reports();
+  }
+  return static_cast<int>(host.start.spun / seconds(1));
+}
+
+TEST(SpinningStart, ItGetsThreeMinutesOrTwoGoodStartsAndThenThePatienceDoubles) {
+  for (const auto [good, limit] : {std::pair(10, 180), std::pair(150, 300)}) {
+    Host host(slow_starters({"a"}));
+    crash_after_good_start(host, seconds(good));
+    EXPECT_EQ(spin_until_restart(host), limit);
+    EXPECT_TRUE(host.node("a").reason.starts_with("its start loaded nothing more"));
+    EXPECT_EQ(spin_until_restart(host), 2 * limit);
+  }
+}
+
+TEST(SpinningStart, ItNeedsAGoodStartOfTheSameProgramFlagsAndModel) {
+  Host changed(slow_starters({"a"}));
+  crash_after_good_start(changed, seconds(10));
+  ++changed.start.recipe.arguments;
+  EXPECT_EQ(spin_until_restart(changed), 14 * 60);
+  Host adopted(slow_starters({"a"}));
+  crash_after_good_start(adopted, hours(5));
+  EXPECT_EQ(spin_until_restart(adopted), 14 * 60);
+}
+
+TEST(LongStart, ADownloadOutlastsOnlyTheDefaultStartPeriodAndIsAlerted) {
+  for (const int period : {15, 20}) {
+    Spec spec = slow_starters({"a"});
+    spec.services[0].probes[0].start_period = minutes(period);
+    Host host(spec);
+    host.crashes();
+    host.start.advances = true;
+    host.spawns();
+    host.waits(minutes(period + 1));
+    host.restart_ends("a", {TaskState::Failed, "it accepts no connection yet", {}});
+    host.waits(minutes(10));
+    ASSERT_EQ(host.restarts(), period == 15 ? 1U : 2U);
+    if (period != 15) continue;
+    EXPECT_EQ(host.alerts_with("has gone on loading or downloading"), 1)
+        << testing::PrintToString(host.heard);
+    host.start.advances = false;
+    host.reports();
+    EXPECT_EQ(host.until_restart(), 15 * 60);
+  }
+}
+
 TEST(HungStart, AnIdleWrapperOrAnIdleNodeThatServesIsNone) {
   Host wrapped(slow_starters({"a"}), Sight::None);
   wrapped.crashes();

@@ -1,0 +1,67 @@
+// ActivityReport: what a node's processes do while its work waits, as its own host reads it
+// (detect/activity/node_activity.h). It is part of an opinion, so it holds no live numbers.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "core/model/hang_limits.h"
+
+namespace fettle::core {
+
+/// Opinions store both enums, so append only.
+enum class Activity : std::uint8_t {
+  None,  // no work has waited long enough to matter
+  Progress,
+  Preparing,  // it compiles, loads or downloads
+  Computing,  // it is busy in a way that a compilation without further signs shows too
+  Spinning,
+  Idle,
+  Stopped  // by a signal
+};
+constexpr Activity enum_last(Activity /*any*/) { return Activity::Stopped; }
+
+enum class ActivitySign : std::uint8_t {
+  MemoryGrew,
+  DataMoved,
+  Compiler,
+  CpuWorks,
+  CpuRests,
+  GpuWorks,
+  GpuRests,
+  GpuUnreadable,
+  GpuUnattributed,
+  GpuNeighbour,
+  CpuNeighbour,
+  StoodBefore
+};
+constexpr ActivitySign enum_last(ActivitySign /*any*/) { return ActivitySign::StoodBefore; }
+
+struct ActivityReport {
+  Activity is = Activity::None;
+  std::set<ActivitySign> signs;
+  /// The node works and is within its limit, so no observer's shorter limit confirms a hang.
+  bool works = false;
+  /// When the host confirms a hang. With Activity::None, that of a spin which began now. Nothing:
+  /// the host cannot time it, so the observers' limits apply.
+  std::optional<AppliedLimit> limit;
+  friend bool operator==(const ActivityReport&, const ActivityReport&) = default;
+};
+
+template <typename Archive>
+void fields(Archive& archive, ActivityReport& report) {
+  archive(report.is, report.signs, report.works, report.limit);
+}
+
+std::string_view to_string(Activity activity);
+/// A clause, such as `its GPU rests`.
+std::string_view to_string(ActivitySign sign);
+/// `its CPU works, its GPU rests`.
+std::string signs_in_words(const ActivityReport& report);
+/// `computing: its CPU works, its GPU rests`.
+std::string to_string(const ActivityReport& report);
+
+}  // namespace fettle::core

@@ -1,0 +1,438 @@
+// What a node's host reads from its processes: when they hang, and when they work.
+#include <gtest/gtest.h>
+
+#include <functional>
+
+#include "core/detect/activity/node_activity.h"
+#include "core/detect/engine_reading.h"
+#include "core/detect/host_readings.h"
+
+namespace fettle::core::activity_test {
+
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+using std::chrono::seconds;
+using Each = std::function<void(ProcessSample&, int second)>;
+
+constexpr std::uint64_t kMiB = 1U << 20U;
+constexpr Duration kBusy = milliseconds(900);
+
+/// An engine that has served, and is sampled once a second.
+struct Engine {
+  explicit Engine(Duration cpu_at_first = kBusy) {
+    now.requests_run = true;
+    run(3, cpu_at_first);
+    now.requests_run = false;
+  }
+
+  /// After how many seconds is_hung() first changed; 0: it did not.
+  int run(int length, Duration cpu = milliseconds(1), const Each& each = nullptr) {
+    const bool before = is_hung();
+    int changed = 0;
+    for (int second = 1; second <= length; ++second) {
+      now.at = now.at + seconds(1);
+      now.cpu += cpu;
+      if (each) each(now, second);
+      counters.read_before = std::exchange(counters.read_at, now.at);
+      sample = {.outcome = Outcome::Pass, .at = now.at, .host = {.life = life}, .processes = {now}};
+      needs = rule.read(sample, counters);
+      if (needs.canary) ++canaries;
+      if (changed == 0 && is_hung() != before) changed = second;
+    }
+    return changed;
+  }
+  /// Its counters stop in a response, on this GPU.
+  Engine& stands(GpuUse gpu = GpuUse::NoGpu) {
+    now.gpu = gpu;
+    counters = {.exist = true,
+                .are_fresh = true,
+                .read_at = now.at,
+                .still_since = now.at,
+                .has_work = true,
+                .limit = {HangLimit::Steps, seconds(40)},
+                .knows_steps = true};
+    return *this;
+  }
+  void restart() {
+    ++life;
+    counters = {};
+    run(1);
+  }
+  void health(Outcome outcome) {
+    rule.probed({FaultClass::Service, From::Each},
+                {.probe = "live", .at = now.at, .readings = {{"status", 503.0}}}, outcome);
+  }
+  /// For how many more seconds the report says that it works, up to 20 minutes.
+  int works_for(Duration cpu, const Each& each = nullptr) {
+    int second = 0;
+    for (run(1, cpu, each); second < 1200 && rule.report().works; run(1, cpu, each)) ++second;
+    return second;
+  }
+  [[nodiscard]] bool is_hung() const { return sample.outcome == Outcome::NoProgress; }
+  template <typename Type>
+  [[nodiscard]] Type reading(const char* name) const {
+    return std::get<Type>(sample.readings.at(name));
+  }
+
+  NodeActivity rule;
+  ProcessSample now{
+      .at = Time{} + seconds(1000), .has_details = true, .gpu = GpuUse::NoGpu, .port_open = true};
+  CounterFacts counters;
+  Sample sample;
+  ActivityNeeds needs;
+  std::uint64_t life = 1;
+  int canaries = 0;
+};
+
+void grows(ProcessSample& one, int /*second*/) { one.anonymous_bytes += kMiB; }
+
+TEST(IdleNode, TwentySecondsOfIdlenessWithWorkProveAHang) {
+  Engine engine;
+  EXPECT_DOUBLE_EQ(engine.reading<double>("cpu"), 0.9);
+  engine.now.canary_waits = true;
+  EXPECT_EQ(engine.run(60), 20);
+  EXPECT_EQ(engine.reading<Duration>("idle"), seconds(60));
+  EXPECT_EQ(engine.run(60, milliseconds(8)), 0) << "more probes do not end it";
+  EXPECT_EQ(engine.run(5, milliseconds(900)), 1);
+}
+
+TEST(IdleNode, ARestBeforeTheWorkDoesNotMakeASlowEngineIdle) {
+  for (const int cpu_ms : {4, 10}) {
+    Engine engine;
+    engine.run(60, Duration{0});
+    engine.now.canary_waits = true;
+    EXPECT_EQ(engine.run(60, milliseconds(cpu_ms)), cpu_ms == 4 ? 11 : 0);
+  }
+}
+
+TEST(IdleNode, ANewProcessOfAUnitThatHasComputedNeedNotShowThatAgain) {
+  Engine engine;
+  ++engine.life;
+  engine.now.canary_waits = true;
+  engine.now.port_open = false;
+  EXPECT_EQ(engine.run(60), 0) << "it starts";
+  engine.now.port_open = true;
+  EXPECT_EQ(engine.run(60), 1);
+}
+
+TEST(IdleNode, OnlyAFrontProcessThatServesProbesIsNotBusy) {
+  const auto hangs = [](bool by_front, bool runnable) {
+    Engine engine;
+    engine.now.canary_waits = true;
+    engine.now.runnable = runnable;
+    for (int second = 0; second < 60; ++second) {
+      if (by_front) engine.now.front_cpu += milliseconds(30);
+      engine.run(1, milliseconds(30));
+    }
+    return engine.is_hung();
+  };
+  EXPECT_TRUE(hangs(true, false));
+  EXPECT_FALSE(hangs(false, false)) << "a slow engine";
+  EXPECT_FALSE(hangs(true, true)) << "it waits for a core";
+}
+
+TEST(IdleNode, TheWorkMustLastTenSecondsWithoutABreak) {
+  Engine engine;
+  EXPECT_EQ(engine.run(100), 0);
+  EXPECT_FALSE(engine.needs.details);
+  for (int round = 0; round < 3; ++round) {
+    engine.now.requests_wait = true;
+    EXPECT_EQ(engine.run(9), 0);
+    EXPECT_TRUE(engine.needs.details);
+    engine.now.requests_wait = false;
+    EXPECT_EQ(engine.run(1), 0);
+  }
+  engine.now.requests_wait = true;
+  EXPECT_EQ(engine.run(20), 11);
+  engine.now.requests_wait = false;
+  EXPECT_EQ(engine.run(60), 30);
+}
+
+TEST(IdleNode, AnyUseOrAnyDoubtIsNoProof) {
+  using Change = void (*)(ProcessSample&);
+  const std::vector<Change> changes{[](ProcessSample& s) { s.cpu += milliseconds(9); },
+                                    [](ProcessSample& s) { s.cpu -= milliseconds(9); },
+                                    [](ProcessSample& s) { s.gpu = GpuUse::Busy; },
+                                    [](ProcessSample& s) { s.gpu = GpuUse::Unknown; },
+                                    [](ProcessSample& s) { s.gpu = GpuUse::Unattributed; },
+                                    [](ProcessSample& s) { s.has_details = false; },
+                                    [](ProcessSample& s) { s.is_whole = false; },
+                                    [](ProcessSample& s) { s.served_at = s.at; },
+                                    [](ProcessSample& s) { ++s.disk_reads; },
+                                    [](ProcessSample& s) { s.waits_for_disk = true; },
+                                    [](ProcessSample& s) { s.at = s.at + seconds(30); },
+                                    [](ProcessSample& s) { s.canary_responded = s.at; }};
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    Engine engine;
+    engine.now.canary_waits = true;
+    for (int second = 0; second < 100; ++second) {
+      changes[i](engine.now);
+      ASSERT_EQ(engine.run(1), 0) << i;
+    }
+  }
+}
+
+TEST(IdleNode, AWrapperProvesNothingUnlessAProcessIsStopped) {
+  Engine wrapper(milliseconds(0));
+  wrapper.now.port_open = false;
+  wrapper.run(1);
+  wrapper.run(5, milliseconds(900));  // busy only while it starts
+  wrapper.now.port_open = wrapper.now.canary_waits = true;
+  wrapper.run(1, milliseconds(900));
+  EXPECT_EQ(wrapper.run(300), 0);
+  wrapper.now.stopped_cpu = seconds(1);
+  EXPECT_EQ(wrapper.run(5), 1);
+}
+
+TEST(IdleNode, AKnownEngineNeedNotHaveBeenSeenBusy) {
+  for (const bool is_engine : {false, true}) {
+    Engine small(milliseconds(20));
+    small.now.is_engine = is_engine;
+    small.run(60, milliseconds(20));
+    small.now.canary_waits = true;
+    small.run(25, milliseconds(7));  // twice what llama.cpp takes for the probes
+    EXPECT_EQ(small.is_hung(), is_engine);
+    EXPECT_EQ(small.reading<Duration>(kWaited), seconds(24));
+  }
+}
+
+TEST(IdleNode, AStartUpBehindAnOpenPortDoesNotShowThatTheyCompute) {
+  Engine proxy(milliseconds(900));
+  proxy.rule = {};
+  proxy.run(10, milliseconds(900));
+  proxy.now.canary_waits = true;
+  EXPECT_EQ(proxy.run(300), 0);
+  proxy.run(2, milliseconds(900));
+  EXPECT_EQ(proxy.run(60), 20);
+}
+
+TEST(IdleNode, ACanaryTestsWhetherARunningRequestOnlyWaitsForItsClient) {
+  Engine engine;
+  engine.now.requests_run = engine.now.requests_wait = engine.now.work_reported = true;
+  EXPECT_EQ(engine.run(6), 0);
+  EXPECT_EQ(engine.canaries, 1);
+  engine.now.canary_responded = engine.now.at;
+  EXPECT_EQ(engine.run(300), 0);
+  EXPECT_EQ(engine.canaries, 11);
+}
+
+TEST(IdleNode, AReportFromBeforeTheIdlenessMayBeAboutAResponseThatIsOver) {
+  Engine old;
+  old.now.work_reported = true;
+  old.run(60, milliseconds(900));
+  EXPECT_EQ(old.run(200), 100);
+
+  Engine fresh;
+  fresh.run(5);
+  fresh.now.work_reported = true;
+  EXPECT_EQ(fresh.run(60), 15);
+}
+
+TEST(IdleNode, WithoutACanaryOrCountersItMayWaitForARemoteService) {
+  for (const auto [longest, limit] : {std::pair(1, 121), std::pair(60, 301)}) {
+    Engine engine;
+    engine.rule.watch({.hangs = {.has_canary = false}});
+    engine.now.requests_wait = true;
+    engine.now.longest_response = seconds(longest);
+    EXPECT_EQ(engine.run(600), limit);
+  }
+}
+
+TEST(IdleNode, AnUnreadableGpuAndASilentHealthPathTakeTwoMinutes) {
+  Engine engine;
+  engine.now.gpu = GpuUse::Unknown;
+  engine.health(Outcome::Timeout);
+  EXPECT_EQ(engine.run(600), 120);
+}
+
+TEST(StoppedNode, NoGpuOrNeighbourStretchesItsLimit) {
+  for (const GpuUse gpu : {GpuUse::Busy, GpuUse::Unknown, GpuUse::Unattributed}) {
+    Engine engine;
+    engine.now.gpu = gpu;
+    engine.now.gpu_neighbour = engine.now.requests_run = true;
+    engine.now.core_wait = 3;
+    engine.now.stopped_cpu = seconds(1);
+    EXPECT_EQ(engine.run(60, kBusy, grows), 21) << "its other ranks spin";
+  }
+}
+
+TEST(StoppedNode, AStoppedHelperBesideAnEngineThatGoesOnIsNone) {
+  Engine engine;
+  engine.now.stopped_cpu = seconds(1);
+  engine.now.requests_run = true;
+  engine.run(10, kBusy, [](auto& one, int) { one.served_at = one.at; });
+  EXPECT_EQ(engine.run(300, kBusy), 0) << "a long prompt";
+}
+
+TEST(StoppedNode, OneThatSignalsOnlyThrottleIsNone) {
+  Engine engine;
+  engine.now.canary_waits = true;
+  EXPECT_EQ(engine.run(300, milliseconds(100), [](auto& one, int) { one.stopped_cpu = one.cpu; }),
+            0);
+}
+
+TEST(BusyNode, ItsGpuChoosesTheLimit) {
+  EXPECT_EQ(Engine().stands().run(700, kBusy), 40);
+  EXPECT_EQ(Engine().stands(GpuUse::Busy).run(700, kBusy), 40);
+  EXPECT_EQ(Engine().stands(GpuUse::Unattributed).run(700, kBusy), 100);
+  EXPECT_EQ(Engine().stands(GpuUse::Idle).run(700, kBusy), 120);
+  EXPECT_EQ(Engine().stands(GpuUse::Unknown).run(700, kBusy), 120);
+  Engine shared;
+  shared.now.gpu_neighbour = true;
+  EXPECT_EQ(shared.stands(GpuUse::Busy).run(700, kBusy), 100);
+  EXPECT_EQ(to_string(shared.rule.report()),
+            "spinning: its CPU works, its GPU works, a neighbour uses its GPU");
+  EXPECT_EQ(shared.reading<std::string>(kSpinLimit), "100s, because a neighbour uses its GPU");
+}
+
+TEST(BusyNode, TheStepAfterACompilationHasWhatIsLeft) {
+  Engine engine;
+  EXPECT_EQ(engine.stands(GpuUse::Idle).run(60, kBusy), 0);
+  engine.now.gpu = GpuUse::Busy;
+  EXPECT_EQ(engine.run(100, kBusy), 20);
+}
+
+TEST(BusyNode, WaitsForACpuSlowTheClockButNeverStopIt) {
+  const auto waits = [](double share, int until, GpuUse gpu = GpuUse::NoGpu) {
+    return Engine().stands(gpu).run(700, milliseconds(100), [=](auto& one, int second) {
+      one.core_wait = second <= until ? share : 0;
+    });
+  };
+  EXPECT_EQ(waits(0.5, 700), 80);
+  EXPECT_EQ(waits(5, 100), 130);
+  EXPECT_EQ(waits(5, 700), 400);
+  EXPECT_EQ(waits(5, 700, GpuUse::Idle), 600) << "`hang_after`";
+}
+
+TEST(BusyNode, ItsLimitDoublesThreeTimesAtTheSameWork) {
+  Engine engine;
+  for (const int limit : {40, 80, 160, 320, 320}) {
+    EXPECT_EQ(engine.stands().run(400, kBusy), limit);
+    engine.restart();
+  }
+  engine.stands().counters.reads_prompt = true;
+  EXPECT_EQ(engine.run(400, kBusy), 40) << "other work";
+  engine.restart();
+  engine.run(610, kBusy, [](auto& one, int) { one.served_at = one.at; });
+  engine.stands().counters.reads_prompt = true;
+  EXPECT_EQ(engine.run(400, kBusy), 40) << "it has served for long";
+}
+
+TEST(PreparingNode, EachSignAloneEarnsHangAfter) {
+  const std::map<std::string, Each> signs{
+      {"growth", grows},
+      {"a compiler", [](auto& one, int) { one.compiles = true; }},
+      {"reads", [](auto& one, int) { one.disk_reads += kMiB; }},
+      {"writes", [](auto& one, int) { one.disk_writes += kMiB; }},
+      {"cached weights", [](auto& one, int) { one.mapped_bytes += kMiB; }},
+      {"a download", [](auto& one, int) { one.loaded_bytes = kMiB / 4; }}};
+  for (const auto& [name, sign] : signs) {
+    Engine engine;
+    EXPECT_EQ(engine.stands().run(100, kBusy, sign), 0) << name;
+    EXPECT_TRUE(engine.reading<bool>(kPreparing)) << name;
+    EXPECT_EQ(engine.run(600, kBusy, sign), 500) << name;
+  }
+}
+
+TEST(PreparingNode, LogLinesAndWaitingClientsAreNoSign) {
+  const auto piles_up = [](auto& one, int second) {
+    one.disk_writes += 4096;
+    one.new_clients = 5;
+    one.client_bytes = second % 5 == 0 ? 100'000 : 1000;
+    one.anonymous_bytes += second % 5 == 1 && second > 1 ? 12 * kMiB : kMiB;  // a decoded picture
+  };
+  EXPECT_EQ(Engine().stands().run(100, kBusy, piles_up), 40);
+}
+
+/// Mesa took 81 MiB in the first second of a large shader, and then next to nothing for a minute.
+TEST(PreparingNode, ABurstJustBeforeTheStandstillCountsUnlessTheGpuOrATokenRefutesIt) {
+  const auto after_burst = [](GpuUse gpu, bool token_follows) {
+    Engine engine;
+    engine.run(1, kBusy,
+               [](auto& one, int) { one.anonymous_bytes = one.faulted_bytes = 81 * kMiB; });
+    engine.now.faulted_bytes = 0;
+    engine.run(1, kBusy, [=](auto& one, int) { one.served_at = token_follows ? one.at : Time{}; });
+    engine.stands(gpu).counters.read_at = engine.now.at - seconds(5);
+    return engine.run(700, kBusy);
+  };
+  EXPECT_EQ(after_burst(GpuUse::NoGpu, false), 281);
+  EXPECT_EQ(after_burst(GpuUse::Busy, false), 43);
+  EXPECT_EQ(after_burst(GpuUse::NoGpu, true), 40);
+}
+
+TEST(FailingHealthPath, OnlyWorkOutweighsIt) {
+  const auto works_for = [](Outcome health, Duration cpu, const Each& each = nullptr) {
+    Engine engine;
+    engine.now.served_at = engine.now.at;
+    engine.run(1, kBusy);
+    engine.health(health);
+    return engine.works_for(cpu, each);
+  };
+  EXPECT_EQ(works_for(Outcome::Timeout, milliseconds(160)), 598) << "a job";
+  EXPECT_EQ(works_for(Outcome::Timeout, milliseconds(1)), 0);
+  EXPECT_EQ(works_for(Outcome::BadStatus, kBusy), 9);
+  EXPECT_EQ(works_for(Outcome::BadStatus, kBusy, grows), 598);
+  EXPECT_EQ(works_for(Outcome::BadStatus, kBusy, [](auto& one, int) { one.served_at = one.at; }),
+            1200);
+}
+
+TEST(FailingHealthPath, TheObserversGetTimeToSeeThatAJobHasEnded) {
+  Engine engine;
+  engine.health(Outcome::Timeout);
+  engine.run(70, kBusy);
+  engine.health(Outcome::Pass);
+  EXPECT_EQ(engine.works_for(milliseconds(1)), 29);
+}
+
+/// The report of a start after so many seconds.
+StartReport start_after(int length, const Each& each) {
+  Engine engine;
+  ++engine.life;
+  engine.now = {
+      .at = engine.now.at, .has_details = true, .io = 0, .gpu = GpuUse::NoGpu, .may_start = true};
+  engine.run(length + 1, Duration{0}, each);
+  return engine.sample.host.start;
+}
+
+TEST(StartActivity, ItIsIdleAMinuteAfterItsLastWork) {
+  const auto logs = [](auto& one, int at) { one.io = std::min(at, 101); };
+  EXPECT_FALSE(start_after(159, logs).idle);
+  EXPECT_TRUE(start_after(160, logs).idle);
+  EXPECT_TRUE(start_after(60, [](auto& one, int) { one.cpu += milliseconds(1); }).idle) << "timers";
+  const auto responds = [](auto& one, int) {
+    one.port_open = true;
+    one.cpu += milliseconds(4);
+  };
+  EXPECT_TRUE(start_after(60, responds).idle);
+}
+
+TEST(StartActivity, AnyOneSignOfWorkKeepsItFromBeingIdle) {
+  const std::map<std::string, Each> signs{
+      {"a little CPU", [](auto& one, int) { one.cpu += milliseconds(2); }},
+      {"a log line now and then", [](auto& one, int at) { one.io = at / 55; }},
+      {"page faults", [](auto& one, int at) { one.disk_reads += at % 55 == 0 ? 1 : 0; }},
+      {"a wait for a disk", [](auto& one, int) { one.waits_for_disk = true; }},
+      {"a wait for a core", [](auto& one, int) { one.runnable = true; }},
+      {"the GPU", [](auto& one, int) { one.gpu = GpuUse::Busy; }},
+      {"nothing can be read", [](auto& one, int) { one.io.reset(); }},
+      {"readings are late", [](auto& one, int) { one.at = one.at + UsageMeter::kGapMax; }}};
+  for (const auto& [name, sign] : signs) {
+    for (int length = 60; length < 170; ++length)
+      ASSERT_FALSE(start_after(length, sign).idle) << name;
+  }
+}
+
+TEST(StartActivity, ItSpinsFromWhenItLastLoaded) {
+  const auto loads_then_logs = [](auto& one, int at) {
+    one.cpu += kBusy;
+    one.io = one.disk_writes += 200;
+    one.loaded_bytes = at <= 100 ? kMiB : 0;
+  };
+  EXPECT_EQ(start_after(150, loads_then_logs),
+            (StartReport{.sight = Sight::Engine, .advances = true}));
+  EXPECT_EQ(start_after(285, loads_then_logs),
+            (StartReport{.sight = Sight::Engine, .spun = minutes(3)}));
+  EXPECT_EQ(start_after(285, [](auto& one, int) { one.io.reset(); }).spun, Duration{0});
+}
+
+}  // namespace fettle::core::activity_test
