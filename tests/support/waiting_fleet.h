@@ -37,7 +37,7 @@ class NewFleet : public ::testing::Test {
     }
   }
   void say(const std::string& node, Question question, Verdict grade, Outcome outcome,
-           Findings findings = {}) {
+           const Findings& findings = {}) {
     for (const std::string& observer : Names(story.node(node).observers)) {
       story.says(observer, node,
                  {.question = question, .grade = grade, .outcome = outcome, .findings = findings});

@@ -10,7 +10,7 @@ namespace {
 std::optional<std::uint64_t> drm_number(std::string_view value, std::string_view unit) {
   std::uint64_t number = 0;
   const char* end = value.data() + value.size();
-  const auto parsed = std::from_chars(value.data(), end, number);
+  const auto parsed = std::from_chars(value.data(), value.data() + value.size(), number);
   if (parsed.ec != std::errc{} || std::string_view(parsed.ptr, end) != unit) return std::nullopt;
   return number;
 }

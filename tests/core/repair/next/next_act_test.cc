@@ -38,7 +38,7 @@ class Site : public ToldStory {
   }
 
   void finds(const std::string& name, Question question, Verdict grade, Outcome outcome,
-             Findings findings = {}) {
+             const Findings& findings = {}) {
     for (const std::string& observer : Names(node(name).observers)) {
       says(observer, name,
            {.question = question, .grade = grade, .outcome = outcome, .findings = findings});
