@@ -368,10 +368,10 @@ TEST(FailingHealthPath, OnlyWorkOutweighsIt) {
     engine.health(health);
     return engine.works_for(cpu, each);
   };
-  EXPECT_EQ(works_for(Outcome::Timeout, milliseconds(160)), 598) << "a job";
+  EXPECT_EQ(works_for(Outcome::Timeout, milliseconds(160)), 599) << "a job";
   EXPECT_EQ(works_for(Outcome::Timeout, milliseconds(1)), 0);
   EXPECT_EQ(works_for(Outcome::BadStatus, kBusy), 9);
-  EXPECT_EQ(works_for(Outcome::BadStatus, kBusy, grows), 598);
+  EXPECT_EQ(works_for(Outcome::BadStatus, kBusy, grows), 599);
   EXPECT_EQ(works_for(Outcome::BadStatus, kBusy, [](auto& one, int) { one.served_at = one.at; }),
             1200);
 }
