@@ -267,10 +267,17 @@ int drain(const Common& common, const NodeOptions& options) {
   if (!patience) {
     return say({Code::Invalid, "--timeout: '" + options.patience + "' is not a valid duration"});
   }
-  const int taken = act_on_node(common, options, "isolate");
-  if (taken != 0 || options.no_wait) return taken;
   Client client(common);
-  const auto idle = await_idle(client, options.node, *patience, false);
+  const std::string path = "/v1/nodes/" + url_part(options.node);
+  const auto node = client.get(path);
+  // Without its only node a service is down, and only maintenance keeps that from alerting.
+  const bool maintains = node && node->value("only_node", false) && node->value("steered", false);
+  const int taken =
+      maintains ? tell(common, client.post(path + "/maintain",
+                                           {{"reason", options.reason}, {"until_restored", true}}))
+                : act_on_node(common, options, "isolate");
+  if (taken != 0 || options.no_wait) return taken;
+  const auto idle = await_idle(client, options.node, *patience, maintains);
   if (!idle) {
     say(idle.error());
     return 1;
@@ -303,6 +310,12 @@ int maintain(const Common& common, const NodeOptions& options) {
   }
   if (common.format != Format::Table) {
     print_document(common.format, *idle);
+    return 0;
+  }
+  if (!idle->value("steered", true)) {
+    std::printf(
+        "The work can begin. The maintenance ends by itself, 10 seconds after %s responds again.\n",
+        options.node.c_str());
     return 0;
   }
   std::printf(

@@ -54,6 +54,7 @@ struct RestartOptions {
   std::string reason;
   bool force = false;
   bool no_wait = false;
+  bool cut_requests = false;
 };
 struct RolloutOptions {
   std::string verb;  // start, pause, resume, abort

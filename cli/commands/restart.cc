@@ -80,6 +80,7 @@ int restart(const Common& common, const RestartOptions& options) {
   ordered_json body{{"names", options.names}};
   if (!options.reason.empty()) body["reason"] = options.reason;
   if (options.force) body["force"] = true;
+  if (options.cut_requests) body["cut_requests"] = true;
   const auto answer = client.post("/v1/restart", body);
   if (!answer || options.no_wait) return tell(common, answer);
   const std::string number = cell(answer->at("run"));

@@ -21,8 +21,10 @@ void add_acts(CLI::App& app, Chosen& chosen) {
       ->add_option("--for", chosen.node.length,
                    "how long: 30m, 2h; default: until `fettle restore`")
       ->type_name("DURATION");
-  on_node("drain", "isolate a node and wait for its running requests to end", cli::drain)
-      ->add_option("--timeout", chosen.node.patience, "the longest wait; default 5m")
+  auto* drain =
+      on_node("drain", "isolate a node and wait for its running requests to end", cli::drain);
+  drain->add_flag("--force", chosen.node.force, "ignore the service's limits");
+  drain->add_option("--timeout", chosen.node.patience, "the longest wait; default 5m")
       ->type_name("DURATION");
   on_node("restore", "return a node to traffic", cli::restore)
       ->add_flag("--force", chosen.node.force, "even if its new version was worse");
@@ -65,6 +67,8 @@ void add_repairs(CLI::App& app, Chosen& chosen) {
   restart->add_flag("--force", chosen.restart.force,
                     "even the last node in service, one that might not start again, or without a "
                     "load balancer: aborts requests");
+  restart->add_flag("--cut-requests", chosen.restart.cut_requests,
+                    "even without a load balancer: aborts requests, but keeps all other guards");
   restart->add_flag("--no-wait", chosen.restart.no_wait, "do not wait for it to end");
   restart->callback(
       [&] { chosen.act = [&] { return cli::restart(chosen.common, chosen.restart); }; });

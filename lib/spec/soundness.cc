@@ -301,10 +301,31 @@ const ServiceSpec* service_of(const core::Spec& spec, const std::string& node) {
   return service == spec.services.end() ? nullptr : &*service;
 }
 
+static void check_kind_of_stop(const core::PlaybookSpec& playbook, const PlacedPlaybook& placed,
+                               std::vector<Diagnostic>& diagnostics) {
+  Report report{placed.file, Strictness::Apply, diagnostics};
+  const auto refuse = [&](const char* key, const char* why) {
+    report.add(placed.place, placed.path + "." + key, why);
+  };
+  const auto only_stops = [](const core::StepSpec& step) {
+    return stops_node(step) && !starts_node(step);
+  };
+  if (playbook.protective && !is_event(playbook.trigger.verdict))
+    refuse("protective", "needs a trigger such as `when` or `log`, and not a verdict");
+  if (playbook.protective &&
+      (!can_be_planned(playbook) || std::ranges::none_of(playbook.steps, core::stops_node)))
+    refuse("protective",
+           "needs a cooperative playbook that stops or restarts its own node, and no other");
+  if (playbook.intended_stop &&
+      (!playbook.cooperative || std::ranges::none_of(playbook.steps, only_stops)))
+    refuse("intended_stop", "needs a cooperative playbook with a `unit.stop` of its own node");
+}
+
 void check_playbooks(const core::Spec& spec, const std::vector<PlacedPlaybook>& placed,
                      std::vector<Diagnostic>& diagnostics) {
   for (std::size_t i = 0; i < spec.playbooks.size(); ++i) {
     Checker(spec, spec.playbooks[i], placed[i], diagnostics).check();
+    check_kind_of_stop(spec.playbooks[i], placed[i], diagnostics);
     check_circle(spec, spec.playbooks[i], placed[i], diagnostics);
     for (std::size_t before = 0; before < i; ++before) {
       check_pair(spec, spec.playbooks[before], spec.playbooks[i], placed[i], diagnostics);

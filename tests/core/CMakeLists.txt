@@ -11,7 +11,7 @@ set(stories
   paging/follow_up paging/outbox paging/pages paging/pages_later paging/route
   planned/drill planned/rollout planned/rollout_trouble planned/strategies
   repair/at_hand repair/diversions repair/drift repair/entangled repair/exec_run_story
-  repair/in_place repair/slow_restart
+  repair/in_place repair/slow_restart repair/stops
   repair/memory repair/menders repair/observe_mode repair/orders repair/parts repair/planned
   repair/repair repair/restart repair/rollback repair/rules repair/rungs repair/runs
   repair/next/starts
@@ -32,11 +32,12 @@ target_compile_options(request_judge_test_code PUBLIC $<$<CONFIG:Debug>:-O1>) # 
 
 fettle_folder_test(core_test LINKS fettle_core fettle_spec
   EXCEPT ${stories} ${judge_tests} act/executor_random_test.cc cluster/level_test.cc
-  paging/common_alerts_test.cc)
+  paging/common_alerts_test.cc repair/stop_table_test.cc)
 # Statistics over thousands of nodes or many runs.
 fettle_slow_cases(core_test Assignment.*MovesAtMostItsShareAndTwoPoints Ring/LeavingMember.*
   Versions.ThatAreAlikeAreSeldomTakenForWorse)
 fettle_test(level_test SOURCES cluster/level_test.cc LINKS fettle_core)
+fettle_test(stop_table_test SOURCES repair/stop_table_test.cc LINKS fettle_core)
 fettle_test(common_alerts_test SOURCES paging/common_alerts_test.cc LINKS fettle_core)
 
 # The random test proves that it finds planted defects, so it compiles its own executor.

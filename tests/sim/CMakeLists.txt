@@ -128,6 +128,13 @@ add_test(NAME sim_fleets COMMAND fettle-sim-plain --output json --profile fleets
 set_tests_properties(sim_fleets PROPERTIES LABELS sim TIMEOUT 900 COST 100)
 fettle_sim_test(sim_fleets_more --profile fleets --seeds ${seeds})
 
+# Playbooks that stop nodes. The same checks must find that level 5 stops nodes during a freeze.
+add_test(NAME sim_triggers COMMAND fettle-sim-plain --output json --profile triggers --seeds 20)
+add_test(NAME sim_triggers_level_5 COMMAND fettle-sim-plain --profile triggers --seeds 20 --level 5)
+set_tests_properties(sim_triggers sim_triggers_level_5 PROPERTIES LABELS sim TIMEOUT 600)
+set_tests_properties(sim_triggers_level_5 PROPERTIES PASS_REGULAR_EXPRESSION "during a freeze")
+fettle_sim_test(sim_triggers_more --profile triggers --seeds ${seeds})
+
 # Busy fleets: a seed is a node-day, and takes some seconds.
 set(node_days 15)
 if(FETTLE_SEEDS)

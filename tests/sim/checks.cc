@@ -289,12 +289,12 @@ bool Checks::applied(const std::string& member, Index index, const core::Engine&
 
 void Checks::first_applied(Index index, const core::Engine& engine, const core::Applied& applied,
                            const core::LogEntry* entry, core::Duration real) {
+  numbers_ = numbers_of(engine.state());
+  decisions_.applied(index, engine, applied, entry, forced_);
   for (const core::Effect& effect : applied.effects) {
     const auto* perform = std::get_if<core::effect::Perform>(&effect);
     if (perform != nullptr) performs(index, engine, perform->task);
   }
-  numbers_ = numbers_of(engine.state());
-  decisions_.applied(index, engine, applied, entry, forced_);
   requests_.applied(engine, applied, entry);
   if (!requests_.violation().empty()) broken(requests_.violation());
   if (const std::string dead_end = dead_ends_.check(engine); !dead_end.empty()) {
@@ -319,14 +319,15 @@ void Checks::first_applied(Index index, const core::Engine& engine, const core::
 void Checks::performs(Index index, const core::Engine& engine, const core::Task& task) {
   const core::Run& run = engine.state().runs.at(task.key.run);
   const auto& freezes = engine.state().freezes;
-  if (!run.by_person && std::ranges::any_of(freezes, [&](const core::FreezeState& freeze) {
+  const Decisions::RunFacts& facts = *decisions_.run(run.id);
+  if (!facts.by_person && std::ranges::any_of(freezes, [&](const core::FreezeState& freeze) {
         return freeze.service.empty() || freeze.service == run.service;
       })) {
     broken("run " + std::to_string(run.id.value) + " goes on in a freeze, at index " +
            std::to_string(index.value));
   }
   // Even if it comes to nothing: its node may be out, and counts as out from then on.
-  if (run.force) forced_ = true;
+  if (facts.forced) forced_ = true;
 }
 
 void Checks::delivers(const core::Engine& engine, const std::string& key) {

@@ -74,12 +74,13 @@ void Decisions::applied(Index index, const core::Engine& engine, const core::App
     if (const auto* happened = std::get_if<core::effect::Happened>(&effect)) {
       const core::Event& event = happened->event;
       if (event.kind == "spec.applied") takes_spec(index, state);
-      if (event.kind == "run.started") began(index, state, state.runs.at(event.run.value()));
+      if (event.kind == "run.started") began(index, state, state.runs.at(event.run.value()), entry);
       if (event.kind == "level.raised") raises_level(state);
       if (event.kind == "member.lost") ++counts_[Count::MembersLost];
       if (event.value == "late answer") ++counts_[Count::LateAnswers];
     } else if (const auto* perform = std::get_if<core::effect::Perform>(&effect)) {
       performs(index, state, perform->task);
+      unlimited = unlimited || runs_.at(perform->task.key.run).forced;
     }
   }
   // Only now is it known which of them left with proof.
@@ -124,20 +125,28 @@ void Decisions::takes_spec(Index index, const core::State& state) {
   }
 }
 
-void Decisions::began(Index index, const core::State& state, const core::Run& run) {
+void Decisions::began(Index index, const core::State& state, const core::Run& run,
+                      const core::LogEntry* entry) {
   std::set<std::string> out;
   for (const auto& [name, node] : state.nodes) {
     if (out_by_log(state, name)) out.insert(name);
   }
   runs_[run.id] = {.began = index,
-                   .by_person = run.by_person,
-                   .forced = run.force,
                    .reasserts = run.origin == core::Origin::Reassertion,
                    .was_out = is_out_by_log(state, run.node),
                    .proof = proof_against(state, run.node),
                    .out = std::move(out),
                    .playbook = hash_of(core::playbook_of(state, run)),
                    .pinned = core::playbook_of(state, run)};
+  // Who ordered the run is read from the entry, and not from what the engine says of it.
+  if (entry == nullptr || !run.playbook.starts_with("operator-")) return;
+  RunFacts& facts = runs_.at(run.id);
+  const auto* isolate = std::get_if<core::command::Isolate>(&entry->command);
+  const auto* retry = std::get_if<core::command::Retry>(&entry->command);
+  facts.by_person = isolate != nullptr || retry != nullptr ||
+                    std::holds_alternative<core::command::Restore>(entry->command);
+  facts.forced =
+      retry != nullptr ? runs_.at(retry->run).forced : isolate != nullptr && isolate->force;
 }
 
 void Decisions::performs(Index index, const core::State& state, const core::Task& task) {

@@ -78,7 +78,8 @@ class Decisions {
     if (violation_.empty()) violation_ = std::move(what);
   }
   void takes_spec(Index index, const core::State& state);
-  void began(Index index, const core::State& state, const core::Run& run);
+  void began(Index index, const core::State& state, const core::Run& run,
+             const core::LogEntry* entry);
   void performs(Index index, const core::State& state, const core::Task& task);
   void isolates(Index index, const core::State& state, const core::Task& task);
   void raises_level(const core::State& state);

@@ -19,6 +19,7 @@
 #include "base/check.h"
 #include "tests/sim/fleets/score.h"
 #include "tests/sim/noise/sweep.h"
+#include "tests/sim/triggers.h"
 #include "tests/sim/world.h"
 
 namespace fettle::sim {
@@ -34,20 +35,22 @@ struct Options {
   std::uint64_t jobs = 2;
   bool trace = false;
   bool keep_going = false;
+  std::uint32_t level = core::kEngineLevel;
   bool only_healthy = false;
   noise::Order noise;
   bool sweep = false;
   std::optional<double> degraded_max;  // verdicts for each node-day
 };
 
-constexpr const char* kNoise = "noise";      // its worlds are of another kind
-constexpr const char* kTraffic = "traffic";  // those worlds, under the cases of LLM traffic
-constexpr const char* kFleets = "fleets";    // drawn fleets behind the gateway, with one member
+constexpr const char* kNoise = "noise";        // its worlds are of another kind
+constexpr const char* kTraffic = "traffic";    // those worlds, under the cases of LLM traffic
+constexpr const char* kFleets = "fleets";      // drawn fleets behind the gateway, with one member
+constexpr const char* kTriggers = "triggers";  // playbooks that stop nodes, with one member
 
 bool is_fleet(const Options& order) { return order.profile == kNoise || order.profile == kTraffic; }
 
 std::vector<std::size_t> sizes(const Options& order, std::uint64_t seed) {
-  if (order.profile == kFleets) return {1};
+  if (order.profile == kFleets || order.profile == kTriggers) return {1};
   if (is_fleet(order)) return {3};
   if (order.members == "3") return {3};
   if (order.members == "5") return {5};
@@ -63,6 +66,7 @@ std::string profile_of(const Options& order, std::uint64_t seed) {
 Outcome run_seed(const Options& order, std::uint64_t seed, std::size_t members,
                  fleets::Score& score) {
   if (order.profile == kFleets) return fleets::run_seed(seed, order.trace, score);
+  if (order.profile == kTriggers) return triggers::run_seed(seed, order.level, order.trace);
   if (is_fleet(order)) return noise::Fleet(seed, order.noise).run();
   return World(seed, members, profile_of(order, seed), order.trace).run();
 }
@@ -344,15 +348,17 @@ int run(int argc, char** argv) {
   app.add_option("--members", order.members, "3, 5 or both")
       ->check(CLI::IsMember({"3", "5", "both"}));
   std::vector<std::string> profiles = profile_names();
-  profiles.insert(profiles.end(), {"all", kNoise, kTraffic, kFleets});
+  profiles.insert(profiles.end(), {"all", kNoise, kTraffic, kFleets, kTriggers});
   app.add_option("--profile", order.profile,
-                 "what to hunt for; all: each in turn, but for noise, traffic and fleets")
+                 "what to hunt for; all: each in turn, but for noise, traffic, fleets and triggers")
       ->check(CLI::IsMember(profiles));
   app.add_option("--mutant", order.mutant, "switch on a planted defect; ends when it is found");
   app.add_option("--jobs", order.jobs, "worker processes")->check(CLI::Range(1, 256));
   app.add_flag("--trace", order.trace, "show what happens, on stderr");
   app.add_flag("--keep-going", order.keep_going, "with --mutant: run every seed");
   app.add_option("--output", order.output, "json")->check(CLI::IsMember({"json"}));
+  app.add_option("--level", order.level, "triggers: the engine level")
+      ->check(CLI::Range(core::kGateTriggers, core::kEngineLevel));
   app.add_flag("--healthy", order.only_healthy, "fleets: skip the seeds with a fault");
   std::vector<std::string> cases;
   for (const noise::LlmCase& one : noise::llm_cases()) cases.push_back(one.name);

@@ -369,7 +369,7 @@ bool RequestChecks::may_restart(const core::State& state, const std::string& nam
 }
 
 void RequestChecks::check_repair(const core::State& state, const core::Run& run) {
-  if (run.origin != core::Origin::Repair || run.by_person || retried_.contains(run.id)) return;
+  if (run.origin != core::Origin::Repair || retried_.contains(run.id)) return;
   const Reports& said = reports_.at(run.node);
   if (is_down_for_users(state.nodes.at(run.node)) && said.convicted && !said.errors) {
     broken(run.node + " is restarted, but it has only returned 503");

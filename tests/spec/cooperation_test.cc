@@ -69,6 +69,19 @@ bool lacks(const std::string& text, const std::string& pattern) {
   return !has(text, pattern) && !text.starts_with("f.yaml");
 }
 
+TEST_F(Cooperation, AProtectiveStopHasNoDrainAndNeedsAnEvent) {
+  keys += ", protective: true";
+  const std::string hot = "{when: gpu.temperature > 90}";
+  EXPECT_EQ(acts(hot, kRestart, "readings: {0s: {a: {gpu.temperature: 95}}}"), "anew@a ");
+  EXPECT_PRED2(has, acts("down", kRestart), "protective*needs a trigger such as");
+  EXPECT_PRED2(has, acts(hot, kScript), "protective*stops or restarts its own node");
+}
+
+TEST_F(Cooperation, AnIntendedStopNeedsAStop) {
+  keys += ", intended_stop: true";
+  EXPECT_PRED2(has, acts("{schedule: daily 22:00}", kRestart), "intended_stop*`unit.stop`");
+}
+
 TEST_F(Cooperation, ANotificationDisplacesTheRestartOnlyInVersion1) {
   keys = "mode: enforce";
   EXPECT_PRED2(has, acts("down", kTell), "tell@a*restart@a");

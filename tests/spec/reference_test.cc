@@ -10,6 +10,7 @@
 #include "core/model/drill_keys.h"
 #include "core/model/rollout_keys.h"
 #include "core/repair/playbook_values.h"
+#include "core/repair/stops/stop_table.h"
 #include "spec/parse.h"
 #include "tests/spec/spec_files.h"
 
@@ -275,6 +276,22 @@ std::string values() {
   return text;
 }
 
+std::string stops() {
+  std::vector<std::string> heads{"guard", "in force if"};
+  for (std::size_t i = 0; i < core::kInitiators; ++i)
+    heads.emplace_back(to_string(static_cast<core::Initiator>(i)));
+  heads.emplace_back("waived by");
+  std::string text = row(heads) + row(std::vector<std::string>(heads.size(), "---"));
+  for (const core::GuardRow& guard : core::stop_table()) {
+    std::vector<std::string> cells{quoted(std::string(guard.name)), std::string(guard.condition)};
+    for (const core::Response one : guard.responses)
+      cells.emplace_back(one == core::Response::Go ? "" : to_string(one));
+    cells.push_back(quoted(std::string(to_string(guard.waiver))));
+    text += row(cells);
+  }
+  return text;
+}
+
 using Tables = std::map<std::string, std::string>;
 
 Tables spec_tables() {
@@ -299,7 +316,9 @@ Tables spec_tables() {
 
 /// By the name of the page.
 std::map<std::string, Tables> pages() {
-  return {{"spec.md", spec_tables()}, {"expressions.md", {{"values", values()}}}};
+  return {{"spec.md", spec_tables()},
+          {"expressions.md", {{"values", values()}}},
+          {"rules.md", {{"stops", stops()}}}};
 }
 
 std::string path_of(const std::string& page) { return FETTLE_SOURCE_DIR "/docs/reference/" + page; }

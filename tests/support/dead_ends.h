@@ -88,7 +88,8 @@ class DeadEnds {
     const State& state = engine.state();
     const NodeState& node = state.nodes.at(name);
     if (act.what == NextAct::What::Nothing) {
-      const bool is_meant = kept_out_by_person(node) || node.cause == Outcome::Asleep ||
+      const bool is_meant = kept_out_by_person(node) || node.intended_stop ||
+                            node.cause == Outcome::Asleep ||
                             (is_planned_stop(node) && !node.planned_stop.starting);
       return is_unfit(node) && !is_meant ? " does not serve, and has no next act" : "";
     }

@@ -17,14 +17,20 @@ function toast(text) {
   toastTimer = setTimeout(() => draw(place, []), TOAST_MS);
 }
 
-function confirmOrder({ verb, question, effect, path, body, isAsShown }, done) {
+const guardLine = ({ operator, reason }) =>
+  h('p.ink.bad', `This will ${operator}: ${reason}.`);
+
+function confirmOrder({ verb, question, effect, path, body, isAsShown, guardsAt }, done) {
   const dialog = document.getElementById('dialog');
   const form = h('form', { key: newKey(), onsubmit: send });
   let key = newKey();
   let inDoubt = false;
+  let guards = [];
+  let isSent = false;
   const show = ({ sending, problem }) => draw(dialog, { ...form, children: [
     h('h2', { id: 'question' }, question),
     h('p.muted', effect),
+    h('div', guards.map(guardLine)),
     h('label', 'Reason (optional)', h('input',
       { name: 'reason', maxlength: REASON_MAX, autocomplete: 'off', readonly: inDoubt })),
     h('p.ink.bad', { role: 'alert' }, problem),
@@ -34,6 +40,7 @@ function confirmOrder({ verb, question, effect, path, body, isAsShown }, done) {
   async function send(event) {
     event.preventDefault();
     const isShown = () => dialog.open && event.target.isConnected;
+    isSent = true;
     show({ sending: true });
     try {
       if (!inDoubt && isAsShown && !(await isAsShown())) {
@@ -54,6 +61,12 @@ function confirmOrder({ verb, question, effect, path, body, isAsShown }, done) {
   }
   show({});
   dialog.showModal();
+  if (!guardsAt) return;
+  const shownForm = dialog.firstElementChild;
+  read(guardsAt).then((why) => {
+    guards = (why.stop_guards ?? []).filter((one) => one.operator !== 'go' && one.waiver === '--force');
+    if (!isSent && shownForm.isConnected) show({});
+  }, () => {}); // the order itself is checked too
 }
 
 function button(app, order, primary = false) {
@@ -88,10 +101,11 @@ export function nodeOrders(app, { name, steered, admin }) {
   const isLast = app.fleet.services.some((one) => one.total === 1 && one.nodes[0]?.name === name);
   return h('div.foot',
     button(app, { verb: 'Restart', question: `Restart ${name}?`, path: 'restart',
-      body: { names: [name], force: !steered },
+      body: { names: [name], cut_requests: !steered }, guardsAt: `${path}/why`,
       effect: steered ? 'Its running requests may finish first.' : 'Its running requests are cut.' }),
     steered && (admin === 'in_service'
-      ? button(app, { verb: 'Drain', question: `Drain ${name}?`, path: `${path}/isolate`, body: { force: isLast },
+      ? button(app, { verb: 'Drain', question: `Drain ${name}?`,
+        path: `${path}/${isLast ? 'maintain' : 'isolate'}`, body: isLast ? { until_restored: true } : {},
         effect: `${isLast ? 'No other node serves. ' : ''}It gets no new requests until you restore it.` })
       : button(app, { verb: 'Restore', question: `Restore ${name}?`, path: `${path}/restore`,
         effect: 'It gets requests again.' })));

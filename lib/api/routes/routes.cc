@@ -61,10 +61,12 @@ Result<core::Command> node_command(const Request& request, const std::string& no
     return core::command::Isolate{node, request.visitor.name, std::move(reason), force, length};
   }
   if (verb == "maintain") {
-    FETTLE_TRY(const json body, body_of(request, {"for", "reason"}));
+    FETTLE_TRY(const json body, body_of(request, {"for", "reason", "until_restored"}));
+    FETTLE_TRY(const bool until_restored, flag_in(body, "until_restored"));
     FETTLE_TRY(std::string reason, text_in(body, "reason"));
     FETTLE_TRY(const core::Duration length, length_in(body));
-    return core::command::Maintain{node, length, request.visitor.name, std::move(reason)};
+    return core::command::Maintain{node, length, request.visitor.name, std::move(reason),
+                                   until_restored};
   }
   if (verb == "restore") {
     FETTLE_TRY(const json body, body_of(request, {"reason", "force"}));
@@ -93,7 +95,8 @@ Result<core::Command> run_command(const Request& request, const std::string& id,
 
 /// `{"names": [node or service, ...]}`
 Result<core::Command> restart_command(const Request& request) {
-  FETTLE_TRY(const json body, body_of(request, {"names", "reason", "force"}));
+  FETTLE_TRY(const json body, body_of(request, {"names", "reason", "force", "cut_requests"}));
+  FETTLE_TRY(const bool cut_requests, flag_in(body, "cut_requests"));
   FETTLE_TRY(std::string reason, text_in(body, "reason"));
   FETTLE_TRY(const bool force, flag_in(body, "force"));
   std::vector<std::string> names;
@@ -108,7 +111,8 @@ Result<core::Command> restart_command(const Request& request) {
     return fail(Code::Invalid, "names is a list of 1 to " + std::to_string(core::kRestartNodesMax) +
                                    " nodes or services");
   }
-  return core::command::Restart{std::move(names), force, request.visitor.name, std::move(reason)};
+  return core::command::Restart{std::move(names), force, request.visitor.name, std::move(reason),
+                                cut_requests};
 }
 
 Result<core::Command> playbook_command(const Request& request, const std::string& playbook) {

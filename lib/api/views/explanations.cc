@@ -9,6 +9,7 @@
 #include "core/health/host_reports.h"
 #include "core/model/unit_name.h"
 #include "core/repair/next/next_act.h"
+#include "core/repair/stops/may_stop.h"
 #include "core/state/hold.h"
 
 namespace fettle::api {
@@ -24,6 +25,7 @@ constexpr auto kRuleMeanings = std::to_array<RuleMeaning>({
     {"back_off", "Fettle waits longer before each further restart"},
     {"no_leader", "without a leader, a host only restarts its own exited or hung nodes"},
     {"gpu_turn", "nodes that share a GPU start one at a time"},
+    {"obstacle", "a serving node that might not start again is not stopped"},
     {"breaker", "a playbook that fails on several nodes is suspended"},
     {"busy", "a node that may only be busy is not repaired"},
     {"concurrency", "`concurrency` limits a playbook's simultaneous runs"},
@@ -101,6 +103,20 @@ nlohmann::ordered_json activity_view(const core::State& state, const std::string
   auto signs = nlohmann::ordered_json::array();
   for (const core::ActivitySign sign : activity.signs) signs.push_back(to_string(sign));
   return {{"is", to_string(activity.is)}, {"signs", signs}, {"text", to_string(activity)}};
+}
+
+nlohmann::ordered_json stop_guards_view(const core::State& state, const std::string& node) {
+  auto list = nlohmann::ordered_json::array();
+  for (const core::Objection& one : core::guards_in_force(state, node)) {
+    const core::GuardRow& row = core::row_of(one.guard);
+    list.push_back({{"guard", row.name},
+                    {"condition", row.condition},
+                    {"reason", one.hold.reason},
+                    {"responses", core::responses_in_words(row)},
+                    {"operator", to_string(one.response)},
+                    {"waiver", to_string(row.waiver)}});
+  }
+  return list;
 }
 
 std::string meaning_of(core::Rule rule) {

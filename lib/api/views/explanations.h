@@ -19,6 +19,8 @@ nlohmann::ordered_json next_act_view(const core::State& state, const std::string
 nlohmann::ordered_json activity_view(const core::State& state, const std::string& node);
 /// The row of core::kHangLimits that applies to the node.
 nlohmann::ordered_json hang_limit_view(const core::State& state, const std::string& node);
+/// The rows of core::stop_table() that are in force at the node.
+nlohmann::ordered_json stop_guards_view(const core::State& state, const std::string& node);
 
 /// The wall time of an engine time; null for kNever.
 nlohmann::ordered_json wall_time_view(const core::State& state, core::Time at);

@@ -23,6 +23,7 @@
 #include "core/repair/trace.h"
 #include "core/repair/weigh.h"
 #include "core/state/hold.h"
+#include "core/state/in_place.h"
 #include "core/state/planned_facts.h"
 
 namespace fettle::api {
@@ -228,6 +229,8 @@ ordered_json node_view(const core::State& state, const std::string& name) {
   view["observers"] = node.observers;
   view["work_planned"] = state.nodes.at(name).work.has_value();
   view["work_can_begin"] = core::work_can_begin(state, name);
+  view["only_node"] = state.level >= core::kGateStopTable && core::is_only_node(state, name);
+  view["steered"] = !core::cuts_answers(state, name);
   view["stale"] = core::is_stale(state, node);
   ordered_json opinions = ordered_json::array();
   for (const auto& [observer, held] : node.opinions) {
@@ -260,6 +263,11 @@ std::vector<core::Hold> person_holds(const core::State& state, const std::string
     return {{core::Rule::Person, node.work->reason + " takes it out as soon as the limits allow it",
              node.work->until}};
   }
+  if (node.intended_stop)
+    return {{core::Rule::Person, "a playbook has stopped it as intended, so nobody is alerted"}};
+  if (node.work && node.work->until_restored)
+    return {{core::Rule::Person, node.work->reason + ": it lasts until `fettle restore`",
+             node.work->until}};
   if (node.work) {
     return {{core::Rule::Person,
              node.work->reason + ": its traffic returns 10 seconds after it was restarted and "
@@ -354,6 +362,7 @@ ordered_json why_view(const core::State& state, const std::string& name) {
       {"runs", std::move(open)},
       {"next_act", next_act_view(state, name)},
       {"activity", activity_view(state, name)},
+      {"stop_guards", stop_guards_view(state, name)},
       {"hang_limit", hang_limit_view(state, name)},
       {"single_host", is_single_host(state)}};
   add_diversion(view, state, name);

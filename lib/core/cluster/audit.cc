@@ -72,6 +72,8 @@ void add_options(AuditLine& line, const Command& command) {
   std::visit(
       [&](const auto& one) {
         if constexpr (requires { one.force; }) line.what += one.force ? " --force" : "";
+        if constexpr (requires { one.cut_requests; })
+          line.what += one.cut_requests ? " --cut-requests" : "";
         if constexpr (requires { one.removal; })
           line.what += one.removal == command::Removal::Refuse ? "" : " --prune";
         if constexpr (requires { one.length; }) {

@@ -265,9 +265,10 @@ bool OwnRepair::take_order(const Command& command,
 }
 
 std::optional<TaskResult> OwnRepair::instead_of(const Task& task) const {
-  if (!own_repair::begins_restart(task)) return std::nullopt;
+  const bool restarts = own_repair::begins_restart(task);
+  if (!restarts && task.action != "unit.stop") return std::nullopt;
   const Duration led_for = led_ ? edges_.now() - since_ : Duration{0};
-  if (!saved_.journal.units.empty() && !FETTLE_MUTANT(core_own_restart_repeated) &&
+  if (restarts && !saved_.journal.units.empty() && !FETTLE_MUTANT(core_own_restart_repeated) &&
       saved_.journal.covers(task, now(), led_for, edges_.opinions()))
     return own_repair::restarted_already(self_);
   if (flag_option(task.input, "by_person") || FETTLE_MUTANT(core_leader_overrides_host_freeze))

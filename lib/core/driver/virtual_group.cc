@@ -138,7 +138,7 @@ std::optional<Outcome> seen_by(const ServiceSpec& service, const ProbeSpec& prob
 }
 
 /// The test names the outcome of a look itself, so `pass` and `warn` of the probes have no part.
-VirtualGroup::VirtualGroup(Spec spec) : now_{seconds(1).count()} {
+VirtualGroup::VirtualGroup(Spec spec, std::uint32_t level) : now_{seconds(1).count()} {
   for (ServiceSpec& service : spec.services) {
     for (ProbeSpec& probe : service.probes) {
       probe.pass.clear();
@@ -146,13 +146,13 @@ VirtualGroup::VirtualGroup(Spec spec) : now_{seconds(1).count()} {
       if (probe.from == From::Director) probe.interval = std::max(probe.interval, kUsersSeenEvery);
     }
   }
-  found(spec);
+  found(spec, level);
   commit(command::ApplySpec{.spec = std::move(spec), .by = "test"});
   FETTLE_ASSERT(state().revision > 0);  // the parser accepted this spec
   for (const auto& [name, facts] : engine_.state().members) look_at_directors(name);
 }
 
-void VirtualGroup::found(const Spec& spec) {
+void VirtualGroup::found(const Spec& spec, std::uint32_t level) {
   command::Found group{"test", {}};
   command::UpdateMembers agents;
   for (const std::string& name : members_of(spec)) {
@@ -173,7 +173,7 @@ void VirtualGroup::found(const Spec& spec) {
     (voter ? group.voters : agents.facts).push_back(std::move(facts));
   }
   commit(std::move(group));
-  commit(command::RaiseLevel{kEngineLevel});
+  commit(command::RaiseLevel{level});
   if (!agents.facts.empty()) commit(std::move(agents));
 }
 

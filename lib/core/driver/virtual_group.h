@@ -37,7 +37,7 @@ class VirtualGroup {
   using Heard = std::function<void(const std::vector<Effect>&)>;
 
   /// Every node is well until set_seen() says otherwise.
-  explicit VirtualGroup(Spec spec);
+  explicit VirtualGroup(Spec spec, std::uint32_t level = kEngineLevel);
   VirtualGroup(const VirtualGroup&) = delete;
   VirtualGroup& operator=(const VirtualGroup&) = delete;
 
@@ -78,7 +78,7 @@ class VirtualGroup {
   void later(Duration delay, std::function<void()> what) {
     due_.emplace(now_ + delay, std::move(what));
   }
-  void found(const Spec& spec);
+  void found(const Spec& spec, std::uint32_t level);
   std::string commit(Command command);
   void carry_out(const Effect& effect);
   void perform(const Task& task);

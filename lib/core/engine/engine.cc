@@ -207,7 +207,9 @@ ClientAnswer Engine::carry_out(Applying& ap, const Command& command) {
                         [&](const command::Restore& c) { return restore(ap, c); },
                         [&](const command::Maintain& c) {
                           const auto node = steerable(ap, c.node);
-                          return node ? maintain(ap, c) : refused(node.error());
+                          const bool needs_none =
+                              ap.state.level >= kGateStopTable && ap.state.nodes.contains(c.node);
+                          return node || needs_none ? maintain(ap, c) : refused(node.error());
                         },
                         [&](const command::Freeze& c) { return freeze(ap, c); },
                         [&](const command::Unfreeze& c) { return unfreeze(ap, c); },

@@ -23,7 +23,7 @@ void close_in_doubt(Applying& ap, Run& run) {
     task.result = kRecovered;
   }
   // A person's order is not undone: the next look at the director shows how it ended.
-  if (!run.by_person || run.planned) settle_traffic(ap, run, {.in_doubt = true});
+  if (!run.deliberate || run.planned) settle_traffic(ap, run, {.in_doubt = true});
 }
 
 void end_run(Applying& ap, Run& run) {

@@ -32,6 +32,7 @@
 #include "core/repair/run_history.h"
 #include "core/repair/runs.h"
 #include "core/repair/slow_restart.h"
+#include "core/repair/stops/intended_stop.h"
 #include "core/repair/triggers.h"
 #include "core/repair/weigh.h"
 
@@ -56,6 +57,7 @@ std::size_t take(Applying& ap, const std::string& node) {
   continue_maintenance(ap, node);
   withdraw_slow_restart(ap, node);
   weigh(ap, node);
+  continue_intended_stop(ap, node);
   consider_triggers(ap, node);
   consider_slow_restart(ap, node);
   update_blind(ap, node);

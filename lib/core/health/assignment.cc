@@ -219,13 +219,16 @@ Turn turn_of(const State& state, const NodeState& node, const std::string& membe
           static_cast<std::uint32_t>(node.observers.size()), called};
 }
 
-/// Each member that probes the node evaluates its schedules. Its host evaluates the rest, or else
-/// its first observer.
+const std::string& trigger_reader(const State& state, const NodeSpec& spec) {
+  const NodeState& node = state.nodes.at(spec.name);
+  return spec.host.empty() && !node.observers.empty() ? node.observers.front() : spec.host;
+}
+
+/// Each member that probes the node evaluates its schedules.
 static TriggerWatches triggers_at(const State& state, const NodeSpec& spec,
                                   const std::string& member) {
   const NodeState& node = state.nodes.at(spec.name);
-  const bool reads =
-      member == (spec.host.empty() && !node.observers.empty() ? node.observers.front() : spec.host);
+  const bool reads = member == trigger_reader(state, spec);
   TriggerWatches watches;
   for (const PlaybookSpec& playbook : state.spec.playbooks) {
     const Trigger kind = playbook.trigger.verdict;

@@ -34,6 +34,9 @@ void take_turns(Applying& ap, const ServiceSpec& service, const std::string& nam
 
 Turn turn_of(const State& state, const NodeState& node, const std::string& member);
 
+/// The member that evaluates the node's `log` and `when`: its host, or else its first observer.
+const std::string& trigger_reader(const State& state, const NodeSpec& spec);
+
 /// What each of these members is to look at.
 std::map<std::string, std::vector<Watch>> watches_of(const State& state,
                                                      const std::set<std::string>& members);

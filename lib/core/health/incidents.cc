@@ -336,7 +336,7 @@ void fault_changed(Applying& ap, const std::string& name) {
 void open_after_restart(Applying& ap, const std::string& name, bool run_ends) {
   if (ap.state.level < kGateQuietChanges || !ap.state.nodes.contains(name)) return;
   NodeState& node = ap.state.nodes.at(name);
-  if (node.incident || !is_bad(node.verdict) || is_planned_stop(node)) return;
+  if (node.incident || !is_bad(node.verdict) || is_planned_stop(node) || node.intended_stop) return;
   if (!run_ends && is_in_planned_restart(ap.state, name)) return;
   open(ap, name, node, Verdict::Unknown);
   ap.state.incidents.at(*node.incident).since = node.verdict_at;
@@ -419,6 +419,7 @@ void update_outage(Applying& ap, const std::string& service) {
   Incident* outage = open_outage(ap.state, service);
   const std::string reported = reported_outage(ap.state, service);
   if (outage == nullptr && reported.empty() && somebody_serves(ap.state, service)) return;
+  if (outage == nullptr && is_service_paused(ap.state, service)) return;
   const Serving serving = serving_of(ap.state, service);
   const bool none_serves = serving.active > 0 && serving.serving == 0;
   const bool nobody = none_serves || !reported.empty();

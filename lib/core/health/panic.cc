@@ -26,7 +26,7 @@ void watch_for_panic(State& state, const std::string& name) {
   PanicWatch& panic = state.panics[node.service];
   // A host that is cut off sees all others fail together, which says nothing of its own nodes.
   const bool is_remote = state.on_its_own && spec_of(state, name)->host != state.on_its_own->host;
-  if (node.verdict != Verdict::Down || is_remote) {
+  if (node.verdict != Verdict::Down || is_remote || node.intended_stop) {
     panic.downs.erase(name);
     return;
   }
@@ -96,7 +96,7 @@ std::optional<Hold> one_repair_hold(const State& state, const std::string& name)
     const auto node = step == nullptr ? state.nodes.end() : state.nodes.find(step->node);
     const bool here = node != state.nodes.end() && node->second.service == service;
     if (run.service != service && !here) continue;
-    if (run.by_person || is_builtin(run.origin)) continue;
+    if (run.deliberate || is_builtin(run.origin)) continue;
     return Hold{
         Rule::OneAtATime,
         run.node + " is being repaired, and after " + panic->second.reason +

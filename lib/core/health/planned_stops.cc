@@ -268,7 +268,7 @@ bool is_near_planned_stop(const State& state, const std::string& service, Time a
 
 bool is_in_planned_restart(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
-  if (is_restarting_in_place(state, name)) return true;
+  if (is_restarting_in_place(state, name) || node.intended_stop) return true;
   if (state.level < kGateQuietChanges || !kept_out_by_person(node)) return false;
   const auto found =
       state.runs.find(node.out_by.value != 0 ? node.out_by : planned_work_at(state, name));

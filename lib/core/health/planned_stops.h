@@ -37,7 +37,8 @@ std::optional<Hold> pending_sign_hold(const State& state, const NodeState& node)
 /// before `at`, or later. Or a host of its nodes may still be booting.
 bool is_near_planned_stop(const State& state, const std::string& service, Time at);
 
-/// `fettle restart` has it out of traffic and goes on, so a bad verdict is expected.
+/// `fettle restart` has it out of traffic and goes on, or its stop is intended. So a bad verdict is
+/// expected.
 bool is_in_planned_restart(const State& state, const std::string& name);
 
 }  // namespace fettle::core

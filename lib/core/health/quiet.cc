@@ -153,12 +153,14 @@ Time quiet_due(const State& state) {
 
 bool is_hushed(const State& state, const Incident& incident) {
   if (incident.node.empty()) {
-    return is_silenced(state, incident.service) || is_of_quiet_node(state, incident.id);
+    return is_silenced(state, incident.service) || is_service_paused(state, incident.service) ||
+           is_of_quiet_node(state, incident.id);
   }
   const auto node = state.nodes.find(incident.node);
   const bool by_person = node != state.nodes.end() && kept_out_by_person(node->second) &&
                          !still_hurts(state, incident.node, node->second);
-  const bool stopped = node != state.nodes.end() && is_planned_stop(node->second);
+  const bool stopped =
+      node != state.nodes.end() && (is_planned_stop(node->second) || node->second.intended_stop);
   const bool planned = by_person || stopped || is_restarting_in_place(state, incident.node) ||
                        is_planned_work(state, incident);
   return (planned && !FETTLE_MUTANT(core_planned_work_pages)) || is_quiet(state, incident.node);

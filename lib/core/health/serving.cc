@@ -83,8 +83,8 @@ Serving serving_of(const State& state, const std::string& service) {
     ++found.active;
     if (node.timed && is_starting(state, node.value())) continue;
     if (down || !traffic) ++found.gone;
-    const bool meant =
-        node.timed && (kept_out_by_person(node.value()) || is_planned_stop(node.value()));
+    const bool meant = node.timed && (kept_out_by_person(node.value()) ||
+                                      is_planned_stop(node.value()) || node.value().intended_stop);
     if (down && !meant) ++found.down;
   }
   return found;

@@ -135,5 +135,8 @@ inline constexpr std::uint32_t kGateRoleChanges = 5;
 /// A node's host reports its activity, which holds back restarts of a node that works, and ends a
 /// start that spins (model/activity.h).
 inline constexpr std::uint32_t kGateActivity = 6;
+/// Every guard is checked for every stop, also at its dispatch (repair/stops/stop_table.h). An only
+/// node can be maintained, and a firing counts only from its own member (repair/firings.h).
+inline constexpr std::uint32_t kGateStopTable = 6;
 
 }  // namespace fettle::core

@@ -276,7 +276,9 @@ struct PlaybookSpec {
   std::uint32_t position = 0;
   VerifySpec verify;
   FailureSpec on_failure;
-  bool cooperative = false;  // playbook_traits.h
+  bool cooperative = false;    // playbook_traits.h
+  bool protective = false;     // repair/stops/stop_table.h
+  bool intended_stop = false;  // repair/stops/intended_stop.h
 };
 
 struct ReceiverSpec {
@@ -451,6 +453,7 @@ void fields(Archive& ar, PlaybookSpec& v) {
   ar(v.name, v.origin, v.mode, v.priority, v.trigger, v.conditions, v.throttle, v.concurrency,
      v.limits, v.steps, v.file, v.position, v.verify, v.on_failure);
   since(ar, kGateTriggers, v.cooperative);
+  since(ar, kGateStopTable, v.protective, v.intended_stop);
 }
 template <typename Archive>
 void fields(Archive& ar, ReceiverSpec& v) {

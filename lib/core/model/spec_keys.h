@@ -408,6 +408,14 @@ void describe(Visitor& v, PlaybookSpec& playbook) {
          .doc = "it leaves the built-in restart in force, drains a node before it stops it, and "
                 "its stop holds; `version: 2` makes true the default"},
         playbook.cooperative);
+  v.key({.name = "protective",
+         .doc = "it stops the node at once, also during a start, as for heat or low memory",
+         .gate = kGateStopTable},
+        playbook.protective);
+  v.key({.name = "intended_stop",
+         .doc = "its `unit.stop` is no fault and alerts nobody, as for the night",
+         .gate = kGateStopTable},
+        playbook.intended_stop);
   v.part("trigger", "which nodes it takes", playbook.trigger, true);
   v.key({.name = "conditions", .type = OptionType::Condition, .doc = "all of them must hold"},
         playbook.conditions);

@@ -91,7 +91,8 @@ void run_step(Applying& ap, Drill& drill, Does does) {
   drill.run =
       start_run(ap, {.playbook = drill_playbook(ap.state.spec, drill.spec, drill.node, does),
                      .node = drill.node,
-                     .by_person = true,
+                     .initiator = Initiator::Drill,
+                     .deliberate = true,
                      .reason = "the drill " + drill.spec.name});
 }
 

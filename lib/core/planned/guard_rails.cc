@@ -15,6 +15,7 @@
 #include "core/repair/limits.h"
 #include "core/repair/restarts.h"
 #include "core/repair/start_obstacles.h"
+#include "core/repair/stops/may_stop.h"
 #include "core/state/planned_facts.h"
 #include "core/state/wording.h"
 
@@ -134,8 +135,11 @@ std::string why_no_drill(const State& state, const DrillSpec& drill, const std::
   const bool closed = service.access.auth.type != AuthType::None || !service.access.tls.ca.empty();
   if (drill.fault == Fault::Load && closed)
     return "the fault `load` cannot ask a service that needs a key or TLS";
-  if (auto freeze = freeze_hold(state, service.name)) return freeze->reason;
-  if (auto window = window_hold(state, node)) return window->reason;
+  const Ruling ruling = may_stop(state, {.initiator = Initiator::Drill, .node = node});
+  for (const Guard guard :
+       {Guard::Freeze, Guard::Window}) {  // the checks below say more than the others
+    if (const Objection* objection = ruling.of(guard)) return objection->hold.reason;
+  }
   if (FETTLE_MUTANT(core_drill_at_sick_service)) return "";
   if (const Incident* incident = told_of(state, service.name); incident != nullptr) {
     return "incident " + std::to_string(incident->id.value) + " is open: " + incident->reason;
@@ -158,7 +162,7 @@ std::string why_no_drill(const State& state, const DrillSpec& drill, const std::
   if (others < std::max<std::int64_t>(service.min_healthy, 1)) {
     return "without " + node + " only " + std::to_string(others) + " would serve";
   }
-  return budget_left(state, service);
+  return ruling.first() != nullptr ? ruling.first()->hold.reason : budget_left(state, service);
 }
 
 std::string touched_rail(const State& state, const Drill& drill) {

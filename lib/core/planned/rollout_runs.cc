@@ -20,7 +20,8 @@ void start_runs(Applying& ap, Rollout& rollout, const Groups& groups, const Step
         ap,
         {.playbook = rollout_playbook(ap.state.spec, group, change, rollout.spec.restart && unit),
          .node = own == group.end() ? group.front() : *own,
-         .by_person = true,
+         .initiator = Initiator::Rollout,
+         .deliberate = true,
          .planned = true,
          .reason = "rollout " + rollout.spec.name + " by " + rollout.by});
     rollout.runs.push_back(run);

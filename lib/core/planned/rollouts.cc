@@ -143,9 +143,11 @@ void keep_out(Applying& ap, const Rollout& rollout, ChangedNode& changed) {
   changed.out = true;
   PlaybookSpec isolation = own_playbook(ap.state.spec, Origin::Order, Does::TakeOut);
   isolation.on_failure.notify = ap.state.spec.route.receiver;  // no person waits for its end
-  start_run(
-      ap,
-      {.playbook = std::move(isolation), .node = changed.name, .by_person = true, .reason = why});
+  start_run(ap, {.playbook = std::move(isolation),
+                 .node = changed.name,
+                 .initiator = Initiator::Rollout,
+                 .deliberate = true,
+                 .reason = why});
 }
 
 /// Which of those that still have the new version serve users.

@@ -16,6 +16,7 @@
 #include "core/repair/playbook_values.h"
 #include "core/repair/refusals.h"
 #include "core/repair/runs.h"
+#include "core/repair/stops/may_stop.h"
 #include "core/repair/traffic.h"
 #include "core/state/run_facts.h"
 #include "core/state/wording.h"
@@ -123,7 +124,7 @@ void add_unit(const Applying& ap, const Run& run, const NodeSpec& spec, const st
   const bool listens = part == nullptr || step.means.does == Does::Explain;
   if (unit == spec.unit && listens) input["node_address"] = to_string(spec.address);
   if (spec.follows_container) input["follows_container"] = true;
-  input["by_person"] = run.by_person;
+  input["by_person"] = passes_host_guards(ap.state, run);
   // Then Fettle itself may have stopped it.
   input["again"] = step.attempt > step.act || step.halted_until.ns != 0 ||
                    ap.state.nodes.at(spec.name).halted || run_stopped(ap.state, run, unit);
@@ -135,6 +136,10 @@ void add_unit(const Applying& ap, const Run& run, const NodeSpec& spec, const st
   if (ap.state.level >= kGateOwnRepair && step.means.does == Does::Restart && part == nullptr &&
       unit == spec.unit && node.start.life != 0)
     input[kReplaces] = static_cast<std::int64_t>(node.start.life);
+  if (run.planned && !passes_host_guards(ap.state, run)) {
+    input["lifts_start_limit"] = true;
+    return;  // the node serves, so a process that is younger than its incident is replaced too
+  }
   if (!node.incident) return;
   const Incident& incident = ap.state.incidents.at(*node.incident);
   if (node.start.hangs) input["start_hangs"] = true;

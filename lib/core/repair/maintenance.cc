@@ -11,9 +11,11 @@
 #include "core/health/votes.h"
 #include "core/repair/limits.h"
 #include "core/repair/own_playbooks.h"
+#include "core/repair/restarts.h"
 #include "core/repair/run_history.h"
 #include "core/repair/runs.h"
 #include "core/repair/traffic.h"
+#include "core/state/in_place.h"
 #include "core/state/planned_facts.h"
 #include "core/state/wording.h"
 
@@ -25,20 +27,33 @@ void tell_canaries(Applying& ap) {
   if (ap.state.level >= kGateSafeChecks) ap.watches_changed = true;
 }
 
+/// Its service has no `traffic`, so its maintenance only holds back probes, repairs and alerts.
+bool is_unsteered(const State& state, const std::string& name) {
+  return state.level >= kGateStopTable && cuts_answers(state, name);
+}
+
+/// No other node could ever relieve it, so it waits for no limit and for no repair.
+bool leaves_at_once(const State& state, const std::string& name) {
+  return state.level >= kGateStopTable && is_only_node(state, name);
+}
+
 /// The order to take it out, as a person's: it waits for no playbook.
 void begin(Applying& ap, const std::string& name) {
   PlannedWork& work = *ap.state.nodes.at(name).work;
   cancel_runs_of(ap, name, work.reason);
   PlaybookSpec playbook = own_playbook(ap.state.spec, Origin::Order, Does::TakeOut);
   playbook.name = FETTLE_WORD("operator-maintain");
-  work.run = start_run(
-      ap,
-      {.playbook = std::move(playbook), .node = name, .by_person = true, .reason = work.reason});
+  work.run = start_run(ap, {.playbook = std::move(playbook),
+                            .node = name,
+                            .initiator = Initiator::Operator,
+                            .deliberate = true,
+                            .reason = work.reason});
 }
 
 /// It returns as soon as it is healthy, and people hear of it if not. If a person had taken it out
 /// before the work it is theirs again.
 void end(Applying& ap, const std::string& name, const std::string& why) {
+  if (end_unsteered_work(ap, name, why)) return;
   NodeState& node = ap.state.nodes.at(name);
   const std::string kept_out = node.work->kept_out;
   drop_work(ap, node);
@@ -97,6 +112,16 @@ void drop_work(Applying& ap, NodeState& node) {
   node.work.reset();
 }
 
+bool end_unsteered_work(Applying& ap, const std::string& name, const std::string& why) {
+  if (!ap.state.nodes.contains(name) || !is_unsteered(ap.state, name)) return false;
+  NodeState& node = ap.state.nodes.at(name);
+  if (!node.work) return false;
+  drop_work(ap, node);
+  set_admin(ap, name, Admin::InService, Owner::Nobody, why);
+  ap.touched.insert(node.service);
+  return true;
+}
+
 ClientAnswer maintain(Applying& ap, const command::Maintain& command) {
   NodeState& node = ap.state.nodes.at(command.node);
   const std::string who = who_said(command.by);
@@ -104,6 +129,7 @@ ClientAnswer maintain(Applying& ap, const command::Maintain& command) {
       .by = who,
       .reason = "planned work by " + who + (command.reason.empty() ? "" : ": " + command.reason)};
   if (command.length.count() > 0) work.until = ap.state.now + command.length;
+  work.until_restored = command.until_restored && ap.state.level >= kGateStopTable;
   // A node on its way back has not left, and nobody keeps it out any more.
   const bool returns = node.admin != Admin::InService && is_returning(ap.state, command.node);
   if (node.work && !returns) {
@@ -119,8 +145,11 @@ ClientAnswer maintain(Applying& ap, const command::Maintain& command) {
   tell_canaries(ap);
   is_peoples(ap.state, command.node);
   ap.touched.insert(node.service);
+  if (is_unsteered(ap.state, command.node))
+    return {.text = command.node +
+                    " is in maintenance. It has no `traffic`, so its clients still reach it"};
   const auto holds = why_not_order_isolation(ap.state, command.node);
-  if (node.admin == Admin::InService && !holds.empty()) {
+  if (node.admin == Admin::InService && !holds.empty() && !leaves_at_once(ap.state, command.node)) {
     return {.text = command.node +
                     " leaves traffic as soon as the limits allow it. Now: " + holds.front().reason};
   }
@@ -133,12 +162,15 @@ void continue_maintenance(Applying& ap, const std::string& name) {
   PlannedWork& work = *node.work;
   if (!work.left) {
     const bool idle = open_runs_of(ap.state, name).empty();
-    if (node.admin != Admin::InService) return keep_for_work(ap, name);
+    if (node.admin != Admin::InService || is_unsteered(ap.state, name))
+      return keep_for_work(ap, name);
     // Without the work, its run would take the node out for good.
     if (work.run && ap.state.open.contains(*work.run)) return;
     if (work.until <= ap.state.now || (idle && work.run)) {
       node.work.reset();  // its time is over, or it could not be taken out: the run tells why
-    } else if (idle && why_not_order_isolation(ap.state, name).empty()) {
+    } else if (leaves_at_once(ap.state, name)
+                   ? !work.run
+                   : idle && why_not_order_isolation(ap.state, name).empty()) {
       begin(ap, name);
     }
     return;
@@ -150,7 +182,7 @@ void continue_maintenance(Applying& ap, const std::string& name) {
   if (sleeps && ap.state.level >= kGateSafeChecks && !std::exchange(work.slept, true)) {
     tell_canaries(ap);
   }
-  if (node.verdict != Verdict::Healthy) {
+  if (node.verdict != Verdict::Healthy || work.until_restored) {
     work.well_since = Time{};
   } else if (work.well_since.ns == 0) {
     work.well_since = ap.state.now;
@@ -193,6 +225,7 @@ bool work_can_begin(const State& state, const std::string& name) {
   if (node.work && (!node.work->left || std::ranges::any_of(runs_at(state, name), still_acts))) {
     return false;
   }
+  if (is_unsteered(state, name)) return true;
   return std::ranges::all_of(director_hosts(state, *service), [&](const std::string& host) {
     if (!is_live(state, host)) return true;  // the person is told of it as of every lost member
     const DirectorView* view = fresh_view(state, host, node);

@@ -16,6 +16,9 @@ inline constexpr Duration kWellFor = std::chrono::seconds(10);
 
 ClientAnswer maintain(Applying& ap, const command::Maintain& command);
 
+/// Ends the maintenance of a node whose service has no `traffic`. False: it is no such node.
+bool end_unsteered_work(Applying& ap, const std::string& name, const std::string& why);
+
 /// Forgets the node's planned work, if it has any, and changes nothing of its traffic.
 void drop_work(Applying& ap, NodeState& node);
 

@@ -77,7 +77,7 @@ std::vector<std::string> begin_to_observe(const State& state, const Spec& next) 
 void cancel_own_runs(Applying& ap, const std::string& service) {
   for (const RunId id : std::set<RunId>(ap.state.open)) {
     const Run& run = ap.state.runs.at(id);
-    const bool ordered = run.by_person || run.origin == Origin::Order;
+    const bool ordered = run.deliberate || run.origin == Origin::Order;
     const bool returns = is_builtin(run.origin) && run.steps.front().means.does == Does::PutBack;
     if (run.service != service || ordered || returns || has_changed_a_node(run)) continue;
     cancel_run(ap, id, service + " is in observe mode now");

@@ -14,6 +14,7 @@
 #include "core/repair/run_history.h"
 #include "core/repair/run_steps.h"
 #include "core/repair/runs.h"
+#include "core/repair/stops/may_stop.h"
 #include "core/repair/traffic.h"
 #include "core/state/hold.h"
 #include "core/state/planned_facts.h"
@@ -30,7 +31,7 @@ std::string said_by(const std::string& by, const std::string& reason) {
 Run* already_at_it(State& state, const std::string& node, Does does) {
   for (const RunId id : ids_at(state, node)) {
     Run& run = state.runs.at(id);
-    const bool same = run.node == node && run.by_person && !run.planned && !run.cancelling;
+    const bool same = run.node == node && acts_at_once(run) && !run.cancelling;
     if (same && run.steps.front().means.does == does) return &run;
   }
   return nullptr;
@@ -46,8 +47,9 @@ ClientAnswer person_acts(Applying& ap, const std::string& name, Does does, const
   cancel_runs_of(ap, name, why);
   const RunId run = start_run(ap, {.playbook = own_playbook(ap.state.spec, Origin::Order, does),
                                    .node = name,
-                                   .by_person = true,
-                                   .force = force,
+                                   .initiator = Initiator::Operator,
+                                   .deliberate = true,
+                                   .waivers = {.force = force},
                                    .reason = why,
                                    .out_for = out_for});
   return {.text = "run " + std::to_string(run.value), .number = run.value};
@@ -92,7 +94,8 @@ ClientAnswer call_off(Applying& ap, const command::Restore& command) {
                                            : " is already in service")};
   }
   drop_work(ap, node);
-  if (isolates != nullptr) isolates->by_person = false;
+  if (ap.state.level >= kGateStopTable) ap.touched.insert(node.service);  // a guard has ended
+  if (isolates != nullptr) isolates->deliberate = false;
   cancel_runs_of(ap, command.node, "restored " + said_by(command.by, command.reason));
   return {.text = command.node + " stays in service: what was planned for it is called off"};
 }
@@ -145,6 +148,13 @@ std::string where_new_steps_are(const State& state, const Run& old) {
          ". For those of now: fettle run " + old.playbook + " --node " + old.node;
 }
 
+Initiator initiator_of_retry(const State& state, const Run& old) {
+  const Initiator first = initiator_of(state, old);
+  if (first == Initiator::Protective || (first == Initiator::Operator && old.deliberate))
+    return first;
+  return old.origin == Origin::Order && old.deliberate ? Initiator::Operator : Initiator::Manual;
+}
+
 }  // namespace
 
 Result<const NodeState*> steerable(const Applying& ap, const std::string& name) {
@@ -177,6 +187,8 @@ ClientAnswer isolate(Applying& ap, const command::Isolate& command) {
 }
 
 ClientAnswer restore(Applying& ap, const command::Restore& command) {
+  if (end_unsteered_work(ap, command.node, "restored " + said_by(command.by, command.reason)))
+    return {.text = "the maintenance of " + command.node + " has ended"};
   const auto node = steerable(ap, command.node);
   if (!node) return refused(node.error());
   const Rollout* rollout = kept_out_by_rollout(ap.state, command.node);
@@ -241,14 +253,15 @@ ClientAnswer retry(Applying& ap, const command::Retry& command) {
   }
   const bool isolates =
       old.step < old.steps.size() && old.steps[old.step].means.does == Does::TakeOut;
-  if (old.by_person && !old.force && isolates) {
+  if (old.deliberate && !old.waivers.force && isolates) {
     const auto reasons = why_not_order_isolation(ap.state, old.node);
     if (!reasons.empty()) return refused(Code::Conflict, to_string(reasons.front()));
   }
   RunOrder order{.playbook = playbook_as_begun(ap.state, old),
                  .node = old.node,
-                 .by_person = old.by_person,
-                 .force = old.force,
+                 .initiator = initiator_of_retry(ap.state, old),
+                 .deliberate = old.deliberate,
+                 .waivers = old.waivers,
                  .reason = "run " + std::to_string(old.id.value) + " tried again " +
                            said_by(command.by, command.reason)};
   order.planned = old.planned;
@@ -316,6 +329,7 @@ ClientAnswer run_playbook(Applying& ap, const command::RunPlaybook& command) {
       ap, {.playbook = *playbook,
            .node = command.node,
            .mode = playbook->mode == Mode::Observe ? Mode::Observe : Mode::Enforce,
+           .initiator = playbook->protective ? Initiator::Protective : Initiator::Manual,
            .reason = "started " + said_by(command.by, command.reason),
            .values = playbook->trigger.verdict == Trigger::Log ? Values{{kLogLine, std::string()}}
                                                                : Values{}});

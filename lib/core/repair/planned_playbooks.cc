@@ -2,13 +2,12 @@
 
 #include <ranges>
 
-#include "core/health/observed.h"
 #include "core/model/playbook_traits.h"
 #include "core/repair/limits.h"
 #include "core/repair/matching.h"
-#include "core/repair/observe_mode.h"
 #include "core/repair/own_playbooks.h"
 #include "core/repair/restarts.h"
+#include "core/repair/stops/may_stop.h"
 #include "core/state/in_place.h"
 
 namespace fettle::core {
@@ -42,35 +41,40 @@ void add_drain_and_return(const State& state, const std::string& name, PlaybookS
   steps.insert(steps.begin() + stops_at, before.begin(), before.end());
 }
 
-std::string why_withdrawn(const State& state, const Run& run) {
-  const NodeState& node = state.nodes.at(run.node);
-  const Trigger trigger = playbook_of(state, run).trigger.verdict;
-  if (trigger == Trigger::Manual) return "";
-  if (const auto hold = freeze_hold(state, run.service)) return hold->reason;
-  if (only_observes(state, run.service) || node.work)
-    return run.node + " is in observe mode or in maintenance";
-  if (node.verdict == Verdict::Down) return run.node + " has gone down meanwhile";
-  return trigger == Trigger::Degraded && run.incident && node.verdict == Verdict::Healthy
-             ? run.node + " is healthy without it"
-             : "";
+/// The fault for which the run began is over.
+bool has_recovered(const State& state, const Run& run) {
+  return playbook_of(state, run).trigger.verdict == Trigger::Degraded && run.incident &&
+         state.nodes.at(run.node).verdict == Verdict::Healthy;
 }
 
 }  // namespace
 
+bool gets_planned(const State& state, const std::string& name, const PlaybookSpec& playbook) {
+  if (!can_be_planned(playbook) || playbook.protective ||
+      state.nodes.at(name).verdict == Verdict::Down)
+    return false;
+  if (isolates(playbook) && !is_only_node(state, name))
+    return false;  // it has its own drain, and the limits apply to that
+  return std::ranges::any_of(playbook.steps, stops_node) ||
+         (isolates(playbook) && has_step_that(playbook, Does::PutBack));
+}
+
 void plan_if_serving(const State& state, RunOrder& order) {
   PlaybookSpec& playbook = order.playbook;
-  if (!can_be_planned(playbook) || order.planned || order.first_step > 0 ||
-      order.mode == Mode::Observe || state.nodes.at(order.node).verdict == Verdict::Down)
+  if (order.planned || order.first_step > 0 || order.mode == Mode::Observe ||
+      !gets_planned(state, order.node, playbook))
     return;
-  const bool is_alone = is_only_node(state, order.node);
-  if (isolates(playbook) && !is_alone)
-    return;  // it has its own drain, and the limits apply to that
-  const bool stops = std::ranges::any_of(playbook.steps, stops_node);
-  if (!stops && !(isolates(playbook) && has_step_that(playbook, Does::PutBack))) return;
-  order.planned = order.by_person = true;
+  order.planned = order.deliberate = true;
+  if (order.initiator == Initiator::Repair) order.initiator = Initiator::Degraded;
+  if (playbook.trigger.verdict == Trigger::Manual) order.initiator = Initiator::Operator;
+  if (std::ranges::none_of(playbook.steps, stops_node)) return;
   // A stop for good may protect the hardware, and a drain would not spare an only node's users.
-  order.force = stops && is_alone && std::ranges::none_of(playbook.steps, starts_node);
-  if (stops && !order.force) add_drain_and_return(state, order.node, playbook);
+  if (is_only_node(state, order.node) && !playbook.intended_stop &&
+      std::ranges::none_of(playbook.steps, starts_node)) {
+    order.waivers = {.force = true};
+  } else {
+    add_drain_and_return(state, order.node, playbook);
+  }
 }
 
 void withdraw_planned_playbooks(Applying& ap, const std::string& name) {
@@ -79,7 +83,25 @@ void withdraw_planned_playbooks(Applying& ap, const std::string& name) {
     const StepProgress* step = step_of(run);
     if (!run.planned || run.origin != Origin::File || run.node != name || step == nullptr) continue;
     if (step->means.does != Does::TakeOut && step->means.does != Does::AwaitIdle) continue;
-    if (const std::string why = why_withdrawn(ap.state, run); !why.empty()) cancel_run(ap, id, why);
+    const Ruling ruling = may_stop(ap.state, request_of(ap.state, run, Moment::Review));
+    if (const Objection* end = ruling.ends()) {
+      cancel_run(ap, id, end->hold.reason);
+    } else if (has_recovered(ap.state, run)) {
+      cancel_run(ap, id, name + " is healthy without it");
+    }
+  }
+}
+
+void note_owed_returns(State& state, const Run& run) {
+  const bool is_unasked = run.initiator == Initiator::Degraded ||
+                          run.initiator == Initiator::Trigger ||
+                          run.initiator == Initiator::Slowness;
+  if (!is_unasked || run.state == RunState::Succeeded || !freeze_hold(state, run.service)) return;
+  for (const StepProgress& step : run.steps) {
+    if (step.means.does != Does::TakeOut || step.attempt == 0 || !state.nodes.contains(step.node))
+      continue;
+    NodeState& node = state.nodes.at(step.node);
+    node.owed_return = node.owner == Owner::Fettle || node.isolation_in_doubt;
   }
 }
 

@@ -19,6 +19,7 @@
 #include "core/repair/run_history.h"
 #include "core/repair/runs.h"
 #include "core/repair/start_obstacles.h"
+#include "core/repair/stops/may_stop.h"
 #include "core/repair/traffic.h"
 #include "core/state/wording.h"
 
@@ -51,24 +52,26 @@ Result<std::vector<std::string>> nodes_of(const Applying& ap,
 }
 
 /// `node` is restarted with the unit of `named`.
-std::optional<Error> why_not_now(const Applying& ap, const std::string& named,
-                                 const std::string& node, bool force) {
+std::optional<Error> refusal_of(const Applying& ap, const std::string& named,
+                                const std::string& node, Waivers waivers) {
   if (const Run* run = planned_run_at(ap.state, node); run != nullptr) {
     const std::string number = std::to_string(run->id.value);
     return Error{Code::Conflict, "run " + number + " restarts " + node +
                                      " already. To stop it: fettle cancel " + number};
   }
-  if (const auto obstacle = force ? std::nullopt : start_obstacle(ap.state, node)) {
-    return Error{Code::Conflict, *obstacle + ". To restart it all the same: --force"};
-  }
-  if (force || !cuts_answers(ap.state, node)) return std::nullopt;
+  const Ruling ruling =
+      may_stop(ap.state,
+               {.initiator = Initiator::Operator, .waivers = waivers, .node = named, .only = node});
+  const Objection* objection = ruling.ends();
+  if (objection == nullptr) return std::nullopt;
+  const std::string& why = objection->hold.reason;
+  if (row_of(objection->guard).waiver == Waiver::Force)
+    return Error{Code::Conflict, why + ". To restart it all the same: --force"};
   const std::string shared =
       node == named ? "" : named + " and " + node + " are the same unit on one host. ";
-  return Error{
-      Code::Conflict,
-      shared + "Fettle does not steer the traffic of " + node +
-          reworded(ap.state, ", so a restart cuts its answers. To do it all the same: --force",
-                   ", so a restart cuts its responses. To do it all the same: --force")};
+  return Error{Code::Conflict,
+               shared + why + ". To do it all the same: " +
+                   (ap.state.level < kGateStopTable ? "--force" : "--cut-requests, or --force")};
 }
 
 /// Fettle's own restart may wait a whole start period for a node that is up and still wrong. An
@@ -189,10 +192,11 @@ ClientAnswer restart(Applying& ap, const command::Restart& command) {
   for (const std::string& node : *nodes) {
     if (const auto why = why_no_restart(ap.state, node)) return refused(*why);
   }
+  const Waivers waivers{command.force, command.cut_requests && ap.state.level >= kGateStopTable};
   const auto groups = by_unit(ap.state.spec, *nodes);
   for (const std::vector<std::string>& group : groups) {
     for (const std::string& node : group) {
-      if (const auto why = why_not_now(ap, group.front(), node, command.force)) {
+      if (const auto why = refusal_of(ap, group.front(), node, waivers)) {
         return refused(*why);
       }
     }
@@ -204,9 +208,10 @@ ClientAnswer restart(Applying& ap, const command::Restart& command) {
   }
   const RunId run = start_run(ap, {.playbook = restart_playbook(ap.state.spec, groups),
                                    .node = nodes->front(),
-                                   .by_person = true,
+                                   .initiator = Initiator::Operator,
+                                   .deliberate = true,
                                    .planned = true,
-                                   .force = command.force,
+                                   .waivers = waivers,
                                    .reason = reason});
   std::string text = "run " + std::to_string(run.value);
   for (const std::string& node : *nodes) {
@@ -233,7 +238,18 @@ void let_go(Applying& ap, const Run& run) {
 
 bool repairs_own(const Run& run) {
   const StepProgress& step = run.steps[run.step];
-  return !run.by_person && step.means.does == Does::Restart && step.node == run.node;
+  return !run.deliberate && step.means.does == Does::Restart && step.node == run.node;
+}
+
+bool is_needless_restart(const State& state, const Run& run) {
+  const StepProgress& step = run.steps[run.step];
+  const NodeState& node = state.nodes.at(step.node);
+  const Trigger trigger = playbook_of(state, run).trigger.verdict;
+  if ((trigger != Trigger::Down && trigger != Trigger::Degraded) ||
+      node.verdict != Verdict::Healthy)
+    return false;
+  return repairs_own(run) ||
+         (run.initiator == Initiator::Degraded && step.means.does == Does::Restart && !node.halted);
 }
 
 bool has_only_checked(const State& state, const Run& run) {

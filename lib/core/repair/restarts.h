@@ -48,7 +48,9 @@ void let_start(Applying& ap, const std::string& node);
 
 /// The run's step is a restart of its own node that Fettle decided by itself.
 bool repairs_own(const Run& run);
-/// Such a restart of a node with parts has begun with its checks, and has stopped no part.
+/// The run's step would restart its node for a fault that is over.
+bool is_needless_restart(const State& state, const Run& run);
+/// Fettle's own restart of a node with parts has begun with its checks, and has stopped no part.
 bool has_only_checked(const State& state, const Run& run);
 
 /// Counts such a restart on the incident, or no longer: its host has not even begun it.

@@ -42,7 +42,7 @@ std::size_t refused_restarts(const Run& run) {
 /// Fettle's own restarts that found every part of the run's node running again already.
 std::size_t needless_restarts(const Run& run) {
   return std::size_t(std::ranges::count_if(run.steps, [&](const StepProgress& step) {
-    return step.means.does == Does::Restart && step.node == run.node && !run.by_person &&
+    return step.means.does == Does::Restart && step.node == run.node && !run.deliberate &&
            step.state == StepState::Succeeded && step.fresh > 0 && step.fresh >= step.act;
   }));
 }

@@ -26,6 +26,7 @@
 #include "core/repair/run_steps.h"
 #include "core/repair/rungs.h"
 #include "core/repair/standby.h"
+#include "core/repair/stops/intended_stop.h"
 #include "core/repair/traffic.h"
 #include "core/repair/waits.h"
 #include "core/state/run_facts.h"
@@ -70,12 +71,13 @@ void finish_run(Applying& ap, Run& run, RunState state, std::string reason) {
   keep_outcome(ap.state, run);
   const bool in_vain = state == RunState::Succeeded && left_in_service(run);
   const bool failed = has_failed(state);
-  if ((failed || in_vain) && (!run.by_person || (run.planned && run.origin == Origin::File)))
+  if ((failed || in_vain) && (!run.deliberate || (run.planned && run.origin == Origin::File)))
     note_failure(ap.state, run);
   if (failed) note_own_restart_failed(ap.state, run);
   if (failed) tell_of_failure(ap, run);
   tell(ap, run, "run.finished", std::string(to_string(state)), std::move(reason));
   if (run.planned) let_go(ap, run);
+  note_owed_returns(ap.state, run);
   if (is_limited_everywhere(ap.state, run.playbook)) touch_all(ap);
   ap.touched.insert(run.service);
   for (const StepProgress& step : run.steps) {  // what waited for this run there goes on
@@ -189,11 +191,12 @@ void try_step(Applying& ap, Run& run) {
     if (away && has_only_checked(ap.state, run)) count_restart(ap, run, false);
     return step_failed(ap, run, end.reason);
   }
+  note_intended_stop(ap, run);
   if (repairs_own(run) && step.attempt == 1) count_restart(ap, run, true);
   tell(ap, run, "step.started", "attempt " + std::to_string(step.attempt), step.reason);
 }
 
-void host_step(Applying& ap, Run& run) {
+void host_step(Applying& ap, Run& run, const Ruling& ruling) {
   StepProgress& step = run.steps[run.step];
   const ServiceSpec* service = ap.service(ap.state.nodes.at(step.node).service);
   const bool steered = service != nullptr && !service->traffic.kind.empty();
@@ -201,7 +204,7 @@ void host_step(Applying& ap, Run& run) {
     return step_skipped(ap, run, service->name + " is only watched: it has no `traffic`");
   }
   if (step.means.does == Does::PutBack) {
-    const auto failback = run.by_person ? std::nullopt : failback_hold(ap.state, step.node);
+    const auto failback = run.deliberate ? std::nullopt : failback_hold(ap.state, step.node);
     if (failback) return step_skipped(ap, run, to_string(*failback));
     if (auto why = why_not_put_back(ap.state, run, step.node)) {
       // A node that the run took out returns by itself once nothing keeps it out.
@@ -212,14 +215,10 @@ void host_step(Applying& ap, Run& run) {
   if (step.means.destructive && was_put_back(ap.state, run)) {
     return step_failed(ap, run, step.node + " was needed, and is in traffic again");
   }
-  const Trigger trigger = playbook_of(ap.state, run).trigger.verdict;
-  const bool for_fault = trigger == Trigger::Down || trigger == Trigger::Degraded;
-  const bool well = ap.state.nodes.at(step.node).verdict == Verdict::Healthy;
-  if (step.means.does == Does::Restart && !run.by_person && for_fault && well &&
-      step.node == run.node) {
+  if (is_needless_restart(ap.state, run)) {
     return step_skipped(ap, run, step.node + " is healthy again without it");
   }
-  if (auto why = why_wait(ap.state, run, ap.census())) {
+  if (auto why = why_wait(ap.state, run, ruling)) {
     if (stays_as_last(run, *why)) return step_skipped(ap, run, to_string(*why));
     if (step.state == StepState::Pending) {
       // One that already has a node out, of the same unit, does not keep it out for ever.
@@ -232,12 +231,13 @@ void host_step(Applying& ap, Run& run) {
     step.reason = to_string(*why);
     return;
   }
-  if (const auto turn = gpu_turn_hold(ap.state, run)) {
+  if (const Objection* turn = ruling.of(Guard::GpuTurn)) {
     // Each turn ends, so waiting for one uses up none of the step's own time.
-    step.deadline = run.planned && !holds_out(ap.state, run) ? kNever : turn->until + step.timeout;
+    step.deadline =
+        run.planned && !holds_out(ap.state, run) ? kNever : turn->hold.until + step.timeout;
     step.state = StepState::Waiting;
-    step.next_attempt = turn->until;
-    step.reason = to_string(*turn);
+    step.next_attempt = turn->hold.until;
+    step.reason = to_string(turn->hold);
     return;
   }
   try_step(ap, run);
@@ -276,10 +276,12 @@ void advance(Applying& ap, Run& run) {
       return step_skipped(ap, run, "`" + spec.when + "` does not hold");
     }
   }
-  if (auto why = why_planned_skips(ap.state, run)) return step_skipped(ap, run, *std::move(why));
-  if (auto why = why_planned_stops(ap.state, run)) {
-    finish_step(ap, run, StepState::Failed, *why);
-    return finish_run(ap, run, RunState::Failed, *std::move(why));
+  const Ruling ruling = may_stop(ap.state, request_of(ap.state, run, Moment::Step, ap.census()));
+  if (auto why = why_planned_skips(ap.state, run, ruling)) return step_skipped(ap, run, *why);
+  if (const Objection* end = ruling.ends()) {
+    if (end->response == Response::Skip) return cancel_run(ap, run.id, end->hold.reason);
+    finish_step(ap, run, StepState::Failed, end->hold.reason);
+    return finish_run(ap, run, RunState::Failed, end->hold.reason);
   }
   if (step.means.does == Does::Tell) {
     auto sent = send_notice(ap, run);
@@ -302,7 +304,7 @@ void advance(Applying& ap, Run& run) {
     if (step.state != StepState::Waiting || wait.over) ap.watches_changed = true;
     return await(ap, run, wait);
   }
-  host_step(ap, run);
+  host_step(ap, run, ruling);
 }
 
 bool persons(const State& state, const std::string& node) {
@@ -335,7 +337,7 @@ void attempt_closed(Applying& ap, Run& run) {
     if (step.means.does == Does::Restart) let_start(ap, node);
     const bool was_persons = persons(ap.state, node);
     settle_traffic(ap, run, end);
-    if (!run.by_person && !was_persons && node == run.node && persons(ap.state, node)) {
+    if (!run.deliberate && !was_persons && node == run.node && persons(ap.state, node)) {
       finish_step(ap, run, StepState::Succeeded, end.reason);
       return finish_run(ap, run, RunState::Cancelled,
                         "external: " + node + " was out already; " +
@@ -373,7 +375,7 @@ void observe(Applying& ap, Run& run) {
   }
   run.step = static_cast<std::uint32_t>(run.steps.size());
   finish_run(ap, run, RunState::Succeeded, "observe mode: this was only recorded");
-  if (!run.by_person) note_observed(ap.state, run);
+  if (!run.deliberate) note_observed(ap.state, run);
 }
 
 /// From here on it counts, and its time runs.
@@ -398,9 +400,10 @@ RunId start_run(Applying& ap, RunOrder order) {
   run.service = node.service;
   run.node = std::move(order.node);
   run.mode = order.mode;
-  run.by_person = order.by_person;
+  run.deliberate = order.deliberate;
   run.planned = order.planned;
-  run.force = order.force;
+  run.waivers = order.waivers;
+  if (ap.state.level >= kGateStopTable) run.initiator = order.initiator;
   run.hosts = std::move(order.hosts);
   run.out_for = order.out_for;
   run.reason = std::move(order.reason);
@@ -489,8 +492,10 @@ void continue_run(Applying& ap, RunId id) {
   }
   if (is_over(run.state)) return;
   if (run.awaits != Awaits::Nothing) {
-    auto why = why_planned_stops(ap.state, run);
-    if (why) finish_run(ap, run, RunState::Failed, *std::move(why));
+    if (!run.planned) return;
+    const Ruling ruling = may_stop(ap.state, request_of(ap.state, run, Moment::Step));
+    if (const Objection* end = ruling.ends())
+      finish_run(ap, run, RunState::Failed, end->hold.reason);
     return;
   }
   if (!attempt_is_closed(run)) {

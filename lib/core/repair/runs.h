@@ -22,9 +22,10 @@ struct RunOrder {
   PlaybookSpec playbook;
   std::string node;
   Mode mode = Mode::Enforce;
-  bool by_person = false;
-  bool planned = false;  // it waits for the limits, for as long as that takes
-  bool force = false;
+  Initiator initiator = Initiator::Repair;
+  bool deliberate = false;  // these three are as Run has them
+  bool planned = false;
+  Waivers waivers{};
   std::string reason;
   std::vector<std::string> hosts{};      // only these director hosts; empty: all of them
   std::uint32_t first_step = 0;          // those before it are skipped: an earlier run did them

@@ -12,8 +12,7 @@
 #include "core/repair/own_playbooks.h"
 #include "core/repair/restarts.h"
 #include "core/repair/runs.h"
-#include "core/repair/start_obstacles.h"
-#include "core/state/planned_facts.h"
+#include "core/repair/stops/may_stop.h"
 #include "core/state/run_facts.h"
 #include "core/state/time_words.h"
 
@@ -41,28 +40,25 @@ Concern warning_about(const NodeState& node, const std::string& name) {
   return {.trouble = Trouble::Slow, .thing = slow_key(node.service, name)};
 }
 
-/// What forbids the restart of this node, or of one in the same unit.
-std::optional<Hold> forbidden(const State& state, const std::string& name) {
+/// Why the spec or the host's allow-list offers no such restart of this node.
+std::optional<Hold> not_offered(const State& state, const std::string& name) {
   const ServiceSpec& service = *find_service(state.spec, state.nodes.at(name).service);
-  const auto because = [](std::string reason) { return Hold{.reason = std::move(reason)}; };
-  if (!service.restart_slow) return because("`restart_slow` is off for " + service.name);
-  if (service.observes) return because(service.name + " is in observe mode");
-  if (const auto why = why_no_restart(state, name)) return because(why->what);
-  if (!can_restart(state, name)) return because("`builtin` turns restarts off");
-  if (auto obstacle = start_obstacle(state, name)) return because(*std::move(obstacle));
-  if (open_rollout(state, service.name) != nullptr) return because("a rollout is under way");
-  if (is_drilled(state, name)) return because("a drill is under way");
-  if (state.nodes.at(name).work) return because(name + " is in maintenance");
-  return freeze_hold(state, service.name);
+  if (!service.restart_slow) return Hold{.reason = "`restart_slow` is off for " + service.name};
+  if (const auto why = why_no_restart(state, name)) return Hold{.reason = why->what};
+  if (!can_restart(state, name)) return Hold{.reason = "`builtin` turns restarts off"};
+  return std::nullopt;
 }
 
 std::vector<std::string> unit_of(const State& state, const std::string& name) {
   return by_unit(state.spec, {name}).front();
 }
 
-std::optional<Hold> forbidden_in_unit(const State& state, const std::string& name) {
-  for (const std::string& node : unit_of(state, name)) {
-    if (auto hold = forbidden(state, node)) return hold;
+std::optional<Hold> hold_in_unit(const State& state, StopRequest request) {
+  for (const std::string& node : unit_of(state, request.node)) {
+    if (auto hold = not_offered(state, node)) return hold;
+    request.only = node;
+    const Ruling ruling = may_stop(state, request);
+    if (const Objection* objection = ruling.first()) return objection->hold;
   }
   return std::nullopt;
 }
@@ -82,7 +78,8 @@ std::optional<Hold> used_up(const State& state, const std::string& name) {
 }
 
 std::optional<Hold> why_not(const State& state, const std::string& name) {
-  if (auto hold = forbidden_in_unit(state, name)) return hold;
+  if (auto hold = hold_in_unit(state, {.initiator = Initiator::Slowness, .node = name}))
+    return hold;
   const NodeState& node = state.nodes.at(name);
   if (node.owner == Owner::Person) return Hold{.reason = "an operator has taken charge of it"};
   if (std::ranges::count(node.observers, spec_of(state, name)->host) == 0) {
@@ -146,7 +143,8 @@ void begin(Applying& ap, const std::string& name, const std::string& why) {
       ap,
       {.playbook = std::move(playbook),
        .node = name,
-       .by_person = true,
+       .initiator = Initiator::Slowness,
+       .deliberate = true,
        .planned = true,
        .reason = "Fettle restarts " + name + " once: " + why,
        .values = {{"node.reason", "Fettle has restarted " + name + ". The reason: " + why + "."}}});
@@ -175,7 +173,7 @@ void withdraw_slow_restart(Applying& ap, const std::string& name) {
   };
   if (run == nullptr || run->node != name || run->cancelling) return;
   if (std::ranges::any_of(run->steps, has_stopped)) return;
-  const auto hold = slow_restart::forbidden_in_unit(state, name);
+  const auto hold = slow_restart::hold_in_unit(state, request_of(state, *run, Moment::Review));
   const bool needed = slow_restart::still_responds(state.nodes.at(name)) &&
                       slow_restart::host_report(state, name, slow_restart_key(name)) != nullptr;
   if ((needed && !hold) || FETTLE_MUTANT(core_slow_restart_not_withdrawn)) return;

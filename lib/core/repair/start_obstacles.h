@@ -19,8 +19,8 @@ inline std::string full_disk_key(const std::string& member) { return "full/" + m
 /// nothing to lose.
 std::optional<std::string> start_obstacle(const State& state, const std::string& node);
 
-/// The same for the node that the current step of a planned restart is about to take out of traffic
-/// or to stop. A rollout has none, since its change may be the remedy.
+/// Below kGateStopTable: the same for the node that the current step of a planned restart is about
+/// to take out of traffic or to stop. A rollout has none, since its change may be the remedy.
 std::optional<std::string> start_obstacle(const State& state, const Run& run);
 
 /// One alert text for all obstacles that the member reports; empty: it reports none.

@@ -50,13 +50,13 @@ void isolated(Applying& ap, const Run& run) {
     incident.blocked_by.clear();
   }
   const bool kept = node.owner == Owner::Person;  // re-asserted, not taken over
-  if (run.by_person) {
+  if (run.deliberate) {
     node.out_until = run.out_for.count() > 0 ? ap.state.now + run.out_for : kNever;
   }
   set_admin(ap, run.steps[run.step].node, kept_out ? node.admin : Admin::Isolated,
-            run.by_person || kept || by_other ? Owner::Person : Owner::Fettle,
+            run.deliberate || kept || by_other ? Owner::Person : Owner::Fettle,
             by_other ? "external: it was out already" : run.steps[run.step].reason);
-  if (by_other && node.from_copy && !run.by_person) ask_who_isolated(ap, run.steps[run.step].node);
+  if (by_other && node.from_copy && !run.deliberate) ask_who_isolated(ap, run.steps[run.step].node);
   if (!kept_out) node.out_by = run.planned && !by_other ? run.id : RunId{0};
 }
 
@@ -82,8 +82,8 @@ void restored(Applying& ap, const Run& run) {
   node.isolation_in_doubt = node.restoration_in_doubt = false;
   set_admin(ap, step.node, Admin::InService, Owner::Nobody, step.reason);
   node.out_by = RunId{0};
-  node.wanted_back = false;
-  if (node.role == NodeRole::Standby) took_over(ap, step.node, run.by_person);
+  node.wanted_back = node.owed_return = false;
+  if (node.role == NodeRole::Standby) took_over(ap, step.node, run.deliberate);
 }
 
 /// The spec, which may have changed while an attempt was open, has a director of the service there.
@@ -192,7 +192,7 @@ bool is_returning(const State& state, const std::string& node) {
   return std::ranges::any_of(runs_at(state, node), [&](const Run& run) {
     const StepProgress* step = step_of(run);
     if (step == nullptr || step->node != node || step->means.does != Does::PutBack) return false;
-    return !attempt_is_closed(run) || (run.by_person && !run.planned && !run.cancelling);
+    return !attempt_is_closed(run) || (acts_at_once(run) && !run.cancelling);
   });
 }
 

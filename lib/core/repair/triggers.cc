@@ -1,33 +1,25 @@
 #include "core/repair/triggers.h"
 
 #include "core/health/observed.h"
-#include "core/health/panic.h"
 #include "core/model/playbook_traits.h"
 #include "core/repair/failures.h"
+#include "core/repair/firings.h"
 #include "core/repair/limits.h"
 #include "core/repair/matching.h"
 #include "core/repair/observe_mode.h"
 #include "core/repair/run_history.h"
 #include "core/repair/rungs.h"
 #include "core/repair/runs.h"
+#include "core/repair/stops/may_stop.h"
+#include "core/repair/stops/run_phases.h"
 #include "core/repair/trace.h"
-#include "core/state/in_place.h"
-#include "core/state/planned_facts.h"
+#include "core/repair/trigger_ladder.h"
+#include "core/state/run_facts.h"
 #include "core/state/time_words.h"
 
 namespace fettle::core {
 namespace triggers {
 namespace {
-
-const Firing* newest_firing(const NodeState& node, const std::string& playbook) {
-  const Firing* newest = nullptr;
-  for (const auto& [member, held] : node.opinions) {
-    const auto found = held.firings.find(playbook);
-    if (found != held.firings.end() && (newest == nullptr || found->second.at > newest->at))
-      newest = &found->second;
-  }
-  return newest;
-}
 
 /// Without sight of its process, a node has started if its port was closed before.
 bool has_started(const State& state, NodeState& node, TriggerState& known) {
@@ -54,7 +46,8 @@ bool is_tried_again(const State& state, const PlaybookSpec& playbook, const Trig
 }
 
 /// The firing that waits for a run.
-std::optional<Firing> pending(const State& state, NodeState& node, const PlaybookSpec& playbook) {
+std::optional<Firing> pending(State& state, const std::string& name, const PlaybookSpec& playbook) {
+  NodeState& node = state.nodes.at(name);
   TriggerState& known = node.triggers[playbook.name];
   const std::uint64_t digest = stable_hash(encode(playbook.trigger, kGateTriggers));
   if (known.digest != digest) known = {.digest = digest, .handled = state.wall};
@@ -62,9 +55,12 @@ std::optional<Firing> pending(const State& state, NodeState& node, const Playboo
     return has_started(state, node, known) ? std::optional(Firing{state.wall, "it has started"})
                                            : std::nullopt;
   }
-  const Firing* firing = newest_firing(node, playbook.name);
+  std::optional<Firing> firing = newest_firing(state, name, playbook);
   if (playbook.trigger.verdict == Trigger::Schedule) {
-    if (firing != nullptr && firing->at > known.handled) {
+    if (firing && firing->at > state.wall && state.level >= kGateStopTable) {
+      node.weigh_at = std::min(
+          node.weigh_at, state.now + std::chrono::milliseconds(firing->at.ms - state.wall.ms));
+    } else if (firing && firing->at > known.handled) {
       known.handled = firing->at;
       known.due = true;
     }
@@ -72,28 +68,49 @@ std::optional<Firing> pending(const State& state, NodeState& node, const Playboo
                                             "its schedule is `" + playbook.trigger.schedule + "`"})
                      : std::nullopt;
   }
-  if (firing == nullptr || (firing->at == known.handled && !is_tried_again(state, playbook, known)))
+  if (!firing || (firing->at == known.handled && !is_tried_again(state, playbook, known)))
     return std::nullopt;
-  return *firing;
+  if (!is_outranked(state, name, playbook, *firing)) return firing;
+  known.handled = firing->at;
+  known.outcome = "fired at " + to_string(firing->at) +
+                  ", but a playbook with a higher priority took that line";
+  return std::nullopt;
 }
 
-std::optional<Hold> limit_hold(const State& state, const std::string& name,
-                               const PlaybookSpec& playbook) {
+Initiator initiator_for(const PlaybookSpec& playbook) {
+  return playbook.protective ? Initiator::Protective : Initiator::Trigger;
+}
+
+/// A protective playbook needs a process to stop. It must not start what somebody else has stopped.
+std::optional<Hold> stopped_hold(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
-  if (auto hold = own_limits_hold(state, name, playbook)) return hold;
-  if (auto hold = freeze_hold(state, node.service)) return hold;
-  if (auto hold = pace_hold(state, playbook, name)) return hold;
-  if (is_passive(playbook)) return std::nullopt;
-  if (auto hold = failure_hold(state, playbook, name)) return hold;
-  const bool is_operators =
-      (node.owner == Owner::Person && node.out_by.value == 0) || node.work || is_planned_stop(node);
-  if (is_operators) return Hold{.reason = "an operator has stopped it or taken charge of it"};
-  if (open_rollout(state, node.service) != nullptr || is_drilled(state, name))
-    return Hold{.reason = "a rollout or a drill is under way"};
-  if (std::ranges::none_of(playbook.steps, stops_node)) return std::nullopt;
-  if (is_unfit(node) || node.verdict == Verdict::Unknown || node.halted)
-    return Hold{.reason = "it does not serve, so it is not stopped"};
-  return panic_hold(state, node.service);
+  const auto will_stop = [&](const Run& run) {
+    return run.initiator == Initiator::Protective &&
+           (!has_tried_stop(run, name) || takes_capacity(run));
+  };
+  const auto starts = [](const Run& run) {
+    const StepProgress* step = step_of(run);
+    return step != nullptr && step->means.starts && step->attempt > 0;
+  };
+  const bool is_stopped = (node.halted && std::ranges::none_of(runs_at(state, name), starts)) ||
+                          (is_planned_stop(node) && !node.planned_stop.starting);
+  if (!is_stopped && std::ranges::none_of(runs_at(state, name), will_stop)) return std::nullopt;
+  return Hold{.reason = "it is stopped already, or is being stopped"};
+}
+
+/// Ends the runs at the node without waiting for their acts: a start would take the whole load.
+void make_way(Applying& ap, const std::string& name, const std::string& playbook) {
+  const std::string why = "the protective playbook " + playbook + " comes first";
+  for (const RunId id : open_runs_of(ap.state, name)) {
+    const Run& run = std::as_const(ap.state).runs.at(id);
+    const StepProgress* step = step_of(run);
+    if (step == nullptr || is_builtin(run.origin) || acts_at_once(run)) continue;
+    for (const TaskProgress& task : step->tasks) {
+      if (task.state == TaskState::Open && step->means.starts && step->acts.empty())
+        ap.effects.emplace_back(effect::Cancel{task.task.key, task.task.fence, why});
+    }
+    cancel_run(ap, id, why);
+  }
 }
 
 /// A schedule, and a playbook that stops nodes, take a service's nodes in turn.
@@ -113,15 +130,22 @@ std::optional<Hold> turn_hold(const State& state, const std::string& name,
   return std::nullopt;
 }
 
-/// Its drain would wait for ever.
-std::optional<Hold> last_node_hold(const State& state, const std::string& name,
+/// A freeze is named first. Capacity comes last, because the run whose turn it is may free some.
+std::optional<Hold> admission_hold(const State& state, const std::string& name,
                                    const PlaybookSpec& playbook) {
-  if (is_only_node(state, name) || !can_be_planned(playbook) ||
-      std::ranges::none_of(playbook.steps, stops_node))
-    return std::nullopt;
-  const std::vector<Hold> holds = why_not_restart(state, name);
-  const auto last = std::ranges::find(holds, Rule::LastNode, &Hold::rule);
-  return last == holds.end() ? std::nullopt : std::optional(*last);
+  if (auto hold = own_limits_hold(state, name, playbook)) return hold;
+  const Ruling ruling =
+      may_stop(state, {.initiator = initiator_for(playbook), .node = name, .playbook = &playbook});
+  if (const Objection* freeze = ruling.of(Guard::Freeze)) return freeze->hold;
+  if (auto hold = pace_hold(state, playbook, name)) return hold;
+  if (auto hold = is_passive(playbook) ? std::nullopt : failure_hold(state, playbook, name))
+    return hold;
+  const Objection* objection = ruling.first();
+  if (objection != nullptr && objection->guard != Guard::Capacity) return objection->hold;
+  if (auto hold =
+          playbook.protective ? stopped_hold(state, name) : turn_hold(state, name, playbook))
+    return hold;
+  return objection == nullptr ? std::nullopt : std::optional(objection->hold);
 }
 
 /// Programs and requests alone hold up no repair.
@@ -137,11 +161,11 @@ void fire(Applying& ap, const std::string& name, const PlaybookSpec& playbook,
   NodeState& node = ap.state.nodes.at(name);
   TriggerState& known = node.triggers.at(playbook.name);
   const std::string fired = "fired at " + to_string(firing.at) + " (" + firing.reason + ")";
-  auto hold = limit_hold(ap.state, name, playbook);
-  if (!hold) hold = turn_hold(ap.state, name, playbook);
-  if (!hold) hold = last_node_hold(ap.state, name, playbook);
-  if (hold) {
-    const bool skips = known.due && hold->rule != Rule::Concurrency;
+  if (const auto hold = admission_hold(ap.state, name, playbook)) {
+    // Nobody is alerted of an intended stop, so the start that ends it must not be lost.
+    const bool is_owed = node.intended_stop && std::ranges::any_of(playbook.steps, starts_node) &&
+                         std::ranges::none_of(playbook.steps, stops_node);
+    const bool skips = known.due && hold->rule != Rule::Concurrency && !is_owed;
     known.outcome =
         fired + (skips ? ", and was skipped: " : ", and was held back: ") + hold->reason;
     known.due = known.due && !skips;
@@ -155,6 +179,7 @@ void fire(Applying& ap, const std::string& name, const PlaybookSpec& playbook,
   known.outcome = fired + ": run " + std::to_string(known.run.value);
   RunOrder order{.playbook = as_trusted(ap.state, playbook, name),
                  .node = name,
+                 .initiator = initiator_for(playbook),
                  .reason = firing.reason,
                  .beside = may_run_beside(playbook),
                  .values = firing.values};
@@ -163,6 +188,7 @@ void fire(Applying& ap, const std::string& name, const PlaybookSpec& playbook,
   // No incident would tell of its failure.
   if (playbook.on_failure.notify.empty())
     order.playbook.on_failure.notify = ap.state.spec.route.receiver;
+  if (playbook.protective && order.mode == Mode::Enforce) make_way(ap, name, playbook.name);
   start_run(ap, std::move(order));
 }
 
@@ -173,11 +199,15 @@ void consider_triggers(Applying& ap, const std::string& name) {
   if (ap.state.level < kGateTriggers) return;
   std::set<std::string> present;
   for (const PlaybookSpec& playbook : ap.state.spec.playbooks) {
-    NodeState& node = ap.state.nodes.at(name);
+    const NodeState& node = ap.state.nodes.at(name);
     if (!is_event(playbook.trigger.verdict) || !is_for_service(playbook, node.service)) continue;
     present.insert(playbook.name);
-    if (const auto firing = triggers::pending(ap.state, node, playbook))
-      triggers::fire(ap, name, playbook, *firing);
+    const auto firing = triggers::pending(ap.state, name, playbook);
+    update_given_up(ap, name, playbook, firing);
+    if (firing) triggers::fire(ap, name, playbook, *firing);
+  }
+  for (const auto& [playbook, known] : std::as_const(ap.state).nodes.at(name).triggers) {
+    if (!present.contains(playbook)) forget_given_up(ap, name, playbook);
   }
   std::erase_if(ap.state.nodes.at(name).triggers,
                 [&](const auto& one) { return !present.contains(one.first); });

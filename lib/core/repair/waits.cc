@@ -8,7 +8,6 @@
 #include "core/health/agreement.h"
 #include "core/health/agreement_hints.h"
 #include "core/health/hangs.h"
-#include "core/health/panic.h"
 #include "core/health/serving.h"
 #include "core/health/standing.h"
 #include "core/health/starts.h"
@@ -21,7 +20,8 @@
 #include "core/repair/run_steps.h"
 #include "core/repair/slow_restart.h"
 #include "core/repair/standby.h"
-#include "core/repair/start_obstacles.h"
+#include "core/repair/stops/drain_guards.h"
+#include "core/repair/stops/run_phases.h"
 #include "core/state/in_place.h"
 #include "core/state/planned_facts.h"
 #include "core/state/run_facts.h"
@@ -71,26 +71,12 @@ bool must_queue(const State& state, const Run& run) {
   if (free || !others_come_first(state, run, step.node)) return false;
   const auto node = state.nodes.find(step.node);
   const bool down = node != state.nodes.end() && node->second.verdict == Verdict::Down;
-  const bool persons = run.by_person && !run.planned;
+  const bool persons = acts_at_once(run);
   const bool at_once = (does == Does::TakeOut && (down || persons)) ||
                        (moves_traffic(does) && is_builtin(run.origin));
   return !at_once || older_run_at_traffic(state, run, step.node) ||
          FETTLE_MUTANT(core_isolation_queues);
 }
-
-namespace {
-
-/// The run took the node out of traffic, and did not put it back.
-bool has_out(const Run& run, const std::string& node) {
-  bool out = false;
-  for (const StepProgress& step : run.steps) {
-    const bool moved = step.node == node && step.state == StepState::Succeeded;
-    if (moved && moves_traffic(step.means.does)) out = step.means.does == Does::TakeOut;
-  }
-  return out;
-}
-
-}  // namespace
 
 bool was_put_back(const State& state, const Run& run) {
   const std::string& node = run.steps[run.step].node;
@@ -106,88 +92,14 @@ bool keeps_out(const State& state, const std::string& node) {
   return service == nullptr || serving_of(state, service->name).serving >= service->min_healthy;
 }
 
-namespace {
-
-bool is_of_rollout(const State& state, const Run& run) {
-  const Rollout* rollout = open_rollout(state, run.service);
-  return rollout != nullptr && std::ranges::find(rollout->runs, run.id) != rollout->runs.end();
-}
-
-/// The restart of a dead node takes no capacity, and cuts no response. A rollout is no such case:
-/// its new version must be verified before it gets requests.
-bool may_stay_in_traffic(const State& state, const Run& run, const std::string& name) {
-  if ((is_slow_restart(state, run) || run.origin == Origin::File) && cuts_answers(state, name))
-    return true;  // it has no `traffic`
-  return state.level >= kGateContainers && is_gone(state.nodes.at(name)) &&
-         !is_of_rollout(state, run);
-}
-
-/// An only node serves until no request runs in its unit, for `drain_timeout` at most.
-std::optional<Hold> idle_moment_hold(const State& state, const Run& run) {
+std::optional<Hold> why_wait(const State& state, const Run& run, const Ruling& ruling) {
+  const Objection* objection = ruling.waits();
+  if (objection != nullptr && objection->guard != Guard::GpuTurn) return objection->hold;
   const StepProgress& step = run.steps[run.step];
-  const ServiceSpec& service = *find_service(state.spec, state.nodes.at(step.node).service);
-  const Time until = step.began + service.traffic.drain_timeout;
-  if (until <= state.now || step.attempt > 0 || holds_out(state, run) ||
-      FETTLE_MUTANT(core_only_node_drained_at_once))
-    return std::nullopt;
-  for (const StepProgress& leaves : run.steps | std::views::drop(run.step)) {
-    if (leaves.means.does != Does::TakeOut) break;
-    if (!is_only_node(state, leaves.node) || cuts_answers(state, leaves.node)) continue;
-    const Pending pending = pending_at(state, leaves.node);
-    if (pending == Pending::None || pending == Pending::Hung) continue;
-    return Hold{Rule::LastAnswers,
-                leaves.node + " is the only node, so it serves until an idle moment, for " +
-                    to_string(service.traffic.drain_timeout) + " at most",
-                until};
-  }
-  return std::nullopt;
-}
-
-/// Without the node so few would serve that it had to return before any work is done there.
-std::optional<Hold> needed_hold(const State& state, const std::string& name) {
-  const std::string& service = state.nodes.at(name).service;
-  Serving serving = serving_of(state, service);
-  if (!serves(state, name) || serving.serving == 0) return std::nullopt;
-  --serving.serving;
-  if (!serving.few()) return std::nullopt;
-  return Hold{Rule::MinHealthy,
-              "without " + name + " fewer than half of " + service + "'s active nodes would serve"};
-}
-
-}  // namespace
-
-std::optional<Hold> why_wait(const State& state, const Run& run, const TakeCensus& census) {
-  const StepProgress& step = run.steps[run.step];
-  const Does does = step.means.does;
-  if (run.by_person) {
-    if (run.planned && does == Does::PutBack) return why_not_restore(state, step.node);
-    if (!run.planned || run.force || does != Does::TakeOut) return std::nullopt;
-    if (is_of_rollout(state, run)) {
-      if (auto freeze = freeze_hold(state, run.service)) return freeze;
-    }
-    if (restarts_in_place(state, run, step.node) && !is_gone(state.nodes.at(step.node))) {
-      return idle_moment_hold(state, run);
-    }
-    auto limits = why_not_order_isolation(state, step.node, census);
-    if (!limits.empty()) return std::move(limits.front());
-    // With a node of its unit out already it ends at once rather than to wait.
-    return holds_out(state, run) ? std::nullopt : needed_hold(state, step.node);
-  }
-  const std::string& service = state.nodes.at(step.node).service;
-  if (auto freeze = freeze_hold(state, service)) return freeze;
-  std::vector<Hold> holds;
-  if (does == Does::TakeOut) {
-    // A further attempt keeps to the limits of now: those of the first may have been wider.
-    holds = step.attempt > 0 ? why_not_order_isolation(state, step.node, census)
-                             : why_not_isolate(state, step.node, census);
-  } else if (step.means.lowers) {
-    holds = why_not_lower(state, run);
-  }
-  if (!holds.empty()) return std::move(holds.front());
-  if (auto answers = why_not_stop(state, run)) return answers;
-  if (does == Does::PutBack) return why_not_restore(state, step.node);
-  if (does == Does::TakeOut) return stale_hold(state, step.node);
-  return step.means.destructive ? panic_hold(state, service) : std::nullopt;
+  if (step.means.does == Does::PutBack && !acts_at_once(run))
+    return why_not_restore(state, step.node);
+  const bool follows_verdict = step.means.does == Does::TakeOut && !run.deliberate;
+  return follows_verdict ? stale_hold(state, step.node) : std::nullopt;
 }
 
 namespace {
@@ -319,7 +231,7 @@ Wait health_wait(const State& state, const Run& run) {
             .again = step.began + kRebootBeginsWithin};
   }
   // The built-in restart returns no traffic, and must not be in the way of the next one.
-  const auto hold = run.by_person || is_own ? std::nullopt : hold_down(state, name);
+  const auto hold = run.deliberate || is_own ? std::nullopt : hold_down(state, name);
   if (!hold) return {.over = true, .reason = name + " is healthy"};
   return {.reason = hold->reason,
           .late = hold->reason + "; " + to_string(step.timeout) + " was too short for that",
@@ -365,7 +277,8 @@ Wait standby_wait(const State& state, const Run& run) {
           .late = *standby + " did not take over within " + to_string(run.steps[run.step].timeout)};
 }
 
-std::optional<std::string> why_planned_skips(const State& state, const Run& run) {
+std::optional<std::string> why_planned_skips(const State& state, const Run& run,
+                                             const Ruling& ruling) {
   if (!run.planned) return std::nullopt;
   const StepProgress& step = run.steps[run.step];
   const NodeState& node = state.nodes.at(step.node);
@@ -373,48 +286,13 @@ std::optional<std::string> why_planned_skips(const State& state, const Run& run)
     return step.node + " is out of traffic already, and stays so";
   }
   if (step.means.does == Does::TakeOut && step.attempt == 0 &&
-      may_stay_in_traffic(state, run, step.node) && why_wait(state, run, nullptr)) {
+      stops::may_stay_in_traffic(state, run, step.node) &&
+      (ruling.of(Guard::Capacity) != nullptr || ruling.of(Guard::Requests) != nullptr)) {
+    if (!is_gone(node)) return node.service + " has no `traffic`";
     return step.node + " is dead and may not leave traffic, so it is restarted where it is";
   }
   if (step.means.does == Does::PutBack && node.out_by != run.id) {
     return step.node + " was not taken out by this restart: it stays as it is";
-  }
-  return std::nullopt;
-}
-
-std::optional<std::string> why_planned_stops(const State& state, const Run& run) {
-  if (!run.planned || run.force) return std::nullopt;
-  const StepProgress& step = run.steps[run.step];
-  const auto found = state.nodes.find(step.node);
-  if (found == state.nodes.end()) return step.node + " is not in the spec any more";
-  if (auto obstacle = start_obstacle(state, run)) return obstacle;
-  const NodeState& node = found->second;
-  const bool is_scheduled = playbook_of(state, run).trigger.verdict == Trigger::Schedule;
-  if (is_scheduled && step.means.does == Does::TakeOut && step.attempt == 0 &&
-      step.state == StepState::Waiting &&
-      step.began + find_service(state.spec, node.service)->traffic.drain_timeout <= state.now) {
-    return "it was skipped, because " + step.node + " could not be spared within `drain_timeout`";
-  }
-  const bool needs_drain = run.origin == Origin::File ? step.means.lowers : step.means.destructive;
-  if (needs_drain && !FETTLE_MUTANT(core_restarted_in_traffic)) {
-    for (const std::string& name : touched_by(state, run)) {
-      if (state.nodes.at(name).admin != Admin::InService) continue;
-      if (may_stay_in_traffic(state, run, name)) continue;
-      const bool restarts = step.means.does == Does::Restart;
-      return name + " is in traffic again, so it is not " + (restarts ? "restarted" : "changed");
-    }
-  }
-  const ServiceSpec* service = find_service(state.spec, node.service);
-  const bool drains = step.means.does == Does::AwaitIdle && node.out_by == run.id;
-  if (drains && restarts_in_place(state, run, step.node)) {
-    if (run.awaits == Awaits::Nothing) return std::nullopt;
-    return step.node +
-           " still has requests after its drain, and is the only node, so it gets its traffic "
-           "back. To restart it all the same: --force";
-  }
-  if (drains && service != nullptr && node.verdict == Verdict::Healthy &&
-      needs_every_node(state, *service)) {
-    return step.node + " is needed in traffic: too few others serve";
   }
   return std::nullopt;
 }
@@ -483,11 +361,11 @@ bool stays_as_last(const Run& run, const Hold& hold) {
 std::optional<std::string> why_not_put_back(const State& state, const Run& run,
                                             const std::string& name) {
   const NodeState& node = state.nodes.at(name);
-  if (!run.by_person && kept_out_by_person(node)) {
+  if (!run.deliberate && kept_out_by_person(node)) {
     return worded(state, "a person keeps ", "an operator keeps ") + name + " out";
   }
   // A quorum may tell in a moment. A person who puts the node back is told at once why not.
-  const bool may_wait = (!run.by_person || run.planned) && !is_bad(node.verdict);
+  const bool may_wait = (!run.deliberate || run.planned) && !is_bad(node.verdict);
   const auto why = may_wait ? std::nullopt : why_not_restore(state, name);
   return why ? std::optional(why->reason) : std::nullopt;
 }

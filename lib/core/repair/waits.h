@@ -5,6 +5,7 @@
 #include <string>
 
 #include "core/repair/limits.h"
+#include "core/repair/stops/may_stop.h"
 #include "core/state/hold.h"
 
 namespace fettle::core {
@@ -20,8 +21,8 @@ bool was_put_back(const State& state, const Run& run);
 bool keeps_out(const State& state, const std::string& node);
 
 /// What keeps a host step from being decided now. It waits, as data, until that ends or its own
-/// timeout passes.
-std::optional<Hold> why_wait(const State& state, const Run& run, const TakeCensus& census);
+/// timeout passes. A turn on a GPU is not among these.
+std::optional<Hold> why_wait(const State& state, const Run& run, const Ruling& ruling);
 
 /// A step that waits until something comes true.
 struct Wait {
@@ -37,9 +38,8 @@ Wait idle_wait(const State& state, const Run& run);
 Wait standby_wait(const State& state, const Run& run);
 
 /// Why a planned restart leaves its step out: somebody else has the node out of traffic.
-std::optional<std::string> why_planned_skips(const State& state, const Run& run);
-/// Why a planned restart ends here: it would cut answers, or its node is needed.
-std::optional<std::string> why_planned_stops(const State& state, const Run& run);
+std::optional<std::string> why_planned_skips(const State& state, const Run& run,
+                                             const Ruling& ruling);
 
 /// Members tell what they think of a node, not each look. So the node has passed a probe `count`
 /// times in a row once a quorum has found it well for as long as that many looks take, and for as

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "core/health/observed.h"
 #include "core/health/panic.h"
 #include "core/health/planned_stops.h"
 #include "core/health/standing.h"
@@ -104,11 +105,11 @@ void continue_runs(Applying& ap, const std::string& name) {
     const Run& run = ap.state.runs.at(id);
     const NodeState& node = ap.state.nodes.at(name);
     const bool relapsed = run.node == name && node.verdict == Verdict::Down;
-    if (relapsed && restoring(run) && !run.by_person) {
+    if (relapsed && restoring(run) && !run.deliberate) {
       cancel_run(ap, id, name + " relapsed: " + node.reason);
     }
     const bool needless = run.node == name && is_planned_stop(node) && run.incident;
-    if (needless && !run.by_person && !is_builtin(run.origin) && !run.cancelling) {
+    if (needless && !run.deliberate && !is_builtin(run.origin) && !run.cancelling) {
       cancel_run(ap, id, name + " is " + node.reason);
     }
     const Trigger trigger = playbook_of(ap.state, run).trigger.verdict;
@@ -140,7 +141,7 @@ OpenRuns look_at_runs(const State& state, const std::string& name) {
     open.only_paused = open.only_paused && run.awaits == Awaits::Resume;
     const StepProgress* step = step_of(run);
     const bool moves = step != nullptr && moves_traffic(step->means.does) && step->node == name;
-    const bool persons = run.by_person && !run.planned;
+    const bool persons = acts_at_once(run);
     const bool paused = run.awaits == Awaits::Resume;  // it does nothing
     open.at_traffic = open.at_traffic || persons || step == nullptr || (moves && !paused);
     open.isolates = open.isolates || isolates_next(run, name);
@@ -224,6 +225,8 @@ std::vector<Hold> common_holds(const Weighed& at, const PlaybookSpec& playbook) 
 std::vector<Hold> traffic_holds(const Weighed& at, const PlaybookSpec& playbook) {
   const auto& [state, name, node, census] = at;
   std::vector<Hold> holds = common_holds(at, playbook);
+  if (node.owed_return && !isolates(playbook))
+    std::erase_if(holds, [](const Hold& hold) { return hold.rule == Rule::Freeze; });
   if (isolates(playbook)) {
     for (Hold& why : why_not_isolate(state, name, census)) holds.push_back(std::move(why));
   } else if (playbook.origin == Origin::Reflex) {
@@ -232,6 +235,19 @@ std::vector<Hold> traffic_holds(const Weighed& at, const PlaybookSpec& playbook)
     }
   }
   return holds;
+}
+
+void add_guards(const Weighed& at, const PlaybookSpec& playbook, std::vector<Hold>& holds) {
+  const bool serves = gets_planned(at.state, at.name, playbook);
+  const Ruling ruling =
+      may_stop(at.state, {.initiator = serves ? Initiator::Degraded : Initiator::Repair,
+                          .node = at.name,
+                          .playbook = &playbook});
+  for (const Objection& one : ruling.objections) {
+    const bool is_listed =
+        one.guard != Guard::Panic && std::ranges::count(holds, one.hold.rule, &Hold::rule) > 0;
+    if (!is_listed) holds.push_back(one.hold);
+  }
 }
 
 /// The last node in service is repaired where it is: its run skips the isolation.
@@ -256,7 +272,7 @@ std::vector<Hold> repair_holds(const Weighed& at, const PlaybookSpec& playbook) 
     holds.push_back({Rule::Busy, name + " may be writing a long response: it is not repaired yet"});
   }
   if (!harmless) add(not_mended_hold(state, name, playbook));
-  if (!harmless) add(panic_hold(state, node.service));
+  if (!harmless) add_guards(at, playbook, holds);
   if (!harmless) add(one_repair_hold(state, name));
   const ServiceSpec* service = find_service(state.spec, node.service);
   const bool steered = service != nullptr && !service->traffic.kind.empty();
@@ -391,7 +407,7 @@ bool makes_way(const Weighed& at, const PlaybookSpec& playbook) {
 std::optional<Intent> repair_intent(const Weighed& at, const OpenRuns& open) {
   const auto& [state, name, node, census] = at;
   if (node.owner == Owner::Person || open.any || node.verdict == Verdict::Unknown) return {};
-  if (is_planned_stop(node)) return std::nullopt;
+  if (is_planned_stop(node) || node.intended_stop) return std::nullopt;
   if (may_be_of_version(state, name)) return std::nullopt;  // its rollout takes it back
   const bool is_back = node.verdict == Verdict::Healthy && node.admin == Admin::InService;
   if (is_back && (!node.incident || state.level < kGateTriggers)) return std::nullopt;

@@ -13,7 +13,8 @@ NodeBrief brief_of(const NodeState& node) {
                       node.blind_since.ns != 0 || node.unsent_since.ns != 0;
   const bool ends = node.weigh_at != kNever || node.mute_at != kNever || is_stalled(node) ||
                     node.waits_until.ns != 0 || node.start.hangs_at != kNever;
-  const bool planned = is_planned_stop(node) || node.planned_stop.until != kNever;
+  const bool planned =
+      is_planned_stop(node) || node.planned_stop.until != kNever || node.intended_stop;
   // Whether it may serve depends on how many of its peers do.
   const bool differs = is_bad(node.verdict) && node.cause == Outcome::Differs;
   return {.service = node.service,

@@ -65,6 +65,7 @@ void fields(Archive& ar, PlannedWork& v) {
   ar(v.left, v.was_down, v.well_since);
   since(ar, kGateSafeChecks, v.slept);
   since(ar, kGateWhatIsLeft, v.life);
+  since(ar, kGateStopTable, v.until_restored);
 }
 template <typename Archive>
 void fields(Archive& ar, CanaryStand& v) {
@@ -98,6 +99,7 @@ void fields(Archive& ar, NodeState& v) {
   since(ar, kGateRestartInPlace, v.slow_restart, v.slow_restart_at);
   since(ar, kGateKeepTrying, v.start);
   since(ar, kGateTriggers, v.stopped_by, v.triggers);
+  since(ar, kGateStopTable, v.intended_stop, v.owed_return);
 }
 template <typename Archive>
 void fields(Archive& ar, TimelineEntry& v) {
@@ -162,13 +164,14 @@ void fields(Archive& ar, StepProgress& v) {
 template <typename Archive>
 void fields(Archive& ar, Run& v) {
   ar(v.id, v.playbook, v.origin, v.steps_of, v.revision, v.incident, v.service, v.node, v.mode,
-     v.by_person, v.planned, v.force, v.hosts, v.out_for, v.cancelled_by_person, v.state, v.awaits,
-     v.ends_by, v.step, v.cancelling);
+     v.deliberate, v.planned, v.waivers.force, v.hosts, v.out_for, v.cancelled_by_person, v.state,
+     v.awaits, v.ends_by, v.step, v.cancelling);
   prose(ar, v.cancel_reason, v.reason);
   ar(v.steps, v.fence, v.started_at, v.finished_at, v.finished);
   prose(ar, v.bound);
   ar(v.undo_from);
   since(ar, kGateTriggers, v.beside);
+  since(ar, kGateStopTable, v.initiator, v.waivers.cut_requests);
 }
 template <typename Archive>
 void fields(Archive& ar, Alert& v) {
@@ -334,6 +337,7 @@ void fields(Archive& ar, Restore& v) {
 template <typename Archive>
 void fields(Archive& ar, Maintain& v) {
   ar(v.node, v.length, v.by, v.reason);
+  since(ar, kGateStopTable, v.until_restored);
 }
 template <typename Archive>
 void fields(Archive& ar, Freeze& v) {
@@ -371,6 +375,7 @@ void fields(Archive& ar, Proceed& v) {
 template <typename Archive>
 void fields(Archive& ar, Restart& v) {
   ar(v.names, v.force, v.by, v.reason);
+  since(ar, kGateStopTable, v.cut_requests);
 }
 template <typename Archive>
 void fields(Archive& ar, RunPlaybook& v) {

@@ -95,6 +95,7 @@ struct Maintain {
   Duration length{0};
   std::string by;
   std::string reason;
+  bool until_restored = false;  // a restart of the node does not end it
 };
 struct Freeze {
   std::string service;
@@ -145,6 +146,7 @@ struct Restart {
   bool force = false;  // also where that cuts answers
   std::string by;
   std::string reason;
+  bool cut_requests = false;  // as in Waivers
 };
 /// A person starts a playbook for a node.
 struct RunPlaybook {

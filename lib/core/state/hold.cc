@@ -12,7 +12,7 @@ std::string to_string(Rule rule) {
       "most_are_late",   "never_answered", "no_director",  "no_service",   "one_at_a_time",
       "one_silent_node", "only_healthy",   "panic",        "person",       "stale",
       "standby_first",   "throttle",       "divert_limit", "back_off",     "gpu_turn",
-      "no_leader"};
+      "no_leader",       "obstacle"};
   return kWords.at(static_cast<std::size_t>(rule));
 }
 

@@ -41,6 +41,7 @@ enum class Rule : std::uint8_t {
   BackOff,
   GpuTurn,
   NoLeader,
+  Obstacle,
 };
 
 /// `last_node`.

@@ -22,7 +22,9 @@ const Run* run_in_place(const State& state, const std::string& node) {
   for (const Run& run : runs_at(state, node)) {
     if (!restarts_in_place(state, run, node) || run.awaits != Awaits::Nothing) continue;
     const StepProgress* returns = step_for(run, node, Does::PutBack);
-    if (returns != nullptr && !returns->finished_at && !is_over(run.state)) return &run;
+    const bool goes_on =
+        returns == nullptr ? playbook_of(state, run).intended_stop : !returns->finished_at;
+    if (goes_on && !is_over(run.state)) return &run;
   }
   return nullptr;
 }
@@ -73,6 +75,15 @@ bool is_gap_planned(const State& state, const std::string& service) {
   };
   return is_restarting_in_place(state, node) ||
          std::ranges::any_of(runs_at(state, node), puts_back);
+}
+
+bool is_service_paused(const State& state, const std::string& service) {
+  const ServiceSpec* spec = find_service(state.spec, service);
+  if (state.level < kGateStopTable || spec == nullptr || spec->nodes.empty()) return false;
+  return std::ranges::all_of(spec->nodes, [&](const NodeSpec& one) {
+    const NodeState& node = state.nodes.at(one.name);
+    return node.intended_stop || (node.work && (node.work->left || node.work->run));
+  });
 }
 
 bool is_fit_to_return(const State& state, const std::string& name) {

@@ -21,6 +21,8 @@ bool is_restarting_in_place(const State& state, const std::string& node);
 bool is_starting_in_place(const State& state, const std::string& node);
 /// No node of the service serves because of such a run, or its only node is being put back.
 bool is_gap_planned(const State& state, const std::string& service);
+/// Each node of the service is in maintenance or has an intended stop, so none is meant to serve.
+bool is_service_paused(const State& state, const std::string& service);
 /// It is healthy. Or it is a degraded only node, which is better than none.
 bool is_fit_to_return(const State& state, const std::string& node);
 

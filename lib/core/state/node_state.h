@@ -65,13 +65,14 @@ struct PlannedWork {
   std::string by;
   std::string reason;
   Time until = kNever;
-  std::optional<RunId> run;  // that takes the node out
-  std::string kept_out;      // why a person held it out before; empty: nobody did
-  bool left = false;         // the node is out of traffic for it
-  bool was_down = false;     // since then
-  Time well_since;           // healthy since; zero: it is not
-  bool slept = false;        // its engine has reported sleep since it left
-  std::uint64_t life = 0;    // of the node, as its hosts reported it last (HostReport::life)
+  std::optional<RunId> run;     // that takes the node out
+  std::string kept_out;         // why a person held it out before; empty: nobody did
+  bool left = false;            // the node is out of traffic for it
+  bool was_down = false;        // since then
+  Time well_since;              // healthy since; zero: it is not
+  bool slept = false;           // its engine has reported sleep since it left
+  std::uint64_t life = 0;       // of the node, as its hosts reported it last (HostReport::life)
+  bool until_restored = false;  // a restart of the node does not end it
 };
 
 /// An operator's stop, restart or deploy of a node (health/planned_stops.h).
@@ -113,7 +114,7 @@ struct Canaries {
 struct TriggerState {
   std::uint64_t digest = 0;  // of the trigger; another one begins anew
   WallTime handled;          // the newest Firing::at that needs no further run
-  std::uint64_t life = 0;    // of `started`: the newest process
+  std::uint64_t life = 0;    // of `started`: the newest process; of `log`: the one given up on
   bool due = false;          // of `schedule` and `started`: it waits for its turn
   RunId run{0};              // the newest
   std::string outcome;       // of the newest firing
@@ -205,6 +206,8 @@ struct NodeState {
   NodeStart start;
   std::string stopped_by;  // with `halted`: the cooperative playbook whose stop holds
   std::map<std::string, TriggerState> triggers;  // by playbook
+  std::optional<Time> intended_stop;             // when it began (repair/stops/intended_stop.h)
+  bool owed_return = false;  // a freeze has cut its drain short, and does not hold back its return
 };
 
 inline bool is_held_stopped(const NodeState& node) {

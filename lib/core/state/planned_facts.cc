@@ -14,6 +14,11 @@ const Rollout* open_rollout(const State& state, const std::string& service) {
   return open ? &found->second : nullptr;
 }
 
+bool is_of_rollout(const State& state, const Run& run) {
+  const Rollout* rollout = open_rollout(state, run.service);
+  return rollout != nullptr && std::ranges::find(rollout->runs, run.id) != rollout->runs.end();
+}
+
 bool have_same_version(const State& state, const std::string& a, const std::string& b) {
   return state.nodes.at(a).version == state.nodes.at(b).version;
 }

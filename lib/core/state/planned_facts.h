@@ -12,6 +12,9 @@ namespace fettle::core {
 /// The open rollout of the service, or null.
 const Rollout* open_rollout(const State& state, const std::string& service);
 
+/// The run is one of that rollout's.
+bool is_of_rollout(const State& state, const Run& run);
+
 /// The node has the rollout's version, or may have it.
 bool has_it(const Rollout& rollout, const std::string& node);
 

@@ -12,6 +12,7 @@
 #include "core/model/time.h"
 #include "core/model/value.h"
 #include "core/model/words.h"
+#include "core/state/initiator.h"
 
 namespace fettle::core {
 
@@ -64,9 +65,11 @@ struct Run {
   std::string service;
   std::string node;
   Mode mode = Mode::Enforce;
-  bool by_person = false;
-  bool planned = false;  // a person's work that waits for the limits (core/repair/orders.h)
-  bool force = false;
+  std::optional<Initiator> initiator;  // see initiator_of() in repair/stops/may_stop.h
+  /// It is an order or planned work, and no repair: no reflex puts back what it takes out.
+  bool deliberate = false;
+  bool planned = false;  // it has Fettle's drain and return, and waits for them without a timeout
+  Waivers waivers;
   std::vector<std::string> hosts;  // only these director hosts; empty: all of them
   Duration out_for{0};             // it takes the node out for so long; 0: without an end
   bool cancelled_by_person = false;
@@ -86,5 +89,8 @@ struct Run {
   std::uint32_t undo_from = 0;  // its steps from here on take back those before; 0: none does
   bool beside = false;          // it neither waits for other runs nor holds one up
 };
+
+/// An order such as `fettle isolate`, which was checked when it was given.
+inline bool acts_at_once(const Run& run) { return run.deliberate && !run.planned; }
 
 }  // namespace fettle::core

@@ -8,7 +8,7 @@ namespace fettle::core {
 
 bool takes_capacity(const Run& run) {
   const StepProgress* step = step_of(run);
-  const bool promised = run.by_person && !run.planned;
+  const bool promised = acts_at_once(run);
   const bool goes_on = run.awaits == Awaits::Nothing;
   return step != nullptr && goes_on && (step->attempt > 0 || promised) &&
          (step->means.does == Does::TakeOut || step->means.lowers);

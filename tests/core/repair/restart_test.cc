@@ -318,7 +318,8 @@ TEST(Restart, OfAUnitThatAnotherServiceSharesIsAskedForTwice) {
       story.tell(command::Restart{{"a"}, false, "ann", ""}).text,
       in_level_words(
           "a and x are the same unit on one host. Fettle does not steer the traffic of x, so a "
-          "restart cuts its responses. To do it all the same: --force"));
+          "restart cuts its responses. To do it all the same: ") +
+          (EngineStory::level < kGateStopTable ? "--force" : "--cut-requests, or --force"));
   EXPECT_TRUE(story.tell(command::Restart{{"a"}, true, "ann", ""}).ok);
 }
 

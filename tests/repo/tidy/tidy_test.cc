@@ -125,6 +125,17 @@ TEST(Tidy, TheProjectSpeaksOfItselfAlone) {
   }
 }
 
+TEST(Tidy, OnlyTheStopTableReadsWaivers) {
+  std::set<std::string> readers;
+  for (const File& file : files({".h", ".cc"})) {
+    if (file.path.starts_with("lib/") && file.text.contains("waivers.")) readers.insert(file.path);
+  }
+  // orders.cc repeats a forced isolation, which stops nothing.
+  EXPECT_EQ(readers, (std::set<std::string>{
+                         "lib/core/repair/orders.cc", "lib/core/repair/stops/drain_guards.cc",
+                         "lib/core/repair/stops/may_stop.cc", "lib/core/state/codec.h"}));
+}
+
 TEST(Tidy, TheMapNamesFilesThatExist) {
   const fs::path root = FETTLE_SOURCE_DIR;
   const std::string map = read(root / "docs/dev/architecture.md");

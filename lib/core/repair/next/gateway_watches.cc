@@ -31,6 +31,7 @@ bool has_proven_hang(const State& state, const ServiceSpec& service, const std::
 /// The node serves, or will without an operator.
 bool serves_soon(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
+  if (node.intended_stop) return !node.halted || node.start.ordered;
   if (planned_work_at(state, name).value != 0 || is_restarting_in_place(state, name)) return true;
   if (kept_out_by_person(node)) return false;
   if (!is_unfit(node) || may_be_loading(state, node)) return true;

@@ -75,7 +75,7 @@ std::optional<Hold> gpu_turn_hold(const State& state, const std::string& name) {
 
 std::optional<Hold> gpu_turn_hold(const State& state, const Run& run) {
   const StepProgress& step = run.steps.at(run.step);
-  if (run.force || step.attempt > 0) return std::nullopt;
+  if (step.attempt > 0) return std::nullopt;
   const auto restarts_it = [&](const StepProgress& one) {
     return one.node == step.node && one.means.does == Does::Restart;
   };
@@ -121,7 +121,7 @@ bool has_started_anyway(const State& state, const Run& run) {
   const NodeState& node = state.nodes.at(step->node);
   if (node.verdict != Verdict::Healthy || node.verdict_index <= step->index) return false;
   // The old process may recover just before its host stops it, so health alone is not enough.
-  const bool for_fault = node.incident && !run.by_person;
+  const bool for_fault = node.incident && !run.deliberate;
   const Time old_until = for_fault ? state.incidents.at(*node.incident).since : step->began;
   return node.start.began > std::min(old_until, step->began) ||
          node.watched_since > step->started_at;
@@ -133,7 +133,7 @@ bool close_start_at_lost_host(const State& state, Run& run) {
   TaskProgress& task = step.tasks.front();
   // Otherwise the order may still arrive, and stop a process that serves.
   const bool is_harmless = spec_of(state, step.node)->host != task.host ||
-                           (!run.by_person && state.nodes.at(step.node).start.began > step.began);
+                           (!run.deliberate && state.nodes.at(step.node).start.began > step.began);
   if (is_live(state, task.host) || !is_harmless) return false;
   task.state = TaskState::Unreachable;
   step.abandoned = true;
