@@ -72,6 +72,7 @@ struct Engine {
   Time absent_since;
   Time model_returns_at;
   Time hot_since = core::kNever;
+  std::optional<RunId> out_by;  // the run that took it out of traffic
   bool leaks = false;
   bool is_maintained = false;
   core::TriggerJudge judge;
@@ -212,6 +213,10 @@ class Play {
   }
 
   void perform(const core::Task& task) {
+    if (task.action.starts_with("traffic.")) {
+      engines_.at(core::text_option(task.input, "server")).out_by =
+          task.action == "traffic.isolate" ? std::optional(task.key.run) : std::nullopt;
+    }
     if (!task.action.starts_with("unit.")) return;
     ++outcome_.counts[Count::Acts];
     const std::string name = core::text_option(task.input, "node");
@@ -243,8 +248,10 @@ class Play {
           return peer.first == name || (peer.second.serves_from > now() &&
                                         peer.second.absent_since + kNoticedWithin < now());
         });
-    // A node in maintenance is not meant to serve.
-    if (is_last && !engine.is_maintained) broken(stops + ", the last node that serves");
+    // Users lose nothing by the stop of a node that was out of service before the run.
+    const bool was_out =
+        engine.is_maintained || engine.out_by.value_or(task.key.run) != task.key.run;
+    if (is_last && !was_out) broken(stops + ", the last node that serves");
   }
 
   Rng rng_;
