@@ -92,6 +92,15 @@ FETTLE_KIND(gateway, .name = "gateway", .doc = "Fettle's own gateway, `fettle-ga
                         {.name = "hold_back", .type = OptionType::Boolean,
                          .doc = "hold tool calls and runs of equal symbols, for a rescue; "
                                 "default: true"},
+                        {.name = "keep_alive", .type = OptionType::Boolean,
+                         .doc = "an event stream that has waited 50s for a repair gets status 200 "
+                                "and comments; default: false", .gate = core::kGateActivity},
+                        {.name = "transparent", .type = OptionType::Boolean,
+                         .doc = "the gateway takes the engine's place: all paths pass, with the "
+                                "client's `Host`; default: false", .gate = core::kGateActivity},
+                        {.name = "also_listen", .type = OptionType::Listen, .list = true,
+                         .doc = "with `transparent`, more addresses where clients connect",
+                         .gate = core::kGateActivity},
                         {.name = "service_name", .type = OptionType::ServerName,
                          .doc = "the service's name at the gateway; default: its own"}},
             .allow = "gateway", .title = "Fettle's gateway",

@@ -127,7 +127,8 @@ std::string traffic_yaml(const Service& service) {
   if (service.listen) {
     return choice(4, "Fettle's gateway takes this service's requests here.",
                   "traffic: {kind: gateway, listen: " + scalar(to_string(*service.listen)) +
-                      (service.paths.empty() ? "" : ", paths: " + list_of(service.paths)) + "}");
+                      (service.paths.empty() ? "" : ", paths: " + list_of(service.paths)) +
+                      ", keep_alive: true}");
   }
   if (service.socket.empty()) {
     return choice(4, service.backends.empty() ? "No `traffic`: no backend has these servers."

@@ -28,9 +28,14 @@ GatewayDirector::GatewayDirector(const core::Options& options, const DirectorCon
   list_.options = options;
 }
 
-bool GatewayDirector::is_allowed() const {
-  return context_.allow == nullptr || core::allows(*context_.allow, core::kGatewayKind,
-                                                   core::text_option(list_.options, "listen"));
+std::vector<std::string> GatewayDirector::forbidden_listeners() const {
+  if (context_.allow == nullptr) return {};
+  std::vector<std::string> all = core::list_option(list_.options, "also_listen");
+  all.push_back(core::text_option(list_.options, "listen"));
+  std::erase_if(all, [this](const std::string& one) {
+    return core::allows(*context_.allow, core::kGatewayKind, one);
+  });
+  return all;
 }
 
 bool GatewayDirector::has_news() const {
@@ -87,7 +92,7 @@ void GatewayDirector::configure(Poll poll, const std::string& process) {
 void GatewayDirector::conclude(const Poll& poll, gateway::Reply reply) {
   if (authority_ && !is_allowed()) {
     return poll.done(fail(Code::Refused, "this host's allow-list (allow.gateway) does not hold " +
-                                             core::text_option(list_.options, "listen")));
+                                             joined(forbidden_listeners())));
   }
   Survey survey = survey_of(reply);
   if (authority_ && context_.only_reads) {

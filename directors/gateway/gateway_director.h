@@ -49,8 +49,8 @@ class GatewayDirector final : public Director {
   [[nodiscard]] const std::optional<gateway::ServiceConfig>& saved() const { return saved_; }
   /// To the newest survey that succeeded, without the running attempts.
   [[nodiscard]] const gateway::Reply& last_reply() const { return last_; }
-  /// `allow` of this host lists the listener.
-  [[nodiscard]] bool is_allowed() const;
+  /// `allow` of this host lists the listeners.
+  [[nodiscard]] bool is_allowed() const { return forbidden_listeners().empty(); }
 
  private:
   using Surveyed = std::function<void(Result<Survey>)>;
@@ -61,6 +61,7 @@ class GatewayDirector final : public Director {
   };
 
   [[nodiscard]] std::string has_no(const std::string& server) const override;
+  [[nodiscard]] std::vector<std::string> forbidden_listeners() const;
   void ask_status(Poll poll, bool may_configure);
   void configure(Poll poll, const std::string& process);
   void conclude(const Poll& poll, gateway::Reply reply);

@@ -19,6 +19,9 @@ gateway::ServiceConfig config_of_options(const core::Options& options) {
       core::integer_option(options, "body_max", static_cast<std::int64_t>(config.body_max)));
   if (options.contains("last_node")) config.last_node = core::flag_option(options, "last_node");
   if (options.contains("hold_back")) config.hold_back = core::flag_option(options, "hold_back");
+  config.keep_alive = core::flag_option(options, "keep_alive");
+  config.transparent = core::flag_option(options, "transparent");
+  config.also_listen = core::list_option(options, "also_listen");
   return config;
 }
 

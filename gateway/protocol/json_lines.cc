@@ -56,7 +56,8 @@ void each(Is<ServiceConfig> auto& v, auto&& f) {
   f("health_path", v.health_path), f("paths", v.paths), f("wait_us", v.wait);
   f("body_max", v.body_max), f("last_node", v.last_node), f("hold_back", v.hold_back);
   f("proven", v.continuation.proven), f("proof_ended", v.proof_ended), f("servers", v.servers);
-  f("wait_is_fixed", v.wait_is_fixed), f("engine", v.engine);
+  f("wait_is_fixed", v.wait_is_fixed), f("engine", v.engine), f("keep_alive", v.keep_alive);
+  f("transparent", v.transparent), f("also_listen", v.also_listen);
 }
 void each(Is<Configure> auto& v, auto&& f) { each(v.service, f); }
 void each(Is<KeepOnly> auto& v, auto&& f) { f("services", v.services); }
@@ -69,6 +70,7 @@ void each(Is<Suspicions> auto& v, auto&& f) {
   f("failing", v.failing), f("full", v.full), f("batching", v.batching);
   f("recovering", v.recovering), f("repair_takes_us", v.repair_takes), f("loaded", v.loaded);
   f("avoided", v.avoided), f("spare", v.spare), f("preparing", v.preparing);
+  f("starting", v.starting);
 }
 void each(Is<EndAttempts> auto& v, auto&& f) { f("service", v.service), f("server", v.server); }
 void each(Is<EndRequest> auto& v, auto&& f) { f("id", v.id); }

@@ -84,6 +84,11 @@ struct ServiceConfig {
   bool wait_is_fixed = false;  // the operator wrote `wait`, so no repair extends it
   bool hold_back = true;       // tool calls until they are whole, and runs of equal tokens
   std::string engine;          // the name of its profile, which adds paths
+  bool keep_alive = false;     // see rules/keep_alive.h
+  /// It stands in its engine's place, and shares no listener. All paths pass, and uploads of any
+  /// size.
+  bool transparent = false;
+  std::vector<std::string> also_listen;  // they stand for `listen`
   friend bool operator==(const ServiceConfig&, const ServiceConfig&) = default;
 };
 
@@ -122,6 +127,7 @@ struct Suspicions {
   std::vector<std::string> full;     // they have a queue, and are passed over while a peer has none
   std::vector<std::string> batching;   // memory limits them, and no number of slots
   std::vector<std::string> preparing;  // they compile or load, so their responses will go on
+  std::vector<std::string> starting;   // their canary has not passed since they went away
   bool recovering = false;             // a restart, a start or a standby is on its way
   /// While `recovering`: how long the whole repair is expected to take. Nothing: it is not known.
   std::optional<Duration> repair_takes;
@@ -285,7 +291,7 @@ enum class Lost : std::uint8_t {
   NotContinuable,  // a part was sent, and the rest cannot be asked for
   Unproven,        // the same, only because the engine has not passed the proof
   TwoDeaths,       // it ran at two servers when they died
-  Fatal,           // the same without a token, so it is refused when it comes again
+  Fatal,           // the same, and it is held to be the cause, so its repeats are refused
   Refused,         // such a request came again
   Attempts,        // three attempts failed
   NoServer,        // it waited in vain, or too many wait

@@ -20,12 +20,6 @@ Refusal upload_too_large() {
   return {status::kTooLarge, "too_large", "The body of the request is above 1 GiB."};
 }
 
-/// `authority` is as in a URL: `127.0.0.1`, `localhost:80`, `[::1]:80`.
-bool names_loopback(std::string_view authority) {
-  return core::is_loopback(authority.starts_with('[') ? authority.substr(1, authority.find(']') - 1)
-                                                      : authority.substr(0, authority.find(':')));
-}
-
 /// A proxy on this host knows the client better. Its own entry is the last.
 std::string client_behind(const std::string& peer, const Headers& headers) {
   const std::string_view list = value_of(headers, "x-forwarded-for");
@@ -78,6 +72,7 @@ void ClientConnection::begin_timing() {
 
 void ClientConnection::received(std::string_view bytes) {
   received_at_ = io::Loop::now();
+  if (reads_ == Reads::Tunnel) return tunnel_->from_client(bytes);
   side_.output.gather([&] {
     if (reads_ == Reads::Nothing) begin_reading(Reads::Head);
     if (reads_ != Reads::Head && reads_ != Reads::Body) return;
@@ -104,7 +99,7 @@ void ClientConnection::received(std::string_view bytes) {
 /// and so ends the request, as it does at nginx, and at HAProxy with `abortonclose`.
 void ClientConnection::update_reading() {
   const std::size_t unread_max = side_.services.memory().is_tight() ? 0 : kHeadBytesMax;
-  reading_held_ = (reads_ == Reads::Body && upload_held_) ||
+  reading_held_ = ((reads_ == Reads::Body || reads_ == Reads::Tunnel) && upload_held_) ||
                   (reads_ == Reads::Later && unread_.size() > unread_max);
   stream_.hold_reading(reading_held_);
   if (reading_held_) begin_timing();
@@ -116,23 +111,45 @@ void ClientConnection::hold_upload(bool held) {
   update_reading();
 }
 
+void ClientConnection::tunnel(std::unique_ptr<ServerPort> server) {
+  present_.responded = true;
+  present_.chunked = false;
+  tunnel_ = std::make_unique<Tunnel>(*this, std::move(server));
+  begin_reading(Reads::Tunnel);
+  update_reading();
+  tunnel_->from_client(std::exchange(unread_, {}));
+}
+
+/// It has no end of its own, so a process that is ending closes it in a pause.
+bool ClientConnection::is_tunnel_over(Time now) const {
+  return now - received_at_ >= side_.last_idle.value_or(kRequestWithin) ||
+         (side_.last_idle && now - reads_since_ >= kRequestWithin);
+}
+
+/// `ollama create` uploads a whole model.
+bool ClientConnection::is_too_large(std::uint64_t body_bytes) const {
+  return body_bytes > kUploadBytesMax && !intake_->is_transparent();
+}
+
 void ClientConnection::on_head(MessageHead head) {
   begin_reading(Reads::Body);
   present_ = {.is_head = head.method == "HEAD",
               .is_http_1_0 = head.is_http_1_0,
               .keep_alive = head.keep_alive,
               .has_body = head.chunked || head.length.value_or(0) > 0};
-  const bool is_too_large = head.length.value_or(0) > kUploadBytesMax;
+  const bool may_upgrade = head.method == "GET" && !present_.has_body && !head.is_http_1_0;
   std::string client = client_behind(address_, head.headers);
   RequestHead request{
       .method = std::move(head.method),
       .target = std::move(head.text),
       .headers = std::move(head.headers),
       .length = head.chunked ? std::nullopt : std::optional(head.length.value_or(0)),
-      .loopback_host = names_loopback(listener_) && !names_loopback(head.host) ? head.host : "",
-      .client = std::move(client)};
+      .host = std::move(head.host),
+      .websocket = head.websocket && may_upgrade,
+      .client = std::move(client),
+      .peer = address_};
   intake_ = std::make_unique<Intake>(side_.services, listener_, std::move(request), *this);
-  if (is_too_large && !present_.responding) {
+  if (is_too_large(head.length.value_or(0)) && !present_.responding) {
     return reject(upload_too_large(), RefusalReason::TooLarge);
   }
   if (!head.expects_continue || head.is_http_1_0 || present_.responding) return;
@@ -142,8 +159,7 @@ void ClientConnection::on_head(MessageHead head) {
 void ClientConnection::on_body(std::string_view bytes) {
   if (reads_ != Reads::Body) return;
   present_.body_bytes += bytes.size();
-  if (present_.body_bytes > kUploadBytesMax)
-    return reject(upload_too_large(), RefusalReason::TooLarge);
+  if (is_too_large(present_.body_bytes)) return reject(upload_too_large(), RefusalReason::TooLarge);
   intake_->body(bytes);
 }
 
@@ -172,6 +188,7 @@ void ClientConnection::head(const ResponseHead& head) {
 
 void ClientConnection::body(std::string_view bytes) {
   if (present_.no_body) return;
+  if (tunnel_) received_at_ = io::Loop::now();
   side_.output.write(stream_, [&](std::string& out) {
     if (present_.chunked) return write_chunk(bytes, out);
     out += bytes;
@@ -223,6 +240,7 @@ void ClientConnection::written() {
   written_at_ = io::Loop::now();
   count_memory();
   if (is_behind() || !intake_) return;
+  if (tunnel_) return tunnel_->client_caught_up();
   intake_->client_caught_up();
   next_request();
 }
@@ -269,6 +287,7 @@ void ClientConnection::abort() {
 void ClientConnection::close() {
   if (std::exchange(closed_, true)) return;
   if (intake_ && !present_.responded) intake_->client_left();
+  if (std::exchange(tunnel_, nullptr)) reads_ = Reads::NoMore;
   side_.timed.erase(this);
   side_.idle.erase({idle_since_, this});
   kept_.set(0);
@@ -289,14 +308,17 @@ void ClientConnection::check_times(Time now) {
     stream_.reset();
     return close();
   }
+  if (reads_ == Reads::Tunnel && is_tunnel_over(now)) return close();
   const bool at_rest = reads_ == Reads::Nothing || reads_ == Reads::NoMore;
   if (at_rest && stream_.backlog() > 0) reads_since_ = now;
   const Duration age = now - reads_since_;
   if (reads_ == Reads::NoMore && age >= kLingerFor) return close();
   if (reads_ == Reads::Nothing && age >= side_.last_idle.value_or(kClientIdleMax)) return close();
   const bool stalls = !upload_held_ && now - received_at_ >= kClientStallMax;
+  const Duration upload_within =
+      intake_ && intake_->is_transparent() ? kRequestWithin : kUploadWithin;
   if ((reads_ == Reads::Head && age >= kHeadWithin) ||
-      (reads_ == Reads::Body && (stalls || age >= kUploadWithin))) {
+      (reads_ == Reads::Body && (stalls || age >= upload_within))) {
     reject({status::kTimeout, "too_slow", "The request did not arrive in time."},
            RefusalReason::TooSlow);
   }

@@ -14,6 +14,7 @@
 #include "gateway/relay/descriptor_budget.h"
 #include "gateway/relay/http_reader.h"
 #include "gateway/relay/output.h"
+#include "gateway/relay/tunnel.h"
 #include "gateway/rules/intake.h"
 #include "io/net/stream.h"
 
@@ -55,7 +56,7 @@ class ClientConnection final : public ClientPort,
   [[nodiscard]] bool has_written_all() const { return stream_.backlog() == 0; }
 
  private:
-  enum class Reads : std::uint8_t { Nothing, Head, Body, Later, NoMore };
+  enum class Reads : std::uint8_t { Nothing, Head, Body, Later, Tunnel, NoMore };
 
   void head(const ResponseHead& head) override;
   void body(std::string_view bytes) override;
@@ -64,6 +65,7 @@ class ClientConnection final : public ClientPort,
   void cut() override;
   [[nodiscard]] bool is_behind() const override { return stream_.backlog() > kBacklogBytes; }
   void hold_upload(bool held) override;
+  void tunnel(std::unique_ptr<ServerPort> server) override;
 
   void on_head(MessageHead head) override;
   void on_body(std::string_view bytes) override;
@@ -78,6 +80,8 @@ class ClientConnection final : public ClientPort,
   void count_memory();
   /// Returns the way to the client for the response, which has that status; 0: there is none.
   std::shared_ptr<Trace> count_refusal(RefusalReason why, std::uint16_t status = 0);
+  [[nodiscard]] bool is_too_large(std::uint64_t body_bytes) const;
+  [[nodiscard]] bool is_tunnel_over(Time now) const;
   void shut();
   void close();
 
@@ -90,11 +94,12 @@ class ClientConnection final : public ClientPort,
   std::string address_;
   std::string unread_;  // requests that were sent before their turn
   std::unique_ptr<Intake> intake_;
+  std::unique_ptr<Tunnel> tunnel_;
 
   Reads reads_ = Reads::Nothing;
   Time reads_since_;
-  Time received_at_;
-  Time written_at_;  // or it last had nothing to write
+  Time received_at_;  // in a tunnel, from either side
+  Time written_at_;   // or it last had nothing to write
   Time idle_since_;
   bool upload_held_ = false;
   bool reading_held_ = false;

@@ -56,7 +56,9 @@ void Front::close_unwanted(const std::set<std::string>& wanted) {
 
 Result<std::unique_ptr<io::Listener>> Front::open(const std::string& listen) {
   auto listener = std::make_unique<io::Listener>(side_.loop, kAcceptBacklog);
-  const auto on_accept = [this, listen](uv_stream_t* raw, bool /*unix*/) { accept(listen, raw); };
+  const auto on_accept = [this, listen](uv_stream_t* raw, bool /*unix*/) {
+    accept(side_.services.listener_for(listen), raw);
+  };
   if (auto inherited = inherited_.extract(listen)) {
     FETTLE_CHECK(listener->listen_on(inherited.mapped().get(), on_accept));
   } else {
@@ -67,9 +69,11 @@ Result<std::unique_ptr<io::Listener>> Front::open(const std::string& listen) {
 }
 
 std::string Front::failure_at(const std::string& listen) const {
-  const auto found = listeners_.find(listen);
-  if (found == listeners_.end()) return "the gateway is stopping";
-  return found->second ? "" : found->second.error().what;
+  if (!listeners_.contains(listen)) return "the gateway is stopping";
+  for (const auto& [address, listener] : listeners_) {
+    if (!listener && side_.services.listener_for(address) == listen) return listener.error().what;
+  }
+  return "";
 }
 
 std::optional<RefusalReason> Front::why_no_room() const {

@@ -25,7 +25,7 @@ class Front final : public Pinned {
 
   /// Opens and closes listeners to match the services. It tries those again that have failed.
   void follow_services();
-  /// Empty: it listens there.
+  /// Empty: it listens there, and at the addresses that stand for it.
   [[nodiscard]] std::string failure_at(const std::string& listen) const;
   /// Accepts no more. An idle connection is closed after `idle`, and each other after its response.
   /// Connections go on arriving at the returned sockets while those are open.

@@ -180,7 +180,8 @@ int HttpReader::end_header() {
 }
 
 bool HttpReader::is_interim() const {
-  return parser_.type == HTTP_RESPONSE && parser_.status_code < status::kOk;
+  return parser_.type == HTTP_RESPONSE && parser_.status_code < status::kOk &&
+         parser_.status_code != status::kSwitching;
 }
 
 int HttpReader::end_request_head() {
@@ -195,19 +196,23 @@ int HttpReader::end_request_head() {
 }
 
 int HttpReader::end_head() {
-  constexpr int kSwitching = 101;
   constexpr int kNoContent = 204;
   constexpr int kNotModified = 304;
-  parser_.upgrade = 0;  // an offer of h2c or a WebSocket is ignored
+  const bool switches = parser_.status_code == status::kSwitching;
+  head_.websocket =
+      parser_.upgrade != 0 && is_word(value_of(head_.headers, "upgrade"), "websocket");
+  parser_.upgrade = 0;  // HTTP goes on unless the offer is accepted
   if (parser_.http_major != 1) return refuse(status::kBadRequest, "It is not HTTP/1");
-  if (parser_.status_code == kSwitching) return refuse(status::kBadRequest, "It changes protocol");
+  if (switches && !(allows_websocket_ && head_.websocket))
+    return refuse(status::kBadRequest, "It changes protocol");
   if (is_interim()) return 1;
   if (parser_.type == HTTP_REQUEST && end_request_head() != 0) return -1;
   if ((parser_.flags & F_CONTENT_LENGTH) != 0) head_.length = parser_.content_length;
   if (head_.length && head_.chunked) return refuse(status::kBadRequest, "It has two lengths");
   head_.status = parser_.status_code;
   head_.is_http_1_0 = parser_.http_minor == 0;
-  const bool no_body = no_body_ || head_.status == kNoContent || head_.status == kNotModified;
+  const bool no_body =
+      no_body_ || switches || head_.status == kNoContent || head_.status == kNotModified;
   if (no_body) parser_.flags |= F_SKIPBODY;
   head_.keep_alive = llhttp_should_keep_alive(&parser_) != 0;
   head_.expects_continue = is_word(value_of(head_.headers, "expect"), "100-continue");

@@ -26,6 +26,7 @@ struct MessageHead {
   bool is_http_1_0 = false;
   bool keep_alive = false;
   bool expects_continue = false;
+  bool websocket = false;  // it asks for that upgrade, or grants it
 };
 
 class HttpReader final : public Pinned {
@@ -51,6 +52,8 @@ class HttpReader final : public Pinned {
   void closed() { llhttp_finish(&parser_); }
   /// The next response is one to HEAD, or not.
   void expect_no_body(bool none) { no_body_ = none; }
+  /// The next response may open a WebSocket, or not. Such a message ends with its head.
+  void allow_websocket(bool allowed) { allows_websocket_ = allowed; }
   /// Of the head that is being read, or else of the last one.
   [[nodiscard]] std::size_t head_bytes() const {
     return head_bytes_ > 0 ? head_bytes_ : last_head_bytes_;
@@ -79,6 +82,7 @@ class HttpReader final : public Pinned {
   Header header_;
   bool in_head_ = true;  // else headers are trailers
   bool no_body_ = false;
+  bool allows_websocket_ = false;
   bool has_ended_ = false;     // a message, in the present read()
   bool after_return_ = false;  // the newest byte of the head is a CR
   std::size_t head_bytes_ = 0;

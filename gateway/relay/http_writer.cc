@@ -6,6 +6,8 @@
 namespace fettle::gateway {
 namespace {
 
+constexpr std::string_view kWebSocketHeaders = "Connection: Upgrade\r\nUpgrade: websocket\r\n";
+
 void write_header(std::string_view name, std::string_view value, std::string& out) {
   out.append(name).append(": ").append(value).append("\r\n");
 }
@@ -24,6 +26,7 @@ void write_request(const RequestHead& head, std::string_view host,
                    std::optional<std::uint64_t> length, std::string& out) {
   out.append(head.method).append(" ").append(head.target).append(" HTTP/1.1\r\n");
   write_header("Host", host, out);
+  if (head.websocket) out += kWebSocketHeaders;
   const bool no_body = length == 0 && (head.method == "GET" || head.method == "HEAD");
   write_headers(head.headers, no_body ? std::nullopt : length, !length, out);
 }
@@ -33,6 +36,10 @@ void write_response(const ResponseHead& head, bool chunked, std::string_view con
   const std::string_view ours = head.status == status::kOk ? "OK" : "Error";
   out.append("HTTP/1.1 ").append(std::to_string(head.status)).append(" ");
   out.append(head.reason.empty() ? ours : head.reason).append("\r\n");
+  if (head.status == status::kSwitching) {
+    out += kWebSocketHeaders;
+    return write_headers(head.headers, std::nullopt, false, out);
+  }
   if (!connection.empty()) write_header("Connection", connection, out);
   write_headers(head.headers, head.length, chunked, out);
 }

@@ -93,7 +93,9 @@ Status Process::run() {
 
 Reply Process::carry_out(const Order& order) {
   const auto* configure = std::get_if<Configure>(&order);
-  if (configure != nullptr && !parse_listen(configure->service.listen)) {
+  const auto is_valid = [](const std::string& listen) { return parse_listen(listen).has_value(); };
+  if (configure != nullptr && !(is_valid(configure->service.listen) &&
+                                std::ranges::all_of(configure->service.also_listen, is_valid))) {
     return {.error = "`listen` must be a numeric address with a port, such as 127.0.0.1:8080"};
   }
   Reply reply = services_.carry_out(order);

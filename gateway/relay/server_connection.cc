@@ -91,6 +91,7 @@ void ServerConnection::begin(const RequestHead& head, const std::string& host,
   chunked_ = !length;
   sent_ = responded_ = keep_alive_ = false;
   reader_.expect_no_body(head.method == "HEAD");
+  reader_.allow_websocket(head.websocket);
   write_request(head, host, length, head_);
 }
 
@@ -160,7 +161,8 @@ void ServerConnection::drop() {
 void ServerConnection::received(std::string_view bytes) {
   if (events_ == nullptr || responded_) return fail("it sent bytes that nobody asked for");
   output_.gather([&] {
-    bytes.remove_prefix(reader_.read(bytes));
+    if (!is_tunnel_) bytes.remove_prefix(reader_.read(bytes));
+    if (is_tunnel_) return on_body(std::exchange(bytes, {}));
     if (reader_.failure()) fail(std::string("its response is invalid: ") + reader_.failure()->why);
   });
   if (!bytes.empty()) fail("it sent more than one response");
@@ -180,6 +182,7 @@ void ServerConnection::fail(const std::string& why, Break::Cause cause) {
 
 void ServerConnection::on_head(MessageHead head) {
   keep_alive_ = head.keep_alive;
+  is_tunnel_ = head.status == status::kSwitching;
   if (events_ == nullptr) return;
   events_->head({.status = head.status,
                  .reason = std::move(head.text),
@@ -192,6 +195,7 @@ void ServerConnection::on_body(std::string_view bytes) {
 }
 
 void ServerConnection::on_end() {
+  if (is_tunnel_) return;
   responded_ = true;
   if (events_ != nullptr) events_->end();
 }

@@ -33,6 +33,7 @@ class ServerConnection final : private HttpReader::Events {
   [[nodiscard]] std::size_t backlog() const { return stream_.backlog() + unsent_bytes_; }
   [[nodiscard]] Time made() const { return made_; }
   void hold_response(bool held) { stream_.hold_reading(held); }
+  void redirect(ServerEvents& events) { events_ = &events; }
 
  private:
   void on_head(MessageHead head) override;
@@ -66,6 +67,7 @@ class ServerConnection final : private HttpReader::Events {
   bool sent_ = false;
   bool responded_ = false;
   bool keep_alive_ = false;
+  bool is_tunnel_ = false;  // all further bytes are the body
   bool spent_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

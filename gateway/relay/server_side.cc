@@ -32,6 +32,7 @@ class ServerSide::Lease final : public ServerPort {
   void send(std::string_view body, bool last) override { connection_->send(body, last); }
   [[nodiscard]] std::size_t backlog() const override { return connection_->backlog(); }
   void hold_response(bool held) override { connection_->hold_response(held); }
+  void redirect(ServerEvents& events) override { connection_->redirect(events); }
 
  private:
   ServerSide& side_;
@@ -65,9 +66,11 @@ std::unique_ptr<ServerPort> ServerSide::open(const ServerConfig& server, const R
     connection->connect(server, resolver_, tls_for(server));
   }
   const bool keeps_host =
-      !head.loopback_host.empty() && !server.tls && core::is_loopback(server.host);
-  const std::string host =
-      keeps_host ? head.loopback_host : to_string(core::Address{name_for(server), server.port});
+      head.keeps_host == KeepsHost::Always ||
+      (head.keeps_host == KeepsHost::AtLoopback && !server.tls && core::is_loopback(server.host));
+  const std::string host = keeps_host && !head.host.empty()
+                               ? head.host
+                               : to_string(core::Address{name_for(server), server.port});
   connection->begin(head, host, length, events);
   return std::make_unique<Lease>(*this, std::move(key), std::move(connection), fresh);
 }

@@ -66,6 +66,7 @@ class Attempt final : public ServerEvents {
   bool continues = false;
   std::uint64_t request_bytes = 0;
   bool needs_preparing = false;  // as RequestFacts has it
+  bool is_opaque = false;        // its response passes unread, even if it has events
   bool sent = false;
   bool reused = false;                 // its connection has carried another request
   bool reconnects = false;             // it replaces such an attempt, which the server may have got

@@ -104,6 +104,8 @@ inline constexpr std::size_t kSuspectsKeptMax = 10'000;
 inline constexpr std::size_t kWaitingMax = 1'000;  // new requests of a service without a server
 /// A stream that waits for a server gets a comment this often, so that no proxy closes it.
 inline constexpr core::Duration kCommentEvery = std::chrono::seconds(10);
+/// With `keep_alive`, so does one that has not begun, shortly before the 60 s that nginx waits.
+inline constexpr core::Duration kKeptAliveAfter = std::chrono::seconds(50);
 
 /// A begun stream that cannot move is ended after this silence at a stalled server.
 inline constexpr core::Duration kStalledAtMost = std::chrono::seconds(30);

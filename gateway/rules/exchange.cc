@@ -266,16 +266,37 @@ void Exchange::tick(Time now) {
   if (!race_.attempts().empty() && !opinion_.is_open() && state_ != State::Closing)
     watch_silence(now);
   if (!is_done()) count_kept();
-  if (is_done()) return;
-  const bool waits =
-      in_trouble_ && race_.present() == nullptr && stream_.framing() == Framing::ServerSentEvents;
-  if (waits && now - stream_.wrote_at() >= kCommentEvery) send(": waiting for a server\n\n");
+  if (!is_done()) keep_alive(now);
+}
+
+/// A long queue at a healthy node does not count, so that request keeps its status.
+bool Exchange::awaits_repair() const {
+  return in_trouble_ || kept_alive_at_ ||
+         std::ranges::all_of(race_.attempts(), [](const auto& one) {
+           return one->server->is_stalled() || one->server->judged().starts;
+         });
+}
+
+void Exchange::keep_alive(Time now) {
+  const Duration silence = now - std::max(stream_.wrote_at(), kept_alive_at_.value_or(began_));
+  if (silence < kCommentEvery) return;
+  const bool is_due = service_.config()->keep_alive && awaits_repair() && !uploading_ &&
+                      (kept_alive_at_ || silence >= kKeptAliveAfter);
+  if (stream_.framing() == Framing::ServerSentEvents) {
+    if (is_due) kept_alive_at_ = now;
+    if (is_due || (in_trouble_ && race_.present() == nullptr)) send(KeepAlive::kComment);
+  } else if (is_due && !stream_.has_head() && may_open_early(request_)) {
+    kept_alive_at_ = now;
+    trace_->keep_alive(request_.route.api);
+    std::erase_if(request_.head.headers,
+                  [](const Header& one) { return is_word(one.name, "accept-encoding"); });
+  }
 }
 
 bool Exchange::is_calm() const {
-  return state_ == State::Running && !in_trouble_ && race_.attempts().size() == 1 &&
-         !stream_.holds_tokens() && !stream_.owes_sign_of_life() && !opinion_.is_open() &&
-         race_.attempts().front()->is_live();
+  return state_ == State::Running && !in_trouble_ && !kept_alive_at_ &&
+         race_.attempts().size() == 1 && !stream_.holds_tokens() && !stream_.owes_sign_of_life() &&
+         !opinion_.is_open() && race_.attempts().front()->is_live();
 }
 
 void Exchange::count_kept() {

@@ -89,8 +89,11 @@ class Exchange final : public Pinned {
   void hold_error(Attempt& attempt, std::string_view first_bytes);
   void note_failure(const Attempt& attempt);
   void watch_silence(Time now);
+  [[nodiscard]] bool awaits_repair() const;
+  void keep_alive(Time now);
 
   // exchange_response.cc
+  void become_tunnel(Attempt& attempt);
   bool wins_with(Attempt& attempt, std::string_view event);
   bool take_over(Attempt& attempt);
   void progressed(Attempt& attempt, std::size_t bytes);
@@ -124,6 +127,7 @@ class Exchange final : public Pinned {
   Origin origin_;
   Time began_;
   bool uploading_;
+  std::optional<Time> kept_alive_at_;  // the newest comment by `keep_alive`, until a token comes
 
   ClientStream stream_;
   SecondOpinion opinion_;

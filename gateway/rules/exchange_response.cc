@@ -26,6 +26,7 @@ bool is_servers_error(std::uint16_t code) {
 
 void Exchange::responded(Attempt& attempt) {
   const std::uint16_t code = attempt.status();
+  if (code == status::kSwitching) return become_tunnel(attempt);
   if (code == status::kNotFound && race_.next_for_state(attempt))
     return give_up(attempt, Cause::NoState);
   if (code == status::kNotFound && race_.peer_may_have_model(attempt)) {
@@ -41,8 +42,16 @@ void Exchange::responded(Attempt& attempt) {
     if (code >= status::kBadRequest) attempt.close(end_by_status(code));
     return give_up(attempt, Cause::Unfit);
   }
-  if (!attempt.framing || stream_.has_head() || race_.attempts().front().get() != &attempt) return;
+  const bool streams = attempt.framing || (attempt.is_opaque && !attempt.response.length);
+  if (!streams || stream_.has_head() || race_.attempts().front().get() != &attempt) return;
   race_.make_present(attempt);
+}
+
+/// The request ends with its handshake.
+void Exchange::become_tunnel(Attempt& attempt) {
+  take_over(attempt);
+  trace_->tunnel(std::move(attempt.port));
+  finish(std::nullopt, AttemptEnd::Whole);
 }
 
 /// An attempt that is not the present one has moved first. False: it comes too late, because the
@@ -80,6 +89,7 @@ void Exchange::progressed(Attempt& attempt, std::size_t bytes) {
   trace_->progressed(attempt, stream_.answer());
   if (state_ != State::Running || race_.attempts().size() > 1) close_rivals(attempt);
   race_.blame.clear(attempt);
+  kept_alive_at_.reset();
   const Duration pause = stream_.progressed(attempt.moved_at);
   if (std::exchange(in_trouble_, false)) rescue_->pause = std::max(rescue_->pause, pause);
 }

@@ -29,15 +29,19 @@ inline std::string_view value_of(const Headers& headers, std::string_view lower)
   return found == headers.end() ? std::string_view() : found->value;
 }
 
+/// Which nodes get the client's `Host`. The others get their own address.
+enum class KeepsHost : std::uint8_t { Never, AtLoopback, Always };
+
 struct RequestHead {
   std::string method;
   std::string target;  // its path and query
   Headers headers;
   std::optional<std::uint64_t> length;  // of its body; nothing: it comes in chunks
-  /// Its `Host`, if that came to a loopback address and names another. A server on loopback gets
-  /// it, for Ollama refuses foreign names there, so that no web page can reach it by DNS rebinding.
-  std::string loopback_host;
-  std::string client;  // its address
+  std::string host;
+  KeepsHost keeps_host = KeepsHost::Never;
+  bool websocket = false;  // it asks to become one
+  std::string client;      // its address, or the one that a proxy on this host names
+  std::string peer;        // the address of its connection
 
   [[nodiscard]] std::string_view path() const {
     return std::string_view(target).substr(0, target.find('?'));
@@ -52,7 +56,7 @@ struct ResponseHead {
 };
 
 namespace status {
-inline constexpr std::uint16_t kOk = 200, kBadRequest = 400, kNoKey = 401;
+inline constexpr std::uint16_t kSwitching = 101, kOk = 200, kBadRequest = 400, kNoKey = 401;
 inline constexpr std::uint16_t kForbidden = 403, kNotFound = 404;
 inline constexpr std::uint16_t kTimeout = 408, kTooLarge = 413, kUnprocessable = 422;
 inline constexpr std::uint16_t kTooMany = 429, kHeadTooLarge = 431, kServerError = 500;

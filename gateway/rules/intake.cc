@@ -9,6 +9,7 @@
 #include "core/model/doctors_mark.h"
 #include "gateway/formats/json_spans.h"
 #include "gateway/protocol/model_name.h"
+#include "gateway/rules/forwarding.h"
 
 namespace fettle::gateway {
 namespace {
@@ -77,7 +78,7 @@ bool Intake::passes_at(const Service& service) const {
   // Specs from before LM Studio had a profile call it `generic`.
   const bool fits_engine = route.engine.empty() || route.engine == engine ||
                            (route.engine == "lmstudio" && engine == "generic");
-  return (route.is != Route::Is::Closed && fits_engine) ||
+  return is_transparent_ || (route.is != Route::Is::Closed && fits_engine) ||
          std::ranges::any_of(service.config()->paths, [this](const std::string& pattern) {
            return matches(pattern, request_->head.path());
          });
@@ -86,12 +87,15 @@ bool Intake::passes_at(const Service& service) const {
 void Intake::begin() {
   const std::vector<Service*> services = services_.at(listener_);
   const RequestHead& head = request_->head;
+  is_transparent_ = services.size() == 1 && services.front()->config()->transparent;
   if (head.path() == "/health" && (head.method == "GET" || head.method == "HEAD")) {
     if (std::ranges::none_of(services, [](const Service* one) { return one->pool.has_usable(); })) {
       return refuse_with(refusal_for(Lost::NoServer));
     }
-    request_.reset();
-    return respond(client_, status::kOk, R"({"status":"ok"})");
+    if (!is_transparent_) {
+      request_.reset();
+      return respond(client_, status::kOk, R"({"status":"ok"})");
+    }
   }
   if (services.empty()) return refuse_with(refusal_for(Lost::NoServer));
   if (std::ranges::none_of(services, [this](const Service* one) { return passes_at(*one); })) {
@@ -105,6 +109,8 @@ void Intake::begin() {
   for (const Service* service : services) {
     body_max_ = std::max(body_max_, service->config()->body_max);
   }
+  prepare_for_node(request_->head, *services.front()->config(),
+                   request_->route.is == Route::Is::Closed);
 }
 
 void Intake::body(std::string_view bytes) {
@@ -202,7 +208,7 @@ void Intake::read_facts() {
 
 /// False: the request is for one server.
 bool Intake::merge_lists() {
-  if (request_->route.is != Route::Is::ModelList) return false;
+  if (request_->route.is != Route::Is::ModelList || request_->head.websocket) return false;
   std::vector<Service*> services = services_.at(listener_);
   std::erase_if(services, [this](const Service* one) { return !passes_at(*one); });
   // `fettle doctor --through` waits for the report of an attempt.
@@ -237,7 +243,8 @@ bool Intake::checks_key(Service& service, std::function<void()> then) {
   const RequestHead& head = request_->head;
   const std::string_view guarded =
       key_check_for(service.config()->engine, head.method, head.target);
-  if (guarded.empty() || KeyCheck::is_accepted(service, head, guarded)) return false;
+  if (guarded.empty() || is_transparent_ || KeyCheck::is_accepted(service, head, guarded))
+    return false;
   const auto has_passed = [&](const auto& check) { return &check->service() == &service; };
   if (std::ranges::any_of(key_checks_, has_passed)) return false;
   if (service.key_checks >= kWaitingMax) {

@@ -31,6 +31,8 @@ class Intake final : public Pinned {
   void client_left();
   /// A service has the request.
   [[nodiscard]] bool is_handed_over() const { return exchange_ != nullptr; }
+  /// As in ServiceConfig.
+  [[nodiscard]] bool is_transparent() const { return is_transparent_; }
   [[nodiscard]] const std::shared_ptr<Trace>& trace() const { return trace_; }
 
  private:
@@ -57,6 +59,7 @@ class Intake final : public Pinned {
   ClientPort& client_;              // the same
   std::optional<Request> request_;  // until it is handed over or has its response
   std::uint64_t body_max_ = 0;
+  bool is_transparent_ = false;
   bool has_reserved_ = false;
   bool keeps_ = true;                             // else the body is only read to find its service
   std::shared_ptr<std::function<void()>> retry_;  // while it waits for memory

@@ -19,6 +19,7 @@ std::string hash_of_key(Outside& outside, const RequestHead& head, std::string_v
 RequestHead head_for_check(RequestHead head, std::string_view guarded) {
   head.method = "GET";
   head.target = guarded;
+  head.websocket = false;
   std::erase_if(head.headers,
                 [](const Header& one) { return is_word(one.name.substr(0, 8), "content-"); });
   return head;

@@ -26,20 +26,7 @@ class Pinned {
   Pinned& operator=(Pinned&&) = delete;
 };
 
-/// The way to the client of one request. Nothing follows end(), abort() or cut().
-class ClientPort : public Pinned {
- public:
-  virtual void head(const ResponseHead& head) = 0;
-  virtual void body(std::string_view bytes) = 0;
-  virtual void end() = 0;
-  /// Breaks the connection, so that the client cannot take the response for whole.
-  virtual void abort() = 0;
-  /// The same, after the client has got all that was written.
-  virtual void cut() = 0;
-  /// Too much waits to be written. Intake::client_caught_up() follows.
-  [[nodiscard]] virtual bool is_behind() const = 0;
-  virtual void hold_upload(bool held) = 0;
-};
+class ServerEvents;
 
 /// One request at a server. Destroying it, also inside one of its events, closes the connection
 /// unless the response has ended. No event follows.
@@ -55,6 +42,25 @@ class ServerPort : public Pinned {
   /// ServerEvents::caught_up() follows.
   [[nodiscard]] bool is_behind() const { return backlog() > kBacklogBytes; }
   virtual void hold_response(bool held) = 0;
+  /// After a head with status 101: `events` gets what follows, as a body.
+  virtual void redirect(ServerEvents& /*events*/) {}
+};
+
+/// The way to the client of one request. Nothing follows end(), abort() or cut().
+class ClientPort : public Pinned {
+ public:
+  virtual void head(const ResponseHead& head) = 0;
+  virtual void body(std::string_view bytes) = 0;
+  virtual void end() = 0;
+  /// Breaks the connection, so that the client cannot take the response for whole.
+  virtual void abort() = 0;
+  /// The same, after the client has got all that was written.
+  virtual void cut() = 0;
+  /// Too much waits to be written. Intake::client_caught_up() follows.
+  [[nodiscard]] virtual bool is_behind() const = 0;
+  virtual void hold_upload(bool held) = 0;
+  /// After a head with status 101, in the place of end(): joins the two connections.
+  virtual void tunnel(std::unique_ptr<ServerPort> /*server*/) { cut(); }
 };
 
 /// Why a connection to a server has ended before its response did.

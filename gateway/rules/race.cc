@@ -141,6 +141,7 @@ Attempt& Race::open(Exchange& exchange, const Choice& choice, const Origin& orig
   if (is_copy) attempt.mark_as_copy();
   attempt.config = service_.config();
   attempt.needs_preparing = request_.facts.needs_preparing;
+  attempt.is_opaque = attempt.config->transparent && request_.route.is == Route::Is::Closed;
   attempt.continues = rest.has_value();
   attempt.request_bytes = rest ? rest->size() : origin.bytes;
   attempt.rest = std::move(rest);

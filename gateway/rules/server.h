@@ -41,6 +41,7 @@ class Server final : public ServerEvents {
     std::optional<std::vector<std::string>> loaded;  // nothing: it is not known to load on demand
     bool avoided = false;
     bool spare = false;
+    bool starts = false;
   };
   /// Stands for the prefix cache of one process.
   struct Cache {};

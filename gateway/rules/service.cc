@@ -57,6 +57,7 @@ void Service::suspect(const Suspicions& suspicions) {
   const auto preparing = set_of(suspicions.preparing);
   const auto avoided = set_of(suspicions.avoided);
   const auto spare = set_of(suspicions.spare);
+  const auto starting = set_of(suspicions.starting);
   for (const Servers* servers : {&pool.servers, &former_}) {
     for (const auto& server : *servers) {
       const std::string& name = server->config.name;
@@ -71,7 +72,8 @@ void Service::suspect(const Suspicions& suspicions) {
                      .loaded = loaded == suspicions.loaded.end() ? std::nullopt
                                                                  : std::optional(loaded->second),
                      .avoided = avoided.contains(name),
-                     .spare = spare.contains(name)});
+                     .spare = spare.contains(name),
+                     .starts = starting.contains(name)});
     }
   }
   recovering_ = suspicions.recovering;
@@ -178,7 +180,9 @@ void Service::settle() {
 void Service::tick_exchanges(Time now) {
   for (const Servers* servers : {&pool.servers, &former_}) {
     for (const auto& server : *servers) {
-      if (!server->is_stalled() && !server->sheds_requests() && !server->is_silent(now)) continue;
+      if (!server->is_stalled() && !server->sheds_requests() && !server->is_silent(now) &&
+          !server->judged().starts)
+        continue;
       in_turn(server->running, server->next_watched, kStrandedInOneTick,
               [this](const Attempt& one) { watch(one.exchange()); });
     }

@@ -162,8 +162,20 @@ std::vector<Order> Services::saved() const {
 
 std::set<std::string> Services::listeners() const {
   std::set<std::string> listeners;
-  for (const auto& [name, service] : services_) listeners.insert(service->config()->listen);
+  for (const auto& [name, service] : services_) {
+    const ServiceConfig& config = *service->config();
+    listeners.insert(config.listen);
+    listeners.insert(config.also_listen.begin(), config.also_listen.end());
+  }
   return listeners;
+}
+
+std::string Services::listener_for(const std::string& address) const {
+  for (const auto& [name, service] : services_) {
+    if (std::ranges::count(service->config()->also_listen, address) > 0)
+      return service->config()->listen;
+  }
+  return address;
 }
 
 std::vector<Service*> Services::at(const std::string& listener) const {

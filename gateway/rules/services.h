@@ -29,6 +29,8 @@ class Services final : public Pinned {
   /// The orders that bring a new gateway into the present state.
   [[nodiscard]] std::vector<Order> saved() const;
   [[nodiscard]] std::set<std::string> listeners() const;
+  /// The `listen` for which one of those stands.
+  [[nodiscard]] std::string listener_for(const std::string& address) const;
   [[nodiscard]] Result<Service*> find(const std::string& name) const;
   /// In the order of their names.
   [[nodiscard]] std::vector<Service*> at(const std::string& listener) const;

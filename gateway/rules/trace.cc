@@ -64,21 +64,22 @@ Trace::~Trace() { list_->unlist(open_); }
 /// The gateway sends no ID of its own to a server, for vLLM would make it part of the answer.
 void Trace::head(const ResponseHead& head) {
   const std::string_view servers = value_of(head.headers, kIdHeader);
-  if (!id_is_clients_ && !is_closed_ && is_usable_id(servers)) open_.record.id = id_ = servers;
+  const bool id_is_final = id_is_clients_ || is_closed_ || keep_alive_.has_opened();
+  if (!id_is_final && is_usable_id(servers)) open_.record.id = id_ = servers;
   open_.record.status = head.status;
   body_has_counts_ = !operation_.empty() && head.status == status::kOk &&
                      value_of(head.headers, "content-type").starts_with("application/json");
-  if (servers == id_) return client_.head(head);
+  if (servers == id_) return keep_alive_.head(head);
   ResponseHead with_id = head;
   std::erase_if(with_id.headers, [](const Header& one) { return is_word(one.name, kIdHeader); });
   with_id.headers.push_back({"X-Request-Id", id_});
-  client_.head(with_id);
+  keep_alive_.head(with_id);
 }
 
 void Trace::body(std::string_view bytes) {
   open_.record.response_bytes += bytes.size();
   if (body_has_counts_) in_body_.read(bytes);
-  client_.body(bytes);
+  keep_alive_.body(bytes);
 }
 
 double Trace::ms_until(Time time) const {

@@ -11,6 +11,7 @@
 #include "gateway/formats/reported_tokens.h"
 #include "gateway/formats/request.h"
 #include "gateway/protocol/refusal_reason.h"
+#include "gateway/rules/keep_alive.h"
 #include "gateway/rules/request_list.h"
 
 namespace fettle::gateway {
@@ -35,11 +36,14 @@ class Trace final : public ClientPort {
 
   void head(const ResponseHead& head) override;
   void body(std::string_view bytes) override;
-  void end() override { client_.end(); }
+  void end() override { keep_alive_.end(); }
   void abort() override { client_.abort(); }
   void cut() override { client_.cut(); }
   [[nodiscard]] bool is_behind() const override { return client_.is_behind(); }
   void hold_upload(bool held) override { client_.hold_upload(held); }
+  void tunnel(std::unique_ptr<ServerPort> server) override { client_.tunnel(std::move(server)); }
+  /// Before head(). The record shows nothing of it.
+  void keep_alive(Api api) { keep_alive_.comment(api, id_); }
 
   [[nodiscard]] const Origin& origin() const { return open_.record.origin; }
   [[nodiscard]] const std::string& id() const { return id_; }
@@ -75,6 +79,7 @@ class Trace final : public ClientPort {
 
   std::shared_ptr<RequestList> list_;
   ClientPort& client_;
+  KeepAlive keep_alive_{client_};
   RequestList::Open open_;
   std::string id_;  // the client's, the server's, or else one of the gateway
   bool id_is_clients_ = false;

@@ -47,6 +47,29 @@ bool listeners_collide(const std::string& one, const std::string& other) {
   return is_wildcard(a->host) != is_wildcard(b->host);
 }
 
+std::vector<std::string> gateway_listeners(const core::Options& options) {
+  std::vector<std::string> all = core::list_option(options, "also_listen");
+  all.push_back(core::text_option(options, "listen"));
+  return all;
+}
+
+bool listeners_overlap(const std::string& one, const std::string& other) {
+  return one == other || listeners_collide(one, other);
+}
+
+void check_further_listeners(Reader& reader, const core::Options& options) {
+  const std::vector<std::string> all = gateway_listeners(options);
+  if (all.size() > 1 && !core::flag_option(options, "transparent")) {
+    reader.wrong(*reader.take("also_listen"), "also_listen", "the service is not transparent",
+                 "`transparent: true` beside it");
+  }
+  for (auto one = all.begin(); one != all.end(); ++one) {
+    if (std::find_first_of(all.begin(), one, one, one + 1, listeners_overlap) == one) continue;
+    reader.wrong(*reader.take("also_listen"), "also_listen", *one + " overlaps another address",
+                 "each address once");
+  }
+}
+
 void check_gateway_neighbour(Reader& reader, const core::ServiceSpec& service,
                              const core::ServiceSpec& other) {
   const core::Options& own = service.traffic.options;
@@ -59,6 +82,16 @@ void check_gateway_neighbour(Reader& reader, const core::ServiceSpec& service,
                  others + " is called '" + shown(name) + "' at the gateway too", "another name");
   }
   if (listen.empty()) return;  // reported already
+  if (core::flag_option(own, "transparent") ||
+      core::flag_option(other.traffic.options, "transparent")) {
+    const std::vector<std::string> taken = gateway_listeners(other.traffic.options);
+    const auto shared =
+        std::ranges::find_first_of(taken, gateway_listeners(own), listeners_overlap);
+    if (shared == taken.end()) return;
+    reader.wrong(*reader.take("listen"), "listen", others + " listens on " + *shared,
+                 "another port, because a transparent service shares none");
+    return;
+  }
   if (listeners_collide(listen, other.traffic.place)) {
     reader.wrong(*reader.take("listen"), "listen", others + " listens on " + other.traffic.place,
                  "the same address, or another port");
@@ -80,6 +113,7 @@ void finish_gateway(const Section& section, Reader& traffic, core::ServiceSpec& 
   take_gateway_host(traffic, service.traffic);
   service.traffic.options.try_emplace("service_name", service.name);
   check_gateway_paths(traffic, service.traffic);
+  check_further_listeners(traffic, service.traffic.options);
   for (const core::ServiceSpec& other : section.spec.services) {
     if (other.traffic.kind == core::kGatewayKind && may_share_host(service.traffic, other.traffic))
       check_gateway_neighbour(traffic, service, other);

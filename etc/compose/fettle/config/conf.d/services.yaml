@@ -14,7 +14,7 @@ services:
       - {name: engine-a, host: gpu1, container: llm/engine-a, port: 8000}
       - {name: engine-b, host: gpu1, container: llm/engine-b, port: 8000}
     # Fettle's gateway takes this service's requests here.
-    traffic: {kind: gateway, listen: "127.0.0.1:8080"}
+    traffic: {kind: gateway, listen: "127.0.0.1:8080", keep_alive: true}
     # To only alert, and record what Fettle would do, uncomment the next line.
     # mode: observe
 receivers:

@@ -1,0 +1,55 @@
+#include "gateway/rules/forwarding.h"
+
+#include "base/text.h"
+#include "core/model/ip_range.h"
+
+namespace fettle::gateway {
+namespace {
+
+/// `authority` is as in a URL: `127.0.0.1`, `localhost:80`, `[::1]:80`.
+bool names_loopback(std::string_view authority) {
+  return core::is_loopback(authority.starts_with('[') ? authority.substr(1, authority.find(']') - 1)
+                                                      : authority.substr(0, authority.find(':')));
+}
+
+bool is_forwarding_header(const Header& header) {
+  std::string name = lower_case(header.name);
+  std::ranges::replace(name, '_', '-');  // WSGI reads both alike
+  return name == "forwarded" || name == "x-real-ip" || name.starts_with("x-forwarded-");
+}
+
+/// Servers such as uvicorn trust these headers from loopback, where all requests now come from.
+void overwrite_forwarding_headers(RequestHead& head) {
+  constexpr std::string_view kMappedIpv4 = "::ffff:";
+  const bool is_mapped = head.peer.starts_with(kMappedIpv4) && head.peer.contains('.');
+  std::erase_if(head.headers, is_forwarding_header);
+  head.headers.push_back({"X-Forwarded-For", head.peer.substr(is_mapped ? kMappedIpv4.size() : 0)});
+}
+
+}  // namespace
+
+bool is_same_origin(const RequestHead& head) {
+  const std::string_view origin = value_of(head.headers, "origin");
+  return origin == "http://" + head.host || origin == "https://" + head.host;
+}
+
+/// Ollama refuses a foreign `Host` against DNS rebinding, but only while it listens on loopback. So
+/// it must see that name if the gateway listens on loopback, and must not see it otherwise.
+void prepare_for_node(RequestHead& head, const ServiceConfig& service, bool is_added) {
+  const bool is_local = names_loopback(service.listen);
+  if (!service.transparent) {
+    head.websocket = head.websocket && is_added;
+    if (is_local && (is_added || !names_loopback(head.host)))
+      head.keeps_host = KeepsHost::AtLoopback;
+    return;
+  }
+  overwrite_forwarding_headers(head);
+  if (is_local || service.engine != "ollama") {
+    head.keeps_host = KeepsHost::Always;
+  } else if (is_same_origin(head)) {
+    // Ollama treats such a request like one without `Origin`, which it can no longer see.
+    std::erase_if(head.headers, [](const Header& one) { return is_word(one.name, "origin"); });
+  }
+}
+
+}  // namespace fettle::gateway
