@@ -1,0 +1,65 @@
+// InPlace: how `fettle up --in-place` gives the gateway the addresses at which an engine's command
+// would listen, and moves that engine to loopback. Pure, except for this_host().
+//
+// 1. Choose a free port on 127.0.0.1, and call plan_in_place(wish, this_host()) once. Keep the
+//    user's own command for units and for what is shown, since the port may differ at each run.
+// 2. Run InPlace::command, with InPlace::variables set over the environment.
+// 3. The node's address is InPlace::engine.
+// 4. Merge traffic() into the service's `traffic`, and list addresses() under `allow.gateway`.
+// 5. Print the warnings.
+//
+// The gateway never gets the engine's key, so it cannot add one to a request.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "cli/setup/words.h"
+#include "core/model/model.h"
+
+namespace fettle::cli::up {
+
+/// Stands for the engine's new port: anywhere in a word of the command, or as a variable's whole
+/// value or its end after a colon.
+inline constexpr std::string_view kPortPlaceholder = "{port}";
+
+struct InPlaceWish {
+  setup::Words command;
+  std::uint16_t free_port = 0;          // for the engine
+  std::optional<core::Address> listen;  // `--listen`, if it was given: it names the former address
+};
+
+/// What a plan needs to know of the host. Each function returns nothing if it fails.
+struct InPlaceHost {
+  std::map<std::string, std::string> environment;
+  bool has_ipv6 = true;
+  std::function<setup::Words(const std::string& name)> resolve;  // to numeric addresses
+  std::function<std::string(const std::string& path)> read_file;
+  std::function<std::string(const setup::Words& command)> output_of;
+};
+
+/// With the environment and folder of this process. Its functions block, for at most 30 s.
+InPlaceHost this_host();
+
+struct InPlace {
+  std::vector<core::Address> listen;  // the engine's former addresses: numeric, and at least one
+  core::Address engine;               // its new one
+  std::string profile;                // such as `ollama`; empty: the command does not show it
+  setup::Words command;
+  std::map<std::string, std::string> variables;  // only those that change
+  setup::Words warnings;                         // whole sentences
+
+  [[nodiscard]] setup::Words addresses() const;
+  /// `listen`, `transparent` and perhaps `also_listen`.
+  [[nodiscard]] nlohmann::ordered_json traffic() const;
+};
+
+/// Invalid, with what to do: the engine cannot be moved, or the gateway cannot take its place.
+Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host);
+
+}  // namespace fettle::cli::up

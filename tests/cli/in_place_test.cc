@@ -1,0 +1,108 @@
+// `fettle up --in-place`: the addresses that a command would bind, and the moved command.
+#include "cli/up/in_place.h"
+
+#include <gtest/gtest.h>
+
+#include "base/text.h"
+
+namespace fettle::cli::up::in_place_test {
+
+using setup::Words;
+
+/// `line` is as in a shell, with its variables first.
+Result<InPlace> plan_of(const std::string& line, const std::string& listen = "", bool ipv6 = true) {
+  InPlaceHost host{
+      .has_ipv6 = ipv6,
+      .resolve =
+          [](const std::string& name) {
+            return name == "localhost" ? Words{"::1", "127.0.0.1"} : Words{};
+          },
+      .read_file =
+          [](const std::string& path) {
+            return path == "a.yaml" ? "host: \"10.0.0.1\"\nx:\n  port: 1\nport: 81 # ours\n" : "";
+          },
+      .output_of =
+          [](const Words& command) {
+            const bool helps = command == Words{"llama", "serve", "--help"};
+            return helps ? "--port PORT      port to listen (default: 9931)\n" : "";
+          }};
+  Words words = setup::split(line, " ");
+  for (; words.front().contains('='); words.erase(words.begin())) {
+    const Words parts = setup::split(words.front(), "=");
+    host.environment[parts.front()] = parts.back();
+  }
+  return plan_in_place({words, 5555, core::parse_address(listen)}, host);
+}
+
+std::string moved(const std::string& line, const std::string& listen = "") {
+  const InPlace plan = plan_of(line, listen).value();
+  std::string text;
+  for (const auto& [name, value] : plan.variables) text.append(name).append("=" + value + " ");
+  return text + joined(plan.command, " ");
+}
+
+TEST(InPlace, TheGatewayGetsTheAddressesThatTheEngineWouldBind) {
+  const std::map<std::string, std::string> cases{
+      {"ollama serve", "127.0.0.1:11434"},
+      {"OLLAMA_HOST=0.0.0.0 ollama serve", "[::]:11434"},
+      {"OLLAMA_HOST=:5000 ollama serve", "[::]:5000"},
+      {"OLLAMA_HOST=localhost ollama serve", "127.0.0.1:11434"},
+      {"OLLAMA_HOST=http://10.0.0.1/x ollama serve", "10.0.0.1:80"},
+      {"OLLAMA_HOST=:1 env OLLAMA_HOST=[::1]:77 /bin/ollama start", "[::1]:77"},
+      {"llama serve -m a", "127.0.0.1:9931"},
+      {"LLAMA_ARG_HOST=0.0.0.0 LLAMA_ARG_PORT=1 llama-server --port 2 --port 3", "0.0.0.0:3"},
+      {"llama serve --host 127.0.0.1,::1", "127.0.0.1:9931, [::1]:9931"},
+      {"llama serve --host 0.0.0.0,::", "[::]:9931"},
+      {"uv run vllm serve m", "0.0.0.0:8000"},
+      {"vllm serve --config a.yaml", "10.0.0.1:81"},
+      {"vllm serve --port=82 --config a.yaml", "10.0.0.1:82"},
+      {"python -m sglang.launch_server --host localhost", "127.0.0.1:30000, [::1]:30000"},
+      {"HOSTNAME=gpu1 text-generation-launcher -p 80", "0.0.0.0:80"},
+      {"tritonserver", "0.0.0.0:8000"}};
+  for (const auto& [line, addresses] : cases) {
+    const auto plan = plan_of(line);
+    EXPECT_EQ(plan ? joined(plan->addresses()) : plan.error().what, addresses) << line;
+  }
+  EXPECT_EQ(plan_of("OLLAMA_HOST=:1 ollama serve", "", false)->addresses(), Words{"0.0.0.0:1"});
+  EXPECT_EQ(plan_of("ollama serve", "10.0.0.1:1")->addresses(), Words{"10.0.0.1:1"});
+}
+
+TEST(InPlace, AKnownEngineMovesToLoopbackByItsFlagOrVariable) {
+  EXPECT_EQ(moved("conda run -p e vllm serve m --port=1 --host :: -q awq"),
+            "conda run -p e vllm serve m -q awq --host 127.0.0.1 --port 5555");
+  EXPECT_EQ(moved("env OLLAMA_HOST=:1 ollama serve"),
+            "OLLAMA_HOST=127.0.0.1:5555 env OLLAMA_HOST=127.0.0.1:5555 ollama serve");
+}
+
+TEST(InPlace, AnyOtherCommandMovesByThePlaceholder) {
+  EXPECT_EQ(moved("./serve --port={port} ${port}", "0.0.0.0:80"), "./serve --port=5555 ${port}");
+  EXPECT_EQ(moved("A={port} B=h:{port} URL=http://h/{{port}} ./start.sh", "0.0.0.0:80"),
+            "A=5555 B=h:5555 ./start.sh");
+  EXPECT_TRUE(plan_of("./serve {port}", "0.0.0.0:80")->warnings.back().contains("bypass"));
+}
+
+TEST(InPlace, ItGivesTheKeysOfTheSpecAndAWarning) {
+  const InPlace plan = plan_of("llama-server --host 127.0.0.1,::1 --port 1").value();
+  EXPECT_EQ(plan.traffic().dump(),
+            R"({"listen":"127.0.0.1:1","transparent":true,"also_listen":["[::1]:1"]})");
+  EXPECT_TRUE(plan.warnings.at(0).contains("checks by a client's address no longer work"));
+}
+
+TEST(InPlace, WhatCannotBeMovedIsRefusedWithItsCause) {
+  const std::map<std::string, std::string> cases{
+      {"./llama-server.sh", "Write {port}"},
+      {"./serve {port}", "with --listen"},
+      {"llama-server", "Give it --port"},
+      {"llama-server --port 0", "port `0` is no number"},
+      {"llama-server --host /run/a.sock", "unix socket"},
+      {"llama serve --host 127.0.0.1,::", "only IPv6"},
+      {"vllm serve --ssl-certfile c", "HTTPS"},
+      {"vllm serve --host nowhere", "`nowhere` has no address"},
+      {"vllm serve --config b.yaml", "b.yaml cannot be read"}};
+  for (const auto& [line, cause] : cases) {
+    const auto plan = plan_of(line);
+    EXPECT_TRUE(!plan && plan.error().what.contains(cause)) << line;
+  }
+}
+
+}  // namespace fettle::cli::up::in_place_test
