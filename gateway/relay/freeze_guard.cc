@@ -4,6 +4,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <csignal>
 #include <cstddef>
 #include <cstdlib>
@@ -19,11 +20,21 @@ std::string variable_or_empty(const char* name) {
   return value == nullptr ? "" : value;
 }
 
+/// An alarm also falls due while the process or its machine is paused. So the loop gets this long
+/// after the first one.
+constexpr unsigned kLastChanceSeconds = 5;
+std::atomic<bool> alarm_has_rung = false;
+
+void take_alarm(int number) {
+  if (alarm_has_rung.exchange(true)) std::_Exit(128 + number);
+  alarm(kLastChanceSeconds);
+}
+
 }  // namespace
 
 FreezeGuard::FreezeGuard(bool reloaded) : address_(variable_or_empty("NOTIFY_SOCKET")) {
   // The first process of a container ignores a signal that has no handler.
-  std::signal(SIGALRM, [](int number) { std::_Exit(128 + number); });
+  std::signal(SIGALRM, take_alarm);
   if (address_.empty()) return;
   if (address_.front() == '@') address_.front() = '\0';
   socket_ = io::Descriptor(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
@@ -37,7 +48,8 @@ FreezeGuard::FreezeGuard(bool reloaded) : address_(variable_or_empty("NOTIFY_SOC
 void FreezeGuard::feed() {
   if (limit_us_ == "0") return;
   if (socket_.get() >= 0) return set_watchdog(limit_us_);
-  alarm(kAlarmAfterSeconds);
+  alarm_has_rung = false;
+  alarm(kAlarmAfterSeconds - kLastChanceSeconds);
 }
 
 void FreezeGuard::suspend() {
