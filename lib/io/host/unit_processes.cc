@@ -34,11 +34,11 @@ namespace {
 constexpr std::size_t kStatBytesMax = 4096;
 constexpr std::size_t kMapsBytesMax = std::size_t{16} * 1024 * 1024;
 constexpr std::string_view kShared = "/dev/shm/";
-/// How the files begin that NCCL, CUDA, Python, PyTorch, Triton and MPI make anew at each start.
-/// What people put there, such as a model, has other names, and is never removed.
-constexpr std::array<std::string_view, 7> kMadeAnew{
-    "nccl-",         "cuda.shm.", "psm_", "sem.mp-", "torch_", "triton_python_backend_shm_region_",
-    "vader_segment."};
+/// How the files begin that NCCL, CUDA, Python, PyTorch, Triton, MPI and SGLang make anew at each
+/// start. What people put there, such as a model, has other names, and is never removed.
+constexpr std::array<std::string_view, 8> kMadeAnew{
+    "nccl-",          "cuda.shm.", "psm_", "sem.mp-", "torch_", "triton_python_backend_shm_region_",
+    "vader_segment.", "sgl_shm_"};
 /// A process that hangs in a driver keeps whoever reads its maps waiting.
 constexpr auto kMapsWithin = std::chrono::seconds(2);
 constexpr int kReadersMax = 4;  // that wait in the kernel
@@ -212,7 +212,12 @@ std::set<std::string> open_files() {
 /// Removes those that no process uses, and names them. If one may use them in secret, none.
 std::vector<std::string> remove_unused(SharedFiles files) {
   if (files.empty()) return {};
-  const Mapped mapped = mapped_by(all_processes());
+  // An ordinary user can read only its own processes, and remove only its own files.
+  std::vector<pid_t> users = all_processes();
+  std::erase_if(users, [](pid_t pid) {
+    return geteuid() != 0 && access(proc(pid, "root").c_str(), F_OK) != 0;
+  });
+  const Mapped mapped = mapped_by(std::move(users));
   if (!mapped.whole) return {};
   for (const auto& [pid, used] : mapped.files) {
     for (const auto& [name, number] : used) files.erase(name);
