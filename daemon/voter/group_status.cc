@@ -4,6 +4,7 @@
 #include "core/driver/level_policy.h"
 #include "core/repair/spec_files.h"
 #include "daemon/voter/group.h"
+#include "spec/up_service.h"
 
 namespace fettle::daemon {
 namespace {
@@ -87,6 +88,9 @@ api::GroupStatus Group::status() const {
   } else if (voter_.acquaintance().is_removed()) {
     status.notes.push_back(self() + " was removed from the cluster: stop its daemon");
   }
+  for (const char* label : {"note", "warning"})
+    std::ranges::copy(spec::up_comments(state.spec.sources, label),
+                      std::back_inserter(status.notes));
   tell_files(status);
   // Without a leader the notice does not reach the state, where tell_files() finds it.
   const std::string& notice = voter_.takeover_notice();

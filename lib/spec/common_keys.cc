@@ -11,6 +11,17 @@ bool map_has_key(const Value& map, std::string_view key) {
   return std::ranges::count(map.map, key, &Value::Entry::key) > 0;
 }
 
+void add_gateway_keys(Value& service, const Value& common) {
+  const auto is_gateway = [](const Value::Entry& one) {
+    return one.key == "kind" && one.value.text == "gateway";
+  };
+  const auto own = std::ranges::find(service.map, "traffic", &Value::Entry::key);
+  if (own == service.map.end() || std::ranges::none_of(own->value.map, is_gateway)) return;
+  for (const Value::Entry& entry : common.map) {
+    if (!map_has_key(own->value, entry.key)) own->value.map.push_back(entry);
+  }
+}
+
 }  // namespace
 
 CommonKeys take_common_keys(Section section, Value& root) {
@@ -35,7 +46,11 @@ CommonKeys take_common_keys(Section section, Value& root) {
 Value with_common_keys(const Section& section, Value service) {
   for (const CommonKeys& common : section.common_keys) {
     for (const Value::Entry& entry : common.root.map) {
-      if (entry.key != "probes" && !map_has_key(service, entry.key)) service.map.push_back(entry);
+      if (entry.key == "traffic") {
+        add_gateway_keys(service, entry.value);
+      } else if (entry.key != "probes" && !map_has_key(service, entry.key)) {
+        service.map.push_back(entry);
+      }
     }
   }
   return service;

@@ -14,6 +14,7 @@
 #include "spec/playbook_warnings.h"
 #include "spec/sections.h"
 #include "spec/text.h"
+#include "spec/up_service.h"
 
 namespace fettle::spec {
 namespace {
@@ -226,6 +227,7 @@ Parsed parse_all(std::vector<core::SourceFile> files, Strictness strictness, Tes
   std::vector<Document> documents = read_all(files, parsed.diagnostics);
   for (Document& document : documents) {  // services of any file may be of any engine
     Report report{document.file, strictness, parsed.diagnostics, &parsed.warnings};
+    if (&document != documents.data()) merge_up_service(documents.front().root, document.root);
     parse_engines(section(report), document.root);
     CommonKeys common = take_common_keys(section(report), document.root);
     if (!common.root.map.empty()) common_keys.push_back(std::move(common));
