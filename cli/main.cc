@@ -21,6 +21,7 @@ int main(int argc, char** argv) {
   app.add_option("--socket", chosen.common.socket, "the daemon's local socket")
       ->envname("FETTLE_SOCKET")
       ->capture_default_str();
+  app.add_option("--name", chosen.up_name, "which `fettle up --name` is meant")->type_name("NAME");
   app.add_option("--server", chosen.common.server, "https://host:7700 instead of the socket")
       ->envname("FETTLE_SERVER");
   app.add_option("--token-file", chosen.common.token_file,

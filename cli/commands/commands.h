@@ -141,7 +141,7 @@ int check_status(const Common& common);
 /// URL of the services' director; a request goes there, and must be heard.
 /// `add_local_checks` completes the checks of a member on this host.
 int doctor(const Common& common, const std::string& through,
-           void (*add_local_checks)(ordered_json&));
+           const std::function<void(ordered_json&)>& add_local_checks);
 int events(const Common& common, const EventOptions& options);
 int apply(const Common& common, const SpecOptions& options);
 int diff(const Common& common, const SpecOptions& options);

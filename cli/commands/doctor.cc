@@ -103,7 +103,7 @@ Result<ordered_json> settled_checks(Client& client) {
 }  // namespace
 
 int doctor(const Common& common, const std::string& through,
-           void (*add_local_checks)(ordered_json&)) {
+           const std::function<void(ordered_json&)>& add_local_checks) {
   if (!through.empty() && !spec::is_url(through)) {
     return say(
         {Code::Invalid, "--through: '" + through + "' is not a valid http:// or https:// address"});

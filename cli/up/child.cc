@@ -1,8 +1,11 @@
 #include "cli/up/child.h"
 
+#include <fcntl.h>
+
 #include <algorithm>
 #include <csignal>
 #include <cstring>
+#include <filesystem>
 #include <utility>
 
 #include "base/text.h"
@@ -31,6 +34,7 @@ std::string how_it_ended(const io::ProcessEnd& end, const std::string& last_line
 Child::Child(io::Loop& loop, std::vector<std::string> argv, std::vector<std::string> environment,
              Events events)
     : name_(argv.front().substr(argv.front().rfind('/') + 1)),
+      program_(open(argv.front().c_str(), O_PATH | O_CLOEXEC)),
       command_{.argv = std::move(argv),
                .environment = std::move(environment),
                .on_output = [this](std::string_view bytes) { take_output(bytes); }},
@@ -42,6 +46,11 @@ void Child::start() {
   started_ = io::Loop::now();
   unfinished_line_.clear();
   last_line_.clear();
+  const std::string first =
+      "/proc/" + std::to_string(getpid()) + "/fd/" + std::to_string(program_.get());
+  std::error_code failed;
+  if (std::filesystem::read_symlink(first, failed).string().ends_with(" (deleted)"))
+    command_.argv.front() = first;
   auto process = processes_.start(
       command_, [this](const io::ProcessEnd& end) { ended(how_it_ended(end, last_line_)); });
   if (!process) return ended("could not be started: " + process.error().what);

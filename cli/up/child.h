@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "io/host/process.h"
+#include "io/loop/descriptor.h"
 #include "io/loop/timer.h"
 
 namespace fettle::cli::up {
@@ -34,6 +35,7 @@ class Child {
   [[nodiscard]] bool signal(int number) const;
   /// Sends SIGTERM, at each call, and starts it no more.
   void stop();
+  [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] bool runs() const { return process_.has_value(); }
 
  private:
@@ -41,6 +43,8 @@ class Child {
   void ended(const std::string& how);
 
   std::string name_;
+  /// It is run even after a package has replaced it: the processes must be of one release.
+  io::Descriptor program_;
   io::ProcessCommand command_;
   Events events_;
   io::Processes processes_;

@@ -7,16 +7,19 @@
 #include "base/text.h"
 #include "cli/setup/model_list.h"
 #include "cli/setup/services.h"
+#include "cli/up/sentences.h"
 #include "core/model/playbook_traits.h"
 #include "core/model/unit_name.h"
+#include "core/paging/outbox.h"
+#include "spec/member_file.h"
 #include "spec/parse.h"
+#include "spec/up_service.h"
 
 namespace fettle::cli::up {
 namespace {
 
 using nlohmann::ordered_json;
 
-constexpr const char* kHeading = "# Written by `fettle up`, which overwrites and removes it.\n";
 constexpr const char* kPublicCas = "/etc/ssl/certs/ca-certificates.crt";
 
 std::string last_part(const std::string& id) { return id.substr(id.rfind('/') + 1); }
@@ -84,10 +87,25 @@ ordered_json probes_of(const setup::Identity& is) {
   return probes;
 }
 
+/// `inner`: a key below that one.
+bool file_has_key(const Settings& settings, const std::string& key, const std::string& inner = "") {
+  if (!settings.file) return false;
+  std::vector<spec::Diagnostic> ignored;
+  spec::AliasBudget budget;
+  return std::ranges::any_of(
+      spec::read_documents("", settings.file->text, ignored, budget), [&](const spec::Value& root) {
+        const auto found = std::ranges::find(root.map, key, &spec::Value::Entry::key);
+        return found != root.map.end() &&
+               (inner.empty() ||
+                std::ranges::count(found->value.map, inner, &spec::Value::Entry::key) > 0);
+      });
+}
+
 ordered_json service_document(const Service& service, const Settings& settings) {
   const setup::Identity& is = service.identity;
   ordered_json document{{"name", service.name}, {"engine", is.engine}, {"builtin", "isolate"}};
-  if (!is.model.empty()) document["model"] = {{"id", is.model}};
+  // A command may serve another model after each start.
+  if (!is.model.empty() && settings.command.empty()) document["model"] = {{"id", is.model}};
   if (const ordered_json probes = probes_of(is); !probes.empty()) document["probes"] = probes;
   if (is.engine == "llamacpp" && std::ranges::any_of(service.servers, &Server::sleeps))
     document["probes"].push_back({{"name", "canary"}, {"sleeps", true}});
@@ -98,8 +116,8 @@ ordered_json service_document(const Service& service, const Settings& settings) 
   for (const Server& server : service.servers) {
     document["nodes"].push_back({{"name", server.name}, {"address", to_string(server.address)}});
   }
-  if (!settings.command.empty()) {
-    document["name"] = kEngineService;
+  if (!settings.command.empty()) document["name"] = settings.service();
+  if (!settings.command.empty() && !service.servers.front().is_foreign) {
     document["builtin"] = "restart";
     document["nodes"][0]["unit"] = core::kUpUnit;
   }
@@ -108,24 +126,34 @@ ordered_json service_document(const Service& service, const Settings& settings) 
     const bool is_local = settings.file && core::is_loopback(service.servers[i].numeric.host);
     if (is_local || !settings.command.empty()) document["nodes"][i]["host"] = kMemberName;
   }
+  for (const char* key : {"engine", "builtin", "auth", "tls"}) {
+    if (file_has_key(settings, key)) document.erase(key);
+  }
+  if (!settings.has_gateway) return document;
   document["traffic"] = {{"kind", "gateway"}, {"listen", to_string(settings.listen)}};
+  if (settings.in_place) document["traffic"].update(settings.in_place->traffic());
+  if (!settings.paths.name.empty() && !file_has_key(settings, "traffic", "keep_alive"))
+    document["traffic"]["keep_alive"] = true;
   if (!settings.more_paths.empty()) document["traffic"]["paths"] = settings.more_paths;
   return document;
 }
 
 /// JSON is YAML, and needs no rules for quoting.
-std::string file_text(const ordered_json& document) {
-  return kHeading + document.dump(2, ' ', false, ordered_json::error_handler_t::replace) + "\n";
+std::string file_text(const ordered_json& document, const std::string& comments = "") {
+  return std::string(spec::kUpHeading) + comments +
+         document.dump(2, ' ', false, ordered_json::error_handler_t::replace) + "\n";
 }
 
-bool has_own_route(const Settings& settings) {
-  if (!settings.file) return false;
-  std::vector<spec::Diagnostic> ignored;
-  spec::AliasBudget budget;
-  return std::ranges::any_of(
-      spec::read_documents("", settings.file->text, ignored, budget), [](const spec::Value& root) {
-        return std::ranges::count(root.map, "route", &spec::Value::Entry::key) > 0;
-      });
+/// For spec::up_comments().
+std::string comments_of(const std::vector<Service>& services, const Settings& settings) {
+  std::string text;
+  const auto add = [&](const std::string& label, const std::string& line) {
+    if (!line.empty()) text += "# " + label + ": " + setup::ascii(line) + "\n";
+  };
+  add("name", settings.paths.name);
+  if (!services.empty()) add("note", summary(settings, services.front().servers.front()));
+  for (const auto& [topic, warning] : settings.warnings) add("warning", warning);
+  return text;
 }
 
 /// The generated file comes first.
@@ -138,11 +166,22 @@ std::vector<core::SourceFile> spec_files(const std::vector<Service>& services,
   if (!settings.receiver_url.empty()) {
     document["receivers"].push_back(
         {{"name", "oncall"}, {"kind", settings.receiver_kind}, {"url_secret", kReceiverSecret}});
-    if (!has_own_route(settings)) document["route"] = {{"receiver", "oncall"}};
+    if (!file_has_key(settings, "route")) document["route"] = {{"receiver", "oncall"}};
   }
-  std::vector<core::SourceFile> files{{"the spec", file_text(document)}};
+  // It takes in keys of the operator's file, whose mistakes must name that file.
+  std::vector<core::SourceFile> files{{settings.file ? settings.file->name : "the spec",
+                                       file_text(document, comments_of(services, settings))}};
   if (settings.file) files.push_back(*settings.file);
   return files;
+}
+
+spec::Parsed parse_expected(const Settings& settings) {
+  Service expected{.name = kEngineService, .servers = named_servers(settings.urls)};
+  if (!settings.command.empty()) expected.servers = {{settings.engine_node, {"127.0.0.1", 1}}};
+  for (Server& server : expected.servers) server.numeric.host = "127.0.0.1";
+  expected.identity.engine = "vllm";
+  expected.identity.model = "any";
+  return spec::parse(spec_files({expected}, settings), spec::Strictness::Apply);
 }
 
 }  // namespace
@@ -173,17 +212,54 @@ Result<std::vector<Service>> services_of(const std::vector<Server>& servers) {
                   "servers of each model one name, as by --served-model-name or --alias.");
 }
 
-bool Settings::alerts() const { return !receiver_url.empty() || has_own_route(*this); }
+bool Settings::alerts() const { return !receiver_url.empty() || file_has_key(*this, "route"); }
+
+std::string Settings::cluster() const {
+  return paths.name.empty() ? spec::MemberFile{}.cluster : paths.name;
+}
+
+std::string Settings::digest() const {
+  std::vector<std::string> words = command;
+  for (const spec::ServerUrl& url : urls) words.push_back(url.url());
+  if (in_place) words.emplace_back("--in-place");
+  if (!has_gateway) words.emplace_back("--no-gateway");
+  return std::to_string(stable_hash(joined(words, "\n")));
+}
+
+std::map<std::string, std::string> Settings::secrets() const {
+  std::map<std::string, std::string> all = file_secrets;
+  if (!receiver_url.empty()) all[kReceiverSecret] = receiver_url;
+  if (!api_key.empty()) all[kKeySecret] = api_key;
+  return all;
+}
+
+std::vector<core::ReceiverSpec> receivers_of(const Settings& settings) {
+  std::optional<core::Spec> spec = parse_expected(settings).spec;
+  if (!spec) {
+    const Settings bare{.receiver_url = settings.receiver_url,
+                        .receiver_kind = settings.receiver_kind};
+    spec = spec::parse(spec_files({}, bare), spec::Strictness::Apply).spec;
+  }
+  std::vector<core::ReceiverSpec> all;
+  if (!spec || spec->route.receiver.empty()) return all;
+  for (const std::string& name : core::receivers_of_pages(*spec)) {
+    all.insert(name == spec->route.receiver ? all.begin() : all.end(),
+               *std::ranges::find(spec->receivers, name, &core::ReceiverSpec::name));
+  }
+  return all;
+}
+
+bool probes_alike(const core::Spec& one, const core::Spec& other) {
+  const auto probed = [](const core::ServiceSpec& service) {
+    return std::tie(service.nodes, service.probes, service.confirm_gap, service.model,
+                    service.access);
+  };
+  return probed(one.services.front()) == probed(other.services.front());
+}
 
 Status check_own_spec(const Settings& settings) {
   if (!settings.file) return {};
-  Service expected{.name = kEngineService, .servers = named_servers(settings.urls)};
-  if (!settings.command.empty()) expected.servers = {{settings.engine_node, {"127.0.0.1", 1}}};
-  for (Server& server : expected.servers) server.numeric.host = "127.0.0.1";
-  expected.identity.engine = "vllm";
-  expected.identity.model = "any";
-  const spec::Parsed parsed =
-      spec::parse(spec_files({expected}, settings), spec::Strictness::Apply);
+  const spec::Parsed parsed = parse_expected(settings);
   std::vector<std::string> lines;
   for (const spec::Diagnostic& one : parsed.diagnostics) {
     // Without a command, the services are named after their models.
@@ -205,6 +281,9 @@ std::string member_text(const Settings& settings, const core::Spec& spec) {
        {"listen", {{"api", to_string(settings.web_ui)}, {"socket", paths.socket()}}},
        {"gateway_socket", paths.gateway_socket()},
        {"allow", {{"gateway", ordered_json::array({to_string(settings.listen)})}}}});
+  if (settings.in_place) document["allow"]["gateway"] = settings.in_place->addresses();
+  if (!settings.has_gateway) document["allow"].erase("gateway");
+  if (!paths.name.empty()) document["cluster"]["name"] = paths.name;
   if (!settings.command.empty()) document["allow"]["units"].push_back(core::kUpUnit);
   if (settings.file) document["spec"].push_back(paths.own_spec());
   // The user who wrote the playbooks also runs them, so each may do what it says.
@@ -220,8 +299,8 @@ std::string member_text(const Settings& settings, const core::Spec& spec) {
 Result<core::Spec> spec_of(const std::vector<Service>& services, const Settings& settings) {
   spec::Parsed parsed = spec::parse(spec_files(services, settings), spec::Strictness::Apply);
   if (parsed.spec) return *std::move(parsed.spec);
-  return fail(Code::Invalid,
-              "fettled would refuse these servers: " + to_string(parsed.diagnostics.front()));
+  return fail(Code::Invalid, (settings.file ? "" : "fettled would refuse these servers: ") +
+                                 to_string(parsed.diagnostics.front()));
 }
 
 }  // namespace fettle::cli::up

@@ -2,9 +2,11 @@
 // Pure.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
+#include "cli/up/in_place.h"
 #include "cli/up/paths.h"
 #include "cli/up/servers.h"
 #include "core/model/ip_range.h"
@@ -31,7 +33,26 @@ struct Settings {
   std::string receiver_url;          // empty: none
   std::string receiver_kind;
   std::optional<core::SourceFile> file;  // --file
+  std::map<std::string, std::string> file_secrets;
+  std::string folder;  // in which the command runs; empty: this process's
+  std::optional<InPlace> in_place;
+  bool has_gateway = true;                      // without one, `listen` is the engine's address
+  bool chooses_port = false;                    // `listen` gives way to the engine
+  bool is_unit = false;                         // it runs as the unit of --install
+  std::map<std::string, std::string> warnings;  // for `status`, by topic; an empty one is none
 
+  [[nodiscard]] std::string service() const {
+    return paths.name.empty() ? kEngineService : paths.name;
+  }
+  [[nodiscard]] std::string cluster() const;
+  /// How other commands reach this member: `fettle --name chat`.
+  [[nodiscard]] std::string cli() const {
+    return paths.name.empty() ? "fettle" : "fettle --name " + paths.name;
+  }
+  /// Equal for two runs of the same command.
+  [[nodiscard]] std::string digest() const;
+  /// All that the spec may name.
+  [[nodiscard]] std::map<std::string, std::string> secrets() const;
   /// The spec has a route.
   [[nodiscard]] bool alerts() const;
   /// fettled demands that beyond loopback, and a token with it.
@@ -50,6 +71,13 @@ Result<std::vector<Service>> services_of(const std::vector<Server>& servers);
 
 /// Checks `file` before any server is known.
 Status check_own_spec(const Settings& settings);
+
+/// Those that get alerts, in the order in which they are tried. It works before a server is known,
+/// and with a wrong `file`.
+std::vector<core::ReceiverSpec> receivers_of(const Settings& settings);
+
+/// The first service of both is probed alike, so what it has passed still counts.
+bool probes_alike(const core::Spec& one, const core::Spec& other);
 
 std::string member_text(const Settings& settings, const core::Spec& spec = {});
 

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "cli/setup/engine_ports.h"
+#include "core/act/confidences.h"
 #include "spec/addresses.h"
 
 namespace fettle::cli::up {
@@ -34,6 +35,45 @@ std::string value_in_command(const setup::Words& command, const std::string& fla
     if (command[i] == flag && i + 1 < command.size()) return command[i + 1];
   }
   return "";
+}
+
+std::string gpu_request_in(const setup::Words& arguments, const setup::Words& environment) {
+  const auto flag = [&](const char* name) { return value_in_command(arguments, name); };
+  if (!flag("--rpc").empty() || flag("--device") == "none" || flag("-dev") == "none") return "";
+  for (const char* name : {"-ngl", "--n-gpu-layers", "--gpu-layers", "LLAMA_ARG_N_GPU_LAYERS"}) {
+    const std::string layers = value_in_command(*name == '-' ? arguments : environment, name);
+    if (!layers.empty() && layers != "auto") return layers == "0" ? "" : name;
+  }
+  for (const char* name : {"CUDA_VISIBLE_DEVICES", "HIP_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES"}) {
+    if (!setup::has({"", "-1"}, value_in_command(environment, name))) return name;
+  }
+  return "";
+}
+
+std::string gpu_error_in(const std::string& line) {
+  if (line.contains("no usable GPU")) return "no usable GPU";
+  return line.contains("inference compute") && line.contains("library=cpu") ? "library=cpu" : "";
+}
+
+bool may_be_gpu(const std::string& path) {
+  const setup::Words others{"null", "zero", "random", "urandom", "tty", "pts", "shm", "nvidiactl"};
+  const setup::Words parts = setup::split(path, "/");
+  return parts.size() > 1 && parts[0] == "dev" && !setup::has(others, parts[1]);
+}
+
+std::string shown_command(const setup::Words& command, const std::string& api_key) {
+  constexpr std::size_t kShownBytesMax = 400;
+  setup::Words shown;
+  bool follows_secret_flag = false;  // vLLM's --api-key takes several values
+  for (const std::string& word : command) {
+    const bool is_flag = word.starts_with('-');
+    if (is_flag)
+      follows_secret_flag = word.ends_with("key") || word.ends_with("token") || word == "-hft";
+    const bool is_secret =
+        (follows_secret_flag && !is_flag) || (!api_key.empty() && word.contains(api_key));
+    shown.push_back(is_secret ? "***" : setup::shell_word(word));
+  }
+  return first_words(core::without_confidences(joined(shown, " ")), kShownBytesMax);
 }
 
 std::vector<core::Address> addresses_to_ask(const std::vector<setup::Listener>& listeners) {

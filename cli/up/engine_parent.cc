@@ -1,6 +1,6 @@
 // Happy path: start → active → an order → SIGTERM to all → none is left → the next start.
 // Failures: the main process ends by itself, and the others are killed at once; a stop takes too
-// long, and all are killed.
+// long, and all are killed. A script that ends cleanly leaves its engine as the main process.
 #include "cli/up/engine_parent.h"
 
 #include <fcntl.h>
@@ -16,8 +16,12 @@
 #include <list>
 #include <utility>
 
+#include "actions/error_line.h"
 #include "base/text.h"
 #include "cli/up/engine_output.h"
+#include "cli/up/folder.h"
+#include "cli/up/leftovers.h"
+#include "cli/up/shared_state.h"
 #include "io/host/engine_link.h"
 #include "io/host/proc_files.h"
 #include "io/loop/service.h"
@@ -30,11 +34,12 @@ using Ask = core::UnitWork::Ask;
 /// As systemd's. fettled orders a kill sooner, by the step's `kill_after`.
 constexpr core::Duration kOrderedStopWithin = std::chrono::seconds(90);
 constexpr core::Duration kLastStopWithin = std::chrono::seconds(10);
+constexpr core::Duration kTrackerEndsWithin = std::chrono::seconds(5);
 constexpr core::Duration kSweepEvery = std::chrono::milliseconds(100);
 
 /// Runs between fork and exec, so it allocates nothing. `failure` is printed if exec fails.
 [[noreturn]] void become_engine(const std::vector<char*>& argv, const EngineOutput& output,
-                                std::string_view failure) {
+                                const std::string& folder, std::string_view failure) {
   constexpr int kNotExecutable = 126, kNotFound = 127;
   setsid();
   prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -44,7 +49,7 @@ constexpr core::Duration kSweepEvery = std::chrono::milliseconds(100);
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, nullptr);
-  execvp(argv.front(), argv.data());
+  if (folder.empty() || chdir(folder.c_str()) == 0) execvp(argv.front(), argv.data());
   const int code = errno;
   for (const std::string_view part : {failure, {strerrordesc_np(code)}, {"\n"}}) {
     if (write(STDERR_FILENO, part.data(), part.size()) < 0) break;
@@ -53,32 +58,67 @@ constexpr core::Duration kSweepEvery = std::chrono::milliseconds(100);
 }
 
 /// UnitFacts::command, by which fettled checks that the program and its model still exist.
-std::vector<std::string> command_for_checks(std::vector<std::string> command) {
+std::vector<std::string> command_for_checks(std::vector<std::string> command,
+                                            const std::filesystem::path& folder) {
   constexpr std::size_t kBytesMax = 8192;
   std::error_code ignored;
   if (command.front().contains('/'))
-    command.front() = std::filesystem::absolute(command.front(), ignored);
+    command.front() = std::filesystem::absolute(folder / command.front(), ignored);
   if (joined(command).size() > kBytesMax) command.clear();
   return command;
 }
 
+void kill_engine(bool spares_trackers) {
+  for (const pid_t pid : io::processes_below(getpid())) {
+    if (!spares_trackers || !is_resource_tracker(pid)) kill(pid, SIGKILL);
+  }
+}
+
+/// The child that stands for the engine once its script has ended: the one above the listener, or
+/// before that is known, above the largest process. 0: the engine is gone too.
+pid_t heir_of_script() {
+  const pid_t listener = SharedState::get().listener;
+  pid_t heir = 0;
+  long most = 0;
+  for (const pid_t pid : io::processes_below(getpid())) {
+    const long pages = std::strtol(io::text_of_process(pid, "statm").c_str(), nullptr, 10);
+    if (pages > most && (listener == 0 || pid == listener))
+      std::tie(heir, most) = std::pair(pid, pages);
+  }
+  while (heir != 0 && io::parent_of(heir) != getpid()) heir = io::parent_of(heir);
+  return heir;
+}
+
+/// As in fettled's alerts. Empty: the log shows none.
+std::string cause_in_log(const std::vector<io::LoggedLine>& log) {
+  std::vector<std::string> lines;
+  lines.reserve(log.size());
+  for (const io::LoggedLine& line : log) lines.push_back(line.text);
+  const core::Diagnosis found = actions::error_in_log(lines, !SharedState::get().watched);
+  std::string text =
+      found.cause.empty() ? "" : " Cause: " + found.cause + ". To do: " + found.advice;
+  if (found.may_be_quoted()) text += " Error: \"" + without_mentions(printable(found.line)) + '"';
+  return text;
+}
+
 class EngineParent {
  public:
-  EngineParent(std::vector<std::string> command, Paths paths, io::Descriptor line)
-      : command_(std::move(command)), paths_(std::move(paths)) {
+  EngineParent(const Settings& settings, io::Descriptor line)
+      : command_(settings.in_place ? settings.in_place->command : settings.command),
+        folder_(settings.folder),
+        paths_(settings.paths) {
     line_.emplace(loop_, std::move(line), [this] { read_line(); });
   }
 
   /// Returns only if it could not begin.
   Status run() {
     FETTLE_CHECK(output_.open());
-    io::Descriptor listener(socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0));
-    const sockaddr_un address = io::unix_socket_at(paths_.engine_socket());
-    if (bind(listener.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
-        listen(listener.get(), kClientsMax) != 0) {
-      return io::system_error(paths_.engine_socket());
-    }
-    listener_.emplace(loop_, std::move(listener), [this] { accept_client(); });
+    FETTLE_CHECK(open_socket());
+    socket_check_.start_repeating(std::chrono::seconds(1), [this] {
+      if (then_ != Then::Exit && access(paths_.engine_socket().c_str(), F_OK) != 0 &&
+          is_private(paths_.folder))
+        std::ignore = open_socket();
+    });
     start();
     loop_.run();
     return {};
@@ -92,6 +132,17 @@ class EngineParent {
   };
   /// What follows once no process is left.
   enum class Then : std::uint8_t { Fail, Rest, Start, Exit };
+
+  Status open_socket() {
+    io::Descriptor listener(socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0));
+    const sockaddr_un address = io::unix_socket_at(paths_.engine_socket());
+    if (bind(listener.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
+        listen(listener.get(), kClientsMax) != 0) {
+      return io::system_error(paths_.engine_socket());
+    }
+    listener_.emplace(loop_, std::move(listener), [this] { accept_client(); });
+    return {};
+  }
 
   void accept_client() {
     io::Descriptor accepted(accept4(listener_->fd(), nullptr, nullptr, SOCK_CLOEXEC));
@@ -131,16 +182,19 @@ class EngineParent {
     argv.reserve(command_.size() + 1);
     for (std::string& word : command_) argv.push_back(word.data());
     argv.push_back(nullptr);
-    const std::string failure = "cannot run " + printable(command_.front()) + ": ";
+    const std::string failure =
+        "cannot run " + printable(command_.front() + (folder_.empty() ? "" : " in " + folder_)) +
+        ": ";
+    shared_.listener = 0;
     if (starts_ > 0) output_.say("Starting the engine again.");
     facts_ = {.load = "loaded", .active = "active", .invocation = std::to_string(++starts_)};
     facts_.how_to_start = "fettle restart NODE";
-    facts_.command = command_for_checks(command_);
+    facts_.command = command_for_checks(command_, folder_);
     began_ = io::Loop::now();
     started_ = io::Loop::wall_now();
     then_ = Then::Fail;
     const pid_t pid = _Fork();
-    if (pid == 0) become_engine(argv, output_, failure);
+    if (pid == 0) become_engine(argv, output_, folder_, failure);
     if (pid > 0) {
       facts_.pid = static_cast<std::uint32_t>(pid);
       return;
@@ -153,7 +207,7 @@ class EngineParent {
 
   void stop(Then then, core::Duration within) {
     if (!is_stopping()) {
-      signal_descendants(within > core::Duration{0} ? SIGTERM : SIGKILL);
+      within > core::Duration{0} ? signal_descendants(SIGTERM) : kill_engine(true);
       signal_descendants(SIGCONT);
     }
     then_ = then;
@@ -173,11 +227,17 @@ class EngineParent {
     if (!is_stopping()) return;
     const bool none_is_left = ended < 0;
     if (none_is_left || io::Loop::now() >= kill_at_ + kKilledWithin) return stopped();
-    if (io::Loop::now() >= kill_at_) signal_descendants(SIGKILL);
+    if (io::Loop::now() >= kill_at_) kill_engine(io::Loop::now() < kill_at_ + kTrackerEndsWithin);
     sweep_.start(kSweepEvery, [this] { sweep(); });
   }
 
   void main_ended(int status) {
+    if (const pid_t heir = status == 0 && !is_stopping() ? heir_of_script() : 0; heir != 0) {
+      output_.say("The script has ended. Fettle now watches process " + std::to_string(heir) +
+                  ", which it left running.");
+      facts_.pid = static_cast<std::uint32_t>(heir);
+      return report();
+    }
     exit_code_ = exit_code_of(status);
     facts_.pid = 0;
     facts_.end = WIFEXITED(status) ? "exit code " + std::to_string(exit_code_)
@@ -189,6 +249,7 @@ class EngineParent {
   void stopped() {
     kill_at_ = core::kNever;
     output_.drain();
+    leftovers_.remove();
     facts_.pid = 0;
     facts_.job = false;
     facts_.told_to_stop = then_ != Then::Fail;
@@ -202,11 +263,15 @@ class EngineParent {
   /// fettled restarts no node that has never been healthy. That verdict may be on its way.
   void check_first_start() {
     constexpr core::Duration kVerdictWithin = std::chrono::seconds(3);
-    const bool is_watched = access(paths_.spec().c_str(), F_OK) == 0;
-    first_start_.start(is_watched ? kVerdictWithin : core::Duration{0}, [this] {
-      if (access(paths_.was_healthy().c_str(), F_OK) == 0) return;
-      output_.say("The engine ended before it was healthy: " + facts_.end + "." +
-                  (exit_code_ == 0 ? " The command must stay in the foreground." : ""));
+    first_start_.start(shared_.watched ? kVerdictWithin : core::Duration{0}, [this] {
+      if (shared_.served) return;
+      const std::string what =
+          "The engine ended before it was healthy: " + facts_.end + "." +
+          (exit_code_ == 0
+               ? " The command must stay in the foreground, or leave its engine running."
+               : "");
+      output_.say(what);
+      shared_.set_end(what + cause_in_log(output_.log()));
       exit_with(std::max(exit_code_, EXIT_FAILURE));
     });
   }
@@ -216,7 +281,8 @@ class EngineParent {
     then_ = Then::Exit;
     line_.reset();
     exit_.start_repeating(kSweepEvery, [this, code, until = io::Loop::now() + kWritesWithin] {
-      if (output_.is_written() || io::Loop::now() >= until) std::_Exit(code);
+      if ((output_.is_written() && leftovers_.is_done()) || io::Loop::now() >= until)
+        std::_Exit(code);
     });
   }
 
@@ -233,7 +299,9 @@ class EngineParent {
   }
 
   std::vector<std::string> command_;
+  std::string folder_;
   Paths paths_;
+  SharedState& shared_ = SharedState::get();
   core::UnitFacts facts_;
   std::uint64_t starts_ = 0;
   core::WallTime started_;
@@ -243,7 +311,8 @@ class EngineParent {
   core::Time kill_at_ = core::kNever;  // kNever: no stop is under way
   io::Loop loop_;
   EngineOutput output_{loop_};
-  io::Timer sweep_{loop_}, first_start_{loop_}, exit_{loop_};
+  io::Timer sweep_{loop_}, first_start_{loop_}, exit_{loop_}, socket_check_{loop_};
+  Leftovers leftovers_{loop_};
   io::Signals children_{loop_, {SIGCHLD}, [this](int /*number*/) { sweep(); }};
   std::optional<io::Watched> line_, listener_;
   std::list<Client> clients_;
@@ -251,12 +320,16 @@ class EngineParent {
 
 }  // namespace
 
-void run_engine_parent(const std::vector<std::string>& command, const Paths& paths,
-                       io::Descriptor line) {
+void run_engine_parent(const Settings& settings, io::Descriptor line) {
   prctl(PR_SET_CHILD_SUBREAPER, 1);
-  EngineParent parent(command, paths, std::move(line));
+  if (settings.in_place) {
+    for (const auto& [name, value] : settings.in_place->variables)
+      setenv(name.c_str(), value.c_str(), 1);
+  }
+  EngineParent parent(settings, std::move(line));
   const Status ran = parent.run();
   if (!ran) std::fprintf(stderr, "The engine was not started: %s\n", ran.error().what.c_str());
+  if (!ran) SharedState::get().set_end(ran.error().what);
   std::_Exit(EXIT_FAILURE);
 }
 

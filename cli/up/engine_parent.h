@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/up/paths.h"
+#include "cli/up/config.h"
 #include "io/loop/descriptor.h"
 
 namespace fettle::cli::up {
@@ -16,9 +16,8 @@ namespace fettle::cli::up {
 inline constexpr core::Duration kKilledWithin = std::chrono::seconds(30);
 
 /// A byte on `line` stops the engine, and the end of `line` kills it. The process then exits with
-/// 0. If the engine's first start fails, it exits with the engine's exit code.
-[[noreturn]] void run_engine_parent(const std::vector<std::string>& command, const Paths& paths,
-                                    io::Descriptor line);
+/// 0. If the start of a command that has never served fails, it exits with the engine's exit code.
+[[noreturn]] void run_engine_parent(const Settings& settings, io::Descriptor line);
 
 void signal_descendants(int number);
 /// As a shell gives it: 128 and the number for a signal.

@@ -19,7 +19,8 @@ void EventFeed::poll() {
                       {.path = "/v1/events?since=" + url_part(last_id_), .host = "localhost"},
                       kEventsWithin, [this](const io::HttpResult& result) {
                         const auto* response = std::get_if<io::HttpAnswer>(&result);
-                        if (response != nullptr && response->status == kOk) take(response->body);
+                        if (response != nullptr)
+                          take(response->status == kOk ? response->body : "");
                       });
 }
 

@@ -19,6 +19,8 @@ class EventFeed {
 
   EventFeed(io::Loop& loop, std::string socket, OnEvents on_events);
   void poll();
+  /// For a fettled that may have lost its data.
+  void rewind() { last_id_ = "0"; }
 
  private:
   void take(const std::string& lines);

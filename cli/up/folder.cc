@@ -1,6 +1,7 @@
 #include "cli/up/folder.h"
 
 #include <fcntl.h>
+#include <pwd.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -9,18 +10,13 @@
 #include <filesystem>
 
 #include "base/text.h"
+#include "core/model/words.h"
+#include "io/loop/files.h"
 
 namespace fettle::cli::up {
 namespace {
 
 constexpr mode_t kPrivateFolder = 0700;
-constexpr mode_t kPrivateFile = 0600;
-
-bool is_private(const std::string& folder) {
-  struct stat entry{};
-  return lstat(folder.c_str(), &entry) == 0 && S_ISDIR(entry.st_mode) &&
-         entry.st_uid == geteuid() && (entry.st_mode & (S_IRWXG | S_IRWXO)) == 0;
-}
 
 struct flock whole_file() {
   struct flock lock{};
@@ -30,19 +26,9 @@ struct flock whole_file() {
 }
 
 std::unexpected<Error> unusable(const Paths& paths, const std::string& why) {
-  return fail(Code::Invalid, "The folder " + printable(paths.folder) + " cannot be used: " + why +
-                                 ". Set FETTLE_UP_DIR to another one.");
-}
-
-Status make_private(const Paths& paths) {
-  if (paths.socket().size() >= sizeof(sockaddr_un::sun_path)) {
-    return unusable(paths, "its path is too long for a socket");
-  }
-  if (mkdir(paths.folder.c_str(), kPrivateFolder) != 0 && errno != EEXIST) {
-    return unusable(paths, std::strerror(errno));
-  }
-  if (is_private(paths.folder)) return {};
-  return unusable(paths, "it must be a folder of yours with mode 700, and no link");
+  return fail(Code::Invalid,
+              "The folder " + printable(paths.folder) + " cannot be used: " + why + ". Set " +
+                  (paths.name.empty() ? "FETTLE_UP_DIR" : "XDG_STATE_HOME") + " to another one.");
 }
 
 /// Only an earlier `fettle up` makes the lock. Without it, `run` is somebody's own folder.
@@ -56,6 +42,56 @@ Status check_not_foreign(const Paths& paths) {
 }
 
 }  // namespace
+
+bool is_private(const std::string& folder) {
+  struct stat entry{};
+  return lstat(folder.c_str(), &entry) == 0 && S_ISDIR(entry.st_mode) &&
+         entry.st_uid == geteuid() && (entry.st_mode & (S_IRWXG | S_IRWXO)) == 0;
+}
+
+Status make_private(const Paths& paths) {
+  if (paths.socket().size() >= sizeof(sockaddr_un::sun_path)) {
+    return unusable(paths, "its path is too long for a socket");
+  }
+  std::error_code ignored;
+  if (!paths.name.empty())
+    std::filesystem::create_directories(std::filesystem::path(paths.folder).parent_path(), ignored);
+  if (mkdir(paths.folder.c_str(), kPrivateFolder) != 0 && errno != EEXIST) {
+    return unusable(paths, std::strerror(errno));
+  }
+  if (is_private(paths.folder)) return {};
+  return unusable(paths, "it must be a folder of yours with mode 700, and no link");
+}
+
+std::string user_folder(const char* variable, const std::string& in_home) {
+  if (const char* named = std::getenv(variable); named != nullptr && *named == '/') return named;
+  const char* home = std::getenv("HOME");
+  if (home != nullptr && *home == '/') return home + ("/" + in_home);
+  const passwd* account = getpwuid(geteuid());
+  return (account == nullptr ? "" : account->pw_dir) + ("/" + in_home);
+}
+
+std::string state_home() { return user_folder("XDG_STATE_HOME", ".local/state"); }
+
+Result<Paths> paths_of_name(const std::string& name) {
+  constexpr std::size_t kNameBytesMax = 32;
+  if (!core::is_name(name) || name.size() > kNameBytesMax || std::isalnum(name.front()) == 0 ||
+      name == "fettle") {
+    return fail(Code::Invalid, "--name '" + printable(name) +
+                                   "' is not valid. Use up to 32 letters, digits, '.', '_' and "
+                                   "'-', with a letter or digit first. `fettle` is taken.");
+  }
+  return Paths{state_home() + "/fettle/" + name, name};
+}
+
+std::vector<Paths> paths_of_all_names() {
+  std::vector<Paths> all;
+  for (const std::string& folder : io::glob(state_home() + "/fettle/*")) {
+    const auto paths = paths_of_name(folder.substr(folder.rfind('/') + 1));
+    if (paths && is_private(folder)) all.push_back(*paths);
+  }
+  return all;
+}
 
 Paths paths_of_user() {
   const char* named = std::getenv("FETTLE_UP_DIR");
@@ -77,35 +113,55 @@ std::optional<int> holder_of(const Paths& paths) {
 Result<std::unique_ptr<Folder>> Folder::take(const Paths& paths) {
   FETTLE_CHECK(make_private(paths));
   FETTLE_CHECK(check_not_foreign(paths));
-  io::Descriptor file(open(paths.lock().c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kPrivateFile));
-  if (file.get() < 0) return unusable(paths, std::strerror(errno));
-  const struct flock lock = whole_file();
-  if (fcntl(file.get(), F_SETLK, &lock) != 0) {
-    if (errno != EACCES && errno != EAGAIN) return unusable(paths, std::strerror(errno));
-    const int holder = holder_of(paths).value_or(0);
-    return fail(Code::Conflict,
-                "Your `fettle up` runs already" +
-                    (holder > 0 ? " (PID " + std::to_string(holder) + ")" : "") +
-                    ". One serves several models. For a second one, set FETTLE_UP_DIR to another "
-                    "folder.");
-  }
-  // systemd-tmpfiles removes old files from /tmp, but not from a folder with this lock.
-  io::Descriptor folder(open(paths.folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  flock(folder.get(), LOCK_SH | LOCK_NB);
+  auto folder = std::make_unique<Folder>(paths);
+  FETTLE_CHECK(folder->lock());
   std::error_code failed;
-  std::filesystem::remove_all(paths.run(), failed);
-  for (const std::string& inner : {paths.run(), paths.secrets()}) {
-    if (mkdir(inner.c_str(), kPrivateFolder) != 0) return unusable(paths, std::strerror(errno));
-  }
-  return std::make_unique<Folder>(paths, std::move(folder), std::move(file));
+  folder->was_abandoned_ = std::filesystem::remove_all(paths.run(), failed) > 0;
+  FETTLE_CHECK(folder->make_inner_folders());
+  return folder;
 }
 
-Folder::Folder(Paths paths, io::Descriptor folder, io::Descriptor lock)
-    : paths_(std::move(paths)), folder_(std::move(folder)), lock_(std::move(lock)) {}
+Status Folder::lock() {
+  io::Descriptor file(open(paths_.lock().c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kPrivateFile));
+  if (file.get() < 0) return unusable(paths_, std::strerror(errno));
+  const struct flock whole = whole_file();
+  if (fcntl(file.get(), F_SETLK, &whole) != 0) {
+    if (errno != EACCES && errno != EAGAIN) return unusable(paths_, std::strerror(errno));
+    const int holder = holder_of(paths_).value_or(0);
+    return fail(Code::Conflict, "Your `fettle up` runs already" +
+                                    (holder > 0 ? " (PID " + std::to_string(holder) + ")" : "") +
+                                    ". Give each command a --name of its own. For a second one "
+                                    "with URLs, set FETTLE_UP_DIR to another folder.");
+  }
+  lock_ = std::move(file);
+  // systemd-tmpfiles removes old files from /tmp, but not from a folder with this lock.
+  folder_ = io::Descriptor(open(paths_.folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  flock(folder_.get(), LOCK_SH | LOCK_NB);
+  return {};
+}
+
+/// It must not open the file: closing any descriptor of it would end the lock.
+bool Folder::holds_lock() const {
+  struct stat held{}, present{};
+  return fstat(lock_.get(), &held) == 0 && stat(paths_.lock().c_str(), &present) == 0 &&
+         held.st_dev == present.st_dev && held.st_ino == present.st_ino;
+}
+
+Status Folder::make_inner_folders() const {
+  for (const std::string& inner : {paths_.run(), paths_.secrets()}) {
+    if (mkdir(inner.c_str(), kPrivateFolder) != 0 && errno != EEXIST)
+      return unusable(paths_, std::strerror(errno));
+  }
+  return {};
+}
+
+void Folder::renew() {
+  if (holds_lock() || (make_private(paths_) && lock())) std::ignore = make_inner_folders();
+}
 
 Folder::~Folder() {
   std::error_code failed;
-  std::filesystem::remove_all(paths_.run(), failed);
+  if (holds_lock()) std::filesystem::remove_all(paths_.run(), failed);
 }
 
 }  // namespace fettle::cli::up

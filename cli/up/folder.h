@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "base/result.h"
 #include "cli/up/paths.h"
@@ -15,6 +16,18 @@ namespace fettle::cli::up {
 /// $XDG_RUNTIME_DIR and $TMPDIR are not.
 Paths paths_of_user();
 
+/// The folder in that variable, or else `in_home` in the user's home.
+std::string user_folder(const char* variable, const std::string& in_home);
+std::string state_home();
+/// In state_home(), which no cleaner of temporary files touches. Invalid: it is no name.
+Result<Paths> paths_of_name(const std::string& name);
+/// Of all names that have a folder, sorted.
+std::vector<Paths> paths_of_all_names();
+
+/// It is this user's alone.
+bool is_private(const std::string& folder);
+Status make_private(const Paths& paths);
+
 /// The PID of the `fettle up` that holds this folder. Absent: none does, or the folder is not this
 /// user's alone.
 std::optional<int> holder_of(const Paths& paths);
@@ -25,14 +38,24 @@ class Folder {
   /// Paths::run() is then empty. Conflict: another `fettle up` holds the folder.
   static Result<std::unique_ptr<Folder>> take(const Paths& paths);
 
-  Folder(Paths paths, io::Descriptor folder, io::Descriptor lock);
+  explicit Folder(Paths paths) : paths_(std::move(paths)) {}
   ~Folder();
   Folder(const Folder&) = delete;
   Folder& operator=(const Folder&) = delete;
   Folder(Folder&&) = delete;
   Folder& operator=(Folder&&) = delete;
 
+  /// Makes and locks the folder again if somebody has removed it.
+  void renew();
+  /// The previous holder did not remove its files.
+  [[nodiscard]] bool was_abandoned() const { return was_abandoned_; }
+
  private:
+  Status lock();
+  [[nodiscard]] bool holds_lock() const;
+  [[nodiscard]] Status make_inner_folders() const;
+
+  bool was_abandoned_ = false;
   Paths paths_;
   io::Descriptor folder_;
   io::Descriptor lock_;

@@ -1,31 +1,36 @@
 // Paths: the files in the private folder of one user's `fettle up`.
 #pragma once
 
+#include <sys/types.h>
+
 #include <string>
 
 namespace fettle::cli::up {
 
+inline constexpr mode_t kPrivateFile = 0600;
 inline constexpr const char* kKeySecret = "api_key";
 inline constexpr const char* kReceiverSecret = "oncall_url";
 
 struct Paths {
   std::string folder;
+  std::string name;  // of --name; empty: nothing but the lock and open alerts outlasts a run
 
   [[nodiscard]] std::string lock() const { return folder + "/lock"; }
-  /// Holds all the others, and is made anew at each start.
+  /// Is made anew at each start.
   [[nodiscard]] std::string run() const { return folder + "/run"; }
   [[nodiscard]] std::string member() const { return run() + "/fettled.yaml"; }
   [[nodiscard]] std::string spec() const { return run() + "/services.yaml"; }
   /// A copy of --file.
   [[nodiscard]] std::string own_spec() const { return run() + "/file.yaml"; }
   [[nodiscard]] std::string engine_socket() const { return run() + "/engine.sock"; }
-  /// Exists once the engine of `fettle up -- COMMAND` has been healthy.
-  [[nodiscard]] std::string was_healthy() const { return run() + "/was-healthy"; }
-  [[nodiscard]] std::string data() const { return run() + "/data"; }
+  [[nodiscard]] std::string kept() const { return name.empty() ? run() : folder; }
+  [[nodiscard]] std::string data() const { return kept() + "/data"; }
+  [[nodiscard]] std::string record() const { return kept() + "/engine.json"; }
+  [[nodiscard]] std::string installation() const { return folder + "/installed.json"; }
   [[nodiscard]] std::string secrets() const { return run() + "/secrets"; }
   [[nodiscard]] std::string socket() const { return run() + "/fettled.sock"; }
   [[nodiscard]] std::string gateway_socket() const { return run() + "/gateway.sock"; }
-  [[nodiscard]] std::string gateway_state() const { return run() + "/gateway.json"; }
+  [[nodiscard]] std::string gateway_state() const { return kept() + "/gateway.json"; }
   [[nodiscard]] std::string ca() const { return run() + "/ca.pem"; }
   [[nodiscard]] std::string certificate() const { return run() + "/member.pem"; }
   [[nodiscard]] std::string key() const { return run() + "/member.key"; }

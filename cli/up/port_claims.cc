@@ -2,6 +2,8 @@
 
 #include <sys/un.h>
 
+#include "cli/up/folder.h"
+#include "cli/up/stored.h"
 #include "io/net/address.h"
 #include "spec/addresses.h"
 
@@ -9,6 +11,29 @@ namespace fettle::cli::up {
 namespace {
 
 constexpr int kPortsTried = 80;
+
+/// A name keeps its ports while it does not run, since its clients know them.
+std::set<std::uint16_t> ports_of_other_names(const std::string& own) {
+  std::set<std::uint16_t> ports;
+  for (const Paths& paths : paths_of_all_names()) {
+    const auto record = own.empty() || paths.name == own ? std::nullopt : read_record(paths);
+    if (record) ports.insert({record->listen.port, record->ui_port, record->server.address.port});
+  }
+  return ports;
+}
+
+/// `option`: the one with which the user can choose another address.
+Status claim_port(PortClaims& claims, const core::Address& at, const std::string& option) {
+  const int code = claims.claim(at);
+  if (code == 0) return {};
+  std::string why = std::strerror(code);
+  if (code == EADDRINUSE) why = "the port is in use";
+  if (code == EADDRNOTAVAIL) why = "it is no address of this host";
+  if (code == EACCES) why = "only root may use that port";
+  return fail(
+      code == EADDRINUSE ? Code::Conflict : Code::Invalid,
+      "Cannot listen on " + to_string(at) + ": " + why + ". Choose another with " + option + ".");
+}
 
 }  // namespace
 
@@ -36,29 +61,51 @@ int PortClaims::claim(const core::Address& at) {
   return 0;
 }
 
-Status claim_port(PortClaims& claims, const core::Address& at, const std::string& option) {
-  const int code = claims.claim(at);
-  if (code == 0) return {};
-  std::string why = std::strerror(code);
-  if (code == EADDRINUSE) why = "the port is in use";
-  if (code == EADDRNOTAVAIL) why = "it is no address of this host";
-  if (code == EACCES) why = "only root may use that port";
-  return fail(
-      code == EADDRINUSE ? Code::Conflict : Code::Invalid,
-      "Cannot listen on " + to_string(at) + ": " + why + ". Choose another with " + option + ".");
+Status move_engine(PortClaims& claims, const Options& options, std::uint16_t earlier,
+                   Settings& settings) {
+  constexpr std::uint16_t kFirstPort = 17800;  // below those that the kernel hands out
+  const auto reserved = ports_of_other_names(options.name);
+  core::Address at{"127.0.0.1", earlier > kFirstPort && earlier < kFirstPort + kPortsTried
+                                    ? earlier
+                                    : kFirstPort};
+  while (reserved.contains(at.port) || at.port == settings.listen.port || claims.claim(at) != 0) {
+    if (++at.port == kFirstPort + kPortsTried)
+      return fail(Code::Conflict, "--in-place finds no free port below " + to_string(at) + ".");
+  }
+  InPlaceWish wish{.command = settings.command, .free_port = at.port};
+  if (options.listen_is_given) wish.listen = settings.listen;
+  FETTLE_TRY(const InPlace plan, plan_in_place(wish, this_host()));
+  settings.listen = plan.listen.front();
+  settings.in_place = plan;
+  return {};
 }
 
-Result<core::Address> claim_free_port(PortClaims& claims, core::Address at,
-                                      const std::string& option) {
-  for (int i = 0; i < kPortsTried; ++i, ++at.port) {
-    if (claims.claim(at) == 0) return at;
+Status claim_fixed_ports(PortClaims& claims, const Settings& settings) {
+  if (!settings.has_gateway || settings.chooses_port) return {};
+  if (!settings.in_place) return claim_port(claims, settings.listen, "--listen");
+  for (const core::Address& at : settings.in_place->listen) {
+    if (try_to_bind(at) == EADDRINUSE) {
+      return fail(Code::Conflict,
+                  "Another program listens at " + to_string(at) +
+                      ". If that is the engine, stop it first, and disable its own unit.");
+    }
+    FETTLE_CHECK(claim_port(claims, at, "--listen"));
   }
-  FETTLE_CHECK(claim_port(claims, at, option));
-  return at;
+  return {};
+}
+
+Status claim_beside_engine(PortClaims& claims, Settings& settings) {
+  core::Address& at = settings.listen;
+  if (!settings.has_gateway || (!settings.chooses_port && try_to_bind(at) == 0)) return {};
+  const auto reserved = ports_of_other_names(settings.paths.name);
+  for (int i = 0; settings.chooses_port && i < kPortsTried; ++i, ++at.port) {
+    if (!reserved.contains(at.port) && claims.claim(at) == 0) return {};
+  }
+  return claim_port(claims, at, "--listen");
 }
 
 Result<core::Address> choose_web_ui(PortClaims& claims, const Options& options,
-                                    const core::Address& listen) {
+                                    const core::Address& listen, std::uint16_t earlier) {
   if (!options.ui_listen.empty()) {
     FETTLE_TRY(core::Address named,
                spec::read_listen_option("--ui-listen", options.ui_listen, kFirstUiPort));
@@ -68,9 +115,10 @@ Result<core::Address> choose_web_ui(PortClaims& claims, const Options& options,
     return named;
   }
   const std::uint16_t wanted = options.ui_port;
-  core::Address at{"127.0.0.1", wanted == 0 ? kFirstUiPort : wanted};
+  core::Address at{"127.0.0.1", wanted == 0 ? std::max(earlier, kFirstUiPort) : wanted};
+  const auto reserved = ports_of_other_names(options.name);
   for (int i = 0; wanted == 0 && i < kPortsTried; ++i, ++at.port) {
-    if (at.port != listen.port && claims.claim(at) == 0) return at;
+    if (at.port != listen.port && !reserved.contains(at.port) && claims.claim(at) == 0) return at;
   }
   if (at.port == listen.port) return fail(Code::Invalid, "--ui-port is the port of --listen.");
   FETTLE_CHECK(claim_port(claims, at, "--ui-port"));

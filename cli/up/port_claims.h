@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/up/config.h"
 #include "cli/up/up.h"
 #include "core/model/model.h"
 #include "io/loop/descriptor.h"
@@ -25,12 +26,16 @@ class PortClaims {
   std::vector<io::Descriptor> held_;
 };
 
-/// `option`: the one with which the user can choose another address.
-Status claim_port(PortClaims& claims, const core::Address& at, const std::string& option);
-/// The first free port from that of `at`.
-Result<core::Address> claim_free_port(PortClaims& claims, core::Address at,
-                                      const std::string& option);
+/// Sets Settings::in_place and Settings::listen. `earlier`: the engine's port under this name, or
+/// 0.
+Status move_engine(PortClaims& claims, const Options& options, std::uint16_t earlier,
+                   Settings& settings);
+/// The gateway's, where they are known before the engine starts.
+Status claim_fixed_ports(PortClaims& claims, const Settings& settings);
+/// The gateway's, once the engine has had the first choice: llama.cpp's default is the same.
+Status claim_beside_engine(PortClaims& claims, Settings& settings);
+/// `earlier`: the port that this name had before, or 0.
 Result<core::Address> choose_web_ui(PortClaims& claims, const Options& options,
-                                    const core::Address& listen);
+                                    const core::Address& listen, std::uint16_t earlier);
 
 }  // namespace fettle::cli::up

@@ -11,8 +11,9 @@
 #include "cli/setup/plan.h"
 #include "cli/up/engine_command.h"
 #include "cli/up/folder.h"
-#include "cli/up/port_claims.h"
-#include "io/loop/files.h"
+#include "cli/up/member_files.h"
+#include "cli/up/user_unit.h"
+#include "io/host/proc_files.h"
 #include "io/loop/service.h"
 #include "io/net/whereabouts.h"
 #include "spec/document.h"
@@ -67,43 +68,38 @@ Status read_servers(const Options& options, Settings& settings) {
                 "A URL or a command is required: `fettle up http://gpu1:8000`, or `fettle up -- "
                 "vllm serve MODEL`.");
   }
-  std::ranges::copy(rest, std::back_inserter(names_servers(rest) ? urls : settings.command));
+  const bool needs_command = !options.name.empty() || options.no_gateway || options.in_place;
+  if (options.in_place && !urls.empty())
+    return fail(Code::Invalid,
+                "--in-place takes a command, and no URL. --listen names the clients' address.");
+  if (needs_command && rest.empty()) {
+    return fail(Code::Invalid,
+                "--name and --no-gateway need `--` and the engine's command. For servers that run "
+                "already, use `fettle setup`.");
+  }
+  std::ranges::copy(
+      rest, std::back_inserter(!needs_command && names_servers(rest) ? urls : settings.command));
   FETTLE_TRY(settings.urls, spec::read_server_urls(urls));
   if (settings.command.empty()) {
     FETTLE_TRY(settings.urls, setup::resolve_servers(settings.urls, settings.listen));
     return {};
   }
   const std::string host = io::host_name();
-  settings.engine_node = setup::name_from("engine-" + host.substr(0, host.find('.')));
+  settings.engine_node = setup::name_from((options.name.empty() ? "engine" : options.name) + "-" +
+                                          host.substr(0, host.find('.')));
   for (const spec::ServerUrl& url : settings.urls) {
     if (settings.urls.size() > 1 || url.address.port == 0) {
       return fail(Code::Invalid, "A command takes at most one URL, with the engine's port.");
     }
-    const std::string ip = url.address.host == "localhost" ? "127.0.0.1" : url.address.host;
-    if (try_to_bind({ip, url.address.port}) == EADDRINUSE) {
-      return fail(Code::Conflict, "Another program listens at " + url.url() + ". Stop it first.");
-    }
   }
-  if (options.listen_is_given &&
+  if (options.listen_is_given && !options.in_place &&
       value_in_command(settings.command, "--port") == std::to_string(settings.listen.port)) {
     return fail(Code::Invalid, "--listen has the engine's own port. Give one of the two another.");
   }
   return check_command(settings.command);
 }
 
-/// The first key that the engine itself is given. Empty: none is known.
-std::string key_of_engine(const std::vector<std::string>& command) {
-  constexpr std::size_t kKeysBytesMax = 65536;
-  std::string keys = value_in_command(command, "--api-key");
-  if (keys.empty())
-    keys = io::read_file(value_in_command(command, "--api-key-file"), kKeysBytesMax).value_or("");
-  for (const char* name : {"VLLM_API_KEY", "LLAMA_API_KEY"}) {
-    if (const char* value = std::getenv(name); value != nullptr && keys.empty()) keys = value;
-  }
-  return keys.substr(0, keys.find_first_of(",\r\n"));
-}
-
-Status read_own_spec(const Options& options, Settings& settings) {
+Status read_receiver(const Options& options, Settings& settings) {
   setup::Options receiver{.receiver = options.receiver, .receiver_kind = options.receiver_kind};
   // With URLs alone, a variable that was set for `fettle setup` must not begin to send alerts.
   const char* variable = settings.command.empty() ? nullptr : std::getenv("FETTLE_RECEIVER");
@@ -111,11 +107,7 @@ Status read_own_spec(const Options& options, Settings& settings) {
   FETTLE_CHECK(setup::check_options(receiver));
   settings.receiver_url = receiver.receiver;
   settings.receiver_kind = setup::kind_of_receiver(receiver);
-  if (options.file.empty()) return {};
-  const auto text = io::read_file(options.file, spec::kFileBytesMax);
-  if (!text) return fail(Code::Invalid, "--file: " + printable(text.error().what));
-  settings.file = {options.file, *text};
-  return check_own_spec(settings);
+  return {};
 }
 
 }  // namespace
@@ -123,25 +115,41 @@ Status read_own_spec(const Options& options, Settings& settings) {
 Result<Settings> settings_of(const Options& options) {
   Settings settings{.paths = paths_of_user(),
                     .more_paths = options.paths,
-                    .gateway_memory = options.gateway_memory};
+                    .gateway_memory = options.gateway_memory,
+                    .folder = options.folder,
+                    .has_gateway = !options.no_gateway};
+  if (!options.name.empty()) {
+    FETTLE_TRY(settings.paths, paths_of_name(options.name));
+    settings.is_unit = io::text_of_process(getpid(), "cgroup").contains(unit_of_name(options.name));
+  }
   FETTLE_TRY(settings.listen, spec::read_listen_option("--listen", options.listen));
-  FETTLE_TRY(settings.api_key, setup::read_api_key(options.api_key_file));
-  FETTLE_TRY(settings.tls_ca, setup::absolute_ca(options.tls_ca));
   Status servers = read_servers(options, settings);
   if (!servers && !options.urls.empty() && !options.urls.front().empty() &&
       is_in_path(options.urls.front())) {
     servers.error().what += " If that is a command, put `--` before it.";
   }
   FETTLE_CHECK(servers);
-  if (settings.api_key.empty() && !settings.command.empty())
-    settings.api_key = key_of_engine(settings.command);
-  FETTLE_CHECK(read_own_spec(options, settings));
+  FETTLE_CHECK(read_receiver(options, settings));
+  settings.chooses_port =
+      !settings.command.empty() && !options.listen_is_given && !options.in_place;
+  return settings;
+}
+
+Status read_named_files(const Options& options, const std::string& last_good, Settings& settings) {
+  if (!options.file.empty()) {
+    Status usable = read_own_file(options.file, settings);
+    if (usable) usable = check_own_spec(settings);
+    if (!usable && last_good.empty()) return usable;
+    if (!usable) settings.file = {options.file, last_good};
+  }
+  FETTLE_TRY(settings.api_key, setup::read_api_key(options.api_key_file));
+  FETTLE_TRY(settings.tls_ca, setup::absolute_ca(options.tls_ca));
   std::error_code ignored;
   if (!options.api_key_file.empty()) {
     settings.api_key_file = std::filesystem::absolute(options.api_key_file, ignored);
   }
   FETTLE_TRY(settings.access_log, open_access_log(options.access_log));
-  return settings;
+  return {};
 }
 
 }  // namespace fettle::cli::up

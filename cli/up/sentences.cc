@@ -5,6 +5,8 @@
 
 #include "base/text.h"
 #include "cli/setup/words.h"
+#include "cli/up/engine_command.h"
+#include "cli/up/user_unit.h"
 #include "core/model/metrics_flag.h"
 
 namespace fettle::cli::up {
@@ -96,6 +98,12 @@ std::string where_to_connect(const char* scheme, core::Address at, const char* p
   return scheme + to_string(at) + path + ", or at any other address of this host";
 }
 
+std::string address_for_clients(const Settings& settings) {
+  const bool tls =
+      !settings.has_gateway && std::ranges::any_of(settings.urls, &spec::ServerUrl::https);
+  return where_to_connect(tls ? "https://" : "http://", settings.listen, "/v1");
+}
+
 }  // namespace
 
 std::string setup_command(const Settings& settings) {
@@ -112,13 +120,19 @@ std::string setup_command(const Settings& settings) {
   return command;
 }
 
-std::vector<std::string> about_limits(const Settings& settings) {
+std::vector<std::string> about_limits(const Settings& settings, const core::Spec& spec) {
   std::vector<std::string> lines;
+  if (settings.in_place) lines = settings.in_place->warnings;
   if (!settings.alerts()) lines.emplace_back(kNoAlerts);
   if (!settings.receiver_url.empty())
-    lines.emplace_back("To test alerts    fettle alert test oncall");
+    lines.push_back("To test alerts    " + settings.cli() + " alert test oncall");
   if (!settings.command.empty()) {
-    lines.emplace_back("Fettle restarts the engine if it fails. Ctrl-C stops both.");
+    const core::ServiceSpec& service = spec.services.front();
+    const bool restarts = !service.observes && !service.nodes.front().unit.empty();
+    lines.push_back(std::string(restarts
+                                    ? "Fettle restarts the engine if it fails."
+                                    : "Fettle only watches the engine, and does not restart it.") +
+                    (settings.is_unit ? "" : " Ctrl-C stops both."));
     return lines;
   }
   lines.insert(lines.end(),
@@ -131,10 +145,10 @@ std::vector<std::string> about_limits(const Settings& settings) {
 std::vector<std::string> about_addresses(const Settings& settings) {
   const bool tls = settings.web_ui_has_tls();
   std::vector<std::string> lines{
-      "Send requests to  " + where_to_connect("http://", settings.listen, "/v1"),
+      "Send requests to  " + address_for_clients(settings),
       "Web UI            " + where_to_connect(tls ? "https://" : "http://", settings.web_ui, "/")};
   if (!tls) return lines;
-  lines.emplace_back("  for its token   fettle token create browser --role operator");
+  lines.push_back("  for its token   " + settings.cli() + " token create browser --role operator");
   lines.push_back("  its CA is       " + printable(settings.paths.ca()));
   return lines;
 }
@@ -185,6 +199,42 @@ std::vector<std::string> about_peers(const Server& server, const std::vector<Ser
   }
   for (std::string& line : lines) line = printable(line);
   return lines;
+}
+
+std::string summary(const Settings& settings, const Server& first) {
+  std::string text = "Send requests to " + address_for_clients(settings);
+  if (settings.command.empty()) return text;
+  // Ollama's list changes while it runs.
+  const setup::Identity& is = first.identity;
+  const bool is_fixed = !is.listed_model.empty() && is.engine != "ollama";
+  return printable(text + ". Model: " + (is_fixed ? is.listed_model : "any that the engine lists") +
+                   ". Command: `" + shown_command(settings.command, settings.api_key) + "`");
+}
+
+std::string about_unwatched(const Server& engine, const std::vector<Server>& others) {
+  if (engine.is_foreign) {
+    return "No process of the command owns " + engine.url() +
+           ", so Fettle alerts but cannot restart it. For a container or a unit, use `fettle "
+           "setup`.";
+  }
+  if (others.empty()) return "";
+  std::vector<std::string> names;
+  for (const Server& one : others) {
+    const std::string& model = one.identity.listed_model;
+    names.push_back(one.url() + (model.empty() ? "" : " (" + model + ")"));
+  }
+  return printable(
+      "The command also serves " + few(names) + ". Fettle watches and uses only " + engine.url() +
+      ". Start each server with its own `fettle up --name NAME`, or choose one: `fettle up " +
+      others.front().url() + " -- COMMAND`");
+}
+
+std::string about_replaced_program(const Settings& settings) {
+  return "Fettle was upgraded or removed, and the old version still runs. When the engine may "
+         "restart, " +
+         (settings.is_unit
+              ? "run `systemctl --user restart " + unit_of_name(settings.paths.name) + "`"
+              : "start `fettle up` again.");
 }
 
 std::string event_sentence(const nlohmann::ordered_json& event) {
@@ -244,7 +294,14 @@ std::vector<std::string> RefusalTally::take(core::Time now) {
   return lines;
 }
 
-void adapt_checks(nlohmann::ordered_json& doctor) {
+void adapt_checks(nlohmann::ordered_json& doctor, const std::vector<std::string>& warnings) {
+  for (const std::string& text : warnings) {
+    doctor["checks"].push_back({{"about", "fettle up"},
+                                {"well", nullptr},
+                                {"text", text},
+                                {"warning", true},
+                                {"pending", false}});
+  }
   bool well = true;
   for (nlohmann::ordered_json& check : doctor["checks"]) {
     if (text_at(check, "cause") == "no_route") {

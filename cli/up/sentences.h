@@ -14,7 +14,7 @@
 namespace fettle::cli::up {
 
 /// What it does and does not do about a fault, and how to stop it.
-std::vector<std::string> about_limits(const Settings& settings);
+std::vector<std::string> about_limits(const Settings& settings, const core::Spec& spec);
 
 /// The command that sets the same servers and listener up for good, quoted for a shell.
 std::string setup_command(const Settings& settings);
@@ -27,6 +27,14 @@ std::vector<std::string> about_server(const Server& server, bool has_key);
 
 /// Warnings if the server, which came up last, cannot stand in for the others. It is in `services`.
 std::vector<std::string> about_peers(const Server& server, const std::vector<Service>& services);
+
+/// The address, and with a command also that and the model of `first`, for `status`.
+std::string summary(const Settings& settings, const Server& first);
+
+/// What the command runs that Fettle does not restart, and what to do. Empty: nothing.
+std::string about_unwatched(const Server& engine, const std::vector<Server>& others);
+
+std::string about_replaced_program(const Settings& settings);
 
 /// For an event of GET /v1/events. Empty: it is not worth a line.
 std::string event_sentence(const nlohmann::ordered_json& event);
@@ -69,6 +77,7 @@ class RefusalTally {
 };
 
 /// In the response of GET /v1/doctor, the lack of a receiver becomes a remark: it is meant.
-void adapt_checks(nlohmann::ordered_json& doctor);
+/// `warnings` are added.
+void adapt_checks(nlohmann::ordered_json& doctor, const std::vector<std::string>& warnings = {});
 
 }  // namespace fettle::cli::up

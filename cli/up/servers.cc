@@ -81,4 +81,14 @@ Result<std::string> why_not_up(const Server& server) {
                                  "at /v1/models. Check the port.");
 }
 
+core::Duration wait_for_earlier_port(const Server& before,
+                                     const std::vector<std::uint16_t>& other_ports,
+                                     const Server& up) {
+  constexpr core::Duration kForKnownOther = std::chrono::minutes(15);
+  constexpr core::Duration kForNewModel = std::chrono::seconds(30);
+  if (std::ranges::count(other_ports, up.address.port) > 0) return kForKnownOther;
+  return up.identity.listed_model == before.identity.listed_model ? core::Duration{0}
+                                                                  : kForNewModel;
+}
+
 }  // namespace fettle::cli::up

@@ -1,56 +1,34 @@
-// Happy path: ask the servers → write the spec → start both programs → the gateway listens → print
-// events → a signal → both programs end.
-// Failures: until the gateway listens, any failure ends the session. Later a program is started
-// again, and a server that cannot be used is left out.
+// Happy path: find the servers → write the files → the member serves → follow each change of the
+// engine, of --file and of the folder → a signal → the member stops.
+// Failures: until the member serves, any failure ends the session. Later the last good spec stays,
+// and a server that cannot be used is left out.
 #include "cli/up/session.h"
 
 #include <sys/resource.h>
-#include <sys/stat.h>
 
 #include <array>
 #include <csignal>
 #include <cstdio>
 #include <ctime>
-#include <set>
+#include <filesystem>
 
-#include "base/text.h"
 #include "cli/setup/ask.h"
-#include "cli/setup/look.h"
-#include "cli/up/child.h"
-#include "cli/up/feeds.h"
-#include "cli/up/sentences.h"
+#include "cli/up/engine_follower.h"
+#include "cli/up/folder.h"
+#include "cli/up/member_files.h"
+#include "cli/up/port_claims.h"
+#include "cli/up/shared_state.h"
 #include "cli/up/supervisor.h"
-#include "gateway/formats/proof.h"
-#include "gateway/protocol/json_lines.h"
-#include "gateway/protocol/model_differences.h"
-#include "io/host/engine_flags.h"
-#include "io/loop/blocking_call.h"
-#include "io/loop/files.h"
 #include "io/loop/service.h"
 #include "io/loop/worker.h"
-#include "io/net/line_client.h"
 
 namespace fettle::cli::up {
 namespace {
 
 using Responses = std::map<core::Address, setup::Reached>;
 
-/// llama.cpp's API does not show `--sleep-idle-seconds`, but a local process does. It blocks.
-bool is_set_to_sleep(const core::Address& numeric) {
-  if (!core::is_loopback(numeric.host)) return false;
-  const std::vector<setup::Listener> all = setup::listeners_below(1);
-  const setup::Listener* listener = setup::listener_at(all, numeric);
-  if (listener == nullptr || listener->opener.empty()) return false;
-  const int pid = std::stoi(listener->opener);
-  return io::read_engine_flags(pid, {pid}).value_or(io::EngineFlags{}).sleeps;
-}
-
-constexpr core::Duration kPollEvery = std::chrono::milliseconds(250);
-constexpr core::Duration kFrozenAfter = std::chrono::seconds(10);
 constexpr core::Duration kAskAgainAfter = std::chrono::seconds(1);
-constexpr core::Duration kListensWithin = std::chrono::seconds(60);
-constexpr core::Duration kStopsWithin = std::chrono::seconds(35);  // the gateway takes up to 30 s
-constexpr core::Duration kStopsAtOnceWithin = std::chrono::seconds(1);
+constexpr core::Duration kCheckFilesEvery = std::chrono::seconds(1);
 
 std::string time_of_day() {
   const std::time_t now = std::time(nullptr);
@@ -61,45 +39,33 @@ std::string time_of_day() {
   return text.data();
 }
 
-std::vector<std::string> gateway_command(const Settings& settings, const Programs& programs) {
-  std::vector<std::string> command{programs.gateway, "--socket", settings.paths.gateway_socket(),
-                                   "--state", settings.paths.gateway_state()};
-  if (!settings.access_log.empty()) {
-    command.insert(command.end(), {"--access-log", settings.access_log});
-  }
-  if (settings.gateway_memory > 0) {
-    command.insert(command.end(), {"--memory", std::to_string(settings.gateway_memory)});
-  }
-  return command;
-}
-
 class Session {
  public:
-  Session(const Settings& settings, const Programs& programs, std::vector<Server> servers)
-      : settings_(settings),
-        waiting_(std::move(servers)),
-        gateway_(loop_, gateway_command(settings, programs), programs.environment,
-                 child_events(programs.print_logs)),
-        fettled_(loop_, {programs.fettled, "--config", settings.paths.member()},
-                 programs.environment, child_events(programs.print_logs)),
-        events_(loop_, settings.paths.socket(),
-                [this](const auto& events) { take_events(events); }),
-        surveys_(loop_, settings.paths.gateway_socket(), gateway::kOrderBytesMax,
-                 [this](std::string_view line) { return take_survey(line); }),
-        reports_(loop_, settings.paths.gateway_socket(), gateway::kOrderBytesMax,
-                 [this](std::string_view line) { return take_report(line); }),
+  Session(Settings settings, const Programs& programs, SessionPlace place)
+      : settings_(std::move(settings)),
+        place_(place),
+        member_(loop_, settings_, programs, member_events(programs.print_logs)),
         signals_(loop_, stop_signals(), [this](int number) { take_signal(number); }) {}
 
   Status run() {
-    waiting_.empty() ? resume() : ask();
+    if (place_.follows_kill && !shared_.watched) {
+      alerts_.add({OwnAlert::About::Notice, "killed",
+                   "`fettle up` starts again after an end that nobody ordered, such as a kill or a "
+                   "loss of power. More: " +
+                       settings_.cli() + " slo"});
+    }
+    if (settings_.command.empty()) {
+      waiting_ = named_servers(settings_.urls);
+      ask();
+    } else {
+      follow_engine();
+    }
+    check_files_.start_repeating(kCheckFilesEvery, [this] { check_files(); });
     loop_.run();
-    print_rescues();
     return result_;
   }
 
  private:
-  enum class Phase : std::uint8_t { NoServerYet, Starting, Serving, Stopping };
-
   /// On a thread, so that a terminal that is paused stops nothing else.
   void print(std::string line) {
     const auto write = [line = std::move(line)] {
@@ -112,23 +78,22 @@ class Session {
     print((settings_.command.empty() ? "" : "fettle: ") + time_of_day() + "  " + line);
   }
 
-  /// After the crash of an earlier session, whose files stand. The engine may be in any state.
-  void resume() {
-    note("The session of `fettle up` has crashed. Starting fettled and the gateway again.");
-    phase_ = Phase::Serving;
-    services_ = {kEngineService};
-    poll_.start_repeating(kPollEvery, [this] { poll(); });
-    skips_events_ = true;
-    gateway_.start();
-    fettled_.start();
-  }
-
-  Child::Events child_events(bool print_logs) {
-    return {.on_log =
+  RunningMember::Events member_events(bool print_logs) {
+    return {.on_note = [this](const std::string& line) { note(line); },
+            .on_log =
                 [this, print_logs](const std::string& line) {
                   if (print_logs) print(line);
                 },
-            .on_end = [this](const std::string& how) { take_end(how); }};
+            .on_started = [this](const Status& started) { started ? greet() : stop(started); },
+            .on_healthy = [this] { note_service(); },
+            .on_stopped = [this] { loop_.stop(); }};
+  }
+
+  void greet() {
+    print("\n" + joined(about_addresses(settings_), "\n") + "\nIn another shell  " +
+          settings_.cli() + " status; also requests, incidents, doctor\n" +
+          joined(about_limits(settings_, spec_), "\n") + "\n");
+    if (has_verdict_) note_service();
   }
 
   void ask() {
@@ -154,7 +119,7 @@ class Session {
   }
 
   void take_responses(const Responses& responses) {
-    if (phase_ == Phase::Stopping) return;
+    if (is_stopping_) return;
     const bool first = !std::exchange(asked_once_, true);
     const std::size_t before = up_.size();
     for (Server& server : std::exchange(waiting_, {})) {
@@ -169,7 +134,7 @@ class Session {
     if (up_.empty() && waiting_.empty()) return stop(fail(Code::Invalid, "No node is left."));
     if (up_.empty() && first) note("Waiting for the first node.");
     if (!waiting_.empty()) ask_again_.start(kAskAgainAfter, [this] { ask(); });
-    if (up_.size() > before) apply_spec();
+    if (up_.size() > before) apply();
   }
 
   Status take_server(const Server& server, bool first) {
@@ -182,191 +147,206 @@ class Session {
     std::vector<Server> all = up_;
     all.push_back(server);
     FETTLE_TRY(const std::vector<Service> services, services_of(all));
-    FETTLE_TRY(spec_, spec_of(services, settings_));
+    FETTLE_CHECK(spec_of(services, settings_));
     up_ = std::move(all);
-    if (services.size() > services_.size())
-      services_.push_back(spec_.services.at(services.size() - 1).name);
     for (const std::string& line : about_server(server, !settings_.api_key.empty())) note(line);
     for (const std::string& line : about_peers(server, services)) note(line);
     return {};
   }
 
-  void apply_spec() {
-    constexpr mode_t kMode = 0600;
-    const Paths& paths = settings_.paths;
-    Status written = io::write_file_atomic(paths.member(), member_text(settings_, spec_), kMode);
-    if (written) written = io::write_file_atomic(paths.spec(), spec_.sources.front().text, kMode);
-    if (!written && phase_ == Phase::Serving) return note(written.error().what);
-    if (!written) return stop(written);
-    if (phase_ != Phase::NoServerYet) {
-      reload_due_ = true;
-      return;
+  /// A command that has served is watched at once, so fettled repairs a start that fails.
+  void follow_engine() {
+    if (shared_.watched)
+      note("The session of `fettle up` has crashed. Starting fettled and the gateway again.");
+    const auto record = read_record(settings_.paths);
+    has_verdict_ = record && record->served;
+    if (record && (shared_.served || shared_.watched)) resume(*record);
+    const auto alert = [this](const OwnAlert& one) {
+      if (!one.news.empty()) note(one.text);
+      alerts_.add(one);
+      if (one.about == OwnAlert::About::Gpu) warn("gpu", one.news.empty() ? "" : one.text, false);
+    };
+    follower_.emplace(
+        loop_, settings_, record_, place_.guard,
+        EngineFollower::Events{std::bind_front(&Session::take_engine, this), alert,
+                               [this](const std::string& line) { print("fettle: " + line); }});
+  }
+
+  void resume(const EngineRecord& record) {
+    record_ = record;
+    up_ = {record.server};
+    if (settings_.api_key.empty()) settings_.api_key = record.api_key;
+    if (std::exchange(settings_.chooses_port, false)) settings_.listen = record.listen;
+    if (settings_.file && !record.file.empty()) {
+      Settings before = settings_;
+      before.file->text = record.file;
+      const auto [old_spec, new_spec] = std::pair(spec_for(before), spec_for(settings_));
+      if (old_spec && (!new_spec || !probes_alike(*old_spec, *new_spec))) settings_ = before;
     }
-    phase_ = Phase::Starting;
-    poll_.start_repeating(kPollEvery, [this] { poll(); });
-    deadline_.start(kListensWithin, [this] {
-      stop(fail(Code::Timeout, "The gateway does not listen after " +
-                                   core::to_string(kListensWithin) + ". See why with --verbose."));
-    });
-    gateway_.start();
-    if (phase_ == Phase::Starting) fettled_.start();
+    apply();
   }
 
-  void poll() {
-    reports_.open(gateway::to_line(gateway::Follow{}));
-    print_rescues();
-    for (const std::string& line : refusals_.take(io::Loop::now())) note(line);
-    const std::string& service = services_[++polls_ % services_.size()];
-    surveys_.open(gateway::to_line(gateway::Survey{.service = service, .config = true}));
-    if (phase_ == Phase::Serving) events_.poll();
-    end_frozen_gateway();
-  }
-
-  /// It counts polls and not time, so that a pause of this process or of the host ends nothing.
-  void end_frozen_gateway() {
-    silent_polls_ = phase_ == Phase::Serving && gateway_.runs() ? silent_polls_ + 1 : 0;
-    if (silent_polls_ < kFrozenAfter / kPollEvery || !gateway_.signal(SIGKILL)) return;
-    silent_polls_ = 0;
-    note("fettle-gateway has not responded for " + core::to_string(kFrozenAfter) + ".");
-  }
-
-  void take_events(const std::vector<nlohmann::ordered_json>& events) {
-    // SIGHUP would end a fettled that has only just started. This one has responded.
-    if (reload_due_ && fettled_.signal(SIGHUP)) reload_due_ = false;
-    for (const nlohmann::ordered_json& event : events) {
-      if (says_healthy(event)) mknod(settings_.paths.was_healthy().c_str(), S_IFREG, 0);
-      if (const std::string line = event_sentence(event); !line.empty() && !skips_events_)
-        note(line);
+  void take_engine(const FoundServer& engine, const std::vector<Server>& others) {
+    if (is_stopping_) return;
+    const Server& server = engine.server;
+    if (!member_.has_started()) {
+      if (const Status claimed = claim_beside_engine(claims_, settings_); !claimed)
+        return stop(claimed);
     }
-    if (events.empty()) skips_events_ = false;
-  }
-
-  bool take_survey(std::string_view line) {
-    silent_polls_ = 0;
-    const auto reply = gateway::parse_reply(line);
-    if (!reply || !reply->status) return false;
-    if (phase_ == Phase::Starting) begin_serving(reply->status->listen_fails);
-    if (phase_ != Phase::Serving || !reply->status->config) return false;
-    const gateway::ServiceConfig& service = *reply->status->config;
-    refusals_.add(service.name, *reply);
-    note_differences(service);
-    const bool is_proven = gateway::continues_chat(service.continuation);
-    if (is_proven && proven_.insert(service.name).second) {
-      note("Responses of " + printable(service.name) + " now go on if their node crashes." +
-           (service.proof_ended ? "" : " Reasoning and tool calls are still being tested."));
-    } else if (!is_proven && service.proof_ended && proven_.insert(service.name).second) {
-      note("Responses of " + printable(service.name) +
-           " cannot go on once they have begun: its chat failed the test. `fettle doctor` says "
-           "why.");
+    settings_.api_key = engine.api_key;
+    up_ = {record_.server = server};
+    std::erase(record_.other_ports, server.address.port);
+    if (!others.empty()) record_.other_ports.clear();
+    for (const Server& other : others) record_.other_ports.push_back(other.address.port);
+    const auto lines = about_server(server, !engine.api_key.empty());
+    if (std::exchange(engine_lines_, lines) != lines) {
+      for (const std::string& line : lines) note(line);
     }
-    const auto table = gateway::proven_as_table(service.continuation, service.hold_back);
-    if (service.proof_ended && std::exchange(tables_[service.name], table) != table &&
-        !table.empty()) {
-      std::string text = "Streams of " + printable(service.name) + " that are continued:";
-      for (const std::string& row : table) text += "\n  " + printable(row);
-      note(text);
+    apply();
+    warn("servers", about_unwatched(server, others));
+    if (has_verdict_) note_service();
+  }
+
+  void note_service() {
+    has_verdict_ = true;
+    if (!member_.serves() || (follower_ && !follower_->is_up())) return;
+    alerts_.add({OwnAlert::About::Outage, "", "It serves again, and Fettle watches it."});
+    if (!shared_.served.exchange(true) && follower_) apply();
+  }
+
+  /// A warning stands in `status` and `doctor` until an empty text ends it.
+  void warn(const std::string& topic, const std::string& text, bool prints = true) {
+    if (std::exchange(settings_.warnings[topic], text) == text) return;
+    if (prints && !text.empty()) note(text);
+    if (member_.has_started()) apply();
+  }
+
+  [[nodiscard]] Result<core::Spec> spec_for(const Settings& settings) const {
+    FETTLE_TRY(const std::vector<Service> services, services_of(up_));
+    return spec_of(services, settings);
+  }
+
+  Status write_files() {
+    if (!settings_.command.empty() && !settings_.has_gateway)
+      settings_.listen = record_.server.address;
+    FETTLE_TRY(spec_, spec_for(settings_));
+    FETTLE_CHECK(write_member_files(settings_, spec_));
+    if (settings_.command.empty()) return {};
+    record_.command = settings_.digest();
+    record_.served = shared_.served;
+    record_.api_key = settings_.api_key;
+    record_.listen = settings_.listen;
+    record_.ui_port = settings_.web_ui.port;
+    record_.file = settings_.file ? settings_.file->text : "";
+    record_.file_secrets = settings_.file_secrets;
+    return write_record(settings_.paths, record_);
+  }
+
+  /// check_files() repeats it after a failure.
+  void apply() {
+    if (is_stopping_) return;
+    const Status written = write_files();
+    if (!written && !member_.has_started()) return stop(written);
+    const std::string error = written ? "" : written.error().what;
+    if (std::exchange(write_error_, error) != error && !written) note(error);
+    if (!written) return;
+    std::vector<std::string> names;
+    for (const core::ServiceSpec& service : spec_.services) {
+      if (service.traffic.kind == "gateway") names.push_back(service.name);
     }
-    return false;
+    member_.use_files(std::move(names));
   }
 
-  void note_differences(const gateway::ServiceConfig& service) {
-    const std::vector<std::string> lines = gateway::model_differences(service);
-    const std::vector<std::string> before = std::exchange(differences_[service.name], lines);
-    for (const std::string& line : lines) {
-      if (std::ranges::count(before, line) == 0) note(line + ".");
+  void check_files() {
+    if (place_.folder != nullptr) place_.folder->renew();
+    if (!member_.serves() || !is_private(settings_.paths.folder)) return;
+    std::error_code failed;
+    const bool has_data = std::filesystem::exists(settings_.paths.data() + "/group.db", failed);
+    if ((std::exchange(had_data_, has_data) && !has_data) ||
+        !std::filesystem::exists(settings_.paths.member(), failed)) {
+      if (!std::filesystem::exists(settings_.paths.secrets(), failed) || !write_files()) return;
+      note("The files in " + printable(settings_.paths.folder) +
+           " were removed, and are made anew.");
+      return member_.renew();
     }
-    if (lines.empty() && !before.empty()) {
-      note("The nodes of " + printable(service.name) + " list the same models again.");
-    }
+    if (!write_error_.empty()) apply();
+    if (std::filesystem::read_symlink("/proc/self/exe", failed).string().ends_with(" (deleted)"))
+      warn("program", about_replaced_program(settings_));
+    if (!settings_.file) return;
+    const auto edited = std::make_shared<Settings>(settings_);
+    const auto read = std::make_shared<Status>();
+    reading_.start(
+        [edited, read, path = settings_.file->name] { *read = read_own_file(path, *edited); },
+        [this, edited, read] { take_file(*edited, *read); });
   }
 
-  void begin_serving(const std::string& listen_fails) {
-    if (!listen_fails.empty()) {
-      return stop(fail(Code::Conflict, "The gateway cannot listen: " + listen_fails));
-    }
-    phase_ = Phase::Serving;
-    deadline_.stop();
-    print("\n" + joined(about_addresses(settings_), "\n") + "\n" +
-          "In another shell  fettle status, fettle requests, fettle incidents, fettle doctor\n" +
-          joined(about_limits(settings_), "\n") + "\n");
-  }
-
-  bool take_report(std::string_view line) {
-    silent_polls_ = 0;
-    if (!line.starts_with(R"({"rescue")")) return true;  // each request has an attempt's line
-    const auto report = gateway::parse_report(line);
-    const auto* rescue = report ? std::get_if<gateway::RescueReport>(&*report) : nullptr;
-    if (rescue != nullptr) rescues_.add(*rescue);
-    return true;
-  }
-
-  void print_rescues() {
-    for (const std::string& line : rescues_.take()) note(line);
-  }
-
-  void take_end(const std::string& how) {
-    if (phase_ == Phase::Serving) return note(how + ". Starting it again.");
-    if (phase_ == Phase::Starting) return stop(fail(Code::Io, how));
-    if (!gateway_.runs() && !fettled_.runs()) loop_.stop();
+  /// An editor may be writing, so a text counts once it was read twice.
+  void take_file(const Settings& edited, const Status& read) {
+    if (!edited.file || !settings_.file) return;
+    const std::string text = read ? edited.file->text : "";
+    if (std::exchange(last_read_, text) != text) return;
+    if (read && text == settings_.file->text && edited.file_secrets == settings_.file_secrets)
+      return warn("file", "");
+    const Result<core::Spec> spec = read ? spec_for(edited) : std::unexpected(read.error());
+    if (!spec) return warn("file", "The last good file stays in force. " + spec.error().what);
+    // fettled restarts no node that has not passed its present probes.
+    if (follower_ && !follower_->is_up() && !probes_alike(spec_, *spec))
+      return warn("file", "The edited file changes probes, so it waits until the engine is up.");
+    settings_.file = edited.file;
+    settings_.file_secrets = edited.file_secrets;
+    settings_.warnings.erase("file");
+    note("Reloading " + printable(edited.file->name) + ".");
+    apply();
   }
 
   /// A terminal that closes may cause several SIGHUP, and nobody means "at once" by them.
   void take_signal(int number) {
-    if (phase_ == Phase::Stopping && number == SIGHUP) return;
-    if (phase_ == Phase::Serving) {
+    if (is_stopping_ && number == SIGHUP) return;
+    shared_.set_end(number == SIGHUP ? kTerminalClosed : "");
+    if (member_.serves() && settings_.has_gateway) {
       note("Stopping. Running requests get up to 30 s to finish; Ctrl-C ends them at once.");
     }
     stop({});
   }
 
   void stop(const Status& result) {
-    const bool again = std::exchange(phase_, Phase::Stopping) == Phase::Stopping;
-    if (!again) result_ = result;
+    if (!std::exchange(is_stopping_, true)) result_ = result;
     ask_again_.stop();
-    fettled_.stop();
-    gateway_.stop();
-    if (!gateway_.runs() && !fettled_.runs()) return loop_.stop();
-    deadline_.start(again ? kStopsAtOnceWithin : kStopsWithin, [this] { loop_.stop(); });
+    member_.stop();
   }
 
-  const Settings& settings_;
+  Settings settings_;
+  SessionPlace place_;
+  SharedState& shared_ = SharedState::get();
   std::vector<Server> waiting_;
   std::vector<Server> up_;  // in the order in which they came up
+  EngineRecord record_;
+  std::vector<std::string> engine_lines_;  // as printed last
   core::Spec spec_;
-  std::vector<std::string> services_;
-  std::map<std::string, std::vector<std::string>> tables_;  // by service, as printed last
-  std::set<std::string> proven_;                            // services whose proof has a result
-  std::map<std::string, std::vector<std::string>> differences_;  // of models, by service
-  std::size_t polls_ = 0;
-  int silent_polls_ = 0;  // since the gateway last responded
-  Phase phase_ = Phase::NoServerYet;
+  std::string last_read_;  // of --file
+  std::string write_error_;
+  bool has_verdict_ = false;  // fettled's data has had a healthy one, which no event may repeat
+  bool had_data_ = false;
   bool asked_once_ = false;
-  bool reload_due_ = false;
-  bool skips_events_ = false;  // an earlier session has printed them
+  bool is_stopping_ = false;
   Status result_;
-  RescueTally rescues_;
-  RefusalTally refusals_;
+  PortClaims claims_;
   io::Loop loop_;
   io::Worker printer_{"fettle-print"};
-  io::BlockingCall asking_{loop_, "ask"};
-  io::Timer ask_again_{loop_};
-  io::Timer poll_{loop_};
-  io::Timer deadline_{loop_};
-  Child gateway_;
-  Child fettled_;
-  EventFeed events_;
-  io::LineClient surveys_;
-  io::LineClient reports_;
+  io::BlockingCall asking_{loop_, "ask"}, reading_{loop_, "file"};
+  io::Timer ask_again_{loop_}, check_files_{loop_};
+  OwnAlertQueue alerts_{loop_, settings_, [this](const std::string& line) { note(line); }};
+  std::optional<EngineFollower> follower_;
+  RunningMember member_;
   io::Signals signals_;
 };
 
 }  // namespace
 
-Status run_session(const Settings& settings, const Programs& programs,
-                   std::vector<Server> servers) {
+Status run_session(const Settings& settings, const Programs& programs, SessionPlace place) {
   const rlimit no_core{0, 0};  // the children inherit it, and a core would hold users' text
   setrlimit(RLIMIT_CORE, &no_core);
-  return Session(settings, programs, std::move(servers)).run();
+  return Session(settings, programs, place).run();
 }
 
 }  // namespace fettle::cli::up

@@ -1,23 +1,19 @@
-// Session: `fettle up` while it runs. It asks the servers until each is up, keeps fettled and the
-// gateway running, and prints what happens. It takes SIGINT, SIGTERM, SIGQUIT and SIGHUP.
+// Session: `fettle up` while it runs. It finds the servers, keeps the files of its member in step
+// with them, and prints what happens. It takes SIGINT, SIGTERM, SIGQUIT and SIGHUP.
 #pragma once
 
-#include <string>
-#include <vector>
-
-#include "cli/up/config.h"
+#include "cli/up/folder.h"
+#include "cli/up/running_member.h"
 
 namespace fettle::cli::up {
 
-struct Programs {
-  std::string fettled;
-  std::string gateway;
-  std::vector<std::string> environment;
-  bool print_logs = false;
+struct SessionPlace {
+  pid_t guard = 0;            // with a command: the process below which it runs
+  Folder* folder = nullptr;   // null: another process holds it
+  bool follows_kill = false;  // the previous `fettle up` of this name did not end in order
 };
 
 /// Returns when both programs have ended. A thread that asks a silent server may still run then.
-/// Without `servers` it goes on with the files of an earlier session.
-Status run_session(const Settings& settings, const Programs& programs, std::vector<Server> servers);
+Status run_session(const Settings& settings, const Programs& programs, SessionPlace place);
 
 }  // namespace fettle::cli::up

@@ -14,6 +14,8 @@
 #include <utility>
 
 #include "cli/up/engine_parent.h"
+#include "cli/up/own_alerts.h"
+#include "cli/up/shared_state.h"
 #include "io/host/proc_files.h"
 
 namespace fettle::cli::up {
@@ -26,22 +28,7 @@ sigset_t set_of_signals(const std::vector<int>& numbers) {
   return set;
 }
 
-/// Its name and the parent's lack "fettle", so that both outlive `pkill -9 fettle` and clean up.
-[[noreturn]] void run_guard(const Settings& settings, io::Descriptor line) {
-  setsid();
-  set_title("engine-guard");
-  prctl(PR_SET_CHILD_SUBREAPER, 1);
-  const sigset_t children = set_of_signals({SIGCHLD});
-  sigprocmask(SIG_UNBLOCK, &children, nullptr);  // the stop signals stay blocked
-  const pid_t parent = fork();
-  if (parent == 0) {
-    set_title("engine-parent");
-    run_engine_parent(settings.command, settings.paths, std::move(line));
-  }
-  int status = W_EXITCODE(EXIT_FAILURE, 0);
-  if (parent < 0) std::perror("fork");
-  if (parent > 0) waitpid(parent, &status, 0);
-  if (WIFEXITED(status)) std::_Exit(exit_code_of(status));
+void kill_what_is_left() {
   for (const core::Time until = io::Loop::now() + kKilledWithin; io::Loop::now() < until;) {
     const pid_t ended = waitpid(-1, nullptr, WNOHANG | __WALL);
     if (ended < 0) break;
@@ -50,6 +37,29 @@ sigset_t set_of_signals(const std::vector<int>& numbers) {
     std::this_thread::sleep_for(std::chrono::milliseconds(50));
   }
   std::fputs("fettle: The engine's parent was killed, and so was the engine.\n", stderr);
+}
+
+/// Its name and the parent's lack "fettle", so that both outlive `pkill -9 fettle` and clean up.
+[[noreturn]] void run_guard(const Settings& settings, io::Descriptor line) {
+  const pid_t supervisor = getppid();
+  setsid();
+  set_title("engine-guard");
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  const sigset_t children = set_of_signals({SIGCHLD});
+  sigprocmask(SIG_UNBLOCK, &children, nullptr);  // the stop signals stay blocked
+  const pid_t parent = fork();
+  if (parent == 0) {
+    set_title("engine-parent");
+    run_engine_parent(settings, std::move(line));
+  }
+  int status = W_EXITCODE(EXIT_FAILURE, 0);
+  if (parent < 0) std::perror("fork");
+  if (parent > 0) waitpid(parent, &status, 0);
+  if (!WIFEXITED(status)) kill_what_is_left();
+  if (getppid() != supervisor) {
+    SharedState::get().set_end("It was killed.");
+    alert_of_end(settings);
+  }
   std::_Exit(exit_code_of(status));
 }
 
@@ -59,13 +69,15 @@ class Supervisor {
       : guard_(guard), line_(std::move(line)), run_session_(std::move(session)) {}
 
   /// `signals` are blocked.
-  int run(const sigset_t& signals) {
+  int run(const sigset_t& signals, Folder& folder) {
     while (guard_ != 0 || session_ != 0) {
       if (session_ == 0 && !exit_code_ && io::Loop::now() >= session_due_) start_session(signals);
       const timespec second{.tv_sec = 1};
-      const int number = sigtimedwait(&signals, nullptr, session_ == 0 ? &second : nullptr);
+      const int number = sigtimedwait(&signals, nullptr, &second);
+      if (number < 0 && !exit_code_) folder.renew();
       // A terminal that closes may cause several SIGHUP, and nobody means "at once" by them.
       if (number > 0 && number != SIGCHLD && (number != SIGHUP || !exit_code_)) {
+        SharedState::get().set_end(number == SIGHUP ? kTerminalClosed : "");
         if (exit_code_) line_.reset();
         stop(0);
       }
@@ -106,6 +118,7 @@ class Supervisor {
     int status = 0;
     for (pid_t ended = 0; (ended = waitpid(-1, &status, WNOHANG)) > 0;) {
       if (ended == guard_) {
+        SharedState::get().set_end("The process above the engine was killed.");
         guard_ = 0;
         line_.reset();
         stop(exit_code_of(status));
@@ -133,7 +146,8 @@ std::vector<int> stop_signals() {
   return {SIGINT, SIGTERM, SIGQUIT, SIGHUP};
 }
 
-Result<int> supervise(const Settings& settings, const std::function<int(pid_t guard)>& session) {
+Result<int> supervise(const Settings& settings, Folder& folder,
+                      const std::function<int(pid_t guard)>& session) {
   std::error_code failed;
   if (std::filesystem::read_symlink("/proc/self", failed) != std::to_string(getpid())) {
     return fail(Code::Io,
@@ -156,7 +170,7 @@ Result<int> supervise(const Settings& settings, const std::function<int(pid_t gu
     run_guard(settings, std::move(parents_end));
   }
   parents_end.reset();
-  return Supervisor(guard, std::move(own_end), session).run(signals);
+  return Supervisor(guard, std::move(own_end), session).run(signals, folder);
 }
 
 void set_title(const std::string& title) {

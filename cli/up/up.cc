@@ -5,16 +5,16 @@
 #include <filesystem>
 
 #include "cli/setup/named_servers.h"
-#include "cli/up/first_start.h"
 #include "cli/up/folder.h"
+#include "cli/up/install.h"
+#include "cli/up/own_alerts.h"
 #include "cli/up/port_claims.h"
 #include "cli/up/read_options.h"
 #include "cli/up/session.h"
+#include "cli/up/shared_state.h"
+#include "cli/up/stored.h"
 #include "cli/up/supervisor.h"
 #include "io/host/engine_link.h"
-#include "io/loop/descriptor.h"
-#include "io/loop/files.h"
-#include "io/net/certificates.h"
 
 namespace fettle::cli::up {
 namespace {
@@ -46,91 +46,96 @@ std::vector<std::string> environment_for_children() {
   return all;
 }
 
-constexpr mode_t kMode = 0600;
-
-/// The CA's key is never written, so no other certificate can be made.
-Status write_certificates(const Settings& settings) {
-  const std::string cluster = spec::MemberFile{}.cluster;
-  const std::string& host = settings.web_ui.host;
-  FETTLE_TRY(const auto ca, io::make_ca(cluster));
-  FETTLE_TRY(const auto own,
-             io::make_member_certificate(ca, cluster, kMemberName, core::MemberRole::Voter,
-                                         spec::is_wildcard(host) ? "127.0.0.1" : host));
-  FETTLE_CHECK(io::write_file_atomic(settings.paths.ca(), ca.cert_pem, kMode));
-  FETTLE_CHECK(io::write_file_atomic(settings.paths.certificate(), own.cert_pem, kMode));
-  return io::write_file_atomic(settings.paths.key(), own.key_pem, kMode);
+Status check_engine_port(const Settings& settings) {
+  if (settings.command.empty() || settings.urls.empty()) return {};
+  const spec::ServerUrl& url = settings.urls.front();
+  const std::string ip = url.address.host == "localhost" ? "127.0.0.1" : url.address.host;
+  if (try_to_bind({ip, url.address.port}) != EADDRINUSE) return {};
+  return fail(Code::Conflict, "Another program listens at " + url.url() + ". Stop it first.");
 }
 
-/// From the folder `secrets` beside --file. fettled reports one that it needs and lacks.
-Status copy_secrets(const Settings& settings) {
-  constexpr std::size_t kSecretBytesMax = 65536;
-  const auto folder = std::filesystem::path(settings.file->name).parent_path() / "secrets";
-  for (const std::filesystem::path path : io::glob(folder / "*")) {
-    const std::string name = path.filename();
-    if (!settings.file->text.contains(name)) continue;
-    const auto secret = io::read_file(path, kSecretBytesMax);
-    if (secret)
-      FETTLE_CHECK(io::write_file_atomic(settings.paths.secrets() + "/" + name, *secret, kMode));
-  }
-  return {};
+/// A name keeps its address, since its clients know that.
+void recall(const EngineRecord& record, Settings& settings) {
+  const bool has_served = record.served && record.command == settings.digest();
+  SharedState::get().served = has_served;
+  if (settings.chooses_port && record.listen != record.server.address)
+    settings.listen.port = record.listen.port;
+  if (has_served) settings.chooses_port = false;
+  // The gateway would listen at the address that it has saved.
+  if (!has_served || settings.listen != record.listen)
+    unlink(settings.paths.gateway_state().c_str());
 }
 
-Status write_first_files(const Settings& settings) {
-  const Paths& paths = settings.paths;
-  if (settings.web_ui_has_tls()) FETTLE_CHECK(write_certificates(settings));
-  if (settings.file) {
-    FETTLE_CHECK(io::write_file_atomic(paths.own_spec(), settings.file->text, kMode));
-    FETTLE_CHECK(copy_secrets(settings));
-  }
-  if (!settings.receiver_url.empty()) {
-    FETTLE_CHECK(io::write_file_atomic(paths.secrets() + "/" + kReceiverSecret,
-                                       settings.receiver_url, kMode));
-  }
-  if (settings.api_key.empty()) return {};
-  return io::write_file_atomic(paths.secrets() + "/" + kKeySecret, settings.api_key, kMode);
-}
-
-/// The engine has the first choice of a port: llama.cpp's default is the gateway's too.
-Status run_beside_engine(Settings settings, Programs programs, bool chooses_port, pid_t guard) {
-  programs.environment.insert(
-      programs.environment.begin(),
-      io::EngineLink::kSocketVariable + ("=" + settings.paths.engine_socket()));
-  if (access(settings.paths.spec().c_str(), F_OK) == 0) return run_session(settings, programs, {});
-  const Server engine = await_engine(settings, guard);
+/// Before --install, which must not keep the claims. A unit that runs already has those ports.
+Status try_ports(const Options& options, Settings& settings) {
   PortClaims claims;
-  if (chooses_port) {
-    FETTLE_TRY(settings.listen, claim_free_port(claims, settings.listen, "--listen"));
-  } else if (try_to_bind(settings.listen) != 0) {
-    return claim_port(claims, settings.listen, "--listen");
-  }
-  return run_session(settings, programs, {engine});
+  if (options.in_place) FETTLE_CHECK(move_engine(claims, options, 0, settings));
+  return holder_of(settings.paths) ? Status{} : claim_fixed_ports(claims, settings);
+}
+
+int end_with(const Error& error) {
+  SharedState::get().set_end(error.what.substr(0, error.what.find('\n')));
+  return say(error);
 }
 
 /// Returns the exit code.
-Result<int> serve(const Common& common, const Options& options) {
+Result<int> serve_in(Folder& folder, const Options& options, Settings& settings) {
+  const auto record = read_record(settings.paths);
+  if (record) settings.engine_node = record->server.name;  // the host may have a new name
+  // Nobody reads the errors of a unit, and its files may be on a disk that is mounted late.
+  if (settings.is_unit && record && !options.file.empty())
+    settings.file_secrets = record->file_secrets;
+  if (settings.is_unit)
+    FETTLE_CHECK(read_named_files(options, record ? record->file : "", settings));
+  Programs programs{.environment = environment_for_children(), .print_logs = options.verbose};
+  FETTLE_TRY(programs.fettled, find_program("fettled"));
+  FETTLE_TRY(programs.gateway, find_program("fettle-gateway"));
+  FETTLE_CHECK(check_engine_port(settings));
+  PortClaims claims;
+  if (options.in_place)
+    FETTLE_CHECK(move_engine(claims, options, record ? record->server.address.port : 0, settings));
+  if (record) recall(*record, settings);
+  FETTLE_CHECK(claim_fixed_ports(claims, settings));
+  FETTLE_TRY(settings.web_ui,
+             choose_web_ui(claims, options, settings.listen, record ? record->ui_port : 0));
+  if (settings.command.empty()) {
+    if (!settings.receiver_url.empty()) set_title("fettle up");
+    FETTLE_CHECK(run_session(settings, programs, {.folder = &folder}));
+    return 0;
+  }
+  programs.environment.insert(
+      programs.environment.begin(),
+      io::EngineLink::kSocketVariable + ("=" + settings.paths.engine_socket()));
+  return supervise(settings, folder, [&](pid_t guard) {
+    const Status ran = run_session(
+        settings, programs, {.guard = guard, .follows_kill = record && folder.was_abandoned()});
+    return ran ? 0 : end_with(ran.error());
+  });
+}
+
+Result<int> serve(const Common& common, Options options) {
   if (common.format != Format::Table) {
     return fail(Code::Invalid,
                 "`fettle up` prints text. Beside it, run: fettle events --follow --output json");
   }
+  if (options.install && options.name.empty())
+    return fail(Code::Invalid, "--install needs --name.");
+  if (!options.name.empty() && options == Options{.name = options.name}) {
+    FETTLE_TRY(options, load_installed(options.name));
+  }
   FETTLE_TRY(Settings settings, settings_of(options));
-  Programs programs{.environment = environment_for_children(), .print_logs = options.verbose};
-  FETTLE_TRY(programs.fettled, find_program("fettled"));
-  FETTLE_TRY(programs.gateway, find_program("fettle-gateway"));
-  FETTLE_TRY(const auto folder, Folder::take(settings.paths));
-  PortClaims claims;
-  const bool chooses_port = !settings.command.empty() && !options.listen_is_given;
-  if (!chooses_port) FETTLE_CHECK(claim_port(claims, settings.listen, "--listen"));
-  FETTLE_TRY(settings.web_ui, choose_web_ui(claims, options, settings.listen));
-  FETTLE_CHECK(write_first_files(settings));
-  if (settings.command.empty()) {
-    if (!settings.receiver_url.empty()) set_title("fettle up");
-    FETTLE_CHECK(run_session(settings, programs, named_servers(settings.urls)));
+  if (!settings.is_unit) FETTLE_CHECK(read_named_files(options, "", settings));
+  if (options.install) {
+    FETTLE_CHECK(try_ports(options, settings));
+    FETTLE_CHECK(install(options, settings));
     return 0;
   }
-  return supervise(settings, [&](pid_t guard) {
-    const Status ran = run_beside_engine(settings, programs, chooses_port, guard);
-    return ran ? 0 : say(ran.error());
-  });
+  SharedState::get();
+  FETTLE_TRY(const auto folder, Folder::take(settings.paths));
+  const Result<int> served = serve_in(*folder, options, settings);
+  const int code = served ? *served : end_with(served.error());
+  alert_of_end(settings);
+  return code;
 }
 
 }  // namespace

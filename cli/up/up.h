@@ -29,6 +29,13 @@ struct Options {
   std::uint64_t gateway_memory = 0;  // bytes; 0: the gateway chooses
   std::string access_log;            // empty: none
   bool verbose = false;
+  std::string name;
+  bool install = false;
+  bool in_place = false;
+  bool no_gateway = false;
+  std::string folder;  // of an installed command
+
+  friend bool operator==(const Options&, const Options&) = default;
 };
 
 using gateway::kMemoryBudgetMax;

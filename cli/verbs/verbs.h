@@ -19,6 +19,7 @@ struct Chosen {
   Common common;
   std::function<int()> act;
   std::vector<std::string> after_dashes;  // of `fettle up`
+  std::string up_name;
   std::string id;
   bool check = false;
   SpecOptions spec;
@@ -88,6 +89,8 @@ int take_command_of_up(const CLI::App& app, const std::vector<std::string>& argu
                        Chosen& chosen);
 /// After the parse: without --socket and --server, a command means the user's `fettle up`.
 void prefer_member_of_up(const CLI::App& app, Chosen& chosen);
+/// False: that socket is not of a `fettle up`.
+bool adapt_checks_to_up(const std::string& socket, nlohmann::ordered_json& doctor);
 
 // verbs_views.cc
 void add_views(CLI::App& app, Chosen& chosen);

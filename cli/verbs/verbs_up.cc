@@ -1,12 +1,16 @@
 // The verb `fettle up`, and how other commands find its member.
-#include <sys/stat.h>
+#include <unistd.h>
 
 #include <memory>
 
+#include "base/text.h"
 #include "cli/setup/plan.h"
 #include "cli/up/folder.h"
+#include "cli/up/sentences.h"
 #include "cli/up/up.h"
 #include "cli/verbs/verbs.h"
+#include "io/loop/files.h"
+#include "spec/up_service.h"
 
 namespace fettle::cli {
 namespace {
@@ -17,6 +21,59 @@ std::string rewrite_size(std::string& text) {
   if (!bytes) return "not a size such as 512MiB";
   text = std::to_string(*bytes);
   return "";
+}
+
+void add_lasting_options(CLI::App& verb, Chosen& chosen, up::Options& options) {
+  verb.add_option("--name", chosen.up_name,
+                  "keep the command's history under this name; alone: run what was installed")
+      ->type_name("NAME");
+  verb.add_flag("--install", options.install,
+                "with --name: write and start a unit of your user's systemd");
+  verb.add_flag(
+      "--in-place", options.in_place,
+      "the gateway takes the engine's address; for a script, write {port} and give --listen");
+  verb.add_flag("--no-gateway", options.no_gateway, "only watch and restart the command")
+      ->excludes("--in-place", "--listen", "--path", "--gateway-memory", "--access-log");
+}
+
+/// The members that a command may mean: the named one, the one without a name, or all others.
+Result<std::vector<up::Paths>> members_of_up(const std::string& name) {
+  if (name.empty() && up::holder_of(up::paths_of_user())) return std::vector{up::paths_of_user()};
+  std::vector<up::Paths> running = up::paths_of_all_names();
+  std::erase_if(running, [&](const up::Paths& one) {
+    return (!name.empty() && one.name != name) || !up::holder_of(one);
+  });
+  if (name.empty() || !running.empty()) return running;
+  FETTLE_TRY(const up::Paths paths, up::paths_of_name(name));
+  const bool is_installed = access(paths.installation().c_str(), F_OK) == 0;
+  return fail(Code::Unreachable,
+              "No `fettle up --name " + name + "` of yours runs." +
+                  (is_installed ? " See why: systemctl --user status fettle-up-" + name : ""));
+}
+
+void use_member_of_up(const up::Paths& paths, Chosen& chosen) {
+  chosen.common.socket = paths.socket();
+  if (access(paths.spec().c_str(), F_OK) == 0) return;
+  std::fprintf(stderr, "%s still waits for its engine, and starts fettled only then.\n",
+               paths.name.empty() ? "Your `fettle up`" : paths.name.c_str());
+}
+
+/// Only `status` is for all of them.
+int act_at_several(const std::vector<up::Paths>& all, const std::function<int()>& status,
+                   Chosen& chosen) {
+  if (!status) {
+    std::vector<std::string> names;
+    names.reserve(all.size());
+    for (const up::Paths& one : all) names.push_back("--name " + one.name);
+    return say({Code::Invalid, "Several of your engines run. Add " + joined(names, " or ") + "."});
+  }
+  int worst = 0;
+  for (const up::Paths& one : all) {
+    if (&one != all.data()) std::puts("");
+    use_member_of_up(one, chosen);
+    worst = std::max(worst, status());
+  }
+  return worst;
 }
 
 }  // namespace
@@ -32,7 +89,9 @@ void add_up(CLI::App& app, Chosen& chosen) {
   verb->add_option("--receiver-kind", options->receiver_kind,
                    setup::choice_of_receiver_kinds() + "; default: by the URL")
       ->type_name("KIND");
-  verb->add_option("--file", options->file, "a spec file with playbooks, probes or receivers")
+  verb->add_option("--file", options->file,
+                   "a spec file with playbooks, receivers or a service's keys; it is reloaded when "
+                   "it changes")
       ->type_name("FILE");
   verb->add_option("--listen", options->listen,
                    "where clients send requests: IP:PORT, or PORT; with a command, the default "
@@ -67,7 +126,9 @@ void add_up(CLI::App& app, Chosen& chosen) {
   verb->add_option("--access-log", options->access_log, "append a line of JSON for each request")
       ->type_name("FILE");
   verb->add_flag("--verbose", options->verbose, "also print the logs of both programs");
+  add_lasting_options(*verb, chosen, *options);
   verb->callback([&chosen, options, verb] {
+    options->name = chosen.up_name;
     options->listen_is_given = verb->count("--listen") > 0;
     options->after_dashes = chosen.after_dashes;
     chosen.act = [&chosen, options]() -> int { up::run(chosen.common, *options); };
@@ -87,23 +148,42 @@ int take_command_of_up(const CLI::App& app, const std::vector<std::string>& argu
 }
 
 void prefer_member_of_up(const CLI::App& app, Chosen& chosen) {
-  if (app.count("--socket") > 0 || !chosen.common.server.empty()) return;
+  const bool is_named = !chosen.up_name.empty();
+  if (!is_named && (app.count("--socket") > 0 || !chosen.common.server.empty())) return;
   // These set up or undo the system's member, or need none.
   for (const char* verb :
        {"up", "setup", "join", "release", "init", "validate", "test", "schema", "completion"}) {
     if (app.got_subcommand(verb)) return;
   }
-  const up::Paths paths = up::paths_of_user();
-  if (!up::holder_of(paths)) return;
-  const std::string system = std::exchange(chosen.common.socket, paths.socket());
-  struct stat entry{};
-  if (stat(paths.spec().c_str(), &entry) != 0)
-    std::fputs("Your `fettle up` still waits for its engine, and starts fettled only then.\n",
-               stderr);
-  if (stat(system.c_str(), &entry) != 0) return;
+  const auto members = members_of_up(chosen.up_name);
+  if (!members) {
+    chosen.act = [error = members.error()] { return say(error); };
+    return;
+  }
+  if (members->empty()) return;
+  const std::string system = chosen.common.socket;
+  chosen.common.server.clear();
+  if (members->size() == 1) {
+    use_member_of_up(members->front(), chosen);
+  } else {
+    const bool shows_all =
+        app.got_subcommand("status") && !chosen.check && chosen.common.format == Format::Table;
+    chosen.act = [&chosen, all = *members, status = shows_all ? chosen.act : nullptr] {
+      return act_at_several(all, status, chosen);
+    };
+  }
+  if (is_named || access(system.c_str(), F_OK) != 0) return;
   std::fprintf(stderr,
                "This is the member of your `fettle up`. For the system's fettled: --socket %s\n",
                system.c_str());
+}
+
+bool adapt_checks_to_up(const std::string& socket, nlohmann::ordered_json& doctor) {
+  const up::Paths paths{socket.substr(0, socket.rfind("/run/"))};
+  if (paths.socket() != socket) return false;
+  const auto text = io::read_file(paths.spec(), spec::kFileBytesMax);
+  if (text) up::adapt_checks(doctor, spec::up_comments({{"", *text}}, "warning"));
+  return text.has_value();
 }
 
 }  // namespace fettle::cli

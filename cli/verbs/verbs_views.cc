@@ -2,8 +2,6 @@
 #include "cli/client/tables.h"
 #include "cli/commands/requests.h"
 #include "cli/setup/running_haproxy.h"
-#include "cli/up/folder.h"
-#include "cli/up/sentences.h"
 #include "cli/verbs/verbs.h"
 
 namespace fettle::cli {
@@ -98,9 +96,9 @@ void add_views(CLI::App& app, Chosen& chosen) {
       ->type_name("URL");
   doctor->callback([&] {
     chosen.act = [&] {
-      const bool of_up = chosen.common.socket == up::paths_of_user().socket();
-      return cli::doctor(chosen.common, chosen.id,
-                         of_up ? up::adapt_checks : setup::add_haproxy_checks);
+      return cli::doctor(chosen.common, chosen.id, [&](nlohmann::ordered_json& checks) {
+        if (!adapt_checks_to_up(chosen.common.socket, checks)) setup::add_haproxy_checks(checks);
+      });
     };
   });
 

@@ -106,12 +106,18 @@ void PartProcesses::ask_link() {
   if (link_) return link_->read_again();
   link_ = io::link_to_unit(host_.loop(), unit_, address_, [this](Result<core::UnitFacts> unit) {
     take_run_facts(unit ? run_facts_of(*unit) : core::RunFacts{});
+    may_have_heir_ = core::unit_kind(unit_) == core::UnitKind::Up && unit && unit->pid != 0;
+    if (!may_have_heir_ && end_is_held_) {
+      if (unit) cause_ = exit_cause(*unit);
+      ends(true, 0);
+    }
     runtime_responded();
     if (!unit) {
       link_.reset();
       return runtime_failed(unit.error());
     }
     command_ = unit->command;
+    if (std::exchange(invocation_, unit->invocation) != unit->invocation) start_began_.reset();
     if (unit->load == "not-found" && unit->pid == 0) {
       return runtime_failed({Code::NotFound, "there is no unit " + unit_ + " on this host"});
     }
@@ -262,8 +268,10 @@ void PartProcesses::watch(const Main& main, const std::shared_ptr<io::MainProces
   opening_.reset();
   if (!outdated_) ask_.stop();
   cause_ = {};
+  end_is_held_ = false;
   state_ = {.settled = true, .main = main, .usage = std::move(usage)};
-  state_.main->began = process->began();
+  if (!may_have_heir_ || !start_began_) start_began_ = process->began();
+  state_.main->began = *start_began_;
   polling_ = pollers_->exits.add([this, process, last = std::pair(Life::Alive, 0)]() mutable {
     const Life life = process->poll();
     const std::pair now(life, process->wait_status());
@@ -304,6 +312,9 @@ void PartProcesses::follow_container(const io::ProcessGroup& group) {
 }
 
 void PartProcesses::ends(bool gone, int wait_status) {
+  // A script under `fettle up` may end and leave its engine running. Its parent reports which.
+  end_is_held_ = may_have_heir_ && wait_status == 0 && !state_.ended;
+  if (end_is_held_) return;
   if (!state_.ended) {
     state_.ended = core::EndedProcess{.pid = state_.main->pid, .cause = cause_};
     state_.ended_at = unknown_since_ = io::Loop::now();

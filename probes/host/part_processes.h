@@ -116,6 +116,10 @@ class PartProcesses {
   std::optional<io::Container> inspected_;  // the newest that was found
   io::ContainerEvents events_;              // of that one
   bool removed_ = false;
+  bool may_have_heir_ = false;
+  std::string invocation_;
+  std::optional<core::Time> start_began_;  // a script's heir is no new start
+  bool end_is_held_ = false;
   bool awaits_runtime_ = false;
   io::Timer runtime_due_;
   std::shared_ptr<io::ContainerWatch> containers_;

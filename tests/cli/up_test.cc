@@ -1,12 +1,17 @@
 // The pure parts of `fettle up`: URLs, services, files and sentences.
 #include <gtest/gtest.h>
 
+#include <filesystem>
+#include <fstream>
+
 #include "base/text.h"
 #include "cli/up/engine_command.h"
 #include "cli/up/sentences.h"
+#include "cli/up/user_unit.h"
 #include "core/model/unit_name.h"
 #include "site.h"
 #include "spec/parse.h"
+#include "spec/up_service.h"
 
 namespace fettle::cli::up::up_test {
 
@@ -284,6 +289,119 @@ TEST(UpCommand, AFileChangesTheProbesAndMayBringItsOwnRoute) {
   EXPECT_FALSE(service.keep_trying);
   EXPECT_EQ(spec.route.warn_after, std::chrono::seconds(5));
   EXPECT_FALSE(spec.sources.front().text.contains("example.com"));
+}
+
+Settings named_with(const std::string& file) {
+  Settings settings = kSettings;
+  settings.paths.name = "code";
+  settings.command = {"./start"};
+  settings.engine_node = "code-a1";
+  settings.receiver_url = "https://example.com/secret";
+  settings.receiver_kind = "webhook";
+  settings.file = {"own.yaml", file};
+  return settings;
+}
+
+core::Spec spec_with(const std::string& file, const std::string& model = "m") {
+  return spec_for({serving("127.0.0.1:9000", {model})}, named_with(file));
+}
+
+TEST(UpFile, TakesTheKeysOfAService) {
+  const auto service = spec_with(
+                           "version: 2\nmode: observe\nengine: sglang\nslo: {availability: 99%}\n"
+                           "traffic: {hold_back: false}\n")
+                           .services.at(0);
+  EXPECT_TRUE(service.observes);
+  EXPECT_EQ(service.engine, "sglang");
+  EXPECT_EQ(service.slo.availability, "99%");
+  EXPECT_TRUE(service.traffic.options.contains("hold_back"));
+  EXPECT_TRUE(
+      spec_with("version: 2\nservices: [{name: code, mode: observe}]").services.at(0).observes);
+}
+
+TEST(UpFile, AMistakeHasItsPlaceAndKeepsTheReceiver) {
+  for (const std::string line :
+       {"traffic: {hold_bak: false}", "services: [{name: code, mod: x}]"}) {
+    const Settings settings = named_with("version: 2\n" + line);
+    const Status checked = check_own_spec(settings);
+    ASSERT_FALSE(checked) << line;
+    EXPECT_TRUE(checked.error().what.starts_with("own.yaml:2:")) << checked.error().what;
+    EXPECT_EQ(receivers_of(settings).size(), 1);
+  }
+}
+
+TEST(UpFile, TheEngineTakesThePlaceOfARecipesNode) {
+  int recipes = 0;
+  for (const auto& file : std::filesystem::directory_iterator(FETTLE_SOURCE_DIR "/etc/cookbook")) {
+    // The engine of that recipe runs in a virtual machine.
+    if (file.path().extension() != ".yaml" || file.path().stem() == "start-vm") continue;
+    SCOPED_TRACE(file.path());
+    std::ifstream in(file.path());
+    const std::string text(std::istreambuf_iterator<char>(in), {});
+    Settings settings = named_with(text);
+    settings.paths.name = "mine";
+    const core::Spec spec = spec_for({serving("127.0.0.1:9000", {"m"})}, settings);
+    EXPECT_EQ(std::ranges::count(spec.services, "chat", &core::ServiceSpec::name), 0);
+    EXPECT_EQ(spec.services.at(0).nodes.at(0).unit, core::kUpUnit);
+    EXPECT_EQ(spec.services.at(0).nodes.at(0).address.port, 9000);
+    EXPECT_EQ(spec.playbooks.empty(), !text.contains("\nplaybooks:"));
+    EXPECT_EQ(spec.receivers.at(0).kind, "webhook");
+    ++recipes;
+  }
+  EXPECT_GT(recipes, 10);
+}
+
+TEST(UpFile, AnotherServiceStaysOne) {
+  EXPECT_EQ(
+      spec_with("version: 2\nservices: [{name: db, nodes: [{name: d, address: '127.0.0.1:1'}]}]")
+          .services.size(),
+      2);
+}
+
+TEST(UpCommand, ANewModelOrModeKeepsWhatTheProbesHaveShown) {
+  const core::Spec first = spec_with("version: 2");
+  EXPECT_TRUE(probes_alike(first, spec_with("version: 2\nmode: observe", "new\nmodel")));
+  EXPECT_FALSE(probes_alike(first, spec_with("version: 2\nprobes: [{name: live, path: /x}]")));
+}
+
+TEST(UpName, IsInTheCommandsOfAnAlert) {
+  EXPECT_EQ(
+      spec::with_up_name(spec_with("version: 2"), "Under `fettle up`. More: fettle incidents 1"),
+      "Under `fettle up`. More: fettle --name code incidents 1");
+  EXPECT_EQ(spec::with_up_name({}, "More: fettle slo"), "More: fettle slo");
+}
+
+TEST(UpCommand, IsShownWithoutSecrets) {
+  const std::string shown =
+      shown_command({"env", "HF_TOKEN=s3cret1", "vllm", "--api-key", "s3cret2", "s3cret3",
+                     "--hf-token=s3cret4", "--x", "s3cret5", "--port", "1"},
+                    "s3cret5");
+  EXPECT_FALSE(shown.contains("s3cret")) << shown;
+  EXPECT_TRUE(shown.ends_with("--port 1")) << shown;
+}
+
+TEST(UpCommand, AsksForAGpuOnlyInSoManyWords) {
+  EXPECT_EQ(gpu_request_in({"-ngl", "99"}, {}), "-ngl");
+  EXPECT_EQ(gpu_request_in({}, {"CUDA_VISIBLE_DEVICES=0"}), "CUDA_VISIBLE_DEVICES");
+  EXPECT_EQ(gpu_request_in({"-ngl", "0"}, {"CUDA_VISIBLE_DEVICES=0"}), "");
+  EXPECT_EQ(gpu_request_in({"-ngl", "auto"}, {"CUDA_VISIBLE_DEVICES=-1"}), "");
+  EXPECT_EQ(gpu_request_in({"-ngl", "99", "--rpc", "gpu2:1"}, {}), "");
+  EXPECT_TRUE(may_be_gpu("/dev/dri/renderD128"));
+  EXPECT_FALSE(may_be_gpu("/dev/pts/1"));
+}
+
+TEST(UpCommand, ASecondServerThatIsUpFirstDoesNotBecomeTheEngine) {
+  const Server before = serving("a:1", {"chat"});
+  EXPECT_EQ(wait_for_earlier_port(before, {2}, serving("a:3", {"chat"})), core::Duration{0});
+  EXPECT_EQ(wait_for_earlier_port(before, {2}, serving("a:2", {"embed"})),
+            std::chrono::minutes(15));
+}
+
+TEST(UpUnit, QuotesPathsAndLeavesTheLoginOut) {
+  EXPECT_TRUE(unit_text("/a \"b\"/100%\n", "chat", "/s")
+                  .contains(R"(ExecStart="/a \"b\"/100%%\x0a" up --name chat)"));
+  EXPECT_TRUE(is_session_variable("SSH_AUTH_SOCK"));
+  EXPECT_FALSE(is_session_variable("XDG_CACHE_HOME"));
 }
 
 }  // namespace fettle::cli::up::up_test

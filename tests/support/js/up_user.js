@@ -38,7 +38,7 @@ class User {
     fs.cpSync(path.dirname(ENGINE_PROGRAM), home, { recursive: true }); // for `node engine.js PORT`
     this.home = home;
     this.folder = path.join(home, 'up');
-    this.env = { PATH: process.env.PATH, FETTLE_UP_DIR: this.folder };
+    this.env = { PATH: process.env.PATH, FETTLE_UP_DIR: this.folder, XDG_STATE_HOME: `${this.folder}-state` };
     // The programs of a killed `fettle up` take a moment to end, and would write to the folder while it is removed.
     scene.atEnd(() => eventually(() => {
       for (const pid of this.children()) process.kill(pid, 'SIGKILL');

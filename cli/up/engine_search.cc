@@ -1,0 +1,156 @@
+#include "cli/up/engine_search.h"
+
+#include <filesystem>
+
+#include "base/text.h"
+#include "cli/setup/ask.h"
+#include "cli/setup/look.h"
+#include "cli/setup/named_servers.h"
+#include "cli/up/engine_command.h"
+#include "io/host/engine_flags.h"
+#include "io/host/proc_files.h"
+#include "io/host/watched_process.h"
+#include "io/loop/files.h"
+#include "io/loop/loop.h"
+
+namespace fettle::cli::up {
+namespace {
+
+std::string why_no_address(const std::vector<std::uint16_t>& numbers, pid_t guard) {
+  setup::Words ports;
+  ports.reserve(numbers.size());
+  for (const std::uint16_t one : numbers) ports.push_back(std::to_string(one));
+  if (!ports.empty()) {
+    return "it listens at " + few(ports) +
+           ", which Fettle takes for internal ports. If its API is there, put "
+           "http://127.0.0.1:PORT before the `--`";
+  }
+  if (std::ranges::any_of(io::processes_below(guard), setup::is_container_client, io::arguments_of))
+    return "it runs a container, which `fettle up` cannot see or restart. Use `fettle setup`";
+  return "it has opened no port yet, and may download or load its model";
+}
+
+setup::Words environment_of(pid_t pid) {
+  return setup::split(io::text_of_process(pid, "environ"), std::string_view("\0", 1));
+}
+
+/// The first key that an engine with these arguments and variables is given. Empty: none.
+std::string key_given_by(const setup::Words& arguments, const setup::Words& environment,
+                         const std::filesystem::path& folder) {
+  constexpr std::size_t kKeysBytesMax = 65536;
+  std::string keys = value_in_command(arguments, "--api-key");
+  const std::string file = value_in_command(arguments, "--api-key-file");
+  if (keys.empty() && !file.empty())
+    keys = io::read_file(folder / file, kKeysBytesMax).value_or("");
+  for (const char* name : {"VLLM_API_KEY", "LLAMA_API_KEY"}) {
+    if (keys.empty()) keys = value_in_command(environment, name);
+  }
+  return keys.substr(0, keys.find_first_of(",\r\n"));
+}
+
+/// A process may overwrite its arguments and variables, so those of the command count too.
+std::string key_for(const Settings& settings, pid_t pid) {
+  std::string key = setup::read_api_key(settings.api_key_file).value_or(settings.api_key);
+  if (key.empty()) {
+    key = key_given_by(io::arguments_of(pid), environment_of(pid),
+                       "/proc/" + std::to_string(pid) + "/cwd");
+  }
+  setup::Words own;
+  for (char** entry = environ; *entry != nullptr; ++entry) own.emplace_back(*entry);
+  return key.empty() ? key_given_by(settings.command, own, settings.folder) : key;
+}
+
+bool may_hold_gpu(pid_t pid) {
+  std::error_code failed, closed;
+  std::filesystem::directory_iterator file("/proc/" + std::to_string(pid) + "/fd", failed);
+  for (; !failed && file != std::filesystem::directory_iterator(); file.increment(failed)) {
+    if (may_be_gpu(std::filesystem::read_symlink(file->path(), closed))) return true;
+  }
+  return failed == std::errc::permission_denied;
+}
+
+}  // namespace
+
+bool is_set_to_sleep(const core::Address& numeric) {
+  if (!core::is_loopback(numeric.host)) return false;
+  const std::vector<setup::Listener> all = setup::listeners_below(1);
+  const setup::Listener* listener = setup::listener_at(all, numeric);
+  if (listener == nullptr || listener->opener.empty()) return false;
+  const int pid = std::stoi(listener->opener);
+  return io::read_engine_flags(pid, {pid}).value_or(io::EngineFlags{}).sleeps;
+}
+
+void EngineSearch::ask(const spec::ServerUrl& url, const setup::Listener* listener,
+                       Asked& asked) const {
+  const pid_t pid = listener == nullptr ? 0 : setup::pid_of("/" + listener->opener);
+  FoundServer found{.api_key = key_for(settings_, pid), .pid = pid};
+  const setup::Servers one{{url.address, {.tls = url.https, .ca_file = settings_.tls_ca}}};
+  const setup::Reached reached = setup::ask_servers(one, found.api_key).at(url.address);
+  Server& server = found.server;
+  server = {settings_.engine_node, url.address, url.https, reached.identity, reached.numeric};
+  const Result<std::string> why = why_not_up(server);
+  if (!why || !why->empty()) {
+    asked.awaited = why ? server.url() + ": " + *why : why.error().what;
+    if (!server.identity.starting) ++asked.refusals;
+    return;
+  }
+  server.is_foreign = listener == nullptr;
+  // A descendant may have opened the port since the sockets were read.
+  if (server.is_foreign && setup::read_listening("/proc/self") != sockets_) return;
+  server.sleeps = io::read_engine_flags(pid, {pid}).value_or(io::EngineFlags{}).sleeps;
+  found.gpu_request = gpu_request_in(io::arguments_of(pid), environment_of(pid));
+  found.holds_gpu =
+      may_hold_gpu(pid) || std::ranges::any_of(io::processes_below(pid), may_hold_gpu);
+  asked.found = std::move(found);
+}
+
+Findings EngineSearch::search(pid_t main) {
+  constexpr int kRefusalsMax = 120;  // then a port beside a server that is up is left alone
+  if (auto now = setup::read_listening("/proc/self"); now != sockets_) {
+    sockets_ = std::move(now);
+    listeners_ = setup::listeners_below(guard_);
+  }
+  Findings all;
+  for (const setup::Listener& one : listeners_) all.ports.push_back(one.address.port);
+  std::vector<spec::ServerUrl> urls = settings_.urls;
+  for (const core::Address& at : addresses_to_ask(listeners_)) {
+    if (settings_.urls.empty() || at.port != urls.front().address.port) urls.push_back({at, false});
+  }
+  auto before = std::exchange(asked_, {});
+  const bool one_is_up =
+      std::ranges::any_of(before, [](const auto& one) { return one.second.found.has_value(); });
+  for (const spec::ServerUrl& url : urls) {
+    const auto place =
+        std::size_t(std::ranges::find(all.ports, url.address.port) - all.ports.begin());
+    const setup::Listener* listener = place < listeners_.size() ? &listeners_[place] : nullptr;
+    const std::string opener = listener == nullptr ? "" : listener->opener;
+    const auto is_same = [&](const FoundServer& one) { return std::to_string(one.pid) == opener; };
+    if (std::ranges::any_of(all.servers, is_same)) continue;
+    Asked& asked = asked_[url.url() + " " + opener] = before[url.url() + " " + opener];
+    if (!asked.found && (!one_is_up || asked.refusals < kRefusalsMax)) ask(url, listener, asked);
+    if (asked.found) all.servers.push_back(*asked.found);
+    if (!asked.found && all.awaited.empty()) all.awaited = asked.awaited;
+    if (!settings_.urls.empty() && all.servers.empty()) break;  // the named one comes first
+  }
+  if (urls.empty()) all.awaited = why_no_address(all.ports, guard_);
+  if (all.servers.empty()) all.idle_for = idle_for(main);
+  return all;
+}
+
+/// Responses to this search, and a script that polls a port, stay below both limits.
+core::Duration EngineSearch::idle_for(pid_t main) {
+  constexpr core::Duration kCpuOfWork = std::chrono::seconds(3);
+  constexpr std::uint64_t kBytesOfWork = std::uint64_t{4} << 20U;
+  const io::GroupUsage usage = io::ProcessGroup(main, "", core::UnitKind::Up).read(false);
+  downloaded_ += activity_.read(usage.pids, 0, 0).loaded_bytes;
+  const std::uint64_t bytes = downloaded_ + usage.disk_reads + usage.disk_writes;
+  if (worked_at_ == core::Time{} || std::chrono::abs(usage.cpu - cpu_then_) >= kCpuOfWork ||
+      std::max(bytes, bytes_then_) - std::min(bytes, bytes_then_) >= kBytesOfWork) {
+    worked_at_ = io::Loop::now();
+    cpu_then_ = usage.cpu;
+    bytes_then_ = bytes;
+  }
+  return io::Loop::now() - worked_at_;
+}
+
+}  // namespace fettle::cli::up

@@ -1,0 +1,42 @@
+#include "cli/up/leftovers.h"
+
+#include <unistd.h>
+
+#include <utility>
+
+#include "io/host/proc_files.h"
+
+namespace fettle::cli::up {
+
+Leftovers::Leftovers(io::Loop& loop) : loop_(loop), next_(loop) {
+  constexpr core::Duration kReadEvery = std::chrono::seconds(5);
+  const auto read = [this] {
+    std::erase_if(seen_.shared, [](const auto& file) {
+      return access(("/dev/shm/" + file.first).c_str(), F_OK) != 0;
+    });
+    for (const io::UnitProcess& one : io::look_at(io::processes_below(getpid()))) {
+      for (const auto& [name, inode] : one.shared) seen_.shared[name] = inode;
+    }
+  };
+  next_.start_repeating(kReadEvery, [this, read] {
+    if (is_done()) submit(read);
+  });
+}
+
+void Leftovers::remove() {
+  submit([this] { io::remove_shared({std::exchange(seen_, {})}); });
+}
+
+void Leftovers::submit(std::function<void()> job) {
+  if (worker_.submit(loop_, std::move(job), [this] { --jobs_; })) ++jobs_;
+}
+
+/// Reading the arguments of a process that hangs in a driver can block. The tracker sleeps or runs,
+/// and has one thread.
+bool is_resource_tracker(pid_t pid) {
+  const std::string status = io::text_of_process(pid, "status");
+  return status.contains("\nThreads:\t1\n") && !status.contains("\nState:\tD") &&
+         io::text_of_process(pid, "cmdline").contains("resource_tracker import main");
+}
+
+}  // namespace fettle::cli::up

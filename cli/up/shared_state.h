@@ -1,0 +1,52 @@
+// SharedState: what the processes of one `fettle up` (supervisor.h) know together. It is in shared
+// memory, so it outlives the crash of each, and the loss of the folder.
+#pragma once
+
+#include <sys/mman.h>
+#include <sys/types.h>
+
+#include <array>
+#include <atomic>
+#include <new>
+#include <string>
+
+#include "base/check.h"
+#include "base/text.h"
+
+namespace fettle::cli::up {
+
+class SharedState {
+ public:
+  /// The first call must precede the first fork.
+  static SharedState& get() {
+    static SharedState* const state = [] {
+      void* memory = mmap(nullptr, sizeof(SharedState), PROT_READ | PROT_WRITE,
+                          MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+      FETTLE_ASSERT(memory != MAP_FAILED);
+      return new (memory) SharedState;
+    }();
+    return *state;
+  }
+
+  /// Why `fettle up` ends, as sentences for an alert. Empty: an operator has ordered it. The first
+  /// call counts, because other processes end as a result.
+  void set_end(const std::string& why) {
+    if (!has_end_.exchange(true)) shortened(why, kEndBytesMax).copy(end_.data(), kEndBytesMax);
+  }
+  [[nodiscard]] std::string end() const { return end_.data(); }
+
+  std::atomic<bool> watched = false;  // fettled has been started
+  std::atomic<bool> served = false;   // the command has been healthy, with a name also earlier
+  std::atomic<pid_t> listener = 0;    // at the engine's port in this start; 0: not known yet
+
+ private:
+  static constexpr std::size_t kEndBytesMax = 700;
+  std::atomic<bool> has_end_ = false;
+  std::array<char, kEndBytesMax + 1> end_{};
+};
+
+inline constexpr const char* kTerminalClosed =
+    "Its terminal was closed. To do: start it again; with `--name NAME --install` it needs no "
+    "terminal.";
+
+}  // namespace fettle::cli::up
