@@ -68,11 +68,11 @@ const char* clause_of(gateway::Lost why) {
     case Lost::Unproven:
       return "the engine has not shown that it continues responses; see `fettle doctor`";
     case Lost::TwoDeaths:
-      return "a second node failed too";
+      return "it ran at a second crash too";
     case Lost::Fatal:
-      return "two nodes crashed on it, so it is refused from now on";
+      return "it caused two crashes, so it is refused from now on";
     case Lost::Refused:
-      return "it had crashed two nodes before";
+      return "it had caused two crashes before";
     case Lost::Attempts:
       return "three attempts failed";
     case Lost::NoServer:

@@ -72,6 +72,8 @@ class Attempt final : public ServerEvents {
   bool reconnects = false;             // it replaces such an attempt, which the server may have got
   bool paused = false;                 // its response is not read, so that a second attempt can win
   std::shared_ptr<const Fault> fault;  // of its server, if that counts against the request
+  std::optional<Duration> earlier_lead;  // as Blame::lead() was at its start
+  std::string body_hash;                 // with that, if its request has had no token
 
   ResponseHead response;           // status 0: none yet
   std::optional<Framing> framing;  // of a response that is a stream of events

@@ -28,12 +28,22 @@ std::string without_boundary(std::string_view body, std::string_view content_typ
 
 bool Blame::is_fatal() const { return deaths_in(faults_) >= kDeathsMax; }
 
+bool Blame::is_banned() const {
+  return is_fatal() && !stream_.has_tokens() && std::ranges::count(faults_, shared_) == 0;
+}
+
+std::optional<Duration> Blame::lead() const {
+  if (service_.pool.servers.size() != 1 || deaths_in(faults_) == 0) return std::nullopt;
+  return lead_;
+}
+
 void Blame::inherit() {
   // The body of a request that is not kept is gone when its server dies.
   if (request_.whole && !service_.suspects.has_length(request_.body.size())) return;
   if (!FETTLE_MUTANT(gateway_repeat_begins_anew))
     faults_ = service_.suspects.faults_of(key(), service_.outside().now());
   earlier_faults_ = faults_.size();
+  lead_ = service_.suspects.lead_of(key());
 }
 
 const Suspects::Key& Blame::key() {
@@ -49,10 +59,16 @@ const Suspects::Key& Blame::key() {
 void Blame::count(Attempt& attempt, std::shared_ptr<const Fault> fault) {
   if (!fault || fault == attempt.fault || request_.route.is != Route::Is::Inference) return;
   if (attempt.began > fault->found && !FETTLE_MUTANT(gateway_latecomer_is_blamed)) return;
+  const bool is_second = attempt.earlier_lead && std::ranges::count(faults_, fault) == 0;
+  const Replay::Part part = is_second ? service_.part_in(fault, attempt) : Replay::Part::Alone;
+  if (part == Replay::Part::Bystander) return;
+  if (part == Replay::Part::OneOfSeveral) shared_ = fault;
+  if (deaths_in(faults_) == 0) lead_ = fault->onset - attempt.began;
   if (attempt.fault) std::erase(faults_, attempt.fault);
   attempt.fault = std::move(fault);
   if (std::ranges::count(faults_, attempt.fault) == 0) faults_.push_back(attempt.fault);
-  if (!stream_.has_tokens()) service_.suspects.note(key(), faults_, service_.outside().now());
+  if (!stream_.has_tokens() && part == Replay::Part::Alone)
+    service_.suspects.note(key(), faults_, lead_, service_.outside().now());
 }
 
 void Blame::count_silence(Attempt& attempt) {

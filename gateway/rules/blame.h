@@ -13,7 +13,14 @@ class Blame {
       : service_(service), request_(request), stream_(stream) {}
 
   [[nodiscard]] const Faults& faults() const { return faults_; }
+  /// It gets no further attempt.
   [[nodiscard]] bool is_fatal() const;
+  /// Nor do its repeats.
+  [[nodiscard]] bool is_banned() const;
+  /// At a death of the service's only node (replay.h). Nothing: it ran at none.
+  [[nodiscard]] std::optional<Duration> lead() const;
+  /// Equal for equal requests. Empty: it has never been a suspect.
+  [[nodiscard]] std::string body_hash() const { return key_ ? key_->second : ""; }
   /// Takes over the faults of equal requests before it.
   void inherit();
   /// `fault`: of the attempt's server; null if that has none.
@@ -31,7 +38,9 @@ class Blame {
   const Request& request_;
   const ClientStream& stream_;
   Faults faults_;
-  std::size_t earlier_faults_ = 0;  // the first so many are inherited
+  std::size_t earlier_faults_ = 0;       // the first so many are inherited
+  Duration lead_{0};                     // at its first death
+  std::shared_ptr<const Fault> shared_;  // another request is as likely to have caused it
   std::optional<Suspects::Key> key_;
 };
 

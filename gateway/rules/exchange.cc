@@ -36,13 +36,21 @@ void Exchange::begin() {
   if (is_queued()) service_.queue(*this);
 }
 
-std::pair<Need::Is, std::size_t> Exchange::place_in_queue() const {
-  const Need::Is is = race_.need_is();
-  if (is == Need::Is::New) return {is, 0};
-  return {is, request_.body.size() + stream_.kept_bytes()};
+/// Its distance from the onset of a crash, if that puts it into the Replay's line.
+std::optional<Duration> Exchange::short_lead() const {
+  const auto lead = race_.blame.lead();
+  if (!lead || stream_.has_tokens() || std::chrono::abs(*lead) > Replay::kLeadInLineMax)
+    return std::nullopt;
+  return std::chrono::abs(*lead);
 }
 
-void Exchange::try_to_start() {
+std::tuple<Duration, Need::Is, std::size_t> Exchange::place_in_queue() const {
+  const Need::Is is = race_.need_is();
+  return {-short_lead().value_or(Duration::max()), is,
+          is == Need::Is::New ? 0 : request_.body.size() + stream_.kept_bytes()};
+}
+
+void Exchange::try_to_start(bool is_among_last) {
   if (!is_queued()) return;
   const bool is_first = state_ == State::Waiting;
   FETTLE_ASSERT(is_first == race_.attempts().empty());
@@ -52,8 +60,13 @@ void Exchange::try_to_start() {
     return;
   }
   if (!is_first && service_.pool.most_stall()) return;
-  const Choice choice = race_.choose_in_queue();
-  if (choice.server) return start(choice);
+  const auto lead = is_among_last ? short_lead() : std::nullopt;
+  const Choice choice = race_.choose_in_queue(lead.has_value());
+  if (choice.server) {
+    start(choice);
+    if (lead && race_.has_live()) service_.replay.begin_turn(*race_.attempts().back(), *lead);
+    return;
+  }
   if (!is_first) return;
   if (!race_.waits_since() && !race_.was_sent() && !service_.may_wait())
     return fail(Lost::NoServer);

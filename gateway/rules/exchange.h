@@ -16,6 +16,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "gateway/rules/race.h"
@@ -38,7 +39,8 @@ class Exchange final : public Pinned {
   // From the service.
   void begin();
   /// Starts an attempt if it is queued and a server can take it, or fails if none will.
-  void try_to_start();
+  /// `is_among_last`: fewer than Replay::kInLineMax follow it in the queue.
+  void try_to_start(bool is_among_last = true);
   void tick(Time now);
   /// Decides on errors that are held back, as far as their servers' states allow.
   void review_held();
@@ -53,8 +55,10 @@ class Exchange final : public Pinned {
   [[nodiscard]] bool waits_for_server() const {
     return state_ == State::Waiting && race_.waits_since();
   }
-  /// Lower goes first: rescued streams and then suspects by their size, then new requests.
-  [[nodiscard]] std::pair<Need::Is, std::size_t> place_in_queue() const;
+  /// Lower goes first: rescued streams and then suspects by their size, then new requests, and then
+  /// those that began just before the only node crashed.
+  [[nodiscard]] std::tuple<Duration, Need::Is, std::size_t> place_in_queue() const;
+  [[nodiscard]] const auto& attempts() const { return race_.attempts(); }
   void list_attempts(std::vector<RunningAttempt>& into, Time now) const;
 
   // From its attempts.
@@ -82,6 +86,7 @@ class Exchange final : public Pinned {
   using Cause = Race::Cause;
 
   // exchange.cc
+  [[nodiscard]] std::optional<Duration> short_lead() const;
   void start(const Choice& choice);
   static void make_room(const Server& server);
   void queue(State as);

@@ -387,7 +387,7 @@ void Exchange::client_left() {
   if (in_vain && !race_.attempts().empty()) note_failure(*race_.attempts().front());
   for (const auto& attempt : race_.attempts()) race_.blame.count_silence(*attempt);
   // A request that hangs two servers may stay open at both until its client gives up.
-  const bool is_fatal = race_.blame.is_fatal() && !stream_.has_tokens();
+  const bool is_fatal = race_.blame.is_banned();
   const bool is_unserved = request_.route.is == Route::Is::Inference && !stream_.has_tokens() &&
                            !uploading_ && service_.outside().now() - began_ >= core::kUnservedAfter;
   const Lost why = is_fatal ? Lost::Fatal : is_unserved ? Lost::Unserved : Lost::ClientLeft;

@@ -23,6 +23,7 @@ struct Fault {
   std::string server;
   Is is = Is::Stall;
   Time found;  // a request that came later did not cause it
+  Time onset;  // the crash, or the last sign of work before a hang
 };
 
 using Faults = std::vector<std::shared_ptr<const Fault>>;

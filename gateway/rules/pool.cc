@@ -26,8 +26,8 @@ bool suits(const Server& server, const Need& need, Time now) {
   // An engine that batches reports a queue whenever it reads prompts, and its turn paces that.
   const bool is_full = server.judged().batches ? now < server.full_until : server.is_full(now);
   if (need.free_slot && (!server.has_free_slot() || is_full)) return false;
-  return need.is == Need::Is::New ||
-         (!server.is_stalled() && !server.judged().failing && !server.may_be_exiting());
+  return need.is == Need::Is::New || (!server.is_stalled() && !server.judged().failing &&
+                                      !server.may_be_exiting() && !server.is_starting());
 }
 
 /// `alone`: it is a suspect, and that is the last server.

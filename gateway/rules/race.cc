@@ -86,7 +86,7 @@ Need Race::need() const {
 /// Nothing: a new attempt may start.
 std::optional<Lost> Race::why_not_move() {
   if (blame.is_fatal() && !FETTLE_MUTANT(gateway_deaths_unlimited)) {
-    return stream_.has_tokens() ? Lost::TwoDeaths : Lost::Fatal;
+    return blame.is_banned() ? Lost::Fatal : Lost::TwoDeaths;
   }
   if (!sent_ || (runs() == 0 && !stream_.has_head() && request_.may_be_sent_twice()))
     return std::nullopt;
@@ -107,9 +107,11 @@ Choice Race::choose() {
   return service_.pool.choose(wanted, service_.config()->last_node, service_.outside().now());
 }
 
-Choice Race::choose_in_queue() {
+Choice Race::choose_in_queue(bool in_line) {
   const Time now = service_.outside().now();
   Choice choice = now < starts_after_ ? Choice{.paced = true} : choose();
+  if (choice.server && in_line && !service_.replay.has_turn(*choice.server, now))
+    choice = {.paced = true};
   if (!choice.paced && !choice.server) paced_since_.reset();
   if (choice.paced && !paced_since_) paced_since_ = now;
   return choice;
@@ -142,6 +144,8 @@ Attempt& Race::open(Exchange& exchange, const Choice& choice, const Origin& orig
   attempt.config = service_.config();
   attempt.needs_preparing = request_.facts.needs_preparing;
   attempt.is_opaque = attempt.config->transparent && request_.route.is == Route::Is::Closed;
+  attempt.earlier_lead = blame.lead();
+  attempt.body_hash = blame.body_hash();
   attempt.continues = rest.has_value();
   attempt.request_bytes = rest ? rest->size() : origin.bytes;
   attempt.rest = std::move(rest);

@@ -64,7 +64,8 @@ class Race {
   [[nodiscard]] std::optional<Lost> why_not_move();
   Choice choose();
   /// The same for a request in the service's queue, whose waiting time it notes.
-  Choice choose_in_queue();
+  /// `in_line`: it also waits for its turn in the Replay.
+  Choice choose_in_queue(bool in_line);
   /// Returns until when it may wait for a server.
   Time wait(const Choice& choice);
   /// `rest`: the body that asks for the rest of a begun response.

@@ -19,11 +19,11 @@ Refusal refusal_for(Lost why) {
       return with(status::kBadGateway,
                   "The node failed, and its engine is not proven to continue such a response.");
     case Lost::TwoDeaths:
-      return with(status::kBadGateway, "Two nodes failed while they served this request.");
+      return with(status::kBadGateway, "Twice a node failed while it served this request.");
     case Lost::Fatal:
     case Lost::Refused:
       return with(status::kUnprocessable,
-                  "Two nodes failed while they read this request, so it may be the cause. It is "
+                  "Twice a node failed while it read this request, so that may be the cause. It is "
                   "refused for 10 minutes.");
     case Lost::Attempts:
       return with(status::kBadGateway, "Three attempts to serve this request failed.");

@@ -86,17 +86,18 @@ std::shared_ptr<const Fault> Server::died_in_attempt() {
 /// The restart between two hangs may have been too quick for any check.
 std::shared_ptr<const Fault> Server::hung() {
   const Time now = outside_.now();
-  if (hung_at_ && now - *hung_at_ > kSameHangWithin)
-    fault_ = std::make_shared<Fault>(config.name, Fault::Is::Death, now);
+  if (!fault_ || (hung_at_ && now - *hung_at_ > kSameHangWithin))
+    fault_ = std::make_shared<Fault>(config.name, Fault::Is::Death, now, quiet_since_);
   hung_at_ = now;
   return died();
 }
 
 std::shared_ptr<const Fault> Server::died() {
-  if (!fault_) fault_ = std::make_shared<Fault>(config.name);
+  if (!fault_)
+    fault_ = std::make_shared<Fault>(Fault{.server = config.name, .onset = outside_.now()});
   if (!is_stalled_) fault_->found = outside_.now();
   fault_->is = Fault::Is::Death;
-  is_loaded_ = false;
+  is_loaded_ = has_served_ = false;
   cache = std::make_shared<Cache>();
   silence_.reset();
   return fault_;
@@ -104,7 +105,8 @@ std::shared_ptr<const Fault> Server::died() {
 
 std::shared_ptr<const Fault> Server::left_in_silence(Time shows_by) {
   silence_shows_by_ = std::max(silence_shows_by_, shows_by);
-  if (!silence_) silence_ = std::make_shared<Fault>(config.name, Fault::Is::Silence, core::kNever);
+  if (!silence_)
+    silence_ = std::make_shared<Fault>(config.name, Fault::Is::Silence, core::kNever, quiet_since_);
   return silence_;
 }
 
@@ -113,7 +115,7 @@ std::shared_ptr<const Fault> Server::left_in_silence(Time shows_by) {
 void Server::begin_stall(Time now) {
   const bool continues_silence = silence_ && is_reachable();
   fault_ = continues_silence ? std::exchange(silence_, nullptr) : std::make_shared<Fault>();
-  *fault_ = {config.name, Fault::Is::Stall, now};
+  *fault_ = {config.name, Fault::Is::Stall, now, is_reachable() ? quiet_since_ : now};
 }
 
 /// Begins a fault, or decides it.

@@ -66,6 +66,8 @@ class Server final : public ServerEvents {
   [[nodiscard]] Time worked_at() const { return worked_at_; }
   /// Stalled or dead.
   [[nodiscard]] bool is_stalled() const { return is_stalled_; }
+  /// Since its death it has served neither a user nor the canary, so it gets no rescued request.
+  [[nodiscard]] bool is_starting() const { return judged_.starts && !has_served_; }
   /// It works, but its requests should go on elsewhere.
   [[nodiscard]] bool sheds_requests() const { return (judged_.slow || vacates) && !is_stalled_; }
   /// Its requests will not end there: it is dead, or about to be stopped.
@@ -122,6 +124,7 @@ class Server final : public ServerEvents {
   /// It has delivered tokens or a response.
   void worked(Time now) {
     quiet_since_ = worked_at_ = now;
+    has_served_ = true;
     hung_at_.reset();
     if (health_ == Health::Blocks) health_ = Health::Responds;
     if (silence_ && now >= silence_shows_by_) {
@@ -181,6 +184,7 @@ class Server final : public ServerEvents {
 
   Time quiet_since_;  // its newest work, or when it stopped being idle
   Time worked_at_;
+  bool has_served_ = false;  // a user, since its last death
   bool is_stalled_ = false;
   std::shared_ptr<Fault> fault_;  // a stall stays here until it is decided
   std::optional<Time> hung_at_;   // the newest hung(), until the process works or ends

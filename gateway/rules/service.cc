@@ -200,7 +200,9 @@ void Service::serve_queue() {
                 [&](const auto& one) { return !one->is_queued() || !seen.insert(&*one).second; });
   std::ranges::stable_sort(queue_, {}, &Exchange::place_in_queue);
   serving_queue_ = true;
-  for (const auto& exchange : std::vector(queue_)) exchange->try_to_start();
+  std::size_t behind = queue_.size();
+  for (const auto& exchange : std::vector(queue_))
+    exchange->try_to_start(--behind < Replay::kInLineMax);
   serving_queue_ = false;
   std::erase_if(queue_, [](const auto& one) { return !one->is_queued(); });
 }
@@ -224,6 +226,19 @@ Time Service::waits_until(Time since) const {
   if (config_->wait_is_fixed || wait != ServiceConfig().wait) return since + wait;
   const Duration with_margin = repair_takes_.value_or(kRepairAwaitedMax) * 3 / 2;
   return since + std::max(wait, std::min(with_margin, kRepairAwaitedMax));
+}
+
+Replay::Part Service::part_in(const std::shared_ptr<const Fault>& fault, const Attempt& attempt) {
+  if (!replay.has_judged(attempt, *fault)) {
+    std::vector<const Attempt*> replays{&attempt};
+    for (const auto& [number, exchange] : exchanges_) {
+      for (const auto& one : exchange->attempts()) {
+        if (one->earlier_lead && one->sent && one.get() != &attempt) replays.push_back(one.get());
+      }
+    }
+    replay.judge(replays, fault);
+  }
+  return replay.part_of(attempt);
 }
 
 void Service::discard(std::unique_ptr<Attempt> attempt) {

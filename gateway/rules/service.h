@@ -12,6 +12,7 @@
 #include "gateway/rules/exchange.h"
 #include "gateway/rules/meter.h"
 #include "gateway/rules/recent.h"
+#include "gateway/rules/replay.h"
 
 namespace fettle::gateway {
 
@@ -57,10 +58,13 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   [[nodiscard]] Time waits_until(Time since) const;
   /// It is destroyed when the events at hand are done, since one of them may be its own.
   void discard(std::unique_ptr<Attempt> attempt);
+  /// For an attempt that has an `earlier_lead`.
+  Replay::Part part_in(const std::shared_ptr<const Fault>& fault, const Attempt& attempt);
   void finished(Exchange& exchange, std::optional<RescueReport> rescue);
 
   Pool pool;
   Suspects suspects;
+  Replay replay;
   Meter meter;
   Recent<std::string, std::string> stored{kStoredIdsMax};     // by a response's id: its server
   Recent<std::string, Time> accepted_keys{kAcceptedKeysMax};  // by hash; see key_check.h

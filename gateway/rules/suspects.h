@@ -28,11 +28,16 @@ class Suspects {
     const Entry* entry = entries_.find(key);
     return entry != nullptr && now < entry->until ? entry->faults : Faults();
   }
+  /// See replay.h.
+  [[nodiscard]] Duration lead_of(const Key& key) const {
+    const Entry* entry = entries_.find(key);
+    return entry != nullptr ? entry->lead : Duration{0};
+  }
   /// Equal requests that ran side by side do not add up.
-  void note(const Key& key, const Faults& faults, Time now) {
+  void note(const Key& key, const Faults& faults, Duration lead, Time now) {
     const Faults known = faults_of(key, now);
-    entries_.put(key,
-                 {unrefuted_in(faults) >= unrefuted_in(known) ? faults : known, now + kRefusedFor});
+    entries_.put(key, {unrefuted_in(faults) >= unrefuted_in(known) ? faults : known, lead,
+                       now + kRefusedFor});
   }
   /// A server has served it.
   void clear(const Key& key) { entries_.erase(key); }
@@ -40,6 +45,7 @@ class Suspects {
  private:
   struct Entry {
     Faults faults;
+    Duration lead;
     Time until;
   };
   Recent<Key, Entry> entries_{kSuspectsKeptMax};

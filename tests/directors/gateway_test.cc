@@ -7,6 +7,7 @@
 #include "directors/gateway/drain_deadlines.h"
 #include "directors/gateway/gateway_director.h"
 #include "directors/gateway/repair_outlook.h"
+#include "directors/gateway/starting_nodes.h"
 #include "directors/gateway/status_reader.h"
 #include "directors/held.h"
 #include "gateway/protocol/json_lines.h"
@@ -25,6 +26,24 @@ ServiceList two_nodes() {
 
 bool same_version(const gateway::ServiceConfig& config) {
   return gateway::is_same_version(config.servers.at(0).version, config.servers.at(1).version);
+}
+
+TEST(GatewayList, ANodeStartsFromItsFailureUntilALaterCanaryGetsAResponseOrRests) {
+  using enum core::Outcome;
+  for (const core::Outcome last : {Pass, Nothing}) {
+    StartingNodes starting;
+    starting.watch(two_nodes().watch, core::Time{1});
+    const auto after = [&](core::Outcome outcome, std::int64_t at, bool canary) {
+      starting.probed({.node = "a", .outcome = outcome, .at = core::Time{at}, .canary = canary});
+      return starting.contains("a");
+    };
+    EXPECT_FALSE(after(Timeout, 2, true));
+    EXPECT_TRUE(after(Refused, 4, false));
+    EXPECT_TRUE(after(Pass, 3, true)) << "of the old process";
+    EXPECT_TRUE(after(Pass, 5, false));
+    EXPECT_TRUE(after(Timeout, 6, true));
+    EXPECT_FALSE(after(last, 7, true));
+  }
 }
 
 TEST(GatewayList, HasTheSpecsAddressesModelAndTls) {

@@ -35,6 +35,7 @@ void GatewayService::watch(const core::DirectorWatch& watch) {
   const auto probed = host_.probed.find(watch.service);
   probed_ = probed == host_.probed.end() ? GatewayHost::Probed{} : probed->second;
   outlook_.watch(watch.gateway, probed_.start_period, now);
+  starting_.watch(watch.gateway, now);
   drain_timeout_ = watch.drain_timeout;
   directors::ServiceList& list = director_.list();
   if (list.servers == watch.servers && list.watch == watch.gateway) return;
@@ -124,6 +125,9 @@ void GatewayService::describe_refusals(api::RequestsHeard& heard) const {
 }
 
 void GatewayService::probed(const core::Sample& sample) {
+  const bool was_starting = starting_.contains(sample.node);
+  starting_.probed(sample);
+  if (starting_.contains(sample.node) != was_starting) send_orders();
   if (sample.from != core::From::Turn) return;
   note_canary(sample);
   prove();
@@ -184,6 +188,7 @@ gateway::Suspicions GatewayService::suspicions() const {
   for (const auto& [node, server] : director_.list().servers) {
     if (host_.avoided.contains(node)) order.avoided.push_back(server);
     if (host_.spare.contains(node)) order.spare.push_back(server);
+    if (host_.canaries.contains(node) && starting_.contains(node)) order.starting.push_back(server);
   }
   return order;
 }

@@ -19,6 +19,7 @@
 #include "directors/gateway/drain_deadlines.h"
 #include "directors/gateway/gateway_director.h"
 #include "directors/gateway/repair_outlook.h"
+#include "directors/gateway/starting_nodes.h"
 #include "gateway/protocol/refusal_reason.h"
 #include "probes/canary/follow_up.h"
 
@@ -100,6 +101,7 @@ class GatewayService {
   core::Time sent_at_;
 
   directors::RepairOutlook outlook_;
+  directors::StartingNodes starting_;
   directors::DrainDeadlines drains_;
   core::Duration drain_timeout_{0};
 

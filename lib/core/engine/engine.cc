@@ -32,6 +32,7 @@
 #include "core/health/starts.h"
 #include "core/health/troubles.h"
 #include "core/health/verdicts.h"
+#include "core/paging/fatal_notice.h"
 #include "core/paging/follow_up.h"
 #include "core/paging/heartbeat.h"
 #include "core/paging/outbox.h"
@@ -193,6 +194,7 @@ ClientAnswer Engine::carry_out(Applying& ap, const Command& command) {
                           for (const auto& answer : c.answers) task_finished(ap, answer);
                           for (const auto& report : c.directors) {
                             take_directors(ap, report);
+                            warn_of_fatal_requests(ap, report);
                             take_replicas(ap, report);
                           }
                           for (const auto& report : c.opinions) take_opinions(ap, report);

@@ -228,6 +228,19 @@ TEST(DeathEvidence, NamesWhatTheGatewayRefusesAsFatal) {
   EXPECT_EQ(site.noted("a", "requests.failed"), Names{});
 }
 
+TEST(DeathEvidence, OneWarningNamesAFatalRequestWithoutItsClient) {
+  HungSite site;
+  site.dies("a");
+  for (const char* client : {"10.0.0.7", "10.0.0.8"}) {
+    site.deaths["a"].fatal = "POST /v1/completions from " + std::string(client) + ", 48213 bytes\n";
+    site.polls(3);
+  }
+  const auto names_it = [](const auto& one) {
+    return one.alert.text.contains("one request: POST /v1/completions, 48213 bytes.");
+  };
+  EXPECT_EQ(std::ranges::count_if(site.heard, names_it), 1);
+}
+
 /// Returns the reasons of the events `requests.saved` that the report brings.
 Names gateway_reports(ToldStory& story, const Saves& all, const Saves& at_a) {
   DirectorView view{.process = "7", .seen = Index{story.index}, .saved = all};

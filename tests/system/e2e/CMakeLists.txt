@@ -91,6 +91,10 @@ block()
       TIMEOUT 3000 ENVIRONMENT FETTLE_NEWEST=1)
     fettle_slow(e2e_turns_${name}_newest)
   endforeach()
+  fettle_node_test(e2e_long_start ${CMAKE_SOURCE_DIR}/tests/engines/agents/long_start.test.js TIMEOUT 900)
+  fettle_slow(e2e_long_start)
+  fettle_node_test(e2e_gateway_transparent_isolated gateway_transparent.test.js)
+  fettle_slow(e2e_gateway_transparent_isolated)
 endblock()
 
 # Members are killed in a playbook that waits for the node and gives its traffic back.

@@ -121,6 +121,22 @@ std::string harm_in_words(StartHarm harm) {
   return harm == StartHarm::Reboot ? "a reboot of its host" : "a neighbour's failure";
 }
 
+/// Adds how long a start takes, where one was watched and the text has room.
+NextAct with_usual_start(const State& state, const NodeState& node, NextAct act) {
+  constexpr Duration kWorthSaying = std::chrono::seconds(10);
+  const NodeStart& start = node.start;
+  // `good_took` is of the newest start, but only an upper bound.
+  const Duration usual =
+      start.good_took > Duration{0} ? std::min(start.longest, start.good_took) : start.longest;
+  const bool returns = act.what == What::Repair || act.what == What::Wait;
+  if (state.level < kGateActivity || usual < kWorthSaying || !returns ||
+      node.verdict != Verdict::Down)
+    return act;
+  const std::string more = " A start usually takes " + in_words(usual) + ".";
+  if (act.text.size() + more.size() <= kNextActMax) act.text += more;
+  return act;
+}
+
 NextAct of_run(const State& state, const Run& run) {
   const std::string number = std::to_string(run.id.value);
   const std::string playbook = "The playbook `" + run.playbook + "`";
@@ -386,7 +402,8 @@ std::string_view to_string(NextAct::What what) {
 NextAct next_act(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   const ServiceSpec* service = find_service(state.spec, node.service);
-  if (is_planned_stop(node)) return next::of_planned_stop(state, node);
+  if (is_planned_stop(node))
+    return next::with_usual_start(state, node, next::of_planned_stop(state, node));
   if (service == nullptr || !node.incident || kept_out_by_person(node)) return {};
   if (is_bad(node.verdict) && node.cause == Outcome::Asleep) return {};
   const Incident& incident = state.incidents.at(*node.incident);
@@ -395,9 +412,10 @@ NextAct next_act(const State& state, const std::string& name) {
     if (!concerns(run, name) || is_builtin(run.origin)) continue;
     const bool works = std::ranges::any_of(
         run.steps, [](const StepProgress& step) { return repairs(step.means); });
-    if (works) return next::of_run(state, run);
+    if (works) return next::with_usual_start(state, node, next::of_run(state, run));
   }
-  if (is_bad(node.verdict)) return next::of_fault(state, *service, name);
+  if (is_bad(node.verdict))
+    return next::with_usual_start(state, node, next::of_fault(state, *service, name));
   const bool returns = node.verdict == Verdict::Healthy && node.admin != Admin::InService &&
                        node.role == NodeRole::Active;
   return returns ? next::of_return(state, name) : NextAct{};

@@ -331,6 +331,19 @@ TEST(SpinningStart, ItNeedsAGoodStartOfTheSameProgramFlagsAndModel) {
   EXPECT_EQ(spin_until_restart(adopted), 14 * 60);
 }
 
+TEST(LongStart, TheAlertSaysHowLongAWatchedStartTook) {
+  Host host(slow_starters({"a"}));
+  host.crashes();
+  EXPECT_FALSE(host.next().text.contains("usually"));
+  host.start_succeeds("a", minutes(4));
+  host.waits(hours(2));
+  host.begin();
+  host.crashes();
+  host.waits(minutes(1));
+  EXPECT_TRUE(host.next().text.ends_with("A start usually takes 4 minutes.")) << host.next().text;
+  EXPECT_TRUE(host.heard.at(0).alert.text.contains("usually takes 4 minutes")) << host.heard.at(0);
+}
+
 TEST(LongStart, ADownloadOutlastsOnlyTheDefaultStartPeriodAndIsAlerted) {
   for (const int period : {15, 20}) {
     Spec spec = slow_starters({"a"});
