@@ -29,12 +29,17 @@ std::string without_boundary(std::string_view body, std::string_view content_typ
 bool Blame::is_fatal() const { return deaths_in(faults_) >= kDeathsMax; }
 
 bool Blame::is_banned() const {
-  return is_fatal() && !stream_.has_tokens() && std::ranges::count(faults_, shared_) == 0;
+  return is_fatal() && !stream_.has_tokens() && std::ranges::count(faults_, clues_.shared) == 0;
 }
 
 std::optional<Duration> Blame::lead() const {
   if (service_.pool.servers.size() != 1 || deaths_in(faults_) == 0) return std::nullopt;
-  return lead_;
+  return clues_.lead;
+}
+
+bool Blame::must_run_alone() const {
+  return lead() && clues_.shared && clues_.shared->is == Fault::Is::Death &&
+         clues_.shared->found > service_.replay.banned_at;
 }
 
 void Blame::inherit() {
@@ -43,7 +48,7 @@ void Blame::inherit() {
   if (!FETTLE_MUTANT(gateway_repeat_begins_anew))
     faults_ = service_.suspects.faults_of(key(), service_.outside().now());
   earlier_faults_ = faults_.size();
-  lead_ = service_.suspects.lead_of(key());
+  if (!faults_.empty()) clues_ = service_.suspects.clues_of(key());
 }
 
 const Suspects::Key& Blame::key() {
@@ -61,14 +66,19 @@ void Blame::count(Attempt& attempt, std::shared_ptr<const Fault> fault) {
   if (attempt.began > fault->found && !FETTLE_MUTANT(gateway_latecomer_is_blamed)) return;
   const bool is_second = attempt.earlier_lead && std::ranges::count(faults_, fault) == 0;
   const Replay::Part part = is_second ? service_.part_in(fault, attempt) : Replay::Part::Alone;
-  if (part == Replay::Part::Bystander) return;
-  if (part == Replay::Part::OneOfSeveral) shared_ = fault;
-  if (deaths_in(faults_) == 0) lead_ = fault->onset - attempt.began;
+  if (part == Replay::Part::Bystander) {
+    was_bystander_ = true;
+    return;
+  }
+  if (part == Replay::Part::OneOfSeveral) clues_.shared = fault;
+  if (deaths_in(faults_) == 0) clues_.lead = fault->onset - attempt.began;
   if (attempt.fault) std::erase(faults_, attempt.fault);
   attempt.fault = std::move(fault);
   if (std::ranges::count(faults_, attempt.fault) == 0) faults_.push_back(attempt.fault);
-  if (!stream_.has_tokens() && part == Replay::Part::Alone)
-    service_.suspects.note(key(), faults_, lead_, service_.outside().now());
+  if (stream_.has_tokens()) return;
+  Faults own = faults_;
+  std::erase(own, clues_.shared);
+  service_.suspects.note(key(), own, clues_, service_.outside().now());
 }
 
 void Blame::count_silence(Attempt& attempt) {

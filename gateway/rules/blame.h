@@ -19,6 +19,11 @@ class Blame {
   [[nodiscard]] bool is_banned() const;
   /// At a death of the service's only node (replay.h). Nothing: it ran at none.
   [[nodiscard]] std::optional<Duration> lead() const;
+  /// It repeats one of several requests that may have caused a second crash, and none is banned
+  /// yet.
+  [[nodiscard]] bool must_run_alone() const;
+  /// It has run at a second fault, which did not count.
+  [[nodiscard]] bool was_bystander() const { return was_bystander_; }
   /// Equal for equal requests. Empty: it has never been a suspect.
   [[nodiscard]] std::string body_hash() const { return key_ ? key_->second : ""; }
   /// Takes over the faults of equal requests before it.
@@ -38,9 +43,9 @@ class Blame {
   const Request& request_;
   const ClientStream& stream_;
   Faults faults_;
-  std::size_t earlier_faults_ = 0;       // the first so many are inherited
-  Duration lead_{0};                     // at its first death
-  std::shared_ptr<const Fault> shared_;  // another request is as likely to have caused it
+  std::size_t earlier_faults_ = 0;  // the first so many are inherited
+  Suspects::Clues clues_;
+  bool was_bystander_ = false;
   std::optional<Suspects::Key> key_;
 };
 

@@ -45,7 +45,7 @@ std::optional<Duration> Exchange::short_lead() const {
 }
 
 std::tuple<Duration, Need::Is, std::size_t> Exchange::place_in_queue() const {
-  const Need::Is is = race_.need_is();
+  const Need::Is is = race_.blame.must_run_alone() ? Need::Is::New : race_.need_is();
   return {-short_lead().value_or(Duration::max()), is,
           is == Need::Is::New ? 0 : request_.body.size() + stream_.kept_bytes()};
 }

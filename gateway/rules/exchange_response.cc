@@ -397,6 +397,7 @@ void Exchange::client_left() {
 void Exchange::finish(std::optional<Lost> lost, AttemptEnd open_attempts) {
   FETTLE_ASSERT(!is_done());
   while (!race_.attempts().empty()) race_.retire(*race_.attempts().back(), open_attempts);
+  if (lost == Lost::Fatal) service_.replay.banned_at = service_.outside().now();
   if (lost && !rescue_) rescue_ = RescueReport{.had_begun = stream_.has_tokens()};
   if (lost) rescue_->result = *lost;
   if (rescue_) rescue_->origin = origin_;

@@ -92,7 +92,8 @@ std::optional<Lost> Race::why_not_move() {
     return std::nullopt;
   if (!request_.is_repeatable()) return Lost::NotRepeatable;
   if (stream_.has_head() && !stream_.has_events()) return Lost::NotContinuable;
-  if (runs() >= kAttemptsMax && !FETTLE_MUTANT(gateway_attempts_unlimited)) return Lost::Attempts;
+  if (runs() >= kAttemptsMax && !FETTLE_MUTANT(gateway_attempts_unlimited))
+    return blame.was_bystander() ? Lost::TwoDeaths : Lost::Attempts;
   return stream_.why_no_rest();
 }
 
@@ -112,6 +113,9 @@ Choice Race::choose_in_queue(bool in_line) {
   Choice choice = now < starts_after_ ? Choice{.paced = true} : choose();
   if (choice.server && in_line && !service_.replay.has_turn(*choice.server, now))
     choice = {.paced = true};
+  if (choice.server && blame.must_run_alone() && Replay::has_suspect(*choice.server) &&
+      now - paced_since_.value_or(now) < Replay::kAloneWithin)
+    choice = {.paced = true};
   if (!choice.paced && !choice.server) paced_since_.reset();
   if (choice.paced && !paced_since_) paced_since_ = now;
   return choice;
@@ -119,6 +123,10 @@ Choice Race::choose_in_queue(bool in_line) {
 
 Time Race::wait(const Choice& choice) {
   waits_since_ = waits_since_.value_or(service_.outside().now());
+  if (choice.paced && blame.must_run_alone()) {
+    waits_since_ = service_.outside().now();  // so that it can still wait for the next restart
+    return *paced_since_ + Replay::kAloneWithin + kTurnWithin;
+  }
   return choice.paced ? *paced_since_ + std::max(service_.config()->wait, kTurnWithin)
                       : service_.waits_until(*waits_since_);
 }

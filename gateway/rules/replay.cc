@@ -23,6 +23,12 @@ Evidence evidence_against(const Attempt& attempt, const Fault& fault) {
 
 }  // namespace
 
+bool Replay::has_suspect(const Server& server) {
+  return server.is_doubted() || std::ranges::any_of(server.running, [](const auto& one) {
+           return one.second->earlier_lead && !one.second->has_moved();
+         });
+}
+
 bool Replay::has_turn(const Server& server, Time now) {
   if (process_.lock() != server.cache) {
     process_ = server.cache;

@@ -3,7 +3,8 @@
 //
 // A request's *lead* is the time from its start to a fault's onset. After a crash, the requests
 // without a token and with the shortest leads form a line. They go after all others, one at a time.
-// A second crash then counts only against those that have about the same lead again.
+// A second crash then counts only against those that have about the same lead again. If those are
+// several, they fail, and their clients' repeats run one at a time until one of them is banned.
 #pragma once
 
 #include <map>
@@ -24,9 +25,14 @@ class Replay {
   static constexpr Duration kLineWithin = std::chrono::seconds(25);
   static_assert(kLineWithin < kTurnWithin);
 
+  /// A repeat waits so long to run alone.
+  static constexpr Duration kAloneWithin = std::chrono::minutes(10);
+
   /// Equal requests count as one.
   enum class Part : std::uint8_t { Bystander, OneOfSeveral, Alone };
 
+  /// A replayed request runs there without a token, or may just have crashed it.
+  static bool has_suspect(const Server& server);
   /// For the head of the line, once the server could take it.
   bool has_turn(const Server& server, Time now);
   /// Its turn lasts until it has a token, ends, or has outlived its lead.
@@ -37,6 +43,8 @@ class Replay {
   /// `replays`: all attempts that have an `earlier_lead`.
   void judge(const std::vector<const Attempt*>& replays, const std::shared_ptr<const Fault>& fault);
   [[nodiscard]] Part part_of(const Attempt& attempt) const { return parts_.at(attempt.id); }
+
+  Time banned_at;  // of the newest ban
 
  private:
   std::weak_ptr<const Server::Cache> process_;  // for which the line has opened

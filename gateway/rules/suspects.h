@@ -19,6 +19,12 @@ class Suspects {
   /// The length of a request's body, and its hash.
   using Key = std::pair<std::uint64_t, std::string>;
 
+  /// At an only node; see replay.h.
+  struct Clues {
+    Duration lead{0};                     // at its first death
+    std::shared_ptr<const Fault> shared;  // a later one, for which others are as likely to blame
+  };
+
   /// If not, a new request need not be hashed.
   [[nodiscard]] bool has_length(std::uint64_t length) const {
     const Key* next = entries_.from({length, ""});
@@ -28,15 +34,14 @@ class Suspects {
     const Entry* entry = entries_.find(key);
     return entry != nullptr && now < entry->until ? entry->faults : Faults();
   }
-  /// See replay.h.
-  [[nodiscard]] Duration lead_of(const Key& key) const {
+  [[nodiscard]] Clues clues_of(const Key& key) const {
     const Entry* entry = entries_.find(key);
-    return entry != nullptr ? entry->lead : Duration{0};
+    return entry != nullptr ? entry->clues : Clues{};
   }
   /// Equal requests that ran side by side do not add up.
-  void note(const Key& key, const Faults& faults, Duration lead, Time now) {
+  void note(const Key& key, const Faults& faults, const Clues& clues, Time now) {
     const Faults known = faults_of(key, now);
-    entries_.put(key, {unrefuted_in(faults) >= unrefuted_in(known) ? faults : known, lead,
+    entries_.put(key, {unrefuted_in(faults) >= unrefuted_in(known) ? faults : known, clues,
                        now + kRefusedFor});
   }
   /// A server has served it.
@@ -45,7 +50,7 @@ class Suspects {
  private:
   struct Entry {
     Faults faults;
-    Duration lead;
+    Clues clues;
     Time until;
   };
   Recent<Key, Entry> entries_{kSuspectsKeptMax};

@@ -107,6 +107,29 @@ TEST(OnlyNode, DifferentRequestsThatAreEquallyLikelyGetAnErrorThatClientsRetry) 
   }
 }
 
+TEST(OnlyNode, TheirRepeatsRunOneAtATimeUntilOneIsBanned) {
+  Rig gateway({"a"});
+  const auto crash = [&] {
+    gateway.pass(seconds(200));
+    gateway.kill("a");
+    come_back(gateway);
+  };
+  const auto ask_all = [&] {
+    for (const char* question : {"1", "2", "3", "4"}) gateway.ask(chat(question, false));
+  };
+  ask_all();
+  crash();
+  crash();
+  ask_all();
+  gateway.pass(seconds(60));
+  ASSERT_EQ(gateway.open_at("a").size(), 1U);
+  gateway.calls.back().respond(200, "{}");
+  crash();
+  gateway.pass(seconds(1));
+  EXPECT_EQ(gateway.clients.at(5).error(), "fatal");
+  EXPECT_EQ(gateway.open_at("a").size(), 2U);
+}
+
 TEST(OnlyNode, AfterAPlainKillFewRequestsWaitInLineAndNoneIsLost) {
   Rig gateway({"a"});
   for (int i = 0; i < 50; ++i) gateway.ask(chat(std::to_string(i), false));

@@ -62,6 +62,7 @@ void Watcher::watch(core::DirectorWatch watch, Index applied) {
   requests_.watch(watch_, play_.now());
   deaths_.watch(watch_, play_.now());
   outlook_.watch(watch_.gateway, kStartPeriod, play_.now());
+  starting_.watch(watch_.gateway, play_.now());
   list_.options = watch_.options;
   list_.servers = watch_.servers;
   list_.watch = watch_.gateway;
@@ -78,6 +79,7 @@ void Watcher::watch(core::DirectorWatch watch, Index applied) {
 }
 
 void Watcher::probed(const core::Sample& sample, core::Outcome counted) {
+  starting_.probed(sample);
   if (requests_.probed(sample, counted)) poll_at(play_.now());
   if (sample.skipped) return;
   if (sample.from != core::From::Director) outages_.probed(sample, counted);
@@ -162,6 +164,9 @@ void Watcher::divert(core::DirectorLook& look) {
 void Watcher::send_suspicions() {
   gateway::Suspicions order = list_.suspicions(requests_.suspicions(), false);
   order.repair_takes = outlook_.takes(play_.now());
+  for (const auto& [node, server] : list_.servers) {
+    if (starting_.contains(node)) order.starting.push_back(server);
+  }
   gateway_.carry_out(order);
   if (!play_.tracing) return;
   std::string line = gateway::to_line(gateway::Order(order));

@@ -14,6 +14,7 @@
 #include "directors/gateway/drain_deadlines.h"
 #include "directors/gateway/repair_outlook.h"
 #include "directors/gateway/service_list.h"
+#include "directors/gateway/starting_nodes.h"
 #include "tests/sim/fleets/gateway_proxy.h"
 
 namespace fettle::sim::fleets {
@@ -52,6 +53,7 @@ class Watcher {
   Index applied_;
   directors::ServiceList list_;
   directors::RepairOutlook outlook_;
+  directors::StartingNodes starting_;
   directors::DrainDeadlines drains_;
   gateway::ServiceConfig config_;
   core::UserRequests requests_;
