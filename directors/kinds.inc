@@ -94,13 +94,13 @@ FETTLE_KIND(gateway, .name = "gateway", .doc = "Fettle's own gateway, `fettle-ga
                                 "default: true"},
                         {.name = "keep_alive", .type = OptionType::Boolean,
                          .doc = "an event stream that has waited 50s for a repair gets status 200 "
-                                "and comments; default: false", .gate = core::kGateActivity},
+                                "and comments; default: false", .gate = core::kGateLongStarts},
                         {.name = "transparent", .type = OptionType::Boolean,
                          .doc = "the gateway takes the engine's place: all paths pass, with the "
-                                "client's `Host`; default: false", .gate = core::kGateActivity},
+                                "client's `Host`; default: false", .gate = core::kGateTransparent},
                         {.name = "also_listen", .type = OptionType::Listen, .list = true,
                          .doc = "with `transparent`, more addresses where clients connect",
-                         .gate = core::kGateActivity},
+                         .gate = core::kGateTransparent},
                         {.name = "service_name", .type = OptionType::ServerName,
                          .doc = "the service's name at the gateway; default: its own"}},
             .allow = "gateway", .title = "Fettle's gateway",

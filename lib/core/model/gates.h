@@ -132,6 +132,10 @@ inline constexpr std::uint32_t kGateHealthEndsWait = 5;
 inline constexpr std::uint32_t kGateRoleChanges = 5;
 
 // Level 6: it has no release yet.
+/// The gateway can take its engine's place: `transparent` and `also_listen`.
+inline constexpr std::uint32_t kGateTransparent = 6;
+/// `keep_alive`. Alerts have the usual time of a start, and name a request that was banned.
+inline constexpr std::uint32_t kGateLongStarts = 6;
 /// A node's host reports its activity, which holds back restarts of a node that works, and ends a
 /// start that spins (model/activity.h).
 inline constexpr std::uint32_t kGateActivity = 6;

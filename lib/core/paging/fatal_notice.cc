@@ -18,7 +18,7 @@ std::string newest_without_client(const std::string& lines) {
 
 void warn_of_fatal_requests(Applying& ap, const command::ReportDirectors& report) {
   const State& state = ap.state;
-  if (state.level < kGateActivity) return;
+  if (state.level < kGateLongStarts) return;
   for (const auto& [service, view] : report.views) {
     for (const auto& [name, death] : view.deaths) {
       if (death.fatal.empty() || !state.nodes.contains(name) || is_quiet(state, name)) continue;

@@ -129,7 +129,7 @@ NextAct with_usual_start(const State& state, const NodeState& node, NextAct act)
   const Duration usual =
       start.good_took > Duration{0} ? std::min(start.longest, start.good_took) : start.longest;
   const bool returns = act.what == What::Repair || act.what == What::Wait;
-  if (state.level < kGateActivity || usual < kWorthSaying || !returns ||
+  if (state.level < kGateLongStarts || usual < kWorthSaying || !returns ||
       node.verdict != Verdict::Down)
     return act;
   const std::string more = " A start usually takes " + in_words(usual) + ".";
