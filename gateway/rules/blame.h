@@ -13,7 +13,19 @@ class Blame {
       : service_(service), request_(request), stream_(stream) {}
 
   [[nodiscard]] const Faults& faults() const { return faults_; }
+  /// It gets no further attempt.
   [[nodiscard]] bool is_fatal() const;
+  /// Nor do its repeats.
+  [[nodiscard]] bool is_banned() const;
+  /// At a death of the service's only node (replay.h). Nothing: it ran at none.
+  [[nodiscard]] std::optional<Duration> lead() const;
+  /// It repeats one of several requests that may have caused a second crash, and none is banned
+  /// yet.
+  [[nodiscard]] bool must_run_alone() const;
+  /// It has run at a second fault, which did not count.
+  [[nodiscard]] bool was_bystander() const { return was_bystander_; }
+  /// Equal for equal requests. Empty: it has never been a suspect.
+  [[nodiscard]] std::string body_hash() const { return key_ ? key_->second : ""; }
   /// Takes over the faults of equal requests before it.
   void inherit();
   /// `fault`: of the attempt's server; null if that has none.
@@ -32,6 +44,8 @@ class Blame {
   const ClientStream& stream_;
   Faults faults_;
   std::size_t earlier_faults_ = 0;  // the first so many are inherited
+  Suspects::Clues clues_;
+  bool was_bystander_ = false;
   std::optional<Suspects::Key> key_;
 };
 
