@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/text.h"
 #include "core/detect/recent_looks.h"
 #include "core/detect/signals.h"
 #include "probes/metrics_gate.h"
@@ -86,8 +87,17 @@ class EngineProbe final : public Probe {
     return look;
   }
 
+  /// Idle slots give no heartbeat, and that of SGLang may move for its own health path.
+  void note_bypass(core::Values& readings) {
+    core::EngineCounters counters = core::EngineCounters::in(readings);
+    if (counters.heartbeat && !joined(wanted_[core::kHeartbeat]).contains("sglang"))
+      heartbeat_ = counters.heartbeat;
+    counters.heartbeat = heartbeat_;
+    if (node_.shows_bypass(counters)) readings[core::kBypassed] = 1.0;
+  }
+
   /// Adds what this host's load balancer knows of the node's requests.
-  Look with_users(Look look) const {
+  Look with_users(Look look) {
     if (look.outcome != core::Outcome::Pass) return look;
     const core::NodeSituation node = node_.situation();
     const core::UsersSay& users = node.users;
@@ -97,6 +107,7 @@ class EngineProbe final : public Probe {
               .detail = std::string(kRestingPrefix) + "the node reads the depth check's prompt",
               .cause = {.obstacle = core::Obstacle::Resting}};
     }
+    note_bypass(look.readings);
     if (users.unanswered > 0) look.readings[core::kGiven] = double(users.unanswered);
     const bool multimodal = gate_    ? gate_->is_multimodal()
                             : slots_ ? slots_->has_multimodal_runner()
@@ -179,6 +190,7 @@ class EngineProbe final : public Probe {
   std::optional<MetricsGate> gate_;  // for llama.cpp
   std::string query_;                // that `page_` asks with
   std::optional<MetricsPage> page_;
+  std::optional<double> heartbeat_;  // the newest
   bool gets_media_ = true;
   std::optional<NodeSlots> slots_;
   core::Values metrics_;  // the newest beside the slots; empty: they are off

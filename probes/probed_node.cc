@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/bytes.h"
-
 namespace fettle::probes {
 
 core::NodeSituation ProbedNode::situation(const std::set<std::string>& loaded) const {
@@ -16,12 +14,21 @@ core::NodeSituation ProbedNode::situation(const std::set<std::string>& loaded) c
                            .may_sleep = record_->can_sleep && !record_->program};
   const std::optional<std::uint64_t> next = node.users.activity.next_model;
   const auto is_next = [&](const std::string& model) {
-    // At Ollama, a request may leave this tag out.
-    return stable_hash(model) == next ||
-           stable_hash(model.substr(0, model.rfind(":latest"))) == next;
+    return core::names_model(next.value_or(0), model);
   };
   node.changes_model = record_->changes_models && next && std::ranges::none_of(loaded, is_next);
   return node;
+}
+
+/// Another observer's canaries, or another host's gateway, would look like such clients.
+bool ProbedNode::shows_bypass(const core::EngineCounters& counters) const {
+  const core::UserActivity gateway = users_of(name_).activity;
+  if (!gateway.is_checked || record_->observers > 1) return false;
+  const core::Time own = policy().own_work_until();
+  const bool canary_left = record_->canary_in_doubt && !record_->canary_runs;
+  return record_->bypass.read(counters, std::max(own, gateway.used_at),
+                              canary_left || gateway.used_at > record_->bypass.read_at(),
+                              io::Loop::now());
 }
 
 }  // namespace fettle::probes

@@ -36,8 +36,12 @@ class ProbedNode {
   void doubt() const {
     if (context_.doubted) context_.doubted(name_);
   }
-  /// CannotProbe where this member has no request log.
-  core::UsersSay users() const { return users_of(name_); }
+  /// CannotProbe where this member has no request log, or clients bypass the gateway.
+  core::UsersSay users() const {
+    return record_->bypass.discount(users_of(name_), io::Loop::now());
+  }
+  /// Takes a reading of the counters. True: it shows clients who bypass the gateway.
+  bool shows_bypass(const core::EngineCounters& counters) const;
   core::UsersSay users_of(const std::string& node) const {
     return context_.users ? context_.users(node) : core::UsersSay{};
   }
@@ -46,12 +50,13 @@ class ProbedNode {
   core::NodeSituation situation() const { return situation(record_->served); }
   core::InferencePolicy& policy() const { return record_->policy; }
   bool is_suspect() const { return situation().is_suspect(); }
-  /// Of several models, the greatest is asked next: one that failed until it passes, else each in
-  /// turn. One model can hang or be broken beside others that work.
+  /// Of several models, the greatest is asked next: one that failed until it passes, or whose users
+  /// have had trouble, else each in turn. One model can hang or be broken beside others that work.
   std::pair<bool, std::int64_t> turn_of(const std::string& model) const {
     const auto known = record_->models.find(model);
     if (known == record_->models.end()) return {false, 0};
-    return {known->second.failed, -known->second.asked.ns};
+    const bool troubles = users().activity.trouble.concerns(model, known->second.asked);
+    return {known->second.failed || troubles, -known->second.asked.ns};
   }
   bool has_users() const { return situation().has_users(); }
 

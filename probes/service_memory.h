@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "core/detect/cpu_fallback.h"
+#include "core/detect/footprint/bypass_watch.h"
 #include "core/detect/footprint/inference_policy.h"
 #include "core/model/request_kind.h"
 #include "core/model/time.h"
@@ -74,6 +75,7 @@ struct NodeRecord {
   bool canary_runs = false;                   // from its first request to its end, or it is next
   bool slot_lent = false;                     // to a FollowUp, so the next canary waits
   core::InferencePolicy policy;
+  core::BypassWatch bypass;
   std::uint32_t observers = 1;  // that take turns with the canary
   bool can_sleep = false;       // it is a llama-server that has `--sleep-idle-seconds` as an option
   bool changes_models = false;  // it loads the model that a request names

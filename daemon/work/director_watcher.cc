@@ -250,6 +250,8 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
     traffic_->polled(watched.watch, *watched.director, survey, watched.is_logged());
   if (core::OutageJudge* outage = outage_judge(service); outage != nullptr) {
     static const core::DirectorLook kFailed;
+    if (watched.gateway != nullptr)
+      outage->take_models(watched.gateway->list().models, watched.gateway->list().loaded);
     outage->polled(watched.watch, survey ? *survey : kFailed, watched.is_logged(),
                    watched.requests.suspicions().stalled, began);
   }

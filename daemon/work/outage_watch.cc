@@ -5,7 +5,7 @@
 
 #include <utility>
 
-#include "core/health/history.h"
+#include "core/driver/outage_facts.h"
 #include "core/health/outage_reports.h"
 #include "io/loop/files.h"
 
@@ -16,10 +16,11 @@ void OutageWatch::keep_in(io::Loop& loop, io::Worker& files, const std::string& 
   const std::string path = data_dir + "/outages";
   saved_ =
       decode<decltype(saved_)>(io::read_file(path, kFileBytesMax).value_or("")).value_or(saved_);
-  std::erase_if(saved_,
-                [](const auto& one) { return !one.first.starts_with(core::outage_key("")); });
+  std::erase_if(saved_, [](const auto& one) {
+    return !one.first.starts_with(core::outage_key("")) && !one.first.starts_with(core::kLossesKey);
+  });
   reports_ = saved_;
-  saved_until_ = io::Loop::now() + std::chrono::minutes(1);
+  restored_at_ = io::Loop::now();
   save_ = [this, &loop, &files, path] {
     files.submit(
         loop,
@@ -33,7 +34,11 @@ void OutageWatch::keep_in(io::Loop& loop, io::Worker& files, const std::string& 
 
 void OutageWatch::probes(const std::vector<core::Watch>& watches) {
   probed_.clear();
-  for (const core::Watch& watch : watches) probed_[watch.node] = watch.service;
+  errors_.clear();
+  for (const core::Watch& watch : watches) {
+    probed_[watch.node] = watch.service;
+    errors_.try_emplace(watch.service, watch.errors);
+  }
   keep_judges();
 }
 
@@ -71,16 +76,17 @@ core::OutageJudge* OutageWatch::of(const std::string& service) {
 }
 
 bool OutageWatch::judge(core::Time now) {
-  if (now > saved_until_) saved_.clear();
+  // A warning stands until the new judge has had the time to find it again.
+  std::erase_if(saved_, [&](const auto& one) {
+    const bool warns = one.first.starts_with(core::kLossesKey);
+    return now - restored_at_ > (warns ? core::RequestLedger::kKeptFor : std::chrono::minutes(1));
+  });
   std::map<std::string, std::string> reports;
   for (auto& [service, judge] : judges_) {
     if (const auto saved = saved_.extract(core::outage_key(service)))
       judge.resume(saved.mapped(), now);
-    const std::string& outage = judge.judge(now);
-    if (outage.empty()) continue;
-    reports[core::outage_key(service)] = outage;
-    if (!judge.advice().empty()) reports[core::outage_advice_key(service)] = judge.advice();
-    reports[core::outage_age_key(service)] = std::to_string(core::to_ms(judge.age_when_found()));
+    judge.judge(now);
+    reports.merge(core::outage_facts(service, judge, errors_[service], now));
   }
   reports.insert(saved_.begin(), saved_.end());
   if (std::exchange(reports_, reports) == reports) return false;

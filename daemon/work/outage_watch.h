@@ -42,7 +42,8 @@ class OutageWatch {
   std::map<std::string, core::OutageJudge> judges_;                    // by service
   std::map<std::string, std::string> reports_;
   std::map<std::string, std::string> saved_;  // reports that wait for their service's judge
-  core::Time saved_until_;
+  core::Time restored_at_;
+  std::map<std::string, core::Texts> errors_;  // by service
   std::function<void()> save_ = [] {};
 };
 

@@ -68,7 +68,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
                    leaderless_.repair().take_views(views);
                    group_->report_directors(std::move(views));
                  }),
-      leaderless_(loop, sender_, performer_,
+      leaderless_(loop, open_alerts_, performer_,
                   {config_.self, config_.starts, config_.data_dir, config_.reserve,
                    std::bind_front(&Observer::opinions, &observer_),
                    std::bind_front(&DirectorWatcher::gateway_sights, &directors_),
@@ -159,7 +159,7 @@ GroupEvents Work::events() {
       .deliver =
           [this](const core::ReceiverSpec& receiver, std::uint32_t attempt,
                  const alerts::Delivery& delivery) {
-            sender_.send(
+            open_alerts_.send(
                 receiver, delivery,
                 [this, key = delivery.key, attempt](const alerts::Receipt& receipt) {
                   group_->alert_finished({key, "", attempt, receipt.result, receipt.reason});
@@ -209,6 +209,9 @@ Status Work::start(GroupSide& group, const api::ServerConfig& api) {
     warnings_.merge(data_disk_.problems());
     warnings_.merge(leaderless_.repair().report());
     if (outage_news || warnings_ != before) tell_lacks();
+    if (!ready_ || !open_alerts_.take_due(io::Loop::now())) return;
+    ask_for_needs(
+        [this](const auto& needs) { open_alerts_.resolve(needs.receivers, config_.self); });
   });
   telling_time_.start_repeating(kLogTimeEvery, [this] {
     group_->applied([this](Index, core::Time now) { log_time_ = now; });

@@ -144,6 +144,7 @@ class Work final : public api::Backend {
   TriggerWatcher triggers_;
   TrafficWatcher traffic_;
   DirectorWatcher directors_;
+  OpenAlertFile open_alerts_{loop_, parser_, sender_, config_.data_dir};
   Leaderless leaderless_;
   std::vector<std::string> engine_secrets_;  // their names; only on an agent with a gateway
   AtHand at_hand_;

@@ -176,6 +176,7 @@ core::EndedRequest ended_request_of(const gateway::AttemptReport& report, std::u
   request.model = report.model;
   request.looks_wrong = report.looks_wrong;
   request.tokens = report.tokens;
+  request.text = report.text;
   return request;
 }
 
@@ -184,7 +185,13 @@ core::RescuedRequest rescued_request_of(const gateway::RescueReport& report) {
           .result = rescue_of(report.result),
           .had_begun = report.had_begun,
           .pause = report.pause,
-          .origin = request_from(report.origin, 0).origin};
+          .origin = request_from(report.origin, 0).origin,
+          .speaks = report.inference,
+          .model = report.model,
+          .identity = report.identity,
+          .took = report.took,
+          .status = report.status,
+          .error = printable(report.error)};
 }
 
 }  // namespace fettle::directors

@@ -100,10 +100,21 @@ std::string Adapter::error_event(Framing framing, const Transcript& /*transcript
 }
 
 bool Adapter::is_aborted(std::string_view response) const {
+  if (api == Api::OllamaChat || api == Api::OllamaGenerate)
+    return spans::member(response, "done") == "false";
   if (!is_continuable()) return false;
   bool aborted = false;
   spans::Scanner scan(spans::member(response, "choices"));
-  scan.items([&] { aborted |= is_failure_reason(spans::member(scan.value(), "finish_reason")); });
+  scan.items([&] {
+    const std::string_view choice = scan.value();
+    const std::string_view reason = spans::member(choice, "finish_reason");
+    aborted |= is_failure_reason(reason);
+    if (reason != "null") return;
+    // This is Ollama's `done: false` at `/v1`. Some servers give a good response no reason either.
+    const std::string_view message = spans::member(choice, "message");
+    aborted |= message == R"({"role":"assistant","content":""})" ||
+               message == R"({"role":"","content":""})";
+  });
   return aborted;
 }
 

@@ -200,6 +200,11 @@ std::size_t Answer::kept_bytes() const {
          (switched_ ? switched_->seam.kept_bytes() : 0);
 }
 
+core::TextKind Answer::text_kind() const {
+  return kind_of_text(transcript_.blocks.empty() ? std::string_view()
+                                                 : transcript_.blocks.back().text);
+}
+
 bool Answer::looks_wrong() const {
   if (transcript_.counts.ended && !has_tokens_) return true;
   return !transcript_.blocks.empty() && ends_in_loop(transcript_.blocks.back().text);

@@ -17,6 +17,7 @@
 #include "gateway/formats/reported_tokens.h"
 #include "gateway/formats/request.h"
 #include "gateway/formats/rest.h"
+#include "gateway/formats/text_shape.h"
 
 namespace fettle::gateway {
 
@@ -60,6 +61,8 @@ class Answer {
   }
   /// Its text ends in a loop, or it has ended without any.
   [[nodiscard]] bool looks_wrong() const;
+  /// Of its newest block.
+  [[nodiscard]] core::TextKind text_kind() const;
   /// By the engine of the present attempt.
   [[nodiscard]] const ReportedTokens& reported() const { return reported_; }
   [[nodiscard]] bool has_switched() const { return switched_ != nullptr; }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text.h"
 #include "gateway/formats/json_spans.h"
 
 namespace fettle::gateway {
@@ -68,6 +69,19 @@ Failure failure_of(int status, std::string_view error) {
   const bool is_full =
       by_status == Failure::None && failure_by_status(code_in_error(error)) == Failure::Full;
   return is_full ? Failure::Full : Failure::Server;
+}
+
+std::string message_of_error(std::string_view error) {
+  constexpr std::size_t kMessageBytesMax = 200;
+  if (error.starts_with("data:") || error.starts_with("event:") || error.starts_with("error:"))
+    error.remove_prefix(std::min(error.find('{'), error.size()));
+  for (const std::string_view key : {"response", "error", "detail", "message"}) {
+    const std::string_view inner = spans::member(error, key);
+    if (inner.starts_with('{') || inner.starts_with('"')) error = inner;
+  }
+  std::string text = error.starts_with('"') ? spans::text_of(error) : std::string(error);
+  std::ranges::replace(text, '\n', ' ');
+  return beginning(printable(beginning(std::move(text), kMessageBytesMax)), kMessageBytesMax);
 }
 
 }  // namespace fettle::gateway

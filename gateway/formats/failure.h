@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 namespace fettle::gateway {
@@ -17,5 +18,8 @@ enum class Failure : std::uint8_t {
 /// `error`: the body of the response, or an error event of a stream, whose status is 200. Empty: it
 /// has not come yet, or there is none. The cost is linear.
 Failure failure_of(int status, std::string_view error = {});
+
+/// The message in such a body or event, printable and of at most 200 bytes.
+std::string message_of_error(std::string_view error);
 
 }  // namespace fettle::gateway

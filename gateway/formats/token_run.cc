@@ -1,6 +1,7 @@
 #include "gateway/formats/token_run.h"
 
 #include "gateway/formats/json_spans.h"
+#include "gateway/formats/text_shape.h"
 
 namespace fettle::gateway {
 namespace {
@@ -18,7 +19,7 @@ bool ends_in_run(std::string_view value) {
 }
 
 /// Follows the members under which any API has a model's text.
-bool finds_run(spans::Scanner& scan, const char* end, int depth, bool (*is_run)(std::string_view)) {
+bool finds_run(spans::Scanner& scan, const char* end, int depth, const auto& is_run) {
   constexpr std::string_view kKeys[] = {"choices",           "output",   "message",
                                         "content",           "text",     "reasoning",
                                         "reasoning_content", "thinking", "response"};
@@ -60,6 +61,16 @@ bool has_text_that_ends_in_loop(std::string_view response) {
                    [](std::string_view value) {
                      return value.size() > 2 && ends_in_loop(value.substr(1, value.size() - 2));
                    });
+}
+
+core::TextKind kind_of_text_in(std::string_view response) {
+  std::string_view longest;
+  spans::Scanner scan(response);
+  finds_run(scan, response.data() + response.size(), kTextDepthMax, [&](std::string_view value) {
+    if (value.size() > longest.size()) longest = value;
+    return false;
+  });
+  return kind_of_text(spans::text_of(longest));
 }
 
 }  // namespace fettle::gateway

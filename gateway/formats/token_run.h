@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/model/gateway/text_kind.h"
 #include "gateway/formats/event.h"
 
 namespace fettle::gateway {
@@ -66,5 +67,8 @@ bool has_text_that_ends_in_run(std::string_view response);
 bool ends_in_loop(std::string_view text);
 /// The same for a response that is no stream.
 bool has_text_that_ends_in_loop(std::string_view response);
+
+/// kind_of_text() of the longest text in a response that is no stream.
+core::TextKind kind_of_text_in(std::string_view response);
 
 }  // namespace fettle::gateway

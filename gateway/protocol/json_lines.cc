@@ -24,6 +24,9 @@ constexpr Names<kAttemptEnds> names(AttemptEnd /*of*/) {
 }
 constexpr Names<3> names(Saved /*of*/) { return {"moved", "continued", "waited"}; }
 constexpr Names<3> names(TokensDue /*of*/) { return {"never", "after_first", "from_start"}; }
+constexpr Names<5> names(core::TextKind /*of*/) {
+  return {"unknown", "words", "other_script", "signs", "jumble"};
+}
 constexpr Names<13> names(Lost /*of*/) {
   return {"server_error", "not_repeatable", "not_continuable", "unproven",  "two_deaths",
           "fatal",        "refused",        "attempts",        "no_server", "client_left",
@@ -129,10 +132,13 @@ void each(Is<AttemptReport> auto& v, auto&& f) {
   f("inference", v.inference), f("status", v.status), f("streamed", v.streamed);
   f("took_us", v.took), f("first_token_us", v.first_token), f("progress", v.progress);
   f("due", v.due), f("model", v.model), f("looks_wrong", v.looks_wrong), f("tokens", v.tokens);
+  f("text", v.text);
 }
 void each(Is<RescueReport> auto& v, auto&& f) {
   f("service", v.service), f("server", v.server), each(v.origin, f), f("result", v.result);
   f("had_begun", v.had_begun), f("pause_us", v.pause);
+  f("inference", v.inference), f("model", v.model), f("identity", v.identity);
+  f("took_us", v.took), f("status", v.status), f("error", v.error);
 }
 
 // These two are only written, and are public.
@@ -180,7 +186,7 @@ class Writer {
     } else if constexpr (std::is_convertible_v<T, std::string_view>) {
       text(v);
     } else if constexpr (std::is_enum_v<T>) {
-      text(name_of(v));
+      text(names(v).at(std::size_t(v)));
     } else {
       container(v);
     }

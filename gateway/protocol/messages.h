@@ -1,4 +1,5 @@
-// What fettled and the gateway say to each other. No message holds a user's text or a key.
+// What fettled and the gateway say to each other. No message holds a user's text or a key, unless
+// a server repeats it in RescueReport::error.
 // The gateway listens on a unix socket; a message is one line of JSON (json_lines.h). A reader
 // ignores fields that it does not know, so the two programs may be of different releases.
 #pragma once
@@ -12,6 +13,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/model/gateway/text_kind.h"
 #include "core/model/gateway/tokens_due.h"
 #include "core/model/time.h"
 #include "gateway/formats/continuation.h"
@@ -271,6 +273,7 @@ struct AttemptReport {
   std::uint64_t model = 0;
   bool looks_wrong = false;  // its text ended in a loop, or its stream had none
   std::uint64_t tokens = 0;  // of a response that is no stream, by the engine; 0: not known
+  core::TextKind text = core::TextKind::Unknown;
 };
 
 enum class Saved : std::uint8_t {
@@ -303,6 +306,13 @@ struct RescueReport {
   std::variant<Saved, Lost> result;
   bool had_begun = false;  // the client had got tokens before the first failure
   Duration pause{0};       // the longest time between tokens that a rescue cost
+  // Of a request that is lost:
+  bool inference = true;
+  std::uint64_t model = 0;     // as in RunningAttempt
+  std::uint64_t identity = 0;  // a keyed hash of its body; 0: not known
+  Duration took{0};
+  std::uint16_t status = 0;  // of the newest error of a server; 0: there was none
+  std::string error;         // its message, printable and short
 };
 
 using Report = std::variant<AttemptReport, RescueReport>;

@@ -67,6 +67,8 @@ void Attempt::inspect(const Answer& answer, EventIs event) {
   constexpr std::uint32_t kInspectsEvery = 64;
   if (++events_ % kInspectsEvery == 0 || event == EventIs::Last)
     report_.looks_wrong = answer.looks_wrong();
+  // A client may leave a jumble before its end.
+  if (events_ == kInspectsEvery || event == EventIs::Last) report_.text = answer.text_kind();
 }
 
 void Attempt::inspect(std::string_view body) {
@@ -74,6 +76,7 @@ void Attempt::inspect(std::string_view body) {
   reported.read(body);
   report_.tokens = reported.output().value_or(0);
   report_.looks_wrong = has_text_that_ends_in_loop(body);
+  report_.text = kind_of_text_in(body);
 }
 
 /// A lower bound. Requests that are sent together may arrive in any order, so they show nothing.

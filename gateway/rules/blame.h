@@ -23,10 +23,10 @@ class Blame {
   void count_silence(Attempt& attempt);
   /// The attempt's server has worked on the request. So that did not stop it, and is no suspect.
   void clear(Attempt& attempt);
-
- private:
+  /// Equal for equal requests.
   const Suspects::Key& key();
 
+ private:
   Service& service_;
   const Request& request_;
   const ClientStream& stream_;

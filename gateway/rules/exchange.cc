@@ -133,6 +133,8 @@ void Exchange::give_up(Attempt& attempt, Cause cause) {
   const auto next = cause == Cause::NoState ? race_.next_for_state(attempt) : attempt.server;
   trace_->given_up(attempt, Race::word_for(cause));
   if (server_failed) note_failure(attempt);
+  if (rescue_ && !attempt.held.empty()) rescue_->error = message_of_error(attempt.held);
+  if (rescue_ && attempt.status() >= status::kBadRequest) rescue_->status = attempt.status();
   if (cause == Cause::Error && race_.attempts().size() == 1) return pass_error(attempt);
   race_.give_up(attempt, cause);
   state_ = State::Running;

@@ -115,6 +115,7 @@ class Exchange final : public Pinned {
   void pass_error(Attempt& attempt);
   bool close_stream();
   void complete(Attempt& attempt);
+  void describe_loss(RescueReport& report);
   void finish(std::optional<Lost> lost, AttemptEnd open_attempts = AttemptEnd::Dropped);
 
   Service& service_;

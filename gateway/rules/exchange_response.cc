@@ -3,6 +3,7 @@
 #include <ranges>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "gateway/formats/adapter.h"
 #include "gateway/rules/bounds.h"
@@ -350,6 +351,7 @@ bool Exchange::close_stream() {
 void Exchange::complete(Attempt& attempt) {
   const bool failed = is_servers_error(attempt.status());
   if (failed) note_failure(attempt);
+  if (failed && rescue_) rescue_->status = attempt.status();
   race_.retire(attempt, end_by_status(attempt.status()));
   stream_.end();
   finish(failed ? std::optional(Lost::ServerError) : std::nullopt);
@@ -384,12 +386,22 @@ void Exchange::client_left() {
   finish(in_vain || is_unserved ? std::optional(why) : std::nullopt, AttemptEnd::Left);
 }
 
+void Exchange::describe_loss(RescueReport& report) {
+  report.inference = request_.route.is == Route::Is::Inference;
+  report.model = stable_hash(request_.facts.model);
+  report.took = service_.outside().now() - began_;
+  // A hash takes time, and no node has seen a request that was never sent.
+  if (request_.whole && race_.was_sent())
+    report.identity = stable_hash(origin_.path + race_.blame.key().second);
+}
+
 void Exchange::finish(std::optional<Lost> lost, AttemptEnd open_attempts) {
   FETTLE_ASSERT(!is_done());
   while (!race_.attempts().empty()) race_.retire(*race_.attempts().back(), open_attempts);
   if (lost && !rescue_) rescue_ = RescueReport{.had_begun = stream_.has_tokens()};
   if (lost) rescue_->result = *lost;
   if (rescue_) rescue_->origin = origin_;
+  if (lost) describe_loss(*rescue_);
   trace_->finish(stream_.answer(), rescue_, open_attempts == AttemptEnd::Left, origin_.bytes);
   state_ = State::Done;
   request_.kept.set(0);

@@ -12,6 +12,7 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "core/detect/agreement.h"
+#include "gateway/formats/text_shape.h"
 #include "probes/canary/output_reader.h"
 #include "probes/completion.h"
 #include "probes/engine_json.h"
@@ -42,6 +43,25 @@ bool has_loaded_model(const std::string& body) {
   return took.is_number_integer() && core::Duration(took.get<std::int64_t>()) >= kShortestLoad;
 }
 
+core::TextKind kind_of_outputs(const core::Fingerprint& result) {
+  std::string text;
+  for (const core::ModelOutput& output : result.outputs) text += output.text;
+  return gateway::kind_of_text(text);
+}
+
+/// The result is far from the node's own past, and it or users' responses have stopped looking as
+/// they did.
+bool is_nonsense(const core::AgreementReport& found, const core::Reference& reference,
+                 core::Time unlike_at) {
+  if (!found.differs || !found.result || !reference.own ||
+      core::distance_between(*reference.own, *found.result) <= core::kAnotherModel)
+    return false;
+  const core::TextKind kind = kind_of_outputs(*found.result);
+  const bool has_no_words = kind == core::TextKind::Jumble || kind == core::TextKind::Signs;
+  return (has_no_words && kind != kind_of_outputs(*reference.own)) ||
+         (unlike_at != core::Time{} && io::Loop::now() - unlike_at < std::chrono::hours(1));
+}
+
 }  // namespace
 
 ResultCheck::ResultCheck(const core::ProbeSpec& spec, CanaryClient& client, const ProbedNode& node)
@@ -50,17 +70,30 @@ ResultCheck::ResultCheck(const core::ProbeSpec& spec, CanaryClient& client, cons
       yields_(core::canary_yields(spec)),
       depth_(depth_settings(spec.options)) {}
 
+/// It has no baseline yet, or users' responses have looked unusual since its last comparison.
+bool ResultCheck::is_owed(const std::string& model, const Compared& last) const {
+  constexpr int kTriesMax = 3;
+  if (last.tries >= kTriesMax || io::Loop::now() < last.due) return false;
+  const core::ModelTrouble unlike = node_.users().activity.unlike;
+  // A server with one model may take any name for it.
+  return last.ended == core::Time{} ||
+         (choice_.loads_on_demand() ? unlike.concerns(model, last.ended) : unlike.at > last.ended);
+}
+
 bool ResultCheck::is_awaited() const {
   const core::AgreementHints hints = node_.agreement();
-  const auto differs = [](const auto& model) { return model.second.found.differs; };
+  const auto is_open = [this](const auto& model) {
+    return model.second.found.differs || is_owed(model.first, model.second);
+  };
   return hints.enabled && (hints.required || calls_in(hints) != calls_ || !depth_.fault().empty() ||
-                           std::ranges::any_of(models_, differs));
+                           std::ranges::any_of(models_, is_open));
 }
 
 void ResultCheck::run(Look passed, ModelChoice choice, std::vector<Question> routes,
                       core::InferencePolicy::Tests allowed) {
   allowed_ = allowed;
   allowed_.compares |= is_awaited();
+  for (auto& [model, last] : models_) last.tries += is_owed(model, last) ? 1 : 0;
   hints_ = node_.agreement();
   calls_ = calls_in(hints_);
   passed_ = std::move(passed);
@@ -205,6 +238,8 @@ void ResultCheck::compare() {
     }
   }
   last.erred = false;
+  last.ended = io::Loop::now();
+  last.tries = 0;
   last.done = comparison.finding != core::Comparison::Finding::Unsteady;
   last.obstacle = last.done ? "" : "they differ each time";
   if (!last.done) return end();
@@ -344,7 +379,11 @@ void ResultCheck::judge(Look& look) {
   if (look.agreement.differs) {
     const bool of_this_model = compared().found.differs || has_depth_fault();
     if (of_this_model && !hints_.only_warns && (hints_.enforced || changed_while_running())) {
-      look.outcome = Outcome::Differs;
+      // An only node that merely differs is better than none, and gets no restart.
+      const bool is_useless =
+          node_.peers().empty() && changed_while_running() &&
+          is_nonsense(compared().found, reference(), node_.users().activity.unlike.at);
+      look.outcome = is_useless ? Outcome::Nonsense : Outcome::Differs;
     }
     look.detail = shortened(look.agreement.text, kDetailBytesMax);
   } else if (!current || !compared().done || compared().load != load()) {

@@ -31,7 +31,8 @@ class ResultCheck {
   /// first. It ends the probe.
   void run(Look passed, ModelChoice choice, std::vector<Question> routes,
            core::InferencePolicy::Tests allowed);
-  /// The group has called for a check since the last run(), or a check has found a fault.
+  /// The group has called for a check since the last run(), a check has found a fault, or a model
+  /// is owed a comparison.
   bool is_awaited() const;
   bool is_running() const { return passed_.has_value(); }
   /// Takes the probe's result, however it ended, and gives the one to report.
@@ -47,6 +48,8 @@ class ResultCheck {
   /// The latest comparison of one model.
   struct Compared {
     core::Time due;
+    core::Time ended;         // with a result
+    int tries = 0;            // canaries since then that it was owed
     std::uint32_t round = 0;  // the hints' and the load that it was made under
     Load load;
     bool done = false;
@@ -59,6 +62,7 @@ class ResultCheck {
   };
   using Responded = std::function<void(int status, const std::string& body)>;
 
+  bool is_owed(const std::string& model, const Compared& last) const;
   void follow_hints();
   void note_speed();
   void post(const std::string& prompt, std::int64_t max_tokens, bool logprobs, Responded responded);

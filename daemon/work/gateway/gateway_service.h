@@ -52,6 +52,7 @@ class GatewayService {
   GatewayService(const directors::DirectorContext& context, directors::GatewayDirector& director,
                  const GatewayHost& host, std::function<void()> changed);
 
+  [[nodiscard]] const directors::ServiceList& list() const { return director_.list(); }
   void watch(const core::DirectorWatch& watch);
   /// After each poll. `responded`: it succeeded. The suspicions go out at once if they are news,
   /// and else every kRenewEvery.

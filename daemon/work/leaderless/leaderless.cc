@@ -7,7 +7,7 @@
 
 namespace fettle::daemon {
 
-Leaderless::Leaderless(io::Loop& loop, alerts::Sender& sender, Performer& performer, Host host)
+Leaderless::Leaderless(io::Loop& loop, OpenAlertFile& sender, Performer& performer, Host host)
     : sender_(sender),
       host_(std::move(host)),
       timer_(loop),

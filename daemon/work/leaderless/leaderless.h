@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "alerts/sender.h"
 #include "core/driver/own_repair.h"
+#include "daemon/work/leaderless/open_alert_file.h"
 #include "daemon/work/leaderless/own_alerts.h"
 #include "daemon/work/leaderless/repair_file.h"
 #include "daemon/work/performer.h"
@@ -34,7 +34,7 @@ class Leaderless {
   };
 
   /// Reads its file, and blocks. `sender` and `performer` outlive it.
-  Leaderless(io::Loop& loop, alerts::Sender& sender, Performer& performer, Host host);
+  Leaderless(io::Loop& loop, OpenAlertFile& sender, Performer& performer, Host host);
 
   /// Only an agent has one.
   void use(AgentFallback fallback);
@@ -55,7 +55,7 @@ class Leaderless {
   void tick();
   void send(const group::Sending& sending);
 
-  alerts::Sender& sender_;
+  OpenAlertFile& sender_;
   Host host_;
   io::Timer timer_;
   RepairFile file_;

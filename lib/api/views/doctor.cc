@@ -100,6 +100,7 @@ class Doctor {
       } else {
         reach(service);
         requests(service);
+        bypass(service);
       }
     }
     about_ = core::kOwnService;
@@ -211,6 +212,16 @@ class Doctor {
         "only its load balancer's host knows whether a change can be made: run `fettle doctor` "
         "on " +
             joined(core::director_hosts(state_, service)));
+  }
+
+  void bypass(const core::ServiceSpec& service) {
+    const std::string nodes = core::reported_fact(state_, core::bypass_key(service.name));
+    if (nodes.empty()) return;
+    add_problem(false,
+                "clients bypass the gateway, and reach " + nodes +
+                    " directly. Fettle neither sees nor saves their requests. Point them to " +
+                    core::text_option(service.traffic.options, "listen"));
+    checks_.back()["cause"] = "bypassed";
   }
 
   void requests(const core::ServiceSpec& service) {

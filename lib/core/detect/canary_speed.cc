@@ -189,7 +189,10 @@ void CanarySpeed::time_tokens(Node& node, Sample sample) {
   if (!passed || timing.times_at_load >= kSlowAt || node.spell.is_slow()) return;
   // A decline raises the load, and must not become the baseline of each new load on its way.
   // More users differ from a decline in that the node writes more tokens in all.
-  const bool writes_more = load >= kSlowAt * timing.times;
+  const double known = node.usual.known_load(step, batch_load(load.value_or(0))).value_or(0);
+  const double known_requests = ((known + 1) * (known + 1)) - 1;
+  const double slower = seconds_in(step.took) / usual_at(known_requests);
+  const bool writes_more = load >= kSlowAt * timing.times && load >= 1.5 * slower * known_requests;
   if (load > 0.0 && !writes_more) step.took = std::min(step.took, in_duration(usual_at(*load)));
   node.usual.learn(step, batch_load(load.value_or(0)));
 }

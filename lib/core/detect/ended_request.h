@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/model/gateway/text_kind.h"
 #include "core/model/gateway/tokens_due.h"
 #include "core/model/request_kind.h"
 #include "core/model/time.h"
@@ -64,6 +65,7 @@ struct EndedRequest {
   std::uint64_t model = 0;                     // as in RequestLook
   bool looks_wrong = false;  // of an attempt: its text ended in a loop, or its stream had none
   std::uint64_t tokens = 0;  // of an attempt that was no stream; 0: not known
+  TextKind text = TextKind::Unknown;
 };
 
 /// What became of a request that the gateway had to rescue.
@@ -91,6 +93,13 @@ struct RescuedRequest {
   bool had_begun = false;  // the client had got tokens before the first failure
   Duration pause{0};       // the longest time between tokens that the rescue cost
   RequestOrigin origin;
+  // Of one that is lost:
+  bool speaks = true;  // as in EndedRequest, like the next
+  std::uint64_t model = 0;
+  std::uint64_t identity = 0;  // equal for equal bodies; 0: not known
+  Duration took{0};
+  std::uint16_t status = 0;  // of the newest error of a node; 0: there was none
+  std::string error{};       // its message, which may repeat a user's text
 };
 
 /// The server had no room for it, or its client gave up before the response began.

@@ -16,6 +16,8 @@ inline constexpr const char* kMemory = "kv";
 inline constexpr const char* kAsleep = "asleep";
 /// Requests that the director on this host has there, if the node answers none of them.
 inline constexpr const char* kGiven = "given";
+/// The counters have just shown users who bypass the load balancer (footprint/bypass_watch.h).
+inline constexpr const char* kBypassed = "bypassed";
 /// Of the probe `process`: Findings::preparing.
 inline constexpr const char* kPreparing = "preparing";
 /// Of the probe `process`: the seconds that its threads waited for a core in the last second. From

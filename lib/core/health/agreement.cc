@@ -55,7 +55,8 @@ void end_warning(Applying& ap, const std::string& name, const std::string& why) 
 void update_warning(Applying& ap, const ServiceSpec& service, const std::string& name) {
   const NodeState& node = ap.state.nodes.at(name);
   const bool warned = agreement_of(ap.state, name).warned;
-  const bool has_incident = is_bad(node.verdict) && node.cause == Outcome::Differs;
+  const bool is_nonsense = ap.state.level >= kGateOutageWatch && node.cause == Outcome::Nonsense;
+  const bool has_incident = is_bad(node.verdict) && (node.cause == Outcome::Differs || is_nonsense);
   const ClassOpinion* said = reported_difference(ap.state, name);
   const bool agrees =
       node.in_turn && node.canary.how == CanaryStand::How::Passes && said == nullptr;

@@ -13,6 +13,7 @@
 #include "core/health/measurements.h"
 #include "core/health/observed.h"
 #include "core/health/outage_reports.h"
+#include "core/health/outages.h"
 #include "core/health/panic.h"
 #include "core/health/planned_stops.h"
 #include "core/health/serving.h"
@@ -425,14 +426,17 @@ void update_outage(Applying& ap, const std::string& service) {
   const std::string planned =
       none_serves && serving.down == 0 ? planned_cause(ap.state, service) : "";
   if (outage == nullptr) {
+    const bool is_overdue = ap.state.now >= planned_gap_ends(ap.state, service);
     // Nodes that were never seen to answer may still start: they alone are no outage.
-    if (none_serves && serving.gone > 0 && !may_be_sent_soon(ap.state, service) &&
-        (!reported.empty() || !is_gap_planned(ap.state, service))) {
+    const bool is_total = none_serves && serving.gone > 0 && !may_be_sent_soon(ap.state, service) &&
+                          (!reported.empty() || is_overdue || !is_gap_planned(ap.state, service));
+    if ((!is_total && reported.empty()) || is_watch_off(ap.state, service, is_total)) return;
+    if (is_total) {
       begin_outage(ap, service,
                    serving.down > 0 || !planned.empty()
                        ? responding_in_words(ap.state, serving, false) + planned
                        : share_in_words(ap.state, serving, "gets traffic", "gets no traffic"));
-    } else if (!reported.empty() && !is_outage_expected(ap.state, service)) {
+    } else {
       Incident& begun = begin_outage(ap, service, reported);
       // Its grace counts from the first failures, and a host reports those only after half of it.
       if (begun.planned) begun.since = std::max(ap.state.now - kPlannedGrace / 2, Time{1});

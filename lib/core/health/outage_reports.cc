@@ -8,7 +8,6 @@
 #include "base/check.h"
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
-#include "core/health/quiet.h"
 
 namespace fettle::core {
 namespace {
@@ -73,14 +72,6 @@ bool is_balancer_down(const State& state, const DirectorView& view) {
   return typed ? view.down : view.problem.contains(" is down: ");
 }
 
-bool is_outage_expected(const State& state, const std::string& service) {
-  return std::ranges::all_of(state.nodes, [&](const auto& entry) {
-    const auto& [name, node] = entry;
-    return node.service != service || node.role != NodeRole::Active || node.work ||
-           kept_out_by_person(node) || is_quiet(state, name);
-  });
-}
-
 std::string shown_outage(const State& state, const std::string& service) {
   const auto views = balancer_problems(state, service);
   const auto is_down = [&](const DirectorView* view) { return is_balancer_down(state, *view); };
@@ -98,12 +89,16 @@ Verdict shown_verdict(const State& state, const std::string& service) {
   return away && verdict == Verdict::Healthy ? Verdict::Unknown : verdict;
 }
 
-std::string reported_outage_advice(const State& state, const std::string& service) {
+std::string reported_fact(const State& state, const std::string& key) {
   for (const auto& [name, facts] : state.members) {
-    const auto advice = facts.lacks.find(outage_advice_key(service));
-    if (advice != facts.lacks.end() && is_live(state, name)) return advice->second;
+    const auto fact = facts.lacks.find(key);
+    if (fact != facts.lacks.end() && is_live(state, name)) return fact->second;
   }
   return "";
+}
+
+std::string reported_outage_advice(const State& state, const std::string& service) {
+  return reported_fact(state, outage_advice_key(service));
 }
 
 }  // namespace fettle::core

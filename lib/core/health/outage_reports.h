@@ -22,6 +22,17 @@ inline std::string outage_advice_key(const std::string& service) {
 /// Those sentences; empty: no member has any.
 std::string reported_outage_advice(const State& state, const std::string& service);
 
+inline constexpr const char* kLossesKey = "losses/";
+/// Followed by the name of a part of the service, if only that fails: the text of a warning.
+inline std::string losses_key(const std::string& service) { return kLossesKey + service + "/"; }
+/// Beside an outage's or a warning's key: the commonest error of users.
+inline std::string user_error_key(const std::string& key) { return "user-error/" + key; }
+/// The nodes that clients reach without the load balancer.
+inline std::string bypass_key(const std::string& service) { return "bypass/" + service; }
+
+/// What a live member reports under this key; empty: nothing.
+std::string reported_fact(const State& state, const std::string& key);
+
 /// What users suffer, as a clause; empty: no outage is reported. The host of one load balancer
 /// decides alone. Without a load balancer it takes most of the members that probe the service.
 std::string reported_outage(const State& state, const std::string& service);
@@ -31,9 +42,6 @@ Duration reported_outage_age(const State& state, const std::string& service);
 
 /// The load balancer does not run.
 bool is_balancer_down(const State& state, const DirectorView& view);
-
-/// An operator has silenced each active node, or is at work on it.
-bool is_outage_expected(const State& state, const std::string& service);
 
 /// For views: the reported outage, or that every load balancer of the service is down.
 std::string shown_outage(const State& state, const std::string& service);

@@ -18,10 +18,10 @@ Concern about_isolation(const std::string& node) {
 }  // namespace
 
 std::string to_string(Trouble trouble) {
-  static const std::array<const char*, 18> kWords{
-      "address", "blind",    "director", "drift",   "files",  "steer",
-      "lacks",   "masters",  "member",   "unsent",  "budget", "state",
-      "canary",  "diverted", "host",     "differs", "slow",   "discovery"};
+  static const std::array<const char*, 19> kWords{
+      "address", "blind",   "director", "drift",     "files", "steer",  "lacks",
+      "masters", "member",  "unsent",   "budget",    "state", "canary", "diverted",
+      "host",    "differs", "slow",     "discovery", "losses"};
   return FETTLE_WORD(kWords.at(static_cast<std::size_t>(trouble)));
 }
 

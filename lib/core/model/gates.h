@@ -135,5 +135,8 @@ inline constexpr std::uint32_t kGateRoleChanges = 5;
 /// A node's host reports its activity, which holds back restarts of a node that works, and ends a
 /// start that spins (model/activity.h).
 inline constexpr std::uint32_t kGateActivity = 6;
+/// A planned gap is bounded, partial losses are a warning, and an outage has users' error and gets
+/// updates (health/outages.h).
+inline constexpr std::uint32_t kGateOutageWatch = 6;
 
 }  // namespace fettle::core

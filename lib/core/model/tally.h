@@ -80,6 +80,7 @@ struct History {
   bool gateway_down = false;      // the cause of `down_since` is that no gateway runs
   std::vector<WallSpan> counted;  // the newest downtimes, in their order; none overlap
   std::map<std::string, GatewayTraffic> gateways;  // kGateLostHost: by host
+  std::optional<Time> gap_since;  // kGateOutageWatch: planned work has stopped its only node
 };
 
 template <typename Archive>
@@ -110,6 +111,7 @@ void fields(Archive& ar, History& v) {
   ar(v.since, v.days, v.hours, v.moments, v.asked, v.down_since, v.up_since);
   since(ar, kGateGatewayDowntime, v.gateway_down, v.counted);
   since(ar, kGateLostHost, v.gateways);
+  since(ar, kGateOutageWatch, v.gap_since);
 }
 
 }  // namespace fettle::core

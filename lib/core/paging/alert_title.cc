@@ -1,6 +1,7 @@
 #include "core/paging/alert_title.h"
 
 #include "core/health/outage_reports.h"
+#include "core/health/outages.h"
 #include "core/paging/alert_subject.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/next_act.h"
@@ -32,7 +33,7 @@ std::string title_of(const State& state, const Alert& alert) {
     const AlertSubject subject = subject_of(state, state.pages.at(*alert.page));
     const auto is_repaired = [&](const Incident* one) { return is_left_to_fettle(state, *one); };
     if (subject.nodes.empty()
-            ? is_gap_planned(state, name)
+            ? is_gap_planned(state, name) && state.now < planned_gap_ends(state, name)
             : subject.troubles.empty() && std::ranges::all_of(subject.nodes, is_repaired))
       return name + ": Fettle is repairing it";
   }

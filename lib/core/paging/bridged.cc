@@ -13,6 +13,8 @@ namespace {
 
 bool may_be_bridged(const State& state, const Incident& outage) {
   const ServiceSpec* service = find_service(state.spec, outage.service);
+  if (state.level >= kGateOutageWatch && !reported_fact(state, bypass_key(outage.service)).empty())
+    return false;
   return state.level >= kGateOneStory && service != nullptr && service->quiet_crashes &&
          service->traffic.kind == kGatewayKind && !outage.page && !outage.planned &&
          !crash_loop(outage);
@@ -60,12 +62,13 @@ void tell_if_bridged(Applying& ap, IncidentId outage) {
                                     ? crash.reason
                                     : crash.earlier_faults.back().reason;
     notice.text =
-        fit_alert({{Needed, as_sentence((name + " crashed: ").append(reason))},
-                   {Needed, over.service + " serves again after " +
-                                in_words(std::chrono::milliseconds(over.mttr_ms.value_or(0))) +
-                                ", and the gateway held the requests meanwhile."},
-                   {Cause, cause_text(state, crash)},
-                   {Needed, "More: fettle incidents " + std::to_string(crash.id.value)}})
+        fit_alert(
+            {{Needed, as_sentence((name + " crashed: ").append(reason))},
+             {Needed, over.service + " serves again after " +
+                          in_words(std::chrono::milliseconds(over.mttr_ms.value_or(0))) + "."},
+             {Needed, crash.saved.all() == 0 ? "" : "The gateway " + saved_text(crash.saved) + "."},
+             {Cause, cause_text(state, crash)},
+             {Needed, "More: fettle incidents " + std::to_string(crash.id.value)}})
             .text;
     return queue_alert(ap, std::move(notice));
   }

@@ -35,7 +35,10 @@ std::string cause_text(const State& state, const Incident& incident) {
     return is_outage(state, incident) && somebody_serves(state, incident.service)
                ? reported_outage_advice(state, incident.service)
                : "";
-  const Diagnosis found = diagnosis_for(state, incident);
+  return cause_text(diagnosis_for(state, incident));
+}
+
+std::string cause_text(const Diagnosis& found) {
   std::vector<std::string> sentences;
   if (!found.cause.empty())
     sentences = {as_sentence("Cause: " + found.cause), as_sentence("To do: " + found.advice)};

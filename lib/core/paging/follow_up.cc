@@ -7,12 +7,16 @@
 
 #include "base/check.h"
 #include "core/health/incidents.h"
+#include "core/health/outages.h"
 #include "core/health/quiet.h"
 #include "core/health/troubles.h"
+#include "core/paging/alert_subject.h"
 #include "core/paging/outbox.h"
 #include "core/paging/page_needs.h"
 #include "core/paging/page_severity.h"
 #include "core/paging/pages.h"
+#include "core/repair/menders.h"
+#include "core/repair/next/next_act.h"
 #include "core/state/time_words.h"
 #include "core/state/wording.h"
 
@@ -50,6 +54,31 @@ Time repeat_at(const State& state, const Page& page) {
   const bool any =
       std::ranges::any_of(page.second, [&](IncidentId id) { return is_repeated(state, id); });
   return any ? state.incidents.at(page.first).told_at + interval : kNever;
+}
+
+/// Null: the page has no outage that lasts and waits for somebody.
+const Incident* lasting_outage(const State& state, IncidentId page) {
+  for (const auto& [service, id] : state.outages) {
+    if (!state.pages.at(page).contains(id)) continue;
+    const Incident& outage = state.incidents.at(id);
+    if (outage.verdict == Verdict::Down && !crash_loop(outage) && waits_for_somebody(state, id))
+      return &outage;
+  }
+  return nullptr;
+}
+
+Time update_due_at(const State& state, IncidentId page) {
+  const Time at = state.incidents.at(page).update_at;
+  return at.ns == 0 ? kNever : at;
+}
+
+void update_if_overdue(Applying& ap, IncidentId page) {
+  if (update_due_at(ap.state, page) > ap.state.now) return;
+  ap.state.incidents.at(page).update_at = {};
+  if (const Incident* outage = lasting_outage(ap.state, page)) {
+    send_page(ap, page, AlertStatus::Firing,
+              "Still down after " + in_words(ap.state.now - outage->since) + ".");
+  }
 }
 
 /// Others hear of one page of a service at a time.
@@ -201,12 +230,28 @@ ClientAnswer resolve(Applying& ap, const command::Resolve& command) {
   return closes_itself(*open, incident.service + is + incident.reason);
 }
 
+/// Restarts that go on in vain are told once. Other updates come at growing intervals.
+Time announcement_expires(const State& state, IncidentId page) {
+  const Incident* outage = state.level < kGateOutageWatch ? nullptr : lasting_outage(state, page);
+  if (outage == nullptr) return {};
+  const std::vector<const Incident*> nodes = subject_of(state, {outage->id}).nodes;
+  if (nodes.empty() || mender_of(state, *nodes.front()) == Mender::Both) return {};
+  const std::string& name = nodes.front()->node;
+  const NextAct next = next_act(state, name);
+  if (next.at == kNever) return {};
+  const Duration start = usual_start(state, name);
+  Time over = next.restarts ? next.at + start : next.at;
+  if (is_being_restarted(state, name)) over = std::min(next.at, state.now + start);
+  return std::max(over, state.now + (3 * (state.now - outage->since))) + std::chrono::minutes(1);
+}
+
 void follow_up(Applying& ap) {
   if (ap.state.spec.route.receiver.empty()) return;
   std::map<std::string, std::vector<IncidentId>> waiting;  // by service
   std::set<std::string> due;
   for (const auto& page : ap.state.pages) {
     note_calls(ap.state, page);
+    update_if_overdue(ap, page.first);
     const Time again = repeat_at(ap.state, page);
     const std::string& service = service_of(ap.state, page.first);
     if (again != kNever) waiting[service].push_back(page.first);
@@ -220,7 +265,8 @@ Time follow_up_due(const State& state) {
   Time due = kNever;
   if (state.spec.route.receiver.empty()) return due;
   for (const auto& page : state.pages) {
-    due = std::min({due, repeat_at(state, page), escalate_at(state, page)});
+    due = std::min(
+        {due, repeat_at(state, page), escalate_at(state, page), update_due_at(state, page.first)});
   }
   return due;
 }

@@ -19,4 +19,8 @@ void follow_up(Applying& ap);
 /// When that is (kNever: never).
 Time follow_up_due(const State& state);
 
+/// For a message that is sent now: when the next act that it announces should have ended its
+/// outage. An update follows then. Zero: none does.
+Time announcement_expires(const State& state, IncidentId page);
+
 }  // namespace fettle::core

@@ -6,6 +6,7 @@
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
+#include "core/health/outages.h"
 #include "core/health/quiet.h"
 #include "core/health/serving.h"
 #include "core/health/verdicts.h"
@@ -91,7 +92,8 @@ Need need_of(const State& state, const Incident& incident) {
   const bool loop = crash_loop(incident);
   Need need{.worst = {incident.severity, incident.verdict, loop},
             .at = incident.since + state.spec.route.warn_after};
-  if (incident.severity == Severity::Critical) need.at = state.now;
+  if (incident.severity == Severity::Critical || is_loss_warning(state, incident))
+    need.at = state.now;
   // People know that it goes down again and again; that it stays down is news.
   if (loop && incident.told.again_and_again) need.at = incident.since + kCalm;
   const Time grace = end_of_grace(state, incident);

@@ -19,6 +19,7 @@
 #include "core/repair/menders.h"
 #include "core/repair/next/next_act.h"
 #include "core/state/in_place.h"
+#include "core/state/run_facts.h"
 #include "core/state/time_words.h"
 #include "core/state/wording.h"
 
@@ -216,13 +217,30 @@ Parts node_parts(const State& state, const AlertSubject& subject) {
   return parts;
 }
 
-/// Why users wait at nodes that work: an overload, or one request.
+/// Why users fail at nodes that work: their error, an overload, or one request.
 std::string waiting_advice(const State& state, const AlertSubject& subject) {
-  return subject.outages.empty() ? "" : cause_text(state, *subject.outages.front());
+  const std::string text =
+      subject.outages.empty() ? "" : cause_text(state, *subject.outages.front());
+  const bool is_said =
+      !subject.nodes.empty() && cause_text(state, *subject.nodes.front()).contains(text);
+  return is_said ? "" : text;
+}
+
+/// Empty: no playbook keeps the service's only node from serving.
+std::string playbook_gap_sentence(const State& state, const std::string& service) {
+  if (state.level < kGateOutageWatch || !is_gap_planned(state, service)) return "";
+  for (const Run& run : runs_at(state, find_service(state.spec, service)->nodes.front().name)) {
+    if (run.origin != Origin::File || !restarts_in_place(state, run, run.node)) continue;
+    return "The playbook `" + run.playbook + "` has taken " + run.node +
+           " out, and has not ended yet. See: fettle runs " + std::to_string(run.id.value) + ".";
+  }
+  return "";
 }
 
 /// What the operator can do about an outage, beyond the repair of its nodes.
 std::string outage_advice(const State& state, const AlertSubject& subject) {
+  std::string gap = playbook_gap_sentence(state, subject.outages.front()->service);
+  if (!gap.empty()) return gap;
   for (const auto& [name, node] : state.nodes) {
     if (node.verdict != Verdict::Healthy || !kept_out_by_person(node)) continue;
     if (!subject.is_down(node.service)) continue;

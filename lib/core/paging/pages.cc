@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "core/health/history.h"
 #include "core/health/incidents.h"
+#include "core/health/outages.h"
 #include "core/health/quiet.h"
 #include "core/health/serving.h"
 #include "core/health/standing.h"
@@ -17,6 +18,7 @@
 #include "core/health/votes.h"
 #include "core/paging/bridged.h"
 #include "core/paging/cause_text.h"
+#include "core/paging/follow_up.h"
 #include "core/paging/outbox.h"
 #include "core/paging/page_needs.h"
 #include "core/paging/page_severity.h"
@@ -349,6 +351,7 @@ void send_page(Applying& ap, IncidentId page, AlertStatus status, const std::str
   const bool firing = status == AlertStatus::Firing;
   if (firing) ++first.firing;
   if (firing) first.told_at = ap.state.now;
+  first.update_at = firing ? announcement_expires(ap.state, page) : Time{};
   if (!firing) first.resolved = first.firing;  // until it fires again, people know that it is over
   Alert alert = message_without_text(ap.state, page, status, Purpose::Tell);
   const AlertText words = page_text_of(ap.state, page, status, preface);
@@ -377,7 +380,9 @@ void tell_people(Applying& ap, const std::set<std::string>& services) {
     if (ap.service(name) == nullptr) continue;
     const Incident* outage = open_outage(ap.state, name);
     const auto was_open = outage == nullptr ? std::nullopt : std::optional(outage->id);
+    follow_planned_gap(ap.state, name);
     update_outage(ap, name);
+    update_losses(ap, name);
     if (was_open) tell_if_bridged(ap, *was_open);
     note_serving(ap, name);
   }
@@ -420,6 +425,7 @@ Time pages_due(const State& state) {
     if (time > state.now) due = std::min(due, time);
   };
   for (const auto& [service, since] : state.unsaid) at(since + state.spec.route.group_wait);
+  for (const auto& [service, history] : state.histories) at(planned_gap_ends(state, service));
   for (const auto& [service, tale] : state.tales) {
     if (tale.owed) at(tale.next);
   }

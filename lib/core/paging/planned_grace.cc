@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/health/incidents.h"
+#include "core/health/outages.h"
 #include "core/health/planned_stops.h"
 #include "core/repair/at_hand.h"
 #include "core/repair/limits.h"
@@ -42,7 +43,9 @@ Time end_of_grace(const State& state, const Incident& incident) {
   if (state.planned_stops.empty() || !incident.node.empty() || incident.page) return Time{};
   if (is_outage(state, incident)) {
     if (!incident.planned) return Time{};
-    return incident.verdict == Verdict::Down ? incident.since + kPlannedGrace : kNever;
+    return incident.verdict == Verdict::Down
+               ? std::min(incident.since + kPlannedGrace, planned_gap_ends(state, incident.service))
+               : kNever;
   }
   const auto trouble =
       std::ranges::find(state.troubles, incident.id, [](const auto& one) { return one.second; });

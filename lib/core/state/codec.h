@@ -140,6 +140,7 @@ void fields(Archive& ar, Incident& v) {
   since(ar, kGateCauses, v.diagnosis, v.told_causes);
   if (ar.level >= kGateTriggers) prose(ar, v.trace);
   since(ar, kGateGateway, v.saved);
+  since(ar, kGateOutageWatch, v.update_at);
 }
 template <typename Archive>
 void fields(Archive& ar, TaskProgress& v) {

@@ -133,6 +133,7 @@ struct Incident {
   Time told_at;       // its newest message
   Time calls_since;   // it is critical, and nobody has acknowledged it
   Time escalated_at;  // others were told too
+  Time update_at;     // kGateOutageWatch: what its newest message announced is overdue then
 };
 inline constexpr std::size_t kTimelineMax = 200;
 /// The newest incidents keep what explains them.

@@ -84,8 +84,9 @@ enum class Trouble : std::uint8_t {
   Differs,     // a node's results differ, or those of most nodes of a service do
   Slow,        // a node has always been far slower than its peers, or all nodes have become slow
   Discovery,   // a service's nodes are not found, or one has vanished after it failed
+  Losses,      // a model or a path of a service fails, or a share of its requests
 };
-constexpr Trouble enum_last(Trouble) { return Trouble::Discovery; }
+constexpr Trouble enum_last(Trouble) { return Trouble::Losses; }
 std::string to_string(Trouble trouble);
 struct Concern {
   Trouble trouble = Trouble::Member;

@@ -156,7 +156,8 @@ void Node::handle(const Link& link) {
     refuse(status::kUnavailable, "Loading model");
   } else if (fault_ == Fault::DeadEngine) {
     refuse(status::kServerError, kEngineDead);
-  } else if (fault_ == Fault::Errors && noise::chance_of(rng_) < scenario_.severity) {
+  } else if (fault_ == Fault::Errors && !scenario_.spares(*link->request) &&
+             noise::chance_of(rng_) < scenario_.severity) {
     refuse(status::kServerError, "Internal Server Error");
   } else if (scenario_.waiting_max > 0 && waiting_.size() >= scenario_.waiting_max) {
     refuse(status::kUnavailable, "The request queue is full.");

@@ -47,7 +47,9 @@ void Promises::try_ended(const Request& request, TryEnd end, const std::string& 
   Second& now = seconds_.front();
   const bool is_impatient = end == TryEnd::GaveUp && !is_stuck(play_.fates[request.id]);
   ++(end == TryEnd::Whole ? now.served : is_impatient ? now.impatient : now.failed);
+  if (end == TryEnd::Whole) clients_.served(request);
   if (end == TryEnd::Whole || end == TryEnd::GaveUp) return;
+  if (!request.fatal) clients_.failed(request);
   const std::string which = request_name(request) + " " + error;
   if (end == TryEnd::CutCleanly) {
     play_.violate("no harm: a response is cut, and ends cleanly: " + which);
@@ -116,6 +118,7 @@ void Promises::restarts(const std::string& node, const std::string& reason) {
 
 void Promises::delivered(const core::Alert& alert) {
   forecasts_.delivered(alert);
+  clients_.delivered(alert);
   if (alert.status == core::AlertStatus::Resolved) {
     critical_pages_.erase(alert.page);
     return;
@@ -166,6 +169,7 @@ void Promises::check(const core::State& state) {
     may_alert_until_ = play_.clock.now() + seconds(kRecent);
   }
   check_told(state, open);
+  clients_.check();
   forecasts_.check(state);
   check_fatal();
   seconds_.emplace_front();

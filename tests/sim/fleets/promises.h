@@ -9,6 +9,7 @@
 #include <string>
 
 #include "core/state/state.h"
+#include "tests/sim/fleets/client_record.h"
 #include "tests/sim/fleets/forecasts.h"
 #include "tests/sim/fleets/node.h"
 
@@ -28,6 +29,7 @@ class Promises {
   Promises(Play& play, const Nodes& nodes) : play_(play), nodes_(nodes) {}
 
   // From the users.
+  void got_tokens(const Request& request) { clients_.served(request); }
   void try_ended(const Request& request, TryEnd end, const std::string& error);
   /// The play is over, and the request is still open.
   void still_waits(const Request& request);
@@ -66,6 +68,7 @@ class Promises {
 
   Play& play_;
   const Nodes& nodes_;
+  ClientRecord clients_{play_};
   Forecasts forecasts_{play_, nodes_};
   std::deque<Second> seconds_{1};  // the newest first
   std::optional<Instant> outage_since_;

@@ -450,6 +450,7 @@ std::string in_words(const Compilation& plan) {
 
 Scenario::Scenario(std::uint64_t drawn_from) : seed(drawn_from) {
   Drawing(*this).draw();
+  draw_unseen_fault(*this);
   last_request_at = std::ranges::max(requests, {}, &Request::at).at;
 }
 
@@ -498,6 +499,8 @@ std::string to_string(const Scenario& scenario) {
   if (scenario.look_alike == LookAlike::Compilation)
     out << ", but " << in_words(scenario.compilation);
   if (scenario.fault == Fault::None) return out.str();
+  constexpr std::array kUnseen{"", " for rare users", " for one model", " by a playbook"};
+  out << kUnseen.at(static_cast<std::size_t>(scenario.unseen));
   if (scenario.faulty.size() > 1) out << " of all";
   out << " at " << in_seconds(scenario.fault_at) << " s, back "
       << kReturns.at(static_cast<std::size_t>(scenario.returns));

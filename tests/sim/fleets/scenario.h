@@ -106,6 +106,14 @@ enum class LookAlike : std::uint8_t {
   Compilation  // in the first node's next step from `fault_at` on
 };
 
+/// A variant of a fault that no probe shows.
+enum class Unseen : std::uint8_t {
+  No,
+  RareUsers,  // Fault::Errors spares the canary, and users are few
+  OneModel,   // it hits only the users of the second model
+  Playbook    // in Fault::Restart, a playbook keeps the only node out for 6 minutes
+};
+
 /// How a faulty node comes back. ByItself: its fault ends, or its unit has `Restart=`.
 enum class Return : std::uint8_t { ByItself, ByRestart, Never };
 
@@ -211,6 +219,7 @@ struct Scenario {
   BusySpell busy_first_node;
   Compilation compilation;
   Fault fault = Fault::None;
+  Unseen unseen = Unseen::No;
   Instant fault_at{0};
   std::vector<std::size_t> faulty;  // none for a fatal request
   Return returns = Return::ByItself;
@@ -249,6 +258,11 @@ struct Scenario {
            fault == Fault::SlowStart || fault == Fault::SharedGpu ||
            fault == Fault::SpinningStart || fault == Fault::LongDownload;
   }
+  /// Fault::Errors leaves this request alone.
+  [[nodiscard]] bool spares(const Request& request) const {
+    return unseen != Unseen::No &&
+           (!request.is_of_user() || (unseen == Unseen::OneModel && request.model == 0));
+  }
   /// The tokens of its prompt that the turn before it had too.
   [[nodiscard]] std::uint32_t repeated(const Request& request) const {
     return request.previous ? requests.at(*request.previous).prompt : 0;
@@ -258,6 +272,9 @@ struct Scenario {
     return machines.front().cost(read, written);
   }
 };
+
+/// Replaces the fault and the users of some scenarios with one node.
+void draw_unseen_fault(Scenario& scenario);
 
 std::string to_string(const Request& request);
 std::string to_string(const Scenario& scenario);

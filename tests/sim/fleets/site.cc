@@ -29,6 +29,12 @@ core::Spec spec_of(const Scenario& scenario) {
           "\"}\n"
           "receivers: [{name: oncall, kind: webhook, url: \"http://127.0.0.1/hook\"}]\n"
           "route: {receiver: oncall}\n";
+  if (scenario.unseen == Unseen::Playbook) {
+    text +=
+        "playbooks: [{name: rest, mode: enforce, trigger: {verdict: manual}, steps: ["
+        "{id: out, action: traffic.isolate}, {id: rest, action: wait.time, input: {for: 6m}}, "
+        "{id: in, action: traffic.restore}]}]\n";
+  }
   const spec::Parsed parsed = spec::parse({{"chat.yaml", text}}, spec::Strictness::Apply);
   FETTLE_ASSERT(parsed.spec);
   return *parsed.spec;
@@ -217,6 +223,9 @@ void Site::follow(const core::TaskKey& key, const std::shared_ptr<RestartTask>& 
 }
 
 void Site::restart_as_operator() {
+  if (play_.scenario.unseen == Unseen::Playbook)
+    return apply(
+        core::command::RunPlaybook{.playbook = "rest", .node = node_name(0), .by = "fleets"});
   core::command::Restart order{.by = "fleets"};
   for (const std::size_t i : play_.scenario.faulty) order.names.push_back(node_name(i));
   apply(std::move(order));

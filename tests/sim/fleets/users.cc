@@ -86,6 +86,7 @@ class Users::Try final : public gateway::ClientPort {
   void take(const wire::Tokens& tokens) {
     heard(true);
     users_.play_.fates[request_.id].got_tokens = true;
+    users_.promises_.got_tokens(request_);
     if (tokens.part == wire::Part::Call) users_.play_.fates[request_.id].got_call = true;
     const bool is_reasoning = tokens.part == wire::Part::Reasoning;
     std::uint32_t& has = is_reasoning                      ? reasoning_

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "core/driver/outage_facts.h"
 #include "core/health/history.h"
-#include "core/health/outage_reports.h"
 #include "directors/gateway/status_reader.h"
 #include "gateway/formats/method.h"
 #include "gateway/protocol/json_lines.h"
@@ -84,11 +84,9 @@ void Watcher::probed(const core::Sample& sample, core::Outcome counted) {
 }
 
 std::map<std::string, std::string> Watcher::outage_reports() {
-  const std::string& outage = outages_.judge(play_.now());
-  if (outage.empty()) return {};
-  return {{core::outage_key(watch_.service), outage},
-          {core::outage_age_key(watch_.service),
-           std::to_string(core::to_ms(outages_.age_when_found()))}};
+  outages_.take_models(list_.models, list_.loaded);
+  outages_.judge(play_.now());
+  return core::outage_facts(watch_.service, outages_, {}, play_.now());
 }
 
 void Watcher::poll_at(core::Time due) {

@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "core/health/outage_reports.h"
+#include "core/driver/outage_facts.h"
 #include "core/repair/drift.h"
 #include "directors/haproxy_log.h"
 #include "spec/parse.h"
@@ -384,9 +384,9 @@ void Fleet::judge_outage(const core::DirectorWatch& watch, const core::DirectorL
   outage_judge_.keep({nodes.begin(), nodes.end()});
   outage_judge_.polled(watch, seen, logged_, requests_.suspicions().stalled, now);
   core::MemberFacts facts = engine_.state().members.at(kAtDirector);
-  const std::string& outage = outage_judge_.judge(now);
+  outage_judge_.judge(now);
   auto lacks = observers_.front()->warnings();
-  if (!outage.empty()) lacks[core::outage_key(watch.service)] = outage;
+  lacks.merge(core::outage_facts(watch.service, outage_judge_, {}, now));
   if (std::exchange(facts.lacks, lacks) == lacks) return;
   apply(core::command::UpdateMembers{.facts = {std::move(facts)}});
 }

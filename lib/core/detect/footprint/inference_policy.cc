@@ -64,6 +64,7 @@ bool InferencePolicy::is_needed(const Canary& canary, const NodeSituation& node)
   const bool is_suspected = sent.is_needed || node.is_suspect() || node.hints.must_prove ||
                             node.hints.has_work || users.is_suspected ||
                             users.stands_for >= kStandsFor ||
+                            users.trouble.concerns(canary.model, asked.asked_at) ||
                             std::max(users.doubted_at, users.failed_at) > sent.passed_at;
   const bool is_owed = canary.is_awaited || asked.passes < kFirstCanaries ||
                        node.now < asked.proof_waits_until ||
@@ -117,8 +118,10 @@ InferencePolicy::Decision InferencePolicy::canary(const Canary& canary, Expiring
     return {Rest, "the model is new there, and may still be loading"};
   const Decision decision = this->canary(canary, node);
   // A model that hangs does not look used: its expiry stands still.
-  const bool is_wanted = node.is_suspect() || node.now < first_canaries_until_ ||
-                         node.users.activity.doubted_at > canaries_[canary.probe].at;
+  const bool is_wanted =
+      node.is_suspect() || node.now < first_canaries_until_ ||
+      node.users.activity.trouble.concerns(canary.model, this->model(canary.model).asked_at) ||
+      node.users.activity.doubted_at > canaries_[canary.probe].at;
   if (decision.is != Send || model.is_held || is_wanted) return decision;
   return {Wait, "nobody uses the loaded model now, and a canary would keep it loaded"};
 }
@@ -127,6 +130,7 @@ InferencePolicy::Tests InferencePolicy::send(const Canary& canary, bool evicts,
                                              const NodeSituation& node) {
   Sent& sent = canaries_[canary.probe];
   model(canary.model).evicts = evicts;
+  model(canary.model).asked_at = node.now;
   own_work_until_ = kNever;
   sent.at = node.now;
   sent.model = canary.model;

@@ -103,6 +103,8 @@ class InferencePolicy {
   void await_proof(const std::string& name, bool waits, Time now);
   /// A request of the proof begins or ends.
   void proving(bool runs, Time now) { own_work_until_ = runs ? kNever : now; }
+  /// Until when this member has had an inference there; kNever: one runs.
+  [[nodiscard]] Time own_work_until() const { return std::max(own_work_until_, own_prompt_until_); }
   /// The node may be reading the depth check's prompt until then.
   void reads_own_prompt(Time until) { own_prompt_until_ = until; }
   /// The node's silence is no fault, because it may be that prompt, and no user waits.
@@ -131,6 +133,7 @@ class InferencePolicy {
     bool evicts = false;
     int passes = 0;  // up to kFirstCanaries
     Time proof_waits_until;
+    Time asked_at;
   };
 
   void follow_users(const NodeSituation& node);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/detect/engine_reading.h"
 #include "core/detect/speed/slow_spell.h"
 
 namespace fettle::core {
@@ -11,9 +12,9 @@ void ResponseWatch::polled(std::uint64_t running, std::span<const RequestLook* c
   if (running > 0) activity_.used_at = at;
   // A loop may go on to the end of the context, so it counts again and again while it runs.
   constexpr Duration kLoopCountsEvery = std::chrono::seconds(10);
-  if (at - wrong_counted_at_ >= kLoopCountsEvery &&
-      std::ranges::any_of(list, &RequestLook::looks_wrong))
-    count_wrong(at);
+  const auto loop = std::ranges::find_if(list, &RequestLook::looks_wrong);
+  if (at - wrong_counted_at_ >= kLoopCountsEvery && loop != list.end())
+    count_wrong((*loop)->model, at);
 
   activity_.next_model.reset();
   if (list.empty()) return;
@@ -31,12 +32,19 @@ void ResponseWatch::ended(const EndedRequest& request, Time at) {
   activity_.used_at = at;
   if (!request.is_attempt) return;
   const bool is_full = request.ending == Ending::Refused && is_overload(request);
-  if (is_full || request.ending == Ending::Failed || request.ending == Ending::Cut)
-    activity_.failed_at = at;
-  if (request.looks_wrong) count_wrong(at);
+  const bool failed = request.ending == Ending::Failed || request.ending == Ending::Cut;
+  if (is_full || failed) activity_.failed_at = at;
+  // In a mere queue, no later request is served first.
+  const bool starved = request.ending == Ending::Left && request.bytes == 0 &&
+                       request.took >= kUnservedAfter && request.model != served_model_ &&
+                       served_began_ > at - request.took;
+  if (failed || starved) activity_.trouble = {at, request.model};
+  if (request.looks_wrong) count_wrong(request.model, at);
+  take_text(request, at);
   if (request.ending != Ending::Whole) return;
   if (!request.looks_wrong) wrong_in_a_row_ = 0;
   served_model_ = request.model;
+  served_began_ = at - request.took;
   // A response that is no stream includes the time of its prompt, which a few tokens do not
   // outweigh.
   constexpr std::uint64_t kTokensMin = 8;
@@ -61,7 +69,8 @@ void ResponseWatch::timed(const Timing& timing) {
   if (times < SlowSpell::kWarnsAt) usual_.learn(timing, 0);
   forget_old_doubts(at);
   const auto doubted = doubts_.slowdown.find(timing.of);
-  if (times < (doubted == doubts_.slowdown.end() ? SlowSpell::kWarnsAt : 2 * doubted->second)) {
+  const double step = canary_slows_ ? 1.25 : 2;
+  if (times < (doubted == doubts_.slowdown.end() ? SlowSpell::kWarnsAt : step * doubted->second)) {
     slow_ = {};
     return;
   }
@@ -70,16 +79,42 @@ void ResponseWatch::timed(const Timing& timing) {
   if (doubts_.slowdown.size() == UsualSpeed::kEntriesMax) doubts_.slowdown.clear();
   doubts_.slowdown[timing.of] = times;
   slow_ = {};
-  activity_.doubted_at = at;
+  doubt(served_model_, at);
 }
 
-void ResponseWatch::count_wrong(Time at) {
+void ResponseWatch::canary_passed(const Sample& canary) {
+  const auto token = reading_in<Duration>(canary.readings, "tpot");
+  if (!token) return;
+  constexpr Duration kTokenMin = std::chrono::milliseconds(2);
+  const Timing step{.of = {Work::CanaryTokens, timing_of(canary).of.id},
+                    .began = canary.at,
+                    .took = std::max(*token, kTokenMin)};
+  const std::optional<double> usual = usual_.expected(step, 0);
+  canary_slows_ = usual && seconds_in(step.took) >= 2 * *usual;
+  if (!canary_slows_) usual_.learn(step, 0);
+}
+
+void ResponseWatch::doubt(std::uint64_t model, Time at) {
+  activity_.doubted_at = at;
+  activity_.trouble = {at, model};
+}
+
+void ResponseWatch::take_text(const EndedRequest& request, Time at) {
+  constexpr std::size_t kModelsMax = 64;
+  if (request.text == TextKind::Unknown) return;
+  if (texts_.size() == kModelsMax && !texts_.contains(request.model)) texts_.erase(texts_.begin());
+  if (!texts_[request.model].calls_after(request.text, at)) return;
+  doubt(request.model, at);
+  activity_.unlike = activity_.trouble;
+}
+
+void ResponseWatch::count_wrong(std::uint64_t model, Time at) {
   constexpr std::uint32_t kInARowMax = 16;
   wrong_counted_at_ = at;
   forget_old_doubts(at);
   if (++wrong_in_a_row_ < std::min(2 * doubts_.wrong_in_a_row, kInARowMax)) return;
   doubts_.wrong_in_a_row = std::exchange(wrong_in_a_row_, 0);
-  activity_.doubted_at = at;
+  doubt(model, at);
 }
 
 void ResponseWatch::forget_old_doubts(Time at) {

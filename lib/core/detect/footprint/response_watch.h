@@ -1,7 +1,7 @@
 // ResponseWatch: reads users' responses at one node for the faults that a canary would find, which
 // are slow tokens and text in a loop. A healthy engine shows both at times, as in a deep context
 // or in a table. So a doubt only calls for a canary, and within kRemembersFor the next doubt needs
-// twice the evidence. Pure; it has no clock.
+// twice the evidence. Text of an unusual kind calls for a comparison too. Pure; it has no clock.
 #pragma once
 
 #include <map>
@@ -9,6 +9,7 @@
 
 #include "core/detect/director_look.h"
 #include "core/detect/ended_request.h"
+#include "core/detect/footprint/usual_text.h"
 #include "core/detect/requests/users_say.h"
 #include "core/detect/requests/usual.h"
 
@@ -26,7 +27,13 @@ class ResponseWatch {
   /// How fast the running streams have written.
   void timed(const Timing& timing);
   /// The node has a new process, so earlier doubts may have been right.
-  void restarted() { doubts_ = {}; }
+  void restarted() {
+    doubts_ = {};
+    texts_.clear();
+  }
+  /// A canary has passed. If it was slower too, the node may be on its way down, so the next doubt
+  /// needs little more.
+  void canary_passed(const Sample& canary);
 
   /// Without the fields that other parts of the judge know.
   [[nodiscard]] const UserActivity& activity() const { return activity_; }
@@ -43,7 +50,9 @@ class ResponseWatch {
     std::uint32_t wrong_in_a_row = 0;
   };
 
-  void count_wrong(Time at);
+  void count_wrong(std::uint64_t model, Time at);
+  void take_text(const EndedRequest& request, Time at);
+  void doubt(std::uint64_t model, Time at);
   void forget_old_doubts(Time at);
 
   UserActivity activity_;
@@ -53,6 +62,9 @@ class ResponseWatch {
   std::uint32_t wrong_in_a_row_ = 0;
   Time wrong_counted_at_;
   std::uint64_t served_model_ = 0;
+  Time served_began_;
+  std::map<std::uint64_t, UsualText> texts_;  // by model
+  bool canary_slows_ = false;
 };
 
 }  // namespace fettle::core

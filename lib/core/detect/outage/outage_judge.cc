@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "core/detect/engine_reading.h"
 
 namespace fettle::core {
 namespace {
@@ -20,7 +19,7 @@ bool is_more_than_comments(std::uint64_t bytes, Duration within) {
   return bytes > OutageJudge::kIdleBytesPerSecond * (seconds + 1);
 }
 
-constexpr std::uint16_t kTooManyRequests = 429;
+constexpr std::uint16_t kRequestTimeout = 408, kTooManyRequests = 429;
 
 /// As DirectorLook::unanswered counts it.
 bool is_error(const EndedRequest& request) {
@@ -40,95 +39,38 @@ bool was_given_up(const EndedRequest& request) {
 
 }  // namespace
 
-void OutageJudge::Node::lives(Time at) {
-  lived_at = at;
-  silent_since.reset();
-  given_up.clear();
-  late_canaries.clear();
-  first.reset();
-}
-
-void OutageJudge::Node::rest_unless_abandoned(Time now) {
-  if (given_up.count(now) + late_canaries.count(now) > 0) return;
-  silent_since.reset();
-  first.reset();
-}
-
-bool OutageJudge::Node::has_counters(Time now) const {
-  return read_at && now - *read_at < RecentCount::kWindow;
-}
-
-/// Counters prove a standstill only up to when they were read.
-bool OutageJudge::Node::stands_still(Time now) const {
-  const Time known = read_at && has_counters(now) ? *read_at : now;
-  return silent_since && known - *silent_since >= kStandsAfter;
-}
-
-bool OutageJudge::Node::hangs(Time now, Duration hang_after) const {
-  if (FETTLE_MUTANT(outage_silence_is_a_stall)) return true;
-  if (!blocked.empty() && !FETTLE_MUTANT(outage_blocked_health_is_silence)) return true;
-  if (now - silent_since.value_or(now) >= hang_after && !FETTLE_MUTANT(outage_no_hang_after))
-    return true;
-  return FETTLE_MUTANT(outage_gateway_is_not_asked) ? has_counters(now)
-                                                    : stalled.value_or(has_counters(now));
-}
-
-void OutageJudge::Node::listed(std::set<std::uint64_t> ids, Duration hang_after, Time now) {
-  waiting = std::ssize(ids);
-  if (!silent_since || FETTLE_MUTANT(outage_queue_behind_long_response_counts)) return;
-  if (first && !first->empty() && !hangs(now, hang_after)) given_up.clear();
-  if (first) std::erase_if(ids, [this](std::uint64_t id) { return !first->contains(id); });
-  first = std::move(ids);
-}
-
 void OutageJudge::keep(const std::set<std::string>& nodes) {
   std::erase_if(nodes_, [&](const auto& node) { return !nodes.contains(node.first); });
   for (const std::string& name : nodes) nodes_.try_emplace(name);
 }
 
-OutageJudge::Node* OutageJudge::node_at(const std::string& server) {
+NodeWork* OutageJudge::node_at(const std::string& server) {
   const auto name = names_.find(server);
   const auto node = name == names_.end() ? nodes_.end() : nodes_.find(name->second);
   return node == nodes_.end() ? nullptr : &node->second;
 }
 
 void OutageJudge::probed(const Sample& sample, Outcome counted) {
-  const auto node = nodes_.find(sample.node);
-  if (node == nodes_.end()) return;
-  if (const auto prepares = reading_in<bool>(sample.readings, kPreparing))
-    node->second.prepares = *prepares;
-  if (!sample.canary && sample.from == From::Each)
-    return take_health(node->second, sample, counted);
-  if (!sample.canary) return take_counters(node->second, sample);
-  if (counted == Outcome::CannotProbe || counted == Outcome::Nothing) return;
-  take_canary(node->second, sample.outcome, sample.at + sample.latency);
-}
-
-/// Some servers respond only between two requests, so there a long response blocks it too.
-void OutageJudge::take_health(Node& node, const Sample& sample, Outcome counted) {
-  constexpr Duration kAtOnce = std::chrono::milliseconds(500);
-  if (counted == Outcome::Timeout && node.respond_beside_work.contains(sample.probe)) {
-    node.blocked.insert(sample.probe);
+  const auto found = nodes_.find(sample.node);
+  if (found == nodes_.end()) return;
+  NodeWork& node = found->second;
+  if (!sample.canary && sample.from != From::Each) return node.take_readings(sample);
+  if (!sample.canary) {
+    node.take_health(sample, counted);
+  } else if (counted != Outcome::CannotProbe && counted != Outcome::Nothing) {
+    take_canary(node, sample.outcome, sample.at + sample.latency);
+    if (counted == Outcome::Pass) parts_.overtaken(sample.at);
   }
-  if (sample.outcome != Outcome::Timeout) node.blocked.erase(sample.probe);
-  if (counted != Outcome::Pass) return;
-  if (sample.latency >= kAtOnce) {
-    node.respond_beside_work.erase(sample.probe);
-  } else if (node.running > 0) {
-    node.respond_beside_work.insert(sample.probe);
+  // A probe that passes speaks for rare users only if a probe saw their fault.
+  if (counted == Outcome::Refused || (node.canary_fails && sample.canary)) {
+    node.is_broken = true;
+  } else if (counted == Outcome::Pass && !node.canary_fails &&
+             std::exchange(node.is_broken, false)) {
+    ledger_.end_streak();
   }
 }
 
-void OutageJudge::take_counters(Node& node, const Sample& sample) {
-  const EngineCounters now = EngineCounters::of(sample);
-  if (!now.heartbeat) return;
-  if (now.moved_since(std::exchange(node.counters, now)) &&
-      !FETTLE_MUTANT(outage_counters_are_no_life))
-    node.lives(sample.at);
-  node.read_at = sample.at;
-}
-
-void OutageJudge::take_canary(Node& node, Outcome outcome, Time at) {
+void OutageJudge::take_canary(NodeWork& node, Outcome outcome, Time at) {
   const bool passed = outcome == Outcome::Pass || outcome == Outcome::Slow ||
                       outcome == Outcome::Warned || outcome == Outcome::Differs;
   node.canary_fails =
@@ -160,20 +102,20 @@ void OutageJudge::polled(const DirectorWatch& watch, const DirectorLook& look, b
   }
   const bool same_process = std::exchange(process_, look.process) == look.process;
   const std::int64_t errors = growth_of(std::exchange(errors_, look.unanswered), look.unanswered);
-  const auto queued = static_cast<std::int64_t>(watch.gateway.planned_start ? 0 : look.waiting);
-  if (std::exchange(queued_, queued) == 0) queued_since_ = at;
+  take_queue(watch, look, at);
   if (same_process && errors > 0 && !(look.rescues && logged) &&
       !FETTLE_MUTANT(outage_unlogged_errors_are_lost)) {
     unlogged_.add(at, errors);
     if (!logged || unlogged_.count(at) >= kFailedMin) failed_at_ = at;
   }
   for (const auto& [name, server] : servers_) {
-    Node* node = node_at(server);
+    NodeWork* node = node_at(server);
     if (node == nullptr) continue;
     const auto seen = look.servers.find(server);
     if (!same_process) node->counts.reset();
     const bool shown = seen != look.servers.end();
-    node->counted = shown && look.counts_running && !seen->second.may_run;
+    node->counted =
+        shown && look.counts_running && !seen->second.may_run && at >= node->bypassed_until;
     node->running = shown ? static_cast<std::int64_t>(seen->second.running) : 0;
     node->waiting = std::min(node->waiting, node->running);
     if (!shown) continue;
@@ -190,7 +132,15 @@ void OutageJudge::polled(const DirectorWatch& watch, const DirectorLook& look, b
   if (look.requests && at - listed_ >= kListEvery) take_running(*look.requests, at);
 }
 
-void OutageJudge::take_counts(Node& node, const ServerCounts& counts, bool logged, Time at) {
+/// Requests that wait for a node count a minute after the time that is usual for that.
+void OutageJudge::take_queue(const DirectorWatch& watch, const DirectorLook& look, Time at) {
+  if (std::exchange(queued_, static_cast<std::int64_t>(look.waiting)) == 0) queued_since_ = at;
+  const std::optional<Duration> usual = watch.gateway.usual_hold();
+  if (usual && at - queued_since_ < *usual + (RecentCount::kWindow - kTimeToRepair))
+    queue_usual_until_ = at;
+}
+
+void OutageJudge::take_counts(NodeWork& node, const ServerCounts& counts, bool logged, Time at) {
   const auto before = std::exchange(node.counts, counts);
   if (logged || !before) return;
   const std::int64_t began = growth_of(before->answers, counts.answers);
@@ -208,9 +158,10 @@ void OutageJudge::take_running(const RequestsLook& requests, Time at) {
   const Duration between = at - std::exchange(listed_, at);
   const auto before = std::exchange(bytes_, {});
   starvation_.listed(requests.running, at);
-  std::map<const Node*, std::set<std::uint64_t>> waiting;
+  parts_.listed(requests.running, hang_after_, at);
+  std::map<const NodeWork*, std::set<std::uint64_t>> waiting;
   for (const RequestLook& request : requests.running) {
-    Node* node = node_at(request.server);
+    NodeWork* node = node_at(request.server);
     if (node == nullptr || !request.speaks) continue;
     if (!request.client_paced || FETTLE_MUTANT(outage_idle_connections_wait))
       waiting[node].insert(request.id);
@@ -219,8 +170,10 @@ void OutageJudge::take_running(const RequestsLook& requests, Time at) {
     const auto known = before.find(request.id);
     if (known == before.end()) continue;
     const auto more = static_cast<std::uint64_t>(growth_of(known->second, request.answered));
-    if (is_more_than_comments(more, between) && !FETTLE_MUTANT(outage_tokens_are_no_life))
-      node->lives(at);
+    if (more > 0) node->grew_at = at;
+    if (!is_more_than_comments(more, between) || FETTLE_MUTANT(outage_tokens_are_no_life)) continue;
+    node->lives(at);
+    ledger_.end_streak();
   }
   for (auto& [name, node] : nodes_) {
     node.listed(std::move(waiting[&node]), hang_after_, at);
@@ -230,49 +183,79 @@ void OutageJudge::take_running(const RequestsLook& requests, Time at) {
 }
 
 void OutageJudge::ended(const EndedRequest& request, Time at) {
-  Node* node = node_at(request.server);
+  NodeWork* node = node_at(request.server);
   if (node != nullptr && request.speaks) node->used_at = at;
   const bool error = is_error(request);
-  if (request.is_attempt && (error || request.overtaken) &&
+  const bool is_full =
+      request.status == kTooManyRequests && !FETTLE_MUTANT(outage_full_is_no_failure);
+  if (request.is_attempt && (error || is_full || request.overtaken) &&
       !FETTLE_MUTANT(outage_failed_attempt_counts))
     return;
   if (error) unlogged_.add(at, -1);
   posts_ = posts_ || request.speaks;
-  if (posts_ && !request.speaks && !FETTLE_MUTANT(outage_gets_are_service)) return;
-  if (request.ending == Ending::Whole ||
-      (request.ending == Ending::Left && request.is_attempt && request.bytes > 0))
+  // A load balancer's own 408 is for a client that sent no request.
+  const bool failed = error || is_full || (request.status == kRequestTimeout && node != nullptr);
+  if (failed || has_starved(request)) {
+    take_loss({.server = request.server,
+               .result = failed ? Rescue::Lost : Rescue::Unserved,
+               .origin = request.origin,
+               .speaks = request.speaks,
+               .model = request.model,
+               .status = request.status},
+              at);
+  }
+  if (failed) {
+    if (counts(request.speaks)) failed_.add(failed_at_ = at);
+    return;
+  }
+  const bool is_whole = request.ending == Ending::Whole;
+  const bool is_served =
+      is_whole || (request.ending == Ending::Left && request.is_attempt && request.bytes > 0);
+  if (is_served) parts_.served(request, at);
+  if (!counts(request.speaks)) return;
+  if (is_served) {
     starvation_.served(request, at);
-  if (has_starved(request)) starvation_.gave_up(at);
-  if (error || (request.status == kTooManyRequests && !FETTLE_MUTANT(outage_full_is_no_failure))) {
-    failed_.add(at);
-    failed_at_ = at;
-  } else if (request.ending == Ending::Whole) {
-    served_.add(at);
-    served_at_ = at;
-    if (node != nullptr) node->lives(at);
-  } else if (node != nullptr && was_given_up(request) &&
-             !FETTLE_MUTANT(outage_given_up_is_no_failure)) {
+    ledger_.served(at);
+    repeats_.served(request);
+  }
+  if (is_whole) served_.add(served_at_ = at);
+  if (node == nullptr) return;
+  if (is_whole) {
+    node->lives(at);
+    node->usual_wait.add(seconds_in(request.streamed ? request.first_token : request.took), at);
+  } else if (was_given_up(request) && !FETTLE_MUTANT(outage_given_up_is_no_failure)) {
     node->has_work(at - request.took);
     node->given_up.add(at);
   }
 }
 
-/// A fatal request is refused while the service is well.
+/// A fatal request is refused while the service is healthy.
 void OutageJudge::rescued(const RescuedRequest& request, Time at) {
-  if (request.result == Rescue::Unserved) starvation_.gave_up(at);
-  if (request.result == Rescue::Ended ||
-      (request.result == Rescue::Unserved && request.server.empty()))
-    return;
-  if (is_saved(request.result) ||
+  if (is_saved(request.result) || request.result == Rescue::Ended ||
       (request.result == Rescue::Refused && !FETTLE_MUTANT(outage_refused_body_counts)))
     return;
-  failed_.add(at);
-  failed_at_ = at;
+  // A repeat begins no outage, but it shows that one goes on.
+  if (repeats_.repeats(request, at) && outage_.harm.clause.empty()) return;
+  take_loss(request, at);
+  const bool only_waited = request.result == Rescue::Unserved && request.server.empty();
+  if (counts(request.speaks) && !only_waited) failed_.add(failed_at_ = at);
+}
+
+bool OutageJudge::counts(bool speaks) const {
+  return speaks || !posts_ || FETTLE_MUTANT(outage_gets_are_service);
+}
+
+void OutageJudge::take_loss(const RescuedRequest& request, Time at) {
+  parts_.lost(request, at);
+  if (!counts(request.speaks)) return;
+  ledger_.lost(at);
+  user_errors_.add({request.status, request.error}, request.identity, at);
+  if (request.result == Rescue::Unserved) starvation_.gave_up(at);
 }
 
 bool OutageJudge::needs_requests(Time now) const {
   return now - listed_ >= kListEvery && std::ranges::any_of(nodes_, [now](const auto& entry) {
-           const Node& node = entry.second;
+           const NodeWork& node = entry.second;
            return node.silent_since && now - *node.silent_since >= 2 * kListEvery;
          });
 }
@@ -305,25 +288,83 @@ OutageJudge::Tally OutageJudge::tally(Time now) const {
     all.still_for = std::min(all.still_for.value_or(silent_for), silent_for);
     const bool holds_all_up =
         node.prepares && silent_for >= RecentCount::kWindow && all.served == 0;
-    const bool hung = holds_all_up || node.hangs(now, hang_after_);
+    const bool is_hopeless = node.is_hopeless(now, hang_after_);
+    all.is_hopeless = all.is_hopeless || is_hopeless;
+    const bool hung = holds_all_up || is_hopeless || node.hangs(now, hang_after_);
     if (hung) all.still += node.waiting;
     if (hung || !node.first || node.first->empty()) all.still += node.given_up.count(now);
     if (canaries_count) all.still += node.late_canaries.count(now);
   }
-  const Duration queued_for = now - std::max(queued_since_, served_at_);
-  if (queued_ > 0 && queued_for >= kTimeToRepair && !FETTLE_MUTANT(outage_no_server_is_none)) {
-    all.still += queued_;
-    all.still_for = std::max(all.still_for.value_or(queued_for), queued_for);
-  }
+  add_queue(all, now);
   return all;
 }
 
-void OutageJudge::look_for_starvation(Time now) {
-  outage_ = starvation_.finding(now);
-  starves_ = !outage_.empty();
-  if (!starves_) return;
-  advice_ = starvation_.advice(now);
-  age_when_found_ = starvation_.age(now);
+void OutageJudge::add_queue(Tally& all, Time now) const {
+  const Duration queued_for = now - std::max({queued_since_, served_at_, queue_usual_until_});
+  if (queued_ == 0 || queued_for < kTimeToRepair || FETTLE_MUTANT(outage_no_server_is_none)) return;
+  all.still += queued_;
+  all.still_for = std::max(all.still_for.value_or(queued_for), queued_for);
+  const auto is_up = [](const auto& one) {
+    return one.second.gets_traffic || one.second.running > 0;
+  };
+  if (queued_for >= RecentCount::kWindow && std::ranges::none_of(nodes_, is_up))
+    all.is_hopeless = true;
+}
+
+OutageJudge::Outage OutageJudge::find_outage(const Tally& all, Time now) const {
+  const RequestLedger::Sum minute{.served = all.served, .lost = all.failed + all.still};
+  // A canary that passes speaks for the users only if it saw their fault.
+  const bool canary_saw = now - canary_failed_at_ < RecentCount::kWindow;
+  const Time good_at = std::max(served_at_, canary_saw ? canary_passed_at_ : Time{});
+  const bool goes_on = good_at - bad_at_ < std::chrono::seconds(1);
+  const bool one_will_do = all.is_hopeless || FETTLE_MUTANT(outage_one_request_is_enough);
+  const bool most = minute.lost > minute.served || FETTLE_MUTANT(outage_few_are_most);
+  const bool lasts =
+      ((all.still > 0 || all.old) && goes_on) || FETTLE_MUTANT(outage_repaired_failures_count);
+  if (minute.lost >= (one_will_do ? 1 : kFailedMin) && most && lasts) {
+    return {.harm = {minute.in_words() + " failed or stood still within a minute",
+                     user_errors_.commonest(now - RecentCount::kWindow)},
+            .age = std::max(all.failing_for, all.still_for.value_or(Duration{0}))};
+  }
+  if (std::string starves = starvation_.finding(now); !starves.empty())
+    return {{std::move(starves)},
+            Outage::By::Starvation,
+            starvation_.age(now),
+            starvation_.advice(now)};
+  const RequestLedger::Sum& streak = ledger_.streak();
+  if (!ledger_.lasts(streak)) return {};
+  return {{std::to_string(streak.lost) + " requests in a row failed or got nothing",
+           user_errors_.commonest(streak.first_loss)},
+          Outage::By::Streak,
+          std::min(now - streak.first_loss, RequestLedger::kKeptFor)};
+}
+
+bool OutageJudge::is_over(const Tally& all, Time now) const {
+  if (outage_.by == Outage::By::Starvation && !starvation_.is_over(now)) return false;
+  if (outage_.by == Outage::By::Streak && ledger_.lasts(ledger_.streak())) return false;
+  const std::int64_t bad = all.failed + all.still;
+  const bool users_failed = now - failed_at_ < RecentCount::kWindow;
+  const Time good_at = std::max(served_at_, users_failed ? Time{} : canary_passed_at_);
+  const bool few_fail = good_at > bad_at_ - kOverAfter && all.served > 0 && all.served >= 2 * bad;
+  const bool quiet = bad == 0 && FETTLE_MUTANT(outage_ends_without_good_news);
+  return few_fail || quiet || good_at - bad_at_ >= kOverAfter;
+}
+
+/// The lost share is no news beside a part that fails. It ends below a twentieth.
+void OutageJudge::update_warnings(Time now) {
+  constexpr std::int64_t kEndsAtOneIn = 20;
+  const bool part_failed = warnings_.size() > warnings_.count("");
+  warnings_ = parts_.judge(now);
+  if (part_failed && warnings_.empty()) ledger_ = {};
+  if (!lost_share_.clause.empty()) {
+    const RequestLedger::Sum recent = ledger_.sum(now, RequestLedger::kKeptFor / 2);
+    if (recent.lost * kEndsAtOneIn < recent.lost + recent.served) lost_share_ = {};
+  } else if (warnings_.empty() && ledger_.loses_a_tenth(now)) {
+    const RequestLedger::Sum all = ledger_.sum(now, RequestLedger::kKeptFor);
+    lost_share_ = {all.in_words() + " failed or got nothing in 6 minutes",
+                   user_errors_.commonest(all.first_loss)};
+  }
+  if (!lost_share_.clause.empty()) warnings_[""] = lost_share_;
 }
 
 const std::string& OutageJudge::judge(Time now) {
@@ -331,43 +372,31 @@ const std::string& OutageJudge::judge(Time now) {
     if (node.running == 0) node.rest_unless_abandoned(now);
   }
   const Tally all = tally(now);
-  const std::int64_t bad = all.failed + all.still;
   const bool users_failed = now - failed_at_ < RecentCount::kWindow;
   bad_at_ = all.still > 0
                 ? now
                 : std::max({bad_at_, failed_at_, users_failed ? Time{} : canary_failed_at_});
-  if (outage_.empty()) {
-    // A canary that passes speaks for the users only if it saw their fault.
-    const bool canary_saw = now - canary_failed_at_ < RecentCount::kWindow;
-    const Time good_at = std::max(served_at_, canary_saw ? canary_passed_at_ : Time{});
-    const bool goes_on = good_at - bad_at_ < std::chrono::seconds(1);
-    const bool enough = bad >= (FETTLE_MUTANT(outage_one_request_is_enough) ? 1 : kFailedMin);
-    const bool most = bad > all.served || FETTLE_MUTANT(outage_few_are_most);
-    const bool lasts =
-        ((all.still > 0 || all.old) && goes_on) || FETTLE_MUTANT(outage_repaired_failures_count);
-    if (enough && most && lasts) {
-      outage_ = std::to_string(bad) + " of " + std::to_string(bad + all.served) +
-                " requests failed or stood still within a minute";
-      age_when_found_ = std::max(all.failing_for, all.still_for.value_or(Duration{0}));
-    } else {
-      look_for_starvation(now);
-    }
-    return outage_;
-  }
-  if (starves_ && !starvation_.is_over(now)) return outage_;
-  const Time good_at = std::max(served_at_, users_failed ? Time{} : canary_passed_at_);
-  const bool few_fail = good_at > bad_at_ - kOverAfter && all.served > 0 && all.served >= 2 * bad;
-  const bool quiet = bad == 0 && FETTLE_MUTANT(outage_ends_without_good_news);
-  if (few_fail || quiet || good_at - bad_at_ >= kOverAfter) {
-    outage_.clear();
-    advice_.clear();
-    starves_ = false;
+  if (outage_.harm.clause.empty()) {
+    outage_ = find_outage(all, now);
+  } else if (is_over(all, now)) {
+    outage_ = {};
+    ledger_ = {};
+    parts_.forget_losses();
     starvation_.clear();
     failed_.clear();
     unlogged_.clear();
     for (auto& [name, node] : nodes_) node.failed_canaries.clear();
   }
-  return outage_;
+  if (outage_.harm.clause.empty()) update_warnings(now);
+  return outage_.harm.clause;
+}
+
+std::vector<std::string> OutageJudge::bypassed(Time now) const {
+  std::vector<std::string> names;
+  for (const auto& [name, node] : nodes_) {
+    if (now < node.bypassed_until) names.push_back(name);
+  }
+  return names;
 }
 
 Values OutageJudge::requests_at(const std::string& name, Time now) const {

@@ -1,17 +1,17 @@
-// OutageJudge: did most requests of one service fail or stand still within the last minute, as this
-// host sees them? It reads the load balancer, the canaries and the engines' counters itself, and no
-// verdict, so no other rule can silence it (docs/guide/alerting.md#outages). Pure; it has no clock.
+// OutageJudge: are the users of one service served, as this host sees them? It reads what happens
+// to requests, and whether nodes work. It knows no verdict, run or plan, so no other rule can
+// silence it (docs/guide/alerting.md#outages). Pure; it has no clock.
 //
-// A node stands still once it has had work and given no sign of life for kStandsAfter. These are
-// signs of life: its counters move, a response completes or grows by more than keep-alive comments,
-// a canary passes. What waits at such a node counts as failed if it is stalled, by its counters,
-// its health path or the gateway's requests, or silent for `hang_after`. Else the node may write
-// one long response, so what is given up there counts only once the requests that were there first
-// have gone too.
+//   finding                                                    read by         is
+//   most requests of a minute fail, or wait at stalled nodes   NodeWork        an outage
+//   one request waits at a node that rests, or for any node    NodeWork        an outage
+//   most requests get nothing, although the nodes work         Starvation      an outage
+//   three requests in a row are lost, over a minute or more    RequestLedger   an outage
+//   one model or path fails while others are served            ServiceParts    a warning
+//   a tenth of the requests is lost for 5 minutes              RequestLedger   a warning
 //
 // At the gateway only what users got counts: a failed attempt does not, and a request does that was
-// not saved, or that waits because no server is left. Starvation finds users who get nothing at
-// nodes that do not stand still.
+// not saved.
 #pragma once
 
 #include <algorithm>
@@ -24,8 +24,9 @@
 
 #include "core/detect/director_look.h"
 #include "core/detect/ended_request.h"
-#include "core/detect/engine_counters.h"
-#include "core/detect/outage/recent_count.h"
+#include "core/detect/outage/node_work.h"
+#include "core/detect/outage/repeated_requests.h"
+#include "core/detect/outage/service_parts.h"
 #include "core/detect/outage/starvation.h"
 #include "core/model/sample.h"
 
@@ -33,8 +34,7 @@ namespace fettle::core {
 
 class OutageJudge {
  public:
-  static constexpr std::int64_t kFailedMin = 3;
-  static constexpr Duration kStandsAfter = std::chrono::seconds(45);
+  static constexpr std::int64_t kFailedMin = RequestLedger::kLostMin;
   /// Failures are no outage if Fettle has ended them within this time.
   static constexpr Duration kTimeToRepair = std::chrono::seconds(30);
   /// An outage is over once requests have been served for so long since the last failure.
@@ -54,6 +54,10 @@ class OutageJudge {
   /// `stalled`: Suspicions::stalled.
   void polled(const DirectorWatch& watch, const DirectorLook& look, bool logged,
               const std::vector<std::string>& stalled, Time at);
+  void take_models(const ServiceParts::ModelsByServer& listed,
+                   const ServiceParts::ModelsByServer& loaded) {
+    parts_.take_models(listed, loaded);
+  }
   /// A line of the request log.
   void ended(const EndedRequest& request, Time at);
   /// The gateway told what became of a request.
@@ -66,74 +70,54 @@ class OutageJudge {
   const std::string& judge(Time now);
   /// An outage from before this member's restart lasts until a request shows that it is over.
   void resume(std::string outage, Time now) {
-    outage_ = std::move(outage);
+    outage_ = {.harm = {std::move(outage)}};
     bad_at_ = failed_at_ = now;
   }
   /// `requests.running` and `requests.idle` of the node; none without a load balancer that counts.
   [[nodiscard]] Values requests_at(const std::string& name, Time now) const;
   /// Starvation::advice() as of the outage's beginning.
-  [[nodiscard]] const std::string& advice() const { return advice_; }
+  [[nodiscard]] const std::string& advice() const { return outage_.advice; }
   /// How long the present outage had lasted when judge() found it.
-  [[nodiscard]] Duration age_when_found() const { return age_when_found_; }
+  [[nodiscard]] Duration age_when_found() const { return outage_.age; }
+  [[nodiscard]] const UserHarm& outage() const { return outage_.harm; }
+  /// As of judge(), by part. A share of all requests has the empty name.
+  [[nodiscard]] const std::map<std::string, UserHarm>& warnings() const { return warnings_; }
+  /// The nodes that users have lately reached without the load balancer.
+  [[nodiscard]] std::vector<std::string> bypassed(Time now) const;
 
  private:
-  struct Node {
-    // At the load balancer.
-    bool gets_traffic = true;
-    bool counted = false;  // `running` has all its requests
-    std::int64_t running = 0;
-    std::int64_t waiting = 0;     // of these, for the engine and not for their client
-    std::optional<bool> stalled;  // at the gateway
-    bool prepares = false;        // by its host: it compiles or loads, and so writes no response
-    std::optional<ServerCounts> counts;
-    Time used_at;         // by a user, or else first polled
-    RecentCount headers;  // responses that began well, where no log says how they ended
-    // The engine's counters.
-    std::optional<Time> read_at;
-    EngineCounters counters;
-    // The health path and the port, by probe.
-    std::set<std::string> respond_beside_work;
-    std::set<std::string> blocked;  // of those
-    // The canary.
-    bool canary_has_passed = false;
-    bool canary_fails = false;
-    RecentCount failed_canaries;
-    // Since its last sign of life.
-    Time lived_at;
-    std::optional<Time> silent_since;  // with work
-    RecentCount given_up;
-    RecentCount late_canaries;
-    std::optional<std::set<std::uint64_t>> first;  // those of its first list that still run
-
-    void has_work(Time at) { silent_since = silent_since.value_or(std::max(at, lived_at)); }
-    void lives(Time at);
-    /// No request waits there. It has no work, unless some were given up lately.
-    void rest_unless_abandoned(Time now);
-    [[nodiscard]] bool has_counters(Time now) const;
-    [[nodiscard]] bool stands_still(Time now) const;
-    [[nodiscard]] bool hangs(Time now, Duration hang_after) const;
-    /// `ids`: of all its requests that wait for the engine.
-    void listed(std::set<std::uint64_t> ids, Duration hang_after, Time now);
+  struct Outage {
+    enum class By : std::uint8_t { Majority, Starvation, Streak };
+    UserHarm harm;
+    By by = By::Majority;
+    Duration age{0};
+    std::string advice{};
   };
   struct Tally {
     std::int64_t served = 0;
     std::int64_t failed = 0;
     std::int64_t still = 0;
-    bool old = false;  // failures began kTimeToRepair ago or more
+    bool old = false;          // failures began kTimeToRepair ago or more
+    bool is_hopeless = false;  // one of `still` is enough
     Duration failing_for{0};
     std::optional<Duration> still_for;  // of the node that was the last to stand still
   };
 
-  static void take_counters(Node& node, const Sample& sample);
-  static void take_health(Node& node, const Sample& sample, Outcome counted);
-  void take_canary(Node& node, Outcome outcome, Time at);
-  void take_counts(Node& node, const ServerCounts& counts, bool logged, Time at);
+  void take_canary(NodeWork& node, Outcome outcome, Time at);
+  void take_counts(NodeWork& node, const ServerCounts& counts, bool logged, Time at);
   void take_running(const RequestsLook& requests, Time at);
-  Node* node_at(const std::string& server);
-  void look_for_starvation(Time now);
+  NodeWork* node_at(const std::string& server);
+  void take_queue(const DirectorWatch& watch, const DirectorLook& look, Time at);
+  /// For the whole service, and not only for its path.
+  [[nodiscard]] bool counts(bool speaks) const;
+  void take_loss(const RescuedRequest& request, Time at);
+  void add_queue(Tally& all, Time now) const;
+  [[nodiscard]] Outage find_outage(const Tally& all, Time now) const;
+  [[nodiscard]] bool is_over(const Tally& all, Time now) const;
+  void update_warnings(Time now);
   [[nodiscard]] Tally tally(Time now) const;
 
-  std::map<std::string, Node> nodes_;
+  std::map<std::string, NodeWork> nodes_;
   std::map<std::string, std::string> servers_;  // by node
   std::map<std::string, std::string> names_;    // by server
   Duration hang_after_ = kHangAfter;
@@ -151,11 +135,15 @@ class OutageJudge {
   Time bad_at_;              // when anything last failed or stood still
   std::int64_t queued_ = 0;  // requests that wait for a server at the gateway
   Time queued_since_;
+  Time queue_usual_until_;
   Starvation starvation_;
-  bool starves_ = false;  // the outage is its finding
-  std::string advice_;
-  std::string outage_;
-  Duration age_when_found_{0};
+  RequestLedger ledger_;
+  RepeatedRequests repeats_;
+  UserErrors user_errors_;
+  ServiceParts parts_;
+  Outage outage_;
+  UserHarm lost_share_;
+  std::map<std::string, UserHarm> warnings_;
 };
 
 }  // namespace fettle::core

@@ -190,6 +190,7 @@ bool JudgedNode::probed(const Sample& sample, Outcome counted, const BalancerSet
   if (counted == Outcome::Pass && port_closed_.erase(sample.probe) > 0) begin_life(at);
   if (!sample.canary) return newly_fails;
   canaries_.take(sample, counted);
+  if (sample.outcome == Outcome::Pass) responses_.canary_passed(sample);
   if (sample.outcome == Outcome::Pass || counted == Outcome::Crawls) time_canary(sample, setting);
   const bool fails = canaries_.worst(at)->says > CanaryRecord::Says::Passes;
   return fails || breaker_.is_open() || newly_fails;

@@ -4,11 +4,28 @@
 #include <optional>
 #include <string>
 
+#include "base/bytes.h"
 #include "core/model/evidence/measurement.h"
 #include "core/model/time.h"
 #include "core/model/words.h"
 
 namespace fettle::core {
+
+/// Whether a request whose `model` has this hash asks for that model.
+inline bool names_model(std::uint64_t hash, const std::string& model) {
+  // At Ollama, a request may leave this tag out.
+  return stable_hash(model) == hash || stable_hash(model.substr(0, model.rfind(":latest"))) == hash;
+}
+
+/// When users last had a kind of trouble, and a hash of the model that they asked for.
+struct ModelTrouble {
+  Time at;
+  std::uint64_t model = 0;
+
+  [[nodiscard]] bool concerns(const std::string& name, Time after) const {
+    return at > after && names_model(model, name);
+  }
+};
 
 /// What users do at a node, for InferencePolicy. A time of zero means never.
 struct UserActivity {
@@ -23,6 +40,8 @@ struct UserActivity {
   std::optional<std::uint64_t> next_model;
   Time served_at;                // a response last grew or completed
   Duration longest_response{0};  // of those that completed
+  ModelTrouble trouble{};        // any that a canary can check
+  ModelTrouble unlike{};         // responses looked unlike the earlier ones
 };
 
 /// How a node serves its users, by their requests: as the result of a probe.

@@ -79,7 +79,7 @@ void UsualSpeed::learn(const Timing& timing, double load) {
       follows ? mean : std::min(mean, entry.best * std::exp2(age / seconds_in(kMayDoubleIn)));
 }
 
-std::optional<double> UsualSpeed::expected(const Timing& timing, double load) const {
+const UsualSpeed::Entry* UsualSpeed::nearest(const Timing& timing, double load) const {
   // The highest load up to this one, or else the lowest.
   const auto nearest_with = [&](double timings) {
     const Entry* found = nullptr;
@@ -89,13 +89,22 @@ std::optional<double> UsualSpeed::expected(const Timing& timing, double load) co
     }
     return found;
   };
-  const Entry* nearest = nearest_with(needed_);
+  const Entry* known = nearest_with(needed_);
   // Canaries are rare, and all that a diverted node gets. But each is the same work.
-  if (nearest == nullptr && timing.of.what == Work::Canary) nearest = nearest_with(1);
-  if (nearest == nullptr) return std::nullopt;
+  return known == nullptr && timing.of.what == Work::Canary ? nearest_with(1) : known;
+}
+
+std::optional<double> UsualSpeed::expected(const Timing& timing, double load) const {
+  const Entry* known = nearest(timing, load);
+  if (known == nullptr) return std::nullopt;
   const double more_load =
-      FETTLE_MUTANT(judge_load_is_slowness) ? 1 : (load + 1) / (nearest->load + 1);
-  return nearest->best * timing.amount * std::max(1.0, more_load);
+      FETTLE_MUTANT(judge_load_is_slowness) ? 1 : (load + 1) / (known->load + 1);
+  return known->best * timing.amount * std::max(1.0, more_load);
+}
+
+std::optional<double> UsualSpeed::known_load(const Timing& timing, double load) const {
+  const Entry* known = nearest(timing, load);
+  return known == nullptr ? std::nullopt : std::optional(known->load);
 }
 
 }  // namespace fettle::core

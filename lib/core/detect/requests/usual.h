@@ -73,6 +73,8 @@ class UsualSpeed {
   void learn(const Timing& timing, double load);
   /// In seconds. At a higher load than the node has had, it grows in proportion, as in a queue.
   [[nodiscard]] std::optional<double> expected(const Timing& timing, double load) const;
+  /// The load at which the past behind expected() was measured.
+  [[nodiscard]] std::optional<double> known_load(const Timing& timing, double load) const;
 
   /// After it was read from a file: the saved times may be of another boot.
   void resume(Time now) {
@@ -96,6 +98,8 @@ class UsualSpeed {
       ar(v.count, v.seconds, v.amount, v.load, v.best);
     }
   };
+
+  [[nodiscard]] const Entry* nearest(const Timing& timing, double load) const;
 
   double needed_;
   std::map<Key, Entry> entries_;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "core/model/model.h"
@@ -34,7 +35,14 @@ struct GatewayWatch {
   /// A node serves or is not judged yet, or a restart, a start or a standby is under way or due.
   bool recovering = false;
   bool observes = false;       // `mode: observe`
-  bool planned_start = false;  // of its only node, so requests that are held are no outage
+  bool planned_start = false;  // of its only node
+  /// With `planned_start`. Below kGateOutageWatch it is not sent, and is the profiles' limit.
+  Duration usual_start = std::chrono::minutes(15);
+
+  /// For how long it is usual now that a request waits for a node; nothing: not at all.
+  [[nodiscard]] std::optional<Duration> usual_hold() const {
+    return planned_start ? std::optional(usual_start) : std::nullopt;
+  }
   friend bool operator==(const GatewayWatch&, const GatewayWatch&) = default;
 };
 
@@ -46,6 +54,7 @@ template <typename Archive>
 void fields(Archive& ar, GatewayWatch& v) {
   ar(v.engine, v.model, v.tls, v.health_path, v.nodes, v.recovering, v.observes);
   since(ar, kGateRestartInPlace, v.planned_start);
+  since(ar, kGateOutageWatch, v.usual_start);
 }
 
 }  // namespace fettle::core

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/health/hangs.h"
+#include "core/health/outages.h"
 #include "core/repair/next/next_act.h"
 #include "core/state/in_place.h"
 #include "core/state/run_facts.h"
@@ -58,6 +59,8 @@ GatewayWatch gateway_watch(const State& state, const ServiceSpec& service) {
                               .may_return = node.verdict == Verdict::Down && node.proven &&
                                             spec.unit.empty() && !kept_out_by_person(node)};
     watch.planned_start = is_starting_in_place(state, spec.name);
+    if (watch.planned_start && state.level >= kGateOutageWatch)
+      watch.usual_start = usual_start(state, spec.name);
     watch.recovering = watch.recovering || (!out && !is_unfit(node));
   }
   // Only now, because a node's next act is much work to find.

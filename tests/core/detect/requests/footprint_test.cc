@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "core/detect/depth_check.h"
+#include "core/detect/footprint/bypass_watch.h"
 #include "core/detect/footprint/inference_policy.h"
 #include "core/detect/footprint/response_watch.h"
 
@@ -69,6 +70,13 @@ TEST_F(Footprint, EachSuspicionSendsOneCanary) {
   policy.probed(kProgress, {}, {.counted = Outcome::NoProgress}, node.now);
   EXPECT_EQ(canaries_with_users(5min), 1);
   EXPECT_EQ(comparisons, 0);
+}
+
+TEST_F(Footprint, TroubleSendsACanaryOnlyToItsModel) {
+  node.users.activity.trouble = {node.now, stable_hash("other")};
+  EXPECT_EQ(canaries_with_users(5min), 0);
+  node.users.activity.trouble = {node.now, stable_hash("model")};
+  EXPECT_EQ(canaries_with_users(5min), 1);
 }
 
 TEST_F(Footprint, OneLateHealthCheckIsNoSuspicion) {
@@ -232,6 +240,62 @@ TEST_F(UsersResponses, SlownessIsDoubtedOnceAndAgainIfItDoubles) {
   EXPECT_EQ(doubts_in(2, 10s), 1);
   watch.restarted();
   EXPECT_EQ(doubts_in(2, 10s), 1);
+}
+
+TEST_F(UsersResponses, ADeclineIsDoubtedAgainSoonIfTheCanaryShowsItToo) {
+  const auto canary = [&](Duration token) {
+    watch.canary_passed({.at = now, .readings = {{"tpot", token}}});
+  };
+  canary(20ms);
+  doubts_in(5, 1s);
+  EXPECT_EQ(doubts_in(5, 3100ms), 1);
+  canary(22ms);
+  EXPECT_EQ(doubts_in(5, 5s), 0) << "a deep context";
+  canary(58ms);
+  EXPECT_EQ(doubts_in(5, 5s), 1);
+}
+
+TEST(UsualText, EachComparisonNeedsTwiceTheEvidence) {
+  UsualText text;
+  const auto calls_at = [&](TextKind kind) {
+    for (int count = 1; count <= 1000; ++count) {
+      if (text.calls_after(kind, Time{} + 1h)) return count;
+    }
+    return 0;
+  };
+  EXPECT_EQ(calls_at(TextKind::OtherScript), 0);
+  EXPECT_EQ(calls_at(TextKind::Jumble), 3);
+  EXPECT_EQ(calls_at(TextKind::Jumble), 0);
+  EXPECT_EQ(calls_at(TextKind::Words), 0);
+  EXPECT_EQ(calls_at(TextKind::Jumble), 6);
+  EXPECT_EQ(calls_at(TextKind::Signs), 36);
+}
+
+TEST(UsualText, Base64NowAndThenCallsForNothing) {
+  UsualText text;
+  for (int i = 0; i < 100; ++i)
+    EXPECT_FALSE(text.calls_after(i % 2 == 0 ? TextKind::Jumble : TextKind::Words, Time{} + 1h));
+}
+
+TEST(BypassWatch, OnlyWorkThatNobodyHasAskedForShowsIt) {
+  BypassWatch watch;
+  Time now = Time{} + 1h;
+  double tokens = 0;
+  const auto shows = [&](int readings, double more, Time known_until) {
+    bool shown = false;
+    for (; readings > 0; --readings) {
+      now = now + 5s;
+      shown =
+          watch.read({.heartbeat = tokens += more, .running = 0}, known_until, true, now) || shown;
+    }
+    return shown;
+  };
+  EXPECT_FALSE(shows(20, 9, kNever));
+  EXPECT_FALSE(shows(20, 9, {})) << "it goes on with a request whose client has left";
+  EXPECT_FALSE(shows(1, 0, {}) || shows(2, 9, {}));
+  EXPECT_TRUE(shows(1, 9, {}));
+  EXPECT_EQ(watch.discount({Outcome::Nothing}, now).outcome, Outcome::CannotProbe);
+  EXPECT_EQ(watch.discount({Outcome::Nothing}, now + 10min).outcome, Outcome::Nothing);
 }
 
 TEST_F(UsersResponses, LoopsNowAndThenAreDoubtedOnceAndLoopsInARowAgain) {

@@ -203,6 +203,18 @@ TEST_F(SlowNode, ADecayThatRaisesTheLoadIsNotLearned) {
   EXPECT_NE(warning(), "");
 }
 
+TEST_F(SlowNode, NorIsADecayAtASteadyRateOfManyUsers) {
+  users = 4;
+  live(5min);
+  while (slower < 10) {
+    slower *= 1.05;
+    users = 4 * slower;
+    live(30s);
+  }
+  live(1min);
+  EXPECT_NE(warning(), "");
+}
+
 TEST_F(SlowNode, Only503RestartsANodeThatIsIdleAndHasServed) {
   canary = {.outcome = Outcome::Full, .cause = {.status = 429}};
   live(5min);

@@ -1,0 +1,67 @@
+#include "core/driver/outage_facts.h"
+
+#include <ranges>
+
+#include "base/text.h"
+#include "core/act/confidences.h"
+#include "core/health/outage_reports.h"
+#include "core/model/known_errors.h"
+#include "core/paging/cause_text.h"
+
+namespace fettle::core {
+namespace {
+
+std::string clause_with_status(const UserHarm& harm) {
+  constexpr std::uint16_t kFirstError = 400;
+  if (harm.error.status < kFirstError) return harm.clause;
+  return harm.clause + ", most often with status " + std::to_string(harm.error.status);
+}
+
+std::string cause_of_error(const UserError& error, const Texts& errors) {
+  return error.message.empty()
+             ? ""
+             : cause_text(diagnose(Diagnosis::Source::ServingLog, error.message, errors));
+}
+
+/// A message may repeat a user's text. So it is stored only if different requests got it, and only
+/// up to a quotation.
+std::string storable_part(const UserError& error) {
+  if (!error.is_shared) return "";
+  const std::string& text = error.message;
+  return without_confidences(text.substr(0, std::min(text.find_first_of("\"`{"), text.find(" '"))));
+}
+
+}  // namespace
+
+std::map<std::string, std::string> outage_facts(const std::string& service,
+                                                const OutageJudge& judge, const Texts& errors,
+                                                Time now) {
+  constexpr std::size_t kWarningsMax = 8;
+  std::map<std::string, std::string> facts;
+  if (const UserHarm& outage = judge.outage(); !outage.clause.empty()) {
+    facts[outage_key(service)] = clause_with_status(outage);
+    facts[outage_age_key(service)] = std::to_string(to_ms(judge.age_when_found()));
+    facts[outage_advice_key(service)] =
+        judge.advice().empty() ? cause_of_error(outage.error, errors) : judge.advice();
+    facts[user_error_key(outage_key(service))] = storable_part(outage.error);
+  }
+  for (const auto& [part, harm] : judge.warnings() | std::views::take(kWarningsMax)) {
+    const std::string cause = cause_of_error(harm.error, errors);
+    const std::string key = losses_key(service) + part;
+    facts[key]
+        .append(service)
+        .append(part.empty() ? " loses requests" : " does not serve ")
+        .append(part)
+        .append(": ")
+        .append(clause_with_status(harm))
+        .append(". ")
+        .append(cause.empty() ? "To do: read its nodes' logs, and check their load." : cause);
+    facts[user_error_key(key)] = storable_part(harm.error);
+  }
+  if (const auto nodes = judge.bypassed(now); !nodes.empty())
+    facts[bypass_key(service)] = few(nodes);
+  std::erase_if(facts, [](const auto& fact) { return fact.second.empty(); });
+  return facts;
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,15 @@
+// What a host's OutageJudge has found, in the form that the cluster reads
+// (health/outage_reports.h).
+#pragma once
+
+#include "core/detect/outage/outage_judge.h"
+#include "core/model/model.h"
+
+namespace fettle::core {
+
+/// Entries of MemberFacts::lacks, as of OutageJudge::judge(). `errors`: the service's own.
+std::map<std::string, std::string> outage_facts(const std::string& service,
+                                                const OutageJudge& judge, const Texts& errors,
+                                                Time now);
+
+}  // namespace fettle::core

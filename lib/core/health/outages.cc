@@ -1,0 +1,122 @@
+#include "core/health/outages.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/health/director_hosts.h"
+#include "core/health/incidents.h"
+#include "core/health/liveness.h"
+#include "core/health/outage_reports.h"
+#include "core/health/quiet.h"
+#include "core/health/serving.h"
+#include "core/health/troubles.h"
+#include "core/health/verdicts.h"
+#include "core/state/in_place.h"
+#include "core/state/run_facts.h"
+
+namespace fettle::core {
+namespace {
+
+/// By key. Only the host of a load balancer sees requests.
+Texts reported_losses(const State& state, const ServiceSpec& service) {
+  const std::string prefix = losses_key(service.name);
+  Texts found;
+  for (const std::string& host : director_hosts(state, service)) {
+    if (!state.members.contains(host) || !is_live(state, host)) continue;
+    const auto& facts = state.members.at(host).lacks;
+    for (auto one = facts.lower_bound(prefix); one != facts.end() && one->first.starts_with(prefix);
+         ++one)
+      found.insert(*one);
+  }
+  return found;
+}
+
+/// An operator has an open alert about a node that users still reach.
+bool has_alert_in_traffic(const State& state, const ServiceSpec& service) {
+  return std::ranges::any_of(service.nodes, [&](const NodeSpec& spec) {
+    const std::optional<IncidentId>& id = state.nodes.at(spec.name).incident;
+    return id && state.incidents.at(*id).page && gets_traffic(state, spec.name);
+  });
+}
+
+/// It is as private as a line of a serving node's log.
+void keep_user_error(State& state, IncidentId id, const std::string& key) {
+  const std::string line = reported_fact(state, user_error_key(key));
+  if (line.empty() || std::as_const(state.incidents).at(id).diagnosis.line == line) return;
+  state.incidents.at(id).diagnosis = {.source = Diagnosis::Source::ServingLog, .line = line};
+  keep_evidence(state, id, "", {{"error", line + "\n"}});
+}
+
+}  // namespace
+
+bool is_watch_off(const State& state, const std::string& service, bool none_serves) {
+  return !none_serves && std::ranges::all_of(state.nodes, [&](const auto& entry) {
+    const auto& [name, node] = entry;
+    if (node.service != service || node.role != NodeRole::Active) return true;
+    const bool by_run = state.level >= kGateOutageWatch && is_restarting_in_place(state, name);
+    return node.work || (kept_out_by_person(node) && !by_run) || is_quiet(state, name);
+  });
+}
+
+Duration usual_start(const State& state, const std::string& node) {
+  const NodeStart& start = state.nodes.at(node).start;
+  const bool pauses = std::ranges::any_of(runs_at(state, node), [](const Run& run) {
+    const StepProgress* step = step_of(run);
+    return step != nullptr && step->means.does == Does::AwaitTime;
+  });
+  if (start.longest > Duration{0} || pauses) return start.longest;
+  const Duration limit = start_period_of(*find_service(state.spec, state.nodes.at(node).service));
+  return start.good_took > Duration{0} ? std::min(start.good_took, limit) : limit;
+}
+
+void follow_planned_gap(State& state, const std::string& service) {
+  if (state.level < kGateOutageWatch || !state.histories.contains(service)) return;
+  const std::vector<NodeSpec>& nodes = find_service(state.spec, service)->nodes;
+  std::optional<Time>& since = state.histories.at(service).gap_since;
+  const bool is_gap = !nodes.empty() && is_starting_in_place(state, nodes.front().name);
+  since = is_gap ? std::optional(since.value_or(state.now)) : std::nullopt;
+}
+
+Time planned_gap_ends(const State& state, const std::string& service) {
+  const auto history = state.histories.find(service);
+  const auto since = history == state.histories.end() ? std::nullopt : history->second.gap_since;
+  if (!since) return kNever;
+  const ServiceSpec* spec = find_service(state.spec, service);
+  if (spec == nullptr || spec->nodes.empty()) return kNever;
+  return *since + usual_start(state, spec->nodes.front().name) + std::chrono::minutes(1);
+}
+
+void update_losses(Applying& ap, const std::string& service) {
+  State& state = ap.state;
+  if (state.level < kGateOutageWatch) return;
+  const Incident* outage = open_outage(state, service);
+  const bool is_down = outage != nullptr && outage->verdict == Verdict::Down;
+  if (is_down) keep_user_error(state, outage->id, outage_key(service));
+  const Texts reported = reported_losses(state, *ap.service(service));
+  auto next = state.troubles.lower_bound({.trouble = Trouble::Losses, .service = service});
+  while (next != state.troubles.end()) {
+    const Concern about = (next++)->first;
+    if (about.trouble != Trouble::Losses || about.service != service) break;
+    if (reported.contains(about.thing)) continue;
+    const std::string part = about.thing.substr(losses_key(service).size());
+    close_trouble(ap, about,
+                  service + " has stopped losing requests" + (part.empty() ? "" : " for " + part));
+  }
+  if (reported.empty() || is_down || is_watch_off(state, service, false) ||
+      has_alert_in_traffic(state, *ap.service(service)))
+    return;
+  for (const auto& [key, text] : reported) {
+    const Concern about{.trouble = Trouble::Losses, .service = service, .thing = key};
+    open_trouble(ap, about, text);
+    keep_user_error(state, state.troubles.at(about), key);
+  }
+}
+
+bool is_loss_warning(const State& state, const Incident& incident) {
+  return std::any_of(state.troubles.lower_bound({.trouble = Trouble::Losses}), state.troubles.end(),
+                     [&](const auto& one) {
+                       return one.first.trouble == Trouble::Losses && one.second == incident.id;
+                     });
+}
+
+}  // namespace fettle::core

@@ -1,0 +1,148 @@
+// Outages of rare users, of one model and of one path, and lasting losses below a half.
+#include "core/detect/host_readings.h"
+#include "tests/core/detect/requests/outage_site.h"
+
+namespace fettle::core::outage_judge_test {
+
+class AtTheGateway : public testing::Test, public Site {
+ public:
+  AtTheGateway() {
+    look.rescues = true;
+    judge.take_models({{"a", {"big:latest", "small:latest"}}}, {{"a", {"small:latest"}}});
+  }
+
+  void answers(const std::string& model, const std::string& path = "/chat") {
+    judge.ended({.server = "a",
+                 .ending = Ending::Whole,
+                 .speaks = true,
+                 .took = seconds(1),
+                 .origin = {.target = "POST " + path, .bytes = 50},
+                 .is_attempt = true,
+                 .model = stable_hash(model)},
+                now);
+  }
+  RescuedRequest loss(const std::string& model, const std::string& path = "/chat") {
+    return {.server = "a",
+            .origin = {.target = "POST " + path, .bytes = 70},
+            .model = stable_hash(model),
+            .identity = ++ids,
+            .status = 500,
+            .error = "no room for " + std::to_string(ids)};
+  }
+  /// The seconds until the number of warnings changes; 0: not within 10 minutes.
+  int until_warnings_change(const std::function<void()>& each_second) {
+    const std::size_t before = judge.warnings().size();
+    for (int passed = 1; passed <= 600; ++passed) {
+      EXPECT_EQ(until_change(seconds(1), each_second), 0) << judge.outage().clause;
+      if (judge.warnings().size() != before) return passed;
+    }
+    return 0;
+  }
+};
+
+TEST_F(AtTheGateway, ThreeRareFailuresAreAnOutageThatNoCanaryEnds) {
+  const auto rare_users = [&] {
+    canary("a", Outcome::Pass);
+    if (every(200)) judge.rescued(loss("big"), now);
+  };
+  EXPECT_EQ(until_change(minutes(20), rare_users), 600);
+  EXPECT_EQ(judge.outage().error.message, "no room for 3");
+  EXPECT_TRUE(judge.outage().error.is_shared);
+  EXPECT_EQ(until_change(minutes(21), rare_users), 0);
+  EXPECT_EQ(until_change(minutes(1), [&] { answers("big"); }), 1);
+}
+
+TEST_F(AtTheGateway, ARepeatedRequestCountsOnceUnlessItHasBeenServed) {
+  answers("big");
+  RescuedRequest same = loss("big");
+  EXPECT_EQ(until_warnings_change([&] { judge.rescued(same, now); }), 0);
+  answers("big");
+  same.origin.bytes = 50;
+  EXPECT_TRUE(within(until_change(minutes(2), [&] { judge.rescued(same, now); }), 30, 32));
+  EXPECT_FALSE(judge.outage().error.is_shared);
+}
+
+TEST_F(AtTheGateway, OneModelsErrorsAreOneWarningUntilItIsServed) {
+  const auto one_fails = [&] { every(5) ? judge.rescued(loss("big"), now) : answers("small"); };
+  EXPECT_EQ(until_warnings_change(one_fails), 65);
+  EXPECT_EQ(judge.warnings().at("the model `big`").error.status, 500);
+  EXPECT_EQ(until_warnings_change(one_fails), 0);
+  EXPECT_EQ(until_warnings_change([&] { answers("small"); }), 0);
+  EXPECT_EQ(until_warnings_change([&] { answers("big:latest"); }), 1);
+}
+
+TEST_F(AtTheGateway, OnlyAListedModelOrAPathThatHasServedIsJudged) {
+  const auto speech_fails = [&] {
+    every(20) ? judge.rescued(loss("made-up", "/speech"), now) : answers("small");
+  };
+  EXPECT_EQ(until_warnings_change(speech_fails), 0);
+  answers("", "/speech");
+  EXPECT_EQ(until_warnings_change(speech_fails), 80);
+  EXPECT_TRUE(judge.warnings().contains("the path `/speech`"));
+}
+
+TEST(ServiceParts, PatientClientsStarveOnlyIfLaterOnesAreServedAndTheirModelIsNotLoaded) {
+  const auto starves = [](const std::string& loaded, bool overtaken) {
+    const Time now = Time{} + minutes(10);
+    ServiceParts parts;
+    parts.take_models({{"a", {"big", "small"}}}, {{"a", {loaded}}});
+    parts.overtaken(now - seconds(overtaken ? 5 : 100));
+    const RequestLook waits{
+        .server = "a", .speaks = true, .age = seconds(70), .model = stable_hash("big")};
+    parts.listed({waits, waits, waits}, kHangAfter, now);
+    return !parts.judge(now).empty();
+  };
+  EXPECT_TRUE(starves("small", true));
+  EXPECT_FALSE(starves("small", false));
+  EXPECT_FALSE(starves("big", true));
+}
+
+TEST_F(AtTheGateway, ATenthThatIsLostForFiveMinutesIsAWarning) {
+  const auto loses_one_in = [&](int count) {
+    return until_warnings_change(
+        [&] { every(count) ? judge.rescued(loss("big"), now) : answers("big"); });
+  };
+  EXPECT_EQ(loses_one_in(12), 0);
+  EXPECT_EQ(loses_one_in(10'000), 0);
+  EXPECT_TRUE(within(loses_one_in(5), 300, 310));
+  EXPECT_TRUE(within(loses_one_in(10'000), 100, 180));
+}
+
+TEST_F(AtTheGateway, OneClientIsEnoughAtIdleProcessesThatAreNoProxy) {
+  heartbeat.reset();
+  until_change(seconds(1));
+  ends("a", Ending::Whole, 200, seconds(40));
+  begin("a", 1);
+  Values readings{{"activity", std::string("none")},
+                  {"idle", Duration(minutes(1))},
+                  {"gpu", std::string("none")}};
+  const auto host_reads = [&] {
+    judge.probed({.node = "a", .at = now, .readings = readings, .from = From::Host}, Outcome::Pass);
+  };
+  EXPECT_TRUE(within(until_change(minutes(5), host_reads), 100, 105)) << "from its usual time";
+  ASSERT_GT(until_change(minutes(1), [&] { serves("a"); }), 0);
+  readings[kIdleUnknown] = std::string("it may be a proxy");
+  EXPECT_EQ(until_change(minutes(5), host_reads), 0);
+
+  judge.keep({});  // it forgets the canary
+  judge.keep({"a"});
+  serves("a");
+  begin("a", 2);
+  EXPECT_TRUE(within(until_change(minutes(5), host_reads), 60, 70))
+      << "three are, without a canary";
+}
+
+TEST_F(AtTheGateway, OneClientIsEnoughIfNoNodeIsUp) {
+  look.waiting = 1;
+  look.servers.at("a").view.sends = false;
+  EXPECT_TRUE(within(until_change(minutes(5)), 60, 62));
+}
+
+TEST_F(AtTheGateway, HeldRequestsCountAMinuteAfterTheUsualStart) {
+  watch.gateway.planned_start = true;
+  watch.gateway.usual_start = minutes(2);
+  look.waiting = 3;
+  EXPECT_TRUE(within(until_change(minutes(5)), 180, 182));
+}
+
+}  // namespace fettle::core::outage_judge_test
