@@ -21,7 +21,7 @@ std::string to_string(Trouble trouble) {
   static const std::array kWords{"address", "blind", "director",  "drift",    "files",
                                  "steer",   "lacks", "masters",   "member",   "unsent",
                                  "budget",  "state", "canary",    "diverted", "host",
-                                 "differs", "slow",  "discovery", "given_up"};
+                                 "differs", "slow",  "discovery", "given_up", "losses"};
   return FETTLE_WORD(kWords.at(static_cast<std::size_t>(trouble)));
 }
 

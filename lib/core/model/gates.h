@@ -142,5 +142,8 @@ inline constexpr std::uint32_t kGateActivity = 6;
 /// Every guard is checked for every stop, also at its dispatch (repair/stops/stop_table.h). An only
 /// node can be maintained, and a firing counts only from its own member (repair/firings.h).
 inline constexpr std::uint32_t kGateStopTable = 6;
+/// A planned gap is bounded, partial losses are a warning, and an outage has users' error and gets
+/// updates (health/outages.h).
+inline constexpr std::uint32_t kGateOutageWatch = 6;
 
 }  // namespace fettle::core
